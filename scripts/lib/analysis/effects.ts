@@ -42,7 +42,7 @@ export interface EffectSources {
 /** Lists the effects of a change, most severe first. */
 export function listEffects({ before, after, rollout, renderers, isReencrypted }: EffectSources): readonly LabEffect[] {
   const steps = rollout.waves.flat()
-  const detail = 'The secrets are encrypted with a new key. The deployment sees whether any value changed.'
+  const detail = 'The secrets are encrypted with a new key. The deployment checks whether any value changed.'
   const all = [
     ...(before === null ? [] : describeLabs(before, after, renderers)),
     ...describeReboots(steps),
@@ -63,7 +63,7 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
         : [[installCommands(program(before)), installCommands(program(after)), `${service} version`] as const],
     ),
   ] as const
-  const release = `The hosts belong to the lab ${before.name}. Before you deploy, run: quorate release HOSTS --apply`
+  const release = `The hosts still belong to the lab ${before.name}. Before you deploy, run: quorate release HOSTS --apply`
   return [
     ...(before.name === after.name ? [] : [labRenamed('lab', release)]),
     ...setDifference(nodes, oldNodes).map((node) => nodeJoins(node, `${node} joins the lab.`)),

@@ -35,7 +35,7 @@ export function evaluateRequirements(
   })
 }
 
-const wontHelp = "undo it, or change the requirement's priority"
+const wontHelp = "undo the change that added this, or change the requirement's priority"
 
 function runCheck(
   { check, asked }: Requirement,
@@ -51,7 +51,8 @@ function runCheck(
     return builtin(asked, context)
   }
   const serviceCheck = renderers.flatMap(({ checks: all = {} }) => (Object.hasOwn(all, check) ? [all[check]] : []))[0]
-  if (serviceCheck === undefined) throw new Error(`the schema allows the check "${check}", which nobody brings`)
+  if (serviceCheck === undefined)
+    throw new Error(`the schema allows the check "${check}", but no renderer implements it`)
   return serviceCheck.verdict(context.lab, asked)
 }
 
@@ -68,7 +69,7 @@ export function requirementFindings(evaluated: readonly EvaluatedRequirement[]):
         warningFinding(
           'wont-came-true',
           at,
-          `the lab need not do this, and does: "${requirementText}" (${found})`,
+          `the requirement "${requirementText}" has the priority "wont", but the lab meets it (${found})`,
           help,
         ),
       ]

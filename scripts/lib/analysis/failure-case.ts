@@ -23,9 +23,9 @@ export function failedComponentIds({ hosts, carrier, network }: FailureCase): re
   return carrier === null ? [] : [carrier]
 }
 
-/** A name for display: "pve1 and pve2", "tinc.cluster@pve1", "the network cluster", or "the line pve1-pve2". */
+/** A name for display: "pve1 and pve2", "tinc.cluster@pve1", "the network cluster", or "the link pve1-pve2". */
 export function failureName({ kind, hosts, carrier, network }: FailureCase): string {
-  if (kind === 'line') return `the line ${hosts.join('-')}`
+  if (kind === 'line') return `the link ${hosts.join('-')}`
   return network === null ? (carrier ?? hosts.join(' and ')) : `the network ${network}`
 }
 

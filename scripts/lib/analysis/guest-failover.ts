@@ -96,23 +96,24 @@ function findObstacle(
   })
   const [host, node] = [lab.hosts[guest], to === null ? undefined : lab.hosts[to]]
   if (host === undefined) return null
-  if (node === undefined) return blocked(at, `no other node may start ${guest}`, 'allow another node to start it')
+  if (node === undefined)
+    return blocked(at, `no other node is allowed to start ${guest}`, 'allow another node to start it')
   if (disks === null) {
-    const message = `the lab does not say where the disks of ${guest} are, so it is not known whether ${node.name} can start it`
+    const message = `quorate cannot tell whether ${node.name} can start ${guest}, because the lab does not say which storage has the guest's disks`
     return {
       runs: 'unknown',
-      fix: warningFinding(rule, disksAt, message, 'name the storage that has them:  storage: …'),
+      fix: warningFinding(rule, disksAt, message, 'name the storage that has the disks:  storage: …'),
     }
   }
   if (!disks.includes(node.name)) {
-    const help = 'move them to a storage that all nodes share'
-    return blocked(disksAt, `${node.name} would have to start ${guest}, and does not have its disks`, help)
+    const help = 'move the disks to shared storage'
+    return blocked(disksAt, `${guest} would fail over to ${node.name}, which has no access to the guest's disks`, help)
   }
   const missingNetwork = Object.keys(host.addresses).find(
     (name) => node.addresses[name] === undefined || away.has(networkAttachmentId(name, node.name)),
   )
   if (missingNetwork !== undefined) {
-    const message = `${node.name} would have to start ${guest}, and is not in its network "${missingNetwork}"`
+    const message = `${guest} would fail over to ${node.name}, which is not connected to the guest's network "${missingNetwork}"`
     return blocked(hostLabPath(node, 'addresses'), message, `give ${node.name} an address in "${missingNetwork}"`)
   }
   const others = Object.values(lab.hosts).filter(
@@ -126,14 +127,14 @@ function checkMemory(guest: Host, node: Host, others: readonly Host[], ownMemory
   const unsized = [node, guest, ...others].find(({ memoryMiB }) => memoryMiB === undefined)
   if (unsized !== undefined) {
     const what = unsized.kind === 'node' ? `${unsized.name} has` : `${unsized.name} uses`
-    const message = `the lab does not say how much memory ${what}, so it is not known whether ${guest.name} fits on ${node.name}`
+    const message = `quorate cannot tell whether ${guest.name} fits on ${node.name}, because the lab does not say how much memory ${what}`
     const help = `add  memory: ${unsized.kind === 'node' ? '64GiB' : '4GiB'}`
     return { runs: 'unknown', fix: warningFinding(rule, hostLabPath(unsized, 'memory'), message, help) }
   }
   const taken = others.reduce((sum, { memoryMiB = 0 }) => sum + memoryMiB, ownMemoryMiB)
   const [left, needed] = [Math.max(0, (node.memoryMiB ?? 0) - taken), guest.memoryMiB ?? 0]
   if (left >= needed) return null
-  const message = `${guest.name} needs ${formatMebibytes(needed)}, and ${node.name}, which would have to start it, has ${formatMebibytes(left)} left`
-  const help = `give ${node.name} more memory or fewer guests, or let a node with more room start ${guest.name}`
+  const message = `${guest.name} needs ${formatMebibytes(needed)} of memory, but would fail over to ${node.name}, which has only ${formatMebibytes(left)} free`
+  const help = `give ${node.name} more memory or fewer guests, or let ${guest.name} fail over to a node with more free memory`
   return { runs: 'no', fix: warningFinding(rule, hostLabPath(node, 'memory'), message, help) }
 }

@@ -75,13 +75,13 @@ function noRerouteWarning(
   splitNetworks: readonly string[],
   carried: readonly OverlayNetwork[],
 ): Finding {
-  const message = `${id} has no way round a broken line between two nodes: one of them loses the quorum`
+  const message = `${id} cannot reroute around a broken link between two nodes, so one of them would lose quorum`
   const carrier = carried.find(({ network }) => splitNetworks.includes(network))
   if (carrier !== undefined) return warningFinding('no-way-round', carrier.at, message, carrier.help)
   return warningFinding(
     'no-way-round',
     networkLabPath(splitNetworks[0] ?? ''),
     message,
-    'let a VPN with detours connect the nodes',
+    'connect the nodes through a VPN that can reroute traffic (detours)',
   )
 }

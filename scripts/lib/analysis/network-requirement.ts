@@ -46,7 +46,7 @@ export function unknownHostVerdict(lab: Lab, names: readonly string[]): Requirem
   const [unknown] = unknownHostNames(lab, names).filter((name) => !builtinHostGroups.some((group) => group === name))
   if (unknown === undefined) return null
   const help = suggestValidName(unknown, [...Object.keys(lab.hosts), ...builtinHostGroups], 'host')
-  return { holds: false, found: `there is no host and no group "${unknown}"`, help }
+  return { holds: false, found: `there is no host or group "${unknown}"`, help }
 }
 
 function checkSharedBy(lab: Lab, { name }: Network, hostNames: readonly string[]): RequirementVerdict | null {
@@ -78,7 +78,7 @@ function checkIsolated(lab: Lab, { name, carrier }: Network): RequirementVerdict
   return {
     holds: false,
     found,
-    help: 'let a VPN carry it (carrier: in networks.yaml), or use private addresses without a gateway',
+    help: 'run it over a VPN (carrier: in networks.yaml), or use private addresses without a gateway',
   }
 }
 
@@ -100,14 +100,14 @@ function checkOnlyFor({ groups }: RequirementContext, { name }: Network, service
   }
   const otherNetworkUse = serviceUses.find(({ network }) => network !== name)
   if (otherNetworkUse !== undefined) {
-    const help = `let ${service} use "${name}" alone`
+    const help = `configure ${service} to use only "${name}"`
     return { holds: false, found: `${otherNetworkUse.id} uses the network "${otherNetworkUse.network}"`, help }
   }
   const otherServiceUse = uses.find(({ id, network }) => network === name && !matchesGroupName(id, service))
   if (otherServiceUse === undefined) return null
   return {
     holds: false,
-    found: `${otherServiceUse.id} uses "${name}", too`,
-    help: `give ${otherServiceUse.id} another network`,
+    found: `${otherServiceUse.id} also uses "${name}"`,
+    help: `move ${otherServiceUse.id} to another network`,
   }
 }

@@ -14,26 +14,26 @@ export function nextFreeAddresses({ lab, mentioned, leased }: DraftLab, name: st
   const network = name !== undefined && Object.hasOwn(lab.networks, name) ? lab.networks[name] : undefined
   if (network === undefined) {
     const candidates = Object.values(lab.networks).flatMap((entry) => (entry.subnets.length > 0 ? [entry.name] : []))
-    const what = name === undefined ? 'no network was named' : `there is no network "${name}"`
+    const what = name === undefined ? 'no network was specified' : `there is no network "${name}"`
     throw nextFreeError(
       'usage',
       what,
-      `write quorate next address NETWORK; ${suggestValidName(name ?? '', candidates, 'network with subnets')}`,
+      `run quorate next address NETWORK; ${suggestValidName(name ?? '', candidates, 'network with subnets')}`,
     )
   }
   if (network.subnets.length === 0) {
-    const what = `"${network.name}" has no subnets: each of its hosts is in a subnet of its own`
+    const what = `"${network.name}" has no subnets, because each of its hosts is in its own subnet`
     throw nextFreeError(
       'usage',
       what,
-      'use the address that your provider gave the host, or add "subnets:" in networks.yaml',
+      'use the address that your provider assigned to the host, or add "subnets:" in networks.yaml',
     )
   }
   const free = network.subnets.flatMap((subnet) => nextFreeAddress(subnet, mentioned, leased) ?? [])
   if (free.length > 0) return free
   throw nextFreeError(
     'range-exhausted',
-    `"${network.name}" is full (${network.subnets.join(', ')})`,
+    `"${network.name}" has no free address (${network.subnets.join(', ')})`,
     'add a subnet to it in networks.yaml',
   )
 }
@@ -54,7 +54,7 @@ export function nextFreeRouterId({ lab }: DraftLab): number {
     Object.values(lab.services).flatMap((service) => numbersUnderKey(service, 'id')),
     1,
     255,
-    'virtual router id',
+    'virtual router ID',
   )
 }
 
@@ -67,17 +67,21 @@ export function nextFreePort({ lab }: DraftLab, service: string | undefined): nu
   const own = ports.find(({ name }) => name === service)?.own ?? []
   if (own.length === 0) {
     const candidates = ports.flatMap((entry) => (entry.own.length > 0 ? [entry.name] : []))
-    const what = service === undefined ? 'no service was named' : `no port of "${service}" is written in the lab`
+    const what = service === undefined ? 'no service was specified' : `the lab defines no port for "${service}"`
     throw nextFreeError(
       'usage',
       what,
-      `write quorate next port SERVICE; ${suggestValidName(service ?? '', candidates, 'service with a port')}`,
+      `run quorate next port SERVICE; ${suggestValidName(service ?? '', candidates, 'service with a port')}`,
     )
   }
   const { port, otherPorts = [] } = lab.management
   const taken = new Set([port, ...otherPorts, ...ports.flatMap((entry) => entry.own)])
   for (let next = Math.max(...own) + 1; next <= 65_535; next += 1) if (!taken.has(next)) return next
-  throw nextFreeError('range-exhausted', `no port above those of "${service}" is free`, 'choose one below them')
+  throw nextFreeError(
+    'range-exhausted',
+    `there is no free port above those that "${service}" uses`,
+    'choose a lower port',
+  )
 }
 
 /** The highest number taken plus one or, if that exceeds `max`, the lowest free number. */
@@ -87,7 +91,7 @@ function nextFreeNumber(taken: readonly number[], min: number, max: number, what
   for (let low = min; low <= max; low += 1) if (!taken.includes(low)) return low
   throw nextFreeError(
     'range-exhausted',
-    `every ${what} from ${min} to ${max} is taken`,
+    `every ${what} from ${min} to ${max} is in use`,
     'remove one from the lab first',
   )
 }

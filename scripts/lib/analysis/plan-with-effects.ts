@@ -30,5 +30,5 @@ export function planWithEffects(sides: Omit<BaseComparison, 'base'>): {
 function describeRecords({ before, after }: Pick<BaseComparison, 'before' | 'after'>): readonly LabEffect[] {
   return Object.values(after.hosts)
     .filter((bundle) => !isDeepStrictEqual(bundle, before.hosts[bundle.host]))
-    .map(({ host }) => recorded(host, `No file changes on ${host}. Later deployments use the new settings.`))
+    .map(({ host }) => recorded(host, `No files change on ${host}. Later deployments use the new settings.`))
 }

@@ -10,8 +10,8 @@ export function describeRenamedHosts(before: Lab, after: Lab): string {
       const advice =
         host.kind === 'guest'
           ? ''
-          : `: a node's file has the name of the server itself, which quorate does not change. Name it nodes/${previous.name}.yaml again, or rename the server first`
-      return [`${previous.name} is called ${host.name} now${advice}\n`]
+          : `, but a node's file must be named after the server's hostname, which quorate does not change. Rename the file back to nodes/${previous.name}.yaml, or rename the server first`
+      return [`${previous.name} is renamed to ${host.name}${advice}\n`]
     })
     .join('')
 }

@@ -30,7 +30,7 @@ export const builtinRequirementChecks: {
   survives: checkSurvivesNodeFailure,
   replicated: checkReplicated,
   tagged: checkTagged,
-  manual: ({ by, on }) => ({ holds: true, found: `${by} looked on ${on}`, help: '' }),
+  manual: ({ by, on }) => ({ holds: true, found: `checked by ${by} on ${on}`, help: '' }),
 }
 
 function checkNodeCount(argument: CheckArguments['nodes'], { lab }: RequirementContext): RequirementVerdict {
@@ -38,7 +38,7 @@ function checkNodeCount(argument: CheckArguments['nodes'], { lab }: RequirementC
   const holds = typeof argument === 'number' ? count === argument : count >= argument.atLeast
   const wanted = typeof argument === 'number' ? String(argument) : `${argument.atLeast} or more`
   const found = `the lab has ${count} ${count === 1 ? 'node' : 'nodes'}`
-  return { holds, found, help: `the requirement wants ${wanted}: add or remove nodes, or change it` }
+  return { holds, found, help: `add or remove nodes so that the lab has ${wanted}, or change the requirement` }
 }
 
 function checkHosted(_: CheckArguments['hosted'], { lab }: RequirementContext): RequirementVerdict {
@@ -48,9 +48,9 @@ function checkHosted(_: CheckArguments['hosted'], { lab }: RequirementContext): 
   )
   const [first] = privateAddresses
   if (first === undefined)
-    return { holds: true, found: `the nodes have public addresses only in "${network}"`, help: '' }
+    return { holds: true, found: `the nodes have only public addresses in "${network}"`, help: '' }
   const found = `${first.name} has the private address ${first.ip} in "${network}"`
-  return { holds: false, found, help: 'give it a public address, or have a person check it (manual:)' }
+  return { holds: false, found, help: 'give the node a public address, or use a manual check (manual:)' }
 }
 
 function checkQuorum(argument: CheckArguments['quorum'], { lab, groups }: RequirementContext): RequirementVerdict {
@@ -66,12 +66,12 @@ function checkQuorum(argument: CheckArguments['quorum'], { lab, groups }: Requir
   if (best === undefined) {
     return {
       holds: false,
-      found: 'no service of this lab has a quorum',
+      found: 'no service in this lab has a quorum',
       help: 'add one, such as services/corosync.yaml',
     }
   }
   if (best.without.length === 0) return { holds: true, found: `${wanted.join(', ')} vote in ${best.id}`, help: '' }
-  const help = `let ${best.without.join(', ')} join ${best.id}`
+  const help = `add ${best.without.join(', ')} to ${best.id}`
   return { holds: false, found: `${joinWithHasOrHave(best.without)} no vote in ${best.id}`, help }
 }
 
@@ -80,16 +80,17 @@ function checkSurvivesNodeFailure(
   { lab, hostFailures }: RequirementContext,
 ): RequirementVerdict {
   const all = listNodes(lab)
-  if (all.length < 2) return { holds: false, found: 'the lab has no second node', help: 'add one below nodes/' }
+  if (all.length < 2)
+    return { holds: false, found: 'the lab has no second node', help: 'add a file for another node in nodes/' }
   const outages = hostFailures().filter(({ kind, outcome }) => kind === 'node' && outcome === 'outage')
   const [first] = outages
   const [fix] = first?.fixes ?? []
   if (first === undefined || fix === undefined) {
-    return { holds: true, found: `any one of the ${all.length} nodes may fail`, help: '' }
+    return { holds: true, found: `the lab survives the failure of any one of its ${all.length} nodes`, help: '' }
   }
   const failed = first.groups.filter(({ margin }) => margin < 0).map(({ group }) => group)
-  const found = `a failure of ${first.hosts.join(', ')} would stop ${failed.join(', ')}: ${fix.message}`
-  return { holds: false, found, help: `${fix.help} (${fix.at.file}); "quorate failures" shows everything` }
+  const found = `a failure of ${first.hosts.join(', ')} would stop ${failed.join(', ')}, because ${fix.message}`
+  return { holds: false, found, help: `${fix.help} (${fix.at.file}); run "quorate failures" for details` }
 }
 
 function checkReplicated(
@@ -104,14 +105,14 @@ function checkReplicated(
   if (affected.length === 0) {
     return {
       holds: false,
-      found: `the lab runs no service "${argument}"`,
+      found: `the lab does not run a service "${argument}"`,
       help: 'name a service that the lab runs',
     }
   }
   const failed = affected.find(({ margin }) => margin < 0)
-  if (failed === undefined) return { holds: true, found: `${argument} keeps running whichever host fails`, help: '' }
+  if (failed === undefined) return { holds: true, found: `${argument} keeps running if any one host fails`, help: '' }
   const found = `a failure of ${failed.host} would stop ${failed.group}`
-  return { holds: false, found, help: 'set it up on another node as well; "quorate failures" shows where' }
+  return { holds: false, found, help: 'run the service on another node as well; run "quorate failures" for details' }
 }
 
 function checkTagged(argument: CheckArguments['tagged'], { lab }: RequirementContext): RequirementVerdict {

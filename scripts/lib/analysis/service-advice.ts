@@ -16,7 +16,7 @@ export function collectServiceAdvice(
     const conflicting = requirements.find(
       ({ check, asked }) => check === 'network' && (asked as unknown as NetworkRequirement).onlyFor === service,
     )
-    const cost = conflicting === undefined ? '' : `, and "onlyFor: ${service}" in requirements.yaml has to go`
+    const cost = conflicting === undefined ? '' : `, and remove "onlyFor: ${service}" from requirements.yaml`
     return (advice?.(lab) ?? []).map(({ takesNetwork, ...finding }) =>
       takesNetwork === true ? { ...finding, help: `${finding.help}${cost}` } : finding,
     )

@@ -27,12 +27,12 @@ export function singlePointOfFailureWarning(lab: Lab, failure: FailureCase, grou
     ? groupLabPath(lab, group.id)
     : workKeyPath(first)
   if (first !== undefined && group.id === `guest@${first.name}`) {
-    const message = `${first.name} runs on ${first.guest?.node ?? ''} only, and the lab names no other guest that does the same work`
-    const secondGuestHelp = 'set up a second guest on another node, and give both the same word:  work: desktop'
+    const message = `${first.name} runs only on ${first.guest?.node ?? ''}, and no other guest in the lab does the same work`
+    const secondGuestHelp = 'set up a second guest on another node, and give both the same value:  work: desktop'
     const canFailOver =
       first.guest?.lossMinutes === undefined && listNodes(lab).filter((node) => runsProxmox(node)).length > 1
     const help = canFailOver
-      ? `add  survives: { node: 15m }  so that another node starts it; or ${secondGuestHelp}`
+      ? `add  survives: { node: 15m }  so that the guest fails over to another node; or ${secondGuestHelp}`
       : secondGuestHelp
     return warningFinding(rule, hostLabPath(first, 'node'), message, help)
   }
@@ -41,13 +41,13 @@ export function singlePointOfFailureWarning(lab: Lab, failure: FailureCase, grou
     return warningFinding(
       rule,
       service,
-      `${group.id} loses its quorum without the votes of ${failureName(failure)}`,
+      `${group.id} loses quorum if ${failureName(failure)} ${failure.kind !== 'line' && failure.network === null && failure.carrier === null && failure.hosts.length > 1 ? 'fail' : 'fails'}`,
       help,
     )
   }
   if (hosts.length === 1 && first !== undefined) {
     const message = `only ${first.name} provides ${group.id}`
-    return warningFinding(rule, service, message, 'set it up on another node as well')
+    return warningFinding(rule, service, message, 'run the service on another node as well')
   }
   const guest = hosts.findLast((host) => host.guest !== null)
   const nodes = new Set(hosts.map(physicalNode))
@@ -60,7 +60,7 @@ export function singlePointOfFailureWarning(lab: Lab, failure: FailureCase, grou
 }
 
 export function singleNodeWarning(node: Host): Finding {
-  const message = `${node.name} is the only node, so everything stops with it`
+  const message = `${node.name} is the only node, so everything stops if it fails`
   return warningFinding(rule, hostLabPath(node), message, 'add nodes, or keep backups on another machine')
 }
 
@@ -69,15 +69,8 @@ export function singleNetworkWarnings(network: string, groups: readonly Group[])
   if (groups.length === 0) return []
   const names = groups.map(({ id }) => id)
   const shown = names.length > 3 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ')
-  const message = `${shown} depend${names.length === 1 ? 's' : ''} only on the network "${network}"`
-  return [
-    warningFinding(
-      rule,
-      networkLabPath(network),
-      message,
-      'add a second network for them, where the service can use one',
-    ),
-  ]
+  const message = `${shown} depend${names.length === 1 ? 's' : ''} on a single network, "${network}"`
+  return [warningFinding(rule, networkLabPath(network), message, 'add a second network, if the service supports one')]
 }
 
 function physicalNode({ name, guest }: Host): string {

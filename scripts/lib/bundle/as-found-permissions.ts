@@ -12,7 +12,8 @@ export interface FilePermissions {
 /** Cannot collide with a host's folder, because no host has this name. */
 export const permissionsFileName = 'access.txt'
 
-const heading = '# Files that have another mode or owner on their hosts than the lab would give them. They keep it.\n'
+const heading =
+  '# These files keep the mode and owner that they had on their hosts, instead of those that quorate would set.\n'
 
 /** `permissions` is keyed by host and path, such as "pve1/etc/keepalived/keepalived.conf". */
 export function formatPermissionsFile(permissions: Readonly<Record<string, FilePermissions>>): string {
@@ -60,7 +61,7 @@ export function validatePermissionsFile(
   return parseLines(asFound[permissionsFileName] ?? '').flatMap(({ text, name, access }) => {
     const help = 'write MODE OWNER HOST/PATH, for example: 0644 root:root pve1/etc/dnsmasq.conf; or remove the line'
     if (access === null)
-      return [errorFinding('as-found-access', at, `"${text}" does not say a mode, an owner and a file`, help)]
+      return [errorFinding('as-found-access', at, `"${text}" is not in the form MODE OWNER HOST/PATH`, help)]
     if (Object.hasOwn(asFound, name) || written.has(name)) return []
     return [warningFinding('as-found-access', at, `no service writes "${name}"`, 'remove the line')]
   })

@@ -173,9 +173,9 @@ function asFoundWarning(service: string, names: readonly string[], all: readonly
   const overriddenNames = new Set(all.map(({ name }) => name))
   const serviceNames = names.filter((name) => overriddenNames.has(name))
   const [first = ''] = serviceNames
-  const files = serviceNames.length === 1 ? 'a file stays' : `${serviceNames.length} files stay`
-  const message = `${files} as found on the hosts, and what is written here does not change ${serviceNames.length === 1 ? 'it' : 'them'}: lab/${asFoundFolder}${first}${serviceNames.length === 1 ? '' : ', …'}`
-  const help = 'to have a file written from the lab, delete it there; "quorate diff" shows what that changes'
+  const files = serviceNames.length === 1 ? 'a file is' : `${serviceNames.length} files are`
+  const message = `${files} kept as found on the hosts, so the settings here do not affect ${serviceNames.length === 1 ? 'it' : 'them'}: lab/${asFoundFolder}${first}${serviceNames.length === 1 ? '' : ', …'}`
+  const help = 'delete a file from as-found/ to have it generated from the lab; "quorate diff" shows what that changes'
   return warningFinding('as-found', serviceLabPath(service), message, help)
 }
 
@@ -188,15 +188,20 @@ function unknownSecretErrors(name: string, text: FileContent): readonly Finding[
     (piece) => typeof piece === 'string' && piece.startsWith('<secret ') && secretPlaceholder.test(piece),
   )
   if (typeof placeholder !== 'string') return []
-  const help = 'name one that the service puts into this file: "quorate render" shows it'
+  const help = 'use a secret that the service writes to this file; "quorate render" shows which'
   return [
-    errorFinding('as-found-secret', asFoundLabPath(name), `there is no ${placeholder.slice(1, -1)} in this file`, help),
+    errorFinding(
+      'as-found-secret',
+      asFoundLabPath(name),
+      `the service does not use the ${placeholder.slice(1, -1)} in this file`,
+      help,
+    ),
   ]
 }
 
 function unusedFileWarning(name: string): Finding {
-  const help = 'remove it; files of your own belong in files/, with an entry in services/custom.yaml'
-  const message = `no service writes ${pathOnHost(name)} for ${name.slice(0, name.indexOf('/'))} alone, so this file has no effect`
+  const help = 'remove the file; custom files belong in files/, with an entry in services/custom.yaml'
+  const message = `this file has no effect, because no service writes ${pathOnHost(name)} specifically for ${name.slice(0, name.indexOf('/'))}`
   return warningFinding('as-found-unused', asFoundLabPath(name), message, help)
 }
 

@@ -146,11 +146,11 @@ function changeNotes(before: Rendering, after: Rendering, change: FileChange): r
   const old = findChangedFile(before, change)
   const next = findChangedFile(after, change)
   const isSharedFile = (next ?? old)?.file.own !== undefined
-  const sharedNotes = isSharedFile ? ['others write to this file too: only these entries come from the lab'] : []
+  const sharedNotes = isSharedFile ? ['shared file: quorate manages only these entries'] : []
   if (change.stays === true) return [staysNote]
   if (old === null || next === null) return sharedNotes
   const notes: string[] = [...sharedNotes]
-  if (old.part !== next.part) notes.push(`now written by ${next.part}, before by ${old.part}`)
+  if (old.part !== next.part) notes.push(`now written by ${next.part} instead of ${old.part}`)
   const onDisk = old.file.store === 'disk' && next.file.store === 'disk'
   if (onDisk && old.file.mode !== next.file.mode) notes.push(`mode ${old.file.mode} → ${next.file.mode}`)
   if (onDisk && old.file.owner !== next.file.owner) notes.push(`owner ${old.file.owner} → ${next.file.owner}`)
@@ -167,21 +167,21 @@ function secretNotes(before: Rendering, after: Rendering, change: FileChange): r
       const [from, to] = [before.secrets[id]?.madeOn, after.secrets[id]?.madeOn]
       if (from !== to)
         return [
-          `${secretPrefix}${id} is another key: ${to === undefined ? 'the lab has it now' : `${to} makes it by itself`}`,
+          `${secretPrefix}${id} is a different key, now ${to === undefined ? 'stored in the lab' : `generated on ${to}`}`,
         ]
       const was = before.secrets[id]?.fingerprint ?? 'unset'
       const is = after.secrets[id]?.fingerprint ?? 'unset'
       if (was === is) return []
-      if (was === 'unset') return [`${secretPrefix}${id} has a value now (not shown)`]
+      if (was === 'unset') return [`${secretPrefix}${id} is now set (value not shown)`]
       return [
         is === 'unset'
-          ? `${secretPrefix}${id} has no value any more`
+          ? `${secretPrefix}${id} is no longer set`
           : `${secretPrefix}${id} changed or was re-encrypted (value not shown)`,
       ]
     })
 }
 
-const staysNote = 'it stays on the host, which may need it'
+const staysNote = 'the file stays on the host, which may still need it'
 
 export function isKeptOnHost({ notes }: FileDiff): boolean {
   return notes.includes(staysNote)

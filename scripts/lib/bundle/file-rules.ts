@@ -44,8 +44,14 @@ export function findPathConflicts(host: string, parts: readonly PartClaims[]): r
     claimed.set(file.path, owner ?? part.id)
     if (owner === undefined) continue
     const at = file.from[0] ?? serviceLabPath(part.service)
-    const message = `${file.path} on ${host} is written twice: by ${owner} and by ${part.id}`
-    findings.push({ rule: 'path-claimed-twice', severity: 'error', at, message, help: 'let one of the two write it' })
+    const message = `${file.path} on ${host} is written by both ${owner} and ${part.id}`
+    findings.push({
+      rule: 'path-claimed-twice',
+      severity: 'error',
+      at,
+      message,
+      help: 'remove the file from one of the two',
+    })
   }
   const above = new Map<string, string | undefined>()
   for (const { file, part } of files) {
@@ -92,7 +98,7 @@ function findViolations(file: ServiceFile): readonly Violation[] {
     !legal,
     'illegal-path',
     'is not an allowed path',
-    'use an absolute path of letters, digits and . _ @ : + - / without ".", ".." and empty parts, at most 255 characters a part',
+    'use an absolute path of letters, digits and . _ @ : + - /, with no ".", ".." or empty components and at most 255 characters per component',
   )
   add(
     legal && (reservedFolders.test(file.path) || file.path === '/manifest.json'),
@@ -103,48 +109,48 @@ function findViolations(file: ServiceFile): readonly Violation[] {
   add(
     legal && (file.store === 'pmxcfs') !== file.path.startsWith('/etc/pve/'),
     'path-outside-store',
-    `is declared to be on ${file.store}`,
-    'what is below /etc/pve/ is on pmxcfs, everything else on disk',
+    `is declared as stored on ${file.store}`,
+    'use pmxcfs for files in /etc/pve/, and disk for all others',
   )
   add(
     !/^0[0-7]{3}$/.test(file.mode),
     'illegal-mode',
     () => `has the mode ${JSON.stringify(file.mode)}`,
-    'write four octal digits, e.g. "0644"; setuid and setgid are refused',
+    'write four octal digits, for example "0644"; setuid and setgid are not allowed',
   )
   add(
     !/^[a-z_][a-z0-9_-]{0,31}:[a-z_][a-z0-9_-]{0,31}$/.test(file.owner),
     'illegal-owner',
     () => `has the owner ${JSON.stringify(file.owner)}`,
-    'write user:group, e.g. "root:root"',
+    'write user:group, for example "root:root"',
   )
   const { copy } = file
   add(
     copy !== undefined && !(file.store === 'pmxcfs' && hasSerial(file) && isOnDisk(copy.path)),
     'illegal-copy',
     () => `has a copy at ${JSON.stringify(copy?.path)}`,
-    'only a file below /etc/pve/ with a number that may only rise has one, and the copy is a file on disk',
+    'only a file in /etc/pve/ with an increasing serial number can have a copy, and the copy must be on disk',
   )
   const sharingProblem = file.own === undefined ? null : sharedFileProblem(file.own, file.text)
   add(
     sharingProblem !== null,
     'unfit-among-others',
-    `is written by others too, and ${sharingProblem}`,
-    'write entries of its format only, each name once, in ASCII; secrets have files of their own',
+    `is shared with other programs, but ${sharingProblem}`,
+    "write only entries in the file's format, in ASCII and with unique names; put secrets in separate files",
   )
   const empty = file.text.every((segment) => segment === '')
-  add(empty, 'empty-file', 'is empty', 'leave the file out, or give it a content')
+  add(empty, 'empty-file', 'is empty', 'remove the file, or add content to it')
   // As-found files are exempt, because they must remain unchanged.
   add(
     !empty && file.asFound !== true && !endsWithNewline(file.text),
     'no-final-newline',
     'does not end with a newline',
-    'end its last line with a newline',
+    'add a newline at the end of the file',
   )
   add(
     file.store === 'pmxcfs' && maxFilledBytes(file.text) > maxPmxcfsBytes,
     'too-large-for-pmxcfs',
-    'is larger than 1 MiB, the most that /etc/pve allows',
+    'is larger than 1 MiB, the maximum file size in /etc/pve',
     'split it into several files',
   )
   return violations
@@ -155,16 +161,16 @@ function findViolations(file: ServiceFile): readonly Violation[] {
  */
 function sharedFileProblem(own: EntryOwnership, text: FileContent): string | null {
   if (text.some((segment) => typeof segment !== 'string'))
-    return 'contains a secret or a number that only the hosts know'
+    return 'contains a secret or a serial number that only the hosts know'
   const whole = textWithPlaceholders(text)
-  if (/[^\n\t\x20-\x7e]/.test(whole)) return 'contains a character that is not ASCII'
+  if (/[^\n\t\x20-\x7e]/.test(whole)) return 'contains a non-ASCII character'
   const format = sharedFileFormat(own)
   const pieces = format.split(whole)
   const stray = pieces.find(({ raw, entries }) => entries.length === 0 && raw.trim() !== '')
   if (stray !== undefined) return `contains ${JSON.stringify(stray.raw.trim())}, which is not an entry`
   const names = pieces.flatMap(({ entries }) => entries.map(([name]) => name))
   const duplicate = names.find((name, index) => names.indexOf(name) !== index)
-  return duplicate === undefined ? null : `names ${JSON.stringify(duplicate)} twice`
+  return duplicate === undefined ? null : `contains the entry ${JSON.stringify(duplicate)} twice`
 }
 
 function hasSerial({ text }: ManagedFile): boolean {

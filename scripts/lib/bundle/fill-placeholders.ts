@@ -44,10 +44,10 @@ function formatSerial(id: Id, serials: Readonly<Record<Id, number>>): string {
   throw new FailureError(
     {
       code: 'serial-unknown',
-      what: `the next number of "${id}" is ${serial === undefined ? 'not known' : `no whole number above 0: ${serial}`}`,
+      what: `the next serial number of "${id}" is ${serial === undefined ? 'unknown' : `not a positive integer: ${serial}`}`,
       where: `serial ${id}`,
       now: 'the file was not written',
-      next: `make sure that the hosts of "${id}" answer, then run again`,
+      next: `make sure that the hosts of "${id}" are reachable, then try again`,
     },
     4,
   )
@@ -66,9 +66,9 @@ function requireValidSecret(placeholder: SecretPlaceholder, value: string): stri
   throw new FailureError(
     {
       code: 'secret-invalid',
-      what: `the value of secret "${placeholder.secret}" ${problem}; it is not shown here`,
-      where: `secret ${placeholder.secret} (${placeholder.kind}${placeholder.half === 'whole' ? '' : `, ${placeholder.half} half`})`,
-      now: 'no file was written with it',
+      what: `the value of the secret "${placeholder.secret}" ${problem} (value not shown)`,
+      where: `secret ${placeholder.secret} (${placeholder.kind}${placeholder.half === 'whole' ? '' : `, ${placeholder.half} key`})`,
+      now: 'the secret was not written to any file',
       next: `set another value for "${placeholder.secret}" in the lab's secrets.yaml`,
     },
     1,
@@ -79,7 +79,9 @@ function requireValidSecret(placeholder: SecretPlaceholder, value: string): stri
 function secretValueProblem(placeholder: SecretPlaceholder, value: string): string | null {
   if (value === '') return 'is empty'
   if (placeholder.kind === 'rsa-key-pair')
-    return rsaPemPattern(placeholder.half).test(value) ? null : `is not PKCS#1 PEM (${placeholder.half} half)`
+    return rsaPemPattern(placeholder.half).test(value)
+      ? null
+      : `is not a ${placeholder.half === 'public' ? 'public' : 'private'} key in PKCS#1 PEM format`
   if (placeholder.kind === 'x25519-key-pair') return isX25519Key(value) ? null : 'is not 32 bytes in base64'
   if (placeholder.kind === 'certificate-and-key') return certificateProblem(value)
   if (/[\p{Cc}\p{Zl}\p{Zp}]/u.test(value)) return 'contains a newline or another control character'
@@ -89,7 +91,7 @@ function secretValueProblem(placeholder: SecretPlaceholder, value: string): stri
   if (placeholder.kind === 'text') return null
   // keepalived truncates auth_pass to 8 characters. "#" and "!" start a comment, and whitespace ends the value
   // (keepalived.conf(5)).
-  if (value.length > 8) return `has ${value.length} characters, and VRRP allows 8 at most`
+  if (value.length > 8) return `has ${value.length} characters, but VRRP allows at most 8`
   return /^[\x21-\x7e]+$/.test(value) && !/[#!"'\\${}]/.test(value)
     ? null
     : `contains a character that is not allowed in keepalived.conf (allowed: printable ASCII without space and # ! " ' \\ $ { })`
@@ -106,15 +108,15 @@ function certificateProblem(value: string): string | null {
   if (value.length > maxSecretBytes) return `has more than ${maxSecretBytes} characters`
   const [first] = value.match(certificatePattern) ?? []
   const key = value.replaceAll(certificatePattern, '')
-  if (first === undefined) return 'contains no certificate in PEM'
+  if (first === undefined) return 'contains no certificate in PEM format'
   if (!privateKeyPattern.test(key))
-    return 'contains no private key in PEM, or one with a passphrase, or other text besides the certificates'
+    return 'must contain only certificates and one private key without a passphrase, in PEM format'
   try {
     if (new X509Certificate(first).checkPrivateKey(createPrivateKey(key))) return null
   } catch {
     return 'contains a certificate or a key that cannot be read'
   }
-  return 'contains a key that does not belong to its first certificate'
+  return 'contains a key that does not match the first certificate'
 }
 
 function rsaPemPattern(half: SecretPlaceholder['half']): RegExp {

@@ -26,7 +26,7 @@ export function findHostGeneratedKey(text: FileContent): Id | null {
   if (placeholder === undefined || typeof placeholder === 'string' || 'serial' in placeholder) return null
   if (text.every((part) => part === placeholder || part === '\n')) return placeholder.secret
   throw new Error(
-    `the private half of "${placeholder.secret}", made on ${placeholder.madeOn}, is in a file with other text`,
+    `the private key of "${placeholder.secret}", generated on ${placeholder.madeOn}, is in a file with other text`,
   )
 }
 

@@ -83,7 +83,7 @@ export async function requireValidLab(
       what: `the lab has ${formatProblemCounts(errors)}`,
       where: labFolder,
       now: 'nothing was rendered or changed',
-      next: 'fix what is listed above, then run again',
+      next: 'fix the errors above, then try again',
     },
     1,
   )

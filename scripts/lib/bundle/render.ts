@@ -97,7 +97,9 @@ function settingsByHost(renderer: Renderer, lab: Lab): PerHost<Json> {
   const settings = cachedServiceSettings(lab, renderer)
   const unknownHost = Object.keys(settings).find((host) => !Object.hasOwn(lab.hosts, host))
   if (unknownHost === undefined) return settings
-  throw new Error(`the renderer "${renderer.service}" has settings for "${unknownHost}", which is no host of the lab`)
+  throw new Error(
+    `the renderer "${renderer.service}" has settings for "${unknownHost}", which is not a host of the lab`,
+  )
 }
 
 function renderHostParts(host: string, services: readonly HostService[], findings: Finding[]): readonly ServicePart[] {
@@ -128,10 +130,12 @@ function renderServiceParts(
       (id, index) => ids.indexOf(id) !== index || (id !== service && !id.startsWith(`${service}.`)),
     )
     if (wrong === undefined) return parts.map((part) => ({ ...part, service }))
-    throw new Error(`the renderer "${service}" gives the part id "${wrong}": ids are unique and start with its name`)
+    throw new Error(
+      `the renderer "${service}" returned the part ID "${wrong}", but IDs must be unique and start with the service's name`,
+    )
   } catch (error) {
     if (!(error instanceof TemplateError)) throw error
-    const help = `see what ${error.template} prints there, and the value in the lab that it comes from`
+    const help = `check that place in ${error.template}, and the lab value that it uses`
     const message = `${service} cannot be rendered for ${host}: ${error.message}`
     findings.push({ rule: 'not-renderable', severity: 'error', at: serviceLabPath(service), message, help })
     return []
@@ -205,7 +209,7 @@ function missingAddressErrors(lab: Lab, host: Host): readonly Finding[] {
   if (buildSshRoute(lab, host).addresses.length > 0) return []
   const wanted =
     host.guest === null ? `in the network "${lab.management.network}"` : `in a network of ${host.guest.node}`
-  const message = `quorate cannot reach ${host.name}: it has no address ${wanted}`
+  const message = `quorate cannot reach ${host.name}, because the host has no address ${wanted}`
   const help = `give it an address ${wanted}`
   return [{ rule: 'no-way-to-host', severity: 'error', at: hostLabPath(host, 'addresses'), message, help, onKey: true }]
 }

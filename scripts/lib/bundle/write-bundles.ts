@@ -65,7 +65,7 @@ function parseMarkerFile(text: string): readonly string[] {
 
 function refuseUnsafePaths(bundle: Bundle): void {
   if (!isHostName(bundle.host))
-    throw writeError('unsafe-path', `${JSON.stringify(bundle.host)} is not a host name`, 'the rendering')
+    throw writeError('unsafe-path', `${JSON.stringify(bundle.host)} is not a valid host name`, 'the rendered files')
   const paths = bundle.parts.flatMap((part) => part.files.map((file) => file.path))
   const illegal = paths.find((path) => !isSafeFilePath(path) || path === '/manifest.json')
   if (illegal !== undefined)
@@ -78,7 +78,7 @@ function isHostName(name: string): boolean {
 
 function writeError(code: FailureCode, what: string, where: string): FailureError {
   return new FailureError(
-    { code, what, where, now: 'nothing was written', next: 'name a new or empty folder with --out DIR' },
+    { code, what, where, now: 'nothing was written', next: 'specify a new or empty folder with --out DIR' },
     2,
   )
 }

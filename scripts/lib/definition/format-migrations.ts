@@ -37,9 +37,9 @@ function declaredFormat(value: unknown): number {
 export function formatMismatchError(lab: unknown, newest = currentLabFormat): Finding | null {
   const format = declaredFormat(lab)
   if (format === newest) return null
-  const message = `the lab's files are in format ${format}, and this version of quorate reads format ${newest}`
+  const message = `the lab's files are in format ${format}, but this version of quorate reads format ${newest}`
   const help =
-    format > newest ? 'install the version that package.json names: npm ci' : 'update the files: npx quorate upgrade'
+    format > newest ? 'install the version listed in package.json: npm ci' : 'update the files: npx quorate upgrade'
   return errorFinding('lab-format', { file: labFile, path: ['format'] }, message, help)
 }
 

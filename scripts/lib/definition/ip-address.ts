@@ -52,12 +52,12 @@ export function doSubnetsOverlap(a: string, b: string): boolean {
  */
 export function unusableAddressReason({ ip, prefix, family }: InterfaceAddress): string | null {
   const subnet = containingSubnet({ ip, prefix })
-  const itself = `is the address of the subnet ${subnet} itself`
+  const itself = `is the network address of ${subnet}`
   if (family === 6) {
     const address = toAddressObject(`${ip}/${prefix}`)
     if (address.isLoopback()) return 'is a loopback address'
     if (address.isMulticast()) return 'is a multicast address'
-    if (ip === '::') return 'is not the address of a host'
+    if (ip === '::') return 'is not a host address'
     return prefix < 127 && subnet === `${ip}/${prefix}` ? itself : null
   }
   const special = specialIpv4.find(([range]) => isIpInSubnet(ip, range))
@@ -70,7 +70,7 @@ export function unusableAddressReason({ ip, prefix, family }: InterfaceAddress):
 const specialIpv4 = [
   ['127.0.0.0/8', 'is a loopback address'],
   ['224.0.0.0/4', 'is a multicast address'],
-  ['0.0.0.0/8', 'is not the address of a host'],
+  ['0.0.0.0/8', 'is not a host address'],
   ['240.0.0.0/4', 'is reserved'],
 ] as const
 

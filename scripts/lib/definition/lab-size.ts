@@ -28,7 +28,7 @@ export function labTooLargeError(paths: readonly string[]): Finding | null {
 
 function limitError(rule: string, count: number, what: string, max: number): Finding {
   const [actual, allowed] = [count, max].map((number) => number.toLocaleString('en'))
-  const message = `the lab has ${actual} ${what}, and at most ${allowed} are allowed`
-  const help = 'make several labs of it, each with a folder of its own (--lab DIR)'
+  const message = `the lab has ${actual} ${what}, but the maximum is ${allowed}`
+  const help = 'split it into several labs, each in its own folder (--lab DIR)'
   return errorFinding(rule, { file: labFile, path: [] }, message, help)
 }

@@ -36,7 +36,7 @@ function truncateProblems(all: readonly Finding[], locate: (finding: Finding) =>
       length: 1,
       excerpt: '',
       message: `and ${rest.length.toLocaleString('en')} more in this file`,
-      help: 'fix those above first: the others may have the same cause',
+      help: 'fix the problems above first, because the others may have the same cause',
     },
   ]
 }

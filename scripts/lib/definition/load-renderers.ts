@@ -23,7 +23,7 @@ export async function loadRenderers(repoRoot: string): Promise<readonly Renderer
   const built = writeToCache(repoRoot, await bundleRegistry(repoRoot, registry))
   const { renderers } = (await importBuilt(built, registry)) as { renderers?: readonly Renderer[] }
   if (Array.isArray(renderers)) return renderers
-  throw registryError(registry, 'it exports no list named "renderers"')
+  throw registryError(registry, 'it does not export an array named "renderers"')
 }
 
 async function bundleRegistry(repoRoot: string, registry: string): Promise<Uint8Array> {
@@ -55,7 +55,7 @@ async function loadEsbuild(registry: string) {
     throw new FailureError(
       {
         code: 'renderers-unusable',
-        what: 'renderers of your own are built with esbuild, and it is not installed',
+        what: 'custom renderers require esbuild, which is not installed',
         where: registry,
         now: 'nothing was read or changed',
         next: 'npm install --save-dev esbuild',
@@ -90,10 +90,10 @@ function registryError(registry: string, reason: string, cause?: unknown): Failu
   return new FailureError(
     {
       code: 'renderers-unusable',
-      what: `the registry of renderers cannot be used: ${reason}`,
+      what: `the renderer registry cannot be loaded: ${reason}`,
       where: registry,
       now: 'nothing was rendered or changed',
-      next: 'fix the registry; docs/add-a-service.md of quorate shows one',
+      next: "fix the registry; see quorate's docs/add-a-service.md for an example",
     },
     1,
     { cause },

@@ -149,20 +149,20 @@ function unexpectedFileWarning(path: string, suggestion: string | null): Finding
     : suggestion === null
       ? misplacedFileHelp(path)
       : `did you mean ${suggestion}?`
-  const message = `quorate does not use ${path}${isOtherEnding ? ': its name does not end in .yaml' : ''}`
+  const message = `quorate ignores ${path}${isOtherEnding ? ', because the name does not end in .yaml' : ''}`
   return { rule: 'unexpected-file', severity: 'warning', at: { file: path, path: [] }, message, help }
 }
 
 function misplacedFileHelp(path: string): string {
   if (/^[^/]+\.yaml$/.test(path))
-    return 'put a node into nodes/, a guest into guests/ and a service into services/; move everything else out of the lab'
-  return 'move it out of the lab, which has only lab.yaml, networks.yaml, requirements.yaml, secrets.yaml, known_hosts, nodes/, guests/, services/, files/ and as-found/'
+    return 'put nodes in nodes/, guests in guests/ and services in services/; move everything else out of the lab'
+  return 'move it out of the lab, which may contain only lab.yaml, networks.yaml, requirements.yaml, secrets.yaml, known_hosts, nodes/, guests/, services/, files/ and as-found/'
 }
 
 function missingFileErrors(sources: readonly LabSource[]): readonly Finding[] {
   const missing = [labFile, networksFile].filter((file) => !sources.some(({ path }) => path === file))
   return missing.map((file) => {
-    const help = `write ${file}; "quorate explain ${file.replace('.yaml', '')}" shows an example`
-    return errorFinding('file-missing', { file, path: [] }, `there is no ${file}`, help)
+    const help = `create ${file}; "quorate explain ${file.replace('.yaml', '')}" shows an example`
+    return errorFinding('file-missing', { file, path: [] }, `${file} is missing`, help)
   })
 }

@@ -82,29 +82,28 @@ function decode(bytes: Uint8Array): string | null {
 }
 
 function illegalName(path: string): LabSource {
-  const message = `the file name ${JSON.stringify(sanitizeForDisplay(path))} has characters that are not allowed in a lab`
-  return unreadableSource(sanitizeForDisplay(path), 'file-name', message, 'use letters, digits and . _ @ : + - only')
+  const message = `the file name ${JSON.stringify(sanitizeForDisplay(path))} contains characters that are not allowed in a lab`
+  return unreadableSource(sanitizeForDisplay(path), 'file-name', message, 'use only letters, digits and . _ @ : + -')
 }
 
 function linkOutside(path: string): LabSource {
-  const message = `${path} is a link to nothing, or to something outside the lab's folder`
+  const message = `${path} is a symlink that is broken or points outside the lab folder`
   return unreadableSource(
     path,
     'file-link',
     message,
-    'put the file itself here, so that git has everything that is deployed',
+    'replace the symlink with the file itself, so that everything that is deployed is in git',
   )
 }
 
 function notRegularFile(path: string): LabSource {
-  const help = 'put a normal file here, or a link to a file of the lab'
-  return unreadableSource(path, 'file-kind', `${path} is neither a file nor a folder`, help)
+  const help = 'replace it with a regular file, or with a symlink to a file in the lab'
+  return unreadableSource(path, 'file-kind', `${path} is not a regular file or a folder`, help)
 }
 
 function oversizedFile(path: string, size: number): LabSource {
-  const help =
-    'quorate deploys configuration files only; bring large files to the hosts another way, for example as a package'
-  return unreadableSource(path, 'file-size', `${path} has ${size} bytes, and at most ${maxFileBytes} are allowed`, help)
+  const help = 'quorate deploys only configuration files; install large files another way, for example as a package'
+  return unreadableSource(path, 'file-size', `${path} is ${size} bytes, but the maximum is ${maxFileBytes}`, help)
 }
 
 function notUtf8File(path: string): LabSource {
@@ -134,8 +133,8 @@ function noLabError(labFolder: string): FailureError {
     now: 'nothing was read',
     next:
       near === null
-        ? 'name the folder that holds lab.yaml with --lab DIR; "quorate init DIR" makes a new lab'
-        : `there is one in ${near}: run this in ${dirname(near)}, or add --lab ${near}`,
+        ? 'specify the folder that contains lab.yaml with --lab DIR, or create a new lab with "quorate init DIR"'
+        : `there is a lab in ${near}: run this command in ${dirname(near)}, or add --lab ${near}`,
   }
   return new FailureError(failure, 2)
 }

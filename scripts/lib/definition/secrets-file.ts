@@ -73,13 +73,13 @@ export function vrrpPasswordLengthErrors(
   return passwords.toSorted().flatMap((id) => {
     const size = Object.hasOwn(sizes, id) ? sizes[id]! : 0
     if (size <= 8) return []
-    const message = `the password "${id}" has ${size} characters, and VRRP allows 8 at most`
+    const message = `the password "${id}" has ${size} characters, but VRRP allows at most 8`
     return [
       keyErrorFinding(
         'password-too-long',
         { file: secretsFileName, path: id.split('.') },
         message,
-        'set a shorter one',
+        `set a password of at most 8 characters: quorate secrets set ${id}`,
       ),
     ]
   })
@@ -114,16 +114,16 @@ function withoutMetadata(map: object): object {
 
 function plaintextError(path: Path): Finding {
   const message = `the secret "${path.join('.')}" is not encrypted`
-  const help = 'others may have read it: choose a new value, and encrypt the file with sops before you commit'
+  const help = 'treat the value as leaked: choose a new one, and encrypt the file with sops before you commit'
   return keyErrorFinding('secret-in-clear', { file: secretsFileName, path }, message, help)
 }
 
 function damagedError(path: Path): Finding {
-  const message = `the encrypted value of "${path.join('.')}" is cut off or damaged`
+  const message = `the encrypted value of "${path.join('.')}" is truncated or corrupt`
   return keyErrorFinding('secret-damaged', { file: secretsFileName, path }, message, restoreSecretsHelp)
 }
 
-export const restoreSecretsHelp = `restore the version that SOPS wrote: git log -- '*${secretsFileName}' lists them`
+export const restoreSecretsHelp = `restore a version that SOPS wrote; git log -- '*${secretsFileName}' lists the versions`
 
 function notAMapError(path: Path): Finding {
   const what = path.length === 0 ? 'the file' : `"${path.join('.')}"`
@@ -137,6 +137,6 @@ function notAMapError(path: Path): Finding {
 }
 
 function duplicateError(path: Path): Finding {
-  const message = `the secret "${path.join('.')}" is there twice, once with dots in a key`
-  return keyErrorFinding('secret-twice', { file: secretsFileName, path }, message, 'keep one of the two')
+  const message = `the secret "${path.join('.')}" is defined twice, once with a dotted key`
+  return keyErrorFinding('secret-twice', { file: secretsFileName, path }, message, 'remove one of the two')
 }

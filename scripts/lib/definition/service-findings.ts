@@ -93,10 +93,10 @@ export function uncarriedNetworkErrors(lab: Lab, renderers: readonly Renderer[])
     if (carrier === 'physical') return []
     const missing = nodesWithout(provided, name)
     if (missing.length === 0) return []
-    const message = `${carrier} does not carry the network "${name}" to ${missing.map((node) => node.name).join(', ')}`
+    const message = `${carrier} does not provide the network "${name}" on ${missing.map((node) => node.name).join(', ')}`
     const help = carriers.has(carrier)
-      ? `add "${name}" to services/${carrier}.yaml, or name another carrier`
-      : `name another carrier: ${[...carriers].join(', ')}`
+      ? `add "${name}" to services/${carrier}.yaml, or choose another carrier`
+      : `choose another carrier: ${[...carriers].join(', ')}`
     return [errorFinding('network-not-carried', networkLabPath(name, 'carrier'), message, help)]
   })
 }
@@ -117,8 +117,8 @@ export function unservedRouterWarnings({ networks, flows = [], files }: Lab): re
   const isNamed = (ip: string) => Object.values(files).some((text) => text.includes(ip) || text.includes('.router'))
   return Object.values(networks).flatMap(({ name, router }) => {
     if (router.length === 0 || vrrpNetworks.has(name) || router.some(isNamed)) return []
-    const message = `no host has ${router.join(', ')}, the address of the router of "${name}": hosts that use it as their gateway reach nothing`
-    const help = 'let a service of the lab hold the address, or remove "router:"'
+    const message = `no host serves ${router.join(', ')}, the router address of "${name}", so hosts that use it as their gateway cannot reach other networks`
+    const help = 'serve the address with a service such as keepalived, or remove "router:"'
     return [{ ...warningFinding('router-unheld', networkLabPath(name, 'router'), message, help), onKey: true }]
   })
 }

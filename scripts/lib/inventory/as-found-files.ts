@@ -125,7 +125,7 @@ function replaceSecrets(
 ): { readonly text: string } | { readonly why: string } {
   const { text, mode, owner } = found
   if (text === '') return { why: 'it is empty' }
-  if (!hasValidPermissions(found)) return { why: `a lab has no file with the mode ${mode} and the owner ${owner}` }
+  if (!hasValidPermissions(found)) return { why: `a lab does not support files with mode ${mode} and owner ${owner}` }
   const known = wanted
     .flatMap((hole) => {
       const value = typeof hole !== 'string' && 'secret' in hole ? tryResolvePlaceholder(hole, values) : null
@@ -147,10 +147,10 @@ function replaceSecrets(
   // Use a digit for each placeholder, because secret detection ignores numbers.
   const withoutSecrets = pieces.map((piece) => (typeof piece === 'string' ? piece : '0')).join('')
   if (hidden.some(({ value }) => withoutSecrets.includes(value.trim())))
-    return { why: 'it holds a secret of another file' }
+    return { why: 'it contains a secret from another file' }
   const why = sensitiveFileReason({ text: withoutSecrets, mode }, isPlain || withoutSecrets !== text)
   if (why !== null) return { why }
   return fillPlaceholders(pieces, values, {}) === text
     ? { text: textWithPlaceholders(pieces) }
-    : { why: 'its key is written in another way' }
+    : { why: 'its key is formatted differently from how quorate would write it' }
 }

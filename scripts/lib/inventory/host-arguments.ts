@@ -11,11 +11,11 @@ import { FailureError } from '../failure.ts'
  * Throws a FailureError (exit 2) for an invalid or duplicate host.
  */
 export function parseImportHosts(args: readonly string[], user: string, port: number): PerHost<SshRoute> {
-  if (!Number.isInteger(port) || port < 1 || port > 65_535) throw usageError('--port is not a number from 1 to 65535')
-  if (!/^[a-z_][a-z0-9_-]{0,31}$/.test(user)) throw usageError('--user is not a user name')
+  if (!Number.isInteger(port) || port < 1 || port > 65_535) throw usageError('--port must be a number from 1 to 65535')
+  if (!/^[a-z_][a-z0-9_-]{0,31}$/.test(user)) throw usageError('--user is not a valid user name')
   const hosts = args.map(parseHostArgument)
   const duplicate = hosts.find(({ name }, index) => hosts.findIndex((other) => other.name === name) !== index)
-  if (duplicate !== undefined) throw usageError(`"${duplicate.name}" is named twice`)
+  if (duplicate !== undefined) throw usageError(`"${duplicate.name}" is listed twice`)
   const publicHosts = hosts.filter(({ address }) => !needsJumpHost(address)).map(({ name }) => name)
   return Object.fromEntries(
     hosts.map(({ name, address }) => {
@@ -32,7 +32,7 @@ function parseHostArgument(arg: string): { readonly name: string; readonly addre
   const isAddress =
     parseIpAddress(address)?.prefix === null || /^(?![\d.]*$)[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?$/.test(address)
   if (isName && isAddress) return { name, address }
-  throw usageError(`${JSON.stringify(arg)} is not a host`)
+  throw usageError(`${JSON.stringify(arg)} is not a valid host`)
 }
 
 function needsJumpHost(address: string): boolean {
@@ -40,6 +40,6 @@ function needsJumpHost(address: string): boolean {
 }
 
 function usageError(what: string): FailureError {
-  const next = 'name each host once, as NAME=ADDRESS: pve1=198.51.100.11'
+  const next = 'list each host once as NAME=ADDRESS, for example pve1=198.51.100.11'
   return new FailureError({ code: 'usage', what, where: 'import', now: 'no host was contacted', next }, 2)
 }

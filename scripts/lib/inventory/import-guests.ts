@@ -16,18 +16,18 @@ export function importGuests(
     const remark = (message: string) => remarks.push({ at, message })
     // The name is used as a file name.
     if (!/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)) {
-      remark(`the guest ${vmid} was left out: no host of a lab can have its name`)
+      remark(`the guest ${vmid} was not imported, because its name is not a valid host name`)
       continue
     }
     const guest = `the guest "${name}" (${vmid})`
     const { addresses, skipped } = guestAttachments(fact, networks)
     const guestSkipReason = skipReason(fact, nodes, guests.get(name), Object.keys(addresses).length)
     if (guestSkipReason !== null) {
-      remark(`${guest} was left out: ${guestSkipReason}`)
+      remark(`${guest} was not imported, because ${guestSkipReason}`)
       continue
     }
-    for (const [nic, reason] of skipped) remark(`${nic} of ${guest} was left out: ${reason}`)
-    if (whyNoCreate !== undefined) remark(`${guest} has no "create": ${whyNoCreate}`)
+    for (const [nic, reason] of skipped) remark(`${nic} of ${guest} was not imported, because ${reason}`)
+    if (whyNoCreate !== undefined) remark(`${guest} was imported without "create", because ${whyNoCreate}`)
     const keys = { type, vmid, node, ...(create === undefined ? {} : { create }) }
     const memory = memoryMiB === undefined ? {} : { memoryMiB }
     const host = { name, kind: 'guest', title: name, platform: 'debian', id: null, tags: [] } as const
@@ -43,10 +43,10 @@ function skipReason(
   attachments: number,
 ): string | null {
   if (isTemplate === true) return 'it is a template'
-  if (!nodes.includes(node)) return `it is on "${node}", which was not named`
+  if (!nodes.includes(node)) return `it is on "${node}", which is not among the imported hosts`
   if (nodes.includes(name)) return 'a node has the same name'
   if (sameName !== undefined) return `the guest ${sameName.guest?.vmid} has the same name`
-  return attachments === 0 ? 'it has no fixed address in a network of the lab' : null
+  return attachments === 0 ? 'it has no static address in any network of the lab' : null
 }
 
 interface GuestAttachments {
@@ -63,8 +63,8 @@ function guestAttachments({ feet: nics }: FactOfKind<'guest'>, networks: Lab['ne
     const parsed = written.flatMap(parseCidrAddress)
     const nic = written.length === 0 ? `the NIC on ${bridge}` : `the address ${written.join(', ')} on ${bridge}`
     if (tag !== undefined) skipped.push([nic, `it is in VLAN ${tag}`])
-    else if (network === undefined) skipped.push([nic, 'no network of the lab has this bridge'])
-    else if (parsed.length === 0) skipped.push([nic, 'it has no fixed address'])
+    else if (network === undefined) skipped.push([nic, 'no network of the lab uses this bridge'])
+    else if (parsed.length === 0) skipped.push([nic, 'it has no static address'])
     else if (Object.hasOwn(addresses, network)) skipped.push([nic, `the guest already has a NIC in "${network}"`])
     else addresses[network] = { network, addresses: parsed, gateways, port: null, line: null }
   }

@@ -122,7 +122,7 @@ export function buildImportResult(
             ...found.left,
           ],
     remarks: allRemarks.map((remark) =>
-      isFound(remark.at) ? { ...remark, message: `${remark.message}: the file stays as it was found` } : remark,
+      isFound(remark.at) ? { ...remark, message: `${remark.message}; the file is kept as found` } : remark,
     ),
     disagreements: [
       ...merged.disagreements,
@@ -150,7 +150,7 @@ function dropConflictingCreateKeys(
     if (file === undefined || guest?.create === undefined) continue
     lab = removeGuestCreateKey(lab, name)
     const changes = file.changes?.join(' ').replaceAll('card/', 'NIC on ') ?? ''
-    const message = `the guest "${name}" (${guest.vmid}) has no "create": a deployment would change it (${changes})`
+    const message = `the guest "${name}" (${guest.vmid}) was imported without "create", because a deployment would otherwise change the guest (${changes})`
     remarks.push({ at: { host: file.host, path: file.path, line: 0 }, message })
   }
   return { ...draft, lab }
@@ -184,7 +184,7 @@ function removalRemark(
   readers: readonly ServiceImportReader[],
 ): ImportRemark {
   const paths = readers.filter(({ of }) => service === null || of === service).flatMap(({ reader }) => reader.paths)
-  return { at: locateErrorSource(message, hosts, { paths }), message: `${what} is not in the lab: ${message}` }
+  return { at: locateErrorSource(message, hosts, { paths }), message: `${what} was not imported: ${message}` }
 }
 
 /** The guests' configuration files on the nodes. The lab represents them by its guest files. */
@@ -196,6 +196,6 @@ function guestConfigPaths(facts: readonly ImportFact[]): ReadonlySet<string> {
 function secretConflicts({ id, value, at }: ImportedSecret, all: readonly ImportedSecret[]): readonly ImportConflict[] {
   const others = all.filter((secret) => secret.id === id && secret.value !== value)
   if (others.length === 0) return []
-  const places = [{ at, says: 'a value' }, ...others.map((other) => ({ at: other.at, says: 'another value' }))]
+  const places = [{ at, says: 'a value' }, ...others.map((other) => ({ at: other.at, says: 'a different value' }))]
   return [{ what: `the secret "${id}"`, places }]
 }

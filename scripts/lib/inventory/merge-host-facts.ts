@@ -191,13 +191,13 @@ function assignNodeIds(
   for (const { name, at, host } of resolved) {
     if (host !== undefined || unknownNames.has(name)) continue
     unknownNames.add(name)
-    const message = `"${name}" is a node of the cluster and was not named, so the lab lacks it`
+    const message = `the cluster node "${name}" was not imported, because it was not listed on the command line`
     remarks.push({ at, message })
   }
   const ids: Record<string, number> = {}
   for (const name of names) {
     const claims = resolved.filter(({ host }) => host === name).map(({ at, id }) => ({ at, value: id }))
-    const id = reconcileObservedValues(`the number of the node "${name}"`, claims, disagreements)
+    const id = reconcileObservedValues(`the node ID of "${name}"`, claims, disagreements)
     if (id !== undefined && !Object.values(ids).includes(id)) ids[name] = id
   }
   for (const name of names) ids[name] ??= Math.max(0, ...Object.values(ids), ...facts.map(({ id }) => id)) + 1

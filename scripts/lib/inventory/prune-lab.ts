@@ -13,7 +13,7 @@ export function pruneLabForError(lab: Lab, { at: { file, path } }: Finding): Pru
   const [, kind, name = ''] = /^(node|guest)s\/(.+)\.yaml$/.exec(file) ?? []
   const guest = lab.hosts[name]?.guest
   if (kind === 'guest' && first === 'create' && guest?.create !== undefined)
-    return { lab: removeGuestCreateKey(lab, name), what: `how "${name}" is made` }
+    return { lab: removeGuestCreateKey(lab, name), what: `the "create" section of "${name}"` }
   if (kind === 'guest') {
     const { [name]: _, ...hosts } = lab.hosts
     return Object.hasOwn(lab.hosts, name) ? { lab: { ...lab, hosts }, what: `the guest "${name}"` } : null
@@ -58,7 +58,7 @@ function pruneNetworkSetting(lab: Lab, network: Network | undefined, key = '', n
   if (key === 'router' && network.router.length > 0) return update({ router: [] }, `the router of "${network.name}"`)
   if (key === 'virtual') {
     const { [name]: removed, ...others } = network.virtual ?? {}
-    if (removed !== undefined) return update({ virtual: others }, `the virtual address "${name}"`)
+    if (removed !== undefined) return update({ virtual: others }, `the virtual IP "${name}"`)
   }
   if (key === 'mtu' && network.mtu !== null) return update({ mtu: null }, `the MTU of "${network.name}"`)
   if (network.name === lab.management.network) return null

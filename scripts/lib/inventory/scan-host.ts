@@ -27,7 +27,7 @@ export async function scanHostFiles(
 ): Promise<ScannedHost> {
   const wanted = [...new Set(patterns)].toSorted()
   const invalid = wanted.find((pattern) => !/^(\/[A-Za-z0-9._@:+*-]+)+$/.test(pattern) || pattern.includes('/..'))
-  if (invalid !== undefined) throw new Error(`${JSON.stringify(invalid)} is no pattern of a path`)
+  if (invalid !== undefined) throw new Error(`${JSON.stringify(invalid)} is not a valid path pattern`)
   const input = [...wanted.map((pattern) => ['path', pattern]), ...needs.map((path) => ['needs', path])]
   const request = `${script.text}\n${formatScriptCall('read', [], input)}`
   const { stdout, exit } = await remote.exec(rootShellCommand(remote.entry), request, 60_000)
@@ -50,13 +50,13 @@ function parseRecords(name: string, records: readonly (readonly string[])[]): Sc
   const files: Record<string, RunningHostFile> = {}
   const unread = recordsOfKind('unread').map(([, path, why = '']) => ({
     path: decodeBase64Text(path),
-    why: unreadReasons[why] ?? 'is not known',
+    why: unreadReasons[why] ?? 'it could not be read',
   }))
   for (const [, path = '', mode = '', owner = '', base64 = ''] of recordsOfKind('file')) {
     const bytes = Buffer.from(base64 === '-' ? '' : base64, 'base64')
     if (packaged.has(`${path} ${createHash('md5').update(bytes).digest('hex')}`)) continue
     const content = decodeText(bytes)
-    if (content === null) unread.push({ path, why: 'it is not text' })
+    if (content === null) unread.push({ path, why: 'it is not a text file' })
     else files[path] = { mode: mode.padStart(4, '0'), owner, text: content }
   }
   return {
@@ -72,10 +72,10 @@ function parseRecords(name: string, records: readonly (readonly string[])[]): Sc
 }
 
 const unreadReasons: Readonly<Record<string, string>> = {
-  name: 'its name has characters that are not allowed in a lab',
-  link: 'it is a link: something else writes the file',
-  size: 'it is too large for configuration',
-  denied: 'this user may not read it',
+  name: 'its name contains characters that are not allowed in a lab',
+  link: 'it is a symlink to a file that another program manages',
+  size: 'it is too large for a configuration file',
+  denied: 'the SSH user is not allowed to read it',
 }
 
 function decodeText(bytes: Uint8Array): string | null {
@@ -91,10 +91,10 @@ function incompleteResponseError(host: string, exit: number | null): FailureErro
   return new FailureError(
     {
       code: 'malformed-reply',
-      what: `the answer of ${host} is incomplete or cannot be understood (exit ${exit ?? 'by a signal'})`,
+      what: `the response from ${host} is incomplete or malformed (${exit === null ? 'killed by a signal' : `exit ${exit}`})`,
       where: host,
-      now: 'nothing was changed on it, and nothing was written here',
-      next: 'run again; the user has to be able to run sh, stat and base64 there',
+      now: 'nothing was changed on the host, and nothing was written locally',
+      next: 'make sure that the SSH user can run sh, stat and base64 on the host, then try again',
     },
     4,
   )

@@ -27,7 +27,7 @@ export async function writeNewLabFolder(folder: string, sources: readonly LabSou
     const pinned = await readFile(join(folder, knownHostsName), 'utf8').catch(() => null)
     const kept = pinned === null ? [] : [{ path: knownHostsName, text: pinned }]
     const illegal = sources.find(({ path }) => !isSafeFilePath(`/${path}`))
-    if (illegal !== undefined) throw new Error(`${JSON.stringify(illegal.path)} is no path below a lab's folder`)
+    if (illegal !== undefined) throw new Error(`${JSON.stringify(illegal.path)} is not a path inside the lab folder`)
     for (const { path, text } of [
       ...sources.filter((source) => pinned === null || source.path !== knownHostsName),
       ...kept,
@@ -49,11 +49,11 @@ export async function writeNewLabFolder(folder: string, sources: readonly LabSou
 }
 
 function folderInUseError(folder: string, reason: string): FailureError {
-  const next = 'name a folder that is empty or not there yet with --out DIR'
+  const next = 'specify a new or empty folder with --out DIR'
   return new FailureError(
     {
       code: 'file-unwritable',
-      what: `the lab cannot be written to ${folder}: ${reason}`,
+      what: `the lab cannot be written to ${folder}, because ${reason}`,
       where: folder,
       now: 'nothing was written',
       next,

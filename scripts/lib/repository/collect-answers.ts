@@ -91,7 +91,7 @@ async function promptUntilValid(
   }
 }
 
-const noNodeMessage = '  a lab has at least one node\n'
+const noNodeMessage = '  a lab needs at least one node\n'
 
 /** Returns the updated answers or, if `text` is invalid, the unchanged answers and the reason. */
 function tryAnswer(answers: InitAnswers, text: string, applyAnswer: ApplyAnswer): [InitAnswers, reason: string] {
@@ -106,10 +106,10 @@ function tryAnswer(answers: InitAnswers, text: string, applyAnswer: ApplyAnswer)
 const noTerminalError = new FailureError(
   {
     code: 'usage',
-    what: 'no node was named, and there is no terminal to ask on',
+    what: 'no node was specified, and there is no terminal to prompt for one',
     where: '--node',
     now: 'nothing was written',
-    next: 'name each: --node pve1=198.51.100.11/24 --node pve2=…; "quorate init --help" lists the other options',
+    next: 'specify each node: --node pve1=198.51.100.11/24 --node pve2=…; "quorate init --help" lists the other options',
   },
   2,
 )

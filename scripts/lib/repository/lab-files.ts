@@ -56,7 +56,7 @@ const installerBridges = new Map([['proxmox', 'vmbr0']])
 
 function baseFiles({ name, domain, platform }: InitAnswers): Files<object> {
   const bridge = installerBridges.get(platform)
-  const network = { title: 'Where the nodes are reached', carrier: 'physical', ...(bridge && { bridge }) }
+  const network = { title: 'Management network', carrier: 'physical', ...(bridge && { bridge }) }
   return {
     [labFile]: {
       name,
@@ -109,14 +109,14 @@ function addVpn(
   renderers: readonly Renderer[],
 ): Files<object> {
   const carrier = renderers.find(({ carrying }) => carrying !== undefined)
-  if (carrier?.carrying === undefined) throw new Error('no service of the registry carries a network')
+  if (carrier?.carrying === undefined) throw new Error('no service in the registry provides a VPN')
   const clusterCarrier = renderers.find(({ service }) => service === answers.carrier) ?? carrier
   const file = ({ service, carrying }: Renderer, [first, ...others]: readonly string[]) =>
     first === undefined
       ? {}
       : { [`services/${service}.yaml`]: carrying?.(first, management, others, hasDetours(answers)) as object }
   // The lower MTU leaves room for the VPN's encapsulation overhead on the internet.
-  const network = { title: 'The nodes among themselves', carrier: clusterCarrier.service, subnets: [subnet], mtu: 1400 }
+  const network = { title: 'Cluster network', carrier: clusterCarrier.service, subnets: [subnet], mtu: 1400 }
   const { guests } = answers
   const more = guests === null ? {} : { [guestNetwork]: guestNetworkDefinition(carrier.service, guests) }
   return {
@@ -128,7 +128,7 @@ function addVpn(
 }
 
 function guestNetworkDefinition(carrier: string, subnet: string) {
-  const title = 'Guests, and what they use'
+  const title = 'Guest network'
   return { title, carrier, subnets: [subnet], bridge: 'vmbr1', mtu: 1400, router: routerAddress(subnet) }
 }
 
@@ -162,8 +162,8 @@ const exampleGuest = 'guests/wiki.yaml'
 function guestExample(node: string, subnet: string): string {
   const { first } = usableHostRange(subnet)
   return `# yaml-language-server: $schema=${relativeSchemaPath(exampleGuest)}#/$defs/guest
-# A container that the next deployment makes, with its network card on vmbr1. The file's name is the guest's name.
-# To use it, remove "# " from the lines below, then run: npx quorate check
+# An example container with a NIC on vmbr1. The file name is the guest's name.
+# To have the next deployment create it, uncomment the settings below, then run: npx quorate check
 #
 # title: The wiki
 # type: lxc
@@ -173,8 +173,8 @@ function guestExample(node: string, subnet: string): string {
 #   ${guestNetwork}: ${ipFromBigInt(4, first + 19n)}
 # create: {}
 #
-# Next: lab/services/haproxy.yaml brings visitors to it, lab/services/dnsmasq.yaml gives guests names and addresses.
-# "npx quorate explain haproxy" shows an example of each.
+# Next: lab/services/haproxy.yaml forwards traffic to guests, and lab/services/dnsmasq.yaml provides DNS and DHCP.
+# For examples, run "npx quorate explain haproxy" and "npx quorate explain dnsmasq".
 `
 }
 
@@ -187,7 +187,7 @@ function clusterFile(answers: InitAnswers, renderers: readonly Renderer[]): File
   const networks = [...(vpn === null ? [] : [clusterNetwork]), ...(haveSameAddressFamily(nodes) ? [management] : [])]
   if (nodes.length + (witness === null ? 0 : 1) < 3 || networks.length === 0) return {}
   const cluster = renderers.find(({ clustering }) => clustering !== undefined)
-  if (cluster?.clustering === undefined) throw new Error('no service of the registry makes a cluster of the nodes')
+  if (cluster?.clustering === undefined) throw new Error('no service in the registry creates a cluster')
   const vote = witness === null ? null : { host: witness, network: management }
   return {
     [`services/${cluster.service}.yaml`]: cluster.clustering(name, networks, vote, hasDetours(answers)) as object,

@@ -27,7 +27,7 @@ export async function packQuorateTarball(): Promise<Readonly<Record<string, Uint
     return { [file]: await readFile(join(folder, file)) }
   } catch (error) {
     const { stderr = '', message } = error as Error & { readonly stderr?: string }
-    const what = `quorate cannot be packed for the new repository: ${stderr.trim() || message}`
+    const what = `quorate cannot be packaged for the new repository: ${stderr.trim() || message}`
     const next = 'check that "npm --version" works; in a checkout of quorate, run npm ci'
     throw new FailureError({ code: 'pack-failed', what, where: packageRoot, now: 'nothing was written', next }, 2, {
       cause: error,

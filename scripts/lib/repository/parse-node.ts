@@ -11,17 +11,18 @@ import { invalidAnswerError } from './invalid-answer.ts'
  */
 export function parseNodeArgument(text: string, others: readonly InitNode[]): InitNode {
   const [name = '', list, ...more] = text.split('=').map((part) => part.trim())
-  if (list === undefined || more.length > 0) throw invalidAnswerError(`"${text}" is not a node`, 'node', example)
+  if (list === undefined || more.length > 0)
+    throw invalidAnswerError(`"${text}" is not in the form NAME=ADDRESS/PREFIX`, 'node', example)
   const { pattern, description } = base.$defs['base.hostName']
   if (!new RegExp(pattern, 'u').test(name)) {
-    throw invalidAnswerError(`"${name}" cannot be the name of a host`, 'node', description.replace(/\.$/, ''))
+    throw invalidAnswerError(`"${name}" is not a valid host name`, 'node', description.replace(/\.$/, ''))
   }
   if (others.some((other) => other.name === name)) {
-    throw invalidAnswerError(`there are two nodes "${name}"`, 'node', 'give each a name of its own')
+    throw invalidAnswerError(`two nodes are named "${name}"`, 'node', 'give each node a unique name')
   }
   const parts = list.split(',').map((part) => part.trim())
   const addresses = parts.filter((part) => part.includes('/'))
-  if (addresses.length === 0) throw invalidAnswerError(`"${text}" has no address with its prefix`, 'node', example)
+  if (addresses.length === 0) throw invalidAnswerError(`"${text}" has no address with a prefix length`, 'node', example)
   const gateways = parts.filter((part) => !part.includes('/'))
   if (gateways.length > 0) return { name, addresses, gateways }
   const defaults = addresses.flatMap(defaultGateway)
@@ -30,7 +31,7 @@ export function parseNodeArgument(text: string, others: readonly InitNode[]): In
   )
   if (withoutGateway === undefined) return { name, addresses, gateways: defaults }
   throw invalidAnswerError(
-    `the gateway of ${withoutGateway} is missing`,
+    `the gateway for ${withoutGateway} is missing`,
     'node',
     `add it after a comma: ${name}=${list},GATEWAY`,
   )
@@ -46,7 +47,8 @@ function isSameFamily(a: string, b: string): boolean {
   return a.includes(':') === b.includes(':')
 }
 
-const example = 'write NAME=ADDRESS/PREFIX, and the gateway after a comma: pve1=198.51.100.11/24,198.51.100.1'
+const example =
+  'write NAME=ADDRESS/PREFIX, optionally followed by a comma and the gateway: pve1=198.51.100.11/24,198.51.100.1'
 
 function defaultGateway(text: string): readonly string[] {
   const address = parseIpAddress(text)

@@ -40,32 +40,32 @@ export const baseInitQuestions: readonly InitQuestion[] = [
   },
   {
     option: 'domain',
-    text: 'domain for the names of its hosts',
+    text: 'DNS domain of the hosts',
     // .internal is reserved, so it never collides with a public domain.
     defaultAnswer: ({ name }) => `${name}.internal`,
     applyAnswer: (answers, domain) => ({ ...answers, domain }),
   },
   {
     option: 'platform',
-    text: 'what the nodes run: proxmox or debian',
+    text: 'operating system of the nodes: proxmox or debian',
     defaultAnswer: () => 'proxmox',
     applyAnswer: (answers, platform) => ({ ...answers, platform }),
   },
   {
     option: 'port',
-    text: 'network interface of the nodes, as "ip link" shows it there',
+    text: 'network interface of the nodes, as shown by "ip link"',
     defaultAnswer: () => 'eno1',
     applyAnswer: (answers, port) => ({ ...answers, port }),
   },
   {
     option: 'node',
-    text: 'a node, for example pve1=198.51.100.11/24 (Enter: no more)',
+    text: 'add a node, for example pve1=198.51.100.11/24 (press Enter when done)',
     defaultAnswer: () => null,
     applyAnswer: (answers, line) => ({ ...answers, nodes: [...answers.nodes, parseNodeArgument(line, answers.nodes)] }),
   },
   {
     option: 'vpn',
-    text: 'subnet of a new VPN between the nodes, or "none" if they have a VPN already',
+    text: 'subnet for a new VPN between the nodes, or "none" if they already have a VPN',
     defaultAnswer: ({ nodes }) => (nodes.length < 2 ? null : findFreeSubnet(nodes)),
     applyAnswer: (answers, subnet) => ({
       ...answers,
@@ -74,7 +74,7 @@ export const baseInitQuestions: readonly InitQuestion[] = [
   },
   {
     option: 'guests',
-    text: 'subnet of a network for guests that the nodes share, or "none"',
+    text: 'subnet for a guest network that spans all nodes, or "none"',
     defaultAnswer: ({ nodes, vpn }) => (vpn === null ? null : findFreeSubnet(nodes, [vpn])),
     applyAnswer: (answers, subnet) => ({
       ...answers,
@@ -83,7 +83,7 @@ export const baseInitQuestions: readonly InitQuestion[] = [
   },
   {
     option: 'recipients',
-    text: 'public age keys of the people who may read the secrets, separated by commas, or "none" for now',
+    text: 'public age keys of the people who may decrypt the secrets, separated by commas, or "none" to add them later',
     defaultAnswer: () => 'none',
     applyAnswer: (answers, keys) => ({
       ...answers,
@@ -92,7 +92,7 @@ export const baseInitQuestions: readonly InitQuestion[] = [
   },
   {
     option: 'witness',
-    text: 'address of a machine elsewhere that adds one vote to an even number of nodes, or "none": two nodes then form no cluster, because neither could run without the other',
+    text: 'address of an external quorum device, which adds one vote to an even number of nodes, or "none" (without one, two nodes are not clustered, because neither would have quorum alone)',
     defaultAnswer: ({ nodes }) => (hasEvenCount(nodes) ? 'none' : null),
     applyAnswer: (answers, address) => ({
       ...answers,
@@ -101,13 +101,17 @@ export const baseInitQuestions: readonly InitQuestion[] = [
   },
   {
     option: 'repository',
-    text: 'package repository of Proxmox VE: no-subscription, enterprise (needs a subscription), or "none" to leave it as it is',
+    text: 'Proxmox VE package repository: no-subscription, enterprise (needs a subscription), or "none" to keep the current one',
     defaultAnswer: (answers) => (hasRepositories(answers) ? 'none' : null),
     isOptional: true,
     applyAnswer(answers, repository) {
       if (repository === 'none') return answers
       if (!hasRepositories(answers))
-        throw invalidAnswerError('only Proxmox VE has these repositories', 'repository', 'leave it out')
+        throw invalidAnswerError(
+          'these repositories are only available for Proxmox VE',
+          'repository',
+          'omit --repository',
+        )
       return { ...answers, repository }
     },
   },
@@ -124,31 +128,31 @@ function hasEvenCount({ length }: readonly unknown[]): boolean {
 /** The lab's validation checks that the address is valid and not used by another host. */
 function parseWitness(address: string, { nodes }: InitAnswers): string {
   if (hasEvenCount(nodes)) return address
-  const what = `a witness is for an even number of nodes, and there ${nodes.length === 1 ? 'is 1' : `are ${nodes.length}`}`
-  throw invalidAnswerError(what, 'witness', 'leave it out')
+  const what = `a quorum device needs an even number of nodes, but there ${nodes.length === 1 ? 'is 1' : `are ${nodes.length}`}`
+  throw invalidAnswerError(what, 'witness', 'omit --witness')
 }
 
 /** The guest network is also a VPN, and needs one address for its router in addition to the nodes'. */
 function parseGuestSubnet(text: string, { nodes, vpn }: InitAnswers): string {
   if (vpn === null)
     throw invalidAnswerError(
-      'a network for guests goes through the VPN between the nodes, and there is none',
+      'a guest network needs a VPN between the nodes, but the lab has none',
       'guests',
-      'leave it out',
+      'omit --guests',
     )
   if (parseIpAddress(text)?.family === 6)
-    throw invalidAnswerError(`${text} is not an IPv4 subnet`, 'guests', 'write one, as in 10.1.0.0/24')
+    throw invalidAnswerError(`${text} is not an IPv4 subnet`, 'guests', 'write an IPv4 subnet, for example 10.1.0.0/24')
   return parseSubnet(text, nodes.length + 1, 'guests')
 }
 
 function parseSubnet(text: string, nodes: number, option = 'vpn'): string {
-  const next = 'write a subnet in CIDR form, as in 10.0.0.0/24, or "none"'
+  const next = 'write a subnet in CIDR notation, for example 10.0.0.0/24, or "none"'
   if (typeof parseIpAddress(text)?.prefix !== 'number')
-    throw invalidAnswerError(`"${text}" is not a subnet`, option, next)
+    throw invalidAnswerError(`"${text}" is not a valid subnet`, option, next)
   const { first, last } = usableHostRange(text)
   if (last - first + 1n < nodes)
     throw invalidAnswerError(
-      `${text} has no room for ${nodes} ${option === 'vpn' ? 'nodes' : 'addresses'}`,
+      `${text} is too small for ${nodes} ${option === 'vpn' ? 'nodes' : 'addresses'}`,
       option,
       next,
     )
@@ -164,7 +168,7 @@ function parseRecipient(text: string): string {
   throw invalidAnswerError(
     `${shown} is not a public age key`,
     'recipients',
-    'age-keygen prints it: it begins with "age1"',
+    'use the public key that age-keygen prints, which starts with "age1"',
   )
 }
 
@@ -172,12 +176,13 @@ function parseRecipient(text: string): string {
 export function listInitQuestions(carriers: readonly string[]): readonly InitQuestion[] {
   const carrier: InitQuestion = {
     option: 'carrier',
-    text: `what carries that VPN: ${carriers.join(' or ')}`,
+    text: `VPN software: ${carriers.join(' or ')}`,
     defaultAnswer: ({ vpn }) => (vpn === null ? null : (carriers[0] ?? null)),
     applyAnswer(answers, name) {
-      if (answers.vpn === null) throw invalidAnswerError('there is no new VPN to carry', 'carrier', 'leave it out')
+      if (answers.vpn === null)
+        throw invalidAnswerError('a carrier was specified, but no new VPN is being set up', 'carrier', 'omit --carrier')
       if (!carriers.includes(name))
-        throw invalidAnswerError(`"${name}" carries no VPN`, 'carrier', `name ${carriers.join(' or ')}`)
+        throw invalidAnswerError(`"${name}" is not a supported VPN`, 'carrier', `use ${carriers.join(' or ')}`)
       return name === carriers[0] ? answers : { ...answers, carrier: name }
     },
   }

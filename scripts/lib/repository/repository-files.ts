@@ -62,7 +62,7 @@ function json(value: object): string {
 function sopsRules(recipients: readonly string[]): string {
   // Comma-separated, because older versions of SOPS do not accept a list.
   const rule = { path_regex: String.raw`lab/secrets\.yaml$`, age: recipients.join(',') }
-  return `# Who may read the lab's secrets: public age keys, separated by commas.\n${formatYaml({ creation_rules: [rule] })}`
+  return `# The public age keys that can decrypt the lab's secrets, separated by commas.\n${formatYaml({ creation_rules: [rule] })}`
 }
 
 /** Dependabot finds the actions used in workflows by itself, but other folders must be listed. */

@@ -88,14 +88,14 @@ async function readIfExists(file: string): Promise<string | null> {
 }
 
 function formatTooNewError(where: string, { from, to }: Pick<LabMigrationResult, 'from' | 'to'>): FailureError {
-  const what = `the lab's files are in format ${from}, and this version of quorate knows formats up to ${to}`
-  const next = 'install the version that package.json names: npm ci'
+  const what = `the lab's files are in format ${from}, but this version of quorate supports only formats up to ${to}`
+  const next = 'install the version listed in package.json: npm ci'
   return new FailureError({ code: 'lab-format-newer', what, where, now: 'nothing was written', next }, 2)
 }
 
 function unreadableFilesError(where: string, unread: readonly string[]): FailureError {
-  const what = `${unread.join(', ')} cannot be read, and would stay in the old format`
-  const next = 'fix what "npx quorate check" of the older version reports, then run this again'
+  const what = `${unread.join(', ')} cannot be read, and so cannot be converted to the new format`
+  const next = 'run "npx quorate check" with the older version, fix the errors, then try again'
   return new FailureError({ code: 'lab-invalid', what, where, now: 'nothing was written', next }, 1)
 }
 
@@ -110,10 +110,10 @@ async function requireCommitted(repoRoot: string, all: readonly string[]): Promi
   throw new FailureError(
     {
       code: 'uncommitted-changes',
-      what: `${first}${others} would be changed, and git does not have the present version`,
+      what: `the upgrade would overwrite uncommitted changes in ${first}${others}`,
       where: repoRoot,
       now: 'nothing was written',
-      next: 'commit first: then "git diff" shows what the upgrade changed, and "git restore" undoes it',
+      next: 'commit first, so that you can review the upgrade with "git diff" and undo it with "git restore"',
     },
     2,
   )

@@ -47,14 +47,14 @@ export function findScheduleProblems(window: string | undefined, workflow: strin
   const at = { file: labFile, path: ['upkeep', 'window'] }
   const { minutes } = parseMaintenanceWindow(window)
   if (minutes < 60) {
-    const message = `the window is ${minutes} minutes long, and a scheduled run can start later than that`
-    return [warningFinding('window-too-short', at, message, 'make it at least an hour long')]
+    const message = `the window is only ${minutes} minutes long, so a delayed scheduled run can miss it`
+    return [warningFinding('window-too-short', at, message, 'make the window at least an hour long')]
   }
   if (workflow === null) return []
   const crons = [...workflow.matchAll(/^ *- cron: *['"]?([^'"#\n]+)/gm)].map(([, cron = '']) => cron.trim())
   if (crons.some((cron) => cron !== reportCron && startsInWindow(cron, window))) return []
-  const message = `no scheduled run of ${upkeepWorkflowPath} starts in ${window}, so nothing is updated unattended`
-  return [warningFinding('window-not-scheduled', at, message, 'commit, and run  npx quorate upgrade')]
+  const message = `no scheduled run of ${upkeepWorkflowPath} starts within ${window}, so unattended updates never run`
+  return [warningFinding('window-not-scheduled', at, message, 'commit, then run  npx quorate upgrade')]
 }
 
 /** A schedule with ranges or steps was written by hand, and is trusted. */

@@ -20,7 +20,7 @@ export async function requireEmptyRepoFolder(folder: string): Promise<void> {
     'folder-not-empty',
     what,
     folder,
-    'name a new or empty folder; you can move your own files into it afterwards',
+    'specify a new or empty folder; you can move your own files into it afterwards',
   )
 }
 
@@ -49,7 +49,7 @@ export async function writeRepository(
     }
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error)
-    const next = 'name a folder that can be created: its parent has to be writable'
+    const next = 'specify a folder whose parent folder is writable'
     throw writeError('file-unwritable', `the repository cannot be written: ${reason}`, folder, next, error)
   }
 }
@@ -90,7 +90,7 @@ async function listFolder(folder: string): Promise<readonly string[] | null> {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT') return null
-    const next = 'name a new or empty folder'
+    const next = 'specify a new or empty folder'
     throw writeError('file-unwritable', `${folder} cannot be used: ${(error as Error).message}`, folder, next, error)
   }
 }

@@ -211,7 +211,7 @@ function unknownTransitionRefusal(draft: DraftStep): PlanRefusal {
     draft.part,
     host,
     why,
-    'deploy the unchanged definition with the older version, or make the change by hand',
+    'deploy the unchanged lab with the older version of quorate, or make the change manually',
   )
 }
 

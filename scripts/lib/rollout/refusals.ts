@@ -25,14 +25,14 @@ export function outageRefusal(
     service: draft.service,
     part: draft.part,
     host,
-    why: `${verb} ${draft.part} on ${describeHosts(draft)} takes ${margin.group} from ${margin.before} to ${margin.during} of ${total} ${unit} (needs ${margin.needs})`,
+    why: `${verb} ${draft.part} on ${describeHosts(draft)} reduces ${margin.group} from ${margin.before} to ${margin.during} of ${total} ${unit} (needs ${margin.needs})`,
     // Adding a member does not help a lockstep change, because it would change with the others.
     waysOut:
       draft.move === null
         ? [...waysOut, `give ${margin.group} one more ${singular} that does not depend on ${host}`, accepted]
         : [
             ...(isCarried && margin.kind === 'quorum' ? [secondNetworkHint(margin.group)] : []),
-            `${accepted}  (${draft.maxSeconds} s at most)`,
+            `${accepted}  (up to ${draft.maxSeconds} s)`,
           ],
   }
 }
@@ -50,13 +50,13 @@ export function danglingAddressRefusal(
     service: draft.service,
     part: draft.part,
     host: draft.writes[0]?.host ?? '',
-    why: `without ${group} no host has ${which}, and files of the lab still name ${it} (${referencedBy.slice(0, 2).join('; ')}${others})`,
+    why: `without ${group}, no host has ${which}, but files in the lab still refer to ${it} (${referencedBy.slice(0, 2).join('; ')}${others})`,
     waysOut: [`remove ${which} from networks.yaml as well`, acceptOutageHint(group)],
   }
 }
 
 function secondNetworkHint(group: Id): string {
-  return `spare ${group} that: deploy a second network for it first, if it can use one ("quorate check" says how)`
+  return `avoid the outage by first deploying a second network for ${group}, if the service supports one ("quorate check" shows how)`
 }
 
 function acceptOutageHint(group: Id): string {

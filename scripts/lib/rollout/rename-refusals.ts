@@ -19,7 +19,7 @@ export function findRenameRefusals(
         ({ service, hasNamedMembers }) => hasNamedMembers === true && deployed[name]?.services[service] !== undefined,
       )
       .map(({ service }) => {
-        const why = `${old} cannot be renamed to ${name}, because ${service} knows it by its name`
+        const why = `${old} cannot be renamed to ${name}, because ${service} identifies its members by name`
         const manual = `keep guests/${old}.yaml; or add a guest with another VMID, deploy, and then remove ${old}`
         return unsafeChangeRefusal(service, service, name, why, manual)
       }),

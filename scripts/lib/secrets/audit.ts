@@ -49,17 +49,17 @@ export function findUnsetSecrets(held: SecretsAuditInput['held'], declared: Decl
   )
   if (unset.length === 0 || held.wrappedKeys.length + Object.keys(held.fingerprints).length > 0)
     return unset.map((id) => ({ ...unsetSecretError(id), severity: 'warning' }))
-  const message = `${secretsFileName} is empty, and the lab needs ${unset.length === 1 ? 'a secret' : `${unset.length} secrets`}`
+  const message = `${secretsFileName} is empty, but the lab needs ${unset.length === 1 ? 'a secret' : `${unset.length} secrets`}`
   return [errorFinding('secrets-emptied', { file: secretsFileName, path: [] }, message, restoreSecretsHelp)]
 }
 
 function missingFileError(unset: readonly Id[]): Finding {
-  const message = `there is no ${secretsFileName}, and the lab needs ${unset.map((id) => `"${id}"`).join(', ')}`
+  const message = `${secretsFileName} is missing, but the lab needs ${unset.map((id) => `"${id}"`).join(', ')}`
   return errorFinding(
     'secrets-missing',
     { file: secretsFileName, path: [] },
     message,
-    `set each: ${setSecretCommand('NAME')}`,
+    `set each secret: ${setSecretCommand('NAME')}`,
   )
 }
 
@@ -76,8 +76,8 @@ function unusedSecretWarning(id: Id): Finding {
 
 function hostGeneratedWarning(id: Id, host: string): Finding {
   const at = { file: secretsFileName, path: id.split('.') }
-  const help = 'remove it with "quorate secrets edit" once the key that was made there is deployed'
-  const message = `the secret "${id}" is not used: ${host} makes this key by itself`
+  const help = 'remove it with "quorate secrets edit" once the key generated on the host is deployed'
+  const message = `the secret "${id}" is not used, because ${host} generates this key itself`
   return { ...warningFinding('secret-made-on-host', at, message, help), onKey: true }
 }
 
@@ -100,7 +100,7 @@ function metadataFindings(text: string, rule: SopsCreationRule | null): readonly
 
 function recipientFindings({ recipients, otherKeys }: SopsFile, rule: SopsCreationRule | null): readonly Finding[] {
   const actual = new Set(recipients.map(({ recipient }) => recipient))
-  const noAge = `encrypted for ${otherKeys.join(' and ')} too: only age keys are read without the program sops`
+  const noAge = `also encrypted for ${otherKeys.join(' and ')}, but quorate supports only age keys unless sops is installed`
   const others =
     otherKeys.length > 0
       ? [warningFinding('recipient-not-age', metadataPath, `the secrets are ${noAge}`, ageOnlyHelp)]
@@ -122,18 +122,18 @@ function recipientFindings({ recipients, otherKeys }: SopsFile, rule: SopsCreati
   ]
 }
 
-const ageOnlyHelp = 'use age recipients only in .sops.yaml, then "quorate secrets rotate"'
-const noRuleMessage = 'nothing says for whom the secrets have to be encrypted: there is no .sops.yaml'
+const ageOnlyHelp = 'use only age recipients in .sops.yaml, then run "quorate secrets rotate"'
+const noRuleMessage = 'there is no .sops.yaml that lists the recipients of the secrets'
 const writeRuleHelp =
-  'write .sops.yaml beside the lab: creation_rules, each with a path_regex and the public keys of age-keygen under age'
-const rotateHelp = 'encrypt them for everybody in it: quorate secrets rotate'
+  'create .sops.yaml next to the lab folder, with creation_rules that each have a path_regex and, under age, the public keys from age-keygen'
+const rotateHelp = 're-encrypt the secrets for all listed recipients: quorate secrets rotate'
 const newValuesHelp =
-  'run quorate secrets rotate, and set new values too: who could read the old ones may still know them'
+  'run quorate secrets rotate, and also set new values, because the removed recipient may still know the old ones'
 
 function missingRecipientMessage(recipient: string, file: string): string {
-  return `${recipient} cannot read the secrets, and ${file} says they are for them`
+  return `${recipient} is listed in ${file}, but cannot decrypt the secrets`
 }
 
 function extraRecipientMessage(recipient: string, file: string): string {
-  return `${recipient} can read the secrets, and ${file} does not name them`
+  return `${recipient} can decrypt the secrets, but is not listed in ${file}`
 }

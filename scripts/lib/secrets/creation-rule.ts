@@ -39,15 +39,15 @@ export function parseSopsCreationRule(text: string, path: string): Omit<SopsCrea
   const invalid = (fault: string) => ({ recipients: [], otherKeys: [], fault })
   const { faults, toOrderedValue } = parseYaml(text)
   const root = toOrderedValue()
-  if (faults.length > 0) return invalid(`is no YAML that can be read: ${faults[0]!.message}`)
+  if (faults.length > 0) return invalid(`is not valid YAML: ${faults[0]!.message}`)
   const rules = isOrderedYamlMap(root) ? arrayOrEmpty(root.get('creation_rules')).filter(isOrderedYamlMap) : []
   let rule: OrderedYamlMap | undefined
   try {
     rule = rules.find((one) => matchesPath(one, path))
   } catch {
-    return invalid('has an expression in "path_regex" that SOPS or quorate cannot read')
+    return invalid('has a "path_regex" that SOPS or quorate cannot parse')
   }
-  if (rule === undefined) return invalid(`has no rule in "creation_rules" whose "path_regex" fits ${path}`)
+  if (rule === undefined) return invalid(`has no rule in "creation_rules" whose "path_regex" matches ${path}`)
   // If a rule has key groups, SOPS ignores the keys outside them.
   const keyGroups = arrayOrEmpty(rule.get('key_groups')).filter(isOrderedYamlMap)
   const groups = keyGroups.length > 0 ? keyGroups.flatMap(expandMergedGroups) : [rule]

@@ -26,12 +26,12 @@ export async function createAgeEncrypter(
   const { Encrypter } = await import('age-encryption')
   const encrypter = new Encrypter()
   if (rule === null || rule.fault !== null || rule.recipients.length === 0)
-    throw noRecipientsError(rule?.file ?? '.sops.yaml', rule?.fault ?? 'it names no age key')
+    throw noRecipientsError(rule?.file ?? '.sops.yaml', rule?.fault ?? 'no age key is listed in .sops.yaml')
   for (const recipient of rule.recipients) {
     try {
       encrypter.addRecipient(recipient)
     } catch {
-      throw noRecipientsError(rule.file, `${recipient} is no public key of age-keygen`)
+      throw noRecipientsError(rule.file, `${recipient} is not a valid public age key`)
     }
   }
   return async (bytes) => await encrypter.encrypt(bytes)
@@ -41,10 +41,10 @@ function keyGroupsError(file: string, groupCount: number): FailureError {
   return new FailureError(
     {
       code: 'recipients-unusable',
-      what: `${file} lets the lab's secrets be read by ${groupCount} groups of keys together only, and whoever may open a copy opens it alone`,
+      what: `${file} requires ${groupCount} key groups together to decrypt the lab's secrets, but a node backup can be decrypted with any single recipient's key`,
       where: file,
       now: 'no host was contacted, and nothing was written',
-      next: `say who may: as the first of creation_rules, write { path_regex: 'keep\\.age$', age: 'age1…,age1…' }, and run again`,
+      next: `list the recipients for node backups in the first entry of creation_rules, { path_regex: 'keep\\.age$', age: 'age1…,age1…' }, then try again`,
     },
     2,
   )
@@ -54,10 +54,10 @@ function noRecipientsError(file: string, reason: string): FailureError {
   return new FailureError(
     {
       code: 'recipients-unusable',
-      what: `nothing says for whom the copies are to be encrypted: ${reason}`,
+      what: `there are no usable recipients to encrypt the node backups for: ${reason}`,
       where: file,
       now: 'no host was contacted, and nothing was written',
-      next: 'put the public keys (age1…) of the people who may read the secrets into .sops.yaml, and run again',
+      next: 'add the public keys (age1…) of the people who may decrypt the secrets to .sops.yaml, then try again',
     },
     2,
   )

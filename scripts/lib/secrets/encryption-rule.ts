@@ -17,15 +17,15 @@ const ruleNames = [...Object.keys(keyRules), ...commentRules]
 /** Returns why quorate cannot tell which values are encrypted, phrased to follow "because it". Null if it can. */
 export function unsupportedEncryptionRuleReason(metadata: OrderedYamlMap): string | null {
   const set = ruleNames.filter((name) => stringSetting(metadata, name) !== '')
-  if (set.length > 1) return `has more than one rule of what is encrypted: ${set.join(', ')}`
+  if (set.length > 1) return `has more than one rule for which values are encrypted: ${set.join(', ')}`
   const [name] = set
   if (name === undefined) return null
-  if (commentRules.includes(name)) return `says by comments what is encrypted: ${name}`
+  if (commentRules.includes(name)) return `uses comments to select which values are encrypted: ${name}`
   try {
     createEncryptedPathMatcher(metadata)
     return null
   } catch {
-    return `has an expression that only sops can read: ${name}`
+    return `has a regular expression that only sops can parse: ${name}`
   }
 }
 

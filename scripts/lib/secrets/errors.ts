@@ -4,11 +4,11 @@
  */
 import { FailureError } from '../failure.ts'
 
-const now = 'no host was touched'
+const now = 'no host was changed'
 
 /** None of the distributions that quorate supports has a package for sops. */
 export const installSopsHelp =
-  'install sops (a program or a .deb from https://github.com/getsops/sops/releases; Debian has no package of it)'
+  'install sops (a binary or a .deb from https://github.com/getsops/sops/releases; Debian does not package it)'
 
 /** The file was modified without SOPS. Nothing in it can be trusted, not even for a dry run. */
 export class TamperedSecretsError extends FailureError {}
@@ -18,7 +18,7 @@ export class TamperedSecretsError extends FailureError {}
  * number.
  */
 function restoreHelp(at: string): string {
-  return `see who changed it (git log -p -- ${stripLineNumber(at)}) and restore the last version that opens; change it with sops only`
+  return `check who changed the file (git log -p -- ${stripLineNumber(at)}) and restore the last version that decrypts; edit it only with sops`
 }
 
 function stripLineNumber(at: string): string {
@@ -26,7 +26,7 @@ function stripLineNumber(at: string): string {
 }
 
 export function invalidSopsFileError(at: string, reason: string): FailureError {
-  const what = `SOPS did not write the secrets file, or it is damaged: ${reason}`
+  const what = `the secrets file is corrupt or was not written by SOPS: ${reason}`
   return new FailureError(
     {
       code: 'secrets-malformed',
@@ -45,8 +45,8 @@ export function missingAgeIdentityError(
   searched: readonly string[],
   recipients: readonly string[],
 ): FailureError {
-  const what = `there is no age identity to decrypt the secrets with: looked for one in ${searched.join(', ')}`
-  const next = `put the identity (AGE-SECRET-KEY-1…) of one of these there: ${formatRecipients(recipients)}`
+  const what = `no age identity was found to decrypt the secrets (looked in ${searched.join(', ')})`
+  const next = `put the identity (AGE-SECRET-KEY-1…) of one of these recipients in one of those locations: ${formatRecipients(recipients)}`
   return new FailureError({ code: 'age-identity-missing', what, where: file, now, next }, 4)
 }
 
@@ -58,45 +58,46 @@ export function notARecipientError(
 ): FailureError {
   const whose =
     publicKeys.length === 1
-      ? `identity of ${formatRecipients(publicKeys)} does`
-      : `identities of ${formatRecipients(publicKeys)} do`
-  const what = `the age ${whose} not decrypt the secrets, which are encrypted for ${formatRecipients(recipients)}`
+      ? `identity for ${formatRecipients(publicKeys)}`
+      : `identities for ${formatRecipients(publicKeys)}`
+  const what = `the age ${whose} cannot decrypt the secrets, which are encrypted for ${formatRecipients(recipients)}`
   const next =
-    'use the identity of one of these, or let its owner add yours to .sops.yaml and run "quorate secrets rotate"'
+    'use the identity of one of these recipients, or ask its owner to add your public key to .sops.yaml and run "quorate secrets rotate"'
   return new FailureError({ code: 'age-identity-rejected', what, where: file, now, next }, 4)
 }
 
 export function malformedAgeIdentityError(location: string): FailureError {
-  const what = 'an age identity is damaged; it is not shown here'
+  const what = 'an age identity is malformed (value not shown)'
   const next =
-    'write one identity (AGE-SECRET-KEY-1…) per line, complete and in capitals; lines that begin with # are ignored'
+    'write one complete identity (AGE-SECRET-KEY-1…) per line, in upper case; lines that start with # are ignored'
   return new FailureError({ code: 'age-identity-malformed', what, where: location, now, next }, 4)
 }
 
 export function ageKeyCommandError(reason: string): FailureError {
-  const what = `the command in SOPS_AGE_KEY_CMD gives no age identity: ${reason}`
-  const next = 'run it by hand: it has to print identities (AGE-SECRET-KEY-1…), one per line; it is run without a shell'
+  const what = `the command in SOPS_AGE_KEY_CMD did not return an age identity: ${reason}`
+  const next =
+    'run the command manually and check that it prints identities (AGE-SECRET-KEY-1…), one per line; quorate runs it without a shell'
   return new FailureError({ code: 'age-command-failed', what, where: 'SOPS_AGE_KEY_CMD', now, next }, 4)
 }
 
 export function damagedDataKeyError(file: string, recipient: string): TamperedSecretsError {
-  const what = `the data key for ${shortenRecipient(recipient)} in the part "sops" of the secrets was changed or cut off`
+  const what = `the data key for ${shortenRecipient(recipient)} in the "sops" section of the secrets file was modified or truncated`
   return new TamperedSecretsError({ code: 'secrets-tampered', what, where: file, now, next: restoreHelp(file) }, 4)
 }
 
 export function unencryptedSecretError(at: string, id: string): FailureError {
-  const what = `the secret "${id}" is not encrypted; its value is not shown`
-  const next = 'others may have read it: set a new value with sops'
+  const what = `the secret "${id}" is not encrypted (value not shown)`
+  const next = 'treat the value as leaked, and set a new one with sops'
   return new FailureError({ code: 'secret-unencrypted', what, where: at, now, next }, 4)
 }
 
 export function malformedSecretError(at: string, id: string): TamperedSecretsError {
-  const what = `the value of the secret "${id}" was changed: SOPS does not write values like this`
+  const what = `the value of the secret "${id}" was modified and is not in the format that SOPS writes`
   return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
 }
 
 export function nonUtf8SecretError(at: string, id: string): FailureError {
-  const what = `the secret "${id}" is not UTF-8 text, and nothing else can go into a configuration file`
+  const what = `the secret "${id}" is not UTF-8 text, so it cannot be written to a configuration file`
   const next = 'store it as text, for example in base64, and decode it where it is used'
   return new FailureError({ code: 'secret-invalid', what, where: at, now, next }, 4)
 }
@@ -105,24 +106,26 @@ export function nonUtf8SecretError(at: string, id: string): FailureError {
 export function modifiedSecretError(at: string, id: string, origin: string | null): TamperedSecretsError {
   const what =
     origin === null
-      ? `the secret "${id}" does not decrypt with the file's key: its value or its name was changed`
-      : `the secret "${id}" has the value of "${origin}": it was moved or copied without sops`
+      ? `the secret "${id}" cannot be decrypted with the file's key, because its value or name was modified`
+      : `the secret "${id}" has the value of "${origin}", which was moved or copied without sops`
   return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
 }
 
 export function missingSopsMacError(at: string): TamperedSecretsError {
-  const what = 'the secrets have no MAC, so nobody can tell whether one was removed or replaced by an old value'
+  const what =
+    'the secrets file has no MAC, so quorate cannot verify that no secret was removed or replaced with an old value'
   return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
 }
 
 export function modifiedSopsMacError(at: string): TamperedSecretsError {
   const what =
-    'the MAC of the secrets does not decrypt with their key and date: "mac" or "lastmodified" was changed or cut off'
+    'the MAC of the secrets file cannot be decrypted, because "mac" or "lastmodified" was modified or truncated'
   return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
 }
 
 export function sopsMacMismatchError(at: string): TamperedSecretsError {
-  const what = 'the secrets do not match their MAC: one was added, removed, moved or replaced by an old value'
+  const what =
+    'the secrets do not match their MAC, because a secret was added, removed, moved or replaced with an old value'
   return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
 }
 

@@ -41,7 +41,7 @@ export function compileGoRegExp(expression: string): RegExp {
   }
   const readCharacter = () => {
     const match = take(oneCharacter)
-    if (match === null) throw new SyntaxError(`not understood from character ${at + 1} on`)
+    if (match === null) throw new SyntaxError(`unsupported syntax at character ${at + 1}`)
     const [, long, short, control, escaped, plain = ''] = match
     const hex = long ?? short
     if (hex !== undefined) return escapeCharacter(String.fromCodePoint(Number.parseInt(hex, 16)))
@@ -80,7 +80,7 @@ export function compileGoRegExp(expression: string): RegExp {
 }
 
 function throwUnknownClass(name: string): never {
-  throw new SyntaxError(`there is no class "${name}"`)
+  throw new SyntaxError(`unknown character class "${name}"`)
 }
 
 /** Escapes by code point, so that JavaScript never treats the character as syntax. */

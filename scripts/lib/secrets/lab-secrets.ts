@@ -50,7 +50,7 @@ export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsRe
 }
 
 function invalidLabError(where: string): FailureError {
-  const what = 'the lab has errors, so it is not known which secrets it needs'
-  const next = 'fix what "quorate check" reports, then run again'
+  const what = 'the lab has errors, so quorate cannot tell which secrets it needs'
+  const next = 'fix the errors that "quorate check" reports, then try again'
   return new FailureError({ code: 'lab-invalid', what, where, now: 'nothing was changed', next }, 1)
 }

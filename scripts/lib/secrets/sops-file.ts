@@ -54,7 +54,8 @@ export function parseSopsFile(text: string, file: string): SopsFile {
   if (faults.length > 0) throw invalidSopsFileError(at(faults[0]!.at), faults[0]!.message)
   const root = toOrderedValue()
   const metadata = isOrderedYamlMap(root) ? root.get('sops') : undefined
-  if (!isOrderedYamlMap(root) || !isOrderedYamlMap(metadata)) throw invalidSopsFileError(file, 'it has no part "sops"')
+  if (!isOrderedYamlMap(root) || !isOrderedYamlMap(metadata))
+    throw invalidSopsFileError(file, 'it has no "sops" section')
   const [lastModified, mac] = [metadata.get('lastmodified'), metadata.get('mac')]
   if (typeof mac !== 'string' || mac === '') throw missingSopsMacError(at(locate(['sops'], true)))
   if (typeof lastModified !== 'string') throw modifiedSopsMacError(at(locate(['sops'], true)))
@@ -96,7 +97,7 @@ function unsupportedPlaintextReason(values: readonly SopsValue[]): string | null
   })
   return unsupported === undefined
     ? null
-    : `holds a time or a fraction in clear, which counts as SOPS spells it: ${unsupported.id}`
+    : `contains an unencrypted timestamp or fractional number, which only sops can verify: ${unsupported.id}`
 }
 
 /** SOPS writes the keys of a single group directly into the metadata, and looks there first. */

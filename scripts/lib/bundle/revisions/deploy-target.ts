@@ -77,7 +77,7 @@ export async function loadDeployTarget(
       'revision-unrenderable',
       `there is nothing to deploy at ${options.at}: ${note}`,
       '--at',
-      'name a commit that has the lab',
+      'specify a commit that contains the lab',
     )
   }
   const { rendering, sources, lab: current } = await requireValidLab(lab, repoRoot, renderers, report)
@@ -117,16 +117,16 @@ async function refuseUncommittedChanges(
   if (isDeepStrictEqual(rendering, current)) return
   const [first, ...more] = compareRenderings(rendering, current).map(({ host, path }) => `${host}:${path}`)
   const others = more.length === 0 ? '' : ` and ${more.length} more`
-  const what = first === undefined ? 'describes the hosts differently' : 'gives other files'
+  const what = first === undefined ? 'has different host settings' : 'renders different files'
   const example = first === undefined ? '' : ` (${first}${others})`
-  const reason = uncommitted ? 'not everything is committed' : 'git ignores or overlooks a file of the lab'
+  const reason = uncommitted ? 'there are uncommitted changes' : 'a lab file is ignored by git or marked as unchanged'
   throw notCommittedError(
-    `commit ${commit.slice(0, 7)} ${what} than the working tree does${example}: ${reason}`,
+    `commit ${commit.slice(0, 7)} ${what} than the working tree${example}, because ${reason}`,
     revisionRequest.repoRoot,
   )
 }
 
 function notCommittedError(what: string, where: string): FailureError {
-  const next = 'commit first, or deploy a commit with --at REV (--at HEAD leaves out what is not committed)'
+  const next = 'commit first, or deploy a specific commit with --at REV (--at HEAD ignores uncommitted changes)'
   return usageError('rendering-differs', what, where, next)
 }

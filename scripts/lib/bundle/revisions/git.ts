@@ -109,7 +109,12 @@ export async function openGit(folder: string): Promise<GitRepository | null> {
   const output = await git.raw('rev-parse', '--is-inside-work-tree', '--show-prefix').catch((error: unknown) => {
     const message = error instanceof Error ? error.message.trim() : String(error)
     if (/not a git repository|spawn git ENOENT/.test(message)) return ''
-    throw gitError('git-failed', `git refuses ${folder}: ${message}`, 'do what git says, then run again', error)
+    throw gitError(
+      'git-failed',
+      `git cannot open ${folder}: ${message}`,
+      'fix the error that git reports, then try again',
+      error,
+    )
   })
   const [isInside, rawPrefix = ''] = output.split('\n')
   if (isInside !== 'true') return null
@@ -208,8 +213,8 @@ async function resolveRevision(git: SimpleGit, revision: string): Promise<string
   if (commit !== null) return commit
   throw gitError(
     'revision-not-found',
-    `${JSON.stringify(revision)} is not a commit of this repository`,
-    'name a branch, a tag or a commit; in CI, fetch it first (fetch-depth: 0)',
+    `${JSON.stringify(revision)} is not a commit in this repository`,
+    'specify a branch, a tag or a commit; in CI, fetch it first (fetch-depth: 0)',
   )
 }
 
@@ -224,13 +229,13 @@ async function mergeBase(git: SimpleGit): Promise<string | null> {
     throw gitError(
       'revision-not-found',
       `HEAD and ${branch} have no commit in common`,
-      'fetch the whole history (fetch-depth: 0), or name the base with --base REV',
+      'fetch the full history (fetch-depth: 0), or specify the base with --base REV',
     )
   }
   throw gitError(
     'revision-not-found',
     `there is no main branch to compare with (looked for ${mainBranches.join(', ')})`,
-    'name the base with --base REV',
+    'specify the base with --base REV',
   )
 }
 
@@ -262,8 +267,8 @@ async function moveDeployed(git: SimpleGit, to: string, from: string | null): Pr
   } catch (error) {
     const now = await git.raw('for-each-ref', '--format=%(objectname)', deployedRef).catch(() => '')
     if (now.trim() !== (from ?? '')) return false
-    const what = `git did not move ${deployedRef}: ${error instanceof Error ? error.message.trim() : String(error)}`
-    const next = `fix what git reports, then run: git update-ref ${deployedRef} ${to}`
+    const what = `git could not update ${deployedRef}: ${error instanceof Error ? error.message.trim() : String(error)}`
+    const next = `fix the error that git reports, then run: git update-ref ${deployedRef} ${to}`
     throw new FailureError({ code: 'git-failed', what, where: 'git', now: `all hosts are at ${to}`, next }, 4, {
       cause: error,
     })

@@ -86,7 +86,7 @@ async function renderWorktree(
   if (!existsSync(lab)) return emptyResult(request, commit, `${short} has no ${request.labPath}/`)
   if (unchanged) return { rendering: await request.render(lab), commit, note: null }
   const rendering = await renderWithOwnVersion({ ...request, root, lab, commit })
-  if (rendering === null) return emptyResult(request, commit, `${short} has no quorate to render it with`)
+  if (rendering === null) return emptyResult(request, commit, `${short} does not depend on quorate`)
   return { rendering, commit, note: null }
 }
 
@@ -113,5 +113,5 @@ function isProcessAlive(pid: number): boolean {
 }
 
 function emptyResult({ lab }: RevisionRenderRequest, commit: string | null, reason: string): RevisionRendering {
-  return { rendering: emptyRendering(lab), commit, note: `${reason}: compared with an empty lab` }
+  return { rendering: emptyRendering(lab), commit, note: `${reason}, so an empty lab is used for comparison` }
 }

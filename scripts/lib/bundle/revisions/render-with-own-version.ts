@@ -40,7 +40,7 @@ export async function renderWithOwnVersion(request: WorktreeRenderRequest): Prom
   if (tool === null) return null
   await provideNodeModules(request)
   const script = [request.root, request.repoRoot].map((folder) => join(folder, tool)).find(existsSync)
-  if (script === undefined) throw renderError(request, `${tool} is not there`, 'run npm ci, then run again')
+  if (script === undefined) throw renderError(request, `${tool} does not exist`, 'run npm ci, then try again')
   const home = await mkdtemp(join(tmpdir(), 'quorate-base-'))
   try {
     const env = { PATH: process.env['PATH'], HOME: home, NO_COLOR: '1' }
@@ -49,8 +49,8 @@ export async function renderWithOwnVersion(request: WorktreeRenderRequest): Prom
     const { stdout } = await run(process.execPath, args, options).catch((error: unknown) => {
       throw renderError(
         request,
-        `its own quorate says: ${errorOutputTail(error)}`,
-        'name another base with --base REV',
+        `its version of quorate failed: ${errorOutputTail(error)}`,
+        'specify another base with --base REV',
         error,
       )
     })
@@ -93,7 +93,8 @@ async function installPackages(root: string, target: string, commit: string): Pr
     const args = ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error']
     const options = { cwd: tempFolder, env, timeout: installTimeoutMs, maxBuffer: maxOutputBytes }
     await run('npm', args, options).catch((error: unknown) => {
-      const next = 'check that its package-lock.json can be installed, or name another base with --base REV'
+      const next =
+        "check that npm ci works with that revision's package-lock.json, or specify another base with --base REV"
       throw renderError({ commit }, `its packages cannot be installed: ${errorOutputTail(error)}`, next, error)
     })
     await rename(tempFolder, target).catch((error: unknown) => {
@@ -122,16 +123,16 @@ async function readLockFile(folder: string): Promise<string | null> {
 }
 
 function parseRendering(request: WorktreeRenderRequest, text: string): Rendering {
-  const next = 'name another base with --base REV'
+  const next = 'specify another base with --base REV'
   let value: unknown
   try {
     value = JSON.parse(text)
   } catch (error) {
-    throw renderError(request, 'its own quorate printed no JSON', next, error)
+    throw renderError(request, 'its version of quorate did not print valid JSON', next, error)
   }
   if (isRendering(value)) return value
   const { format } = (value ?? {}) as { format?: unknown }
-  throw renderError(request, `its own quorate printed a rendering of format ${JSON.stringify(format)}, not 1`, next)
+  throw renderError(request, `its version of quorate uses output format ${JSON.stringify(format)} instead of 1`, next)
 }
 
 function isRendering(value: unknown): value is Rendering {

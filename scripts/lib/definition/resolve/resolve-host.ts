@@ -108,7 +108,7 @@ function resolveGuest(identity: Pick<Host, 'name' | 'kind'>, raw: RawHost): Host
   if (identity.kind === 'node') return null
   const { type, vmid, node, work, create, survives, backup } = raw
   if (type === undefined || vmid === undefined || node === undefined) {
-    throw new Error(`${hostDefinitionFile(identity)} was let through by its schema without type, vmid or node`)
+    throw new Error(`${hostDefinitionFile(identity)} passed schema validation without type, vmid or node`)
   }
   return {
     type,
@@ -196,13 +196,13 @@ function resolveAddress(
   }
   const prefix = parsed.prefix ?? inferPrefix(network, parsed)
   if (prefix === null) {
-    const message = `${text} has no prefix, and the network "${network.name}" has no subnet to take it from`
+    const message = `${text} needs a prefix length, because the network "${network.name}" has no subnet to take it from`
     findings.push(
       errorFinding(
         'prefix-missing',
         at,
         message,
-        `add the prefix that your provider gave you, for example ${text}/${parsed.family === 4 ? 24 : 64}`,
+        `add the prefix length that your provider gave you, for example ${text}/${parsed.family === 4 ? 24 : 64}`,
       ),
     )
     return []

@@ -86,12 +86,12 @@ function hostNameErrors(identity: Pick<Host, 'name' | 'kind'>): readonly Finding
   const { name } = identity
   const at = hostLabPath(identity)
   if (!/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(name) || /^\d+$/.test(name)) {
-    const message = `${displayValue(name)} cannot be the name of a host`
-    const help = `rename the file: lower-case letters, digits and hyphens, not digits alone, at most 63 characters${suggestFileName(name)}`
+    const message = `${displayValue(name)} is not a valid host name`
+    const help = `rename the file, using at most 63 lower-case letters, digits and hyphens (not only digits)${suggestFileName(name)}`
     return [errorFinding('host-name', at, message, help)]
   }
   if (!['all', 'nodes', 'guests', 'localhost'].includes(name)) return []
-  return [errorFinding('host-name', at, `"${name}" is reserved: no host can have this name`, 'rename the file')]
+  return [errorFinding('host-name', at, `"${name}" is reserved and cannot be used as a host name`, 'rename the file')]
 }
 
 function suggestFileName(name: string): string {
@@ -111,9 +111,14 @@ function rejectDuplicateNames(
   const nodes = new Set(sorted.filter(({ host }) => host.kind === 'node').map(({ host }) => host.name))
   const valid = sorted.filter(({ host }) => {
     if (host.kind === 'node' || !nodes.has(host.name)) return true
-    const message = `there are a node and a guest with the name "${host.name}"`
+    const message = `a node and a guest are both named "${host.name}"`
     findings.push(
-      errorFinding('host-name', hostLabPath(host), message, 'rename the file: every host needs a name of its own'),
+      errorFinding(
+        'host-name',
+        hostLabPath(host),
+        message,
+        'rename one of the files, because host names must be unique',
+      ),
     )
     return false
   })

@@ -51,9 +51,9 @@ function isNetworkName(name: string): boolean {
 /** A network's carrier must be a physical port or a service that the lab runs. */
 function unknownCarrierError({ name, carrier }: Network, { services, capable }: CarrierServices): Finding {
   const help = capable.includes(carrier)
-    ? `add services/${carrier}.yaml, or name another carrier`
+    ? `add services/${carrier}.yaml, or choose another carrier`
     : carrierHelp(closestMatch(carrier, ['physical', ...services, ...capable]), capable)
-  const message = `"${carrier}" cannot carry the network "${name}": the lab has no such service`
+  const message = `the network "${name}" has the carrier "${carrier}", but the lab has no such service`
   return errorFinding('unknown-carrier', networkLabPath(name, 'carrier'), message, help)
 }
 
@@ -61,7 +61,7 @@ function unknownCarrierError({ name, carrier }: Network, { services, capable }: 
 function carrierHelp(suggestion: string | null, capable: readonly string[]): string {
   if (suggestion !== null) return `did you mean "${suggestion}"?`
   const manualHelp =
-    'for a VPN that you set up yourself, write "carrier: physical" and name its interface as "port:" of each node (port: wg0)'
+    'for a VPN that you set up yourself, write "carrier: physical" and set "port:" on each node to the VPN interface (port: wg0)'
   return `quorate can set up ${capable.join(', ')}; ${manualHelp}`
 }
 
@@ -116,12 +116,16 @@ type ReportError = (rule: string, message: string, help: string) => void
 function parseSubnet(text: string, report: ReportError): string {
   const address = parseIpAddress(text)
   if (address === null || address.prefix === null) {
-    report('not-a-subnet', `${text} is not a subnet`, 'write it like 10.0.0.0/24 or 2001:db8::/64')
+    report(
+      'not-a-subnet',
+      `${text} is not a valid subnet`,
+      'write a subnet in CIDR notation, for example 10.0.0.0/24 or 2001:db8::/64',
+    )
     return text
   }
   const subnet = containingSubnet({ ip: address.ip, prefix: address.prefix })
   if (subnet !== `${address.ip}/${address.prefix}`) {
-    report('subnet-has-host-bits', `${text} is an address inside a subnet, not the subnet`, `write ${subnet}`)
+    report('subnet-has-host-bits', `${text} is a host address, not a subnet`, `write ${subnet}`)
   }
   return subnet
 }
@@ -146,5 +150,5 @@ function resolveVirtualIps(
 export function invalidAddressError(text: string, at: Finding['at']): Finding {
   const help =
     'write an IPv4 address like 10.0.0.1 (no leading zeros, each part 0 to 255) or an IPv6 address like 2001:db8::1'
-  return errorFinding('not-an-address', at, `${text} is not an address`, help)
+  return errorFinding('not-an-address', at, `${text} is not a valid IP address`, help)
 }

@@ -19,13 +19,13 @@ function checkAddress(draft: DraftLab, located: LocatedAddress): readonly Findin
     return [errorFinding('address-outside-network', at, message, suggestFreeAddress(draft, network, address.family))]
   }
   if (subnet !== undefined && containingSubnet(address) !== subnet) {
-    const message = `${address.ip}/${address.prefix} has another prefix than its network "${network.name}" (${subnet})`
+    const message = `the prefix length of ${address.ip}/${address.prefix} does not match the network "${network.name}" (${subnet})`
     return [
       errorFinding(
         'prefix-differs',
         at,
         message,
-        `leave the prefix out, or write ${address.ip}/${subnet.split('/')[1]}`,
+        `omit the prefix length, or write ${address.ip}/${subnet.split('/')[1]}`,
       ),
     ]
   }
@@ -34,8 +34,8 @@ function checkAddress(draft: DraftLab, located: LocatedAddress): readonly Findin
   const help =
     network.subnets.length > 0
       ? suggestFreeAddress(draft, network, address.family)
-      : 'write the address that the host has in this network'
-  return [errorFinding('address-unusable', at, `${address.ip} ${reason}; no host can have it`, help)]
+      : "write the host's own address in this network"
+  return [errorFinding('address-unusable', at, `${address.ip} ${reason} and cannot be assigned to a host`, help)]
 }
 
 /** Returns help text that suggests an unused address of this family in one of the network's subnets. */
@@ -47,10 +47,10 @@ export function suggestFreeAddress(
   const subnet = subnets.find((candidate) => candidate.includes(':') === (family === 6))
   if (subnet === undefined) return `add an IPv${family} subnet to the network in networks.yaml, or remove the address`
   const free = cachedFreeAddress(draft, subnet)
-  if (free === null) return `${subnet} is full: add a subnet in networks.yaml`
+  if (free === null) return `add a subnet in networks.yaml, because ${subnet} has no free address`
   // The command does not apply to a network without subnets, in which each host has its own subnet.
   const isNetworkSubnet = draft.lab.networks[name]?.subnets.includes(subnet) ?? false
-  return `take a free address, for example ${free}${isNetworkSubnet ? ` (quorate next address ${name})` : ''}`
+  return `use a free address, for example ${free}${isNetworkSubnet ? ` (quorate next address ${name})` : ''}`
 }
 
 const freeAddressCache = new WeakMap<DraftLab, Map<string, string | null>>()
@@ -70,9 +70,7 @@ export function checkUniqueAddresses(draft: DraftLab): readonly Finding[] {
   const virtualIps = draft.routers.map((one) => ({
     ...one,
     owner:
-      one.name === null
-        ? `the virtual router of "${one.network}"`
-        : `"${one.name}", a virtual address of "${one.network}"`,
+      one.name === null ? `the virtual router of "${one.network}"` : `"${one.name}", a virtual IP in "${one.network}"`,
     family: one.ip.includes(':') ? (6 as const) : (4 as const),
     subnet: null,
   }))
@@ -95,6 +93,6 @@ export function checkUniqueAddresses(draft: DraftLab): readonly Finding[] {
     const { subnets } = draft.lab.networks[network]!
     const searched = subnets.length > 0 || subnet === null ? subnets : [subnet]
     const help = suggestFreeAddress(draft, { name: network, subnets: searched }, family)
-    return [errorFinding('address-taken', at, `${ip} is already the address of ${other}`, help)]
+    return [errorFinding('address-taken', at, `${ip} is already used by ${other}`, help)]
   })
 }

@@ -12,23 +12,21 @@ export function checkBonds({ lab }: DraftLab): readonly Finding[] {
       if (bond === undefined) return []
       const at = hostLabPath(node, 'addresses', network, 'bond')
       if (lab.networks[network]!.carrier !== 'physical') {
-        const message = `"${network}" is no physical network: it has an interface of its own on every node`
+        const message = `"${network}" is not a physical network, so it cannot use a bond`
         return [keyErrorFinding('bond-not-physical', at, message, 'remove "bond:"')]
       }
       const name = port?.split('.')[0] ?? ''
       if (bond.ports.includes(name)) {
         const location = hostLabPath(node, 'addresses', network, 'port')
-        const message = `"${name}" is one of the ports of the bond, and the bond needs a name of its own`
-        return [errorFinding('bond-without-name', location, message, 'name the bond, e.g. bond0')]
+        const message = `"${name}" is a member of the bond, so it cannot also be the bond's name`
+        return [errorFinding('bond-without-name', location, message, 'give the bond its own name, for example bond0')]
       }
       return bond.ports.flatMap((memberPort, index) => {
         const owner = findPortOwner(node, memberPort, name)
         if (owner === null) return []
         const location = hostLabPath(node, 'addresses', network, 'bond', 'ports', index)
         const message = `"${memberPort}" is already ${owner} on "${node.name}"`
-        return [
-          errorFinding('bond-port-taken', location, message, 'name the ports that the cables of this bond are in'),
-        ]
+        return [errorFinding('bond-port-taken', location, message, 'list the NICs that are cabled for this bond')]
       })
     }),
   )

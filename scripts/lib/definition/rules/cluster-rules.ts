@@ -2,7 +2,7 @@
 import { hostLabPath, labFile } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
-import { isDeclaredNetwork, joinWithAnd, type DraftLab } from '../resolve/draft.ts'
+import { isDeclaredNetwork, type DraftLab } from '../resolve/draft.ts'
 import { suggestValidName } from '../../../../renderers/shared/did-you-mean.ts'
 import { displayValue } from '../display-value.ts'
 
@@ -28,16 +28,21 @@ export function checkManagementNetwork(draft: DraftLab): readonly Finding[] {
   const network = Object.hasOwn(lab.networks, name) ? lab.networks[name] : undefined
   if (network === undefined || unresolved.networks === null) return []
   if (network.carrier !== 'physical') {
-    const message = `quorate would connect through "${name}", which ${network.carrier} carries: a mistake there would lock everybody out`
-    const help = `name a physical network${physical.length > 0 ? `: ${joinWithAnd(physical.map((other) => other.name))}` : ''}`
+    const message = `the management network "${name}" runs over ${network.carrier}, so an error in that VPN would lock you out`
+    const help = `use a physical network${physical.length > 0 ? `: ${physical.map((other) => other.name).join(' or ')}` : ''}`
     return [errorFinding('management-on-carried-network', at, message, help)]
   }
   return Object.values(lab.hosts)
     .filter((host) => host.kind === 'node' && !Object.hasOwn(host.addresses, name))
     .map((node) => {
-      const message = `"${node.name}" has no address in "${name}", the network through which quorate connects`
+      const message = `"${node.name}" has no address in the management network "${name}"`
       return {
-        ...errorFinding('node-unreachable', hostLabPath(node, 'addresses'), message, `add "${name}:" with its address`),
+        ...errorFinding(
+          'node-unreachable',
+          hostLabPath(node, 'addresses'),
+          message,
+          `add "${name}:" with the node's address`,
+        ),
         onKey: true,
       }
     })

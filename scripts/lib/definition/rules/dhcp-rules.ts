@@ -14,15 +14,18 @@ export function checkDhcpAddresses({ lab }: DraftLab): readonly Finding[] {
       if (byDhcp === undefined) return []
       const at = hostLabPath(host, 'addresses', network, 'dhcp')
       if (lab.networks[network]!.carrier !== 'physical') {
-        const message = `"${network}" is no physical network: no DHCP server outside of the lab is in it`
-        return [
-          keyErrorFinding('dhcp-not-physical', at, message, 'remove "dhcp:", and the node has the address by itself'),
-        ]
+        const message = `"${network}" is not a physical network, so it has no external DHCP server`
+        return [keyErrorFinding('dhcp-not-physical', at, message, 'remove "dhcp:" to configure the address statically')]
       }
       if (addresses.length === 1 && addresses[0]?.family === 4) return []
-      const message = `"${host.name}" can have one address by DHCP in "${network}", an IPv4 address, and no other beside it`
+      const message = `"${host.name}" uses DHCP in "${network}", so it must have exactly one address there, which must be IPv4`
       return [
-        keyErrorFinding('dhcp-address', at, message, 'name only the address that the server gives, or remove "dhcp:"'),
+        keyErrorFinding(
+          'dhcp-address',
+          at,
+          message,
+          'list only the address that the DHCP server assigns, or remove "dhcp:"',
+        ),
       ]
     }),
   )

@@ -25,21 +25,21 @@ export function checkGateways(draft: DraftLab): readonly Finding[] {
     const subnets = sameFamily.map(containingSubnet)
     const hasHostPrefix = sameFamily.some(({ prefix }) => prefix === (family === 4 ? 32 : 128))
     if (hostAddresses.some((address) => address.ip === ip)) {
-      const help = 'write the address of the router'
+      const help = "write the router's address"
       findings.push(
         errorFinding('gateway-is-self', at, `${ip} is the host's own address, and cannot be its gateway`, help),
       )
     } else if (!hasHostPrefix && !subnets.some((subnet) => isIpInSubnet(ip, subnet) || isIpInSubnet(ip, linkLocal))) {
       const message = `the gateway ${ip} is not in a subnet of this host (${subnets.join(', ') || `no IPv${family} address`})`
-      const onlinkHint = `${family === 4 ? '/32' : '/128'} if your provider's gateway is outside the subnet`
-      const help = `correct the gateway, or the prefix of the address${sameFamily.length > 0 ? ` (${onlinkHint})` : ''}`
+      const onlinkHint = `use ${family === 4 ? '/32' : '/128'} if your provider's gateway is outside the subnet`
+      const help = `correct the gateway or the address's prefix length${sameFamily.length > 0 ? ` (${onlinkHint})` : ''}`
       findings.push(errorFinding('gateway-outside-subnet', at, message, help))
     }
     const earlier = first.get(`${host} ${family}`)
     if (earlier === undefined) first.set(`${host} ${family}`, gateway)
     else {
-      const message = `${ip} is a second default gateway for IPv${family} on "${host}", beside ${earlier.ip} in "${earlier.network}"`
-      findings.push(errorFinding('two-default-gateways', at, message, 'keep one of them'))
+      const message = `${ip} is a second IPv${family} default gateway on "${host}", which already has ${earlier.ip} in "${earlier.network}"`
+      findings.push(errorFinding('two-default-gateways', at, message, 'remove one of the two'))
     }
     return findings
   })

@@ -31,7 +31,7 @@ function checkGuestAttachments({ lab, unresolved }: DraftLab, guest: Host, home:
   return Object.keys(guest.addresses).flatMap((name) => {
     const at = hostLabPath(guest, 'addresses', name)
     if (home !== null && !Object.hasOwn(home.addresses, name) && !isUnresolvedNetwork(unresolved, name)) {
-      const message = `"${guest.name}" has an address in "${name}", and its node "${home.name}" has none there`
+      const message = `"${guest.name}" has an address in "${name}", but its node "${home.name}" does not`
       const help = `give "${home.name}" an address in "${name}" (nodes/${home.name}.yaml), or use another network: ${Object.keys(home.addresses).join(', ')}`
       return [keyErrorFinding('guest-network', at, message, help)]
     }

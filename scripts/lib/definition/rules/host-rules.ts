@@ -26,8 +26,8 @@ function duplicateIdErrors(
     const owner = owners.get(number)
     owners.set(number, owner ?? host.name)
     if (owner === undefined) return []
-    const message = `"${owner}" already has the ${key} ${number}`
-    const help = `take a free one, for example ${Math.max(...ids) + 1}${key === 'vmid' ? ' (quorate next vmid)' : ''}`
+    const message = `${key === 'vmid' ? 'VMID' : 'node ID'} ${number} is already used by "${owner}"`
+    const help = `use a free one, for example ${Math.max(...ids) + 1}${key === 'vmid' ? ' (quorate next vmid)' : ''}`
     return [errorFinding(`${key}-taken`, hostLabPath(host, key), message, help)]
   })
 }
@@ -40,8 +40,10 @@ export function checkTagNameConflicts(draft: DraftLab): readonly Finding[] {
     host.tags.flatMap((tag) => {
       const isGroup = (builtinHostGroups as readonly string[]).includes(tag)
       if (!isGroup && !isTaken(tag)) return []
-      const message = isGroup ? `"${tag}" is a group that every lab has` : `the tag "${tag}" is also the name of a host`
-      const help = 'choose another word for the tag'
+      const message = isGroup
+        ? `"${tag}" is a built-in group and cannot be used as a tag`
+        : `the tag "${tag}" is also the name of a host`
+      const help = 'rename the tag'
       return [errorFinding('tag-is-a-name', hostLabPath(host, 'tags'), message, help)]
     }),
   )

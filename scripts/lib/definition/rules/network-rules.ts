@@ -52,13 +52,13 @@ export function checkVirtualIpSubnets(draft: DraftLab): readonly Finding[] {
     const { network, ip, at } = one
     const { subnets } = draft.lab.networks[network]!
     if (subnets.length === 0) {
-      const what = one.name === null ? 'a virtual router' : 'a virtual address'
-      const help = `add the subnet that it is in ("subnets:"), or remove it`
+      const what = one.name === null ? 'a virtual router' : 'a virtual IP'
+      const help = 'add the subnet that contains the address ("subnets:"), or remove the address'
       return [errorFinding('router-without-subnet', at, `the network "${network}" has ${what} but no subnet`, help)]
     }
     if (subnets.some((subnet) => isIpInSubnet(ip, subnet))) return []
-    const what = one.name === null ? 'the virtual router' : `the virtual address "${one.name}"`
-    const message = `${what} ${ip} is not in network "${network}" (${subnets.join(', ')})`
+    const what = one.name === null ? 'the virtual router' : `the virtual IP "${one.name}"`
+    const message = `${what} has the address ${ip}, which is not in network "${network}" (${subnets.join(', ')})`
     const family = ip.includes(':') ? 6 : 4
     return [
       errorFinding(
@@ -82,26 +82,21 @@ export function checkInterfaceNames(draft: DraftLab): readonly Finding[] {
 
 function checkNetworkInterface({ name, carrier, interface: interfaceName }: Network): readonly Finding[] {
   if (carrier === 'physical' && interfaceName !== null) {
-    const message = `"${name}" is a physical network: its interface is the "port:" of each node`
+    const message = `"${name}" is a physical network, so its interface is set by "port:" on each node`
     return [
       keyErrorFinding(
         'interface-of-physical',
         networkLabPath(name, 'interface'),
         message,
-        'remove the line; write "port:" in nodes/*.yaml',
+        'remove this line, and set "port:" in nodes/*.yaml',
       ),
     ]
   }
   // The kernel's IFNAMSIZ is 16, including the terminating NUL.
   if (carrier === 'physical' || interfaceName === null || interfaceName.length <= 15) return []
-  const message = `the interface of "${name}" would be called "${interfaceName}", and Linux allows 15 characters at most`
+  const message = `the interface of "${name}" would be named "${interfaceName}", but Linux allows at most 15 characters`
   return [
-    keyErrorFinding(
-      'interface-name-too-long',
-      networkLabPath(name),
-      message,
-      'give it a shorter name with "interface:"',
-    ),
+    keyErrorFinding('interface-name-too-long', networkLabPath(name), message, 'set a shorter name with "interface:"'),
   ]
 }
 
@@ -124,7 +119,7 @@ function claimInterfaceNames(
 export function checkIpv6Mtus(draft: DraftLab): readonly Finding[] {
   return Object.values(draft.lab.networks).flatMap(({ name, mtu, subnets }) => {
     if (mtu === null || mtu >= 1280 || !subnets.some((subnet) => subnet.includes(':'))) return []
-    const message = `an MTU of ${mtu} is too small for IPv6, and "${name}" has an IPv6 subnet`
+    const message = `"${name}" has an IPv6 subnet, but an MTU of ${mtu} is too small for IPv6`
     return [errorFinding('mtu-too-small', networkLabPath(name, 'mtu'), message, 'write 1280 or more')]
   })
 }

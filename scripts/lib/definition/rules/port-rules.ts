@@ -17,8 +17,8 @@ export function checkNodePorts(draft: DraftLab): readonly Finding[] {
       const attachmentAt = hostLabPath(node, 'addresses', network)
       const at = hostLabPath(node, 'addresses', network, 'port')
       if (draft.lab.networks[network]!.carrier !== 'physical') {
-        const message = `"${network}" is not a physical network, so it has no port`
-        const lineMessage = `"${network}" is not a physical network, so it has no line of its own`
+        const message = `"${network}" is not a physical network, so "port:" does not apply`
+        const lineMessage = `"${network}" is not a physical network, so "line:" does not apply`
         const lineAt = hostLabPath(node, 'addresses', network, 'line')
         return [
           ...(port === null ? [] : [keyErrorFinding('port-not-physical', at, message, 'remove "port:"')]),
@@ -26,7 +26,7 @@ export function checkNodePorts(draft: DraftLab): readonly Finding[] {
         ]
       }
       if (port === null) {
-        const message = `"${network}" is a physical network, and "${node.name}" has no port for it`
+        const message = `"${node.name}" has no port for the physical network "${network}"`
         return [
           keyErrorFinding('port-missing', attachmentAt, message, 'add "port:", for example { port: eno1, address: … }'),
         ]
@@ -43,7 +43,7 @@ export function checkNodePorts(draft: DraftLab): readonly Finding[] {
           'port-taken',
           at,
           `"${port}" is already ${owner} on "${node.name}"`,
-          'name the port that the cable is in',
+          'use the NIC that is connected to this network',
         ),
       ]
     })

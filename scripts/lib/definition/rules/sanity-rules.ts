@@ -15,13 +15,20 @@ export function checkMemoryOvercommit({ lab }: DraftLab): readonly Finding[] {
   return listNodes(lab).flatMap((node) => {
     const [has = Infinity, needs = 0] = [node.memoryMiB, needed.get(node.name)]
     if (needs <= has) return []
-    const message = `the guests of ${node.name} may use ${formatMebibytes(needs)} of memory, and it has ${formatMebibytes(has)}`
-    return [warningFinding('memory-overcommitted', hostLabPath(node, 'memory'), message, 'give them less, or move one')]
+    const message = `the guests on ${node.name} can use ${formatMebibytes(needs)} of memory, but the node has only ${formatMebibytes(has)}`
+    return [
+      warningFinding(
+        'memory-overcommitted',
+        hostLabPath(node, 'memory'),
+        message,
+        'give the guests less memory, or move one to another node',
+      ),
+    ]
   })
 }
 
 export function checkLoopbackInterfaces({ lab }: DraftLab): readonly Finding[] {
-  const message = '"lo" is the loopback interface, which leads to no other host'
+  const message = '"lo" is the loopback interface, which cannot reach other hosts'
   const networkErrors = Object.values(lab.networks).flatMap((network) =>
     (['interface', 'bridge'] as const)
       .filter((key) => network[key] === 'lo')
@@ -36,7 +43,9 @@ export function checkLoopbackInterfaces({ lab }: DraftLab): readonly Finding[] {
   )
   return [
     ...networkErrors,
-    ...ports.map((at) => warningFinding('loopback-interface', at, message, 'name a NIC, as "ip link" lists it')),
+    ...ports.map((at) =>
+      warningFinding('loopback-interface', at, message, 'use a NIC that "ip link" lists, for example eno1'),
+    ),
   ]
 }
 
@@ -58,7 +67,7 @@ export function checkVlanMtus({ lab }: DraftLab): readonly Finding[] {
 
 export function checkUnattendedRebootWindow({ lab: { upkeep } }: DraftLab): readonly Finding[] {
   if (upkeep?.restart !== 'unattended' || upkeep.window !== undefined) return []
-  const message = 'unattended reboots take place only in the window, and there is none'
+  const message = 'unattended reboots need a maintenance window, but none is set'
   return [
     warningFinding(
       'no-effect',

@@ -22,7 +22,7 @@ export function checkControlCharacters(file: string, value: unknown, path: reado
 }
 
 function controlCharacterError(file: string, path: readonly string[], text: string, isKey: boolean): Finding {
-  const message = `${displayValue(text)} has a line break, a tab or another control character`
-  const help = 'write it on one line, without such characters'
+  const message = `${displayValue(text)} contains a line break, a tab or another control character`
+  const help = 'write it on one line, without control characters'
   return (isKey ? keyErrorFinding : errorFinding)('control-character', { file, path }, message, help)
 }

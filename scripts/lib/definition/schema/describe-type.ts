@@ -29,7 +29,8 @@ function describeNumber({ minimum, maximum }: JsonSchemaNode): string {
   return minimum === undefined ? 'number' : `number from ${minimum}`
 }
 
-function joinWithOr(all: readonly string[]): string {
+/** For example "a, b or c". */
+export function joinWithOr(all: readonly string[]): string {
   const unique = [...new Set(all)]
   return unique.length < 2 ? unique.join('') : `${unique.slice(0, -1).join(', ')} or ${unique.at(-1)!}`
 }

@@ -20,3 +20,8 @@ export function explainTopicNames({ $defs }: Pick<LabSchema, '$defs'>): readonly
 export function resolveExplainTopic(topic: string): { readonly def: string; readonly file: string } {
   return fileTopics[topic] ?? { def: topic, file: `services/${topic}.yaml` }
 }
+
+/** Returns the topic that documents an entry in $defs. */
+export function findExplainTopic(def: string): string {
+  return Object.keys(fileTopics).find((topic) => fileTopics[topic]!.def === def) ?? def
+}

@@ -1,9 +1,14 @@
 /** Turns ajv errors into readable findings. */
 import type { ErrorObject } from 'ajv/dist/2020.js'
+import { stringify } from 'yaml'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { closestMatch } from '../../../../renderers/shared/did-you-mean.ts'
 import { displayValue } from '../display-value.ts'
 import { findYamlTypoInLine } from '../yaml/yaml-typo.ts'
+import { joinWithOr } from './describe-type.ts'
+import { findExampleValue, valuesUnderKey } from './example-value.ts'
+import { findExplainTopic } from './explain-topics.ts'
+import { resolveSchemaRef, type JsonSchemaNode, type SchemaDefs } from './schema-keys.ts'
 import { suggestValidSpelling } from './suggest-spelling.ts'
 
 interface ErrorText {
@@ -12,27 +17,26 @@ interface ErrorText {
   readonly help: string
 }
 
-interface Schema {
-  readonly title?: string
-  readonly description?: string
-  readonly properties?: Readonly<Record<string, Schema>>
-  readonly enum?: readonly unknown[]
-  readonly pattern?: string
-  readonly $ref?: string
-}
-
 /**
  * Describes the error and how to fix it. The finding points at the key if the key itself is wrong or its map lacks a
- * required key.
+ * required key. `def` is the file's entry in `defs`.
  */
-export function schemaErrorToFinding(file: string, root: unknown, error: ErrorObject): Finding {
+export function schemaErrorToFinding(
+  file: string,
+  root: unknown,
+  error: ErrorObject,
+  def: string,
+  defs: SchemaDefs,
+): Finding {
   const path = parseJsonPointer(error.instancePath)
-  const text = describeError(error, path, root)
+  const text = describeError(error, path, root, def, defs)
   const isEmptyService = (root === null || root === undefined) && file.startsWith('services/')
   const base = {
     severity: 'error',
     ...text,
-    help: isEmptyService ? `write it, or delete the file if the lab is to do without. ${text.help}` : text.help,
+    help: isEmptyService
+      ? `fill in the file, or delete it if you do not need the service; ${explainHelp(def)}`
+      : text.help,
   } as const
   const { additionalProperty } = error.params as { additionalProperty?: string }
   const key = error.propertyName ?? additionalProperty
@@ -46,60 +50,70 @@ export function schemaErrorToFinding(file: string, root: unknown, error: ErrorOb
 /** For an unknown-key error, returns the known key that was probably intended. */
 export function suggestKnownKey({ params, parentSchema }: ErrorObject): string | null {
   const key = (params as { additionalProperty: string }).additionalProperty
-  return closestMatch(key, Object.keys((parentSchema as Schema).properties ?? {}))
+  return closestMatch(key, Object.keys((parentSchema as JsonSchemaNode).properties ?? {}))
 }
 
-function describeError(error: ErrorObject, path: readonly string[], root: unknown): ErrorText {
-  const schema = error.parentSchema as Schema
-  const value: unknown = error.propertyName ?? error.data
-  const describe = Object.hasOwn(describersByKeyword, error.keyword) ? describersByKeyword[error.keyword] : undefined
-  if (describe === undefined) {
-    const message = `${displayValue(value)} is not allowed here: it ${error.message ?? 'does not fit the schema'}`
-    return { rule: 'not-allowed', message, help: schemaHelp(schema) }
+function describeError(
+  error: ErrorObject,
+  path: readonly string[],
+  root: unknown,
+  def: string,
+  defs: SchemaDefs,
+): ErrorText {
+  const context: ErrorContext = {
+    schema: error.parentSchema as JsonSchemaNode,
+    value: error.propertyName ?? error.data,
+    params: error.params as Params,
+    where: describeContainer(path, root),
+    key: error.propertyName === undefined ? path.findLast((step) => !/^\d+$/.test(step)) : undefined,
+    def,
+    defs,
   }
-  return describe({ schema, value, params: error.params as Params, where: describeContainer(path, root) })
+  if (Object.hasOwn(describersByKeyword, error.keyword)) return describersByKeyword[error.keyword]!(context)
+  const message = `${displayValue(context.value)} is not allowed here: it ${error.message ?? 'does not match the schema'}`
+  return { rule: 'not-allowed', message, help: schemaHelp(context) }
 }
 
 type Params = Readonly<Record<string, unknown>>
 
 interface ErrorContext {
-  readonly schema: Schema
+  readonly schema: JsonSchemaNode
   readonly value: unknown
   readonly params: Params
-  /** Describes the map that has an unknown or missing key. */
+  /** Describes the value's position, or the map that has an unknown or missing key. */
   readonly where: string
+  /** The key of the value or of its list. Undefined for a whole file, and if the value is itself a key. */
+  readonly key: string | undefined
+  readonly def: string
+  readonly defs: SchemaDefs
 }
 
 const describersByKeyword: Readonly<Record<string, (found: ErrorContext) => ErrorText>> = {
   additionalProperties: unknownKey,
   unevaluatedProperties: unknownKey,
-  required: ({ schema, params, where }) => missingKey(schema, String(params['missingProperty']), where),
-  dependentRequired: ({ schema, params, where }) => missingKey(schema, String(params['missingProperty']), where),
-  type: ({ schema, value, params }) => wrongType(schema, value, [params['type']].flat() as string[]),
-  enum: ({ schema, value }) => notInEnum(schema, value, (schema.enum ?? []).map(String)),
-  const: ({ schema, value, params }) => notInEnum(schema, value, [String(params['allowedValue'])]),
-  pattern: ({ schema, value }) => ({
+  required: missingKey,
+  dependentRequired: missingKey,
+  type: wrongType,
+  enum: (context) => notInEnum(context, (context.schema.enum ?? []).map(String)),
+  const: (context) => notInEnum(context, [String(context.params['allowedValue'])]),
+  pattern: (context) => ({
     rule: 'malformed',
-    message: `${displayValue(value)} is not valid here`,
-    help: helpForPattern(schema, value),
+    message: `${displayValue(context.value)} is not valid here`,
+    help: helpForPattern(context),
   }),
-  minimum: ({ schema, value, params }) =>
-    outOfRange(schema, `${displayValue(value)} is less than ${String(params['limit'])}`),
-  maximum: ({ schema, value, params }) =>
-    outOfRange(schema, `${displayValue(value)} is more than ${String(params['limit'])}`),
-  exclusiveMinimum: ({ schema, value, params }) =>
-    outOfRange(schema, `${displayValue(value)} is not more than ${String(params['limit'])}`),
-  exclusiveMaximum: ({ schema, value, params }) =>
-    outOfRange(schema, `${displayValue(value)} is not less than ${String(params['limit'])}`),
-  minLength: ({ schema, value, params }) => wrongLength(schema, value, 'needs at least', params, characters),
-  maxLength: ({ schema, value, params }) => wrongLength(schema, value, 'may have at most', params, characters),
-  minItems: ({ schema, value, params }) => wrongLength(schema, value, 'needs at least', params, entries),
-  maxItems: ({ schema, value, params }) => wrongLength(schema, value, 'may have at most', params, entries),
-  minProperties: ({ schema, value, params }) => wrongLength(schema, value, 'needs at least', params, entries),
-  maxProperties: ({ schema, value, params }) => wrongLength(schema, value, 'may have at most', params, entries),
+  minimum: (context) => outOfRange(context, 'is less than the minimum of'),
+  maximum: (context) => outOfRange(context, 'is greater than the maximum of'),
+  exclusiveMinimum: (context) => outOfRange(context, 'must be greater than'),
+  exclusiveMaximum: (context) => outOfRange(context, 'must be less than'),
+  minLength: (context) => wrongLength(context, 'minimum', characters),
+  maxLength: (context) => wrongLength(context, 'maximum', characters),
+  minItems: (context) => wrongLength(context, 'minimum', entries),
+  maxItems: (context) => wrongLength(context, 'maximum', entries),
+  minProperties: (context) => wrongLength(context, 'minimum', entries),
+  maxProperties: tooManyKeys,
   uniqueItems: ({ value, params }) => ({
     rule: 'duplicate-entry',
-    message: `${displayValue((value as unknown[])[Number(params['i'])])} is in the list twice`,
+    message: `${displayValue((value as unknown[])[Number(params['i'])])} is listed twice`,
     help: 'remove one of the two',
   }),
 }
@@ -108,34 +122,32 @@ function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
   const key = String(params['additionalProperty'] ?? params['unevaluatedProperty'])
   const known = Object.keys(schema.properties ?? {})
   const suggestion = closestMatch(key, known)
-  const help = suggestion === null ? `allowed here: ${known.toSorted().join(', ')}` : `did you mean "${suggestion}"?`
-  return { rule: 'unknown-key', message: `there is no key ${displayValue(key)} in ${where}`, help }
+  const help =
+    suggestion === null ? `use one of these keys: ${known.toSorted().join(', ')}` : `did you mean "${suggestion}"?`
+  return { rule: 'unknown-key', message: `unknown key ${displayValue(key)} in ${where}`, help }
 }
 
-function helpForPattern(schema: Schema, value: unknown): string {
-  const spelling = suggestValidSpelling(value, schema.pattern)
-  return spelling === null ? schemaHelp(schema) : `write ${spelling}`
+function helpForPattern(context: ErrorContext): string {
+  const spelling = suggestValidSpelling(context.value, context.schema.pattern)
+  return spelling === null ? schemaHelp(context) : `write ${spelling}`
 }
 
-function missingKey(schema: Schema, key: string, where: string): ErrorText {
-  const wanted = schema.properties?.[key]
-  const description = wanted?.description ?? wanted?.title ?? ''
-  const help = `add "${key}:"${description === '' ? '' : ` (${description.replace(/\.$/, '')})`}`
-  return { rule: 'missing-key', message: `the key "${key}" is missing in ${where}`, help }
+function missingKey(context: ErrorContext): ErrorText {
+  const key = String(context.params['missingProperty'])
+  const schema = resolveSchemaRef(context.schema.properties?.[key] ?? {}, context.defs)
+  const help = `add "${key}:". ${schemaHelp({ ...context, schema, key })}`
+  return { rule: 'missing-key', message: `the key "${key}" is missing in ${context.where}`, help }
 }
 
-function wrongType(schema: Schema, value: unknown, types: readonly string[]): ErrorText {
-  const names = types.map((type) => typeNames[type] ?? type)
-  const wanted = names.length > 2 ? `${names.slice(0, -1).join(', ')} or ${names.at(-1)!}` : names.join(' or ')
+function wrongType(context: ErrorContext): ErrorText {
+  const { schema, value, params, where } = context
+  const types = [params['type']].flat() as string[]
+  const wanted = joinWithOr(types.map((type) => typeNames[type] ?? type))
   const isNumber = typeof value === 'number' || typeof value === 'boolean'
   const matchesPattern = schema.pattern === undefined || new RegExp(schema.pattern, 'u').test(String(value))
   // Quoting would not help if the value lacks a unit: "30" is as wrong as 30.
   if (isNumber && types.includes('string') && !matchesPattern)
-    return {
-      rule: 'wrong-type',
-      message: `${displayValue(value)} is not valid here`,
-      help: helpForPattern(schema, value),
-    }
+    return { rule: 'wrong-type', message: `${displayValue(value)} is not valid here`, help: helpForPattern(context) }
   const typo = typeof value === 'string' && types.includes('object') ? findYamlTypoInLine(value, 0) : null
   if (typo !== null) return { rule: 'wrong-type', message: typo.message, help: typo.help }
   const quotes =
@@ -148,9 +160,9 @@ function wrongType(schema: Schema, value: unknown, types: readonly string[]): Er
   return {
     rule: 'wrong-type',
     message: isEmpty
-      ? `there is nothing here; it has to be ${wanted}`
+      ? `${where} is empty, but must be ${wanted}`
       : `${typeof value === 'number' ? 'the number ' : ''}${displayValue(value)} is not ${wanted}`,
-    help: `${quotes}${schemaHelp(schema)}`,
+    help: `${quotes}${schemaHelp(context)}`,
   }
 }
 
@@ -173,25 +185,46 @@ const typeNames: Readonly<Record<string, string>> = {
   null: 'nothing',
 }
 
-function notInEnum(schema: Schema, value: unknown, allowed: readonly string[]): ErrorText {
-  const suggestion = typeof value === 'string' ? closestMatch(value, allowed) : null
-  const help = suggestion === null ? schemaHelp(schema) : `did you mean "${suggestion}"?`
-  const message =
-    allowed.length === 1
-      ? `${displayValue(value)} is not allowed here, only "${allowed.join('')}"`
-      : `${displayValue(value)} is not one of ${allowed.join(', ')}`
+function notInEnum({ value, where }: ErrorContext, allowed: readonly string[]): ErrorText {
+  const suggestion = typeof value === 'string' && allowed.length > 1 ? closestMatch(value, allowed) : null
+  const choices = joinWithOr(allowed)
+  const help = suggestion === null ? `write ${choices}` : `did you mean "${suggestion}"? Write ${choices}`
+  const message = (value ?? '') === '' ? `${where} is empty` : `${displayValue(value)} is not allowed here`
   return { rule: 'not-allowed', message, help }
 }
 
-function outOfRange(schema: Schema, message: string): ErrorText {
-  return { rule: 'out-of-range', message, help: schemaHelp(schema) }
+function outOfRange(context: ErrorContext, comparison: string): ErrorText {
+  const { minimum, maximum } = context.schema
+  const message = `${displayValue(context.value)} ${comparison} ${String(context.params['limit'])}`
+  const isBounded = minimum !== undefined && maximum !== undefined
+  return {
+    rule: 'out-of-range',
+    message,
+    help: isBounded ? `write a number from ${minimum} to ${maximum}` : schemaHelp(context),
+  }
 }
 
-function wrongLength(schema: Schema, value: unknown, bound: string, params: Params, [one, many]: Noun): ErrorText {
+function wrongLength(context: ErrorContext, bound: 'minimum' | 'maximum', [one, many]: Noun): ErrorText {
+  const { value, params, where, key } = context
   const length = typeof value === 'string' ? Array.from(value).length : Object.keys(value as object).length
-  const has = length === 0 ? `no ${one}` : `${length} ${length === 1 ? one : many}`
-  const message = `${displayValue(value)} has ${has}; it ${bound} ${String(params['limit'])}`
-  return { rule: 'wrong-length', message, help: schemaHelp(schema) }
+  const subject = typeof value === 'string' && key === undefined ? displayValue(value) : where
+  const message =
+    length === 0
+      ? `${subject} is empty`
+      : `${subject} has ${length} ${length === 1 ? one : many}, but the ${bound} is ${String(params['limit'])}`
+  return { rule: 'wrong-length', message, help: schemaHelp(context) }
+}
+
+/** If only one key is allowed, the keys are alternatives. */
+function tooManyKeys(context: ErrorContext): ErrorText {
+  const text = wrongLength(context, 'maximum', entries)
+  const known = Object.keys(context.schema.properties ?? {})
+  const used = known.filter((key) => Object.hasOwn(context.value as object, key))
+  if (context.params['limit'] !== 1 || known.length < 2) return text
+  const choices = used.length < 2 ? known : used
+  const help =
+    choices.length === 2 ? `use either ${joinWithOr(choices)}, not both` : `use only one of ${joinWithOr(choices)}`
+  return { ...text, help }
 }
 
 /** Singular and plural. */
@@ -199,9 +232,29 @@ type Noun = readonly [string, string]
 const characters: Noun = ['character', 'characters']
 const entries: Noun = ['entry', 'entries']
 
-/** Uses the schema's description as help text. A test ensures that there is one wherever a value can be invalid. */
-function schemaHelp({ title, description }: Schema): string {
-  return (description ?? title ?? '"quorate explain" shows what is allowed').replace(/\.$/, '')
+const maxExampleLength = 100
+
+/** The allowed values, or the schema's description with an example. Falls back to the command that shows one. */
+function schemaHelp({ schema, key, def, defs }: ErrorContext): string {
+  if (schema.enum !== undefined) return `write ${joinWithOr(schema.enum.map(String))}`
+  const description = (schema.description ?? schema.title ?? '').replace(/\.$/, '')
+  const lead = description === '' ? '' : `${description}. `
+  const example = findExampleValue(schema, defs, key === undefined ? [] : valuesUnderKey(defs[def]?.examples, key))
+  const text = example === undefined ? '' : formatExample(example)
+  if (text === '' || text.length > maxExampleLength) return `${lead}${explainHelp(def)}`
+  return description.split(/[.,;]?(?: |$)/).includes(text) ? description : `${lead}Example: ${text}`
+}
+
+function explainHelp(def: string): string {
+  return `"quorate explain ${findExplainTopic(def)}" shows an example`
+}
+
+function formatExample(value: unknown): string {
+  return stringify(value, {
+    collectionStyle: 'flow',
+    flowCollectionPadding: !Array.isArray(value),
+    lineWidth: 0,
+  }).trim()
 }
 
 function describeContainer(path: readonly string[], root: unknown): string {

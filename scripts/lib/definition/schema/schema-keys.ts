@@ -9,6 +9,7 @@ export interface JsonSchemaNode {
   readonly type?: string | readonly string[]
   readonly const?: string | number | boolean
   readonly enum?: readonly unknown[]
+  readonly pattern?: string
   readonly minimum?: number
   readonly maximum?: number
   readonly default?: unknown

@@ -42,7 +42,7 @@ function createValidator(renderers: readonly Pick<Renderer, 'service' | 'schema'
     const errors = validate.errors ?? []
     if (wrapScalarsInLists(value, errors) && validate(value)) return []
     const { $defs } = (assembled ??= assembleSchema(renderers)) as { readonly $defs: SchemaDefs }
-    return errorsToFindings(file, value, validate.errors ?? [], findUnderIndentedKeys(value, $defs[def]!, $defs))
+    return errorsToFindings(file, value, validate.errors ?? [], def, $defs)
   }
 }
 
@@ -70,14 +70,16 @@ function errorsToFindings(
   file: string,
   value: unknown,
   errors: readonly ErrorObject[],
-  misplaced: readonly UnderIndentedKeys[],
+  def: string,
+  defs: SchemaDefs,
 ): readonly Finding[] {
+  const misplaced = findUnderIndentedKeys(value, defs[def]!, defs)
   const findings = new Map<string, Finding>()
   const found = misplaced.map((keys) => ({ at: JSON.stringify(keys.path), finding: underIndentedError(file, keys) }))
   for (const { at, finding } of found) findings.set(at, finding)
   for (const error of dropTypoFollowUps(keepBestBranchErrors(errors))) {
     if (misplaced.some((keys) => isCausedByIndentation(keys, error))) continue
-    const finding = schemaErrorToFinding(file, value, error)
+    const finding = schemaErrorToFinding(file, value, error, def, defs)
     const key = JSON.stringify([finding.at.path, finding.onKey ?? false, finding.message])
     if (!findings.has(key)) findings.set(key, finding)
   }
@@ -85,7 +87,7 @@ function errorsToFindings(
 }
 
 function underIndentedError(file: string, { path, owner, keys: [first = ''] }: UnderIndentedKeys): Finding {
-  const message = `${displayValue(first)} is not indented far enough: it belongs to ${displayValue(owner)}`
+  const message = `${displayValue(first)} belongs under ${displayValue(owner)}, but is not indented far enough`
   const help = `indent it two spaces further than ${displayValue(owner)}`
   return keyErrorFinding('indented-too-little', { file, path: [...path, first] }, message, help)
 }

@@ -16,7 +16,7 @@ export function assembleSchema(renderers: readonly Pick<Renderer, 'service' | 's
   const defs: Record<string, unknown> = { ...base.$defs, 'base.check': requirementCheckSchema(renderers) }
   for (const { service, schema } of renderers.toSorted((a, b) => (a.service < b.service ? -1 : 1))) {
     if (Object.hasOwn(defs, service)) {
-      throw new Error(`two definitions want the name "${service}" in lab.schema.json: rename the service`)
+      throw new Error(`the name "${service}" is defined twice in lab.schema.json: rename the service`)
     }
     const { $defs, $schema: _dialect, $id: _id, ...body } = schema as JsonObject
     defs[service] = rewriteRefs(body, service)
@@ -33,7 +33,7 @@ function requirementCheckSchema(renderers: readonly Pick<Renderer, 'service' | '
   for (const { service, checks = {} } of renderers) {
     for (const [name, { schema }] of Object.entries(checks)) {
       if (Object.hasOwn(properties, name))
-        throw new Error(`there is a check "${name}" already: rename that of ${service}`)
+        throw new Error(`the check "${name}" already exists: rename the one in ${service}`)
       properties[name] = schema
     }
   }

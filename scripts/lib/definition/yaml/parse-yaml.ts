@@ -47,7 +47,7 @@ export function parseYaml(text: string): ParsedYaml {
   const conflict = text.search(/^<{7}(?: |\r?$)/m)
   if (conflict >= 0) {
     const conflictText = {
-      message: 'git left a merge conflict here',
+      message: 'there is an unresolved merge conflict here',
       help: 'keep one side, and remove the three marker lines',
     }
     return invalidYaml({ rule: 'yaml-syntax', at: { start: conflict, end: conflict + 7 }, ...conflictText })
@@ -62,14 +62,15 @@ export function parseYaml(text: string): ParsedYaml {
       }),
     )
   const [document, second] = [...new Composer(options).compose(tokens, true, text.length)]
-  if (document === undefined) return invalidYaml(yamlLimitError('there is no document in it', { start: 0, end: 1 }))
+  if (document === undefined)
+    return invalidYaml(yamlLimitError('the file contains no YAML document', { start: 0, end: 1 }))
   if (second === undefined) return fromDocument(document, tokens, text)
   const at = { start: second.range[0], end: second.range[0] + 3 }
   const help = 'remove this "---" and everything after it'
   return invalidYaml({
     rule: 'yaml-syntax',
     at,
-    message: 'a second YAML document starts here, and a file can have only one',
+    message: 'a second YAML document starts here, but only one per file is allowed',
     help,
   })
 }
@@ -89,7 +90,7 @@ function fromDocument(document: Document.Parsed, tokens: readonly CST.Token[], t
     // yaml throws a ReferenceError for "Excessive alias count indicates a resource exhaustion attack".
     const message =
       error instanceof ReferenceError
-        ? 'with its aliases (*NAME) written out, the file has too many values'
+        ? 'the file has too many values once its aliases (*NAME) are expanded'
         : firstMessageLine(error)
     return invalidYaml(yamlLimitError(message, firstAliasSpan(document)))
   }

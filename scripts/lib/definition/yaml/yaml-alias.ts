@@ -43,11 +43,11 @@ export function findAliasErrors(document: Document.Parsed, targets: YamlAliasTar
       if (target === undefined) {
         addError(
           alias,
-          `*${name} repeats nothing: there is no &${name} above it`,
-          `write &${name} in front of the value that it repeats`,
+          `the alias *${name} has no anchor &${name} above it`,
+          `write &${name} in front of the value that the alias refers to`,
         )
       } else if (ancestors.includes(target)) {
-        addError(alias, `*${name} repeats a value that it is itself part of`, 'write the value out')
+        addError(alias, `the alias *${name} is inside the value that it refers to`, 'replace the alias with the value')
       }
     },
     Map(_key, map) {

@@ -26,7 +26,7 @@ export function findYamlSyntaxError(
 ): YamlProblem | null {
   const version = document.directives.yaml.version
   if (version !== '1.2') {
-    const message = `the file says that it is YAML ${sanitizeForDisplay(version)}, in which "no" means false; quorate reads YAML 1.2`
+    const message = `the file declares YAML ${sanitizeForDisplay(version)}, in which "no" means false, but quorate reads YAML 1.2`
     return { rule: 'yaml-version', at: { start: 0, end: 1 }, message, help: 'remove the %YAML line' }
   }
   const errors = [...document.errors, ...document.warnings].toSorted((a, b) => a.pos[0] - b.pos[0])
@@ -51,18 +51,18 @@ function fromParserError(error: YAMLError): YamlProblem {
   // Only the first line is used, because the rest repeats the source text.
   const message = sanitizeForDisplay(error.message.split('\n')[0]!)
   if (error.code === 'TAG_RESOLVE_FAILED') {
-    const help = 'remove the tag; if the value has to be text, put it in quotes'
+    const help = 'remove the tag; if the value must be text, put it in quotes'
     return { rule: 'yaml-tag', at, message: 'YAML tags such as !!binary are not supported', help }
   }
-  const { words, help } = messagesByCode[error.code] ?? { help: 'correct the YAML around this place' }
+  const { words, help } = messagesByCode[error.code] ?? { help: 'fix the YAML syntax near this position' }
   return { rule: 'yaml-syntax', at, message: words ?? message, help }
 }
 
 /** Clearer messages than the parser's, for the error codes where one wording is always correct. */
 const messagesByCode: Readonly<Record<string, { readonly words?: string; readonly help: string }>> = {
   BAD_INDENT: {
-    words: 'this line starts in another column than those that it belongs to',
-    help: 'indent it like its neighbours, two spaces per level',
+    words: 'this line is not aligned with the other entries at its level',
+    help: 'indent it like the other entries, with two spaces per level',
   },
   BLOCK_AS_IMPLICIT_KEY: {
     words: 'a second "key: value" starts on this line',
@@ -85,7 +85,7 @@ export function findDuplicateYamlKeys(document: Document.Parsed): YamlProblem[] 
         const name = String(key.value)
         if (seen.has(name)) {
           const help = 'remove one of the two'
-          const message = `the key ${displayValue(name)} is there twice`
+          const message = `the key ${displayValue(name)} appears twice`
           errors.push({ rule: 'yaml-duplicate-key', at: yamlNodeSpan(key), message, help })
         }
         seen.add(name)
@@ -97,7 +97,7 @@ export function findDuplicateYamlKeys(document: Document.Parsed): YamlProblem[] 
 
 /** The error for a file that exceeds a size or complexity limit. */
 export function yamlLimitError(message: string, at: TextSpan): YamlProblem {
-  return { rule: 'yaml-too-much', at, message, help: 'use fewer levels and fewer aliases' }
+  return { rule: 'yaml-too-much', at, message, help: 'use less nesting and fewer aliases' }
 }
 
 export function yamlNodeSpan(node: Node | null): TextSpan {

@@ -33,9 +33,9 @@ export function checkExpandedYamlSize(value: unknown): string | null {
   let seen = 0
   const pending: { readonly value: unknown; readonly depth: number }[] = [{ value, depth: 0 }]
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-    if (++seen > maxValues) return `with its aliases (*NAME) written out, the file has more than ${maxValues} values`
+    if (++seen > maxValues) return `the file has more than ${maxValues} values once its aliases (*NAME) are expanded`
     if (next.depth > maxDepth)
-      return `with its aliases (*NAME) written out, lists and maps are nested more than ${maxDepth} levels deep`
+      return `lists and maps are nested more than ${maxDepth} levels deep once the aliases (*NAME) are expanded`
     if (next.value === null || typeof next.value !== 'object') continue
     for (const child of Object.values(next.value)) {
       // Stops queuing once the pending values alone exceed the limit.

@@ -17,14 +17,14 @@ const typos: readonly {
   {
     pattern: new RegExp(String.raw`${keyPrefix}\s*)([：﹕꞉︰])`, 'u'),
     describe: (name, character) => ({
-      message: `after "${name}" there is a character that only looks like a colon (${formatCodePoint(character)})`,
+      message: `the character after "${name}" looks like a colon, but is ${formatCodePoint(character)}`,
       help: 'replace it with ":"',
     }),
   },
   {
     pattern: new RegExp(String.raw`${keyPrefix}:)([^\S \t\r\n]|\u200B)`, 'u'),
     describe: (name, character) => ({
-      message: `after "${name}:" there is a character that only looks like a space (${formatCodePoint(character)})`,
+      message: `the character after "${name}:" looks like a space, but is ${formatCodePoint(character)}`,
       help: 'delete it and type a space',
     }),
   },
@@ -58,7 +58,7 @@ export function findOverIndentedLine(text: string, offset: number): YamlTypo | n
   if (/:(?:\s|$)/.test(currentLine.slice(offset - start)) || indentWidth(nextLine) <= indentWidth(currentLine))
     return null
   const from = start + currentLine.length + 1
-  const message = 'this line is indented further than the one above it, which has a value already'
+  const message = 'this line is indented further than the line above, which already has a value'
   return { at: { start: from, end: from + indentWidth(nextLine) }, message, help: 'indent it like the line above' }
 }
 

@@ -36,8 +36,9 @@ export function addConnectedAddress(
   const link = links.find(({ interface: name }) => name === found?.interface) ?? fallback
   const at = link?.at ?? { host: host.name, path: '/etc/network/interfaces', line: 0 }
   const name = found?.interface ?? link?.interface ?? 'eth0'
-  const what = `${host.name} was reached by ${address.split('/')[0]}, and no file says more of that address`
-  if (found === undefined) remarks.push({ at, message: `${what}: the lab has it on ${name}, without its prefix` })
+  const what = `${host.name} was reached at ${address.split('/')[0]}, but no configuration file defines that address`
+  if (found === undefined)
+    remarks.push({ at, message: `${what}, so it was imported on ${name} without its real prefix length` })
   const existing = attachments.find(({ bridge, port }) => (bridge ?? port) === name)
   const emptyLink: Link = { kind: 'link', interface: name, ports: null, addresses: [], gateways: [], mtu: null, at }
   const attachment = existing ?? createPhysicalAttachment(host.name, link ?? emptyLink)

@@ -49,7 +49,10 @@ export function importNodeAttachments(
   const inVpns = carried.map((fact) => dropUnusableAddresses(carriedAttachment(host.name, fact, links), remarks))
   for (const { addresses, network, at } of inVpns)
     if (addresses.length === 0)
-      remarks.push({ at, message: `${host.name} has no fixed address in "${network}": the lab does not have it there` })
+      remarks.push({
+        at,
+        message: `${host.name} was not added to "${network}", because it has no static address there`,
+      })
   return { physical, carried: inVpns.filter(({ addresses }) => addresses.length > 0) }
 }
 
@@ -94,8 +97,8 @@ function dropUnusableAddresses<T extends ImportedAttachment>(attachment: T, rema
     const [address] = parseCidrAddress(text)
     // Every interface has a link-local address, so skip it silently.
     if (address !== undefined && isIpInSubnet(address.ip, 'fe80::/10')) return false
-    const reason = address === undefined ? 'is not an address' : unusableAddressReason(address)
-    if (reason !== null) remarks.push({ at, message: `${text} ${reason}: it is not in the lab` })
+    const reason = address === undefined ? 'is not a valid IP address' : unusableAddressReason(address)
+    if (reason !== null) remarks.push({ at, message: `${text} was not imported, because it ${reason}` })
     return reason === null
   })
   const parsed = addresses.flatMap(parseCidrAddress)
@@ -110,7 +113,7 @@ function dropUnusableAddresses<T extends ImportedAttachment>(attachment: T, rema
       return [hop.ip]
     remarks.push({
       at,
-      message: `the gateway ${text} is outside of the subnets of ${attachment.port ?? attachment.interface}: it is not in the lab`,
+      message: `the gateway ${text} was not imported, because it is outside the subnets of ${attachment.port ?? attachment.interface}`,
     })
     return []
   })

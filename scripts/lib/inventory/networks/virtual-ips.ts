@@ -38,7 +38,7 @@ export function importVirtualIps(
     if (ip === undefined || network === undefined) {
       remarks.push({
         at: fact.at,
-        message: `the virtual address ${fact.address} is in no subnet of a network of the lab`,
+        message: `the virtual IP ${fact.address} is not in any subnet of the lab's networks`,
       })
       return []
     }

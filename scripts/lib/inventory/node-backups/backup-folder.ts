@@ -80,10 +80,10 @@ async function withFolderError<T>(folder: string, exit: 2 | 4, action: () => Pro
     throw new FailureError(
       {
         code: 'file-unwritable',
-        what: `no copy can be kept in ${folder}: ${error instanceof Error ? error.message : String(error)}`,
+        what: `node backups cannot be saved in ${folder}: ${error instanceof Error ? error.message : String(error)}`,
         where: folder,
-        now: 'older copies are as they were',
-        next: 'make room there, or name a folder that can be written (--to), and run again',
+        now: 'existing backups are unchanged',
+        next: 'free up disk space, or specify a writable folder with --to, then try again',
       },
       exit,
       { cause: error },

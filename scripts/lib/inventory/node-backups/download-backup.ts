@@ -20,14 +20,17 @@ export async function downloadNodeBackup(name: string, remote: RemoteHost): Prom
   const lines = stdout.trimEnd().split('\n')
   const [kind, base64] = lines[0]?.split('\t') ?? []
   if (kind === 'archive' && lines.at(-1) === 'end') return Buffer.from(base64 ?? '', 'base64')
-  const reason = kind === 'refused' ? decodeBase64Text(base64) : `the answer broke off (exit ${exit ?? 'by a signal'})`
+  const reason =
+    kind === 'refused'
+      ? decodeBase64Text(base64)
+      : `the response was incomplete (${exit === null ? 'killed by a signal' : `exit ${exit}`})`
   throw new FailureError(
     {
       code: 'node-backup-failed',
-      what: `${name} gives no copy of itself: ${reason}`,
+      what: `the backup of ${name} failed: ${reason}`,
       where: name,
-      now: 'nothing was changed there, and its older copies are as they were',
-      next: 'fix what it says, and run quorate keep again',
+      now: 'nothing was changed on the node, and its existing backups are unchanged',
+      next: 'fix the reported problem, then run quorate keep again',
     },
     4,
   )

@@ -65,5 +65,7 @@ export function sensitiveFileReason(
 ): string | null {
   const line = findSecretLine(text)
   if (line !== null) return `line ${line} may contain a secret`
-  return !isPlain && (Number.parseInt(mode, 8) & 0o004) === 0 ? 'not everybody may read it there' : null
+  return !isPlain && (Number.parseInt(mode, 8) & 0o004) === 0
+    ? 'it is not world-readable, so it may contain a secret'
+    : null
 }

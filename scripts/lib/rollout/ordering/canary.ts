@@ -46,6 +46,6 @@ export function canaryReason(draft: DraftStep, canaryByStep: ReadonlyMap<DraftSt
   const rest = others.length > 3 ? `${others.length} other hosts` : others.join(', ')
   const are = others.length === 1 ? 'is' : 'are'
   return [
-    `${hosts([draft]).join(', ')} gets ${draft.part} first, alone: where it locks the deployer out, ${rest} ${are} not touched`,
+    `${draft.part} goes to ${hosts([draft]).join(', ')} first; if that breaks SSH access, ${rest} ${are} left unchanged`,
   ]
 }

@@ -24,18 +24,26 @@ export function explainStepOrder(
   )
   return [
     ...(jump.length > 0 && hasOthers && draft.move === null
-      ? [`${jump.join(', ')} ${jump.length === 1 ? 'comes' : 'come'} last: quorate's own connections go through it`]
+      ? [
+          `${jump.join(', ')} ${jump.length === 1 ? 'is' : 'are'} changed last, because quorate connects to other hosts through ${jump.length === 1 ? 'it' : 'them'}`,
+        ]
       : []),
     ...(isFinal && siblings && jump.length === 0 ? masterLastReasons(model, draft) : []),
     ...(draft.first === null ? [] : [draft.first]),
     ...draft.restarts.map(explainGuestRestart),
     ...draft.readdresses.flatMap(({ guest, gains }) =>
-      gains.length === 0 ? [] : [`${guest} gets ${gains.join(', ')} before any file that names it`],
+      gains.length === 0
+        ? []
+        : [
+            `${guest} gets ${gains.join(', ')} before any file refers to ${gains.length === 1 ? 'that address' : 'those addresses'}`,
+          ],
     ),
-    ...(draft.reach === 'cluster' ? [`${draft.part} is the same for all its hosts: one step`] : []),
-    ...(isLayerRaised(model, draft) ? [`${draft.part} carries a quorum: less important changes come first`] : []),
+    ...(draft.reach === 'cluster' ? [`${draft.part} is shared by all its hosts, so it is deployed in one step`] : []),
+    ...(isLayerRaised(model, draft)
+      ? [`a quorum depends on ${draft.part}, so less critical changes are deployed first`]
+      : []),
     ...(draft.move === null ? [] : lockstepReasons(draft, draft.move)),
-    ...(draft.unlike === null ? [] : [`${draft.unlike}: one host at a time`]),
+    ...(draft.unlike === null ? [] : [`${draft.unlike}, so hosts are changed one at a time`]),
     ...removalNotes(model, draft),
     ...abandonedAddressNotes(model, draft, later),
   ]
@@ -48,10 +56,10 @@ function removalNotes(model: PlannerModel, { kind, part, writes }: DraftStep): r
   return [
     ...(changes.some(({ stays }) => stays === true)
       ? [
-          'what "stays" is left as it is and is nobody\'s any more: its host may need it to boot, to be reached or to be logged in to',
+          'files marked "stays" are no longer managed by quorate, but remain on the host, which may need them for booting, networking or logins',
         ]
       : []),
-    ...(afterwards === undefined ? [] : [`without ${part}: ${afterwards}`]),
+    ...(afterwards === undefined ? [] : [`after ${part} is removed, ${afterwards}`]),
   ]
 }
 
@@ -70,24 +78,26 @@ function abandonedAddressNotes(
     if (!touchesGroup(draft) || later.some(touchesGroup)) return []
     const it = addresses.length === 1 ? 'it' : 'them'
     const leaseHint = after.groups.has(group)
-      ? `; to avoid that, keep ${it} in the lab until every DHCP lease has run out`
+      ? `; to avoid that, keep ${it} in the lab until all DHCP leases have expired`
       : ''
-    return [`no host has ${addresses.join(', ')} afterwards: whoever still uses ${it} reaches nothing${leaseHint}`]
+    return [
+      `no host has ${addresses.join(', ')} after this step, so clients that still use ${it} lose their connection${leaseHint}`,
+    ]
   })
 }
 
 /** A step that interrupts the master waits for the other members' steps. */
 function masterLastReasons(model: PlannerModel, draft: DraftStep): readonly string[] {
   const hosts = draft.writes.map((write) => write.host).toSorted(compareCodeUnits)
-  const [come, it, keep] = hosts.length === 1 ? ['comes', 'it', 'keeps'] : ['come', 'one of them', 'keep']
+  const [be, it, keep] = hosts.length === 1 ? ['is', 'it', 'keeps'] : ['are', 'one of them', 'keep']
   return [...findPoolMasters(model)]
     .filter(([id]) => draft.away.has(id) || draft.own.includes(id))
     .map(([, group]) => {
       const others = hosts.length === 1 ? it : 'they'
       const reason = hasSingleMaster(group)
-        ? `${it} is in charge of ${group.id}`
+        ? `${it} is the active member of ${group.id}`
         : `${others} ${keep} ${group.id} available until then`
-      return `${hosts.join(', ')} ${come} last: ${reason}`
+      return `${hosts.join(', ')} ${be} changed last, because ${reason}`
     })
 }
 
@@ -106,13 +116,13 @@ function lockstepReasons(
   const isWritten = others.length < writes.length
   if (isLast) {
     return [
-      `${why}: hosts with the old ${part} and hosts with the new one would not let each other in`,
-      `so ${names} ${others.length === 1 ? 'gets' : 'get'} what is new first, and then ${master} changes`,
+      `${why}, so hosts with the old and the new ${part} configuration would reject each other`,
+      `${names} therefore ${others.length === 1 ? 'gets' : 'get'} the new configuration first, and ${master} follows`,
     ]
   }
   return [
-    `${why}: hosts with the old ${part} and hosts with the new one would not hear each other, and more than one would be in charge`,
-    `so ${names} stop first, ${master} ${isWritten ? 'changes' : 'goes on'} alone, and then ${names} start with what is new`,
+    `${why}, so hosts with the old and the new ${part} configuration could not communicate, and more than one would become active`,
+    `${part} is therefore stopped on ${names} first, ${isWritten ? 'updated' : 'kept running'} on ${master}, and then started on ${names} with the new configuration`,
   ]
 }
 

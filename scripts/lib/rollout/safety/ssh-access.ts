@@ -104,10 +104,10 @@ function lockoutRefusal({ service, part }: DraftStep, change: SshAccessChange): 
     service,
     part,
     host,
-    why: `the deployer comes to ${host} at ${formatEndpoints(closes)}, and the new definition knows only ${formatEndpoints(opens)}: at no time would both work`,
+    why: `quorate connects to ${host} at ${formatEndpoints(closes)}, but the changed lab has only ${formatEndpoints(opens)}, so the old and the new connection would never work at the same time`,
     waysOut: [
-      `${overlapHint(change)}; deploy that, and take the old one out in a commit of its own`,
-      `let ${host}'s own timer be all that brings it back with  deploy --accept-outage ${sshAccessOutageId(host)}`,
+      `${overlapHint(change)}; deploy that, then switch to the new one alone in a separate commit`,
+      `rely only on ${host}'s rollback timer to undo a lockout with  deploy --accept-outage ${sshAccessOutageId(host)}`,
     ],
   }
 }
@@ -117,8 +117,8 @@ function overlapHint({ host, opens, closes }: SshAccessChange): string {
   const both = (key: 'address' | 'port') =>
     [...new Set([...opens, ...closes].map((endpoint) => endpoint[key]))].join(', ')
   const isSame = (key: keyof SshEndpoint) => closes.every((old) => opens.some((next) => next[key] === old[key]))
-  if (!isSame('address')) return `have both addresses in ${host}.yaml for a time: [${both('address')}]`
+  if (!isSame('address')) return `temporarily list both addresses in ${host}.yaml: [${both('address')}]`
   if (!isSame('port'))
-    return `have both ports for a time, "port: [${both('port')}]" in lab.yaml and both in sshd's own file`
-  return 'leave the user in lab.yaml as it is while what lets the new one in is deployed'
+    return `temporarily use both ports, with "port: [${both('port')}]" in lab.yaml and both ports in sshd's configuration`
+  return 'keep the old user in lab.yaml while you give the new user SSH access'
 }

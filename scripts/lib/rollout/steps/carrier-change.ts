@@ -23,8 +23,8 @@ export function findCarrierChangeRefusals(
   return [...carrierByNetwork(after)].flatMap(([network, current]) => {
     const previous = old.get(network)?.service ?? current.service
     if (previous === current.service) return []
-    const why = `"${network}" goes from ${previous} to ${current.service}, and the first node that moves would be cut off from the others`
-    const hint = `give ${current.service} a network and a subnet of its own, and move what uses "${network}" there, a quorum by a second link; take "${network}" out in a later commit`
+    const why = `"${network}" changes from ${previous} to ${current.service}, so the first node to switch would be cut off from the others`
+    const hint = `give ${current.service} its own network and subnet, and move everything that uses "${network}" there (for a quorum, by adding a second link); remove "${network}" in a later commit`
     return [{ ...current, group: null, why, waysOut: [hint] }]
   })
 }

@@ -35,7 +35,7 @@ export function refusePostponedRestarts(step: {
   return step.restarts
     .filter(({ byHand, isRequired }) => byHand === true && isRequired === true)
     .map(({ guest }) => {
-      const why = `${guest} moves to another network, and would be unreachable until its next restart`
+      const why = `${guest} moves to another network, and would be unreachable until its next reboot`
       const manual = `deploy without --postpone-restarts, and without "restart: false" in guests/${guest}.yaml`
       return unsafeChangeRefusal(step.service, step.part, guest, why, manual)
     })
@@ -49,6 +49,6 @@ export function idsOnGuests({ members }: Pick<PlannerModel, 'members'>, guests: 
 
 export function explainGuestRestart({ guest, brings, command, byHand }: GuestRestart): string {
   return byHand === true
-    ? `${guest} goes on as it runs: it gets ${brings} when it is started next (${command})`
-    : `${guest} is restarted, with all that it runs: it gets ${brings} only when it starts`
+    ? `${guest} keeps running, and the change to ${brings} takes effect at its next reboot (${command})`
+    : `${guest} will reboot, because the change to ${brings} needs a restart`
 }

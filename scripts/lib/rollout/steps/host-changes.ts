@@ -72,6 +72,6 @@ export function requirePartManifest(model: PlannerModel, host: string, part: str
 export function requireFileManifest(model: PlannerModel, change: FileChange): FileManifest {
   const side = change.kind === 'removed' ? model.before : model.after
   const file = findBundleFile(side.rendering.hosts[change.host], change.path)?.file
-  if (file === undefined) throw new Error(`a change is about ${change.path} on ${change.host}, which is not there`)
+  if (file === undefined) throw new Error(`a change refers to ${change.path} on ${change.host}, which was not rendered`)
   return file
 }

@@ -83,7 +83,7 @@ function sharedSecretRefusal(
   hosts: readonly string[],
 ): PlanRefusal {
   const names = hosts.toSorted(compareCodeUnits).join(', ')
-  const why = `the secret ${id} changed, and ${names} share it: hosts with the old value and hosts with the new one do not understand each other`
-  const manual = `If it was only encrypted again, put the old ciphertext back. To change it, accept that ${service} is interrupted: put the new value on ${names} by hand, restart ${service} on all of them at once, then run: quorate deploy --adopt`
+  const why = `the secret ${id}, which ${names} share, has changed, and hosts with the old value cannot communicate with hosts that have the new one`
+  const manual = `If the secret was only re-encrypted, restore the old ciphertext. Changing it interrupts ${service}: put the new value on ${names} manually, restart ${service} on all of them at once, then run: quorate deploy --adopt`
   return unsafeChangeRefusal(service, part, host, why, manual)
 }

@@ -31,7 +31,7 @@ export function resolveServiceTransition(
   const found = hostsWithAsFoundChanges(before, after, service)
   const transition = renderer.transition(old.settings, next.settings, changedSecretIds(before, after, service), found)
   if (found.size === 0 || transition.kind !== 'rolling') return transition
-  return { kind: 'unlike', because: `${service} has files as they were found` }
+  return { kind: 'unlike', because: `${service} has as-found files` }
 }
 
 /** The hosts on which a file of the service changes and is kept as found on one of the two sides. */

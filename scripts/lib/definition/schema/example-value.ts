@@ -1,0 +1,70 @@
+/** Finds a value that a schema accepts, for the help text of an error. */
+import { isRecord } from '../is-record.ts'
+import { resolveSchemaRef, type JsonSchemaNode, type SchemaDefs } from './schema-keys.ts'
+
+/** Tried in order if the schema offers no example that matches its pattern. */
+const commonValues = [
+  'web1',
+  'Example',
+  '/srv/example',
+  '192.0.2.10',
+  '192.0.2.0/24',
+  'mail.example.com:587',
+  '15m',
+  '2026-01-31',
+  'nginx.service',
+  'de',
+  'root:root',
+  'bridge-vlan-aware yes',
+  'Subnet = 10.0.20.0/24',
+  'ou=people,dc=example,dc=org',
+  '(objectClass=person)',
+  '89e92ceee5',
+  'ab'.repeat(32),
+  `${'ab:'.repeat(31)}ab`,
+]
+
+/**
+ * `known` are the values that the file's example has under the same key. Returns undefined if no example can be
+ * derived.
+ */
+export function findExampleValue(node: JsonSchemaNode, defs: SchemaDefs, known: readonly unknown[] = []): unknown {
+  const schema = resolveSchemaRef(node, defs)
+  const declared = schema.examples?.[0] ?? schema.const ?? schema.enum?.[0] ?? schema.default
+  if (declared !== undefined) return declared
+  const [form] = schema.anyOf ?? schema.oneOf ?? []
+  if (form !== undefined && schema.type === undefined) return findExampleValue(form, defs, known)
+  const [type] = [schema.type ?? 'string'].flat()
+  if (type === 'boolean') return true
+  if (type === 'object') return known.find(isRecord)
+  if (type !== 'array') return findScalar(schema, type === 'string', known.flat())
+  const item = findExampleValue(schema.items ?? {}, defs, known.flat())
+  return item === undefined ? undefined : [item]
+}
+
+/** Returns all values under `key`, at any depth. */
+export function valuesUnderKey(value: unknown, key: string): readonly unknown[] {
+  if (value === null || typeof value !== 'object') return []
+  return Object.entries(value).flatMap(([name, child]: [string, unknown]) =>
+    name === key ? [child] : valuesUnderKey(child, key),
+  )
+}
+
+function findScalar(schema: JsonSchemaNode, isText: boolean, known: readonly unknown[]): unknown {
+  const { pattern = '', minimum = -Infinity, maximum = Infinity } = schema
+  const mentioned = mentionedValues(schema.description ?? '')
+  if (isText)
+    return [...mentioned, ...known, ...commonValues].find(
+      (value) => typeof value === 'string' && new RegExp(pattern, 'u').test(value),
+    )
+  return [...mentioned.map(Number), ...known, 1, minimum].find(
+    (value) => typeof value === 'number' && value >= minimum && value <= maximum,
+  )
+}
+
+/** What follows "for example" or a colon in a description, unless it is an ordinary word. */
+function mentionedValues(description: string): readonly string[] {
+  return [...description.matchAll(/(?:for example|such as|:) (\S+?)[.,;]?(?=\s|$)/gi)]
+    .map(([, word = '']) => word)
+    .filter((word) => /[\d./@]/.test(word))
+}
