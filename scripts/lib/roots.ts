@@ -27,7 +27,7 @@ function findAncestor(from: string, matches: (folder: string) => boolean, fallba
     if (folder !== dirname(folder)) continue
     if (fallback !== undefined) return fallback
     throw new Error(
-      `no folder above ${from} holds quorate's package.json: the installation is damaged; install quorate again`,
+      `quorate's package.json is not in any folder above ${from}, so the installation is damaged; reinstall quorate`,
     )
   }
 }

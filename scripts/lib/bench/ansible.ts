@@ -97,7 +97,7 @@ async function runPlaybook(
     .slice(1)
     .map((timestamp, index) => (timestamp - (timestamps[index] ?? timestamp)) / 1000)
   if (hostSeconds.length !== jobs.length)
-    throw new Error(`Ansible told of ${hostSeconds.length} hosts, and there are ${jobs.length}`)
+    throw new Error(`Ansible reported ${hostSeconds.length} hosts instead of ${jobs.length}`)
   return { start, hosts: hostSeconds }
 }
 

@@ -20,7 +20,7 @@ export const benchCellsRenderer: Renderer<CellSettings> = {
   version: 1,
   schema: {
     title: 'cells',
-    description: 'Hosts that vote together, by cell.',
+    description: 'The hosts that form a quorum, by cell.',
     type: 'object',
     additionalProperties: {
       type: 'object',
@@ -28,10 +28,10 @@ export const benchCellsRenderer: Renderer<CellSettings> = {
       additionalProperties: false,
       required: ['network', 'hosts'],
       properties: {
-        network: { title: 'Network', description: 'What carries its votes.', type: 'string' },
+        network: { title: 'Network', description: 'The network that carries the votes.', type: 'string' },
         hosts: {
           title: 'Hosts',
-          description: 'Its members.',
+          description: 'The members of the cell.',
           type: 'array',
           items: { type: 'string', description: 'A host.' },
         },

@@ -31,11 +31,11 @@ export async function benchmarkDeployments(
   try {
     await environment.commitEdition(0)
     await runDeploy(environment, 'straight')
-    note(`${hosts} OpenSSH servers on loopback: nothing changed\n`)
+    note(`${hosts} OpenSSH servers on loopback: deploying without changes\n`)
     const direct = await measureRoute(environment, 'straight', runs, note)
-    note(`the same with ${delay} ms added to every message: nothing changed\n`)
+    note(`the same servers with ${delay} ms of added latency per message: deploying without changes\n`)
     const delayed = await measureRoute(environment, 'delayed', runs, note)
-    note('round trips\n')
+    note('counting round trips\n')
     return {
       unchanged: direct.unchanged,
       againstNode: direct.againstNode,
@@ -69,7 +69,9 @@ async function measureRoute(
   const first = route === 'straight' ? 0 : 1
   let edition: 0 | 1 = 0
   for (let run = first; run <= runs; run += 1) {
-    note(`${benchFilesPerHost} files and a unit on each: ${run === 0 ? 'a first time' : `${run} of ${runs}`}\n`)
+    note(
+      `changing ${benchFilesPerHost} files and restarting a unit on each host: ${run === 0 ? 'warm-up run' : `run ${run} of ${runs}`}\n`,
+    )
     edition = edition === 0 ? 1 : 0
     await environment.commitEdition(edition)
     const start = performance.now()
@@ -77,7 +79,7 @@ async function measureRoute(
     const between = performance.now()
     const { steps } = await runDeploy(environment, route)
     const end = performance.now()
-    if (steps === 0) throw new Error('the deployment that was to change files changed none')
+    if (steps === 0) throw new Error('the deployment should have changed files, but changed none')
     if (run === 0) continue
     times.floor.push(between - start)
     times.quorate.push(end - between - soakSeconds * 1000)

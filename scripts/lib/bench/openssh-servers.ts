@@ -131,7 +131,7 @@ export function assertSandboxRoot(port: number, identity: string, root: string):
   )
   if (actualRoot !== root)
     throw new Error(
-      `Commands by the sshd on port ${port} have ${actualRoot === '' ? "this machine's own /" : actualRoot} as their root, not ${root}`,
+      `Commands run through the sshd on port ${port} use ${actualRoot === '' ? "this machine's own /" : actualRoot} as their root instead of ${root}`,
     )
 }
 

@@ -28,12 +28,12 @@ export function timePreviewStages(
   }
   const [before, after] = sides.map((sources): Rendering => {
     const { lab, problems, secrets } = measure('check', () => buildLabDefinition(sources, 'lab', renderers))
-    if (lab === null) throw new Error(`the lab is not sound: ${problems[0]?.file}: ${problems[0]?.message}`)
+    if (lab === null) throw new Error(`the lab has errors: ${problems[0]?.file}: ${problems[0]?.message}`)
     return measure('render', () => renderLab(lab, renderers, secrets.fingerprints).rendering)
   }) as [Rendering, Rendering]
   const changes = measure('compare', () => compareRenderings(before, after))
   measure('diff', () => diffChanges(before, after, changes))
   const result = measure('plan', () => planRollout(before, after, changes, renderers, { last: [] }))
-  if (result.kind !== 'rollout') throw new Error(`there is no rollout: ${result.refusals[0]?.why}`)
+  if (result.kind !== 'rollout') throw new Error(`no rollout can be planned: ${result.refusals[0]?.why}`)
   return spent
 }

@@ -33,8 +33,8 @@ export interface BenchmarkRollout extends RolloutEstimate {
 type Edit = (sources: readonly LabSource[]) => readonly LabSource[]
 
 const edits: Readonly<Record<string, Edit>> = {
-  'smaller packets in a VPN': editFile('networks.yaml', (text) => text.replace('mtu: 1400', 'mtu: 1380')),
-  'a kernel variable on all hosts': editFile(
+  'a lower MTU in a VPN': editFile('networks.yaml', (text) => text.replace('mtu: 1400', 'mtu: 1380')),
+  'a sysctl setting on all hosts': editFile(
     'services/sysctl.yaml',
     (text) => `${text}values: { all: { net.ipv4.tcp_mtu_probing: 1 } }\n`,
   ),
@@ -68,7 +68,7 @@ function editFile(path: string, change: (text: string) => string): Edit {
 
 function renderSources(sources: readonly LabSource[], renderers: readonly Renderer[]): Rendering {
   const { lab, problems, secrets } = buildLabDefinition(sources, 'lab', renderers)
-  if (lab === null) throw new Error(`the lab is not sound: ${problems[0]?.file}: ${problems[0]?.message}`)
+  if (lab === null) throw new Error(`the lab has errors: ${problems[0]?.file}: ${problems[0]?.message}`)
   return renderLab(lab, renderers, secrets.fingerprints).rendering
 }
 
@@ -79,7 +79,7 @@ function estimateRollout(
   renderers: readonly Renderer[],
 ): BenchmarkRollout {
   const result = planRollout(before, after, compareRenderings(before, after), renderers, { last: listJumpHosts(after) })
-  if (result.kind === 'refused') throw new Error(`${name} has no rollout: ${result.refusals[0]?.why}`)
+  if (result.kind === 'refused') throw new Error(`no rollout can be planned for ${name}: ${result.refusals[0]?.why}`)
   const { waves } = result.rollout
   const steps = waves.flat()
   const workloads = hostWorkloads(result.rollout, after)

@@ -37,5 +37,5 @@ export async function runBenchProgram(
     child.once('close', resolve)
   })
   if (exit === 0) return output.out
-  throw new Error(`${program} ended with ${exit}: ${(output.err || output.out).trim().slice(-600)}`)
+  throw new Error(`${program} exited with ${exit}: ${(output.err || output.out).trim().slice(-600)}`)
 }

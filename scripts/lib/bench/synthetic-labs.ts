@@ -32,7 +32,7 @@ const minCellSize = 3
 /** Splits the hosts into cells of 3 to 9, cycling through the sizes. */
 export function splitIntoBenchCells(hosts: number): readonly BenchCell[] {
   if (!Number.isInteger(hosts) || hosts < minCellSize)
-    throw new Error(`a lab of cells has ${minCellSize} hosts or more, not ${hosts}`)
+    throw new Error(`a lab of cells needs at least ${minCellSize} hosts, not ${hosts}`)
   const cells: BenchCell[] = []
   for (let first = 0; first < hosts;) {
     const size = nextCellSize(hosts - first, cellSizes[cells.length % cellSizes.length] ?? minCellSize)

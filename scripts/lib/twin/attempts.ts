@@ -43,7 +43,7 @@ export async function runRehearsalAttempts(
       const remaining = faults.length - index - 1
       return {
         attempts,
-        stopReason: `${remaining} ${remaining === 1 ? 'fault was' : 'faults were'} not tried: ${reason}`,
+        stopReason: `${remaining} ${remaining === 1 ? 'fault was' : 'faults were'} not tested: ${reason}`,
       }
     }
     attempts.push(await runAttempt(context, fault, isBare, resume))
@@ -72,11 +72,13 @@ async function redeployBase({
   reportStage,
   reportEvent,
 }: RehearsalContext): Promise<string | null> {
-  reportStage('going back to the base for the next fault')
+  reportStage('redeploying the base revision for the next fault')
   const options = { former: sides.after.rendering, adopt: false, without: [], fullSoaksFrom: shortenAllSoaks }
   const outcome = await deploy(sides.before, options, reportEvent).outcome
   if (outcome?.exit !== 0)
-    return `the hosts cannot go back to the base: ${outcome?.failure?.what ?? 'the deployment ended without a result'}`
+    return `redeploying the base revision failed: ${outcome?.failure?.what ?? 'the deployment ended without a result'}`
   const healthProblem = await waitForTwinGroups(listGroups(sides.before.rendering), twin.machine, twinHealthTimeoutMs)
-  return healthProblem === null ? null : `the base is not complete again: ${healthProblem}`
+  return healthProblem === null
+    ? null
+    : `the hosts are not healthy after redeploying the base revision: ${healthProblem}`
 }

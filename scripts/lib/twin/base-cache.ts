@@ -61,7 +61,7 @@ export async function loadCachedBase(path: string | null): Promise<CachedBase | 
   const found = await stat(path).catch(() => null)
   if (found === null) return null
   try {
-    if (found.uid !== 0 || (found.mode & 0o077) !== 0) throw new Error('others than root may write or read it')
+    if (found.uid !== 0 || (found.mode & 0o077) !== 0) throw new Error('users other than root can read or write it')
     const metadata = JSON.parse(await readFile(join(path, 'belongings.json'), 'utf8')) as CachedBaseMetadata
     await utimes(path, new Date(), new Date())
     return { folder: path, metadata }
@@ -74,13 +74,13 @@ export async function loadCachedBase(path: string | null): Promise<CachedBase | 
 export async function discardCachedBase(path: string, cause: unknown): Promise<FailureError> {
   await rm(path, { recursive: true, force: true })
   const reason = cause instanceof Error ? cause.message : String(cause)
-  const next = 'run it again: the base is deployed anew then'
+  const next = 'run the rehearsal again, which redeploys the base revision'
   return new FailureError(
     {
       code: 'kept-base-unusable',
-      what: `the kept base cannot be used: ${reason}`,
-      where: 'kept base',
-      now: 'it was removed',
+      what: `the cached base cannot be used: ${reason}`,
+      where: 'cached base',
+      now: 'the cached base was removed',
       next,
     },
     4,

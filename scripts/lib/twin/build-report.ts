@@ -61,7 +61,7 @@ export function buildRehearsalReport(request: RehearsalRequest, observations: Re
     ...(stopReason === null ? [] : [stopReason]),
     ...killed
       .filter(({ wholeAfterSeconds }) => wholeAfterSeconds === null)
-      .map(({ host }) => `not complete again after ${host} was killed and switched on`),
+      .map(({ host }) => `the lab did not fully recover after ${host} was killed and powered on again`),
     ...steps.violations,
     ...(injected.length > 0
       ? []
@@ -104,7 +104,7 @@ function describeShortenedSoaks(steps: readonly number[]): readonly string[] {
   if (steps.length === 0) return []
   const ids = [...new Set(steps)].toSorted((a, b) => a - b).join(', ')
   return [
-    `the full wait after ${steps.length === 1 ? 'step' : 'steps'} ${ids}: it is left to another host with the same step, so the rollout went on sooner, and the units were watched meanwhile`,
+    `the full waiting time after ${steps.length === 1 ? 'step' : 'steps'} ${ids}: another host runs the same step with the full wait, so the rollout continued early while the units were monitored`,
   ]
 }
 
@@ -136,17 +136,19 @@ function attemptViolations(
     ...(result.shortened?.found ?? []),
     ...(outcome?.exit === 3 ? rollbackViolations(injected, afterFault) : []),
     ...(fault?.name === 'config-refused' && faultError === null && outcome?.exit === 0
-      ? [`${injected?.unit} refused its configuration, and the rollout went on all the same`]
+      ? [`${injected?.unit} rejected its configuration, but the rollout continued`]
       : []),
-    ...(fault === null || injected !== null ? [] : ['the fault did not happen: the rollout has no such step or phase']),
+    ...(fault === null || injected !== null
+      ? []
+      : ['the fault was not injected, because the rollout has no such step or phase']),
     ...(injected !== null && recovery?.exit !== 0
-      ? [`the run after the fault failed: ${orNoResult(recovery?.failure?.what)}`]
+      ? [`the deployment after the fault failed: ${orNoResult(recovery?.failure?.what)}`]
       : []),
-    ...(healthProblem === null ? [] : [`not complete afterwards: ${healthProblem}`]),
+    ...(healthProblem === null ? [] : [`the lab is not healthy after the rollout: ${healthProblem}`]),
     ...Object.entries(fileStates).flatMap(([host, state]) =>
       state === 'new' || state === 'unchanged' || (state === 'old' && outcome?.exit !== 0)
         ? []
-        : [`${host} is left half-way: ${state}`],
+        : [`${host} is only partly deployed: ${state}`],
     ),
   ]
   return fault === null
@@ -159,16 +161,16 @@ function rollbackViolations(injected: InjectedFault | null, afterFault: StateAft
   if (afterFault === null) return []
   const hosts = Object.entries(afterFault.held).filter(([, state]) => state !== 'old' && state !== 'unchanged')
   return [
-    ...hosts.map(([host, state]) => `${host} was not taken back completely: ${state}`),
+    ...hosts.map(([host, state]) => `${host} was not completely rolled back: ${state}`),
     ...(afterFault.unit?.was === 'active' && afterFault.unit.is !== 'active'
-      ? [`everything was taken back, and ${injected?.unit} is ${afterFault.unit.is}`]
+      ? [`everything was rolled back, but ${injected?.unit} is ${afterFault.unit.is}`]
       : []),
   ]
 }
 
 function belowMinimumViolations(groups: readonly MeasuredGroup[]): readonly string[] {
   const below = groups.filter(({ fewest, needs }) => fewest < needs)
-  return below.map(({ id, fewest, needs }) => `${id} fell to ${fewest}, and needs ${needs}`)
+  return below.map(({ id, fewest, needs }) => `${id} dropped to ${fewest}, below its minimum of ${needs}`)
 }
 
 function measureFaults(
@@ -212,7 +214,8 @@ function measureFaults(
 /** Describes the outcome of a rollout that was hit by a fault. */
 function describeRolloutEnd({ outcome, struck: injected, left: afterFault }: TwinRolloutResult): string {
   if (outcome === null) return 'the deployment ended without a result'
-  if (outcome.exit !== 0) return `ended with exit ${outcome.exit}: ${outcome.failure?.what ?? 'no reason was given'}`
+  if (outcome.exit !== 0)
+    return `failed with exit code ${outcome.exit}: ${outcome.failure?.what ?? 'no reason was given'}`
   if (!afterFault?.unit || afterFault.unit.is === 'active') return 'succeeded'
-  return `succeeded, and nothing in it noticed that ${injected?.unit} of ${injected?.host} is ${afterFault.unit.is}`
+  return `succeeded without noticing that ${injected?.unit} on ${injected?.host} is ${afterFault.unit.is}`
 }

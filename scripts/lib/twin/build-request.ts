@@ -89,10 +89,10 @@ function rejectExternalVoters(sides: readonly Rendering[]): void {
   throw new FailureError(
     {
       code: 'rehearsal-unsupported',
-      what: `${external.group} needs ${external.id}, which is on no host that quorate sets up, so a rehearsal does not have it`,
+      what: `${external.group} needs ${external.id}, which a rehearsal cannot provide because it is not on a host that quorate manages`,
       where: 'rehearse',
       now: 'no real host was touched, and nothing was built',
-      next: 'this lab cannot be rehearsed; "quorate plan" shows the rollout, and each of its steps is still tested and taken back if it fails',
+      next: 'this lab cannot be rehearsed; "quorate plan" shows the rollout, and a deployment still checks each step and rolls it back if it fails',
     },
     4,
   )
@@ -102,10 +102,10 @@ function emptyBaseFailure(): FailureError {
   return new FailureError(
     {
       code: 'usage',
-      what: 'with several faults the hosts go back to the base between them, and this base is empty',
+      what: 'several faults need a base revision to redeploy between them, but the base revision is empty',
       where: '--fault',
       now: 'nothing was built',
-      next: 'name one fault, or a base in which something is deployed',
+      next: 'specify only one fault, or a base revision that deploys something',
     },
     2,
   )
@@ -115,10 +115,10 @@ function unwiredHostFailure(host: string): FailureError {
   return new FailureError(
     {
       code: 'revision-unrenderable',
-      what: `"${host}" is only in the base, which another version of quorate rendered: how it is wired is not known`,
+      what: `the network setup of "${host}" is unknown, because the host exists only in the base revision, which another version of quorate rendered`,
       where: 'rehearse',
       now: 'no real host was touched',
-      next: 'rehearse from a commit with this version of quorate',
+      next: 'choose a base revision that uses this version of quorate',
     },
     4,
   )

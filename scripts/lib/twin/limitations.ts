@@ -11,29 +11,29 @@ export function listSimulatedComponents({ before, after, realNodes }: RehearsalR
   const proxmox = hosts
     .filter(({ kind, platform }) => kind === 'node' && platform === 'proxmox')
     .map(({ host }) => host)
-  const doubles = proxmox.length === 0 ? [] : [`the cluster file system (/etc/pve) and pvecm of ${proxmox.join(', ')}`]
+  const doubles = proxmox.length === 0 ? [] : [`the cluster file system (/etc/pve) and pvecm on ${proxmox.join(', ')}`]
   return [
     ...(realNodes === undefined ? doubles : simulatedOnImage(realNodes)),
     ...(hosts.some(({ parts }) =>
       parts.some(({ files }) => files.some(({ path }) => path.startsWith('/etc/sysctl.d/'))),
     )
-      ? ["kernel variables other than the network's: they are kept, and have no effect"]
+      ? ['sysctl settings other than network settings: they are stored, but have no effect']
       : []),
     ...(hosts.some(({ parts }) => parts.some(({ needs }) => Object.hasOwn(needs.packages, 'chrony')))
-      ? ['the clocks: they are those of this machine, and nobody sets them']
+      ? ["the clocks: all hosts use this machine's clock, which is never adjusted"]
       : []),
-    'every secret: its value is made up',
+    'all secrets: dummy values are used',
   ]
 }
 
 function simulatedOnImage({ image, datasets, files }: NodeImageSetup): readonly string[] {
   return [
-    'the watchdog: HA arms it, and it resets no node',
+    'the watchdog: HA arms it, but it never resets a node',
     ...(image.missing.length === 0 ? [] : [`${image.missing.join(', ')}: not in the node image`]),
     ...(datasets.length === 0 ? [] : [`ZFS (${datasets.join(', ')})`]),
     ...(Object.keys(files).length === 0
       ? []
-      : ["containers' templates, which are built from Debian's packages, and their storage if it is not ZFS"]),
+      : ['container templates (built from Debian packages), and container storage other than ZFS']),
   ]
 }
 
@@ -58,23 +58,23 @@ export function listRehearsalGaps(
       ? ['Proxmox VE itself: HA and its watchdog, the web interface, the firewall']
       : []),
     ...(request.uncreatedVms ?? []).map(
-      (vm) => `creating and changing the VM ${vm}: it runs beside its node, without qm`,
+      (vm) => `creating and changing the VM ${vm}: it runs beside its node instead of under qm`,
     ),
     ...request.absent.map(
-      (service) => `${service}: its program has to be installed by a person, and the copies do not have it`,
+      (service) => `${service}: its program must be installed manually, so the rehearsal hosts do not have it`,
     ),
     ...bondsNotRehearsed(request),
-    ...(isBare ? ['what users notice: nothing ran before this rollout'] : []),
-    ...untestableOffers(groups, request.wiring).map(
-      ({ title }) => `${title}: no machine in the rehearsal can ask for it`,
-    ),
-    ...unanswered.map(({ id }) => `${id}: it never answered`),
+    ...(isBare ? ['interruptions for users: nothing was running before this rollout'] : []),
+    ...untestableOffers(groups, request.wiring).map(({ title }) => `${title}: no rehearsal host can test it`),
+    ...unanswered.map(({ id }) => `${id}: it never responded`),
     ...linksNotRehearsed(request.wiring, shapingErrors),
   ]
 }
 
 function bondsNotRehearsed({ bonded = [] }: RehearsalRequest): readonly string[] {
-  return bonded.length === 0 ? [] : [`the bonds of ${bonded.join(', ')}: each is a single port on the copies`]
+  return bonded.length === 0
+    ? []
+    : [`the bonds on ${bonded.join(', ')}: rehearsal hosts use a single NIC for each bond`]
 }
 
 /** Describes links whose latency and loss are not specified in the lab or could not be applied here. */
@@ -92,16 +92,16 @@ function linksNotRehearsed({ nodes }: TwinTopology, shapingErrors: ReadonlyMap<s
     ...(unspecified.length === 0
       ? []
       : [
-          `delay and loss of the lines of ${unspecified.join(', ')}: the lab does not name them ("line:" beside "port:")`,
+          `latency and packet loss on the links of ${unspecified.join(', ')}: the lab does not specify them (add "line:" next to "port:")`,
         ]),
     ...(unshaped.length === 0
       ? []
       : [
-          `delay and loss of the lines (${figures.join('; ')}; each way): this machine's kernel does not do that (${[...new Set(shapingErrors.values())].join('; ')})`,
+          `latency and packet loss on the links (${figures.join('; ')}; in each direction): this machine's kernel cannot simulate them (${[...new Set(shapingErrors.values())].join('; ')})`,
         ]),
   ]
 }
 
 function formatLinkQuality({ latencyMs, lossPercent }: LinkQuality): string {
-  return `${latencyMs} ms and ${lossPercent} % lost`
+  return `${latencyMs} ms and ${lossPercent} % loss`
 }

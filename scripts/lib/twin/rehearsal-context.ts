@@ -109,10 +109,10 @@ export async function createRehearsalContext(
  * failure.
  */
 export async function bootCachedBase({ twin, sides, reportStage }: RehearsalContext): Promise<void> {
-  reportStage('starting from the base as an earlier rehearsal deployed it')
+  reportStage('starting from the cached base of an earlier rehearsal')
   await twin.startGuests()
   const healthProblem = await waitForTwinGroups(listGroups(sides.before.rendering), twin.machine, twinHealthTimeoutMs)
-  if (healthProblem !== null) throw baseFailure('does not work completely on the copies', healthProblem)
+  if (healthProblem !== null) throw baseFailure('is not healthy on the rehearsal hosts', healthProblem)
 }
 
 /**
@@ -134,11 +134,11 @@ export async function deployBaseRevision({
     const outcome = await deploy(before, { ...options, without }, reportEvent).outcome
     if (outcome?.exit === 0) return
     throw baseFailure(
-      'cannot be deployed on the copies',
+      'cannot be deployed to the rehearsal hosts',
       outcome?.failure?.what ?? 'the deployment ended without a result',
     )
   }
-  reportStage('deploying the base revision on bare nodes')
+  reportStage('deploying the base revision to freshly installed nodes')
   // Guests can start only after their nodes have bridges for them.
   const deferredGuests = guests.filter((guest) => before.rendering.hosts[guest] !== undefined)
   await deployOrThrow(deferredGuests)
@@ -149,25 +149,23 @@ export async function deployBaseRevision({
   }
   const assertHealthy = async () => {
     const healthProblem = await waitForTwinGroups(listGroups(before.rendering), twin.machine, twinHealthTimeoutMs)
-    if (healthProblem !== null) throw baseFailure('does not work completely on the copies', healthProblem)
+    if (healthProblem !== null) throw baseFailure('is not healthy on the rehearsal hosts', healthProblem)
   }
   await assertHealthy()
   await saveBase().catch((error: unknown) =>
-    reportStage(
-      `goes on; the base is not kept for the next one: ${error instanceof Error ? error.message : String(error)}`,
-    ),
+    reportStage(`continuing without caching the base: ${error instanceof Error ? error.message : String(error)}`),
   )
   // Check again, because the machines were frozen while their disks were copied.
   await assertHealthy()
 }
 
 function baseFailure(what: string, reason: string): FailureError {
-  const next = 'rehearse the base itself first (--base with a commit before it), and fix what is wrong there'
+  const next = 'rehearse the base revision itself (pass an earlier commit to --base) and fix the errors that it shows'
   return new FailureError(
     {
       code: 'rehearsal-base-failed',
       what: `the base revision ${what}: ${reason}`,
-      where: 'twin',
+      where: 'rehearse',
       now: 'no real host was touched',
       next,
     },

@@ -43,7 +43,7 @@ export async function runRehearsal(
     const clientCommand = [...request.quorate, 'rehearse-part', 'visitor']
     const sampling = startTwinSampler({ twin, wiring, groups: isBare ? [] : groups, clientCommand })
     await sleep(warmUpMs)
-    reportStage(isBare ? 'rolling out on bare nodes' : 'rolling out the change')
+    reportStage(isBare ? 'rolling out to freshly installed nodes' : 'rolling out the change')
     const rolloutStart = performance.now()
     const all = await runRehearsalAttempts(context, request.faults, isBare, sampling.resume)
     const rollout = secondsSince(rolloutStart)
@@ -54,7 +54,7 @@ export async function runRehearsal(
           outcome?.exit === 0 && injected === null && healthProblem === null,
       )
     const killed = succeeded ? await killNodesOneByOne(context, sampling.resume, request.eachNode) : []
-    reportStage('counting')
+    reportStage('evaluating the measurements')
     const busy = await load.describeStarvation(twin, nodesToCheckForLoad(request))
     const sampled = await sampling.stop()
     const seconds = { boot, base, rollout, total: secondsSince(started) }

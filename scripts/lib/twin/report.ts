@@ -158,15 +158,15 @@ function outageViolations(
 ): readonly string[] {
   if (gap.seconds < minOutageSeconds) return []
   const declared = during.filter(({ interrupts }) => ids.some((candidate) => interrupts.includes(candidate)))
-  const names = during.map((step) => `step ${step.id} (${step.part})`).join(' and ') || 'the rollout, between two steps'
+  const names = during.map((step) => `step ${step.id} (${step.part})`).join(' and ') || 'the pause between two steps'
   if (declared.length === 0)
     return [
-      `${id} was away for ${formatOutageSeconds(gap.seconds)} s during ${names}, which is not declared to interrupt it`,
+      `${id} was down for ${formatOutageSeconds(gap.seconds)} s during ${names}, but no interruption was declared`,
     ]
   const allowedSeconds = declared.reduce((sum, { maxSeconds }) => sum + maxSeconds, 0)
   if (gap.seconds <= allowedSeconds + intervalMs / 1000) return []
   return [
-    `${id} was away for ${formatOutageSeconds(gap.seconds)} s during ${names}, and ${allowedSeconds} s at most were declared`,
+    `${id} was down for ${formatOutageSeconds(gap.seconds)} s during ${names}, longer than the declared maximum of ${allowedSeconds} s`,
   ]
 }
 
@@ -267,7 +267,7 @@ export function findSplitBrains(histories: readonly AgreementHistory[], from: nu
       periods.slice(index + 1).flatMap((other) => {
         const overlap = Math.min(one.to, other.to) - Math.max(one.from, other.from)
         if (one.host === other.host || overlap < 100) return []
-        return [`${title}: ${one.host} and ${other.host} both, for ${formatOutageSeconds(overlap / 1000)} s`]
+        return [`${title}: claimed by both ${one.host} and ${other.host} for ${formatOutageSeconds(overlap / 1000)} s`]
       }),
     )
   })

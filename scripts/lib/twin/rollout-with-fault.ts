@@ -91,7 +91,7 @@ export async function rollOutOnTwin(
       return
     const host = fault.host ?? event.hosts[0] ?? ''
     progress.injected = { fault, host, at, unit: findFaultTargetUnit(planned, fault.step, host) }
-    reportStage(`fault: ${describeRehearsalFault({ ...fault, host })}`)
+    reportStage(`injecting the fault ${describeRehearsalFault({ ...fault, host })}`)
     progress.injection = runFaultInjection(context, progress, progress.injected)
   }
   const { before, after } = sides
@@ -118,7 +118,7 @@ export async function rollOutOnTwin(
   )
   if (fault?.step === 0 && outcome?.exit === 0) {
     progress.injected = { fault, host: fault.host ?? '', at: Date.now(), unit: null }
-    reportStage(`fault: ${describeRehearsalFault(fault)}`)
+    reportStage(`injecting the fault ${describeRehearsalFault(fault)}`)
     progress.injection = runFaultInjection(context, progress, progress.injected)
   }
   await progress.injection
@@ -126,7 +126,7 @@ export async function rollOutOnTwin(
   const result = { outcome, rollout, times, struck: injected, ...shortened, began }
   if (injected === null) return { ...result, recovery: null, left: null, missed: null, ended: Date.now() }
   const afterFault = await recoverFromFault(context, progress, injected, resume)
-  reportStage('deploying once more')
+  reportStage('deploying again')
   let recovery = await deployChange([], reportEvent)
   for (let retry = 0; retry < 3 && recovery?.exit === 5; retry += 1) {
     await sleep(leaseExpiryMs)
@@ -189,7 +189,7 @@ async function runFaultInjection(
   const { fault, host, unit } = injected
   // Suspend the deployer, so that the fault is in place before the unit is reloaded or restarted.
   if (isUnitFault(fault.name)) run?.freeze()
-  await tryFaultAction(progress, injected, 'brought about', async () => {
+  await tryFaultAction(progress, injected, 'injected', async () => {
     if (isUnitFault(fault.name) && unit !== null)
       progress.unitStateBefore = await queryMachineUnitState(twin.machine(host), unit)
     await injectFault(twin, injected, () => run?.kill())
@@ -208,10 +208,10 @@ async function recoverFromFault(
   await sleep(settleMs)
   let state: StateAfterFault['unit'] = null
   if (isUnitFault(fault.name) && unit !== null && progress.faultError === null) {
-    await tryFaultAction(progress, injected, 'brought about', () => waitForUnitFault(twin.machine(host), unit))
+    await tryFaultAction(progress, injected, 'injected', () => waitForUnitFault(twin.machine(host), unit))
     state = { was: progress.unitStateBefore, is: await queryMachineUnitState(twin.machine(host), unit) }
   }
-  reportStage(`fixing: ${describeRehearsalFault({ ...fault, host })}`)
+  reportStage(`fixing the fault ${describeRehearsalFault({ ...fault, host })}`)
   await tryFaultAction(progress, injected, 'fixed', () => repairFault(twin, injected, resume))
   await waitForRollbackTimers(twin)
   return { held: await classifyHostFiles(twin, sides), unit: state }

@@ -38,12 +38,12 @@ export async function runProcessOrThrow(argv: readonly string[], input = ''): Pr
     throw setupFailure(argv, error instanceof Error ? error.message : String(error), error)
   })
   if (exit === 0) return stdout
-  throw setupFailure(argv, `it ended with ${exit ?? 'a signal'}: ${stderr.trim().split('\n').slice(-3).join(' ')}`)
+  throw setupFailure(argv, `exited with ${exit ?? 'a signal'}: ${stderr.trim().split('\n').slice(-3).join(' ')}`)
 }
 
 function setupFailure(argv: readonly string[], reason: string, cause?: unknown): FailureError {
-  const what = `the copies of the hosts cannot be built: ${argv.slice(0, 6).join(' ')}: ${reason}`
-  const next = 'fix what it says, and run again; --debug shows more'
+  const what = `the rehearsal hosts cannot be built: ${argv.slice(0, 6).join(' ')}: ${reason}`
+  const next = 'fix the reported error and run the command again; --debug shows more details'
   return new FailureError(
     { code: 'rehearsal-setup-failed', what, where: argv[0] ?? '', now: 'no real host was touched', next },
     4,

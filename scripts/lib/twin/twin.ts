@@ -151,12 +151,12 @@ export async function createTwin(options: TwinOptions): Promise<Twin> {
 
   const machine = (host: string): TwinMachine => {
     const found = machines.get(host) ?? containers.get(host)
-    if (found === undefined) throw new Error(`there is no copy of the host ${host}`)
+    if (found === undefined) throw new Error(`${host} is not a rehearsal host`)
     return found
   }
   const nodeWiring = (name: string): TwinNodeWiring => {
     const found = wiring.nodes.find((node) => node.name === name)
-    if (found === undefined) throw new Error(`there is no copy of the node ${name}`)
+    if (found === undefined) throw new Error(`${name} is not a node of the rehearsal`)
     return found
   }
   const linkShapingErrors = new Map<string, string>()
@@ -171,7 +171,7 @@ export async function createTwin(options: TwinOptions): Promise<Twin> {
     if (realNodes !== undefined) await waitForMachineBoot(machine(name), bootMs)
   }
   const waitForGuestSshd = (guest: string) =>
-    waitForTwinCondition(`sshd of ${guest}`, bootMs, async () => {
+    waitForTwinCondition(`sshd on ${guest}`, bootMs, async () => {
       const { exit } = await machine(guest).exec(['systemctl', 'is-active', 'ssh'])
       return exit === 0
     })
@@ -275,7 +275,7 @@ export async function createTwin(options: TwinOptions): Promise<Twin> {
 
 function hostImage(images: TwinOptions['images'], host: string): MachineImage {
   const image = images[host]
-  if (image === undefined) throw new Error(`no image was made for ${host}`)
+  if (image === undefined) throw new Error(`no image was built for ${host}`)
   return image
 }
 
@@ -296,7 +296,7 @@ async function runIpBatch(lines: readonly string[]): Promise<void> {
 async function runUntilError(commands: readonly (readonly string[])[]): Promise<string | null> {
   for (const argv of commands) {
     const { exit, stderr } = await runProcess(argv).catch((error: unknown) => ({ exit: null, stderr: String(error) }))
-    if (exit !== 0) return stderr.trim().split('\n')[0] || `${argv[0]} ended with ${exit ?? 'a signal'}`
+    if (exit !== 0) return stderr.trim().split('\n')[0] || `${argv[0]} exited with ${exit ?? 'a signal'}`
   }
   return null
 }

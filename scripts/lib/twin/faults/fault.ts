@@ -51,29 +51,27 @@ export function parseFaultOption(text: string, nodes: readonly string[]): Rehear
   const [, name = '', host, step, phase] = /^([a-z-]+)(?::([^@]+))?(?:@(\d+)(?:\.([a-z]+))?)?$/.exec(text) ?? []
   const faultName = rehearsalFaultNames.find((candidate) => candidate === name)
   if (faultName === undefined)
-    throw invalidFaultFailure(
-      text,
-      `there is no fault "${name || text}"`,
-      `name one of: ${rehearsalFaultNames.join(', ')}`,
-    )
+    throw invalidFaultFailure(text, `unknown fault "${name || text}"`, `use one of: ${rehearsalFaultNames.join(', ')}`)
   const when = phases.find((candidate) => candidate === (phase ?? (isUnitFault(faultName) ? 'gated' : 'armed')))
   if (when === undefined)
-    throw invalidFaultFailure(text, `a step has no phase "${phase}"`, `name one of: ${phases.join(', ')}`)
+    throw invalidFaultFailure(text, `unknown phase "${phase}"`, `use one of: ${phases.join(', ')}`)
   if (isUnitFault(faultName) && !phasesBeforeArming.some((candidate) => candidate === when)) {
-    const reason = `${faultName} has to be set up before the step is armed, and "${when}" is too late`
-    throw invalidFaultFailure(text, reason, `name one of: ${phasesBeforeArming.join(', ')}`)
+    const reason = `phase "${when}" is too late for ${faultName}, which must be injected before the step is armed`
+    throw invalidFaultFailure(text, reason, `use one of: ${phasesBeforeArming.join(', ')}`)
   }
   if (isLinkFault(faultName)) {
     const ends = parseLinkEnds(host ?? '', nodes)
     if (ends === null) {
       const reason =
-        host === undefined ? `${faultName} needs the line's two nodes` : `"${host}" does not name two nodes`
-      throw invalidFaultFailure(text, reason, `write  ${faultName}:NODE-NODE  with two of: ${nodes.join(', ')}`)
+        host === undefined
+          ? `${faultName} needs the nodes at both ends of the link`
+          : `"${host}" does not name two nodes`
+      throw invalidFaultFailure(text, reason, `write ${faultName}:NODE-NODE with two of: ${nodes.join(', ')}`)
     }
     return { name: faultName, host: ends.join('-'), ends, step: Number(step ?? 0), phase: when }
   }
   if (host !== undefined && !nodes.includes(host))
-    throw invalidFaultFailure(text, `"${host}" is not a node`, `name one of: ${nodes.join(', ')}`)
+    throw invalidFaultFailure(text, `"${host}" is not a node`, `use one of: ${nodes.join(', ')}`)
   return { name: faultName, host: host ?? null, step: Number(step ?? 1), phase: when }
 }
 
@@ -82,14 +80,14 @@ export function isUnitFault(name: RehearsalFault['name']): name is UnitFaultName
   return name === 'config-refused' || name === 'unit-dies'
 }
 
-/** Returns text such as "node-killed of pve1 at step 1, armed". */
+/** Returns text such as "node-killed on pve1 at step 1, phase armed". */
 export function describeRehearsalFault(fault: RehearsalFault): string {
-  return `${fault.name}${fault.host === null ? '' : ` of ${fault.host}`} ${describeFaultTiming(fault)}`
+  return `${fault.name}${fault.host === null ? '' : ` on ${fault.host}`} ${describeFaultTiming(fault)}`
 }
 
-/** Returns text such as "at step 1, armed". */
+/** Returns text such as "at step 1, phase armed". */
 export function describeFaultTiming({ step, phase }: Pick<RehearsalFault, 'step' | 'phase'>): string {
-  return step === 0 ? 'after the rollout' : `at step ${step}, ${phase}`
+  return step === 0 ? 'after the rollout' : `at step ${step}, phase ${phase}`
 }
 
 function invalidFaultFailure(text: string, reason: string, next: string): FailureError {

@@ -31,7 +31,7 @@ export async function injectFault(
   switch (name) {
     case 'config-refused':
     case 'unit-dies':
-      if (unit === null) throw new Error(`step ${step} restarts nothing on ${host}`)
+      if (unit === null) throw new Error(`step ${step} does not restart any unit on ${host}`)
       return await installUnitFault(twin.machine(host), name, unit)
     case 'deployer-killed':
       return killDeployer()
@@ -47,7 +47,7 @@ export async function injectFault(
     case 'line-cut':
     case 'line-flapping':
     case 'line-refused':
-      if (ends === undefined) throw new Error(`${name} of no line`)
+      if (ends === undefined) throw new Error(`${name} has no link to act on`)
       return await injectLinkFault(twin, name, ends)
     case 'disk-full':
       await twin.machine(host).exec(['sh', '-c', 'dd if=/dev/zero of=/var/tmp/filler bs=1M 2>/dev/null; sync; true'])
@@ -126,7 +126,7 @@ async function killAndWatch(
   const at = Date.now()
   await twin.powerOff(host)
   await sleep(downtimeMs)
-  reportStage(`switching ${host} on again`)
+  reportStage(`powering ${host} on again`)
   const poweredOnAt = performance.now()
   await twin.powerOn(host, resume)
   const healthProblem = await waitForTwinGroups(groups, twin.machine, twinHealthTimeoutMs)

@@ -65,7 +65,7 @@ export async function installUnitFault(machine: TwinMachine, name: UnitFaultName
 export async function waitForUnitFault(machine: TwinMachine, unit: string): Promise<void> {
   const deadline = performance.now() + triggerTimeoutMs
   while ((await machine.exec(['test', '-e', triggeredMarker])).exit !== 0) {
-    if (performance.now() > deadline) throw new Error(`${unit} was not restarted meanwhile, or it has no main process`)
+    if (performance.now() > deadline) throw new Error(`${unit} was not restarted, or has no main process`)
     await sleep(500)
   }
 }
@@ -92,5 +92,5 @@ function dropInPath(unit: string): string {
 
 async function execOrThrow(machine: TwinMachine, argv: readonly string[], input?: string): Promise<void> {
   const { exit, stderr } = await machine.exec(argv, input)
-  if (exit !== 0) throw new Error(`${argv.slice(0, 3).join(' ')} ended with ${exit ?? 'a signal'}: ${stderr.trim()}`)
+  if (exit !== 0) throw new Error(`${argv.slice(0, 3).join(' ')} exited with ${exit ?? 'a signal'}: ${stderr.trim()}`)
 }

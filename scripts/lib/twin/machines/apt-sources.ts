@@ -136,7 +136,7 @@ function missingKeyringFailure(suite: string, key: string): FailureError {
   return new FailureError(
     {
       code: 'sandbox-unavailable',
-      what: `the lab's hosts run Debian (${suite}), and this machine has no ${key} to verify Debian's packages with`,
+      what: `the lab's hosts run Debian (${suite}), but this machine lacks ${key}, which is needed to verify Debian packages`,
       where: 'rehearse',
       now: 'nothing was built',
       next: 'apt-get install debian-archive-keyring',

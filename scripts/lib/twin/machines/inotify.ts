@@ -25,6 +25,6 @@ export async function raiseInotifyLimit(file = limitFile): Promise<string | null
     () => false,
   )
   return raised
-    ? `fs.inotify.max_user_instances was ${limit} and is ${minInstances} until this machine boots again: the machines of several rehearsals need it`
-    : `fs.inotify.max_user_instances is ${limit} and cannot be raised: with more than ${Math.floor(limit / 7)} machines at a time nothing starts in some`
+    ? `raised fs.inotify.max_user_instances from ${limit} to ${minInstances} until the next reboot, because parallel rehearsals need a higher limit`
+    : `fs.inotify.max_user_instances is ${limit} and cannot be raised, so services may fail to start if more than ${Math.floor(limit / 7)} rehearsal hosts run at once`
 }

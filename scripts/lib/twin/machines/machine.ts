@@ -148,8 +148,8 @@ export async function createTwinMachine(options: TwinMachineOptions): Promise<Tw
     throw new FailureError(
       {
         code: 'rehearsal-setup-failed',
-        what: `the machine ${name} does not boot: ${consoleOutput.trim().split('\n').slice(-5).join(' | ') || 'it says nothing'}`,
-        where: `twin ${name}`,
+        what: `the rehearsal host ${name} failed to boot: ${consoleOutput.trim().split('\n').slice(-5).join(' | ') || 'no console output'}`,
+        where: `rehearsal host ${name}`,
         now: 'no real host was touched',
         next: 'check that systemd-nspawn works on this machine (root, cgroups, overlayfs)',
       },
@@ -158,7 +158,7 @@ export async function createTwinMachine(options: TwinMachineOptions): Promise<Tw
   }
 
   const nsenterPrefix = () => {
-    if (init === null) throw new Error(`the machine ${name} is off`)
+    if (init === null) throw new Error(`the rehearsal host ${name} is powered off`)
     return ['nsenter', '--target', String(init), '--all', '--wd=/', '--']
   }
   const mainCgroup = cgroups[0] as string

@@ -49,15 +49,18 @@ export async function checkTwinPrerequisites(
   hasProgram: (program: string) => Promise<boolean>,
 ): Promise<{ readonly what: string; readonly next: string } | null> {
   if (process.platform !== 'linux')
-    return { what: 'a rehearsal needs Linux', next: 'rehearse in CI, or in a virtual machine with Debian' }
+    return { what: 'a rehearsal needs Linux', next: 'run the rehearsal in CI or in a Debian VM' }
   if (process.getuid?.() !== 0)
-    return { what: 'a rehearsal needs root: it makes namespaces and mounts', next: 'run it with sudo' }
+    return {
+      what: 'a rehearsal needs root, because it creates namespaces and mounts',
+      next: 'run the command with sudo',
+    }
   const found = await Promise.all(Object.keys(requiredPrograms).map(hasProgram))
   const missing = Object.values(requiredPrograms).filter((_, index) => found[index] !== true)
   if (missing.length === 0) return null
   const packages = [...new Set(missing)].join(' ')
   return {
-    what: `a rehearsal needs programs that are missing here (packages ${packages})`,
+    what: `a rehearsal needs programs that are not installed (packages: ${packages})`,
     next: `apt-get install ${packages}`,
   }
 }
@@ -169,7 +172,7 @@ function isolationFailure(error: Error): FailureError {
   return new FailureError(
     {
       code: 'sandbox-unavailable',
-      what: `the copies cannot be isolated from this machine: ${error.message}`,
+      what: `the rehearsal hosts cannot be isolated from this machine: ${error.message}`,
       where: 'setpriv',
       now: 'nothing was built',
       next: 'apt-get install util-linux',

@@ -203,10 +203,10 @@ function externalAddresses(taken: readonly string[]): Pick<TwinTopology, 'runner
     throw new FailureError(
       {
         code: 'rehearsal-unsupported',
-        what: `the lab uses ${clash}, and a rehearsal needs ${reservedSubnets.join(' and ')} for itself`,
+        what: `the lab uses ${clash}, but rehearsals reserve ${reservedSubnets.join(' and ')}`,
         where: 'rehearse',
         now: 'no real host was touched, and nothing was built',
-        next: 'this lab cannot be rehearsed: these are addresses for tests of network devices (RFC 2544, RFC 5180), and no internet has them',
+        next: 'this lab cannot be rehearsed while it uses these addresses, which are reserved for benchmarking network devices (RFC 2544, RFC 5180) and are not routed on the internet',
       },
       4,
     )

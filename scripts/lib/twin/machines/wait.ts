@@ -6,7 +6,7 @@ import type { TwinMachine } from './machine.ts'
 
 /** Waits for systemd to finish booting, because sshd starts long before the Proxmox VE daemons. */
 export async function waitForMachineBoot(machine: TwinMachine, ms: number): Promise<void> {
-  await waitForTwinCondition(`the end of the boot of ${machine.name}`, ms, async () => {
+  await waitForTwinCondition(`${machine.name} to finish booting`, ms, async () => {
     const { stdout } = await machine.exec(['timeout', '5', 'systemctl', 'is-system-running', '--wait'])
     return /^(running|degraded)/.test(stdout)
   })
@@ -29,7 +29,7 @@ export async function waitForSshBanner(
       socket.once('error', () => end(false))
       socket.once('timeout', () => end(false))
     })
-  await waitForTwinCondition(`sshd of ${name}`, ms, async () =>
+  await waitForTwinCondition(`sshd on ${name}`, ms, async () =>
     (await Promise.all(addresses.map(tryAddress))).includes(true),
   )
 }
@@ -41,10 +41,10 @@ export async function waitForTwinCondition(what: string, ms: number, check: () =
       throw new FailureError(
         {
           code: 'rehearsal-setup-failed',
-          what: `${what} has not appeared after ${ms / 1000} s`,
-          where: 'twin',
+          what: `timed out after ${ms / 1000} s waiting for ${what}`,
+          where: 'rehearse',
           now: 'no real host was touched',
-          next: 'look around with --keep',
+          next: 'run again with --keep to inspect the rehearsal hosts',
         },
         4,
       )

@@ -45,7 +45,7 @@ async function ensureDirectoryInside(root: string, path: string): Promise<string
 }
 
 function escapingLinkFailure(path: string): FailureError {
-  const what = `${path} is behind a symbolic link that leads out of the image`
-  const next = 'replace the link in the image by a directory or a relative link'
+  const what = `${path} passes through a symbolic link that points outside the image`
+  const next = 'replace the link in the image with a directory or a relative link'
   return new FailureError({ code: 'unsafe-path', what, where: 'rehearse', now: 'no real host was touched', next }, 4)
 }

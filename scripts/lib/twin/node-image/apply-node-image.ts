@@ -65,9 +65,9 @@ function isProxmoxNode({ kind, platform }: Bundle): boolean {
 }
 
 function noProxmoxNodeFailure(): FailureError {
-  const what = 'the lab has no Proxmox VE node, so a node image has no use'
+  const what = 'a node image cannot be used, because the lab has no Proxmox VE node'
   return new FailureError(
-    { code: 'usage', what, where: '--node-image', now: 'nothing was built', next: 'leave the option out' },
+    { code: 'usage', what, where: '--node-image', now: 'nothing was built', next: 'omit --node-image' },
     2,
   )
 }

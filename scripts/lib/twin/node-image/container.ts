@@ -9,10 +9,10 @@ export function containerAsMachine(nodes: readonly TwinMachine[], name: string, 
   const findInit = () => nodes.map((node) => findContainerInitPid(node, vmid)).find((pid) => pid !== null) ?? null
   const nsenterPrefix = () => {
     const pid = findInit()
-    if (pid === null) throw new Error(`the container ${name} is off`)
+    if (pid === null) throw new Error(`the container ${name} is not running`)
     return ['nsenter', '--target', String(pid), '--all', '--wd=/', '--']
   }
-  const unsupported = () => Promise.reject(new Error(`only its node controls the container ${name}`))
+  const unsupported = () => Promise.reject(new Error(`the container ${name} can only be controlled through its node`))
   return {
     name,
     get root() {
@@ -27,7 +27,7 @@ export function containerAsMachine(nodes: readonly TwinMachine[], name: string, 
     nsenterPrefix,
     exec: async (argv, input) =>
       findInit() === null
-        ? { exit: 255, stdout: '', stderr: `the container ${name} is off` }
+        ? { exit: 255, stdout: '', stderr: `the container ${name} is not running` }
         : await runProcess([...nsenterPrefix(), 'env', '-i', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin', ...argv], input),
     boot: unsupported,
     powerOff: unsupported,

@@ -22,16 +22,17 @@ const replaceablePrograms = ['pct', 'pveam', 'pvesh', 'qm']
  * nodes cannot boot from the image.
  */
 export async function readNodeImage(path: string, packages: readonly string[]): Promise<NodeImage> {
-  const install = 'name the root directory of a Debian system with Proxmox VE installed'
+  const install = 'specify the root directory of a Debian system with Proxmox VE installed'
   const folder = await realpath(path).catch(() => null)
   if (folder === null) throw unusableImageFailure(path, 'does not exist', install)
-  if (folder === '/') throw unusableImageFailure(path, 'is the running system', 'name a copy of it that is not in use')
+  if (folder === '/')
+    throw unusableImageFailure(path, 'is the running system', 'specify a copy of the system that is not in use')
   // These characters have a special meaning in the options of an overlay mount.
   if (/[,:\\]/.test(folder))
     throw unusableImageFailure(path, 'has a comma, a colon or a backslash in its path', 'rename the directory')
   const absent = await findMissingPrograms(folder, [...requiredPrograms, ...replaceablePrograms])
   const required = requiredPrograms.filter((program) => absent.includes(program))
-  if (required.length > 0) throw unusableImageFailure(path, `has no ${required.join(', ')}`, install)
+  if (required.length > 0) throw unusableImageFailure(path, `does not contain ${required.join(', ')}`, install)
   const installed = installedPackages(await readFile(join(folder, 'var/lib/dpkg/status'), 'utf8').catch(() => ''))
   const missingPackages = packages.filter((name) => !installed.includes(name))
   if (missingPackages.length > 0) {

@@ -38,12 +38,12 @@ export function startCpuLoadMonitor(): CpuLoadMonitor {
       const [node, stall] = stalls.toSorted(([, a], [, b]) => (b?.ms ?? 0) - (a?.ms ?? 0))[0] ?? ['', null]
       if (stall !== null) {
         const [waited, allowed] = [stall.ms, stall.threshold].map((ms) => (ms / 1000).toFixed(1))
-        return `corosync on ${node} got no processor for ${waited} s, and its token allows ${allowed} s`
+        return `corosync on ${node} got no CPU time for ${waited} s, and its token timeout allows ${allowed} s`
       }
       const maxDelaySeconds = delay.max / 1e9
       return maxDelaySeconds < minOutageSeconds
         ? null
-        : `programs waited up to ${maxDelaySeconds.toFixed(1)} s for a processor`
+        : `programs waited up to ${maxDelaySeconds.toFixed(1)} s for CPU time`
     },
     stop: () => void delay.disable(),
   }
@@ -64,6 +64,6 @@ export function addOverloadCaveat(
   starvation: string | null | undefined,
 ): readonly string[] {
   if (starvation == null || findings.length === 0) return findings
-  const first = `this machine was too busy to tell, which is not the change's fault: ${starvation}. Rehearse again with less running beside it, or on more processors`
-  return [first, ...findings.map((sentence) => `perhaps only for that reason: ${sentence}`)]
+  const first = `the result is inconclusive because this machine was overloaded, which the change did not cause: ${starvation}. Rehearse again with less load or more CPUs`
+  return [first, ...findings.map((sentence) => `possibly caused by the overload: ${sentence}`)]
 }

@@ -60,7 +60,7 @@ export async function waitForTwinGroups(
   }
 }
 
-const machineOffResult: CommandResult = { exit: 255, stdout: '', stderr: 'the machine is off' }
+const machineOffResult: CommandResult = { exit: 255, stdout: '', stderr: 'the rehearsal host is powered off' }
 
 async function runProbes(
   groups: readonly Group[],

@@ -26,6 +26,6 @@ export function findQuorumLosses(
       memberSeries === undefined || interrupted.has(id)
         ? 0
         : longestGapSeconds(findAvailabilityGaps(memberSeries, injected.at, checkedAt))
-    return seconds < minOutageSeconds ? [] : [`${id} was without quorum for ${formatOutageSeconds(seconds)} s`]
+    return seconds < minOutageSeconds ? [] : [`${id} had no quorum for ${formatOutageSeconds(seconds)} s`]
   })
 }

@@ -63,8 +63,8 @@ export function createUnitStabilityMonitor(machine: (host: string) => Pick<TwinM
         const isUp = now.includes('ActiveState=active')
         // A later step on the host may have restarted this unit through another unit.
         if (isUp && (lastActivated.get(host) ?? 0) > at) return []
-        const since = `within ${unitStabilitySeconds} s of step ${step}, which had found it well`
-        return [`${unit} on ${host} ${isUp ? 'ended and was started anew' : 'did not stay up'} ${since}`]
+        const since = `within ${unitStabilitySeconds} s of passing the health check of step ${step}`
+        return [`${unit} on ${host} ${isUp ? 'exited and was restarted' : 'went down'} ${since}`]
       })
       return (await Promise.all(problems)).flat()
     },

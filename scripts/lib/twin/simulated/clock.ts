@@ -31,7 +31,7 @@ const maxRealWaitMs = 20
  * jumps by the intended amount after each wait, and time spent computing or waiting for a CPU counts only once.
  */
 export function createSimulatedClock(pace: number): SimulatedClock {
-  if (!(pace > 0 && Number.isFinite(pace))) throw new RangeError(`pace is ${pace}; it has to be a number above 0`)
+  if (!(pace > 0 && Number.isFinite(pace))) throw new RangeError(`pace must be a number greater than 0, not ${pace}`)
   const started = { lab: Date.now(), wall: performance.now() }
   const slow = Math.min(1, pace)
   let [busyCount, skipped] = [0, 0]

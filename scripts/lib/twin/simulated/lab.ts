@@ -241,7 +241,7 @@ export async function startSimulatedLab({
   const node = (host: string): SimulatedHost => {
     const found = nodes.get(host)
     if (found === undefined)
-      throw new Error(`the lab has no host ${JSON.stringify(host)}; it has ${[...nodes.keys()].join(', ')}`)
+      throw new Error(`the lab has no host ${JSON.stringify(host)}; its hosts are ${[...nodes.keys()].join(', ')}`)
     return found.node
   }
   return {
@@ -310,7 +310,7 @@ function knownHostsName(address: string, port: number): string {
 /** Throws unless the name is safe to use as a folder name. */
 function hostFolderName(name: string): string {
   if (/^[A-Za-z0-9][A-Za-z0-9.-]*$/.test(name)) return name
-  throw new Error(`the host name ${JSON.stringify(name)} cannot be a folder's name`)
+  throw new Error(`the host name ${JSON.stringify(name)} cannot be used as a folder name`)
 }
 
 function networkError(code: string, address: string, port: number): Error {
