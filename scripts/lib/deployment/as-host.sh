@@ -26,7 +26,7 @@ mount --bind "$stage/state" /var/lib
 bind_copy() {
   if [ "$1" != etc ]; then
     cat "$stage/why" >&2
-    echo "nothing can be laid over /$1 here: is something mounted in it?" >&2
+    echo "cannot mount an overlay on /$1: is another file system mounted below it?" >&2
     return 1
   fi
   mkdir "$stage/whole" &&

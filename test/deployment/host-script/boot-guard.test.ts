@@ -105,7 +105,7 @@ test('a unit that dies after it was restarted with the old files is reported, al
   const { records } = await callFencedVerb(host, 'revert', 'g1')
   assert.is(
     decodeStuckRollback(records)?.problem,
-    'systemctl start web.service (it was active before the step, and is not now)',
+    'systemctl start web.service (it was active before the step, but no longer is)',
   )
   assert.not.ok(isReverted(host))
 })

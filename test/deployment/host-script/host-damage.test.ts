@@ -156,7 +156,7 @@ test('a run that was overtaken is not let in by a fence that is lost', () =>
       () => null,
       (error: Error) => error.message,
     )
-    assert.match(refused ?? '', 'the fence here is 2')
+    assert.match(refused ?? '', 'the fencing token on this host is 2')
   }))
 
 test('where nobody has the old bytes any more the new file stays, and is named with the way to write it anew', () =>

@@ -147,7 +147,7 @@ for (const [what, name] of [
       ['act', 'systemctl', 'restart', 'web.service'],
     ]
     const error = await expectFailure(rawWrite(host.session, 'host', 'stage', ['g1'], lines, 60_000))
-    assert.match(error.message, 'cannot be written down')
+    assert.match(error.message, name === 'plan' ? 'cannot write the plan' : 'cannot record the previous state')
     assert.is(await state(host), 'open')
   })
 }
@@ -329,13 +329,13 @@ test('a step that is activated twice puts nothing in place again, and goes back 
 
 test('where nothing can be compared, nothing is staged and nothing comes into its place', async ({ host }) => {
   host.replace('sha256sum', 'exit 1')
-  assert.match((await expectFailure(activated(host, [web]))).message, 'what was staged cannot be read back')
+  assert.match((await expectFailure(activated(host, [web]))).message, 'cannot read the staged files back')
   await callFencedVerb(host, 'discard', 'g1')
   host.replace(
     'sha256sum',
     '[ "$2" != --quiet ] || [ ! -e "$QUORATE_ROOT/etc/web/.quorate-g1-0~" ] || exit 1\nexec /usr/bin/sha256sum "$@"',
   )
-  assert.match((await expectFailure(activated(host, [web]))).message, 'cannot be compared with what was staged')
+  assert.match((await expectFailure(activated(host, [web]))).message, 'for concurrent edits')
   assert.is(host.read('/etc/web/web.conf'), 'old\n')
 })
 
@@ -614,8 +614,8 @@ test('state of a later version is left alone, and says so', async ({ host }) => 
   await activated(host, [web])
   for (const [form, code, said] of [
     ['2\n', 'later', 'in form 2'],
-    ['\n', 'state', 'is not what was written there'],
-    ['garbage', 'state', 'is not what was written there'],
+    ['\n', 'state', 'format is damaged'],
+    ['garbage', 'state', 'format is damaged'],
   ] as const) {
     host.write('/var/lib/quorate/format', form)
     const { refused } = await rawQuery(host.session, 'host', 'inspect', [], [], 10_000)

@@ -84,9 +84,9 @@ test('before HA is disarmed there is a note that lasts, a timer that tries for a
 })
 
 test('without its own note a host neither disarms nor arms', async (node) => {
-  assert.match(await refusal(disarm(node)), 'there is no note here')
+  assert.match(await refusal(disarm(node)), 'this node has no marker')
   await note(node, '000001-s0001')
-  assert.match(await refusal(disarm(node)), 'there is no note here')
+  assert.match(await refusal(disarm(node)), 'this node has no marker')
   node.ha.set('disarmed')
   await write(node, ['arm', step])
   await timer(node)
@@ -134,13 +134,13 @@ test('a host without quorum does not disarm, and does not count as one that saw 
   await note(node)
   node.ha.defect('no-quorum', true)
   assert.match(await refusal(disarm(node)), 'no quorum')
-  assert.match(await refusal(write(node, ['drop', step])), 'HA is armed, quorate no')
+  assert.match(await refusal(write(node, ['drop', step])), 'HA is armed (quorum: no)')
   assert.ok(isNoted(node))
 })
 
 test('what is short of time does not disarm', async (node) => {
   await write(node, ['note', step, '150'], script)
-  assert.match(await refusal(disarm(node)), 'and 200 s are needed')
+  assert.match(await refusal(disarm(node)), 'but the step needs 200 s')
 })
 
 test('the note goes when HA is seen armed, not before', async (node) => {

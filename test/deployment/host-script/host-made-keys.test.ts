@@ -81,7 +81,7 @@ for (const name of ['../lease', '.x', 'a/b', 'a b']) {
   test(`${JSON.stringify(name)} is no name of a key`, async ({ host }) => {
     const refused = await make(host, name).catch((error: unknown) => error)
     assert.instance(refused, HostRefusal)
-    assert.match((refused as Error).message, 'not the name of a key')
+    assert.match((refused as Error).message, 'invalid key name')
   })
 }
 
@@ -122,7 +122,7 @@ test('its private half comes into a file on the host itself, and outlives what i
 test('a key that is another one by the time it is staged is refused', async ({ host }) => {
   await make(host)
   const refused = await stageGeneration(host.session, wanted(contentSha256('another'))).catch((error: unknown) => error)
-  assert.match((refused as Error).message, '/etc/web/key.priv did not arrive as it was sent')
+  assert.match((refused as Error).message, '/etc/web/key.priv was corrupted during the upload')
 })
 
 test.run()

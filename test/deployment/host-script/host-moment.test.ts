@@ -144,7 +144,7 @@ test('nothing, on a host without Perl: the files come and go all the same', asyn
 
 test('nothing, and Perl alone is killed between two files: the step fails, and goes back', async ({ host }) => {
   injectBeforeSwap(host, 'kill "KILL", $$ if $place =~ /b.conf$/')
-  assert.match(await expectFailureMessage(activated(host)), 'cannot be put in place')
+  assert.match(await expectFailureMessage(activated(host)), 'cannot move the new files into place')
   injectBeforeSwap(host, '')
   await callFencedVerb(host, 'revert', 'g1')
   assert.equal(inPlace(host), ['old a\n', 'old b\n', 'old gone\n'])

@@ -140,7 +140,7 @@ test('a host where HA is to be armed again is kept', () =>
   useAndClose(written(), async (host) => {
     host.write('/var/lib/quorate/ha', 'step 1 boot\n')
     const why = await refusal(host)
-    assert.match(why, 'HA is disarmed for a step, and armed again from here')
+    assert.match(why, 'HA is disarmed for a step, and this node still has to rearm it')
     assert.ok(host.read('/var/lib/quorate/ha'))
   }))
 

@@ -351,7 +351,7 @@ test('what does not arrive as it was sent is refused', async ({ host }) => {
     files: [{ ...(wanted.files[0] as StagedFile & { op: 'put' }), hash: contentSha256('something else') }],
   }
   const error = await expectFailure(stageGeneration(host.session, lying))
-  assert.match(error.message, 'did not arrive as it was sent')
+  assert.match(error.message, 'was corrupted during the upload')
 })
 
 test('where there is no room to note what has to be looked at, nothing passes unseen', async ({ host }) => {
@@ -365,7 +365,7 @@ test('where there is no room to note what has to be looked at, nothing passes un
     `for each in ${host.root}/run/quorate.*; do mkdir -p "$each/expected"; done; exec /usr/bin/stat "$@"`,
   )
   const error = await expectFailure(stageGeneration(host.session, lying))
-  assert.match(error.message, 'what has to be looked at cannot be noted')
+  assert.match(error.message, 'cannot write the list of files to check')
 })
 
 test('a link where a file should be is refused, and what it leads to stays', async ({ host }) => {
@@ -378,7 +378,7 @@ test('a link where a file should be is refused, and what it leads to stays', asy
   const error = await expectFailure(
     stageGeneration(host.session, { ...wanted, files: [put('/etc/web/changed.d', 'x\n', 'other')] }),
   )
-  assert.match(error.message, 'no regular file')
+  assert.match(error.message, 'not a regular file')
 })
 
 const reading = (path: string) => ({

@@ -18,7 +18,7 @@ verb_activate() {
   trap '' HUP PIPE
   select_generation_in_state "$1" armed
   ensure_temp_dir
-  ! plan_has "first$TAB*" || journal_has begun || refuse state "generation $1 was not begun"
+  ! plan_has "first$TAB*" || journal_has begun || refuse state "generation $1 was not started"
   save_running_state
   append_journal activating || refuse state 'cannot write the journal'
   activating=yes
@@ -39,7 +39,7 @@ verb_activate() {
     *)
       install_temp_files
       unlock
-      lock_pmxcfs 30 || refuse busy 'another write to /etc/pve has not ended for 30 s'
+      lock_pmxcfs 30 || refuse busy 'another write to /etc/pve did not finish within 30 s'
       ;;
     esac
     [ "$f_store" = disk ] || require_cfs_lock "$f_path"
@@ -64,7 +64,7 @@ verb_activate() {
 }
 
 save_running_state() {
-  save_unit_states || refuse state 'cannot write down which units are active'
+  save_unit_states || refuse state 'cannot record which units are active'
   save_state || refuse state "cannot save the running state for a rollback: $(print_excerpt "$T/err")"
 }
 
@@ -73,7 +73,7 @@ create_required_folders() {
   read_plan
   for line in $plan; do
     [ "${line%%"$TAB"*}" = made ] || continue
-    (umask 022 && mkdir -p "$R${line#*"$TAB"}") 2>"$T/err" || refuse failed "a folder cannot be made: $(print_excerpt "$T/err")"
+    (umask 022 && mkdir -p "$R${line#*"$TAB"}") 2>"$T/err" || refuse failed "cannot create a folder: $(print_excerpt "$T/err")"
   done
   unset IFS
 }
@@ -90,12 +90,12 @@ run_unit_actions() {
     unset IFS
     [ "$1" = "$action_kind" ] || continue
     shift
-    [ -e "$G/armed" ] || refuse overtaken 'the step was taken back meanwhile'
+    [ -e "$G/armed" ] || refuse overtaken 'the step has already been rolled back'
     append_journal "$action_kind $number begin" || refuse state 'cannot write the journal'
     # An action must end before the rollback timer fires, because the two could undo each other.
     read_deadline "${G##*/}"
     left=$((deadline_left - 3))
-    [ "$left" -gt 0 ] || refuse late 'no time is left before the timer fires'
+    [ "$left" -gt 0 ] || refuse late 'no time is left before the rollback timer fires'
     is_guest_off=no
     if is_guest_reboot "$@"; then
       restart_guest "$left" "$3" </dev/null >"$T/out" 2>"$T/err"
@@ -107,7 +107,7 @@ run_unit_actions() {
     output=
     [ ! -s "$T/err" ] || output=$(head -c 4096 "$T/err" | base64 -w0)
     record told "$number" "$action_exit" "$output"
-    [ "$action_exit" -ne 124 ] || fail_action "$* exited with 124: it did not finish in the $left s that were left before the rollback timer"
+    [ "$action_exit" -ne 124 ] || fail_action "$* exited with 124, because it did not finish in the $left s that remained on the rollback timer"
     [ "$action_exit" -eq 0 ] || fail_action "$* exited with $action_exit: $(print_excerpt "$T/err")"
     append_journal "$action_kind $number done" || refuse state 'cannot write the journal'
     number=$((number + 1))
@@ -141,7 +141,7 @@ install_temp_files() {
   set -- "$G/journal"
   IFS=$NL
   for line in $temp_files; do set -- "$@" "${line%%"$TAB"*}"; done
-  sync "$@" 2>"$T/err" || refuse failed "the new files cannot be made to last: $(print_excerpt "$T/err")"
+  sync "$@" 2>"$T/err" || refuse failed "cannot sync the new files to disk: $(print_excerpt "$T/err")"
   [ ! -s "$T/expected" ] || changed=$(sha256sum --check --quiet --strict "$T/expected" 2>/dev/null) || refuse_changed "${changed%%: FAILED*}"
   set --
   for line in $temp_files; do
@@ -150,7 +150,7 @@ install_temp_files() {
     if [ -L "$install_target" ]; then refuse_changed "$install_target"; fi
     case $line in *"${TAB}absent$TAB"*) ;; *) set -- "$@" "$install_source" "${install_source%?}-was~" "$install_target" ;; esac
   done
-  [ $# -eq 0 ] || exchange_files "$@" 2>"$T/err" || refuse failed "the new files cannot be put in place: $(print_excerpt "$T/err")"
+  [ $# -eq 0 ] || exchange_files "$@" 2>"$T/err" || refuse failed "cannot move the new files into place: $(print_excerpt "$T/err")"
   set --
   for line in $temp_files; do
     install_target=${line##*"$TAB"}
@@ -163,7 +163,7 @@ install_temp_files() {
     [ "${1-}" = "${install_target%/*}" ] || set -- "${install_target%/*}" "$@"
   done
   unset IFS
-  sync "$@" 2>"$T/err" || refuse failed "the new files cannot be made to last: $(print_excerpt "$T/err")"
+  sync "$@" 2>"$T/err" || refuse failed "cannot sync the new files to disk: $(print_excerpt "$T/err")"
   check_replaced_files
   : >"$T/expected"
   temp_files=
@@ -172,7 +172,7 @@ install_temp_files() {
 # Checks the files that were just replaced, because a user may have saved one between the last comparison and the rename.
 check_replaced_files() {
   [ -s "$T/replaced" ] || return 0
-  replaced=$(sha256sum --check --quiet --strict "$T/replaced" 2>/dev/null) || [ -n "$replaced" ] || refuse failed 'what was replaced cannot be compared with what was staged for it'
+  replaced=$(sha256sum --check --quiet --strict "$T/replaced" 2>/dev/null) || [ -n "$replaced" ] || refuse failed 'cannot check the replaced files for concurrent edits'
   set --
   saved_f_path=$f_path
   IFS=$NL
@@ -184,7 +184,7 @@ check_replaced_files() {
     set -- "$@" "$replaced_temp"
     case $NL$replaced in *"$NL$replaced_temp: FAILED"*) ;; *) continue ;; esac
     [ -e "$replaced_temp" ] || continue
-    save_concurrent_edit "${line%?}" 2>"$T/err" || refuse failed "what somebody saved in $f_path in this moment cannot be kept: $(print_excerpt "$T/err")"
+    save_concurrent_edit "${line%?}" 2>"$T/err" || refuse failed "cannot preserve a concurrent edit of $f_path: $(print_excerpt "$T/err")"
     # The new version of a co-managed file was derived from its earlier content, so it is out of date.
     ! is_co_managed || refuse_changed "$R$f_path"
   done
@@ -195,7 +195,7 @@ check_replaced_files() {
 
 # $1 the live file that has changed, or empty if sha256sum itself failed.
 refuse_changed() {
-  [ -n "$1" ] || refuse failed 'what is in place cannot be compared with what was staged for it'
+  [ -n "$1" ] || refuse failed 'cannot check the current files for concurrent edits'
   refuse_concurrent_write "${1#"$R"}" staged
 }
 
@@ -230,7 +230,7 @@ remove_file() {
   set_temp_paths
   mv -fT "$f_live" "$replaced_temp" || return 1
   has_hash "$replaced_temp" "$f_expect" || { save_concurrent_edit "$f_index" && ! is_co_managed; } || {
-    printf 'somebody saved it at the same moment\n' >&2
+    printf 'the file was edited at the same time\n' >&2
     return 1
   }
   rm -f "$replaced_temp"

@@ -136,7 +136,7 @@ check_pmxcfs_mounted() {
 }
 
 ensure_state_dir() {
-  [ -d "$S" ] || mkdir -p "$S" || refuse state 'cannot make /var/lib/quorate'
+  [ -d "$S" ] || mkdir -p "$S" || refuse state 'cannot create /var/lib/quorate'
 }
 
 # The format version of /var/lib/quorate. If you raise it, make write_state_format migrate the state of earlier versions.
@@ -144,7 +144,7 @@ STATE_FORMAT=1
 
 # Needs the state lock. State without a format file has format 1.
 write_state_format() {
-  [ -f "$S/format" ] || write_line_atomically "$S/format" "$STATE_FORMAT" || refuse state 'cannot write in /var/lib/quorate'
+  [ -f "$S/format" ] || write_line_atomically "$S/format" "$STATE_FORMAT" || refuse state 'cannot write to /var/lib/quorate'
 }
 
 # This version could misread the state of a newer one. Timers and the boot guard skip this check, because they run the script version that stored their state.
@@ -154,8 +154,8 @@ refuse_newer_state() {
   IFS= read -r state_format <"$S/format"
   case $state_format in
   "$STATE_FORMAT") ;;
-  '' | *[!0-9]*) refuse state '/var/lib/quorate/format is not what was written there: where no later version of quorate was at work, remove it' ;;
-  *) refuse later "a later version of quorate keeps its state there, in form $state_format, and this one knows $STATE_FORMAT: deploy with that version" ;;
+  '' | *[!0-9]*) refuse state '/var/lib/quorate/format is damaged: remove it, unless a newer version of quorate has deployed to this host' ;;
+  *) refuse later "a newer version of quorate wrote state format $state_format on this host, but this version supports only format $STATE_FORMAT: deploy with the newer version" ;;
   esac
 }
 

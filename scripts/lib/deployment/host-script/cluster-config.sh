@@ -59,6 +59,6 @@ verb_parse() {
       } @texts;
       my %known = map { $_ => 1 } @$before;
       print "complaint\t$name\t", encode_base64($_, ""), "\n" for grep { !$known{$_}++ } @$after;
-    }' -- "$@" 2>"$T/err" || refuse state "they failed: $(print_excerpt "$T/err")"
+    }' -- "$@" 2>"$T/err" || refuse state "the Proxmox VE configuration parsers failed: $(print_excerpt "$T/err")"
   record parsed
 }

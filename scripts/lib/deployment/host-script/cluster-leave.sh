@@ -8,35 +8,35 @@ leave_files='etc/corosync/corosync.conf etc/corosync/authkey
 cluster_leave() {
   IFS=$TAB read -r leave_as leave_name
   count_guests_by_node
-  case $leave_as,$guests in node*",$leave_name:"*) refuse guests "there are guests on it: $guests" ;; esac
+  case $leave_as,$guests in node*",$leave_name:"*) refuse guests "the node still has guests: $guests" ;; esac
   # This comes before anything is stopped, so that a full disk leaves the node unchanged.
   read_fence
   # shellcheck disable=SC2154 # set by read_fence
   leave_to=$S/adopted/left-cluster.$fence_number
-  mkdir -p "$leave_to" || refuse state 'cannot keep what it had of the cluster'
+  mkdir -p "$leave_to" || refuse state 'cannot create a folder for the old cluster configuration'
   ensure_temp_dir
   leave_nodes=
   if [ "$leave_as" = node ] && check_pmxcfs_mounted 2>/dev/null; then
-    copy_pve_files "$leave_to/pve" 2>"$T/err" || refuse state "cannot save /etc/pve before it leaves: $(print_excerpt "$T/err")"
+    copy_pve_files "$leave_to/pve" 2>"$T/err" || refuse state "cannot save /etc/pve before leaving the cluster: $(print_excerpt "$T/err")"
     leave_nodes=$(sed -n 's/^[[:space:]]*name:[[:space:]]*//p' "$R/etc/pve/corosync.conf" 2>/dev/null | tr '\n' ,)
   fi
   release_watchdog || {
     start_ha_services
-    refuse state 'HA has not released its watchdog, which would reset the node without a quorum; the node is as before'
+    refuse state 'HA has not released its watchdog, which would reset the node when it loses quorum; the node is unchanged'
   }
   corosync_was_active=no
   ! systemctl is-active corosync >/dev/null 2>&1 </dev/null || corosync_was_active=yes
   systemctl stop corosync >/dev/null 2>&1 </dev/null
   ! may_be_running corosync || {
     start_ha_services
-    refuse state 'its corosync does not stop'
+    refuse state 'corosync failed to stop'
   }
   systemctl stop pve-cluster >/dev/null 2>&1 </dev/null
   for leave_file in $leave_files; do
     [ ! -f "$R/$leave_file" ] || mv -f "$R/$leave_file" "$leave_to/" || abort_leave "cannot move /$leave_file away"
   done
   sync "$leave_to" "$R/etc/corosync" || abort_leave "cannot write $leave_to"
-  systemctl start pve-cluster >/dev/null 2>&1 </dev/null || refuse state 'pve-cluster does not start'
+  systemctl start pve-cluster >/dev/null 2>&1 </dev/null || refuse state 'pve-cluster failed to start'
   if [ "$leave_as" = node ]; then restore_after_leave "$leave_to/pve" "$leave_name" "$leave_nodes"; else restore_before_join; fi
   run_pve 100 pvecm updatecerts --silent 1 >/dev/null 2>&1 </dev/null
   # pveproxy still serves the cluster's certificate.
@@ -51,11 +51,11 @@ abort_leave() {
   for leave_file in $leave_files; do
     [ ! -f "$leave_to/${leave_file##*/}" ] || mv -f "$leave_to/${leave_file##*/}" "$R/$leave_file" || is_moved_back=no
   done
-  [ "$is_moved_back" = yes ] || refuse state "$1; what it had of the cluster is in $leave_to, and pve-cluster is stopped"
-  systemctl start pve-cluster >/dev/null 2>&1 </dev/null || refuse state "$1; everything is back in its place, but pve-cluster does not start"
-  [ "$corosync_was_active" = no ] || systemctl start corosync >/dev/null 2>&1 </dev/null || refuse state "$1; everything is back in its place, but corosync does not start"
+  [ "$is_moved_back" = yes ] || refuse state "$1; the old cluster configuration is in $leave_to, and pve-cluster is stopped"
+  systemctl start pve-cluster >/dev/null 2>&1 </dev/null || refuse state "$1; all files were restored, but pve-cluster failed to start"
+  [ "$corosync_was_active" = no ] || systemctl start corosync >/dev/null 2>&1 </dev/null || refuse state "$1; all files were restored, but corosync failed to start"
   start_ha_services
-  refuse state "$1; the node is as before"
+  refuse state "$1; the node is unchanged"
 }
 
 ha_units='pve-ha-lrm pve-ha-crm'

@@ -24,7 +24,7 @@ cluster_rescue() {
       ;;
     esac
     [ ! -s "$T/left" ] || save_lost_guest_list
-    case $rescue_from:$rescue_to in *[!A-Za-z0-9./:-]* | *..*) refuse input 'this is not where a definition is' ;; esac
+    case $rescue_from:$rescue_to in *[!A-Za-z0-9./:-]* | *..*) refuse input 'invalid path of a guest configuration' ;; esac
     [ -f "$R/etc/pve/$rescue_from" ] || continue
     change_pmxcfs mkdir -p "$R/etc/pve/${rescue_to%/*}"
     change_pmxcfs mv -f "$R/etc/pve/$rescue_from" "$R/etc/pve/$rescue_to"

@@ -13,12 +13,12 @@ cluster_save() {
   # shellcheck disable=SC2154 # set by read_fence
   save_to=$S/adopted/before-join.$fence_number
   { copy_pve_files "$save_to" && rm -rf "$S/joining" && mkdir -p "$S/joining/storages"; } 2>"$T/err" ||
-    refuse state "cannot save /etc/pve before the join: $(print_excerpt "$T/err")"
+    refuse state "cannot save /etc/pve before joining the cluster: $(print_excerpt "$T/err")"
   while IFS=$TAB read -r _ save_id save_section; do
-    case $save_id in '' | .* | *[!A-Za-z0-9._-]*) refuse input 'this is not the ID of a storage' ;; esac
-    printf '%s' "$save_section" | base64 -d | write_atomically "$S/joining/storages/$save_id" || refuse state "cannot note the storage $save_id in /var/lib/quorate"
+    case $save_id in '' | .* | *[!A-Za-z0-9._-]*) refuse input 'invalid storage ID' ;; esac
+    printf '%s' "$save_section" | base64 -d | write_atomically "$S/joining/storages/$save_id" || refuse state "cannot record the storage $save_id in /var/lib/quorate"
   done
-  write_line_atomically "$S/joining/saved" "$save_to" || refuse state 'cannot write in /var/lib/quorate'
+  write_line_atomically "$S/joining/saved" "$save_to" || refuse state 'cannot write to /var/lib/quorate'
 }
 
 # After a join: adds the node's storages to the cluster, unless their IDs are in use by now. It is idempotent.

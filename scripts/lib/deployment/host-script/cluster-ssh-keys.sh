@@ -25,7 +25,7 @@ cluster_enter() {
   fi
   case " $key_files " in
   *' .ssh/authorized_keys2 '* | *' %h/.ssh/authorized_keys2 '*) ;;
-  *) refuse way "sshd does not read /root/.ssh/authorized_keys2, where the key would outlast a join: add .ssh/authorized_keys2 to AuthorizedKeysFile in /etc/ssh/sshd_config, and reload ssh" ;;
+  *) refuse way "sshd does not read /root/.ssh/authorized_keys2, which keeps the SSH key valid while the node joins the cluster: add .ssh/authorized_keys2 to AuthorizedKeysFile in /etc/ssh/sshd_config, and reload ssh" ;;
   esac
   disk_key_file=$R/root/.ssh/authorized_keys2
   { [ ! -f "$disk_key_file" ] || cat "$disk_key_file"; printf '%s\n' "$login_line"; } | write_atomically "$disk_key_file" ||
@@ -48,7 +48,7 @@ cluster_key() {
   ensure_temp_dir
   if [ ! -f "$R/root/.ssh/id_rsa.pub" ]; then
     { mkdir -p "$R/root/.ssh" && ssh-keygen -q -t rsa -b 4096 -N '' -f "$R/root/.ssh/id_rsa" >"$T/err" 2>&1 </dev/null; } ||
-      refuse key "ssh-keygen makes no key for root: $(print_excerpt "$T/err")"
+      refuse key "ssh-keygen failed to generate a key for root: $(print_excerpt "$T/err")"
   fi
   record key "$(base64 -w0 <"$R/root/.ssh/id_rsa.pub")"
 }
@@ -83,7 +83,7 @@ cluster_revoke() {
   while IFS=$TAB read -r revoke_what revoke_key; do
     case $revoke_what in own) deployer_keys="$deployer_keys $revoke_key " ;; key) revoked_key=$revoke_key ;; esac
   done
-  mkdir -p "$S/adopted" || refuse state 'cannot write in /var/lib/quorate'
+  mkdir -p "$S/adopted" || refuse state 'cannot write to /var/lib/quorate'
   revoke_node_key "$revoke_name" "$S/adopted/authorized_keys.$revoke_name"
 }
 

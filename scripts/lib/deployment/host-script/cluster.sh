@@ -9,9 +9,9 @@ cluster_move() {
   IFS=$TAB read -r _ pvecm_script
   IFS= read -r line
   read_pvecm_status
-  [ "$pvecm_status" != running ] || refuse busy 'a node is joining or making a cluster here already'
-  { printf '%s' "$pvecm_script" | base64 -d >"$T/host.sh" && install_guard "$T/host.sh"; } || refuse state 'cannot write in /var/lib/quorate'
-  write_line_atomically "$S/move" begun || refuse state 'cannot write down that it begins'
+  [ "$pvecm_status" != running ] || refuse busy 'this node is already joining or creating a cluster'
+  { printf '%s' "$pvecm_script" | base64 -d >"$T/host.sh" && install_guard "$T/host.sh"; } || refuse state 'cannot write to /var/lib/quorate'
+  write_line_atomically "$S/move" begun || refuse state 'cannot record the start of the task'
   IFS=$TAB
   # shellcheck disable=SC2086
   set -- $line
@@ -19,7 +19,7 @@ cluster_move() {
   shift
   start_transient_timer quorate-cluster 1 '' "$S/host.sh" moving "$@" || {
     rm -f "$S/move"
-    refuse timer "systemd does not start it: $(print_excerpt "$T/err")"
+    refuse timer "systemd failed to start the task: $(print_excerpt "$T/err")"
   }
   record moving
 }
@@ -48,9 +48,9 @@ cluster_settled() {
   merge_saved_storages
   if [ -f "$R/etc/pve/corosync.conf" ]; then
     { settled_sum=$(sha256sum <"$R/etc/pve/corosync.conf") && write_line_atomically "$S/formed" "${settled_sum%% *}"; } ||
-      refuse state 'cannot write in /var/lib/quorate'
+      refuse state 'cannot write to /var/lib/quorate'
   fi
-  { rm -f "$S/move" "$S/move.log" && sync "$S"; } || refuse state 'cannot remove the note about the last move'
+  { rm -f "$S/move" "$S/move.log" && sync "$S"; } || refuse state 'cannot remove the record of the last cluster operation'
 }
 
 # Runs a short pvecm command. Input: run ARGUMENT …
@@ -62,14 +62,14 @@ cluster_tell() {
   set -- $line
   unset IFS
   shift
-  cd "$R/" || refuse state 'there is no /'
+  cd "$R/" || refuse state 'cannot change to the root directory'
   run_pve 60 pvecm "$@" >"$T/err" 2>&1 </dev/null
   record told "$?" "$(print_excerpt "$T/err" | base64 -w0)"
 }
 
 # The last step of "pvecm create". With corosync.conf in its database, pmxcfs starts in cluster mode.
 cluster_restart() {
-  systemctl restart corosync pve-cluster >/dev/null 2>&1 </dev/null || refuse state 'corosync and pve-cluster do not start'
+  systemctl restart corosync pve-cluster >/dev/null 2>&1 </dev/null || refuse state 'corosync and pve-cluster failed to start'
   record restarted
 }
 

@@ -40,7 +40,7 @@ verb_settle() {
 
 finalize_generation() {
   lock
-  archive_adopted_files || refuse state 'cannot keep what was here before in /var/lib/quorate/adopted'
+  archive_adopted_files || refuse state 'cannot save the original files in /var/lib/quorate/adopted'
   print_managed_files >"$S/files.tmp" || refuse state 'cannot write the list of managed files'
   set -- "$S/files"
   for each in manifest.json deployed; do
@@ -48,10 +48,10 @@ finalize_generation() {
     cp "$G/$each" "$S/$each.tmp" || refuse state "cannot write $each"
     set -- "$@" "$S/$each"
   done
-  commit_temp_files "$@" || refuse state 'cannot write down what is here now'
+  commit_temp_files "$@" || refuse state 'cannot record the deployed state'
   [ ! -f "$S/deployed" ] || back_up_state_files
   update_created_folders || refuse state 'cannot write the list of folders'
-  change_state confirmed 'done' || refuse state "generation ${G##*/} cannot be closed"
+  change_state confirmed 'done' || refuse state "generation ${G##*/} cannot be marked as finished"
   unlock
   record confirmed
 }

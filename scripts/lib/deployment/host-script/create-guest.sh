@@ -23,7 +23,7 @@ write_guest_marker() {
 #   set LINE …             for apply_settings
 verb_make() {
   check_fence
-  case $1 in '' | *[!0-9]*) refuse input 'this is no VMID' ;; esac
+  case $1 in '' | *[!0-9]*) refuse input 'invalid VMID' ;; esac
   ensure_temp_dir
   IFS=$TAB read -r _ create_script
   read_creation_status "$1"
@@ -31,11 +31,11 @@ verb_make() {
     ensure_state_dir
     read_uptime
     # It gets its own copy of the script, because steps may write theirs at the same time.
-    { mkdir -p "$S/making" && printf '%s' "$create_script" | base64 -d | write_atomically "$S/making/$1.sh"; } || refuse state 'cannot write in /var/lib/quorate'
-    { write_atomically "$S/making/$1.plan" && write_line_atomically "$S/making/$1" "begun $up_seconds"; } || refuse state 'cannot write down that it begins'
+    { mkdir -p "$S/making" && printf '%s' "$create_script" | base64 -d | write_atomically "$S/making/$1.sh"; } || refuse state 'cannot write to /var/lib/quorate'
+    { write_atomically "$S/making/$1.plan" && write_line_atomically "$S/making/$1" "begun $up_seconds"; } || refuse state 'cannot record the start of the task'
     start_transient_timer "quorate-make-$1" 1 '' "$S/making/$1.sh" making "$1" || {
       rm -f "$S/making/$1"
-      refuse timer "systemd does not start it: $(print_excerpt "$T/err")"
+      refuse timer "systemd failed to start the task: $(print_excerpt "$T/err")"
     }
   fi
   record making
@@ -59,7 +59,7 @@ create_guest() {
   if [ "$guest_owner" != - ]; then
     guest_exists=yes
     [ -f "$R/etc/pve/quorate/guests/$1" ] || {
-      echo "somebody has made a guest with the number $1 on $guest_owner meanwhile"
+      echo "another guest with VMID $1 was created on $guest_owner in the meantime"
       return 1
     }
   fi
@@ -101,7 +101,7 @@ run_with_placeholders() {
   create_keys=$S/making/$create_id.keys
   # The guest accepts the same keys as root on this node. pct rejects comment lines.
   grep -v '^[[:space:]]*\(#\|$\)' "$R/root/.ssh/authorized_keys" >"$create_keys" || {
-    echo "nobody may come in to this node by an SSH key, and nobody could to the guest"
+    echo "root has no authorized SSH keys on this node, so the guest would have no SSH access"
     return 1
   }
   for create_word; do
@@ -189,8 +189,8 @@ verb_made() {
 verb_seen() {
   check_fence
   while IFS=$TAB read -r _ seen_id seen_name; do
-    case $seen_id in '' | *[!0-9]*) refuse input 'this is no VMID' ;; esac
-    write_guest_marker "$seen_id" made "$seen_name" || refuse pmxcfs '/etc/pve takes no change'
+    case $seen_id in '' | *[!0-9]*) refuse input 'invalid VMID' ;; esac
+    write_guest_marker "$seen_id" made "$seen_name" || refuse pmxcfs 'cannot write to /etc/pve'
   done
   record seen
 }
@@ -200,9 +200,9 @@ verb_stop() {
   check_fence
   ensure_temp_dir
   IFS=$TAB read -r _ stop_name
-  case $1 in pct | qm) ;; *) refuse input 'this is no tool for guests' ;; esac
+  case $1 in pct | qm) ;; *) refuse input 'the guest tool must be pct or qm' ;; esac
   run_pve 100 "$1" shutdown "$2" --timeout 60 --forceStop 1 >"$T/err" 2>&1 </dev/null || grep -q 'not running' "$T/err" ||
     refuse guests "$1 shutdown $2: $(print_excerpt "$T/err")"
-  write_guest_marker "$2" stopped "$stop_name" || refuse pmxcfs '/etc/pve takes no change'
+  write_guest_marker "$2" stopped "$stop_name" || refuse pmxcfs 'cannot write to /etc/pve'
   record stopped
 }

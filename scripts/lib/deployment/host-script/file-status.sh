@@ -44,7 +44,7 @@ next_cached_access() {
 # $1 file, $2 its expected hash, $3 the list, by default "expected". Queues the file for one later "sha256sum --check". A failed write is refused, because the
 # file would go unchecked.
 expect_hash() {
-  printf '%s  %s\n' "$2" "$1" 2>/dev/null >>"$T/${3:-expected}" || refuse state 'what has to be looked at cannot be noted: there may be no room in /run'
+  printf '%s  %s\n' "$2" "$1" 2>/dev/null >>"$T/${3:-expected}" || refuse state 'cannot write the list of files to check (is /run full?)'
 }
 
 # $1 file, $2 its expected hash. Sets `found` to that file, or if it is corrupt to any other saved file with that hash. Fails if there is none.

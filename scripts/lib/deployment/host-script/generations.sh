@@ -46,9 +46,9 @@ find_longest_timer() {
 
 # $1 generation. Sets G.
 select_generation() {
-  case $1 in *[!a-z0-9-]* | '') refuse input 'not the name of a generation' ;; esac
+  case $1 in *[!a-z0-9-]* | '') refuse input 'invalid generation name' ;; esac
   G=$S/generations/$1
-  [ -d "$G" ] || refuse state "there is no generation $1 here"
+  [ -d "$G" ] || refuse state "generation $1 does not exist"
 }
 
 # $1 generation, $2 its required state. Checks the fence and sets G.
@@ -68,6 +68,6 @@ change_state() {
 # because the deployer starts its rollback as soon as the timer's has restored SSH access. No process that outlives the rollback may inherit this lock.
 lock_rollback() {
   exec 7>"$G/lock"
-  if [ -n "$waits_forever" ]; then flock 7; else flock -w 60 7; fi || refuse busy 'it is being taken back already, and that has not ended for 60 s'
+  if [ -n "$waits_forever" ]; then flock 7; else flock -w 60 7; fi || refuse busy 'a rollback is already running and did not finish within 60 s'
 }
 unlock_rollback() { exec 7>&-; }

@@ -7,7 +7,7 @@
 # Held while a command is sent to HA. ha-manager inherits the lock, so a later command cannot overtake one that hangs.
 lock_ha() {
   exec 5>"$S/lock.ha"
-  if [ -n "$waits_forever" ]; then flock 5; else flock -w 45 5; fi || refuse busy 'another process tells HA something, and has not ended for 45 s'
+  if [ -n "$waits_forever" ]; then flock 5; else flock -w 45 5; fi || refuse busy 'another process is sending an HA command and did not finish within 45 s'
 }
 unlock_ha() { exec 5>&-; }
 
@@ -19,7 +19,7 @@ verb_ha() {
     return
   fi
   check_fence
-  case $2 in *[!a-z0-9-]* | '') refuse input 'not the name of a step' ;; esac
+  case $2 in *[!a-z0-9-]* | '') refuse input 'invalid step name' ;; esac
   ensure_state_dir
   ensure_temp_dir
   lock_ha
@@ -41,13 +41,13 @@ schedule_ha_rearm() {
   require_ha_armed
   can_disarm || refuse ha 'pve-ha-manager is older than 5.1.3, and cannot disarm HA'
   { printf '%s' "$ha_script" | base64 -d >"$T/host.sh" && install_guard "$T/host.sh"; } ||
-    refuse state 'cannot install the guard that arms HA again after a reboot'
+    refuse state 'cannot install the boot guard that rearms HA after a reboot'
   # HA is armed, so a leftover marker is obsolete.
   ! read_rearm_marker || stop_ha_timer "$ha_step"
-  start_transient_timer "quorate-arm-$1" "$2" "$restart_options" "$S/host.sh" timer-ha "$1" || refuse timer "systemd does not start the timer: $(print_excerpt "$T/err")"
+  start_transient_timer "quorate-arm-$1" "$2" "$restart_options" "$S/host.sh" timer-ha "$1" || refuse timer "systemd failed to start the timer: $(print_excerpt "$T/err")"
   read_boot_id
   read_uptime
-  write_line_atomically "$S/ha" "$1 $((up_seconds + $2)) $boot_id" || refuse state 'cannot write the note that HA is to be armed again'
+  write_line_atomically "$S/ha" "$1 $((up_seconds + $2)) $boot_id" || refuse state 'cannot write the marker for rearming HA'
   record noted "$2"
 }
 
@@ -58,8 +58,8 @@ require_ha_armed() {
 }
 
 disarm_ha() {
-  { read_rearm_marker && [ "$ha_step" = "$1" ]; } || refuse state "there is no note here that HA is to be armed again after $1"
-  [ "$ha_left" -ge "$2" ] || refuse late "HA is armed again here in $ha_left s, and $2 s are needed"
+  { read_rearm_marker && [ "$ha_step" = "$1" ]; } || refuse state "this node has no marker for rearming HA after $1"
+  [ "$ha_left" -ge "$2" ] || refuse late "this node rearms HA in $ha_left s, but the step needs $2 s"
   require_ha_armed
   # A command that failed may still have been queued.
   if send_crm_command disarm-ha freeze; then record told; else record failed "$(print_excerpt "$T/err" | base64 -w0)"; fi
@@ -73,18 +73,18 @@ send_crm_command() {
 # $1 step. If the marker is gone, HA was already seen armed.
 arm_ha() {
   if read_rearm_marker && [ "$ha_step" = "$1" ]; then
-    send_crm_command arm-ha || refuse ha "ha-manager does not arm: $(print_excerpt "$T/err")"
+    send_crm_command arm-ha || refuse ha "ha-manager failed to arm HA: $(print_excerpt "$T/err")"
   fi
   record told
 }
 
 finish_ha_rearm() {
-  is_ha_restored || refuse ha "HA is $ha_state, quorate $ha_quorate"
+  is_ha_restored || refuse ha "HA is $ha_state (quorum: $ha_quorate)"
   cancel_ha_rearm "$1"
 }
 
 cancel_ha_rearm() {
-  if read_rearm_marker && [ "$ha_step" = "$1" ]; then remove_rearm_marker; fi || refuse state 'cannot remove the note'
+  if read_rearm_marker && [ "$ha_step" = "$1" ]; then remove_rearm_marker; fi || refuse state 'cannot remove the marker for rearming HA'
   record dropped
 }
 

@@ -21,7 +21,7 @@ show_files() {
     if [ "$1" = all ] || has_line "$path" "$asked"; then order=$order$line$NL written=$written$path$NL; fi
   done
   for path in $asked; do has_line "$path" "$written" || order=$order$path$NL; done
-  write_listed_guest_views || refuse state "the definitions of guests cannot be looked through (is /run full?)"
+  write_listed_guest_views || refuse state "cannot process the guest configurations (is /run full?)"
   cache_file_status
   for line in $order; do
     IFS=$TAB
@@ -129,7 +129,7 @@ answer_query() {
   text) show_text "$2" ;;
   guest) show_guest "$2" ;;
   repository) show_repository "$2" ;;
-  *) refuse input 'the questions are path, text, need, serial, key and guest' ;;
+  *) refuse input 'the supported queries are path, text, need, serial, key and guest' ;;
   esac
 }
 

@@ -2,7 +2,7 @@
 
 # $1 key ID. Sets key_id and key_file.
 select_key() {
-  case $1 in *[!A-Za-z0-9._-]* | .* | '') refuse input 'not the name of a key' ;; esac
+  case $1 in *[!A-Za-z0-9._-]* | .* | '') refuse input 'invalid key name' ;; esac
   key_id=$1
   key_file=$S/keys/$1.pem
 }
@@ -15,7 +15,7 @@ verb_keys() {
   while IFS=$TAB read -r asked_kind asked_key asked_path; do
     select_key "$asked_key"
     lock
-    [ -e "$key_file" ] || generate_key "$asked_path" || refuse key "the key $key_id cannot be made: $(print_excerpt "$T/err")"
+    [ -e "$key_file" ] || generate_key "$asked_path" || refuse key "the key $key_id cannot be generated: $(print_excerpt "$T/err")"
     unlock
     show_key
   done
@@ -56,6 +56,6 @@ show_key() {
   else
     key_public=$(openssl rsa -in "$key_file" -RSAPublicKey_out -outform DER 2>/dev/null </dev/null | base64 -w0)
   fi
-  [ -n "$key_public" ] || refuse key "$key_file holds no key that openssl can read"
+  [ -n "$key_public" ] || refuse key "$key_file contains no key that openssl can read"
   record key "$key_id" "$content" "$key_public"
 }

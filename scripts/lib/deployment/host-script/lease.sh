@@ -18,15 +18,15 @@ read_fence() {
 
 # Reads the first input line of every verb that writes: fence NUMBER TOKEN. Both values must match the current fence.
 check_fence() {
-  IFS= read -r line || refuse input 'no fence was given'
+  IFS= read -r line || refuse input 'the call has no fencing token'
   IFS=$TAB
   # shellcheck disable=SC2086
   set -- $line
   unset IFS
-  [ "${1-}" = fence ] || refuse input 'the fence comes first'
+  [ "${1-}" = fence ] || refuse input 'the fencing token must come first'
   read_fence
   [ "$fence_number $fence_token" = "${2-} ${3-}" ] ||
-    refuse fenced "another run has taken over: the fence here is $fence_number, and this run holds ${2-nothing}"
+    refuse fenced "another run has taken over: the fencing token on this host is $fence_number, but this run has ${2-nothing}"
 }
 
 # Input: raise NUMBER TOKEN.
@@ -39,9 +39,9 @@ verb_fence() {
   repair_state_files
   read_fence
   if [ "$raise_number" -gt "$fence_number" ] || { [ "$raise_number" = "$fence_number" ] && [ "$raise_token" = "$fence_token" ]; }; then
-    write_line_atomically "$S/fence" "$raise_number $raise_token" || refuse state 'cannot write the fence'
+    write_line_atomically "$S/fence" "$raise_number $raise_token" || refuse state 'cannot write the fencing token'
   else
-    refuse fenced "another run has taken over: the fence here is $fence_number, and this run wanted $raise_number"
+    refuse fenced "another run has taken over: the fencing token on this host is $fence_number, but this run requested $raise_number"
   fi
   unlock
   record fence "$raise_number"
@@ -63,7 +63,7 @@ refuse_if_held() {
   read_lease
   if [ "$lease_left" -gt 0 ] && [ "$lease_token" != "$1" ]; then
     record held "$lease_left" "$lease_owner" "$lease_run"
-    refuse held 'the lease is held'
+    refuse held 'another run holds the lease'
   fi
 }
 
@@ -79,7 +79,7 @@ verb_lease() {
     find_longest_timer
     if [ "$longest" -gt 0 ] && [ "$lease_token" != "$want_token" ]; then
       record pending "$longest"
-      refuse pending "a timer may still take a step back in $longest s"
+      refuse pending "a rollback timer may still fire in $longest s"
     fi
     ;;
   *) [ "$lease_token" = "$want_token" ] || refuse fenced 'another run holds the lease now' ;;

@@ -1,7 +1,7 @@
 # $1 the call: the verb and its arguments, then the input. If the transfer breaks off right after a quotation mark, the shell still runs the partial call. Only
 # the closing line proves that the call is complete.
 main() {
-  [ "${1##*"$NL"}" = end ] || refuse input 'the call did not arrive whole'
+  [ "${1##*"$NL"}" = end ] || refuse input 'the call was truncated'
   input=${1%"$NL"end}$NL
   call=${input%%"$NL"*}
   input=${input#*"$NL"}
@@ -23,7 +23,7 @@ dispatch() {
   shift
   # $$ is the same in all calls, because they are subshells of one persistent shell.
   IFS=' ' read -r own_pid _ </proc/self/stat
-  if [ -z "$R" ] && [ "$AM_ROOT" = no ]; then refuse user "$(id -un) is not root, and has no leave to run \"/bin/sh -s\" by sudo"; fi
+  if [ -z "$R" ] && [ "$AM_ROOT" = no ]; then refuse user "$(id -un) is not root and is not allowed to run \"/bin/sh -s\" with sudo"; fi
   case $verb in timer | early | guard | inside | copied | timer-ha | moving | making | installer | holding) ;; *) refuse_newer_state ;; esac
   case $verb in
   inspect | fencing | look | show | fence | lease | keys | open | stage | discard | probe | validate | arm | begin | activate | prepare | hold | confirm | settle | prune | revert | timer | early | guard | record | failed | release | packages | installing | installer | held | make | making | made | seen | stop | ask | task | tasked | sockets | pvefirewall | volumes | parse | repository | holding)
@@ -36,7 +36,7 @@ dispatch() {
     "verb_$verb" "$@"
     return
     ;;
-  *) refuse input "there is no verb $verb" ;;
+  *) refuse input "unknown command $verb" ;;
   esac
   record end
 }

@@ -35,7 +35,7 @@ is_file_list_valid() {
 repair_state_files() {
   for each in files manifest.json deployed; do
     find_state_file "$each"
-    [ "$state_file" = "$S/$each" ] || write_atomically "$S/$each" <"$state_file" || refuse state "cannot write /var/lib/quorate/$each anew, which is damaged"
+    [ "$state_file" = "$S/$each" ] || write_atomically "$S/$each" <"$state_file" || refuse state "cannot repair the damaged file /var/lib/quorate/$each"
   done
   checksum_errors=
   [ -f "$S/copy/sums" ] || [ ! -f "$S/deployed" ] || back_up_state_files
@@ -59,7 +59,7 @@ read_managed_files() {
   for line in $managed_files; do
     case $line in
     /*"$TAB"?*"$TAB"?*"$TAB"?*"$TAB"?*"$TAB"?*) ;;
-    *) refuse state '/var/lib/quorate/files is damaged, and has no copy: remove it, and deploy with --adopt, which keeps what differs from the lab in /var/lib/quorate/adopted' ;;
+    *) refuse state '/var/lib/quorate/files is damaged and has no backup: remove it and deploy with --adopt, which saves files that differ from the lab in /var/lib/quorate/adopted' ;;
     esac
   done
 }

@@ -24,8 +24,8 @@ units_folder=$R/etc/systemd/system
 # base64).
 verb_packages() {
   check_fence
-  ! may_be_running "$packages_unit" || refuse busy 'packages are being installed here already'
-  { mkdir -p "$packages" && : >"$packages/wanted"; } || refuse state 'cannot write in /var/lib/quorate/packages'
+  ! may_be_running "$packages_unit" || refuse busy 'a package installation is already running'
+  { mkdir -p "$packages" && : >"$packages/wanted"; } || refuse state 'cannot write to /var/lib/quorate/packages'
   [ -e "$packages/begun" ] || rm -f "$packages/fresh"
   new_items=$NL
   [ ! -f "$packages/fresh" ] || new_items=$NL$(cat "$packages/fresh")$NL
@@ -42,25 +42,25 @@ verb_packages() {
     starts) has_line "starts $3" "$new_items" || new_items=${new_items}starts\ $3$NL ;;
     path) has_line "path $3" "$new_items" || [ -e "$R$3" ] || new_items=${new_items}path\ $3$NL ;;
     script) printf '%s' "$3" | base64 -d | write_atomically "$packages/host.sh" || refuse state 'cannot write the script that installs packages' ;;
-    *) refuse input 'packages knows package, unit, path and script' ;;
+    *) refuse input 'the packages command accepts only package, unit, path and script' ;;
     esac
   done
   unset IFS
   [ "$1" = plan ] || hold_new_units
-  { rm -f "$packages/ended" && : >"$packages/log"; } || refuse state 'cannot write in /var/lib/quorate/packages'
+  { rm -f "$packages/ended" && : >"$packages/log"; } || refuse state 'cannot write to /var/lib/quorate/packages'
   ensure_temp_dir
   # A shutdown waits for this unit, as it does for apt-daily-upgrade.service.
   systemd-run --quiet --collect "--unit=$packages_unit" --property=KillMode=process --property=TimeoutStopSec=900 \
-    /bin/sh "$packages/host.sh" installer "$1" >"$T/err" 2>&1 </dev/null || refuse unit "systemd does not start the installation: $(print_excerpt "$T/err")"
+    /bin/sh "$packages/host.sh" installer "$1" >"$T/err" 2>&1 </dev/null || refuse unit "systemd failed to start the installation: $(print_excerpt "$T/err")"
   record begun
 }
 
 # $1 name. It is validated because apt-get reads "name-" as a removal, and expands patterns.
 add_wanted_package() {
   case $1 in
-  [!a-z0-9]* | ? | *[!a-z0-9.+-]* | *-) refuse input 'not the name of a package' ;;
+  [!a-z0-9]* | ? | *[!a-z0-9.+-]* | *-) refuse input 'invalid package name' ;;
   esac
-  printf '%s\n' "$1" >>"$packages/wanted" || refuse state 'cannot write in /var/lib/quorate/packages'
+  printf '%s\n' "$1" >>"$packages/wanted" || refuse state 'cannot write to /var/lib/quorate/packages'
 }
 
 unit_exists() {
@@ -72,7 +72,7 @@ hold_new_units() {
   {
     printf '%s' "${new_items#"$NL"}" | write_atomically "$packages/fresh" && mkdir -p "${preset%/*}" &&
       sed -n 's/^\(unit\|other\) /disable /p' "$packages/fresh" >"$preset.tmp" && chmod 0644 "$preset.tmp" && commit_temp_files "$preset" && write_line_atomically "$packages/begun" begun && mask_new_units
-  } || refuse state 'cannot write down which units are to wait for their files'
+  } || refuse state 'cannot record which units must wait for their configuration'
 }
 
 mask_new_units() {
@@ -259,7 +259,7 @@ repair_dpkg() {
     fix_tries=$((fix_tries - 1))
     if [ "$fix_tries" -eq 0 ] || ! grep -q 'lock' "$packages/configured"; then
       dpkg --audit
-      printf 'E: packages are half installed here, and "dpkg --configure -a" does not fix it\n'
+      printf 'E: some packages are only partly installed, and "dpkg --configure -a" does not fix it\n'
       return 1
     fi
     sleep 10
@@ -296,6 +296,6 @@ verb_held() {
   sort -u "$packages/held" | while IFS= read -r held_unit; do
     systemctl is-enabled "$held_unit" >/dev/null 2>&1 </dev/null || printf '%s\n' "$held_unit"
   done >"$packages/held.tmp"
-  commit_temp_files "$packages/held" || refuse state 'cannot write in /var/lib/quorate/packages'
+  commit_temp_files "$packages/held" || refuse state 'cannot write to /var/lib/quorate/packages'
   [ -s "$packages/held" ] || rm -f "$packages/held"
 }

@@ -30,7 +30,7 @@ find_plan() {
 plan_file_of=
 
 refuse_damaged_plan() {
-  refuse state "what generation ${G##*/} changes cannot be read any more: compare the files in $G/old with those in place, put back by hand what is missing, then remove $G"
+  refuse state "cannot read the list of changes of generation ${G##*/}: compare the files in $G/old with the current ones, restore any missing files manually, then remove $G"
 }
 
 is_plan_intact() {

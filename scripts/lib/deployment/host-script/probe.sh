@@ -6,7 +6,7 @@ verb_probe() {
   number=0
   batch=
   while IFS= read -r line; do
-    case $line in run"$TAB"?*) ;; *) refuse input 'probe knows run' ;; esac
+    case $line in run"$TAB"?*) ;; *) refuse input 'the probe command accepts only run' ;; esac
     batch=$batch$line$NL
     number=$((number + 1))
     # Eight at a time.
@@ -66,7 +66,7 @@ show_probe_results() {
   while [ "$index" -lt "$number" ]; do
     ended=
     [ ! -f "$T/$index.exit" ] || IFS= read -r ended <"$T/$index.exit"
-    case $ended in '' | *[!0-9]*) refuse scratch 'how a command ended cannot be written down: is /run full?' ;; esac
+    case $ended in '' | *[!0-9]*) refuse scratch 'cannot record the exit code of a command (is /run full?)' ;; esac
     # Most commands leave one of the two streams empty.
     for output in "$index.out" "$index.err"; do
       if [ -s "$T/$output" ]; then
@@ -77,7 +77,7 @@ show_probe_results() {
     index=$((index + 1))
   done
   : >"$T/lengths"
-  [ $# -eq 0 ] || wc -c -- "$@" >"$T/lengths" || refuse scratch 'what a command said cannot be read any more'
+  [ $# -eq 0 ] || wc -c -- "$@" >"$T/lengths" || refuse scratch 'cannot read the output of a command'
   index=0
   while [ "$index" -lt "$number" ]; do
     IFS= read -r ended <"$T/$index.exit"

@@ -4,7 +4,7 @@
 verb_record() {
   check_fence
   select_generation "$1"
-  { ! plan_has "file$TAB*${TAB}put$TAB/*" && ! plan_has_removals; } || refuse input 'only what is already up to date can be written down without a step'
+  { ! plan_has "file$TAB*${TAB}put$TAB/*" && ! plan_has_removals; } || refuse input 'only files that are already up to date can be recorded without a step'
   if ! change_state staged confirmed; then
     read_generation_state "$1"
     refuse state "generation $1 is $state"
@@ -16,6 +16,6 @@ verb_record() {
 verb_failed() {
   check_fence
   IFS=$TAB read -r _ failed_words
-  printf '%s' "$failed_words" | base64 -d | write_atomically "$S/failed" || refuse state 'cannot write in /var/lib/quorate'
+  printf '%s' "$failed_words" | base64 -d | write_atomically "$S/failed" || refuse state 'cannot write to /var/lib/quorate'
   record kept
 }

@@ -11,11 +11,11 @@ verb_release() {
   ensure_temp_dir
   lock
   refuse_unfinished_work
-  ! read_rearm_marker || refuse pending 'HA is disarmed for a step, and armed again from here'
+  ! read_rearm_marker || refuse pending 'HA is disarmed for a step, and this node still has to rearm it'
   # Timers of finished generations have nothing to do, and their script is about to be removed.
   systemctl stop 'quorate-revert-*.timer' 'quorate-arm-*.timer' >/dev/null 2>&1 </dev/null 9>&-
-  remove_guard || refuse state "cannot remove the guard of the boot: $(print_excerpt "$T/err")"
-  remove_state || refuse state "cannot remove what is in /var/lib/quorate: $(print_excerpt "$T/err")"
+  remove_guard || refuse state "cannot remove the boot guard: $(print_excerpt "$T/err")"
+  remove_state || refuse state "cannot remove the contents of /var/lib/quorate: $(print_excerpt "$T/err")"
   unlock
   record released
 }

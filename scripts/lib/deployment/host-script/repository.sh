@@ -6,7 +6,7 @@
 # $1 enterprise or no-subscription. Writes the desired sources to $T/apt, and sets repository_files to those that differ, in the order for writing. Files that
 # enable an entry come first.
 plan_repository() {
-  case $1 in enterprise | no-subscription) ;; *) refuse input 'a repository is enterprise or no-subscription' ;; esac
+  case $1 in enterprise | no-subscription) ;; *) refuse input 'the repository must be enterprise or no-subscription' ;; esac
   ensure_temp_dir
   # shellcheck disable=SC2016 # Perl's own variables
   repository_files=$(perl -e '

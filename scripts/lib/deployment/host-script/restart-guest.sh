@@ -21,7 +21,7 @@ wait_for_restart() {
   while has_pending_changes || ! is_guest_running "$1"; do
     read_uptime
     [ "$up_seconds" -lt "$restart_until" ] || {
-      echo "guest $1 was to start anew, and does not run with what it was given" >&2
+      echo "guest $1 was rebooted, but is not running with its new settings" >&2
       return 1
     }
     sleep 1

@@ -16,7 +16,7 @@ restore_etc_files() {
   ensure_temp_dir
   lock_rollback
   lock
-  if [ -e "$G/armed" ]; then change_state armed reverting || refuse state "generation $1 cannot be taken back"; fi
+  if [ -e "$G/armed" ]; then change_state armed reverting || refuse state "generation $1 cannot be rolled back"; fi
   begin_rollback guard
   find_files_read_at_boot early
   undo_actions_before_files guard

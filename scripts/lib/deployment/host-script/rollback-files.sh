@@ -105,7 +105,7 @@ restore_pmxcfs_files() {
 # $1 caller. Prints the paths that could not be restored.
 restore_pmxcfs_files_locked() {
   stuck_files=
-  if lock_pmxcfs 5; then restore_files "$1" pmxcfs; else stuck_files=' /etc/pve (another write has not ended)'; fi
+  if lock_pmxcfs 5; then restore_files "$1" pmxcfs; else stuck_files=' /etc/pve (another write has not finished)'; fi
   unlock_pmxcfs
   printf '%s' "$stuck_files"
 }

@@ -3,11 +3,11 @@
 # $1 generation, $2 seconds until the rollback. The timer starts before the state changes, because it does nothing unless the generation is armed.
 verb_arm() {
   select_generation_in_state "$1" staged
-  install_guard "$G/host.sh" || refuse state 'cannot install the guard that takes the step back after a reboot'
+  install_guard "$G/host.sh" || refuse state 'cannot install the boot guard that rolls the step back after a reboot'
   read_boot_id
   read_uptime
   write_line_atomically "$G/deadline" "$((up_seconds + $2)) $boot_id $2" || refuse state 'cannot write the deadline'
-  start_rollback_timer "$1" "$2" '' '' || refuse timer "systemd does not start the timer: $(print_excerpt "$T/err")"
+  start_rollback_timer "$1" "$2" '' '' || refuse timer "systemd failed to start the timer: $(print_excerpt "$T/err")"
   change_state staged armed || refuse state "generation $1 cannot be armed"
   record armed "$2"
 }

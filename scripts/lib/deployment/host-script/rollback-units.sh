@@ -163,7 +163,7 @@ restore_unit() {
   ! is_unit_restored "$@" || return 0
   try_rollback_command systemctl "$4" "$1"
   ! is_unit_restored "$@" || return 0
-  if [ "$3" = yes ]; then unit_fault="it was $2 before the step, and is not now"; else unit_fault="it is $2, and was not before the step"; fi
+  if [ "$3" = yes ]; then unit_fault="it was $2 before the step, but no longer is"; else unit_fault="it is $2, but was not before the step"; fi
   action_errors="$action_errors systemctl $4 $1 ($unit_fault)"
 }
 

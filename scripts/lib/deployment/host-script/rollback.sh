@@ -30,8 +30,8 @@ roll_back() {
   lock_rollback
   if [ "$2" = deployer ] && [ -e "$G/prepared" ]; then ensure_rollback_timer "$1"; fi
   lock
-  if [ -e "$G/armed" ]; then change_state armed reverting || refuse state "generation $1 cannot be taken back"; fi
-  if [ "$2" = deployer ] && [ -e "$G/prepared" ]; then change_state prepared reverting || refuse state "generation $1 cannot be taken back"; fi
+  if [ -e "$G/armed" ]; then change_state armed reverting || refuse state "generation $1 cannot be rolled back"; fi
+  if [ "$2" = deployer ] && [ -e "$G/prepared" ]; then change_state prepared reverting || refuse state "generation $1 cannot be rolled back"; fi
   read_generation_state "$1"
   case $state in
   reverting) ;;
@@ -84,7 +84,7 @@ roll_back() {
     rerun_after_boot "$1"
     return 0
   fi
-  change_state reverting reverted || refuse state "generation $1 cannot be closed"
+  change_state reverting reverted || refuse state "generation $1 cannot be marked as finished"
   [ "$2" != deployer ] || stop_rollback_timer "$1"
   show_unrestored_files
   record reverted "$2"
@@ -114,7 +114,7 @@ schedule_retry() {
     retry_pause=$slow_pause
     if has_deployer_reconnected; then
       retry_pause=0
-      journal_has 'given up' || log_to_journald "$1 is taken back but for this, which fails each time and is not tried again:$action_errors. All files are as before. Fix it, then run quorate deploy; a restart of this host ends it too."
+      journal_has 'given up' || log_to_journald "$1 is rolled back except for the following, which keeps failing and will not be retried:$action_errors. All files are restored. Fix the error and run quorate deploy, or reboot this host to finish the rollback."
       append_journal 'given up'
       return 0
     fi

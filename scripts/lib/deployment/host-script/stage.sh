@@ -4,9 +4,9 @@
 verb_open() {
   check_fence
   refuse_unfinished_work repair
-  case $1 in *[!a-z0-9-]* | '') refuse input 'not the name of a generation' ;; esac
+  case $1 in *[!a-z0-9-]* | '') refuse input 'invalid generation name' ;; esac
   { { [ -d "$S/generations" ] || mkdir -p "$S/generations"; } && mkdir "$S/generations/$1" "$S/generations/$1/new" "$S/generations/$1/old"; } ||
-    refuse state "cannot make generation $1"
+    refuse state "cannot create generation $1"
   select_generation "$1"
   upload=$G
   [ -n "$R" ] || [ -z "${SUDO_UID-}" ] || create_sudo_upload_folder
@@ -16,13 +16,13 @@ verb_open() {
 # A sudo user cannot write to /var/lib/quorate by SFTP. The upload goes to a folder in /run that this user owns, and import_sudo_uploads copies it from there.
 create_sudo_upload_folder() {
   upload=/run/quorate-upload-${G##*/}
-  { rm -rf "$upload" && mkdir "$upload" "$upload/new" && chown -R "$SUDO_UID:${SUDO_GID-}" "$upload"; } || refuse state "cannot make $upload"
+  { rm -rf "$upload" && mkdir "$upload" "$upload/new" && chown -R "$SUDO_UID:${SUDO_GID-}" "$upload"; } || refuse state "cannot create $upload"
 }
 
 import_sudo_uploads() {
   upload=/run/quorate-upload-${G##*/}
   [ -z "$R" ] && [ -d "$upload" ] || return 0
-  cp -rT --no-preserve=all "$upload" "$G" || refuse state 'what was sent cannot be taken over'
+  cp -rT --no-preserve=all "$upload" "$G" || refuse state 'cannot copy the uploaded files'
   remove_sudo_upload_folder
 }
 
@@ -60,13 +60,13 @@ verb_stage() {
       # Every host has its own copy of a file on disk, and a rollback must leave none with a lower serial number.
       [ "$f_prefix" = - ] || [ "$f_store" != disk ] || [ "$f_op" = copy ] || : >"$G/serial"
       stage_file
-      print_file_line >>"$G/plan" || refuse state 'the plan cannot be written down'
+      print_file_line >>"$G/plan" || refuse state 'cannot write the plan'
       ;;
     fence) ;;
     sum) expect_hash "$G/$2" "$3" ;;
-    undoes) stage_undo "$2" >>"$G/plan" || refuse state 'the plan cannot be written down' ;;
-    act | copied | first | lockstep | made | strange | among | state | rerun) printf '%s\n' "$line" >>"$G/plan" || refuse state 'the plan cannot be written down' ;;
-    *) refuse input 'stage knows file, act, copied, first, lockstep, made, strange, among, state, rerun, undoes and sum' ;;
+    undoes) stage_undo "$2" >>"$G/plan" || refuse state 'cannot write the plan' ;;
+    act | copied | first | lockstep | made | strange | among | state | rerun) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
+    *) refuse input 'the stage command accepts only file, act, copied, first, lockstep, made, strange, among, state, rerun, undoes and sum' ;;
     esac
   done
   refuse_hash_mismatch
@@ -76,7 +76,7 @@ verb_stage() {
   {
     plan_sum=$(sha256sum <"$G/plan") && printf '%s\n' "${plan_sum%% *}" >"$G/plan.sum" && cp "$G/plan" "$G/plan.copy" &&
       sync "$G/plan" "$G/plan.sum" "$G/plan.copy" "$G/new" "$G/old" "$G" "$S/generations"
-  } || refuse state 'the staged files cannot be made to last'
+  } || refuse state 'cannot sync the staged files to disk'
   { : >"$G/staged" && sync "$G/staged" "$G"; } || refuse state 'cannot mark the generation as staged'
   record staged
 }
@@ -107,7 +107,7 @@ cache_input_access() {
 
 # refuse_hash_mismatch checks the hashes later, all at once. It checks the saved copies, which also reveals a live file that has changed since it was inspected.
 stage_file() {
-  ! is_guest_config "$f_path" || write_guest_views "$f_path" || refuse state "the definition of a guest cannot be looked through (is /run full?)"
+  ! is_guest_config "$f_path" || write_guest_views "$f_path" || refuse state "cannot process a guest configuration (is /run full?)"
   case $f_expect in
   absent | other) has_hash "$f_live" "$f_expect" || refuse_concurrent_write "$f_path" inspected ;;
   *) if [ -L "$f_live" ] || [ ! -f "$f_live" ]; then refuse_concurrent_write "$f_path" inspected; fi ;;
@@ -118,11 +118,11 @@ stage_file() {
     return
   fi
   case $f_expect in
-  other) refuse changed "$f_path is no regular file" ;;
-  absent) printf 'absent\n' >"$G/old/$f_index.is" || refuse state "what $f_path was cannot be written down" ;;
+  other) refuse changed "$f_path is not a regular file" ;;
+  absent) printf 'absent\n' >"$G/old/$f_index.is" || refuse state "cannot record the previous state of $f_path" ;;
   *)
-    { cp "$f_live" "$G/old/$f_index" && { next_cached_access "$f_live" || read_access "$f_live"; }; } || refuse changed "cannot keep the old $f_path"
-    printf '%s %s\n' "$f_expect" "$access" >"$G/old/$f_index.is" || refuse state "what $f_path was cannot be written down"
+    { cp "$f_live" "$G/old/$f_index" && { next_cached_access "$f_live" || read_access "$f_live"; }; } || refuse changed "cannot save the old $f_path"
+    printf '%s %s\n' "$f_expect" "$access" >"$G/old/$f_index.is" || refuse state "cannot record the previous state of $f_path"
     expect_hash "$G/old/$f_index" "$f_expect"
     ;;
   esac
@@ -137,25 +137,25 @@ stage_file() {
 refuse_hash_mismatch() {
   if [ ! -f "$T/expected" ] || mismatches=$(sha256sum --check --quiet --strict "$T/expected" 2>/dev/null); then return 0; fi
   mismatches=${mismatches%%: FAILED*}
-  [ -n "$mismatches" ] || refuse hash 'what was staged cannot be read back'
+  [ -n "$mismatches" ] || refuse hash 'cannot read the staged files back'
   read_plan
   for line in $plan; do
     parse_file_line "$line" || continue
     case $mismatches in
-    "$G/new/$f_index") refuse hash "$f_path did not arrive as it was sent" ;;
+    "$G/new/$f_index") refuse hash "$f_path was corrupted during the upload" ;;
     "$G/old/$f_index" | "$f_live") refuse_concurrent_write "$f_path" inspected ;;
     esac
   done
-  refuse hash "${mismatches##*/} did not arrive as it was sent"
+  refuse hash "${mismatches##*/} was corrupted during the upload"
 }
 
 # Stages content that never left the host: a file saved by an earlier generation of this run, a key that was generated here, or the live file. A serial number
 # in a saved file is raised.
 stage_from_host() {
   case $f_from in
-  *..* | /*) refuse input 'not a kept file' ;;
+  *..* | /*) refuse input 'invalid path of a saved file' ;;
   keys/*)
-    cp "$S/$f_from" "$G/new/$f_index" || refuse state "the key for $f_path is not here any more"
+    cp "$S/$f_from" "$G/new/$f_index" || refuse state "the key for $f_path no longer exists on this host"
     return
     ;;
   esac
@@ -170,7 +170,7 @@ stage_from_host() {
     f_serial=$((serial_found + 1))
     print_with_serial "$found" "$f_prefix" "$f_serial" >"$G/new/$f_index"
     f_serial=$((f_serial + 1))
-  fi || refuse state "the old $f_path is not kept here any more"
+  fi || refuse state "the old $f_path is no longer stored on this host"
   hash_file "$G/new/$f_index"
   f_hash=$content
 }
@@ -189,12 +189,12 @@ find_saved_file() {
 
 # Prepares the file for a rollback now, so that the rollback cannot fail at that.
 stage_local_copy() {
-  [ "$f_expect" != absent ] || refuse changed "$f_path is not there"
+  [ "$f_expect" != absent ] || refuse changed "$f_path does not exist"
   if [ "$f_serial" = 0 ]; then
     read_serial "$f_live" "$f_prefix"
     f_serial=$((serial_found + 2))
   fi
-  print_with_serial "$G/old/$f_index" "$f_prefix" "$f_serial" >"$G/old/$f_index.back" || refuse state "the old $f_path cannot be kept"
+  print_with_serial "$G/old/$f_index" "$f_prefix" "$f_serial" >"$G/old/$f_index.back" || refuse state "cannot prepare the old $f_path for a rollback"
 }
 
 # The line is printed in one write. With several writes, a full disk could truncate it without failing the last one.
@@ -218,7 +218,7 @@ verb_discard() {
 # Refuses while a task, an update or any generation is unfinished. If $1 is "repair", a stopped update is allowed, because it may be waiting for a corrected
 # file.
 refuse_unfinished_work() {
-  if is_task_running || { [ "${1-}" != repair ] && is_upkeep_open; }; then refuse pending 'an update is not finished: "quorate upkeep --apply" goes on with it'; fi
+  if is_task_running || { [ "${1-}" != repair ] && is_upkeep_open; }; then refuse pending 'an update is not finished: run "quorate upkeep --apply" to continue it'; fi
   list_generations
   for each in $generations; do
     read_generation_state "$each"
@@ -233,5 +233,5 @@ refuse_unfinished_work() {
 refuse_locked_guest() {
   find_guest_by_path "$f_path" || return 0
   guest_lock=$(sed -n '/^\[/q;s/^lock: *//p' "$guest_at")
-  [ -z "$guest_lock" ] || refuse held "$guest_tool $guest_id is locked ($guest_lock): Proxmox VE is at work on it"
+  [ -z "$guest_lock" ] || refuse held "$guest_tool $guest_id is locked ($guest_lock), because a Proxmox VE task is using it"
 }

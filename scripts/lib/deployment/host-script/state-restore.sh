@@ -55,7 +55,7 @@ converge_state() {
       if [ "$state_pass" -gt 11 ] || ! grep -qE "^(link|address|route)$TAB" "$T/differences"; then break; fi
       sleep 1
     fi
-    [ "$2" = rollback ] || [ -e "$G/armed" ] || refuse overtaken 'the step was taken back meanwhile'
+    [ "$2" = rollback ] || [ -e "$G/armed" ] || refuse overtaken 'the step has already been rolled back'
     for_each_difference repair_item
   done
   described=0

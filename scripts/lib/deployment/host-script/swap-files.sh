@@ -13,7 +13,7 @@ swap_into_place() {
   else
     mv -nT "$1" "$2" || return 1
     [ ! -e "$1" ] || {
-      printf 'somebody made it at the same moment\n' >&2
+      printf 'another process created the file at the same time\n' >&2
       return 1
     }
   fi

@@ -23,14 +23,14 @@ verb_ask() {
 # $1 task name. Input: run ARGUMENT … The arguments go through a file, because systemd would expand anything that looks like a variable.
 verb_task() {
   check_fence
-  ! is_task_running || refuse busy "a command of an earlier run is still at work ($task_unit)"
+  ! is_task_running || refuse busy "a command from an earlier run is still running ($task_unit)"
   ensure_temp_dir
   IFS=$TAB read -r _ line
   {
     mkdir -p "$task" && rm -f "$task/ended" && : >"$task/log" && printf '%s\n' "$line" >"$task/words" && printf '%s\n' "$task_script" >"$task/run"
-  } || refuse state 'cannot write in /var/lib/quorate/task'
+  } || refuse state 'cannot write to /var/lib/quorate/task'
   systemd-run --quiet --collect "--unit=$task_unit" --property=KillMode=process --property=TimeoutStopSec=900 \
-    /bin/sh "$task/run" "$1" >"$T/err" 2>&1 </dev/null || refuse unit "systemd does not start it: $(print_excerpt "$T/err")"
+    /bin/sh "$task/run" "$1" >"$T/err" 2>&1 </dev/null || refuse unit "systemd failed to start the task: $(print_excerpt "$T/err")"
 }
 
 # shellcheck disable=SC2016 # that shell's own

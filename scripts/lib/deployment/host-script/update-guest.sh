@@ -108,7 +108,7 @@ run_guest_command() {
 check_no_disk_shrinks() {
   case " $guest_sizes" in *' smaller='*) ;; *) return 0 ;; esac
   guest_size=${guest_sizes##*smaller=}
-  echo "a disk of guest $guest_id has ${guest_size%% *} already, and disks only grow: write that size into the lab" >"$T/err"
+  echo "a disk of guest $guest_id is already ${guest_size%% *}, and disks cannot shrink: set that size in the lab" >"$T/err"
   return 1
 }
 
@@ -124,7 +124,7 @@ check_memory_fits() {
   }
   guest_used=$(printf '%s' "$guest_used" | sed -n 's/.*"mem" *: *\([0-9]*\).*/\1/p')
   [ "${guest_used:-0}" -gt $((guest_new_memory * 943718)) ] || return 0
-  echo "container $guest_id uses $((guest_used / 1048576)) MiB now, and would have $guest_new_memory MiB: stop it first (pct shutdown $guest_id), and start it again afterwards" >"$T/err"
+  echo "container $guest_id uses $((guest_used / 1048576)) MiB, but its new memory limit would be $guest_new_memory MiB: stop it first (pct shutdown $guest_id), and start it again afterwards" >"$T/err"
   return 1
 }
 

@@ -9,7 +9,7 @@ verb_validate() {
   if unshare -m /bin/sh "$G/host.sh" inside "$1" "$2" "$T" </dev/null >"$T/answer" 2>/dev/null && [ -e "$T/mounted" ]; then
     record checked real
   else
-    /bin/sh "$G/host.sh" copied "$1" "$2" "$T" </dev/null >"$T/answer" || refuse state 'the checkers cannot be run'
+    /bin/sh "$G/host.sh" copied "$1" "$2" "$T" </dev/null >"$T/answer" || refuse state 'cannot run the configuration checks'
     record checked copy
   fi
   cat "$T/answer"

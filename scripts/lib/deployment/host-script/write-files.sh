@@ -24,7 +24,7 @@ copy_with_access() {
 # the file.
 journal_file_begin() {
   [ "$f_store" = disk ] || lock
-  [ -e "$G/armed" ] || refuse overtaken 'the step was taken back meanwhile'
+  [ -e "$G/armed" ] || refuse overtaken 'the step has already been rolled back'
   printf '%s\n' "file $f_index begin" >>"$G/journal" || return 1
   [ "$f_store" = disk ] || unlock
 }
@@ -53,7 +53,7 @@ sync_first=
 check_no_concurrent_write() {
   [ -z "$expected_live_hash" ] || has_hash "$1" "$expected_live_hash" || {
     has_concurrent_write=yes
-    printf 'somebody else wrote it at the same moment\n' >&2
+    printf 'another process wrote the file at the same time\n' >&2
     return 1
   }
 }

@@ -58,22 +58,22 @@ report_condition() {
   report kernel "$running $newest $trial_method"
   report pin "$pin_owner $pin_method"
   [ ! -e "$cache/installing" ] || find "$R/etc" -xdev \( -name '*.dpkg-dist' -o -name '*.ucf-dist' \) -cnewer "$cache/installing" | sed "s|^$R|conffile |"
-  ! lacks_proxmox_source || report caveat 'it has no package source for Proxmox VE, which gets no updates: set "repository" in services/proxmox.yaml'
+  ! lacks_proxmox_source || report caveat 'Proxmox VE gets no updates, because the host has no package source for it: set "repository" in services/proxmox.yaml'
   [ ! -f "$state/note" ] || report note "$(cat "$state/note")"
-  [ ! -e "$R/run/reboot-required" ] || report restart 'a package asks for it'
+  [ ! -e "$R/run/reboot-required" ] || report restart 'a package requires a reboot'
   old=$(list_outdated_programs)
   [ -z "$old" ] || report restart "old libraries are in use by ${old% }"
   systemctl list-units --state=failed,auto-restart --plain --no-legend 2>/dev/null | while read -r unit _; do report failed "$unit"; done
-  case $(systemctl is-system-running 2>/dev/null) in initializing | starting | stopping) report busy 'it is still starting or stopping' ;; esac
-  if [ -e "$R/etc/pve/.version" ] && has_program zpool && zpool list -H -o health | grep -qv ONLINE; then report busy 'a ZFS pool is not online: zpool status'; fi
+  case $(systemctl is-system-running 2>/dev/null) in initializing | starting | stopping) report busy 'the host is still booting or shutting down' ;; esac
+  if [ -e "$R/etc/pve/.version" ] && has_program zpool && zpool list -H -o health | grep -qv ONLINE; then report busy 'a ZFS pool is not online (see zpool status)'; fi
   ! reboots_unattended ||
-    report refusal 'unattended-upgrades may restart it at any time: turn Automatic-Reboot off in /etc/apt/apt.conf.d'
-  [ ! -e "$R/etc/pve/ceph.conf" ] || report refusal 'it runs Ceph, whose health quorate does not know: update it by hand'
-  [ ! -e "$R/etc/network/interfaces.new" ] || report obstacle 'it would boot with /etc/network/interfaces.new: apply or remove that'
+    report refusal 'unattended-upgrades may reboot the host at any time: turn Automatic-Reboot off in /etc/apt/apt.conf.d'
+  [ ! -e "$R/etc/pve/ceph.conf" ] || report refusal 'the host runs Ceph, whose health quorate cannot check: update the host manually'
+  [ ! -e "$R/etc/network/interfaces.new" ] || report obstacle 'a reboot would activate /etc/network/interfaces.new: apply or remove that file'
   if systemctl is-active networking.service >/dev/null 2>&1 && [ "$(systemctl is-enabled networking.service)" = disabled ]; then
-    report obstacle 'it would boot without a network: systemctl enable networking'
+    report obstacle 'the host would boot without a network: run systemctl enable networking'
   fi
-  ! needs_boot_passphrase || report obstacle 'a disk asks for a passphrase at boot: restart it by hand'
+  ! needs_boot_passphrase || report obstacle 'a disk needs a passphrase at boot: reboot the host manually'
   report time "$(date +%s)"
 }
 
@@ -159,7 +159,7 @@ pin) pin_running_kernel ;;
 keep_kernel) unpin_kernel ;;
 check_room) check_disk_space ;;
 pending_kept)
-  [ -d "$lists" ] || { echo 'the kept packages are gone: --fresh fetches them anew' >&2 && exit 1; }
+  [ -d "$lists" ] || { echo 'the cached packages are missing: use --fresh to download them again' >&2 && exit 1; }
   simulate_upgrade
   ;;
 pending_now)

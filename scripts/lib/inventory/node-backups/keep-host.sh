@@ -43,6 +43,6 @@ main() {
   done
   # 1: a file changed while it was read, which is a log or a lease.
   tar -czf "$T/archive" --one-file-system --exclude=etc/pve -C "$R/" "$@" -C "$T/own" . 2>"$T/err" </dev/null ||
-    [ $? -eq 1 ] || refuse 'tar fails'
+    [ $? -eq 1 ] || refuse 'tar failed'
   printf 'archive%s%s\nend\n' "$TAB" "$(base64 -w0 <"$T/archive")"
 }

@@ -27,7 +27,7 @@ const startRollback = `mv ${root}${generationFolder}/armed ${root}${generationFo
 refuses('a step is not armed without the boot guard', {
   given: [givenStaged(), givenFailingProgram('systemctl', '*quorate-guard.service')],
   call: 'arm g1 600',
-  says: 'state: cannot install the guard',
+  says: 'state: cannot install the boot guard that rolls the step back',
 })
 
 refuses('a step is not armed without a recorded deadline', {
@@ -39,13 +39,13 @@ refuses('a step is not armed without a recorded deadline', {
 refuses('a step is not armed if the rollback timer does not start', {
   given: [givenStaged(), givenFailingProgram('systemd-run')],
   call: 'arm g1 600',
-  says: 'timer: systemd does not start the timer: broken',
+  says: 'timer: systemd failed to start the timer: broken',
 })
 
 refuses('a step is not armed if systemd accepts the rollback timer but does not run it', {
   given: [givenStaged(), givenFailingProgram('systemctl', 'is-active*.timer')],
   call: 'arm g1 600',
-  says: 'timer: systemd does not start the timer',
+  says: 'timer: systemd failed to start the timer',
 })
 
 refuses('a step is not reported as armed if its marker cannot be renamed', {
@@ -67,19 +67,19 @@ refuses('a step is not activated if its plan and the copy of the plan are both d
     givenFile(`${generationFolder}/plan.copy`, 'other\n'),
   ],
   call: 'activate g1',
-  says: 'state: what generation g1 changes cannot be read any more',
+  says: 'state: cannot read the list of changes of generation g1',
 })
 
 refuses('a step is not activated if the state of its units cannot be saved', {
   given: [...givenArmed(), givenFolder(`${generationFolder}/units.tmp`)],
   call: 'activate g1',
-  says: 'state: cannot write down which units are active',
+  says: 'state: cannot record which units are active',
 })
 
 refuses('a lockstep change does not begin if the state of its units cannot be saved', {
   given: [...givenArmed(inTurn), givenFolder(`${generationFolder}/units.tmp`)],
   call: 'begin g1',
-  says: 'state: cannot write down which units are active',
+  says: 'state: cannot record which units are active',
 })
 
 refuses('a lockstep change is not reported as begun without its journal entry', {
@@ -118,7 +118,7 @@ refuses('a step is not reported as activated without its journal entry', {
 refuses('no file is written once the rollback has started', {
   given: [...givenArmed(), givenProgramHook('sync', '*/units.tmp', startRollback)],
   call: 'activate g1',
-  says: 'overtaken: the step was taken back meanwhile',
+  says: 'overtaken: the step has already been rolled back',
   changes: { state: 'reverting' },
 })
 
@@ -128,14 +128,14 @@ refuses('no unit is reloaded once the rollback has started', {
     ...givenArmed({ acts: [{ run: ['roll-back'] }, { unit: 'web.service', do: 'reload' }] }),
   ],
   call: 'activate g1',
-  says: 'overtaken: the step was taken back meanwhile',
+  says: 'overtaken: the step has already been rolled back',
   changes: { ...written, state: 'reverting' },
 })
 
 refuses('no unit is reloaded when the rollback timer is about to fire', {
   given: [givenFile('/proc/uptime', '1000.00 0\n'), ...givenArmed(), givenFile('/proc/uptime', '1597.00 0\n')],
   call: 'activate g1',
-  says: 'late: no time is left before the timer fires',
+  says: 'late: no time is left before the rollback timer fires',
   changes: written,
 })
 
@@ -148,20 +148,20 @@ refuses('a file is not replaced if its temporary copy cannot be written', {
 refuses('a file is not replaced if its temporary copy cannot be synced', {
   given: [...givenArmed(), givenFailingProgram('sync', '*/.quorate-g1-0~*')],
   call: 'activate g1',
-  says: 'failed: the new files cannot be made to last',
+  says: 'failed: cannot sync the new files to disk',
 })
 
 refuses('no unit is reloaded if the folder of a new file cannot be synced', {
   given: [...givenArmed(), givenFailingProgram('sync', '*/etc/web')],
   call: 'activate g1',
-  says: 'failed: the new files cannot be made to last',
+  says: 'failed: cannot sync the new files to disk',
   changes: written,
 })
 
 refuses('no unit is reloaded if the replaced file cannot be checked for a last-moment edit', {
   given: [...givenArmed(), givenFailingProgram('sha256sum', '*/replaced')],
   call: 'activate g1',
-  says: 'failed: what was replaced cannot be compared',
+  says: 'failed: cannot check the replaced files for concurrent edits',
   changes: written,
 })
 
@@ -172,7 +172,7 @@ refuses('no unit is reloaded if a last-moment edit cannot be saved', {
     givenFailingProgram('cp', '*.edited.tmp'),
   ],
   call: 'activate g1',
-  says: `failed: what somebody saved in ${managedFilePath} in this moment cannot be kept`,
+  says: `failed: cannot preserve a concurrent edit of ${managedFilePath}`,
   changes: written,
 })
 
@@ -188,7 +188,7 @@ refuses('no unit is reloaded if systemd cannot read a new unit file', {
 refuses('no unit is reloaded if a folder that it needs cannot be created', {
   given: [...givenArmed({ files: [], made: [`${managedFilePath}/data`] })],
   call: 'activate g1',
-  says: 'failed: a folder cannot be made',
+  says: 'failed: cannot create a folder',
 })
 
 refuses('nothing is written to /etc/pve while an earlier write hangs', {
@@ -198,13 +198,13 @@ refuses('nothing is written to /etc/pve while an earlier write hangs', {
     givenFailingProgram('flock', '*8'),
   ],
   call: 'activate g1',
-  says: 'busy: another write to /etc/pve has not ended',
+  says: 'busy: another write to /etc/pve did not finish within 30 s',
 })
 
 refuses('a step is not activated if its plan cannot be read', {
   given: [...givenArmed(), givenFailingProgram('cat', '*/plan')],
   call: 'activate g1',
-  says: 'state: what generation g1 changes cannot be read any more',
+  says: 'state: cannot read the list of changes of generation g1',
 })
 
 /** Generation g1 changed a kernel variable and was confirmed, and g2 is armed to undo it. Setting the variable runs `onWrite` and changes nothing. */
@@ -227,7 +227,7 @@ refuses('a step that undoes another one fails if the running state cannot be res
 refuses('a step that undoes another one stops restoring the running state once its own rollback has started', {
   given: undoing(startRollback.replaceAll('/g1/', '/g2/')),
   call: 'activate g2',
-  says: 'overtaken: the step was taken back meanwhile',
+  says: 'overtaken: the step has already been rolled back',
 })
 
 refuses('nothing is written to /etc/pve while it is not mounted', {

@@ -19,25 +19,25 @@ const leave = ['cluster-leave', 'node n1']
 refuses('a join does not start if /etc/pve cannot be saved', {
   given: [storage, givenFailingProgram('cp')],
   call: 'cluster-save',
-  says: 'state: cannot save /etc/pve before the join: broken',
+  says: 'state: cannot save /etc/pve before joining the cluster: broken',
 })
 
 refuses('a storage whose ID is a path is not carried over', {
   given: [storage],
   call: ['cluster-save', 'carry ../a Og=='],
-  says: 'input: this is not the ID of a storage',
+  says: 'input: invalid storage ID',
 })
 
 refuses('a join does not start if a storage cannot be noted', {
   given: [storage, givenFailingProgram('mv', '*/storages/*')],
   call: ['cluster-save', 'carry a Og=='],
-  says: 'state: cannot note the storage a',
+  says: 'state: cannot record the storage a',
 })
 
 refuses('a join does not start if the saved folder cannot be noted', {
   given: [storage, givenFailingProgram('mv', '*/saved')],
   call: 'cluster-save',
-  says: 'state: cannot write in /var/lib/quorate',
+  says: 'state: cannot write to /var/lib/quorate',
 })
 
 refuses("the cluster's storage.cfg is not replaced if it cannot be read", {
@@ -55,7 +55,7 @@ refuses("the cluster's storage.cfg is not replaced if it cannot be read", {
 refuses('a node does not leave if it cannot save /etc/pve', {
   given: [...mounted, givenFailingProgram('cp')],
   call: leave,
-  says: 'state: cannot save /etc/pve before it leaves: broken',
+  says: 'state: cannot save /etc/pve before leaving the cluster: broken',
 })
 
 refuses('a node does not leave while HA holds its watchdog', {
@@ -73,7 +73,7 @@ refuses('a node that has left says so if it cannot restore its storage', {
 refuses('a key is not revoked if it cannot be kept', {
   given: [givenFile(`${hostStateFolder}/adopted`)],
   call: ['cluster-revoke', 'server n2'],
-  says: 'state: cannot write in /var/lib/quorate',
+  says: 'state: cannot write to /var/lib/quorate',
 })
 
 refuses("a replacement stops if the quorum device's certificates cannot be read", {

@@ -20,37 +20,37 @@ const move = ['cluster-move', script, 'run true']
 refuses('a node does not start a second join while one is running', {
   given: [givenFile(`${hostStateFolder}/move`, 'begun\n')],
   call: move,
-  says: 'busy: a node is joining or making a cluster here already',
+  says: 'busy: this node is already joining or creating a cluster',
 })
 
 refuses('a join does not start without the boot guard', {
   given: [givenFailingProgram('systemctl', '*quorate-guard.service')],
   call: move,
-  says: 'state: cannot write in /var/lib/quorate',
+  says: 'state: cannot write to /var/lib/quorate',
 })
 
 refuses('a join does not start if it cannot be recorded', {
   given: [givenFolder(`${hostStateFolder}/move.tmp`)],
   call: move,
-  says: 'state: cannot write down that it begins',
+  says: 'state: cannot record the start of the task',
 })
 
 refuses('a join that systemd does not start is refused', {
   given: [givenFailingProgram('systemd-run')],
   call: move,
-  says: 'timer: systemd does not start it: broken',
+  says: 'timer: systemd failed to start the task: broken',
 })
 
 refuses('a join stays unfinished if the new corosync.conf cannot be recorded', {
   given: [givenFile('/etc/pve/corosync.conf'), givenFolder(`${hostStateFolder}/formed.tmp`)],
   call: 'cluster-settled',
-  says: 'state: cannot write in /var/lib/quorate',
+  says: 'state: cannot write to /var/lib/quorate',
 })
 
 refuses('a join stays unfinished if its record cannot be removed', {
   given: [givenFolder(`${hostStateFolder}/move`)],
   call: 'cluster-settled',
-  says: 'state: cannot remove the note about the last move',
+  says: 'state: cannot remove the record of the last cluster operation',
 })
 
 /** A join replaces /etc/pve, and with it this key. */
@@ -79,7 +79,7 @@ refuses('a join is refused if the SSH key cannot be saved outside /etc/pve', {
 refuses('a join is refused if no SSH key can be generated for root', {
   given: [givenFailingProgram('ssh-keygen')],
   call: 'cluster-key',
-  says: 'key: ssh-keygen makes no key for root: broken',
+  says: 'key: ssh-keygen failed to generate a key for root: broken',
 })
 
 refuses('a join is refused if the peer cannot authorize the new node', {
@@ -107,13 +107,13 @@ refuses('a node whose corosync key cannot be read is not taken for one outside t
 
 refuses('the guests of a replaced node are not moved from outside /etc/pve', {
   call: ['cluster-rescue', 'name n2', 'move ../web/web.conf nodes/n1/lxc/100.conf'],
-  says: 'input: this is not where a definition is',
+  says: 'input: invalid path of a guest configuration',
 })
 
 refuses('the replacement of a node stops if /etc/pve is read-only', {
   given: [givenFailingProgram('mkdir', '*/etc/pve/*')],
   call: ['cluster-rescue', 'name n2'],
-  says: 'pmxcfs: /etc/pve does not take it: broken',
+  says: 'pmxcfs: /etc/pve rejected the write: broken',
 })
 
 const leave = ['cluster-leave', 'node n1']
@@ -130,25 +130,25 @@ const member = [
 refuses('a node with guests does not leave the cluster', {
   given: [...member, givenFile('/etc/pve/nodes/n1/lxc/100.conf')],
   call: leave,
-  says: 'guests: there are guests on it: n1:1',
+  says: 'guests: the node still has guests: n1:1',
 })
 
 refuses('a node does not leave the cluster if its cluster files cannot be saved', {
   given: [...member, givenFile(`${hostStateFolder}/adopted`)],
   call: leave,
-  says: 'state: cannot keep what it had of the cluster',
+  says: 'state: cannot create a folder for the old cluster configuration',
 })
 
 refuses('a node does not leave the cluster while its corosync runs', {
   given: clusterFiles,
   call: leave,
-  says: 'state: its corosync does not stop',
+  says: 'state: corosync failed to stop',
 })
 
 refuses('a node is not reported as having left if pve-cluster does not start', {
   given: [...member, givenFailingProgram('systemctl', "'start pve-cluster'")],
   call: leave,
-  says: 'state: pve-cluster does not start',
+  says: 'state: pve-cluster failed to start',
 })
 
 const cannotLeave = [...member, givenFailingProgram('mv', '*/etc/corosync/authkey*')]
@@ -157,25 +157,25 @@ const notMoved = 'state: cannot move /etc/corosync/authkey away'
 refuses('a node that cannot leave says so if its cluster files cannot be restored', {
   given: [...cannotLeave, givenFailingProgram('mv', '*/etc/corosync/corosync.conf')],
   call: leave,
-  says: `${notMoved}; what it had of the cluster is in`,
+  says: `${notMoved}; the old cluster configuration is in`,
 })
 
 refuses('a node that cannot leave says so if pve-cluster does not start again', {
   given: [...cannotLeave, givenFailingProgram('systemctl', "'start pve-cluster'")],
   call: leave,
-  says: `${notMoved}; everything is back in its place, but pve-cluster does not start`,
+  says: `${notMoved}; all files were restored, but pve-cluster failed to start`,
 })
 
 refuses('a node that cannot leave says so if corosync does not start again', {
   given: [...cannotLeave, givenFailingProgram('systemctl', "'start corosync'")],
   call: leave,
-  says: `${notMoved}; everything is back in its place, but corosync does not start`,
+  says: `${notMoved}; all files were restored, but corosync failed to start`,
 })
 
 refuses('a failed restart of the cluster services is reported', {
   given: [givenFailingProgram('systemctl', 'restart*')],
   call: 'cluster-restart',
-  says: 'state: corosync and pve-cluster do not start',
+  says: 'state: corosync and pve-cluster failed to start',
 })
 
 const withHa: HostSetup = ({ root }) => simulateHa(join(root, '../bin'), { host: root }, join(root, '../ha'))
@@ -185,37 +185,37 @@ const haNote = givenFile(`${hostStateFolder}/ha`, 's1 0 earlier-boot\n')
 refuses('HA is not changed while another process changes it', {
   given: [withHa, givenFailingProgram('flock', '*5')],
   call: noteHa,
-  says: 'busy: another process tells HA something',
+  says: 'busy: another process is sending an HA command and did not finish within 45 s',
 })
 
 refuses('HA is not disarmed without the boot guard', {
   given: [withHa, givenFailingProgram('systemctl', '*quorate-guard.service')],
   call: noteHa,
-  says: 'state: cannot install the guard that arms HA again',
+  says: 'state: cannot install the boot guard that rearms HA after a reboot',
 })
 
 refuses('HA is not disarmed without the timer that arms it again', {
   given: [withHa, givenFailingProgram('systemd-run')],
   call: noteHa,
-  says: 'timer: systemd does not start the timer: broken',
+  says: 'timer: systemd failed to start the timer: broken',
 })
 
 refuses('HA is not disarmed if that cannot be recorded', {
   given: [withHa, givenFolder(`${hostStateFolder}/ha.tmp`)],
   call: noteHa,
-  says: 'state: cannot write the note that HA is to be armed again',
+  says: 'state: cannot write the marker for rearming HA',
 })
 
 refuses('HA is not reported as armed if ha-manager fails', {
   given: [haNote, givenFailingProgram('ha-manager')],
   call: 'arm-ha s1',
-  says: 'ha: ha-manager does not arm: broken',
+  says: 'ha: ha-manager failed to arm HA: broken',
 })
 
 refuses('a record of disarmed HA that cannot be removed is reported', {
   given: [haNote, givenFailingProgram('rm', '*/quorate/ha')],
   call: 'forget-ha s1',
-  says: 'state: cannot remove the note',
+  says: 'state: cannot remove the marker for rearming HA',
 })
 
 test.run()

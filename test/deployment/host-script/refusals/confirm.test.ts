@@ -56,7 +56,7 @@ refuses('a held step is not confirmed if its units do not start again', {
 refuses('a step stays unfinished if an adopted file cannot be saved', {
   given: [...givenActivated(), givenFile(`${hostStateFolder}/adopted`)],
   ...unfinished,
-  says: 'state: cannot keep what was here before',
+  says: 'state: cannot save the original files in',
 })
 
 refuses('a step stays unfinished if the list of managed files cannot be written', {
@@ -74,7 +74,7 @@ refuses('a step stays unfinished if the manifest cannot be written', {
 refuses('a step stays unfinished if the new state cannot be synced', {
   given: [...givenActivated(), givenFailingProgram('sync', '*/files.tmp*')],
   ...unfinished,
-  says: 'state: cannot write down what is here now',
+  says: 'state: cannot record the deployed state',
 })
 
 refuses('a step stays unfinished if the folders that it created cannot be recorded', {
@@ -89,39 +89,39 @@ refuses('a step stays unfinished if the folders that it created cannot be record
 refuses('a step stays unfinished if its marker cannot be renamed', {
   given: [...givenActivated(), givenFailingProgram('mv', `*${generationFolder}/done`)],
   ...unfinished,
-  says: 'state: generation g1 cannot be closed',
+  says: 'state: generation g1 cannot be marked as finished',
 })
 
 refuses('a rollback of an armed step does not start if its marker cannot be renamed', {
   given: [...givenActivated(), givenFailingProgram('mv', '*/reverting')],
   call: 'revert g1',
-  says: 'state: generation g1 cannot be taken back',
+  says: 'state: generation g1 cannot be rolled back',
 })
 
 refuses('the boot guard restores no file if the marker of the step cannot be renamed', {
   given: [...givenActivated(), givenFailingProgram('mv', '*/reverting')],
   call: 'early',
   withoutFence: true,
-  says: 'state: generation g1 cannot be taken back',
+  says: 'state: generation g1 cannot be rolled back',
 })
 
 refuses('a rollback of a prepared step does not start if its marker cannot be renamed', {
   given: [...givenActivated(), givenCall('prepare', 'g1'), givenFailingProgram('mv', '*/reverting')],
   call: 'revert g1',
-  says: 'state: generation g1 cannot be taken back',
+  says: 'state: generation g1 cannot be rolled back',
 })
 
 refuses('a rollback is not reported as finished if its marker cannot be renamed', {
   given: [...givenArmed(), givenFailingProgram('mv', '*/reverted')],
   call: 'revert g1',
-  says: 'state: generation g1 cannot be closed',
+  says: 'state: generation g1 cannot be marked as finished',
   changes: { state: 'reverting' },
 })
 
 refuses('a failed deployment is not reported as recorded if the record cannot be written', {
   given: [givenFolder(`${hostStateFolder}/failed.tmp`)],
   call: ['failed', 'failed LQ=='],
-  says: 'state: cannot write in /var/lib/quorate',
+  says: 'state: cannot write to /var/lib/quorate',
 })
 
 refuses('a host with an armed step is not released', {
@@ -133,13 +133,13 @@ refuses('a host with an armed step is not released', {
 refuses('a host keeps its state if the boot guard cannot be disabled', {
   given: [...confirmed, givenFailingProgram('systemctl', 'disable*')],
   call: 'release apply',
-  says: 'state: cannot remove the guard of the boot: broken',
+  says: 'state: cannot remove the boot guard: broken',
 })
 
 refuses('a host is not reported as released if its state cannot be removed', {
   given: [...confirmed, givenFailingProgram('rm', '*/manifest.json*')],
   call: 'release apply',
-  says: 'state: cannot remove what is in /var/lib/quorate: broken',
+  says: 'state: cannot remove the contents of /var/lib/quorate: broken',
 })
 
 test.run()

@@ -36,12 +36,16 @@ test('every verb that writes refuses a run whose fence is stale', async ({ host 
   }
 })
 
-refuses('a verb that writes needs a fence', { call: 'open g1', withoutFence: true, says: 'input: no fence was given' })
+refuses('a verb that writes needs a fence', {
+  call: 'open g1',
+  withoutFence: true,
+  says: 'input: the call has no fencing token',
+})
 
 refuses('a line that is not a fence does not count as one', {
   call: ['open g1', 'raise 1 token'],
   withoutFence: true,
-  says: 'input: the fence comes first',
+  says: 'input: the fencing token must come first',
 })
 
 const leasedByAnother: HostSetup = (host) =>
@@ -51,14 +55,14 @@ refuses('the fence is not raised while another run holds the lease', {
   given: [leasedByAnother],
   call: ['fence', 'raise 2 token'],
   withoutFence: true,
-  says: 'held: the lease is held',
+  says: 'held: another run holds the lease',
 })
 
 refuses('a fence that cannot be written is not reported as raised', {
   given: [givenFolder(`${hostStateFolder}/fence.tmp`)],
   call: ['fence', 'raise 2 token'],
   withoutFence: true,
-  says: 'state: cannot write the fence',
+  says: 'state: cannot write the fencing token',
 })
 
 const takeLease = { call: ['lease take', 'lease 60 token LQ== LQ=='], withoutFence: true } as const
@@ -85,14 +89,14 @@ refuses('no lease is granted while another process holds the state lock', {
 refuses('no lease is granted if the state folder cannot be created', {
   given: [(host) => rmSync(join(host.root, hostStateFolder), { recursive: true }), givenFile(hostStateFolder)],
   ...takeLease,
-  says: 'state: cannot make /var/lib/quorate',
+  says: 'state: cannot create /var/lib/quorate',
 })
 
 refuses('the fence is not raised if the state format cannot be recorded', {
   given: [givenFolder(`${hostStateFolder}/format`), givenFolder(`${hostStateFolder}/format.tmp`)],
   call: ['fence', 'raise 2 token'],
   withoutFence: true,
-  says: 'state: cannot write in /var/lib/quorate',
+  says: 'state: cannot write to /var/lib/quorate',
 })
 
 refuses('the fence is not raised if damaged state cannot be repaired from its copy', {
@@ -104,10 +108,10 @@ refuses('the fence is not raised if damaged state cannot be repaired from its co
   ],
   call: ['fence', 'raise 2 token'],
   withoutFence: true,
-  says: 'state: cannot write /var/lib/quorate/files anew',
+  says: 'state: cannot repair the damaged file /var/lib/quorate/files',
 })
 
-refuses('an unknown verb is refused', { call: 'dance', says: 'input: there is no verb dance' })
+refuses('an unknown verb is refused', { call: 'dance', says: 'input: unknown command dance' })
 
 refuses('no generation is opened while an earlier one is unfinished', {
   given: [givenStaged()],
@@ -125,10 +129,10 @@ function rawCall(call: string, options: SpawnSyncOptions): string {
 
 test('the name of a generation or step cannot be a path', ({ host }) => {
   const env = { QUORATE_ROOT: host.root, PATH: `${join(host.root, '../bin')}:/usr/bin:/bin` }
-  assert.is(rawCall('open ../g1', { env }), 'input: not the name of a generation')
+  assert.is(rawCall('open ../g1', { env }), 'input: invalid generation name')
   assert.not.ok(existsSync(join(host.root, hostStateFolder, 'g1')))
-  assert.is(rawCall('discard ../g1', { env }), 'input: not the name of a generation')
-  assert.is(rawCall('forget-ha ../g1', { env }), 'input: not the name of a step')
+  assert.is(rawCall('discard ../g1', { env }), 'input: invalid generation name')
+  assert.is(rawCall('forget-ha ../g1', { env }), 'input: invalid step name')
 })
 
 test('a user other than root is refused', () => {

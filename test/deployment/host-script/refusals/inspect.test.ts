@@ -26,14 +26,14 @@ refuses('a damaged list of managed files without a copy is refused', {
   given: [givenFile(`${hostStateFolder}/files`, `${managedFilePath}\t0644\n`)],
   call: 'inspect',
   withoutFence: true,
-  says: 'state: /var/lib/quorate/files is damaged, and has no copy',
+  says: 'state: /var/lib/quorate/files is damaged and has no backup',
 })
 
 refuses('a guest whose configuration cannot be read is not taken for a missing one', {
   given: [givenFile(guest, 'memory: 512\n'), givenFailingProgram('awk', '*/100.conf')],
   call: ['inspect', `path ${guest}`],
   withoutFence: true,
-  says: 'state: the definitions of guests cannot be looked through',
+  says: 'state: cannot process the guest configurations',
 })
 
 refuses('a file that cannot be read is not taken for an empty one', {
@@ -47,26 +47,26 @@ refuses('a file whose mode cannot be read is not shown', {
   given: [givenFailingProgram('stat')],
   call: ['show', `path ${managedFilePath}`],
   withoutFence: true,
-  says: 'state: what is in place cannot be read: broken',
+  says: 'state: cannot read the current files: broken',
 })
 
 refuses('a question that inspect does not know is refused', {
   call: ['inspect', 'dance tango'],
   withoutFence: true,
-  says: 'input: the questions are',
+  says: 'input: the supported queries are path, text, need, serial, key and guest',
 })
 
 refuses('a line that probe does not know is not run', {
   call: ['probe 20', 'dance true'],
   withoutFence: true,
-  says: 'input: probe knows run',
+  says: 'input: the probe command accepts only run',
 })
 
 refuses('a probe whose output cannot be read is not taken for a silent one', {
   given: [givenFailingProgram('wc')],
   call: ['probe 20', 'run echo hello'],
   withoutFence: true,
-  says: 'scratch: what a command said cannot be read any more',
+  says: 'scratch: cannot read the output of a command',
 })
 
 refuses('a list of sockets that cannot be read is not taken for an empty one', {

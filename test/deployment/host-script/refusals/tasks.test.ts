@@ -18,25 +18,25 @@ const idle = givenProgramHook('systemctl', "'is-active quorate-packages.service'
 
 refuses('a second installation does not start while one is running', {
   call: ['packages plan', 'package tinc'],
-  says: 'busy: packages are being installed here already',
+  says: 'busy: a package installation is already running',
 })
 
 refuses('an option of apt is not accepted as a package name', {
   given: [idle],
   call: ['packages plan', 'package --purge'],
-  says: 'input: not the name of a package',
+  says: 'input: invalid package name',
 })
 
 refuses('a line that packages does not know is refused', {
   given: [idle],
   call: ['packages plan', 'dance tinc'],
-  says: 'input: packages knows package',
+  says: 'input: the packages command accepts only package, unit, path and script',
 })
 
 refuses('an installation does not start without its state folder', {
   given: [idle, givenFile(packages)],
   call: 'packages plan',
-  says: 'state: cannot write in /var/lib/quorate/packages',
+  says: 'state: cannot write to /var/lib/quorate/packages',
 })
 
 refuses('an installation does not start without its script', {
@@ -48,19 +48,19 @@ refuses('an installation does not start without its script', {
 refuses('an installation does not start while the result of the last one is still there', {
   given: [idle, givenFolder(`${packages}/ended`)],
   call: 'packages plan',
-  says: 'state: cannot write in /var/lib/quorate/packages',
+  says: 'state: cannot write to /var/lib/quorate/packages',
 })
 
 refuses('an installation does not start if new units cannot be kept from starting', {
   given: [idle, givenFailingProgram('systemctl', 'daemon-reload')],
   call: ['packages install', 'package tinc'],
-  says: 'state: cannot write down which units are to wait for their files',
+  says: 'state: cannot record which units must wait for their configuration',
 })
 
 refuses('an installation that systemd does not start is refused', {
   given: [idle, givenFailingProgram('systemd-run')],
   call: ['packages plan', 'package tinc'],
-  says: 'unit: systemd does not start the installation: broken',
+  says: 'unit: systemd failed to start the installation: broken',
 })
 
 refuses('a new unit that cannot be disabled is reported', {
@@ -72,47 +72,47 @@ refuses('a new unit that cannot be disabled is reported', {
 refuses('a list of disabled units that cannot be synced is reported', {
   given: [givenFile(`${packages}/held`, 'tinc.service\n'), givenFailingProgram('sync', '*/held.tmp')],
   call: 'held',
-  says: 'state: cannot write in /var/lib/quorate/packages',
+  says: 'state: cannot write to /var/lib/quorate/packages',
 })
 
 refuses('a guest is not created without a numeric VMID', {
   call: ['make wiki', script],
-  says: 'input: this is no VMID',
+  says: 'input: invalid VMID',
 })
 
 refuses('a guest is not created without its script', {
   given: [givenFolder(`${hostStateFolder}/making/100.sh.tmp`)],
   call: ['make 100', script],
-  says: 'state: cannot write in /var/lib/quorate',
+  says: 'state: cannot write to /var/lib/quorate',
 })
 
 refuses('a guest is not created if that cannot be recorded', {
   given: [givenFolder(`${hostStateFolder}/making/100.tmp`)],
   call: ['make 100', script],
-  says: 'state: cannot write down that it begins',
+  says: 'state: cannot record the start of the task',
 })
 
 refuses('the creation of a guest that systemd does not start is refused', {
   given: [givenFailingProgram('systemd-run')],
   call: ['make 100', script],
-  says: 'timer: systemd does not start it: broken',
+  says: 'timer: systemd failed to start the task: broken',
 })
 
 refuses('a guest is not recorded without a numeric VMID', {
   given: [givenFile('/etc/pve/.version')],
   call: ['seen', 'guest ../100 wiki'],
-  says: 'input: this is no VMID',
+  says: 'input: invalid VMID',
 })
 
 refuses('a guest is not reported as recorded while /etc/pve is not mounted', {
   call: ['seen', 'guest 100 wiki'],
-  says: 'pmxcfs: /etc/pve takes no change',
+  says: 'pmxcfs: cannot write to /etc/pve',
 })
 
 refuses('only pct and qm are run to stop a guest', {
   given: [givenFile('/etc/pve/.version')],
   call: ['stop true 100', 'name wiki'],
-  says: 'input: this is no tool for guests',
+  says: 'input: the guest tool must be pct or qm',
 })
 
 refuses('a guest that does not shut down is not recorded as stopped', {
@@ -124,7 +124,7 @@ refuses('a guest that does not shut down is not recorded as stopped', {
 refuses('a stopped guest that cannot be recorded is reported', {
   given: [givenProgram('pct', 'exit 0')],
   call: ['stop pct 100', 'name wiki'],
-  says: 'pmxcfs: /etc/pve takes no change',
+  says: 'pmxcfs: cannot write to /etc/pve',
 })
 
 const task = ['task t1', 'run true']
@@ -132,37 +132,37 @@ const task = ['task t1', 'run true']
 refuses('a long command does not start while one of an earlier run is running', {
   given: [givenFile(`${hostStateFolder}/task/log`)],
   call: task,
-  says: 'busy: a command of an earlier run is still at work',
+  says: 'busy: a command from an earlier run is still running',
 })
 
 refuses('a long command does not start without its state folder', {
   given: [givenFile(`${hostStateFolder}/task`)],
   call: task,
-  says: 'state: cannot write in /var/lib/quorate/task',
+  says: 'state: cannot write to /var/lib/quorate/task',
 })
 
 refuses('a long command that systemd does not start is refused', {
   given: [givenFailingProgram('systemd-run')],
   call: task,
-  says: 'unit: systemd does not start it: broken',
+  says: 'unit: systemd failed to start the task: broken',
 })
 
 refuses('a key that cannot be generated is reported', {
   given: [givenFailingProgram('openssl')],
   call: ['keys', 'key vpn'],
-  says: 'key: the key vpn cannot be made: broken',
+  says: 'key: the key vpn cannot be generated: broken',
 })
 
 refuses('a damaged key is not reported as a public key', {
   given: [givenFile(`${hostStateFolder}/keys/vpn.pem`, 'damaged\n')],
   call: ['keys', 'key vpn'],
-  says: `key: ${hostStateFolder}/keys/vpn.pem holds no key`,
+  says: `key: ${hostStateFolder}/keys/vpn.pem contains no key`,
 })
 
 refuses('an installation does not start if a package cannot be added to its list', {
   given: [idle, givenFullDisk(`${packages}/wanted`)],
   call: ['packages plan', 'package tinc'],
-  says: 'state: cannot write in /var/lib/quorate/packages',
+  says: 'state: cannot write to /var/lib/quorate/packages',
 })
 
 test.run()
