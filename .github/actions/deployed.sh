@@ -1,41 +1,41 @@
 #!/usr/bin/env bash
-# Two refs, which a clone does not bring along: refs/quorate/deployed is the commit that all hosts were last brought to, and
-# refs/quorate/unfinished one whose deployment has begun and not got there: while it is there, no other commit is deployed by itself.
+# Manages two refs, which a clone does not fetch. refs/quorate/deployed is the last commit that was deployed to all hosts.
+# refs/quorate/unfinished is a commit whose deployment started but did not finish. While it exists, no other commit is deployed automatically.
 #
-#   deployed.sh fetch               brings them here, where there are any
-#   deployed.sh begin COMMIT        marks a commit as unfinished at the origin, where nothing is yet, and prints "made" then
-#   deployed.sh move NAME FROM TO   moves one at the origin, where it still is at FROM (empty: where there is none; TO empty: removes it)
-#   deployed.sh revert COMMIT       pushes a branch that takes back what COMMIT would have brought, and prints what became of it:
-#                                   made, conflicts (with what was merged since), refused, or none (there is nothing to take back)
+#   deployed.sh fetch               fetches the refs, if they exist
+#   deployed.sh begin COMMIT        marks a commit as unfinished at the origin and prints "made", unless a commit is already marked
+#   deployed.sh move NAME FROM TO   moves a ref at the origin if it is still at FROM (empty FROM: if it does not exist; empty TO: deletes it)
+#   deployed.sh revert COMMIT       pushes a branch that reverts COMMIT to the deployed files, and prints the result:
+#                                   made, conflicts (with later merges), refused, or none (there is nothing to revert)
 #
-# GH_TOKEN is the token that the origin is asked with. It stays in the environment: no file and no argument holds it.
+# GH_TOKEN authenticates to the origin. It stays in the environment and never appears in a file or an argument.
 set -euo pipefail
 
 deployed=refs/quorate/deployed
 unfinished=refs/quorate/unfinished
 
-# Git expands nothing here: the helper's own shell does.
+# The variable is expanded by the credential helper's shell, not here.
 # shellcheck disable=SC2016
 helper='!printf "username=x-access-token\npassword=%s\n" "$GH_TOKEN"; :'
 git=(git -c credential.helper= -c "credential.helper=$helper" -c core.hooksPath=/dev/null)
 
-# hash TEXT...: ends the run where one of them is neither a commit's full hash nor empty
+# hash TEXT...: exits unless every argument is a full commit hash or empty
 hash() {
   local each
   for each; do
     if [[ ! $each =~ ^([0-9a-f]{40,64})?$ ]]; then
-      printf 'this is no hash of a commit: %q\n' "$each" >&2
+      printf 'not a commit hash: %q\n' "$each" >&2
       exit 2
     fi
   done
 }
 
-# at REF: the commit that it names at the origin; nothing where it is not there
+# at REF: prints the commit that REF points to at the origin, or nothing if REF does not exist
 at() {
   "${git[@]}" ls-remote origin "$1" | cut -f 1
 }
 
-# Nothing of the repository runs for it: the deployed files are there already, and become a commit on top. Made twice, it is the same commit.
+# Commits the deployed files on top of the given commit, without running any code from the repository. Repeating it gives the same commit.
 revert() {
   local from branch made there day
   from=$(git rev-parse --verify --quiet "$deployed" || true)
@@ -54,13 +54,13 @@ revert() {
   )
   there=$(at "$branch")
   if [ -z "$there" ]; then
-    # GitHub takes none from a workflow that changes a workflow.
+    # GitHub rejects a push from a workflow if the push changes a workflow file.
     if ! "${git[@]}" push --quiet --force-with-lease="$branch:" origin "$made:$branch" >&2; then
       echo refused
       return
     fi
   elif [ "$there" != "$made" ]; then
-    # Somebody works on it.
+    # Someone has changed the branch.
     echo refused
     return
   fi
@@ -87,7 +87,7 @@ begin)
 move)
   hash "$3" "$4"
   ref=refs/quorate/$2
-  # A rollback goes back, which git takes only where it is told what it takes the place of.
+  # A rollback moves the ref backwards, which needs a forced push with the expected old value.
   [ "$3" = "$4" ] || "${git[@]}" push --quiet --force-with-lease="$ref:$3" origin "$4:$ref"
   ;;
 revert)
@@ -95,7 +95,7 @@ revert)
   revert "$2"
   ;;
 *)
-  echo "deployed.sh knows fetch, begin COMMIT, move NAME FROM TO and revert COMMIT" >&2
+  echo "usage: deployed.sh fetch | begin COMMIT | move NAME FROM TO | revert COMMIT" >&2
   exit 2
   ;;
 esac

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# The way in to a lab that a runner of GitHub's cannot reach: a WireGuard peer for the time of a job.
+# Connects to the lab over WireGuard for the duration of a job, for labs that a GitHub-hosted runner cannot reach directly.
 #
-#   vpn.sh up     where WIREGUARD holds the configuration of a peer; otherwise nothing
-#   vpn.sh down   leaves it, and forgets the configuration
+#   vpn.sh up     connects if WIREGUARD is set, and otherwise does nothing
+#   vpn.sh down   disconnects and deletes the configuration
 #
-# WIREGUARD is a file as wg-quick reads it, private key included. It is in the environment and in one file that only this user may read.
+# WIREGUARD is a wg-quick configuration, including the private key. It exists only in the environment and in one file that only this user can read.
 set -euo pipefail
 
 folder=$RUNNER_TEMP/vpn
@@ -24,12 +24,12 @@ up)
   ;;
 down)
   [ -e "$file" ] || exit 0
-  # Forgotten whatever happens; a runner that could not leave is not passed over.
+  # Always delete the configuration, but still fail the step if disconnecting fails.
   trap 'rm -rf "$folder"' EXIT
   [ ! -e "$folder/entered" ] || sudo wg-quick down "$file"
   ;;
 *)
-  echo "vpn.sh knows up and down" >&2
+  echo "usage: vpn.sh up | down" >&2
   exit 2
   ;;
 esac

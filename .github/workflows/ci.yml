@@ -12,7 +12,7 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # A fresh machine with Node.js and git: tests against real servers are skipped there, each with its reason.
+  # A fresh machine with only Node.js and git. Tests that need real servers are skipped, each with a reason.
   plain:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
@@ -22,17 +22,17 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-          fetch-depth: 2 # the commit before says which files changed
+          fetch-depth: 2 # the parent commit is needed to find the changed files
       - uses: ./.github/actions/setup
       - run: npm test
 
-  # Debian 12, as on the hosts, with the daemons: nothing may be skipped.
+  # Debian 12, as on the hosts, with the daemons installed. No test may be skipped.
   debian:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
       image: node:20.20.2-bookworm
-      # The daemons, and the twin's machines, run in namespaces of their own, which a container may not make otherwise.
+      # The daemons and rehearsal hosts run in their own namespaces, which an unprivileged container cannot create.
       options: --privileged
     permissions:
       contents: read # to check out the revision
@@ -40,15 +40,15 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-          fetch-depth: 2 # the commit before says which files changed
+          fetch-depth: 2 # the parent commit is needed to find the changed files
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # Brings sops, which Debian does not have.
+      # Needed to install sops, which Debian does not package.
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
       - run: .ci/run
 
-  # The one check that a branch rule has to name.
+  # The only check that a branch protection rule needs to require.
   ci-ok:
     if: always()
     needs: [plain, debian]

@@ -1,5 +1,5 @@
-# Puts what the workflow pull-request found into one comment on the pull request. GitHub takes this file from the default branch, and so is all
-# that runs here: of the pull request, which may be a stranger's, come documents only, and they are read as a stranger's.
+# Posts the results of the workflow "pull-request" as one comment on the pull request. This file, and all code that runs here, comes from the default
+# branch. Only documents are taken from the pull request, and they are treated as untrusted input.
 name: comment
 on:
   workflow_run:
@@ -8,21 +8,21 @@ on:
 
 permissions: {}
 
-# One after the other for each branch, so that the last word is the last push's.
+# One run at a time per branch, so that the comment ends up showing the latest push.
 concurrency:
   group: comment-${{ github.event.workflow_run.head_repository.id }}-${{ github.event.workflow_run.head_branch }}
   cancel-in-progress: false
 
 jobs:
   comment:
-    # A run that a later push has cancelled, or that nobody has allowed yet, has nothing to say.
+    # Skips runs that were cancelled by a later push or have not been approved yet.
     if: >-
       github.event.workflow_run.event == 'pull_request' &&
       contains(fromJSON('["success", "failure", "timed_out"]'), github.event.workflow_run.conclusion)
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
-      actions: read # to download what the run left
+      actions: read # to download the run's artifacts
       contents: read # to check out the default branch
       pull-requests: write # to write the comment
     steps:
@@ -31,7 +31,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      # Of a run that broke off there may be one of them, or none: then the comment says what is not known.
+      # If the run failed, one or both artifacts may be missing. The comment then says what is unknown.
       - name: Download the review and the rehearsal
         uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:

@@ -1,11 +1,11 @@
-# Brings the hosts to the main branch. Off until the repository's variable QUORATE_DEPLOY is "true"; the environment "production" holds the
-# secrets SSH_KEY (a private key that the hosts let in) and SOPS_AGE_KEY (opens lab/secrets.yaml), and may ask for a reviewer. Where hosts are
-# not reached from the internet, the variable QUORATE_RUNNER names a runner in the lab, or the secret WIREGUARD holds a way in.
+# Deploys the main branch to the hosts. Disabled until the repository variable QUORATE_DEPLOY is "true". The environment "production" needs the
+# secrets SSH_KEY (a private key that the hosts accept) and SOPS_AGE_KEY (decrypts lab/secrets.yaml), and may require a reviewer. If the hosts are
+# not reachable from the internet, set the variable QUORATE_RUNNER to a runner in the lab, or the secret WIREGUARD to a WireGuard configuration.
 #
-# For a lab of many cells, which have nothing to do with each other, the variable QUORATE_CELLS says how many of them are deployed side by side,
-# each by a job of its own. The job "deploy" then finds nothing left to do, and says so of all hosts.
+# If the lab has many independent cells, the variable QUORATE_CELLS sets how many are deployed in parallel, each in its own job. The job "deploy"
+# then has nothing left to change, and reports the result for all hosts.
 #
-# A deployment that does not bring all hosts to its commit holds the next one. Somebody goes on by running this by hand with a commit in "at".
+# A deployment that does not finish on all hosts blocks the next one. To continue, run this workflow manually with a commit in "at".
 name: deploy
 on:
   push:
@@ -13,21 +13,21 @@ on:
   workflow_dispatch:
     inputs:
       at:
-        description: 'A commit: an older one to go back, the newest to go on after a deployment that failed; without it, the branch as it is'
+        description: 'The commit to deploy: an older one to roll back, or the newest to continue after a failed deployment. Defaults to the head of the branch'
         default: ''
 
 permissions: {}
 
-# Deployments wait for each other. None is ever cancelled: a half-done step is not a state to leave a host in. Nor is one that waits: by default
-# GitHub cancels it when another comes, and a merge would take the place of a rollback that somebody started. With "max" up to 100 wait
-# (docs.github.com, "Control the concurrency of workflows and jobs").
+# Deployments run one at a time. A running one is never cancelled, because that could leave a host in the middle of a step. Queued ones are not
+# cancelled either: by default, GitHub replaces a queued run with a newer one, so a merge could displace a manual rollback. "max" queues up to 100
+# runs (docs.github.com, "Control the concurrency of workflows and jobs").
 concurrency:
   group: deploy
   cancel-in-progress: false
   queue: max
 
 jobs:
-  # Before any host is asked: whatever becomes of the rest, another commit does not follow by itself.
+  # Runs before any host is contacted, so that no other commit is deployed automatically if the remaining jobs fail.
   begin:
     if: vars.QUORATE_DEPLOY == 'true'
     runs-on: ubuntu-24.04
@@ -43,7 +43,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
 
-      - name: See which commit is meant
+      - name: Resolve the commit
         id: commit
         env:
           AT: ${{ inputs.at }}
@@ -51,7 +51,7 @@ jobs:
           commit=$(git rev-parse --verify --end-of-options "${AT:-HEAD}^{commit}")
           echo "commit=$commit" >>"$GITHUB_OUTPUT"
 
-      - name: Mark it as unfinished
+      - name: Mark the commit as unfinished
         id: mark
         env:
           GH_TOKEN: ${{ github.token }}
@@ -60,7 +60,7 @@ jobs:
           marked=$(bash .github/actions/deployed.sh begin "$COMMIT")
           echo "marked=$marked" >>"$GITHUB_OUTPUT"
 
-  # Which cells something changes in. A first deployment, and one to an older commit, go to all hosts at once.
+  # Lists the cells that change. The first deployment, and a deployment of an older commit, are not split into cells.
   plan:
     needs: begin
     if: vars.QUORATE_CELLS != '' && inputs.at == ''
@@ -77,12 +77,12 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      - name: Fetch which commit is deployed
+      - name: Fetch the deployed ref
         env:
           GH_TOKEN: ${{ github.token }}
         run: bash .github/actions/deployed.sh fetch
 
-      # One job for each, or for several where there are more than GitHub starts. Where no safe order exists the job "deploy" says why.
+      # One job per cell, or per several cells if GitHub's job limit would be exceeded. If there is no safe order, the job "deploy" reports why.
       - name: List the cells
         id: plan
         run: |
@@ -97,7 +97,7 @@ jobs:
     needs: plan
     if: needs.plan.outputs.cells != '' && needs.plan.outputs.cells != '[]'
     strategy:
-      # One that fails is taken back by itself. The others are never cancelled halfway.
+      # A cell that fails is rolled back automatically. The other cells must not be cancelled halfway.
       fail-fast: false
       max-parallel: ${{ fromJSON(vars.QUORATE_CELLS || '1') }}
       matrix:
@@ -114,17 +114,17 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      - name: Fetch which commit is deployed, and which is unfinished
+      - name: Fetch the deployed and unfinished refs
         env:
           GH_TOKEN: ${{ github.token }}
         run: bash .github/actions/deployed.sh fetch
 
-      - name: Enter the lab's network
+      - name: Connect to the lab's network
         env:
           WIREGUARD: ${{ secrets.WIREGUARD }}
         run: bash .github/actions/vpn.sh up
 
-      - name: Keep the key where only this job reads it
+      - name: Write the SSH key to a private file
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
         run: |
@@ -141,17 +141,17 @@ jobs:
           node_modules/.bin/quorate deploy --apply --cells "${cells[@]}" --identity "$RUNNER_TEMP/identity" --json \
             --artifacts "$RUNNER_TEMP/outcome.json" >"$RUNNER_TEMP/outcome.json"
 
-      - name: Forget the key
+      - name: Delete the SSH key and disconnect
         if: always()
         run: |
           rm -f "$RUNNER_TEMP/identity"
           bash .github/actions/vpn.sh down
 
-      - name: Withhold an outcome that shows a secret
+      - name: Delete the outcome if it contains a secret
         if: always() && steps.deploy.outputs.leak == 'true'
         run: rm -f "$RUNNER_TEMP/outcome.json"
 
-      # People are told of one that failed: the job "deploy" does not begin then.
+      # Needed to report a failed cell, because the job "deploy" does not run in that case.
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: failure()
         with:
@@ -173,7 +173,7 @@ jobs:
       to: ${{ steps.after.outputs.deployed }}
       unfinished-from: ${{ steps.before.outputs.unfinished }}
       unfinished-to: ${{ steps.after.outputs.unfinished }}
-      # Only what was written down here is believed: a runner that is lost says nothing, and then nothing is moved.
+      # The refs are moved only if this output is set. A runner that is lost does not set it.
       seen: ${{ steps.after.outputs.seen }}
       exit: ${{ steps.deploy.outputs.exit || steps.deploy.outcome }}
     steps:
@@ -183,9 +183,9 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      # quorate asks them which hosts there were and whether it may begin, and moves them here. A mark that this very run has made says nothing of the
-      # hosts: quorate does not see it, and makes it again with the first step. So a run that begins none holds nobody.
-      - name: Fetch which commit is deployed, and which is unfinished
+      # quorate reads these refs to find the previous hosts and to decide whether it may start, and updates them locally. A mark set by this run says nothing
+      # about the hosts, so it is hidden from quorate, which sets it again at the first step. A run that starts no step therefore blocks no later run.
+      - name: Fetch the deployed and unfinished refs
         id: before
         env:
           GH_TOKEN: ${{ github.token }}
@@ -198,17 +198,17 @@ jobs:
           } >>"$GITHUB_OUTPUT"
           [ "$OWN" != true ] || git update-ref -d refs/quorate/unfinished
 
-      # A mistake in it is no reason not to go back.
-      - name: Check the definition
+      # An error in the current lab must not prevent a rollback.
+      - name: Check the lab
         if: inputs.at == ''
         run: node_modules/.bin/quorate check
 
-      - name: Enter the lab's network
+      - name: Connect to the lab's network
         env:
           WIREGUARD: ${{ secrets.WIREGUARD }}
         run: bash .github/actions/vpn.sh up
 
-      - name: Keep the key where only this job reads it
+      - name: Write the SSH key to a private file
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
         run: |
@@ -227,7 +227,7 @@ jobs:
           echo "exit=$exit" >>"$GITHUB_OUTPUT"
           exit "$exit"
 
-      - name: See where the hosts are now
+      - name: Read the updated refs
         id: after
         if: always() && steps.before.outcome == 'success'
         run: |
@@ -237,14 +237,14 @@ jobs:
             echo "seen=yes"
           } >>"$GITHUB_OUTPUT"
 
-      - name: Forget the key
+      - name: Delete the SSH key and disconnect
         if: always()
         run: |
           rm -f "$RUNNER_TEMP/identity"
           bash .github/actions/vpn.sh down
 
-      # A secret was found in it: neither the summary nor an artifact is to show it.
-      - name: Withhold an outcome that shows a secret
+      # Neither the job summary nor an artifact may show a leaked secret.
+      - name: Delete the outcome if it contains a secret
         if: always() && steps.deploy.outputs.leak == 'true'
         run: rm -f "$RUNNER_TEMP/outcome.json"
 
@@ -265,14 +265,14 @@ jobs:
           path: ${{ runner.temp }}/outcome.json
           if-no-files-found: ignore
 
-  # For everybody else. Whoever may write to the repository has neither a secret of the lab nor anything installed.
+  # Pushes the refs to the origin. This job can write to the repository, so it gets no lab secrets and installs nothing.
   record:
     needs: [begin, deploy]
     if: always() && needs.begin.result == 'success'
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     permissions:
-      contents: write # to move the refs, and to prepare a branch that takes the change back
+      contents: write # to move the refs, and to prepare a revert branch
     outputs:
       revert: ${{ steps.revert.outputs.revert }}
     steps:
@@ -293,7 +293,7 @@ jobs:
           bash .github/actions/deployed.sh move deployed "$FROM" "$TO"
           bash .github/actions/deployed.sh move unfinished "$UNFINISHED_FROM" "$UNFINISHED_TO"
 
-      - name: Prepare a branch that takes the change back
+      - name: Prepare a revert branch
         id: revert
         if: always() && needs.deploy.result != 'success'
         env:
@@ -304,7 +304,7 @@ jobs:
           revert=$(bash .github/actions/deployed.sh revert "$COMMIT")
           echo "revert=$revert" >>"$GITHUB_OUTPUT"
 
-  # Tells people. It may write to no branch, and has no secret of the lab.
+  # Reports the result. This job cannot write to any branch and gets no lab secrets.
   announce:
     needs: [begin, deploy, record]
     if: always() && needs.begin.result == 'success'
@@ -312,24 +312,24 @@ jobs:
     timeout-minutes: 10
     permissions:
       contents: read # to check out the revision
-      deployments: write # to record how it ended
-      issues: write # for the one issue while it is not well
-      pull-requests: write # for a comment on the merged pull request
-      statuses: write # to mark the commit
+      deployments: write # to record the result
+      issues: write # to keep an issue open after a failed deployment
+      pull-requests: write # to comment on the merged pull request
+      statuses: write # to set the commit status
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      # A runner that was lost has left none, and that is told as well.
+      # A runner that was lost leaves no outcome, which is also reported.
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         continue-on-error: true
         with:
           name: outcome
           path: ${{ runner.temp }}/outcome
 
-      - name: Tell people how it ended
+      - name: Report the result
         env:
           GITHUB_TOKEN: ${{ github.token }}
           COMMIT: ${{ needs.begin.outputs.commit }}

@@ -1,6 +1,6 @@
-# Compares the hosts with what was last deployed to them, every day, and keeps one issue open while something is different. Off until the
-# repository's variable QUORATE_DRIFT is "true"; the environment "drift" holds the secret SSH_KEY, and WIREGUARD where hosts are not reached from the
-# internet (or QUORATE_RUNNER names a runner in the lab). It asks for no reviewer, or each night's run would wait for one; no secret of the lab is needed.
+# Compares the hosts with the last deployment every day, and keeps one issue open while they differ. Disabled until the repository variable
+# QUORATE_DRIFT is "true". The environment "drift" needs the secret SSH_KEY. If the hosts are not reachable from the internet, add the secret WIREGUARD
+# or set QUORATE_RUNNER to a runner in the lab. Do not require a reviewer, or every nightly run waits for approval. The lab's secrets are not needed.
 name: drift
 on:
   schedule:
@@ -28,24 +28,24 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      - name: Enter the lab's network
+      - name: Connect to the lab's network
         env:
           WIREGUARD: ${{ secrets.WIREGUARD }}
         run: bash .github/actions/vpn.sh up
 
-      - name: Keep the key where only this job reads it
+      - name: Write the SSH key to a private file
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
         run: |
           umask 077
           printf '%s\n' "$SSH_KEY" >"$RUNNER_TEMP/identity"
 
-      # 1: there is drift, and that is no fault of this run.
-      - name: Compare
+      # Exit code 1 means that drift was found, which is not a failure of this run.
+      - name: Check for drift
         run: |
           node_modules/.bin/quorate drift --identity "$RUNNER_TEMP/identity" --json >"$RUNNER_TEMP/drift.json" || [ "$?" = 1 ]
 
-      - name: Forget the key
+      - name: Delete the SSH key and disconnect
         if: always()
         run: |
           rm -f "$RUNNER_TEMP/identity"
@@ -65,7 +65,7 @@ jobs:
     timeout-minutes: 10
     permissions:
       contents: read # to check out the revision
-      issues: write # for the one issue while there is drift
+      issues: write # to keep an issue open while there is drift
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -77,7 +77,7 @@ jobs:
           name: drift
           path: ${{ runner.temp }}/drift
 
-      - name: Tell people what drifted
+      - name: Report the drift
         env:
           GITHUB_TOKEN: ${{ github.token }}
         run: node_modules/.bin/quorate announce --drift "$RUNNER_TEMP/drift/drift.json"

@@ -1,4 +1,4 @@
-# All of quorate's own tests, every night: also those that take too long for every change, and every case of those that try a few.
+# Runs all of quorate's own tests every night, including the slow ones, and all cases of the tests that normally run only a sample.
 name: nightly
 on:
   schedule:
@@ -14,7 +14,7 @@ concurrency:
 jobs:
   everything:
     runs-on: ubuntu-24.04
-    # GitHub ends a job after six hours.
+    # GitHub cancels a job after six hours.
     timeout-minutes: 350
     strategy:
       fail-fast: false
@@ -22,7 +22,7 @@ jobs:
         part: [1/8, 2/8, 3/8, 4/8, 5/8, 6/8, 7/8, 8/8]
     container:
       image: node:20.20.2-bookworm
-      # The daemons, and the twin's machines, run in namespaces of their own, which a container may not make otherwise.
+      # The daemons and rehearsal hosts run in their own namespaces, which an unprivileged container cannot create.
       options: --privileged
     permissions:
       contents: read # to check out the revision
@@ -31,7 +31,7 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # Brings sops, which Debian does not have.
+      # Needed to install sops, which Debian does not package.
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
@@ -56,7 +56,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run vm
 
-  # A change is asked only for the files that it changes.
+  # Checks the formatting of all files. Other runs check only the changed files.
   format:
     runs-on: ubuntu-24.04
     timeout-minutes: 10

@@ -1,5 +1,5 @@
-# What a pull request changes on the hosts, and how it would be rolled out. It needs no secret and no host, so it works for forks. The workflow
-# comment puts what it leaves into a comment.
+# Shows what a pull request changes on the hosts, and how it would be rolled out. It needs no secrets and contacts no host, so it works for forks.
+# The workflow "comment" posts the results.
 name: pull-request
 on:
   pull_request:
@@ -17,7 +17,7 @@ jobs:
     permissions:
       contents: read # to check out the revision
     env:
-      # GitHub checks out the merge of the pull request; its first parent is the branch as it is now.
+      # GitHub checks out the pull request's merge commit, whose first parent is the current head of the target branch.
       BASE: HEAD^1
     outputs:
       hosts: ${{ steps.summary.outputs.hosts }}
@@ -28,16 +28,16 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      # What is merged and not deployed yet comes along with the next deployment, so the review names it.
-      - name: Fetch which commit is deployed
+      # The next deployment includes commits that are merged but not yet deployed, so the review lists them.
+      - name: Fetch the deployed ref
         env:
           GH_TOKEN: ${{ github.token }}
         run: bash .github/actions/deployed.sh fetch
 
-      - name: Check the definition
+      - name: Check the lab
         run: |
           mkdir -p "$RUNNER_TEMP/review"
-          # 1: there are errors, and the second run says so on their lines.
+          # Exit code 1 means that the lab has errors. The second run annotates the affected lines.
           node_modules/.bin/quorate check --json >"$RUNNER_TEMP/review/problems.json" || [ "$?" = 1 ]
           node_modules/.bin/quorate check
 
@@ -53,7 +53,7 @@ jobs:
       - name: Show the rollout
         run: |
           set -o pipefail
-          # 4: it is refused, and the second run says why.
+          # Exit code 4 means that the rollout is refused. The second run prints the reason.
           node_modules/.bin/quorate plan --base "$BASE" --json >"$RUNNER_TEMP/review/rollout.json" || [ "$?" = 4 ]
           node_modules/.bin/quorate plan --base "$BASE" | tee "$RUNNER_TEMP/review/plan.txt"
 
@@ -69,8 +69,8 @@ jobs:
           path: ${{ runner.temp }}/review
           if-no-files-found: ignore
 
-  # The rollout, where something changes on the hosts, on throwaway Debian or Ubuntu machines with the real daemons. Whoever opens a pull request may run anything on this runner
-  # anyway, and root on it is everybody's: it is thrown away.
+  # If any host changes, rehearses the rollout on temporary Debian or Ubuntu machines with real daemons. Using root is safe, because the runner is
+  # discarded afterwards and the author of a pull request can already run anything on it.
   rehearse:
     needs: review
     if: needs.review.outputs.hosts != '0'
@@ -87,7 +87,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      - name: Install what a twin needs
+      - name: Install the rehearsal's dependencies
         run: |
           sudo apt-get update -qq
           sudo apt-get install -y -qq --no-install-recommends debian-archive-keyring iputils-ping mmdebstrap procps systemd-container

@@ -1,5 +1,5 @@
-# Restores the newest backup of every guest that has "backup", tries it and removes it, once a week; the run fails where one is no good. Off until the
-# repository's variable QUORATE_RESTORE_TEST is "true". The environment "upkeep" is set up as "drift" is.
+# Once a week, restores the newest backup of every guest that has "backup", tests the restored guest and removes it. The run fails if a backup is
+# unusable. Disabled until the repository variable QUORATE_RESTORE_TEST is "true". Set up the environment "upkeep" in the same way as "drift".
 name: restore-test
 on:
   schedule:
@@ -8,7 +8,7 @@ on:
 
 permissions: {}
 
-# quorate has one lock. In the queue of deployments, a merge waits for this run and is deployed afterwards.
+# quorate has a single lock, so this run shares the deployment queue. A merge waits for it and is deployed afterwards.
 concurrency:
   group: deploy
   cancel-in-progress: false
@@ -29,22 +29,22 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      - name: Enter the lab's network
+      - name: Connect to the lab's network
         env:
           WIREGUARD: ${{ secrets.WIREGUARD }}
         run: bash .github/actions/vpn.sh up
 
-      - name: Keep the key where only this job reads it
+      - name: Write the SSH key to a private file
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
         run: |
           umask 077
           printf '%s\n' "$SSH_KEY" >"$RUNNER_TEMP/identity"
 
-      - name: Restore and try
+      - name: Restore and test the backups
         run: node_modules/.bin/quorate restore-test --apply --identity "$RUNNER_TEMP/identity"
 
-      - name: Forget the key
+      - name: Delete the SSH key and disconnect
         if: always()
         run: |
           rm -f "$RUNNER_TEMP/identity"

@@ -1,6 +1,6 @@
-# Publishes the lab's documentation on GitHub Pages. Off until the repository's variable QUORATE_SITE is "true", because everybody can read it there,
-# also where the repository is private, but for GitHub Enterprise: addresses, ports and files, though no secret. "Source" in the settings of Pages has
-# to be "GitHub Actions".
+# Publishes the lab's documentation on GitHub Pages. Disabled until the repository variable QUORATE_SITE is "true", because the site is public even
+# if the repository is private (except on GitHub Enterprise). It shows addresses, ports and files, but no secrets. In the Pages settings, set
+# "Source" to "GitHub Actions".
 name: site
 on:
   push:
@@ -27,13 +27,13 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      # The site goes without where there is no earlier commit, or one that cannot be rendered any more.
+      # The site omits the rollout if there is no earlier commit, or if that commit can no longer be rendered.
       - name: Plan the rollout of the last merge
         run: |
           mkdir -p "$RUNNER_TEMP/review"
           node_modules/.bin/quorate plan --base HEAD^1 --json >"$RUNNER_TEMP/review/rollout.json" || echo "no safe rollout (exit $?)"
 
-      - name: Write the pages
+      - name: Generate the site
         run: node_modules/.bin/quorate site --out "$RUNNER_TEMP/site" --review "$RUNNER_TEMP/review"
 
       - uses: actions/upload-pages-artifact@fc324d3547104276b827a68afc52ff2a11cc49c9 # v5.0.0
@@ -48,8 +48,8 @@ jobs:
       name: github-pages
       url: ${{ steps.publish.outputs.page_url }}
     permissions:
-      id-token: write # to prove to Pages which workflow made the site
-      pages: write # to publish it
+      id-token: write # to prove to Pages which workflow built the site
+      pages: write # to publish the site
     steps:
       - id: publish
         uses: actions/deploy-pages@cd2ce8fcbc39b97be8ca5fce6e763baed58fa128 # v5.0.0

@@ -1,5 +1,5 @@
-# Keeps one issue open while updates are pending, once a week, if the repository's variable QUORATE_UPKEEP is "report". If it is "true" it also brings
-# them, in the window that lab.yaml names. The environment "upkeep" is set up as "drift" is.
+# If the repository variable QUORATE_UPKEEP is "report", checks for updates once a week and keeps one issue open while any are pending. If it is
+# "true", also installs them during the maintenance window in lab.yaml. Set up the environment "upkeep" in the same way as "drift".
 name: upkeep
 on:
   schedule:
@@ -9,7 +9,7 @@ on:
 
 permissions: {}
 
-# quorate has one lock. In the queue of deployments, a merge waits for this run and is deployed afterwards.
+# quorate has a single lock, so this run shares the deployment queue. A merge waits for it and is deployed afterwards.
 concurrency:
   group: deploy
   cancel-in-progress: false
@@ -30,19 +30,19 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      - name: Enter the lab's network
+      - name: Connect to the lab's network
         env:
           WIREGUARD: ${{ secrets.WIREGUARD }}
         run: bash .github/actions/vpn.sh up
 
-      - name: Keep the key where only this job reads it
+      - name: Write the SSH key to a private file
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
         run: |
           umask 077
           printf '%s\n' "$SSH_KEY" >"$RUNNER_TEMP/identity"
 
-      - name: Look, or update
+      - name: Check for updates or install them
         env:
           IN_WINDOW: ${{ github.event_name == 'schedule' && github.event.schedule != '37 6 * * 1' }}
         run: |
@@ -50,7 +50,7 @@ jobs:
           [ "$IN_WINDOW" = false ] || how=(--apply --unattended)
           node_modules/.bin/quorate upkeep "${how[@]}" --identity "$RUNNER_TEMP/identity" --json >"$RUNNER_TEMP/upkeep.json"
 
-      - name: Forget the key
+      - name: Delete the SSH key and disconnect
         if: always()
         run: |
           rm -f "$RUNNER_TEMP/identity"
@@ -70,7 +70,7 @@ jobs:
     timeout-minutes: 10
     permissions:
       contents: read # to check out the revision
-      issues: write # for the one issue while updates are pending
+      issues: write # to keep an issue open while updates are pending
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -82,7 +82,7 @@ jobs:
           name: upkeep
           path: ${{ runner.temp }}/upkeep
 
-      - name: Tell people what is pending
+      - name: Report pending updates
         env:
           GITHUB_TOKEN: ${{ github.token }}
         run: node_modules/.bin/quorate announce --upkeep "$RUNNER_TEMP/upkeep/upkeep.json"

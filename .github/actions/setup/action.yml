@@ -1,8 +1,8 @@
 name: Set up quorate
-description: Node.js and what the lock file names, with no install script of any package run
+description: Installs Node.js and the packages in the lock file, without running their install scripts
 inputs:
   node-version:
-    description: Version of Node.js; the current LTS without it
+    description: Node.js version. Defaults to the current LTS
     default: lts/*
 runs:
   using: composite
@@ -10,7 +10,7 @@ runs:
     - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
       with:
         node-version: ${{ inputs.node-version }}
-        # A cache that a pull request could fill must not reach a deployment.
+        # A deployment must not use a cache that a pull request could poison.
         package-manager-cache: false
     - shell: bash
       run: npm ci --ignore-scripts --no-audit --no-fund
