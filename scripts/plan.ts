@@ -10,6 +10,7 @@ import { buildPlanDocument } from './lib/review/rollout-document.ts'
 import { rolloutMermaidDiagram } from './lib/review/markdown/rollout-mermaid.ts'
 import { formatRolloutPlan } from './lib/review/text/rollout-text.ts'
 import { formatNeverDeployedWarning, formatUndeployedCommits } from './lib/review/text/deployed-commit-text.ts'
+import { readableColumns, wrapLines } from './lib/review/text/wrap-lines.ts'
 import type { RolloutPlan } from './lib/rollout/rollout.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
@@ -25,7 +26,9 @@ export interface PlanOptions extends LabCommandOptions {
  * Prints the rollout, or why it is refused. Returns 0 if it is safe and 4 if it is refused. Throws a FailureError if
  * the lab cannot be rendered.
  */
-export async function plan(options: PlanOptions, terminal: Terminal): Promise<ExitCode> {
+export async function plan(options: PlanOptions, output: Terminal): Promise<ExitCode> {
+  const columns = readableColumns(output.columns)
+  const terminal: Terminal = { ...output, note: (text) => output.note(wrapLines(text, columns)) }
   const sides = await compareWithBase(options, terminal)
   const { before, after, base, labs } = sides
   if (base.note !== null) terminal.note(`${base.note}\n`)
@@ -37,7 +40,8 @@ export async function plan(options: PlanOptions, terminal: Terminal): Promise<Ex
   }
   const { result, effects } = planWithEffects(sides)
   const textOptions = {
-    columns: terminal.columns,
+    columns,
+    colour: terminal.colour,
     from: base.commit?.slice(0, 7) ?? null,
     to: await describeCurrentRevision(findRepoRoot(options.lab)),
     lines: createChangedLineCounter(before, after),

@@ -6,6 +6,7 @@ import type { DeployOutcome } from '../lib/deployment/outcome.ts'
 import type { DeploymentRefs } from '../lib/deployment/run/git-refs.ts'
 import { createProgressFormatter, formatDeploymentOutcome } from '../lib/review/text/deployment-text.ts'
 import { formatRolloutPlan } from '../lib/review/text/rollout-text.ts'
+import { readableColumns } from '../lib/review/text/wrap-lines.ts'
 import { listEffects } from '../lib/analysis/effects.ts'
 import type { DeployTarget } from '../lib/bundle/revisions/deploy-target.ts'
 import { readLabAtRevision } from '../lib/bundle/revisions/base-lab.ts'
@@ -38,7 +39,13 @@ export async function createDeployPrinter(
       effects = effectLister(event.rollout)
       if (options.json) return
       const commits = { from: deployed?.slice(0, 7) ?? null, to: target.commit?.slice(0, 7) ?? null }
-      const layout = { ...commits, columns: terminal.columns, lines: () => null, effects }
+      const layout = {
+        ...commits,
+        columns: readableColumns(terminal.columns),
+        colour: terminal.colour,
+        lines: () => null,
+        effects,
+      }
       terminal.out(formatRolloutPlan({ kind: 'rollout', rollout: event.rollout }, layout))
     },
     finish(outcome) {

@@ -71,7 +71,7 @@ function rowMergeKey(step: Step, row: RolloutRow): string {
 
 function formatChange(change: FileChange, lines: LineCountLookup): string {
   const path = sanitizeForDisplay(change.path.replace(/^\/etc\//, ''))
-  if (change.stays === true) return `${path} no longer managed`
+  if (change.stays === true) return `${path} stays`
   if (change.kind !== 'changed') return `${path} ${change.kind}`
   const count = lines(change)
   return count === null || count === 0 ? `${path} changed` : `${path} ~${count} ${count === 1 ? 'line' : 'lines'}`

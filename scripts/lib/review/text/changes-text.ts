@@ -1,14 +1,12 @@
 /** Formats file diffs for a terminal or a log. */
-import { styleText } from 'node:util'
 import type { FileDiff } from '../../bundle/diff.ts'
 import { summarizeChanges, summarizeFileDiff, describeOmittedDiff } from '../changes-summary.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
-
-type Paint = (style: 'bold' | 'dim' | 'green' | 'red' | 'cyan' | 'yellow', text: string) => string
+import { createPaint, type Paint } from './paint.ts'
 
 /** Shows each diff once, under its hosts and path, or "no changes". Ends with a newline. */
 export function formatFileDiffs(diffs: readonly FileDiff[], options: { readonly colour: boolean }): string {
-  const paint: Paint = (style, text) => (options.colour ? styleText(style, text, { validateStream: false }) : text)
+  const paint = createPaint(options.colour)
   const blocks = diffs.map((diff) => `${formatFile(diff, paint)}\n`)
   return [...blocks, `${summarizeChanges(diffs)}\n`].join('')
 }

@@ -30,6 +30,7 @@ const flushAfterPhases: readonly StepPhase[] = ['armed', 'confirmed']
 /** Each line has the time (UTC), the subject, and what happened. */
 export function createProgressFormatter({ now, groups }: ProgressFormatterOptions): ProgressFormatter {
   const pendingPhases = new Map<number, string[]>()
+  const describePhase = createPhaseFormatter()
   let isGroupOpen = false
   const line = (subject: string, what: string) =>
     `${formatTime(now())}  ${subject.padEnd(9)} ${sanitizeForDisplay(what)}\n`
@@ -66,7 +67,7 @@ export function createProgressFormatter({ now, groups }: ProgressFormatterOption
           return event.steps === 0 ? '' : group(`rollout ${event.rollout.digest.slice(0, 8)}, ${event.steps} steps`)
         case 'phase': {
           const before = pendingPhases.get(event.step) ?? []
-          pendingPhases.set(event.step, [...before, formatPhase(event.phase, event.detail, event.takingBack)])
+          pendingPhases.set(event.step, [...before, describePhase(event.phase, event.detail, event.takingBack)])
           return flushAfterPhases.includes(event.phase) ? flush(event) : ''
         }
         case 'failed': {
@@ -168,6 +169,22 @@ function formatInspection({ hosts, away, drifted }: Extract<DeployEvent, { reado
   const unreachableNote = away.length === 0 ? '' : ` · unreachable: ${away.join(' ')}`
   const drift = drifted === 0 ? 'no drift' : `drift in ${drifted} ${drifted === 1 ? 'file' : 'files'}`
   return `${count}${unreachableNote} · ${drift}`
+}
+
+/** Longer details of a passed check are printed only the first time. */
+const maxRepeatedDetailChars = 60
+const passedCheckLabels: Partial<Record<StepPhase, string>> = { validated: 'validated', gated: 'safety check passed' }
+
+function createPhaseFormatter(): typeof formatPhase {
+  const printed = new Set<string>()
+  return (name, detail, takingBack) => {
+    const text = formatPhase(name, detail, takingBack)
+    const label = passedCheckLabels[name]
+    if (label === undefined || detail.length <= maxRepeatedDetailChars) return text
+    if (printed.has(text)) return label
+    printed.add(text)
+    return text
+  }
 }
 
 function formatPhase(name: StepPhase, detail: string, takingBack: boolean): string {

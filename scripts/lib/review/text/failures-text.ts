@@ -161,15 +161,13 @@ function formatSinglePointsOfFailure(fixes: readonly Problem[]): string {
   return `${pluralize(fixes.length, 'single point')} of failure:\n${formatFixes(fixes)}`
 }
 
-/** If many fixes have the same help text, shows only the first. */
+/** Fixes with the same help text share it. If there are many, only the first is shown. */
 function formatFixes(fixes: readonly Problem[]): string {
-  const counts = groupByKey(fixes, ({ help }) => help)
-  return fixes
-    .flatMap((fix) => {
-      const same = counts.get(fix.help) ?? []
-      if (same.length > maxListed && same[0] !== fix) return []
+  return [...groupByKey(fixes, ({ help }) => help)]
+    .flatMap(([help, same]) => {
       const more = same.length > maxListed ? ` (and ${same.length - 1} similar; see --json)` : ''
-      return [`  ${fix.file}:${fix.line}  ${fix.message}${more}\n    help: ${fix.help}`]
+      const shown = more === '' ? same : same.slice(0, 1)
+      return [...shown.map(({ file, line, message }) => `  ${file}:${line}  ${message}${more}`), `    help: ${help}`]
     })
     .join('\n')
 }

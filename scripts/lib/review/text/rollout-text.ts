@@ -1,4 +1,4 @@
-/** Formats a plan for a terminal: the table of steps and its safety notes, or the reasons for refusing it. */
+/** Formats a plan for a terminal: the steps and their safety notes, or the reasons for refusing it. */
 import type { Id, LabEffect } from '../../../../renderers/renderer.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { estimateRolloutSeconds } from '../../rollout/duration.ts'
@@ -9,7 +9,9 @@ import { formatRolloutRefusals } from './refusal-text.ts'
 import { condenseRolloutRows } from '../condense-rows.ts'
 import { formatRoundedSeconds, formatStepRanges, formatStepPhrase } from '../step-numbers.ts'
 import { describeEffect, formatEffectsHeadline } from '../headline.ts'
-import { formatTextTable } from './text-table.ts'
+import { createPaint, noPaint, type Paint, type TextStyle } from './paint.ts'
+import { formatMargin, formatStepLayout, type StepTable } from './steps-text.ts'
+import { wrapLines } from './wrap-lines.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
 import { describeSshAccessChanges } from './ssh-access-text.ts'
 import { pluralize } from '../../plural.ts'
@@ -17,6 +19,8 @@ import { pluralize } from '../../plural.ts'
 export interface RolloutTextOptions {
   /** Width of the terminal, in characters. */
   readonly columns: number
+  /** Defaults to false. */
+  readonly colour?: boolean
   /** Labels of the two revisions, such as "a1b2c3d" and "9e8d7c6". Null if a side has none. */
   readonly from: string | null
   readonly to: string | null
@@ -27,22 +31,25 @@ export interface RolloutTextOptions {
 const maxReasons = 12
 const maxGuests = 12
 
-/** Ends with a newline. */
+/** No line is wider than `options.columns`. Ends with a newline. */
 export function formatRolloutPlan(plan: RolloutPlan, options: RolloutTextOptions): string {
-  if (plan.kind === 'refused') return formatRolloutRefusals(plan.refusals)
-  return `${formatChangeEffects(options.effects ?? [], plan.rollout)}${formatSteps(plan.rollout, options)}`
+  const paint = createPaint(options.colour ?? false)
+  const text =
+    plan.kind === 'refused'
+      ? formatRolloutRefusals(plan.refusals, paint)
+      : `${formatChangeEffects(options.effects ?? [], plan.rollout, paint)}${formatSteps(plan.rollout, options, paint)}`
+  return wrapLines(text, options.columns)
 }
 
-function formatSteps(rollout: Rollout, options: RolloutTextOptions): string {
+function formatSteps(rollout: Rollout, options: RolloutTextOptions, paint: Paint): string {
   const steps = rollout.waves.flat()
-  const others = `${formatNewGuests(rollout)}${formatManualSteps(rollout)}`
+  const others = `${formatNewGuests(rollout, paint)}${formatManualSteps(rollout, paint)}`
   const lead = (options.effects ?? []).length === 0 ? 'nothing to roll out: ' : ''
   if (steps.length === 0) return others === '' ? `${lead}no files change on any host\n` : others
-  const { heads, rows } = buildStepTable(rollout, options.lines)
   return [
-    formatHeader(rollout, options),
-    formatTextTable(heads, rows, options.columns),
-    formatRolloutNotes(rollout),
+    formatHeader(rollout, options, paint),
+    formatStepLayout(buildStepTable(rollout, options.lines), options.columns, paint),
+    formatRolloutNotes(rollout, paint),
   ].join('\n')
 }
 
@@ -50,10 +57,10 @@ function formatSteps(rollout: Rollout, options: RolloutTextOptions): string {
  * The notes below the table: why the rollout is safe, why it has this order, and what remains to be done manually. Ends
  * with a newline.
  */
-export function formatRolloutNotes(rollout: Rollout): string {
+export function formatRolloutNotes(rollout: Rollout, paint: Paint = noPaint): string {
   const steps = rollout.waves.flat()
-  const safe = steps.length === 0 ? '' : `${formatSafety(steps)}\n`
-  return `${formatPackages(rollout)}${safe}${formatNewGuests(rollout)}${formatManualSteps(rollout)}`
+  const safe = steps.length === 0 ? '' : `${formatSafety(steps, paint)}\n`
+  return `${formatPackages(rollout)}${safe}${formatNewGuests(rollout, paint)}${formatManualSteps(rollout, paint)}`
 }
 
 /** One line per set of packages, with the hosts that newly need it. */
@@ -67,29 +74,31 @@ function formatPackages({ packages = [] }: Rollout): string {
     .join('')
 }
 
-function formatNewGuests({ makes: all = [], waves }: Rollout): string {
+function formatNewGuests({ makes: all = [], waves }: Rollout, paint: Paint): string {
   const when = waves.length === 0 ? 'will be created' : 'will be created before its first step'
   const lines = all
     .slice(0, maxGuests)
-    .map(({ host, what }) => `${sanitizeForDisplay(host)} ${when}: ${sanitizeForDisplay(what)}\n`)
+    .map(({ host, what }) => `${paint('green', `${sanitizeForDisplay(host)} ${when}`)}: ${sanitizeForDisplay(what)}\n`)
   const more = all.length - lines.length
   return `${lines.join('')}${more > 0 ? `… and ${pluralize(more, 'more guest')} (see --json)\n` : ''}`
 }
 
 /** Lists what the operator has to do after the rollout. */
-export function formatManualSteps({ byHand: all = [] }: Rollout): string {
+export function formatManualSteps({ byHand: all = [] }: Rollout, paint: Paint = noPaint): string {
   return all
     .map(
       ({ service, why, manual }) =>
-        `manual step afterwards, for ${service}: ${sanitizeForDisplay(why)}\n  ${sanitizeForDisplay(manual)}\n`,
+        `${paint('yellow', `manual step afterwards, for ${service}`)}: ${sanitizeForDisplay(why)}\n  ${sanitizeForDisplay(manual)}\n`,
     )
     .join('')
 }
 
-function formatHeader(rollout: Rollout, { from, to }: RolloutTextOptions): string {
+function formatHeader(rollout: Rollout, { from, to, columns }: RolloutTextOptions, paint: Paint): string {
   const sides =
-    to === null ? '' : `${from === null ? '' : `${sanitizeForDisplay(from)} → `}${sanitizeForDisplay(to)}   `
-  return `rollout ${rollout.digest.slice(0, 8)}   ${sides}${formatRolloutCounts(rollout)}\n`
+    to === null ? '' : `   ${from === null ? '' : `${sanitizeForDisplay(from)} → `}${sanitizeForDisplay(to)}`
+  const title = `rollout ${rollout.digest.slice(0, 8)}${sides}`
+  const counts = formatRolloutCounts(rollout)
+  return `${paint('bold', title)}${`${title}   ${counts}`.length <= columns ? '   ' : '\n'}${counts}\n`
 }
 
 /** For example "3 hosts, 5 files, 5 steps in 4 waves, about 56 s". */
@@ -106,10 +115,7 @@ export function formatRolloutCounts({ waves }: Rollout): string {
 }
 
 /** The table has six fixed columns, plus one for each affected quorum. Each cell is a list of lines. */
-export function buildStepTable(
-  rollout: Rollout,
-  lines: LineCountLookup,
-): { readonly heads: readonly string[]; readonly rows: readonly (readonly (readonly string[])[])[] } {
+export function buildStepTable(rollout: Rollout, lines: LineCountLookup): StepTable {
   const rows = condenseRolloutRows(buildRolloutRows(rollout, lines))
   const quorums = quorumTotals(rollout)
   const heads = [
@@ -126,6 +132,7 @@ export function buildStepTable(
   ]
   return {
     heads,
+    sources: rows,
     rows: rows.map((row) => [
       [formatStepRanges(row.steps.map((step) => step.id))],
       [formatHostList(row.hosts)],
@@ -167,25 +174,35 @@ function formatVotes(row: RolloutRow, id: Id, total: number, varies: boolean): s
     : `${margin.before}${needs}`
 }
 
-/** Says how many more failures are tolerable during the step. */
-function formatMargin(margin: number): string {
-  if (margin < 0) return `${-margin} too few`
-  return margin === 0 ? 'none to spare' : `${margin} to spare`
-}
-
-function formatSafety(steps: readonly Step[]): string {
+function formatSafety(steps: readonly Step[], paint: Paint): string {
   const all = steps.flatMap((step) => step.groups.map((margin) => ({ id: step.id, ...margin })))
   const broken = all.filter((margin) => margin.margin < 0)
   const lines =
     broken.length === 0
-      ? [`safe: no group falls below its minimum.${formatZeroMarginWarning(all)}`]
-      : broken.map(formatAcceptedOutage)
-  const allReasons = [...new Set(steps.flatMap((step) => step.because))]
+      ? [`${paint('green', 'safe')}: no group falls below its minimum.${paint('yellow', formatZeroMarginWarning(all))}`]
+      : broken.map((margin) => paint('red', formatAcceptedOutage(margin)))
+  const allReasons = listOrderReasons(steps)
   const more =
     allReasons.length > maxReasons ? [`… and ${allReasons.length - maxReasons} more reasons (see --json)`] : []
   const reasons = allReasons.slice(0, maxReasons).map((reason) => `${reason}.`)
-  return [...lines, ...reasons, ...more, ...describeSshAccessChanges(steps), ...describeIrreversibleSteps(steps)].join(
-    '\n',
+  return [
+    ...lines,
+    ...reasons,
+    ...more,
+    ...describeSshAccessChanges(steps),
+    ...describeIrreversibleSteps(steps).map((line) => paint('yellow', line)),
+  ].join('\n')
+}
+
+/** Reasons that differ only in the host that they start with are listed once. */
+function listOrderReasons(steps: readonly Step[]): readonly string[] {
+  const hosts = new Set(steps.flatMap(({ writes }) => writes.map(({ host }) => host)))
+  const firstWord = (reason: string) => reason.split(' ')[0] ?? ''
+  const groups = groupByKey([...new Set(steps.flatMap((step) => step.because))], (reason) =>
+    hosts.has(firstWord(reason)) ? reason.slice(firstWord(reason).length) : reason,
+  )
+  return [...groups.values()].map(([first = '', ...others]) =>
+    others.length === 0 ? first : `${first}. The same applies to ${others.map(firstWord).join(', ')}`,
   )
 }
 
@@ -233,11 +250,32 @@ function describeIrreversibleSteps(steps: readonly Step[]): readonly string[] {
 const maxEffectLines = 20
 
 /** Empty if there are no effects. */
-function formatChangeEffects(effects: readonly LabEffect[], rollout: Rollout): string {
-  if (effects.length === 0) return ''
-  const lines = effects
-    .slice(0, maxEffectLines)
-    .map((effect) => `  ${effect.severity === 'info' ? '-' : '!'} ${sanitizeForDisplay(describeEffect(effect))}`)
+function formatChangeEffects(all: readonly LabEffect[], rollout: Rollout, paint: Paint): string {
+  if (all.length === 0) return ''
+  const effects = mergeInterruptions(all)
+  const lines = effects.slice(0, maxEffectLines).map((effect) => {
+    const text = `${effect.severity === 'info' ? '-' : '!'} ${sanitizeForDisplay(describeEffect(effect))}`
+    return `  ${paint(effectStyle(effect), text)}`
+  })
   const more = effects.length > maxEffectLines ? [`  … and ${effects.length - maxEffectLines} more (see --json)`] : []
-  return [formatEffectsHeadline(effects, rollout), ...lines, ...more, '', ''].join('\n')
+  return [paint('bold', formatEffectsHeadline(all, rollout)), ...lines, ...more, '', ''].join('\n')
+}
+
+/** Services that are interrupted equally long share a line. The steps below name their hosts. */
+function mergeInterruptions(effects: readonly LabEffect[]): readonly LabEffect[] {
+  const groups = groupByKey(effects, (effect) =>
+    effect.kind === 'service-interrupted' ? String(effect.seconds) : JSON.stringify(effect),
+  )
+  return [...groups.values()].map((group) => {
+    const first = group[0] as LabEffect
+    if (group.length === 1 || first.kind !== 'service-interrupted') return first
+    const services = group.map(({ subject }) => subject).join(', ')
+    return { ...first, detail: `Interrupted for up to ${first.seconds} s per host: ${services}.` }
+  })
+}
+
+function effectStyle({ kind, severity }: LabEffect): TextStyle | null {
+  if (severity === 'loss' || /-(removed|leaves|revoked|closed|unmanaged)$/.test(kind)) return 'red'
+  if (severity !== 'info') return 'yellow'
+  return /-(created|listed|joins|added|started|granted|opened)$/.test(kind) ? 'green' : null
 }

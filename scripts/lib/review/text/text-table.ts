@@ -1,4 +1,5 @@
 /** A plain-text table that fits a given width. Long cells are wrapped and never truncated. */
+import { visibleWidth } from './wrap-lines.ts'
 
 /** Columns do not shrink below this, even if the table then exceeds the requested width. */
 const minColumnWidth = 12
@@ -15,7 +16,7 @@ export function formatTextTable(
 ): string {
   const all = [heads.map((head) => [head]), ...rows]
   const widths = fitWidths(
-    heads.map((_, column) => Math.max(...all.map((row) => Math.max(0, ...(row[column] ?? []).map(textWidth))))),
+    heads.map((_, column) => Math.max(...all.map((row) => Math.max(0, ...(row[column] ?? []).map(visibleWidth))))),
     columns - 1 - gap.length * (heads.length - 1),
   )
   const lines = all.flatMap((row) => {
@@ -43,7 +44,7 @@ function wrapText(text: string, width: number): readonly string[] {
   const lines: string[] = []
   let line = ''
   for (const word of text.split(' ').flatMap((token) => splitLongWord(token, width))) {
-    if (line !== '' && textWidth(line) + 1 + textWidth(word) > width) {
+    if (line !== '' && visibleWidth(line) + 1 + visibleWidth(word) > width) {
       lines.push(line)
       line = ''
     }
@@ -54,7 +55,7 @@ function wrapText(text: string, width: number): readonly string[] {
 
 /** Splits a word that is longer than a line, preferably after a "/" or a ".". */
 function splitLongWord(word: string, width: number): readonly string[] {
-  if (textWidth(word) <= width) return [word]
+  if (visibleWidth(word) <= width) return [word]
   const characters = Array.from(word)
   const part = characters.slice(0, width)
   const breakAt = Math.max(part.lastIndexOf('/'), part.lastIndexOf('.'))
@@ -63,10 +64,5 @@ function splitLongWord(word: string, width: number): readonly string[] {
 }
 
 function padCell(text: string, width: number): string {
-  return text.replaceAll('\u00a0', ' ') + ' '.repeat(Math.max(0, width - textWidth(text)))
-}
-
-/** Counts code points, which is accurate enough for the names and paths that a lab allows. */
-function textWidth(text: string): number {
-  return Array.from(text).length
+  return text.replaceAll('\u00a0', ' ') + ' '.repeat(Math.max(0, width - visibleWidth(text)))
 }

@@ -1,0 +1,76 @@
+/** Lays out the steps of a rollout for a terminal: as a table if that fits without wrapping, and otherwise as a list. */
+import type { GroupMargin } from '../../rollout/rollout.ts'
+import { formatHostList, nonBreakingSpace, type RolloutRow } from '../rollout-rows.ts'
+import { formatStepRanges } from '../step-numbers.ts'
+import type { Paint, TextStyle } from './paint.ts'
+import { formatTextTable } from './text-table.ts'
+import { visibleWidth, wrapLine } from './wrap-lines.ts'
+
+export interface StepTable {
+  readonly heads: readonly string[]
+  /** Each cell is a list of lines. The columns are step, host, changes, actions, interrupts, time, and the quorums. */
+  readonly rows: readonly (readonly (readonly string[])[])[]
+  /** The steps behind each row. */
+  readonly sources: readonly RolloutRow[]
+}
+
+const changesColumn = 2
+const timeColumn = 5
+const labelWidth = '  interrupts  '.length
+
+export function formatStepLayout(table: StepTable, columns: number, paint: Paint): string {
+  const rows = table.rows.map((row) =>
+    row.map((cell, column) => cell.map((text) => paint(cellStyle(text, column), text))),
+  )
+  const heads = table.heads.map((head) => paint('bold', head))
+  const text = formatTextTable(heads, rows, Infinity)
+  if (text.split('\n').every((line) => visibleWidth(line) <= columns)) return text
+  return table.sources.map((source, index) => formatListItem(source, rows[index] ?? [], columns, paint)).join('')
+}
+
+/** Says how many more failures are tolerable during the step. */
+export function formatMargin(margin: number): string {
+  if (margin < 0) return `${-margin} too few`
+  return margin === 0 ? 'none to spare' : `${margin} to spare`
+}
+
+function cellStyle(text: string, column: number): TextStyle | null {
+  if (column === changesColumn) return text.endsWith(' new') ? 'green' : text.endsWith(' removed') ? 'red' : null
+  return column > timeColumn ? votesStyle(text) : null
+}
+
+function votesStyle(text: string): TextStyle | null {
+  return text.endsWith(' too few') ? 'red' : text.endsWith(formatMargin(0)) ? 'yellow' : null
+}
+
+/** Omits empty fields, and quorums that keep all their votes. */
+function formatListItem(
+  { steps, part, hosts, acts, interrupts }: RolloutRow,
+  cells: StepTable['rows'][number],
+  columns: number,
+  paint: Paint,
+): string {
+  const field = (label: string, values: readonly string[]) =>
+    values.map((value, index) => {
+      const start = paint('dim', `  ${index === 0 ? label : ''}`.padEnd(labelWidth))
+      return wrapLine(`${start}${value}`, columns, labelWidth + 2)
+    })
+  const numbers = `${steps.length === 1 ? 'step' : 'steps'} ${formatStepRanges(steps.map(({ id }) => id))}`
+  const time = cells[timeColumn]?.join('').replace(' ', nonBreakingSpace)
+  const votes = (steps[0]?.groups ?? []).filter(({ kind, before, during }) => kind === 'quorum' && during < before)
+  const lines = [
+    wrapLine(`${paint('bold', `${numbers}: ${part} on ${formatHostList(hosts)}`)} (${time})`, columns, labelWidth),
+    ...field('changes', cells[changesColumn] ?? []),
+    ...field('actions', acts),
+    ...field('interrupts', interrupts),
+    ...field(
+      'votes',
+      votes.map(formatLostVotes).map((text) => paint(votesStyle(text), text)),
+    ),
+  ]
+  return `${lines.join('\n').replaceAll(nonBreakingSpace, ' ')}\n`
+}
+
+function formatLostVotes({ group, before, during, needs, margin }: GroupMargin): string {
+  return `${group} (needs ${needs}): ${before} → ${during}   ${formatMargin(margin)}`
+}
