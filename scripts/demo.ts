@@ -14,6 +14,8 @@ export interface DemoOptions {
   readonly folder?: string
   /** Folder of the user's own lab. Defaults to the example lab. */
   readonly lab?: string
+  /** Also prints the diffs, the plan and every progress event. */
+  readonly verbose?: boolean
   readonly json: boolean
 }
 
@@ -28,9 +30,10 @@ export async function demo(options: DemoOptions, terminal: Terminal): Promise<Ex
     if (options.json) terminal.note(text)
     else terminal.out(text)
   }
-  const scene = { folder, lab, print, columns: terminal.columns }
+  const scene = { folder, lab, print, columns: terminal.columns, verbose: options.verbose === true }
   const outcomes = userLab === null ? await runExampleDemo(scene) : await runUserLabDemo(scene, userLab)
   print(`\nResults in ${relative(process.cwd(), folder) || '.'}:\n${folderContents}`)
+  if (!scene.verbose) print('Add --verbose to see the diffs, the plan and every phase of every step.\n')
   await writeFile(join(folder, 'report.txt'), report)
   if (options.json) terminal.out(`${JSON.stringify(sortKeysDeep({ format: 1, folder, outcomes }), null, 2)}\n`)
   return outcomes.asTold ? 0 : 4

@@ -4,15 +4,19 @@ import { join } from 'node:path'
 import type { Renderer } from '../../renderers/renderer.ts'
 import { canonicalJson } from '../lib/bundle/canonical.ts'
 import { compareRenderings } from '../lib/bundle/compare.ts'
-import { diffChanges } from '../lib/bundle/diff.ts'
+import { diffChanges, type FileDiff } from '../lib/bundle/diff.ts'
 import type { Rendering } from '../lib/bundle/rendering.ts'
+import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import type { DeployOutcome } from '../lib/deployment/outcome.ts'
+import { summarizeChanges, summarizeFileDiff } from '../lib/review/changes-summary.ts'
+import { formatHostList } from '../lib/review/rollout-rows.ts'
 import { formatFileDiffs } from '../lib/review/text/changes-text.ts'
 import { createProgressFormatter, formatDeploymentOutcome } from '../lib/review/text/deployment-text.ts'
 import { buildPlanDocument } from '../lib/review/rollout-document.ts'
 import { formatRolloutPlan } from '../lib/review/text/rollout-text.ts'
 import { listJumpHosts } from '../lib/rollout/planner-options.ts'
 import { planRollout } from '../lib/rollout/plan.ts'
+import { createBriefProgress, formatBriefOutcome } from './brief-progress.ts'
 import type { DemoCluster } from './demo-cluster.ts'
 
 export interface DemoContext {
@@ -20,9 +24,10 @@ export interface DemoContext {
   readonly lab: string
   print(text: string): void
   readonly columns: number
+  readonly verbose: boolean
 }
 
-/** Prints the diff and the plan, as a pull request would show them before the merge. */
+/** Lists the changed files and saves the plan. If verbose, prints the diff and the plan as a pull request would. */
 export async function printDemoReview(
   scene: DemoContext,
   renderers: readonly Renderer[],
@@ -31,12 +36,23 @@ export async function printDemoReview(
 ) {
   const changes = compareRenderings(before, after)
   const diffs = diffChanges(before, after, changes)
-  scene.print(`\n${indentDemoText(formatFileDiffs(diffs, { colour: false }))}\n`)
+  const files = scene.verbose ? formatFileDiffs(diffs, { colour: false }) : listChangedFiles(diffs)
+  scene.print(`\n${indentDemoText(files)}\n`)
   const result = planRollout(before, after, changes, renderers, { last: listJumpHosts(after) })
   await mkdir(scene.folder, { recursive: true })
   await writeFile(join(scene.folder, 'plan.json'), `${canonicalJson(buildPlanDocument(result, before.hosts, after))}\n`)
-  const options = { columns: Math.max(100, scene.columns - 3), from: null, to: null, lines: () => null }
+  if (!scene.verbose && result.kind !== 'refused') return
+  const options = { columns: scene.columns - 3, from: null, to: null, lines: () => null }
   scene.print(`${indentDemoText(formatRolloutPlan(result, options))}\n`)
+}
+
+const maxListedFiles = 5
+
+function listChangedFiles(diffs: readonly FileDiff[]): string {
+  const lines = diffs
+    .slice(0, maxListedFiles)
+    .map((diff) => `${sanitizeForDisplay(diff.path)}  ${summarizeFileDiff(diff)}  on ${formatHostList(diff.hosts)}\n`)
+  return `${lines.join('')}${diffs.length > maxListedFiles ? `… in all, ${summarizeChanges(diffs)}\n` : ''}`
 }
 
 export async function deployWithProgress(
@@ -44,11 +60,25 @@ export async function deployWithProgress(
   cluster: DemoCluster,
   target: Rendering,
 ): Promise<DeployOutcome> {
-  const progress = createProgressFormatter({ now: () => cluster.clock.now(), groups: false })
-  const outcome = await cluster.deploy(target, (event) => scene.print(indentDemoText(progress.lines(event))))
-  scene.print(indentDemoText(`${progress.close()}${formatDeploymentOutcome(outcome, true)}`))
+  const full = createProgressFormatter({ now: () => cluster.clock.now(), groups: false })
+  const progress = scene.verbose ? full : createBriefProgress(full)
+  const print = (text: string) => scene.print(indentDemoText(scene.verbose ? text : wrapLines(text, scene.columns - 3)))
+  const outcome = await cluster.deploy(target, (event) => print(progress.lines(event)))
+  print(`${progress.close()}${scene.verbose ? formatDeploymentOutcome(outcome, true) : formatBriefOutcome(outcome)}`)
   return outcome
 }
+
+/** Breaks long lines at spaces, and indents the continuation lines. */
+function wrapLines(text: string, columns: number): string {
+  const width = Math.max(40, columns)
+  return text.replaceAll(/^.+$/gm, (line) => {
+    const end = line.lastIndexOf(' ', width)
+    if (line.length <= width || end <= continuationIndent.length) return line
+    return `${line.slice(0, end)}\n${wrapLines(`${continuationIndent}${line.slice(end + 1)}`, width)}`
+  })
+}
+
+const continuationIndent = ' '.repeat(8)
 
 export function printDemoHeading(scene: DemoContext, number: number, text: string) {
   scene.print(`\n${number}  ${text}\n`)

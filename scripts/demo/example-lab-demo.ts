@@ -101,6 +101,17 @@ async function editAndRender(
   return rendering
 }
 
-const introduction = `\nThese three rented servers are in separate networks, with no physical access.\nTwo of them must reach each other to keep quorum. Without quorum, the cluster is\nread-only and the watchdog resets every server. Corosync runs over a VPN, which\none bad network change can break. So quorate changes one server at a time, and\nchecks all of them before and after. A server rolls its change back\nautomatically unless quorate can still log in and every health check passes.\n`
+const introduction = `
+These three rented servers are in separate networks, with no physical access.
+Two of them must reach each other to keep quorum. Without quorum, the cluster is
+read-only and the watchdog resets every server. Corosync runs over a VPN, which
+one bad network change can break. So quorate changes one server at a time, and
+checks all of them before and after. A server rolls its change back
+automatically unless quorate can still log in and every health check passes.
+`
 
-const conclusion = `\n   pve2 became unreachable and rolled the change back automatically. The other\n   two nodes kept running. Without quorate, the same change would have gone on\n   to the next server.\n`
+const conclusion = `
+   pve2 became unreachable and rolled the change back automatically. The other
+   two nodes kept running. Without quorate, the same change would have gone on
+   to the next server.
+`

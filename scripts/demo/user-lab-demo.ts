@@ -51,9 +51,10 @@ export async function runUserLabDemo(
     const count = Object.keys(begun.hosts).length
     printDemoHeading(scene, 1, `The first deployment, to ${count} freshly installed ${count === 1 ? 'host' : 'hosts'}`)
     const unsimulated = findUnsimulatedServices(combined)
-    const caveat = unsimulated.length === 0 ? '' : `; health checks are skipped for ${unsimulated.join(', ')}`
+    const caveat =
+      unsimulated.length === 0 ? '' : `   (not simulated, so their checks are skipped: ${unsimulated.join(', ')})\n`
     scene.print(
-      `   (simulated hosts: no server is contacted, and time runs ${demoSpeedFactor} times faster${caveat})\n\n`,
+      `   (simulated hosts: no server is contacted, and time runs ${demoSpeedFactor} times faster)\n${caveat}\n`,
     )
     const first = await deployWithProgress(scene, stage, begun)
     if (first.exit !== 0) return { first, asTold: false }

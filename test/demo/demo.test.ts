@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { suite, test as single } from 'uvu'
 import * as assert from 'uvu/assert'
 import { demo } from '../../scripts/demo.ts'
-import { FailureError } from '../../scripts/lib/failure.ts'
+import { FailureError, type Failure } from '../../scripts/lib/failure.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
 import { recordingTerminal } from '../tools/paper.ts'
@@ -56,10 +56,19 @@ test('leaves the bundles, the plan, the report and the hosts for whoever looks a
   assertContract('rollout', JSON.parse(readFileSync(join(folder, 'plan.json'), 'utf8')))
   const report = readFileSync(join(folder, 'report.txt'), 'utf8')
   assert.is(report, stderr)
-  assert.match(report, 'One bad change')
+  assert.equal(report.match(/^\d(?= {2})/gm), ['1', '2', '3', '4'])
   for (const text of [report, readFileSync(join(folder, 'bundles/pve1/etc/tinc/cluster/rsa_key.priv'), 'utf8')]) {
     assert.not.match(text, 'PRIVATE KEY')
   }
+})
+
+test('is short, with one line per step and the cause of the failure', ({ stdout, stderr }) => {
+  const lines = stderr.split('\n')
+  assert.ok(lines.length < 90, `${lines.length} lines`)
+  assert.equal(stderr.match(/\b\d\/5\b/g), ['1/5', '2/5', '3/5', '4/5', '5/5'])
+  const { failure } = (JSON.parse(stdout) as { outcomes: { mistake: { failure: Failure } } }).outcomes.mistake
+  for (const text of [failure.what, failure.where, failure.now, failure.next])
+    assert.match(stderr.replaceAll(/\s+/g, ' '), text)
 })
 
 single('a folder that holds anything else is refused, and nothing in it is touched', async () => {

@@ -25,10 +25,14 @@ test.after.each(({ folder, here }) => {
   removeHostFolders(folder)
 })
 
-test('goes to bare hosts, and then the change that is being worked on, and a mistake that takes itself back', async () => {
+function commitLab(): void {
   const who = ['-c', 'user.name=a', '-c', 'user.email=a@example.net', '-c', 'commit.gpgsign=false']
   execFileSync('git', ['add', '.'])
   execFileSync('git', [...who, 'commit', '-qm', 'The lab as it begins'])
+}
+
+test('goes to bare hosts, and then the change that is being worked on, and a mistake that takes itself back', async () => {
+  commitLab()
   writeFileSync('lab/services/sysctl.yaml', 'forwarding: [nodes]\n')
   const comment = await quorate(['comment', '--dry-run'])
   assert.match(comment.out, /1 file on 1 host[^]*`\/etc\/sysctl\.d\/zz-quorate\.conf`/, 'the working tree is reviewed')
@@ -44,8 +48,21 @@ test('goes to bare hosts, and then the change that is being worked on, and a mis
     ['applied', 'applied', 'reverted'],
   )
   assert.match(said, /Your change\n[^]*sysctl\.d\/zz-quorate\.conf/)
-  assert.match(said, 'Nobody could reach pve1 any more')
+  assert.match(said, 'pve1 became unreachable')
+  assert.not.match(said, /^ +\+net\.ipv4\.ip_forward/m, 'diffs need --verbose')
+  const lines = readFileSync('quorate-demo/report.txt', 'utf8').split('\n').length
+  assert.ok(lines < 60, `${lines} lines`)
   assert.match(readFileSync('lab/nodes/pve1.yaml', 'utf8'), 'port: eno1', 'the mistake was made in a copy')
+})
+
+test('with --verbose, the diff and the phases of successful steps are shown too', async () => {
+  commitLab()
+  writeFileSync('lab/services/sysctl.yaml', 'forwarding: [nodes]\n')
+  const { exit, said } = await quorate(['demo', '--lab', 'lab', '--verbose'])
+  assert.is(exit, 0, said)
+  const change = said.slice(said.search(/^2 {2}/m), said.search(/^3 {2}/m))
+  assert.match(change, /^ +\+net\.ipv4\.ip_forward/m)
+  assert.match(change, /^ +\d\d:\d\d:\d\d {2}pve1 +1\/1 /m)
 })
 
 test('with an error in it, it is not tried, and the last demo stays', async () => {

@@ -73,7 +73,7 @@ async function planHtml(): Promise<string> {
 /** The last part of the demo, in which a change cuts a host off and is rolled back. */
 async function rolloutHtml(folder: string): Promise<string> {
   const text = await captureOutput('demo', '--folder', join(folder, 'demo'))
-  const part = text.slice(text.search(/^4 {2}/m), text.search(/^Look around/m))
+  const part = text.slice(text.search(/^4 {2}/m), text.search(/^Results in /m))
   return terminalPage('quorate demo', `…\n${part}`, columns)
 }
 

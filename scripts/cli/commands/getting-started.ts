@@ -8,6 +8,7 @@ export function addGettingStartedCommands(add: AddCommand): void {
       '--lab <dir>',
       'simulate the first deployment of your own lab, and a change to it (default: an example lab)',
     )
+    .option('--verbose', 'also show the diffs, the plan and every phase of every step', false)
 
   addInit(add)
   const loadUpgrade = async () => (await import('../../upgrade.ts')).upgrade
