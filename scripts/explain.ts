@@ -3,35 +3,51 @@ import { resolve } from 'node:path'
 import { buildSchemaDocs, type SchemaKeyDoc } from './lib/definition/schema/key-docs.ts'
 import { loadRenderers } from './lib/definition/load-renderers.ts'
 import { assembleSchema } from './lib/definition/schema/schema.ts'
+import { searchKeys } from './lib/definition/schema/search-keys.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
 import { formatExplanation, formatExplainTopics } from './lib/review/text/explanation-text.ts'
+import { formatKeyMatches } from './lib/review/text/key-search-text.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
 import { closestMatch } from '../renderers/shared/did-you-mean.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 
 export interface ExplainOptions extends LabCommandOptions {
-  /** Positional arguments. Each names a file, a service or a key: "nodes", "haproxy", "haproxy.backends.port". */
+  /** Positional arguments. Each is a path, such as "nodes" or "haproxy.backends.port", or a word to search for. */
   readonly words: readonly string[]
 }
 
 /**
  * Explains each argument, or lists all topics if there is none. The lab's folder need not exist, and only locates the
- * repository's custom services. Throws a FailureError (exit 2) for an unknown topic.
+ * repository's custom services. Throws a FailureError (exit 2) if an argument matches nothing.
  */
 export async function explain({ lab, json, words }: ExplainOptions, terminal: Terminal): Promise<ExitCode> {
   const topics = buildSchemaDocs(assembleSchema(await loadRenderers(findRepoRoot(resolve(lab)))))
-  const selected = words.length === 0 ? topics : words.map((name) => findTopic(name, topics))
-  if (json) terminal.out(`${JSON.stringify({ format: 1, explanations: selected }, null, 2)}\n`)
+  const results = words.map((word) => lookUp(word, topics))
+  const explanations = words.length === 0 ? topics : results.flatMap(({ keys }) => keys)
+  if (json) terminal.out(`${JSON.stringify({ format: 1, explanations }, null, 2)}\n`)
   else if (words.length === 0) terminal.out(formatExplainTopics(topics, terminal.columns))
-  else terminal.out(selected.map((topic) => formatExplanation(topic, terminal.columns)).join('\n'))
+  else terminal.out(results.map((result) => formatLookup(result, terminal.columns)).join('\n'))
   return 0
 }
 
-function findTopic(name: string, topics: readonly SchemaKeyDoc[]): SchemaKeyDoc {
+interface KeyLookup {
+  /** True if the argument is the path of a key, which is then the only entry in `keys`. */
+  readonly isExact: boolean
+  readonly keys: readonly SchemaKeyDoc[]
+}
+
+function formatLookup({ isExact, keys }: KeyLookup, columns: number): string {
+  return isExact ? formatExplanation(keys[0]!, columns) : formatKeyMatches(keys, columns)
+}
+
+function lookUp(name: string, topics: readonly SchemaKeyDoc[]): KeyLookup {
   const all = topics.flatMap(flattenKeys)
   const found = all.find(({ key }) => stripNamePlaceholders(key) === stripNamePlaceholders(name))
-  if (found !== undefined) return found
+  if (found !== undefined) return { isExact: true, keys: [found] }
+  // An argument with a dot is a mistyped path, for which a spelling suggestion helps more than a search.
+  const matches = name.includes('.') ? [] : searchKeys(name, all)
+  if (matches.length > 0) return { isExact: false, keys: matches }
   const suggestion = closestMatch(
     name,
     all.map(({ key }) => stripNamePlaceholders(key)),

@@ -1,10 +1,12 @@
 /** Parses the command line, runs the selected command, and reports usage errors. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Command, CommanderError, type Option } from 'commander'
+import { Command, CommanderError } from 'commander'
 import type { RunOutput } from '../lib/deployment/secrets/leaks.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { packageRoot } from '../lib/roots.ts'
+import { findCommandHint } from './command-hints.ts'
+import { assignHelpGroups, formatExample, helpColumns, helpFooter, helpLayout } from './commands/help-layout.ts'
 import type { Terminal } from './terminal.ts'
 import type { AddCommand } from './commands/add-command.ts'
 import { addGettingStartedCommands } from './commands/getting-started.ts'
@@ -39,7 +41,7 @@ export function createCliRunner(
       .description(summary)
       .option('--json', 'print one JSON document on standard output', false)
       .option('--debug', 'print a stack trace with errors', false)
-      .addHelpText('after', `\nExample:\n  $ quorate ${example}\n`)
+      .addHelpText('after', formatExample(example))
       .action(async (...actionArgs: unknown[]) => {
         const { args: words } = actionArgs.at(-1) as Command
         const options = { ...(actionArgs.at(-2) as object), words } as Parameters<Awaited<ReturnType<typeof load>>>[0]
@@ -58,9 +60,12 @@ export function createCliRunner(
         : (await import('../rehearse-part.ts')).rehearsePart
     exit = await run({ part, lab }, terminal)
   })
+  assignHelpGroups(program)
 
   return async (args) => {
     try {
+      const hint = findCommandHint(args[0] ?? '')
+      if (hint !== null) program.error(`error: unknown command '${args[0]}'\n${hint}`)
       await program.parseAsync(args, { from: 'user' })
       return exit
     } catch (error) {
@@ -82,31 +87,25 @@ const groupDescriptions: Readonly<Record<string, string>> = {
   secrets: "check, set, edit or rotate the lab's encrypted secrets",
 }
 
-const interruptWarning = `\nCtrl-C: the deployment continues, so that no host is left in the middle of a step.\n  Press Ctrl-C again to quit now. Hosts roll back an unconfirmed step automatically,\n  and the next deployment finishes or rolls back the rest.\n`
+const interruptWarning = `
+Ctrl-C: the deployment continues, so that no host is left in the middle of a step.
+  Press Ctrl-C again to quit now. Hosts roll back an unconfirmed step automatically,
+  and the next deployment finishes or rolls back the rest.
+`
 
 function createProgram(terminal: Terminal): Command {
   const { version } = JSON.parse(readFileSync(join(packageRoot, 'package.json'), 'utf8')) as { version: string }
   return new Command('quorate')
     .description('GitOps for small clusters that must never lose quorum')
-    .version(version)
+    .version(version, '-V, --version', 'print the version')
+    .helpOption('-h, --help', 'show this help')
     .exitOverride()
-    .configureHelp({ optionDescription })
+    .configureHelp(helpLayout)
     .configureOutput({
       writeOut: (text) => terminal.out(text),
       writeErr: (text) => terminal.note(text),
-      getOutHelpWidth: () => Math.min(terminal.columns, 120),
-      getErrHelpWidth: () => Math.min(terminal.columns, 120),
+      getOutHelpWidth: () => Math.min(terminal.columns, helpColumns),
+      getErrHelpWidth: () => Math.min(terminal.columns, helpColumns),
     })
-    .addHelpText('after', exitCodesHelp)
+    .addHelpText('after', helpFooter)
 }
-
-/** Like commander's default, but omits empty default values. */
-function optionDescription({ description, argChoices, defaultValue }: Option): string {
-  const notes = [
-    ...(argChoices === undefined ? [] : [argChoices.join(', ')]),
-    ...(typeof defaultValue === 'string' ? [`default: ${defaultValue}`] : []),
-  ]
-  return notes.length === 0 ? description : `${description} (${notes.join('; ')})`
-}
-
-const exitCodesHelp = `\nExit codes:\n  0  success                       3  failed and rolled back\n  1  errors in the lab, or drift   4  refused, or stopped partway\n  2  invalid usage                 5  another run holds the lock`

@@ -50,7 +50,7 @@ export async function prepareMaintenance(
       const warn = (event: DeployEvent) =>
         terminal.note('detail' in event ? `${sanitizeForDisplay(event.detail)}\n` : '')
       const ownership = { target, apply: options.apply, report: warn, ...(await createAncestryCheck(folder)) }
-      await refuseIfCheckFails('ownership', { request: ownership, facts, pullAdvice: 'run "git pull", then try again' })
+      await refuseIfCheckFails('ownership', { request: ownership, facts, pullAdvice: 'run "git pull" and try again' })
       if (options.apply)
         return await withDeploymentLock({ session, clock, target, holder }, (context) => work(context, session))
       return await work({ commands: createCommandRunner(session, clock, () => Promise.resolve()), clock }, session)

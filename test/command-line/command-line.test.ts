@@ -46,7 +46,7 @@ test('the help names every verb and the exit codes', async () => {
   const { exit, out } = await called('--help')
   assert.is(exit, 0)
   for (const verb of verbs) assert.match(out, new RegExp(`^  ${verb} `, 'm'))
-  assert.match(out, 'Exit codes: 0 ')
+  assert.equal(out.slice(out.indexOf('Exit codes:')).match(/\d/g)?.toSorted(), ['0', '1', '2', '3', '4', '5'])
 })
 
 for (const verb of verbs) {

@@ -86,10 +86,10 @@ test('zsh has the same candidates, and fish a line for each with what it does', 
   assert.match(scripts.zsh, 'compdef _quorate quorate')
   assert.match(
     scripts.fish,
-    "-n '__fish_use_subcommand' -f -a drift -d 'compare the hosts with what was last deployed'",
+    "-n '__fish_use_subcommand' -f -a drift -d 'find changes made on the hosts since the last deployment'",
   )
   assert.match(scripts.fish, "-n '__fish_seen_subcommand_from plan' -l format -x -a 'text mermaid json'")
-  assert.match(scripts.fish, String.raw`-d 'write every host\'s files'`)
+  assert.match(scripts.fish, String.raw`-d 'write the hosts\' files to a folder'`)
 })
 
 test('the document keeps its contract', async () => {

@@ -49,7 +49,7 @@ test('a leak makes a run that went well fail, and one that failed fail for the l
     assert.equal([exit, leaks], [4, 1])
     assert.match(
       printed.note,
-      /error: the secret "a\.b" is in what this run wrote\n {2}where standard output:2 \("a\.b"\)/,
+      /error: the secret "a\.b" appears in the output of this run\n {2}where standard output:2 \("a\.b"\)/,
     )
     assert.not.match(printed.note, /hunter2/)
   }
@@ -70,7 +70,7 @@ test('of many places the first ones are named, and the others counted', () => {
   const text = 'hunter2secret and other secrets\n'.repeat(15)
   const leak = findSecretLeak([{ name: 'log', text }], [...known, { id: 'c', value: 'other secrets' }])
   assert.is(leak?.exit, 4)
-  assert.match(leak?.message ?? '', /^2 secrets are in what this run wrote \(log:1 .*, and in 20 places more\)/)
+  assert.match(leak?.message ?? '', /^2 secrets appear in the output of this run \(log:1 .*, and 20 more\)/)
 })
 
 test('what goes to a stream is remembered, by whomever, in pieces or as bytes; what is given to the runner is none', () => {

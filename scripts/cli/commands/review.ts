@@ -54,9 +54,11 @@ export function addReviewCommands(add: AddCommand, isWorkflow: boolean): void {
     .argument('[of]', 'the network (for an address) or the service (for a port)')
 
   const loadExplain = async () => (await import('../../explain.ts')).explain
-  withLabOption(add('explain', 'describe a lab file, a service or a key', 'explain haproxy', loadExplain)).argument(
+  withLabOption(
+    add('explain', 'describe a lab file, service or key, or search for one', 'explain haproxy', loadExplain),
+  ).argument(
     '[key...]',
-    'for example haproxy or haproxy.backends (default: list all files and services)',
+    'a path such as haproxy.backends, or a word to search for, such as backup (default: list all files and services)',
   )
 
   const loadRehearse = async () => (await import('../../rehearse.ts')).rehearse

@@ -1,0 +1,67 @@
+/** Hints for commands that people know from Terraform, Ansible or apt, and that quorate does not have. */
+
+export const commandHints: readonly { readonly words: readonly string[]; readonly hint: string }[] = [
+  {
+    words: ['update', 'upgrade-hosts', 'dist-upgrade', 'full-upgrade', 'patch'],
+    hint: `To update the hosts' packages, run "quorate upkeep --apply".
+To update the workflows and lab format, run "quorate upgrade".`,
+  },
+  {
+    words: ['reboot', 'restart'],
+    hint: 'To install updates and reboot the hosts that need it, run\n"quorate upkeep --apply".',
+  },
+  { words: ['validate', 'lint', 'verify', 'syntax-check'], hint: `To validate the lab's files, run "quorate check".` },
+  {
+    words: ['test'],
+    hint: `To validate the lab's files, run "quorate check".\nTo test the rollout, run "quorate rehearse".`,
+  },
+  { words: ['preview', 'dry-run'], hint: 'To preview a change, run "quorate plan" or "quorate diff".' },
+  {
+    words: ['apply', 'up', 'sync', 'push', 'provision', 'playbook'],
+    hint: 'To deploy the lab, run "quorate deploy --apply". Omit --apply for a dry run.',
+  },
+  {
+    words: ['rollback', 'revert', 'undo'],
+    hint: 'To return to an earlier commit, run "quorate deploy --apply --at COMMIT".\nThen revert the change in git too.',
+  },
+  {
+    words: ['backup', 'vzdump'],
+    hint: `To back up a guest, set "backup" in its file ("quorate explain guests.backup").
+To back up the nodes, run "quorate keep --to DIR".`,
+  },
+  {
+    words: ['restore'],
+    hint: `To restore a guest, run "pct restore" or "qmrestore" on its node.
+To test a guest's backup, run "quorate restore-test GUEST --apply".
+To replace a dead node, run "quorate replace NODE".`,
+  },
+  {
+    words: ['destroy', 'delete', 'remove', 'rm'],
+    hint: `quorate never destroys your guests. Delete the guest's file and deploy, then
+destroy the guest in Proxmox VE.
+To stop managing a host, run "quorate release HOST --apply".`,
+  },
+  {
+    words: ['migrate', 'move'],
+    hint: `To migrate a guest, change "node" in its file and run "quorate deploy --apply".`,
+  },
+  {
+    words: ['create', 'new'],
+    hint: `To create a lab, run "quorate init DIR".
+To create a guest, see "quorate explain guests.create".`,
+  },
+  {
+    words: ['show', 'state', 'list', 'inventory', 'refresh'],
+    hint: `To see what is deployed, run "quorate status".
+To find changes made on the hosts, run "quorate drift".`,
+  },
+  { words: ['vault', 'encrypt'], hint: 'To change secrets, run "quorate secrets set NAME" or "quorate secrets edit".' },
+  { words: ['graph'], hint: 'For a diagram, run "quorate diff --format mermaid" or "quorate site --out DIR".' },
+  { words: ['doc', 'docs', 'search'], hint: 'To look up a key, run "quorate explain WORD".' },
+  { words: ['version'], hint: 'To print the version, run "quorate --version".' },
+]
+
+/** Returns null if there is no hint for the word. */
+export function findCommandHint(word: string): string | null {
+  return commandHints.find(({ words }) => words.includes(word))?.hint ?? null
+}

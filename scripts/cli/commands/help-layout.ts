@@ -1,0 +1,67 @@
+/** The layout of --help: commands in groups, each command's own options first, and at most 80 columns. */
+import { Help, type Command, type HelpConfiguration, type Option } from 'commander'
+
+export const helpColumns = 80
+
+/** In the same order as docs/commands.md. */
+const commandGroups: Readonly<Record<string, readonly string[]>> = {
+  Start: ['demo', 'init', 'import', 'trust', 'explain', 'next', 'completion'],
+  Preview: ['check', 'render', 'diff', 'plan', 'failures', 'rehearse', 'site'],
+  Deploy: ['deploy', 'status', 'drift', 'secrets'],
+  Operate: ['upkeep', 'restore-test', 'keep', 'replace', 'release', 'upgrade', 'bench'],
+  CI: ['comment', 'announce'],
+}
+
+/** Options that many commands share. They are listed last, in this order. */
+const sharedOptions = ['--lab', '--identity', '--known-hosts', '--json', '--debug', '--help']
+
+const defaultHelp = new Help()
+
+export const helpLayout: HelpConfiguration = {
+  minWidthToWrap: 20,
+  optionDescription,
+  subcommandTerm: (command) => command.name(),
+  visibleOptions: (command) => sortByList(defaultHelp.visibleOptions(command), sharedOptions, ({ long }) => long ?? ''),
+  visibleCommands(command) {
+    const commands = defaultHelp.visibleCommands(command).filter((each) => each.name() !== 'help')
+    if (command.parent !== null) return commands
+    return sortByList(commands, Object.values(commandGroups).flat(), (each) => each.name())
+  },
+  // By default, groups appear in the order in which their commands were registered.
+  groupItems: (_registered, visible, getGroup) => defaultHelp.groupItems(visible, visible, getGroup),
+}
+
+/** Call this after all commands are registered. */
+export function assignHelpGroups(program: Command): void {
+  for (const [heading, names] of Object.entries(commandGroups))
+    for (const command of program.commands) if (names.includes(command.name())) command.helpGroup(`${heading}:`)
+}
+
+export const helpFooter = `
+Run "quorate COMMAND --help" for a command's options and an example.
+
+Exit codes:
+  0  success                       3  failed and rolled back
+  1  errors in the lab, or drift   4  refused, or stopped partway
+  2  invalid usage                 5  another run holds the lock`
+
+/** Breaks a long example with backslashes, so that it can still be pasted into a shell. */
+export function formatExample(example: string): string {
+  const oneLine = `  $ quorate ${example}`
+  const text = oneLine.length <= helpColumns ? oneLine : oneLine.replaceAll(' --', ' \\\n      --')
+  return `\nExample:\n${text}\n`
+}
+
+/** Items that are not in `order` come first, and keep their order. */
+function sortByList<Item>(items: readonly Item[], order: readonly string[], nameOf: (item: Item) => string): Item[] {
+  return items.toSorted((a, b) => order.indexOf(nameOf(a)) - order.indexOf(nameOf(b)))
+}
+
+/** Like commander's default, but omits empty default values. */
+function optionDescription({ description, argChoices, defaultValue }: Option): string {
+  const notes = [
+    ...(argChoices === undefined ? [] : [argChoices.join(', ')]),
+    ...(typeof defaultValue === 'string' ? [`default: ${defaultValue}`] : []),
+  ]
+  return notes.length === 0 ? description : `${description} (${notes.join('; ')})`
+}
