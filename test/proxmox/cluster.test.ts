@@ -83,7 +83,7 @@ test('three fresh nodes become a cluster, by the commands of docs/getting-starte
 
 test('upkeep explains the 401 of the paid repositories', async () => {
   const output = (await user.quorate('upkeep', 4)).output.replaceAll(/\s+/g, ' ')
-  assert.match(output, /pve-enterprise\.sources.* answers 401.* repository: no-subscription/)
+  assert.match(output, /pve-enterprise\.sources.* returns 401.* repository: no-subscription/)
 })
 
 test('one deployment creates a container with replication, HA and backups, and a VM', async () => {

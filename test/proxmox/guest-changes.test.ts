@@ -83,15 +83,15 @@ test('an address changes at once, before the service that binds it, and a NIC in
 test('less memory than the container uses is refused', async () => {
   await sh(`pct exec 110 -- systemd-run --unit hog perl -e 'push @all, "x" x 2e8; sleep 600'`)
   await nodes.until('pve1', 'pct status 110 --verbose | grep -E "^mem: [0-9]{9}"', 60)
-  await assertRefused({ memory: '128MiB' }, {}, /container 110 uses \d+ MiB now, and would have 128 MiB/)
+  await assertRefused({ memory: '128MiB' }, {}, /container 110 uses \d+ MiB, but its new memory limit would be 128 MiB/)
   await sh('pct exec 110 -- systemctl stop hog')
 })
 
 test('a smaller disk, another VMID and another type are refused', async () => {
-  await assertRefused({}, { disk: '4GiB' }, /disks only grow/)
-  await assertRefused({ vmid: 120 }, {}, /cannot turn into container 120/)
+  await assertRefused({}, { disk: '4GiB' }, /cannot shrink/)
+  await assertRefused({ vmid: 120 }, {}, /cannot be changed to container 120/)
   const vm = { image: 'local:import/debian-13-genericcloud-amd64.qcow2', mounts: undefined }
-  await assertRefused({ type: 'vm' }, vm, /cannot turn into VM 110/)
+  await assertRefused({ type: 'vm' }, vm, /cannot be changed to VM 110/)
 })
 
 test('a change that Proxmox VE cannot apply fails with its error, and does not stay pending', async () => {
@@ -99,7 +99,7 @@ test('a change that Proxmox VE cannot apply fails with its error, and does not s
   changeWiki({}, { mounts: { '/data': { disk: '1GiB' }, '/srv/index.html': { disk: '1GiB' } } })
   const { output } = await user.quorate('deploy --apply --at HEAD', 3)
   assert.match(output, 'unable to hotplug mp1')
-  assert.not.match(output, 'somebody else')
+  assert.not.match(output, /someone else|another process/)
   assert.not.match(await config(), /^\[pve:pending\]|^mp1:/m)
 })
 

@@ -116,7 +116,7 @@ test('import describes the cluster, and the first deployment changes nothing', a
   await formPair(nodes)
   await sh(byHand)
   const report = await importPair(nodes, user)
-  assert.match(report, /"golden" \(201\) was left out: it is a template/)
+  assert.match(report, /"golden" \(201\) was not imported, because it is a template/)
   assert.match(readFileSync(join(user.lab, proxmox), 'utf8'), /local-zfs:[^]*sparse: true/)
   edit(proxmox, { 'ha.resources.wiki.state': undefined })
   await sh(addedLater)
@@ -158,12 +158,12 @@ test('backups of another job are not pruned, and the retention that is advised i
   assert.match(output, 'keep: { days: 7, weeks: 4, months: 12, years: 3 }')
   edit(proxmox, { 'backups.keep': { days: 7, weeks: 4, months: 12, years: 3 } })
   await user.deploy('--at HEAD')
-  await assertRefused(proxmox, { 'backups.keep.years': 1 }, /until now the lab had .*keep-yearly=3/)
+  await assertRefused(proxmox, { 'backups.keep.years': 1 }, /the lab previously had .*keep-yearly=3/)
 })
 
 test('a storage with a disk, a missing pool and conflicting HA rules are refused', async () => {
   await assertRefused(proxmox, { 'storage.spare': undefined }, /"spare" would be removed.*guest 200 on pve1/)
-  await assertRefused(proxmox, { 'storage.tank': { zfspool: 'absent', content: ['images'] } }, /"tank" is on absent/)
+  await assertRefused(proxmox, { 'storage.tank': { zfspool: 'absent', content: ['images'] } }, /"tank" uses absent/)
   await sh('pct create 111 $(pveam list local | awk "NR == 2 { print \\$1 }") --hostname blog --rootfs local-zfs:1')
   await sh(
     'ha-manager add ct:111 --state stopped; ha-manager rules add node-affinity mine --resources ct:111 --nodes pve1',
@@ -200,7 +200,7 @@ test('a joining node keeps its storage, and its users and keys are listed first'
   const { output } = await user.quorate('deploy --apply --adopt --at HEAD', 4)
   assert.match(
     oneLine(output),
-    /pve3 would lose these when it joins the cluster: the user carl@pve, root's SSH key \S+ \(carl\)/,
+    /pve3 would lose these settings when it joins the cluster: the user carl@pve, root's SSH key \S+ \(carl\)/,
   )
   await user.deploy('--adopt --at HEAD --accept-loss settings@pve3')
   assert.match(await api('/storage/three'), '"nodes":"pve3"')

@@ -46,7 +46,7 @@ test('a dead node is replaced, and the device votes for both', async () => {
   await nodes.until('pve2', 'pvecm status | grep "Total votes: *2"', 60)
   await user.quorate('replace pve1 --off-for-good --apply --adopt')
   for (const machine of ['pve2', 'pve4']) assert.match(await nodes.sh(machine, 'pvecm status'), votes)
-  assert.match((await user.quorate('deploy --apply')).output, 'nothing has to be done')
+  assert.match((await user.quorate('deploy --apply')).output, 'nothing to do, so nothing was written')
 })
 
 test.after(() => nodes.twin.close())

@@ -26,7 +26,7 @@ test('the real pct creates a container, which comes back after its node was swit
   assert.is(exit, 0, log)
   assert.equal(report.nodeImage, { path: image.folder, version: image.version })
   assert.is(report.hosts['wiki'], 'new')
-  assert.match(log, 'switching pve1 on again')
+  assert.match(log, 'powering pve1 on again')
   assert.not.match(report.standIns.join('\n'), /pvecm|pct/)
   assert.equal(rehearsalLeftovers(), [])
 })

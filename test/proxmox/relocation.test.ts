@@ -39,7 +39,7 @@ test('a container migrates with a restart, and a VM live', async () => {
   user.commit({ 'guests/wiki.yaml': container('pve2'), 'guests/app.yaml': vm('pve2') })
   assert.match((await user.quorate('deploy')).output, 'Moves and restarts wiki (about 1 min). Moves app.')
   assert.is(await nodeOf(110), 'pve1')
-  assert.match((await user.deploy()).output, /wiki +applied +moved/)
+  assert.match((await user.deploy()).output, /wiki +applied +migrated/)
   assert.equal(
     [await nodeOf(110), await nodeOf(120), await nodes.sh('pve2', 'qm status 120')],
     ['pve2', 'pve2', 'status: running'],

@@ -99,7 +99,7 @@ test("another job's longer retention stops the run, and the advised one does not
 test('a shorter retention stops the run until the loss is accepted', async ({ bench }) => {
   assert.match(
     await refusalOf(bench, backedUp({ days: 1 })),
-    /until now the lab had .*keep-yearly=3; its next run would remove/,
+    /the lab previously had .*keep-yearly=3; its next run would remove/,
   )
   const { warnings } = await bench.deploy(backedUp({ days: 1 }), { acceptLoss: ['backups@110'] })
   assert.match(warnings?.join() ?? '', 'accepted with --accept-loss')
@@ -120,12 +120,12 @@ test('backups on a storage that comes with the same commit roll the step back', 
 test("a storage with a guest's disk is not removed, moved or taken from its node", async ({ bench }) => {
   put(bench, 'nodes/pve1/qemu-server/200.conf', 'name: desk\n\n[before]\nscsi0: plain:200/vm-200-disk-0.raw,size=1G\n')
   const changed = (plain?: object) => labOf({ storage: { ...storage, plain: plain && { ...storage.plain, ...plain } } })
-  const user = 'and it is used by guest 200 on pve1 (plain:200/vm-200-disk-0.raw)'
+  const user = 'but it is used by guest 200 on pve1 (plain:200/vm-200-disk-0.raw)'
   assert.match(await refusalOf(bench, changed()), `"plain" would be removed, ${user}`)
   for (const [keys, effect] of [
     [{ dir: '/srv/q' }, 'point to dir /srv/q'],
-    [{ nodes: ['pve2'] }, 'no longer be on pve1'],
-    [{ content: ['iso'] }, 'lose the content "images"'],
+    [{ nodes: ['pve2'] }, 'no longer be available on pve1'],
+    [{ content: ['iso'] }, 'lose the content type "images"'],
   ] as const)
     assert.match(await refusalOf(bench, changed(keys), { apply: false }), `would ${effect}, ${user}`)
   await planned(bench, changed({ nodes: ['pve1'] }))

@@ -54,7 +54,7 @@ for (const path of Object.keys(files)) {
       mkdirSync(join(kept(host), path.replace(/.*\//, ''), 'something'), { recursive: true })
       let said = ''
       await leave(host).catch((error: unknown) => (said = String(error)))
-      assert.match(said, `cannot move ${path} away; the node is as before`)
+      assert.match(said, `cannot move ${path} away; the node is unchanged`)
       for (const [each, content] of Object.entries(files)) assert.is(host.read(each), content, each)
       assert.equal(running(host), ['corosync', 'pve-cluster'])
       assert.ok(existsSync(kept(host)))

@@ -25,7 +25,7 @@ test('the only link of corosync goes to another subnet: a second link, restarts 
     stand('10.0.0.1N', '10.9.0.1N')
     const sole = await lab.deploy()
     assert.is(sole.exit, 4)
-    assert.match(sole.failure?.next ?? '', 'Add a second link first')
+    assert.match(sole.failure?.next ?? '', 'add a second link')
     assert.match(sole.failure?.next ?? '', 'cluster: [NEW, OLD]')
 
     lab.edit('networks.yaml', '[10.9.0.0/24]', '[10.0.0.0/24]')
@@ -37,7 +37,7 @@ test('the only link of corosync goes to another subnet: a second link, restarts 
     stand('10.0.0.1N', '[10.9.0.1N, 10.0.0.1N]')
     const left = await lab.deploy()
     assert.is(left.exit, 4)
-    assert.match(left.failure?.now ?? '', 'everything else is in place')
+    assert.match(left.failure?.now ?? '', 'everything else is deployed')
     const command = /awk '.*' corosync.conf > corosync.conf.new && mv corosync.conf.new corosync.conf/
     const [edit = ''] = command.exec(left.failure?.next ?? '') ?? []
     await lab.told('pve2', `cd etc/pve && ${edit}`)

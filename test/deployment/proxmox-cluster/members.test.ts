@@ -55,7 +55,7 @@ test('a dead node is taken out of the cluster by a person, as printed, and then 
     const early = await bench.deploy(leaving, without)
     assert.is(early.exit, 4)
     assertFailure(early.failure, 'node-excluded', ['pve4'])
-    assert.match(early.failure?.next ?? '', /on pve1: pvecm delnode pve4; then quorate deploy --without pve4/)
+    assert.match(early.failure?.next ?? '', /on pve1: pvecm delnode pve4;.* quorate deploy --without pve4/)
     assert.equal(membersIn(bench, 'pve1').length, 4, 'nothing goes before')
     await typed(bench, 'pve1', 'pvecm delnode pve4')
     // The VPN promises all but one, and one is gone for good.

@@ -32,7 +32,7 @@ function refused(said: Said, target = three, before = nothing, ha: HostFacts['ha
   try {
     planClusterMembership(before, target, renderers, facts(said, ha))
   } catch (error) {
-    if (error instanceof FailureError) return `${error.failure.what}; ${error.failure.next}`
+    if (error instanceof FailureError) return `${error.failure.code}: ${error.failure.what}; ${error.failure.next}`
     throw error
   }
   return 'not refused'
@@ -47,10 +47,7 @@ test('of nodes in no cluster the one with guests makes it, for it cannot join on
     ['pve1', 'pve3'],
   )
   const two = { ...said, pve3: { ...alone, guests: { pve3: 1 } } }
-  assert.match(
-    refused(two),
-    /pve3 cannot join the cluster of pve2: Proxmox VE takes no node that has guests \(1 on pve3\)/,
-  )
+  assert.match(refused(two), /^node-has-guests: pve3 .*pve2.*\(1 on pve3\)/)
 })
 
 test('nodes that are one cluster are left alone, also one that somebody made by hand', () => {
@@ -68,16 +65,13 @@ test('what would cost a server is refused', () => {
   const written = { ...alone, nodes: ['pve1', 'pve2', 'pve3'] }
   assert.match(
     refused({ pve1: written, pve2: alone, pve3: alone }),
-    /after the next restart .*rm \/etc\/pve\/corosync.conf/,
+    /^cluster-mismatch: pve1 .*rm \/etc\/pve\/corosync.conf/,
   )
-  assert.match(refused({ pve1: alone, pve2: alone }), 'pve3 is to be in the cluster, and was not asked')
+  assert.match(refused({ pve1: alone, pve2: alone }), /^node-excluded: pve3 /)
   assert.match(refused({ pve1: alone, pve2: alone, pve3: alone }, three, nothing, 'armed'), 'HA is armed on pve1')
   // Of three one is away: with a fourth on the list two votes are no quorum.
   const two = inside('pve1', 'pve2', 'pve3')
-  assert.match(
-    refused({ pve1: two, pve2: two, pve4: alone }, four),
-    'would have no quorum while pve4 joins: it needs 3',
-  )
+  assert.match(refused({ pve1: two, pve2: two, pve4: alone }, four), /^quorum-at-risk: .*needs 3 .*pve4/)
 })
 
 test('a node leaves while it can be asked and has no guests; a dead one goes by hand first', () => {
@@ -85,9 +79,9 @@ test('a node leaves while it can be asked and has no guests; a dead one goes by 
   const said = Object.fromEntries(nodes.map((node) => [node, all]))
   assert.equal(planClusterMembership(four, three, renderers, facts(said))?.leaves, ['pve4'])
   const { pve4: _, ...rest } = said
-  assert.match(refused(rest, three, four), /pve4 leaves the cluster, and cannot be asked.*on pve1: pvecm delnode pve4/)
+  assert.match(refused(rest, three, four), /^node-excluded: pve4 .*on pve1: pvecm delnode pve4/)
   const full = { ...said, pve4: { ...all, guests: { pve4: 2, pve1: 1 } } }
-  assert.match(refused(full, three, four), /pve4 leaves the cluster, and has guests.*qm migrate/)
+  assert.match(refused(full, three, four), /^node-has-guests: pve4 .*qm migrate/)
 })
 
 test('a cluster name that is too long for Proxmox VE is refused', () => {
@@ -99,7 +93,7 @@ test('a cluster name that is too long for Proxmox VE is refused', () => {
     })
   const said = facts({ pve1: alone, pve2: alone, pve3: alone })
   assert.is(planClusterMembership(nothing, three, named('a'.repeat(15)), said)?.founder?.host, 'pve1')
-  assert.throws(() => planClusterMembership(nothing, three, named('a'.repeat(16)), said), /it has 16 characters/)
+  assert.throws(() => planClusterMembership(nothing, three, named('a'.repeat(16)), said), /16 characters/)
 })
 
 test('--only does not make half a cluster', () => {

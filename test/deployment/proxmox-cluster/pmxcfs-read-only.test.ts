@@ -25,7 +25,7 @@ test('a node without quorum is seen before the step begins, and another one writ
     const refused = await bench.deploy(wanted('/two'))
     assert.is(refused.exit, 4, JSON.stringify(refused.failure))
     assertFailure(refused.failure, 'pmxcfs-unavailable', ['n1', '/etc/pve', 'quorum'])
-    assert.match(refused.failure?.now ?? '', 'it was not begun')
+    assert.match(refused.failure?.now ?? '', 'not started')
     await expectSuccess(bench.deploy(wanted('/two'), { without: ['n1'] }))
     const texts = nodes.map((node) => readFileSync(at(node, `etc/pve/${name}`), 'utf8'))
     assert.equal(
@@ -40,12 +40,15 @@ test('a node of a cluster whose pmxcfs has not found corosync yet looks like one
     '{\n"nodename": "n1",\n"version": 3,\n"cluster": { "name": "c", "version": 1, "nodes": 1, "quorate": 1 },\n'
   assert.equal(
     [pmxcfsReadOnlyReason(alone, false), pmxcfsReadOnlyReason(alone, true), pmxcfsReadOnlyReason(member, true)],
-    [null, 'pve-cluster.service has not found corosync there', null],
+    [null, 'pve-cluster.service has not connected to corosync', null],
   )
 })
 
 test('nor does one whose .members breaks off', () => {
-  assert.is(pmxcfsReadOnlyReason('{ "cluster": { "quorate":', true), 'pve-cluster.service has not found corosync there')
+  assert.is(
+    pmxcfsReadOnlyReason('{ "cluster": { "quorate":', true),
+    'pve-cluster.service has not connected to corosync',
+  )
 })
 
 test.run()

@@ -50,7 +50,7 @@ function refused(said: Said): string {
   try {
     return `not refused: ${judged(said).place}`
   } catch (error) {
-    if (error instanceof FailureError) return `${error.failure.what}; ${error.failure.next}`
+    if (error instanceof FailureError) return `${error.failure.code}: ${error.failure.what}; ${error.failure.next}`
     throw error
   }
 }
@@ -67,30 +67,27 @@ test('no node is replaced while the others are in different clusters', () => {
 })
 
 test('nobody is taken out who may still be there', () => {
-  assert.match(refused({ pve: { pve2: inside(...all) }, online: all }), 'pve2 is in the cluster, and answers')
-  assert.match(
-    refused({ online: all }),
-    'the old pve2 still runs: pve1, pve3 hear its corosync; switch the old server off',
-  )
+  assert.match(refused({ pve: { pve2: inside(...all) }, online: all }), /^node-still-running: pve2 is in the cluster/)
+  assert.match(refused({ online: all }), /^node-still-running: .*pve2 .*corosync on pve1, pve3 .*power off/)
 })
 
 test('a server that could not join is refused while the cluster is as it was', () => {
-  assert.match(refused({ pve: { pve2: null } }), 'has no Proxmox VE; install Proxmox VE there, with the host name pve2')
-  assert.match(refused({ name: 'debian' }), 'calls itself "debian", and would join as that')
-  assert.match(refused({ pve: { pve2: { ...alone, guests: { pve2: 1 } } } }), 'has guests of its own')
+  assert.match(refused({ pve: { pve2: null } }), /^host-unsupported: .*host name pve2/)
+  assert.match(refused({ name: 'debian' }), /^node-identity-mismatch: .*"debian"/)
+  assert.match(refused({ pve: { pve2: { ...alone, guests: { pve2: 1 } } } }), /^node-has-guests: .*pve2/)
   assert.match(refused({ pve: { pve2: { ...inside('pve2'), cluster: 'L' } } }), 'is in another cluster')
 })
 
 test('a quorum that was given by hand is not enough to take anybody out', () => {
   const alone3 = refused({ pve: { pve3: null }, online: ['pve1'] })
-  assert.match(alone3, 'only pve1 of the 2 other nodes is there')
-  assert.match(alone3, '2 have to be there')
+  assert.match(alone3, /^quorum-at-risk: .*2 other nodes, only pve1 /)
+  assert.match(alone3, 'at least 2')
   const pair = inside('pve1', 'pve2')
   assert.is(judged({ pve: { pve1: pair, pve3: null }, online: ['pve1'] }).place, 'taken', 'of two the last one can')
 })
 
 test('without a quorum nothing can be taken out', () => {
-  assert.match(refused({ quorate: 0 }), 'pve1, pve3 have no quorum; docs/quorum-lost.md of quorate')
+  assert.match(refused({ quorate: 0 }), /^cluster-not-quorate: pve1, pve3 .*docs\/quorum-lost\.md/)
   assert.match(refused({ pve: { pve1: alone, pve3: alone } }), 'no other node is in a cluster')
 })
 

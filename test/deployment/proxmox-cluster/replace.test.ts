@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert'
 import type { FailureError } from '../../../scripts/lib/failure.ts'
 import { fullQuorumVotes, queryQuorumVotes } from '../labs/fresh-cluster.ts'
 import { reviveOldNode, startNodeReplacementLab, runReplacePreparation } from '../labs/replaced-lab.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 
 test('a new server with another address takes the place of a dead one, and its guests’ definitions are where they are of use', () =>
@@ -33,7 +34,7 @@ test('a new server with another address takes the place of a dead one, and its g
     const switchOff = reviveOldNode(lab)
     const alive = await runReplacePreparation(lab).catch((error: unknown) => error)
     switchOff()
-    assert.match((alive as FailureError).failure.what, /^the old pve2 still runs: it answers pve1 at 10\./)
+    assertFailure((alive as FailureError).failure, 'node-still-running', ['pve2', 'pve1', ' 10.'])
     assert.ok(existsSync(pve('nodes/pve2/lxc/110.conf')), 'who is refused changes nothing')
 
     const { without, otherKeys } = await runReplacePreparation(lab)

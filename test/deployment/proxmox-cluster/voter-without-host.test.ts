@@ -52,10 +52,10 @@ test('it is in the view of its group, and nobody is called for it', async () => 
 test('with a node lost it makes up the majority, and where a step takes it away it does not', () => {
   const lost = new Set(['b'])
   const view = omitAbsentMembers(buildGroupView('quorum', world)!, { missing: [], gone: [], lost })
-  const health = { ...well, down: new Map([['vote@b', 'counted as lost']]) }
+  const health = { ...well, down: new Map([['vote@b', 'assumed to be down']]) }
   assert.is(checkGroupMinimum(view, health, []), null)
-  assert.is(checkGroupMinimum(view, health, ['device@far']), 'quorum would be left with 1, and needs 2')
-  assert.is(checkGroupMinimum(view, health, ['vote@a']), 'quorum would be left with 1, and needs 2')
+  assert.is(checkGroupMinimum(view, health, ['device@far']), 'quorum would drop to 1, below its minimum of 2')
+  assert.is(checkGroupMinimum(view, health, ['vote@a']), 'quorum would drop to 1, below its minimum of 2')
 })
 
 test.run()

@@ -63,7 +63,7 @@ test('if its service fails at the new address, a container gets the old one back
     await expectSuccess(bench.deploy(lab(110)))
     const { exit, failure } = await bench.deploy(lab(120, 121), from(lab(110)))
     assert.is(exit, 3, JSON.stringify(failure))
-    assert.match(failure?.now ?? '', /^wiki: reverted .*step 1 was taken back/)
+    assert.match(failure?.now ?? '', /^wiki: rolled back .*step 1 was rolled back/)
     assert.match(failure?.where ?? '', 'custom.web on wiki')
     assert.match(read(bench, 'pve1', 'etc/pve/nodes/pve1/lxc/110.conf'), 'ip=192.0.2.110/24')
   })
@@ -105,7 +105,7 @@ test('a VM keeps its host keys, and gets its address by a restart that can be ro
     const { hosts } = await queryLabStatus(vm(125), [], bench.connect)
     assert.equal(
       [boot(), hosts['wiki']?.reachable, hosts['pve1']?.pending],
-      [second, true, ['VM 110 is running, and gets ipconfig0 when it is started next: qm reboot 110']],
+      [second, true, ['VM 110 is running, so changes to ipconfig0 take effect at its next start: qm reboot 110']],
     )
   }))
 

@@ -56,7 +56,7 @@ const changes: readonly Change[] = [
     says: { memory: '1GiB' },
     first: ({ lab }) => use(lab.folder('pve1'), 1500),
     kind: 'refused',
-    shows: /container 110 uses 1500 MiB now, and would have 1024 MiB: stop it first/,
+    shows: /container 110 uses 1500 MiB.* 1024 MiB.*pct shutdown 110/,
   },
   {
     what: 'less memory that is enough',
@@ -218,14 +218,14 @@ const changes: readonly Change[] = [
     what: 'another number',
     says: { vmid: '120' },
     kind: 'refused',
-    shows: /wiki is container 110, and cannot turn into container 120/,
+    shows: /wiki is container 110 and cannot be changed to container 120/,
   },
   {
     what: 'a container that is to be a VM',
     says: { type: 'vm' },
     create: { image: 'local:import/x.qcow2', cores: null, swap: null, template: null, features: null, mounts: null },
     kind: 'refused',
-    shows: /wiki is container 110, and cannot turn into VM 110/,
+    shows: /wiki is container 110 and cannot be changed to VM 110/,
   },
   {
     what: 'another home, where somebody has moved it to',
@@ -331,7 +331,7 @@ for (const change of changes) {
     if (change.lacks !== undefined) assert.not.match(text, change.lacks)
     assert.is(outcome.exit === 0, change.kind !== 'refused', JSON.stringify(outcome.failure))
     const told = bench.events.flatMap((event) => (event.kind === 'waiting' ? [event.detail] : []))
-    const keys = told.flatMap((detail) => /gets (.*) when it is started next/.exec(detail)?.[1]?.split(', ') ?? [])
+    const keys = told.flatMap((detail) => /changes to (.*) take effect/.exec(detail)?.[1]?.split(', ') ?? [])
     const fresh = keys.filter((key) => !waiting.has(key))
     assert.is(fresh.length > 0, change.kind === 'next start', told.join('; '))
     if (change.kind === 'restart') waiting.clear()

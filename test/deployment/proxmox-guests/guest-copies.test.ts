@@ -151,7 +151,7 @@ test('status says what a node has found out', async ({ bench }) => {
   writeFileSync(join(bench.lab.folder('pve2'), 'run/quorate-health'), 'wiki has no backup\n')
   const { hosts } = await queryLabStatus(living, ['pve1', 'pve2'], bench.connect)
   assert.equal(hosts['pve2']?.troubles, ['wiki has no backup'])
-  assert.match(hosts['pve1']?.troubles?.[0] ?? '', 'not looked at lately')
+  assert.match(hosts['pve1']?.troubles?.[0] ?? '', 'not been checked recently')
 })
 
 test('with --backup-first a disk does not grow where no backup can be made, and all else goes on', async ({

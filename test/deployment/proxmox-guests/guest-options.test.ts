@@ -66,7 +66,7 @@ test('a running one goes on as it is: what waits for its next start is said, and
   write(bench, `etc/pve/${fileOf(202)}`, 'cores: 2\n')
   write(bench, '../n1/run/guests/202', '')
   const said = await deployed(bench, options(202, 'onboot: 1\nvga: qxl\n'))
-  const waits = 'VM 202 is running, and gets vga when it is started next: qm reboot 202'
+  const waits = 'VM 202 is running, so changes to vga take effect at its next start: qm reboot 202'
   assert.equal(said, [waits])
   const { hosts } = await queryLabStatus(renderSharedFileLab(options(202, 'onboot: 1\nvga: qxl\n')), [], bench.connect)
   assert.equal([hosts['n1']?.pending, hosts['n2']?.pending], [[waits], []], 'its node says so for as long as it waits')
@@ -116,7 +116,7 @@ test('a definition that cannot be looked through does not count as being as it s
   try {
     const { exit, failure } = await bench.deploy(renderSharedFileLab(options(207, 'vga: qxl\n')))
     assert.is(exit, 4)
-    assert.match(failure?.what ?? '', 'guests cannot be looked through')
+    assert.match(failure?.what ?? '', 'cannot process the guest configurations')
   } finally {
     rmSync(awk)
   }
@@ -129,7 +129,7 @@ test('while /etc/pve is not mounted no option counts as taken back', async ({ be
   write(bench, `etc/pve/${fileOf(205)}`, 'cores: 2\n')
   const fails = ['sh', '-c', `! grep -q vga ${conf} || { mv ${conf} ${conf}.hidden; rm -f ${version}; exit 1; }`]
   const failed = await bench.deploy(renderSharedFileLab(options(205, 'vga: qxl\n', { fails })))
-  assert.match(failed.failure?.now ?? '', /taking back failed: .* cannot be written: \/etc\/pve is not mounted/)
+  assert.match(failed.failure?.now ?? '', /rollback failed: .* cannot be written: \/etc\/pve is not mounted/)
   renameSync(`${conf}.hidden`, conf)
   assert.is(read(bench, fileOf(205)), 'cores: 2\nvga: qxl\n')
 })

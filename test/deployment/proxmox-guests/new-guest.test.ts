@@ -70,7 +70,7 @@ test('a guest that does not exist is made when its first step comes, and the nex
   onHosts(async (bench, { read }) => {
     const whole = withNodeFiles()
     const looked = await bench.deploy(whole, { apply: false })
-    assert.equal([looked.exit, looked.hosts['wiki']?.detail], [0, 'step 3 would be done'])
+    assert.equal([looked.exit, looked.hosts['wiki']?.detail], [0, 'step 3 would run'])
     assert.not(existsSync(join(bench.lab.folder('pve1'), definition)), 'a run that only looks makes nothing')
     const outcome = await expectSuccess(bench.deploy(whole))
     assert.is(outcome.hosts['wiki']?.outcome, 'applied')
@@ -253,7 +253,7 @@ test('a guest that existed and is gone is never made anew and empty', () =>
     write('run/sim/api/nodes/pve1/storage/nas/content/110.json', 'no answer')
     const next = (await bench.deploy(lab)).failure?.next ?? ''
     assert.match(next, `pct restore 110 ${onServer} --storage`)
-    assert.match(next, 'may have a newer one: pve1, nas')
+    assert.match(next, 'newer backup: pve1, nas')
     rmSync(join(bench.lab.folder('pve1'), 'run/sim/api/nodes/pve1/storage.json'))
     // As the message says, where an empty one is wanted.
     const way = /rm -f \/(\S+)$/.exec(outcome.failure?.next ?? '')?.[1] ?? ''
@@ -261,7 +261,7 @@ test('a guest that existed and is gone is never made anew and empty', () =>
     rmSync(join(bench.lab.folder('pve1'), way))
     rmSync(join(bench.lab.folder('pve1'), 'run/guests/110'))
     await bench.lab.clock.sleep(5000)
-    assert.match((await bench.deploy(lab)).failure?.what ?? '', 'has left local-lvm:vm-110-disk-0')
+    assertFailure((await bench.deploy(lab)).failure, 'guest-conflict', ['local-lvm:vm-110-disk-0'])
     rmSync(join(bench.lab.folder('pve1'), 'run/volumes'), { recursive: true })
     assert.is((await bench.deploy(lab)).exit, 0)
   }))
@@ -273,7 +273,7 @@ test('a guest that somebody else made is taken over as it is, and not made anew 
     assert.is(read(note), 'made wiki\n')
     assert.not(bench.events.some(({ kind }) => kind === 'guest'))
     rmSync(join(bench.lab.folder('pve1'), definition))
-    assert.match((await bench.deploy(lab)).failure?.what ?? '', /existed, and no node has it any more/)
+    assertFailure((await bench.deploy(lab)).failure, 'guest-missing', ['wiki', '110'])
   }, []))
 
 test('a guest that leaves the lab goes on as it is, and status names it until somebody decides', () =>
@@ -286,7 +286,7 @@ test('a guest that leaves the lab goes on as it is, and status names it until so
     const { hosts } = await queryLabStatus(without, [], bench.connect)
     assert.match(
       hosts['pve1']?.pending.join() ?? '',
-      /^wiki \(container 110\) is not in the lab any more, and keeps running/,
+      /^wiki \(container 110\) is no longer in the lab but keeps running/,
     )
     assert.equal(hosts['pve2']?.pending, [])
     const whole = await queryLabStatus(lab, ['pve1'], bench.connect)
@@ -329,7 +329,7 @@ test('who is quicker to take the number keeps it', () =>
       return send()
     })
     const outcome = await bench.deploy(lab, { connect })
-    assert.match(outcome.failure?.what ?? '', /somebody has made a guest with the number 110 on pve1 meanwhile/)
+    assert.match(outcome.failure?.what ?? '', 'another guest with VMID 110 was created on pve1')
     assert.is(read(definition), theirs)
   }))
 
@@ -347,10 +347,7 @@ test('the number of somebody else’s guest is refused, and what an earlier one 
     )
     const outcome = await bench.deploy(lab)
     assert.is(outcome.exit, 4)
-    assert.match(
-      outcome.failure?.what ?? '',
-      /an earlier guest with it has left local:backup\/vzdump-lxc-110\.tar\.zst/,
-    )
+    assertFailure(outcome.failure, 'guest-conflict', ['local:backup/vzdump-lxc-110.tar.zst'])
     assert.not(existsSync(join(bench.lab.folder('pve1'), definition)))
   })
 })
@@ -375,10 +372,8 @@ test('a guest whose services need packages is not made where nobody would instal
   return onHosts(
     async (bench) => {
       const { failure } = await bench.deploy(bare)
-      assert.match(
-        `${failure?.what}; ${failure?.next}`,
-        /wiki is to be made, and will need bind9-dnsutils, dnsmasq; write {2}packages: install/,
-      )
+      assertFailure(failure, 'prerequisite-missing', ['wiki', 'bind9-dnsutils, dnsmasq'])
+      assert.match(failure?.next ?? '', 'packages: install')
       const whole = guestLab({ ...more, 'lab.yaml': `${guestLabYaml}packages: install\n` })
       await expectSuccess(bench.deploy(whole))
     },

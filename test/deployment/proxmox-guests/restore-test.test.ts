@@ -80,10 +80,7 @@ testWithFakeCluster(
   async (cluster) => {
     await backedUp(cluster)
     const tell = () => cluster.write('etc/pve/nodes/pve3/lxc/900000000.conf', 'tags: quorate-restore-test-other\n')
-    assert.match(
-      (await tried(cluster, { reportProgress: tell })).failure?.what ?? '',
-      'does not have the mark of this run',
-    )
+    assert.match((await tried(cluster, { reportProgress: tell })).failure?.what ?? '', "does not have this run's tag")
     assert.match((await tried(cluster)).failure?.next ?? '', 'pct destroy 900000000')
     assert.equal(guestsIn(cluster), ['101.conf', '900000000.conf'])
   },
@@ -156,7 +153,7 @@ testWithFakeCluster('an unrelated storage that is offline is named, and does not
     commands: { ...cluster.commands, query: ask },
     reportProgress: (_host, detail) => told.push(detail),
   })
-  assert.equal([failure, told[0]], [null, 'nas is offline, and may have a newer backup'])
+  assert.equal([failure, told[0]], [null, 'nas is offline and may have a newer backup'])
 })
 
 testWithFakeCluster('an offline storage is named if no backup is found', async (cluster) => {

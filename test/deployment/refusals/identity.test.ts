@@ -77,7 +77,7 @@ test("a run does not go on if Proxmox VE's parsers cannot be loaded", () =>
     host.replace('perl', 'echo broken >&2; exit 2')
     const before = Object.fromEntries(pveConfigFileNames.map((name) => [name, ''])) as PveConfigFiles
     const change = { node: 'host', before, after: { ...before, 'storage.cfg': 'dir: a\n' }, ours: {} }
-    assert.match(await messageOf(checkWithPveParsers(host.session, change, ['host'])), 'they failed: broken')
+    assert.match(await messageOf(checkWithPveParsers(host.session, change, ['host'])), 'parsers failed: broken')
   }))
 
 test.run()

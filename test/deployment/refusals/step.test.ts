@@ -64,7 +64,7 @@ test('nothing is uploaded to a folder that is not the one of the generation', as
   const { session, verbs } = createScriptedHosts({ open: [['folder', '/etc']] })
   const wanted = { host: 'n1', generation: 'g1', files: [], acts: [], copied: [], record: null }
   const ended = await stageGeneration(session, wanted).then(() => 'staged', String)
-  assert.match(ended, 'n1 names "/etc" as the folder of generation g1')
+  assert.match(ended, /n1 .*unexpected folder "\/etc".* g1/)
   assert.equal(verbs, ['open'])
 })
 

@@ -91,7 +91,7 @@ withOpenssl('ZeroTier leaves the network that a failed step joined, and keeps ru
     const laterFails = labWith(['zerotier', 'firewall'])
     assert.match(
       await assertRolledBack(bench, withFailingProbe(laterFails, 'firewall.shut'), observe),
-      'all hosts are as before',
+      'all hosts are in their previous state',
     )
     await expectSuccess(bench.deploy(joined))
     const moved = labWith(['zerotier'], {
@@ -155,7 +155,7 @@ withOpenssl('the timer restores a variable that the step was the first to set', 
     cutOffByVariable(bench, ':')
     const { exit, failure, hosts } = await bench.deploy(withVariable)
     assert.is(exit, 3, JSON.stringify(failure))
-    assert.match(failure?.now ?? '', 'reverted by its own timer')
+    assert.match(failure?.now ?? '', 'by its rollback timer')
     assert.equal([hosts['n1']?.outcome, shell(bench, 'n1', `sysctl -n ${variable}`)], ['reverted', '0\n'])
   })
 })

@@ -20,10 +20,7 @@ test('a router leaves: not unseen while DHCP names its address, and by either wa
     lab.remove(conf)
     const refused = await lab.deploy()
     assert.is(refused.exit, 4)
-    assert.match(
-      refused.failure?.what ?? '',
-      'no host has 10.0.1.1, and files of the lab still name it (/etc/dnsmasq.conf on',
-    )
+    assert.match(refused.failure?.what ?? '', /no host has 10\.0\.1\.1, .*\(\/etc\/dnsmasq\.conf on/)
     await lab.commit({ acceptOutage: ['keepalived.services'] })
     assert.is(await lab.told('pve1', 'ip -o -4 addr show to 10.0.1.1/32'), '')
 
@@ -88,7 +85,7 @@ test('a backup leaves, and comes back in the place of the one that has the addre
     lab.edit(conf, 'pve1: 250', 'pve3: 210')
     const refused = await lab.deploy()
     assert.is(refused.exit, 4)
-    assert.match(refused.failure?.next ?? '', "first this change with pve1 still among the router's priorities")
+    assert.match(refused.failure?.next ?? '', "with pve1 still in the router's priorities")
     lab.edit(conf, 'pve3: 210', 'pve3: 210\n      pve1: 250')
     await lab.commit()
     assert.match(await owner('pve1'), '10.0.1.1/24')

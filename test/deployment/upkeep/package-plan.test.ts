@@ -32,19 +32,19 @@ test('new, changed and removed packages are told apart', () => {
 test('another version is taken of what nothing runs by, and of nothing else', () => {
   const seen = { installed: ['curl'], upgraded: ['libcurl4'], removed: [] }
   assert.is(findInstallRisk(seen, ['curl'], quiet), null)
-  const why = 'would also bring another version of libcurl4, which runs there'
+  const why = 'would also upgrade libcurl4, which the host is running'
   assert.is(findInstallRisk(seen, ['curl'], { ...quiet, running: ['libcurl4'] }), why)
   const platform = { ...seen, upgraded: ['libpve-common-perl'] }
-  assert.match(findInstallRisk(platform, ['curl'], quiet) ?? '', 'another version of libpve-common-perl')
+  assert.match(findInstallRisk(platform, ['curl'], quiet) ?? '', 'upgrade libpve-common-perl')
 })
 
 test('what only brings new packages is installed; what brings another one than was asked for is not', () => {
   const only = { installed: ['libnew', 'tinc'], upgraded: [], removed: [] }
   assert.is(findInstallRisk(only, ['tinc'], { ...quiet, room: { neededKib: 1000, freeKib: 1_000_000 } }), null)
-  assert.is(findInstallRisk(only, ['tinc', 'mta'], quiet), 'would not bring mta, but libnew, tinc')
+  assert.is(findInstallRisk(only, ['tinc', 'mta'], quiet), 'would install libnew, tinc instead of mta')
   assert.match(
     findInstallRisk(only, ['tinc'], { ...quiet, room: { neededKib: 1000, freeKib: 2000 } }) ?? '',
-    'of the 2 MiB that are free',
+    'of the 2 MiB of free disk space',
   )
 })
 

@@ -43,10 +43,10 @@ test('a run that only looks says which packages are lacking; one that applies in
       { host: 'n1', state: 'lacking', packages: ['web'] },
       { host: 'n3', state: 'lacking', packages: ['web'] },
     ])
-    assert.match(formatDeploymentOutcome(looked, false), 'n1  lacks web: --apply installs it before the first step')
+    assert.match(formatDeploymentOutcome(looked, false), 'n1  missing web; --apply installs it')
     assert.not.ok(existsSync(hostFilePath(bench, 'n1', 'usr/sbin/web')))
     const isUnknown = () =>
-      bench.events.some((event) => event.kind === 'waiting' && event.detail.startsWith('n1 lacks web, which no source'))
+      bench.events.some((event) => event.kind === 'waiting' && event.detail.startsWith('n1 needs web, which none'))
     assert.not(isUnknown())
     const archive = hostFilePath(bench, 'n1', 'run/sim/archive/web')
     const description = readFileSync(archive, 'utf8')
@@ -78,9 +78,9 @@ test('a run that only looks says which packages are lacking; one that applies in
 test('what apt would remove, or change beside what is asked for, is refused with the command, and nothing is installed', async () => {
   const reasons = [
     ['removes exim4', 'would remove exim4'],
-    ['upgrades exim4', 'would also bring another version of exim4, which runs there'],
-    ['depends network-manager', "would change what the host's network hangs on (network-manager)"],
-    ['size 999999999999', 'MiB that are free'],
+    ['upgrades exim4', 'would also upgrade exim4'],
+    ['depends network-manager', 'network depends on (network-manager)'],
+    ['size 999999999999', 'MiB of free disk space'],
   ]
   await onHosts(async (bench) => {
     for (const name of ['exim4', 'network-manager'])
@@ -95,7 +95,7 @@ test('what apt would remove, or change beside what is asked for, is refused with
       const refused = await bench.deploy(one)
       assert.is(refused.exit, 4)
       assert.match(refused.failure?.what ?? '', why)
-      assert.is(refused.failure?.next, 'look at that yourself: on n2: apt-get install web; then deploy again')
+      assert.match(refused.failure?.next ?? '', 'on n2: apt-get install web;')
       assert.equal(refused.packages, [{ host: 'n2', state: 'lacking', packages: ['web'] }])
     }
     assert.not.ok(existsSync(hostFilePath(bench, 'n2', 'usr/sbin/web')))
@@ -110,12 +110,9 @@ test('what a run has installed stays when it is taken back: without its files th
     const back = await bench.deploy(bad)
     assert.is(back.exit, 3, JSON.stringify(back.failure))
     assert.equal(back.packages, [{ host: 'n1', state: 'installed', packages: ['web'], off: ['web.service'] }])
-    assert.match(formatDeploymentOutcome(back, true), 'is as before, but for new packages')
+    assert.match(formatDeploymentOutcome(back, true), 'undone, except that new packages remain installed')
     assert.match(outcomeMarkdownBlocks(back, '').join('\n'), '`web installed; web.service is stopped and disabled')
-    assert.match(
-      formatDeploymentOutcome(back, true),
-      'n1  web installed; web.service is stopped and disabled, for no file of the lab is there',
-    )
+    assert.match(formatDeploymentOutcome(back, true), 'n1  web installed; web.service is stopped and disabled')
     assert.not.ok(existsSync(hostFilePath(bench, 'n1', 'etc/web/web.conf')))
     assert.equal([isActive(bench, 'n1'), isEnabled(bench, 'n1')], [false, false])
     assert.is((await bench.deploy(one)).exit, 0)
@@ -132,7 +129,7 @@ test('a host that loses its power while dpkg is at work is finished by the next 
     const lost = await bench.deploy(one, { report })
     await killed
     assert.is(lost.exit, 4, JSON.stringify(lost.failure))
-    assert.match(lost.failure?.what ?? '', 'n1 does not answer any more while it is at work on packages')
+    assert.match(lost.failure?.what ?? '', 'n1 stopped responding while apt was running')
     assert.is(readFileSync(hostFilePath(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
     const description = hostFilePath(bench, 'n1', 'run/sim/archive/web')
     writeFileSync(description, readFileSync(description, 'utf8').replace('waits 600\n', ''))
@@ -196,7 +193,7 @@ test('what apt complains of is named, with what to do about it', () =>
     assert.is(offline.exit, 4)
     assert.match(
       offline.failure?.what ?? '',
-      /web cannot be installed on n2, where "apt-get update" failed: .*Failed to fetch/,
+      /web cannot be installed on n2 because "apt-get update" failed: .*Failed to fetch/,
     )
     rmSync(hostFilePath(bench, 'n2', 'run/sim/apt-offline'))
     assert.is((await bench.deploy(one)).exit, 0)

@@ -49,7 +49,7 @@ testWithAptHost('Automatic-Reboot counts in every spelling, and only if it is in
 testWithAptHost('a node without a source for Proxmox VE says so', ({ publish, write, call }) => {
   write('etc/pve/.version', '')
   publish('stable', 'main')
-  assert.match(call('look').stdout, 'caveat it has no package source for Proxmox VE')
+  assert.match(call('look').stdout, 'caveat Proxmox VE gets no updates')
   publish('trixie', 'pve-no-subscription')
   assert.not.match(call('look').stdout, 'caveat')
 })
@@ -76,7 +76,7 @@ test('a 401 is explained with the line to add, and a password in a URL is not sh
     describeAptSourceErrors(
       `E: Failed to fetch https://anna:hunter2@example.org/InRelease  ${why}\nsource-file /etc/a\n`,
     )
-  assert.match(JSON.stringify(failed('401  Unauthorized')), /\/etc\/a answers 401.*repository: no-subscription/)
+  assert.match(JSON.stringify(failed('401  Unauthorized')), /\/etc\/a returns 401.*repository: no-subscription/)
   assert.match(failed('503')?.what ?? '', 'https://example.org/InRelease')
 })
 

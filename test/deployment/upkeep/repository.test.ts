@@ -68,7 +68,7 @@ test('a deployment sets the repository before it installs a package, and only if
     assert.equal([isAnnounced(), readFileSync(source, 'utf8')], [true, paidPve])
     let wasFirst = false
     const report = (event: DeployEvent) => {
-      if ('detail' in event && event.detail.includes('from now on'))
+      if ('detail' in event && event.detail.includes('switched to the no-subscription'))
         wasFirst = !existsSync(hostFilePath(bench, 'n1', 'usr/sbin/web'))
     }
     await expectSuccess(bench.deploy(chosen, { report }))
@@ -93,7 +93,7 @@ const installed = givenFile(`${folder}/pve-enterprise.sources`, paidPve)
 refuses('an unknown repository is refused', {
   given: [installed],
   call: 'repository test',
-  says: 'input: a repository is',
+  says: 'input: the repository must be',
 })
 
 refuses('no source is written for a Debian release that is not known', {

@@ -14,6 +14,7 @@ import { renderVariant } from '../../analysis/variant.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { startFakeGithub } from '../../review/github-stand-in.ts'
 import { upkeepDemoLab, SimulatedKillError, sundayNightMs, createFakeUpkeepHosts } from './upkeep-hosts.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 
 const everything = { corosync: '2', 'linux-image-2': '2', tinc: '2' }
@@ -32,7 +33,7 @@ test('without --apply it says what is pending, security first, and writes nothin
   assertContract('upkeep', outcome)
   assert.match(
     formatUpkeepOutcome(outcome),
-    /^pve3 {2}pending · 3 packages, 1 for security · about \d+ min\n +tinc 1 → 2 \(security\)\n[^]*corosync 3 → 2, needs 2/m,
+    /^pve3 {2}pending · 3 packages, 1 security update · about \d+ min\n +tinc 1 → 2 \(security\)\n[^]*corosync 3 → 2, needs 2/m,
   )
 })
 
@@ -113,10 +114,10 @@ test('a version that does not work stays on one host, until a better one is fetc
 test('a kernel that did not boot leaves the old one pinned, and goes to no other node', async () => {
   const { run, hosts } = createFakeUpkeepHosts(everything)
   hosts['pve3']!.boots = false
-  assert.match((await run()).failure?.what ?? '', 'pve3 came back with the kernel 1')
+  assertFailure((await run()).failure, 'kernel-boot-failed', ['pve3', 'kernel 1'])
   assert.is(states(await run()), 'up-to-date refused refused')
   assert.ok(hosts['pve3']?.isPinned)
-  assert.match(formatUpkeepOutcome(await run({ apply: false })), 'the kernel 2 did not boot: --retry-kernel')
+  assert.match(formatUpkeepOutcome(await run({ apply: false })), /kernel 2 failed to boot.*--retry-kernel/)
   hosts['pve3'].boots = true
   assert.is(states(await run({ retryKernel: true })), 'updated updated updated')
   assert.equal([hosts['pve3'].kernel, hosts['pve3'].isPinned], ['2', false])
@@ -136,7 +137,7 @@ test('a source that answers 401 stops the round before any host is updated', asy
   hosts['pve1']!.says = { fetch: refusal, pending_now: refusal }
   for (const apply of [false, true]) {
     const { failure } = await run({ apply })
-    assert.match(JSON.stringify(failure), /"on pve1 a package source answers 401.*repository: no-subscription/)
+    assert.match(JSON.stringify(failure), /"on pve1: a package source returns 401.*repository: no-subscription/)
   }
   assert.equal(state.done, [])
 })
@@ -159,7 +160,7 @@ test('a held security update, a kept configuration file and a missing Proxmox so
 test('an HA guest is not moved while its replication fails', async () => {
   const { run, state } = createFakeUpkeepHosts(everything)
   state.jobs.push({ id: '110-0', guest: 110, target: 'pve3', last_sync: 1, fail_count: 2 })
-  assert.match((await run({ only: ['pve1'] })).failure?.what ?? '', /HA guests of pve1 cannot be moved.*110-0/)
+  assert.match((await run({ only: ['pve1'] })).failure?.what ?? '', /HA guests on pve1 cannot be migrated.*110-0/)
   assert.equal(state.done, [])
 })
 
@@ -178,10 +179,10 @@ test('moves without a limit, another release, a removed service and a group belo
   unlimited.state.bwlimit = ''
   const cases = [
     [unlimited, { only: ['pve1'] }, 'at full speed'],
-    [createFakeUpkeepHosts({ 'base-files': '14' }), {}, 'is another release'],
+    [createFakeUpkeepHosts({ 'base-files': '14' }), {}, 'is a release upgrade'],
     [createFakeUpkeepHosts({ tinc: '2', keepalived: 'gone' }), {}, 'apt would remove keepalived'],
-    [createFakeUpkeepHosts(everything), { without: ['pve3'] }, 'corosync would be left with 1'],
-    [together, {}, 'dnsmasq would be left with 0'],
+    [createFakeUpkeepHosts(everything), { without: ['pve3'] }, 'corosync would drop to 1'],
+    [together, {}, 'dnsmasq would drop to 0'],
   ] as const
   for (const [{ run, state }, more, why] of cases) {
     assert.match((await run(more)).failure?.what ?? '', why)

@@ -73,7 +73,7 @@ testWithFakeCluster(
     cluster.write('etc/crypttab', '# name device\nswap /dev/sda3 /dev/urandom swap\n')
     assert.not.match(call('look'), 'passphrase')
     cluster.write('etc/crypttab', 'root UUID=1 none luks\n')
-    assert.match(call('look'), 'obstacle a disk asks for a passphrase')
+    assert.match(call('look'), 'obstacle a disk needs a passphrase')
   },
 )
 

@@ -86,7 +86,7 @@ export async function createLabUser(init: string | null): Promise<LabUser> {
     },
     async deploy(options = '') {
       const result = await quorate(`deploy --apply ${options}`)
-      assert.match((await quorate('deploy --apply')).output, 'nothing has to be done, and nothing was written')
+      assert.match((await quorate('deploy --apply')).output, 'nothing to do, so nothing was written')
       return result
     },
   }
