@@ -183,7 +183,7 @@ test('where HA is armed a step that interrupts votes is armed for at most 24 s, 
   const before = hosts.map((host) => statSync(hostFilePath(bench, host)).mtimeMs)
   const slow = await bench.deploy(withQuorumGroups(renderSmallLab({ body: 'three' }), 30))
   assert.is(slow.exit, 4)
-  assert.match(slow.failure?.what ?? '', 'this one needs 45 s (units 30 s, soak 12 s, confirmation 3 s)')
+  assert.match(slow.failure?.what ?? '', 'needs 45 s (units 30 s, soak 12 s, confirmation 3 s)')
   assertFailure(slow.failure, 'step-too-long', ['HA'])
   assert.match(slow.failure?.next ?? '', 'disarm-ha')
   assert.equal(
@@ -224,11 +224,11 @@ later('an unreachable host is said once, with how long its timer takes and where
   assertContract('outcome', outcome)
   assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
   assert.is(outcome.failure?.what.split('cannot be reached').length, 2, outcome.failure?.what)
-  assert.match(outcome.failure?.what ?? '', /and 1 more: web not healthy$/)
+  assert.match(outcome.failure?.what ?? '', /also unhealthy: web$/)
   assert.ok((outcome.steps[0]?.faults?.length ?? 0) >= 2)
   assert.match(outcome.logs?.[0] ?? '', /^n1: journalctl -u web\.service --since "20\d\d-\d\d-\d\d [\d:]{8} UTC"$/)
   const waits = bench.events.flatMap((event) => (event.kind === 'waiting' ? [event.detail] : []))
-  assert.match(waits[0] ?? '', /^n1 is away; its own timer takes the step back in \d+ s/)
+  assert.match(waits[0] ?? '', /^n1 is unreachable; its rollback timer .* in \d+ s/)
   assert.match(formatDeploymentOutcome(outcome, true), /\n {2}logs {2}n1: journalctl/)
 })
 

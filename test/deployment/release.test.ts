@@ -19,6 +19,7 @@ import { renderSmallLab, webRenderer } from './labs/small-lab.ts'
 import { expectFailure } from '../tools/failure-of.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
 import { useAndClose } from '../tools/closing.ts'
+import { assertFailure } from '../tools/assert-refused.ts'
 
 const test = suite<{ bench: TestBench }>('release')
 const one = renderSmallLab({ body: 'one' })
@@ -82,7 +83,7 @@ test('a released host keeps every file and unit, and the next deployment adopts 
   }
   assert.match(
     formatLabStatus(await queryLabStatus(one, [], bench.connect), Date.now()),
-    'n1  nothing was deployed yet · no drift',
+    'n1  nothing deployed yet · no drift',
   )
   const again = await expectSuccess(bench.deploy(one))
   assert.equal(again.steps, [])
@@ -106,13 +107,14 @@ test('whoever deploys keeps the hosts, and so does a step that is not over', asy
   writeFileSync(join(state, 'lease'), `other ${Number.parseInt(up ?? '', 10) + 9000} ${boot} ${encoded} ${encoded}\n`)
   for (const apply of [false, true]) {
     const error = await expectFailure(released(bench, ['n1'], { apply }))
-    assert.match(error.message, 'somebody is deploying, and holds the lease on n2')
+    assertFailure(error.failure, 'lease-held', ['somebody', 'on n2'])
     assert.is(error.exit, 5)
   }
   rmSync(join(state, 'lease'))
   mkdirSync(join(state, 'generations/g9'))
   const error = await expectFailure(released(bench, ['n1']))
-  assert.match(error.message, 'a step is not over: n2: generation g9 is open (n2); nothing was changed on any host')
+  assertFailure(error.failure, 'step-pending', ['n2: generation g9 is open'])
+  assert.equal([error.failure.where, error.failure.now], ['n2', 'nothing was changed on any host'])
   assert.is(error.exit, 5)
   assert.ok(stateLeft(bench, 'n1').length > 0)
 })
@@ -127,11 +129,11 @@ test('what became of each host is said, and what stays there', () => {
   assertContract('release', releaseDocument('small', outcome))
   assert.is(
     formatReleasedHosts(outcome, ['pve1']),
-    `pve1  released: 1 deployed file stays as it is, and nothing is restarted
+    `pve1  released: 1 deployed file remains in place, and nothing is restarted
   kept: /var/lib/quorate/adopted/g1-0 (was /etc/motd)
-  kept: /var/lib/quorate/keys/vpn.pve1.pem (a key that was made there)
-dns1  released: 1 deployed file stays as it is, and nothing is restarted
-the next deployment manages pve1, dns1 again; to prevent that, remove them from the lab, and deploy that with --without pve1
+  kept: /var/lib/quorate/keys/vpn.pve1.pem (a key generated on the host)
+dns1  released: 1 deployed file remains in place, and nothing is restarted
+the next deployment will manage pve1, dns1 again; to prevent that, remove them from the lab, and deploy that change with --without pve1
 `,
   )
 })
@@ -158,12 +160,11 @@ test('all nodes at once, and then there is nothing to release', async ({ bench }
 })
 
 test('two of three nodes are not released: the last one alone would know which run came last', async ({ bench }) => {
-  const message =
-    'without n1, n2 only 1 of 3 nodes would know which run came last, and a run could begin without asking n3'
-  assert.match((await expectFailure(released(bench, ['n1', 'n2']))).message, message)
+  const data = ['without n1, n2', '1 of 3', 'n3']
+  assertFailure((await expectFailure(released(bench, ['n1', 'n2']))).failure, 'lease-no-majority', data)
   assert.is((await released(bench, ['n1'])).exit, 0)
   const error = await expectFailure(released(bench, ['n2']))
-  assert.match(error.message, message)
+  assertFailure(error.failure, 'lease-no-majority', data)
   assert.match(error.message, 'quorate release n1 n2 n3')
   assert.is(error.exit, 4)
   assert.is((await released(bench, ['n2', 'n3'])).exit, 0)

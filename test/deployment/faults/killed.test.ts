@@ -62,7 +62,7 @@ test('a killed run keeps the next one out for its lease and its timers, and says
   assert.is(kept.exit, 5, JSON.stringify(kept.failure))
   assertFailure(kept.failure, 'lease-held', [who.owner])
   assert.match(kept.failure?.what ?? '', who.run)
-  assert.match(kept.failure?.what ?? '', /it runs out in [0-9]+ s/)
+  assert.match(kept.failure?.what ?? '', /expires in [0-9]+ s/)
   let next = kept
   while (next.exit === 5) {
     await clock.sleep(5000)

@@ -84,7 +84,7 @@ test('while one host does not answer none goes back by itself: their timers take
     report: (event) => {
       if (event.kind === 'phase' && event.phase === 'activated') n3.refuse()
       if (event.kind === 'phase' && event.phase === 'activated') n3.drop({ after: 1 })
-      if (event.kind !== 'waiting' || !event.detail.startsWith('not all hosts answer')) return
+      if (event.kind !== 'waiting' || !event.detail.startsWith('some hosts are unreachable')) return
       touched = lab.told().slice(begin)
       n3.accept()
     },

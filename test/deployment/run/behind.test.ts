@@ -41,14 +41,14 @@ test('a restored and a reinstalled host are behind, and one that the last commit
 
     rmSync(state, { recursive: true })
     const empty = await stateOf(lab)
-    assert.match(formatDriftReport(empty), /^n2 +is behind: it has nothing that was deployed.*\n1 host is behind\n$/)
+    assert.match(formatDriftReport(empty), /^n2 +is behind: it has never been deployed to.*\n1 host is behind\n$/)
     assertContract('drift', driftDocument(empty))
-    assert.match(driftSummaryMarkdown(empty, null), '⚠️ 1 host is not as deployed')
+    assert.match(driftSummaryMarkdown(empty, null), '⚠️ 1 host differs')
 
     cpSync(backup, state, { recursive: true })
     assert.match(
       formatDriftReport(await stateOf(lab)),
-      `n2  is behind: it is at ${old.slice(0, 7)}, and should be at ${deployed.slice(0, 7)}`,
+      `n2  is behind: it is at ${old.slice(0, 7)}, but should be at ${deployed.slice(0, 7)}`,
     )
   }))
 

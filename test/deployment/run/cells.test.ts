@@ -5,6 +5,7 @@ import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { interceptMessages } from '../between.ts'
 import { buildGitLabFiles, startGitLab, type GitLab } from '../labs/git-lab.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const test = suite<{ lab: GitLab }>('cells')
 
@@ -51,12 +52,12 @@ test('runs for different cells go side by side, and the one for all finds nothin
   const second = await lab.commit(holding('two\n'))
   const runs = await Promise.all([lab.deploy({ cells: ['n1'] }), lab.deploy({ cells: ['n3', 'n2'] })])
   for (const { exit, note } of runs) assert.is(exit, 0, note)
-  assert.match(runs[0]?.note ?? '', 'n2, n3 were left out')
+  assert.match(runs[0]?.note ?? '', 'n2, n3 were skipped')
   assert.equal(held(lab, 'vpn'), ['two', 'two', 'two'])
   assert.is(lab.deployed(), first)
   const whole = await lab.deploy()
   assert.equal([whole.exit, lab.deployed()], [0, second])
-  assert.match(whole.note, 'nothing has to be done, and nothing was written')
+  assert.match(whole.note, 'nothing was written')
 })
 
 test('without a word on where all hosts are, and for a name that is no host, nobody is contacted', async ({ lab }) => {
@@ -65,21 +66,21 @@ test('without a word on where all hosts are, and for a name that is no host, nob
       await lab.deploy({ cells })
     } catch (error) {
       assert.instance(error, FailureError)
-      return (error as FailureError).message
+      return (error as FailureError).failure
     }
     return assert.unreachable() as never
   }
-  assert.match(await refused(['n1']), 'nothing says what all hosts are at')
+  assertFailure(await refused(['n1']), 'deployed-commit-unknown')
   assert.is((await lab.deploy()).exit, 0)
   const before = lab.hosts.messages()
-  assert.match(await refused(['n7']), '"n7" is not a host of the lab')
+  assertFailure(await refused(['n7']), 'unknown-host', ['"n7"'])
   // Another commit's deployment went to some hosts, and nobody knows to which.
   const other = lab.repository.git('rev-parse', 'HEAD').trim()
   const later = await lab.commit(holding('two\n'))
   lab.repository.git('update-ref', 'refs/quorate/unfinished', other)
   await lab.deploy({ cells: ['n1'], at: later }).then(
     () => assert.unreachable(),
-    (error: Error) => assert.match(error.message, `the deployment of ${other.slice(0, 7)} has not ended`),
+    (error: FailureError) => assertFailure(error.failure, 'deployment-held', [other.slice(0, 7)]),
   )
   assert.is(lab.hosts.messages(), before)
 })

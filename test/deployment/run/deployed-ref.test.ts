@@ -52,19 +52,19 @@ test('the ref is made when all hosts are at a commit, and follows the next; look
   const first = await lab.commit(older)
   const look = await lab.deploy({ apply: false })
   assert.is(look.exit, 0)
-  assert.match(look.note, `deploys ${first.slice(0, 7)}; the commit before is not known`)
+  assert.match(look.note, `deploying ${first.slice(0, 7)}; the previous commit is unknown`)
   assert.is(lab.deployed(), null)
   const done = await lab.deploy()
   assert.is(done.exit, 0, done.note)
   assert.match(done.note, `refs/quorate/deployed is now at ${first.slice(0, 7)}`)
   assert.is(lab.deployed(), first)
-  assert.match((await lab.deploy()).note, 'which all hosts have already')
+  assert.match((await lab.deploy()).note, 'all hosts are already at that commit')
   const second = await lab.commit(newer)
   const next = await lab.deploy()
   assert.is(next.exit, 0, next.note)
   assert.match(
     next.note,
-    `goes from ${first.slice(0, 7)} to ${second.slice(0, 7)}; 1 commit that touches the lab:\n  ${second.slice(0, 7)} change\n`,
+    `updating from ${first.slice(0, 7)} to ${second.slice(0, 7)}; 1 commit changes the lab:\n  ${second.slice(0, 7)} change\n`,
   )
   assert.is(lab.deployed(), second)
 })
@@ -85,7 +85,7 @@ test('an older commit is a real way back: what came since goes, what had left is
   assert.not.ok(active(lab, 'n1'))
   const back = await lab.deploy({ at: first })
   assert.is(back.exit, 0, back.note)
-  assert.match(back.note, `back to ${first.slice(0, 7)}; takes back 1 commit`)
+  assert.match(back.note, new RegExp(`rolling back from \\w+ to ${first.slice(0, 7)}; this undoes 1 commit`))
   for (const host of ['n1', 'n2']) {
     assert.equal([lab.read(host, 'etc/motd.d/banner'), lab.read(host, 'etc/web.conf')], ['one\n', 'web\n'])
     assert.ok(active(lab, host))
@@ -128,14 +128,14 @@ test('where a host was left out the ref stays, and says for whom', async ({ lab 
   const first = await lab.commit(newer)
   const some = await lab.deploy({ only: ['n1'] })
   assert.is(some.exit, 0, some.note)
-  assert.match(some.note, 'refs/quorate/deployed is not set: n2, n3 were left out')
+  assert.match(some.note, 'refs/quorate/deployed is not set: n2, n3 were skipped')
   assert.is(lab.deployed(), null)
   assert.is((await lab.deploy()).exit, 0)
   await lab.commit({ ...newer, 'files/nodes/etc/motd.d/banner': 'three\n' })
   await lab.hosts.node('n3').kill()
   const dead = await lab.deploy({ without: ['n3'] })
   assert.is(dead.exit, 0, dead.note)
-  assert.match(dead.note, `refs/quorate/deployed stays at ${first.slice(0, 7)}: n3 was left out`)
+  assert.match(dead.note, `refs/quorate/deployed stays at ${first.slice(0, 7)}: n3 was skipped`)
   assert.is(lab.deployed(), first)
   const { 'nodes/n3.yaml': _, ...gone } = newer
   const last = await lab.commit(gone)
@@ -161,14 +161,14 @@ test('what is not committed is shown and never deployed, also where git shows no
   assert.is((await lab.deploy()).exit, 0, 'what is beside the lab and changes nothing is in nobody’s way')
   const file = join(lab.lab, 'files/nodes/etc/motd.d/banner')
   writeFileSync(file, 'edited\n')
-  assert.match((await lab.deploy({ apply: false })).note, `deploys ${first.slice(0, 7)} and what is not committed`)
-  assert.match((await expectFailure(lab.deploy())).message, 'not everything is committed')
+  assert.match((await lab.deploy({ apply: false })).note, `deploying ${first.slice(0, 7)} plus uncommitted changes`)
+  assert.match((await expectFailure(lab.deploy())).message, 'there are uncommitted changes')
   lab.repository.git('update-index', '--skip-worktree', 'lab/files/nodes/etc/motd.d/banner')
   const { message, exit } = await expectFailure(lab.deploy())
   assert.is(exit, 2)
   assert.match(
     message,
-    `commit ${first.slice(0, 7)} gives other files than the working tree does (n1:/etc/motd.d/banner`,
+    `commit ${first.slice(0, 7)} renders different files than the working tree (n1:/etc/motd.d/banner`,
   )
   assert.is(lab.read('n1', 'etc/motd.d/banner'), 'one\n')
   assert.is(lab.deployed(), first)
@@ -178,11 +178,11 @@ test('a lab that git ignores is refused, and one in no repository moves nothing'
   await lab.commit(older)
   lab.repository.git('rm', '-q', '-r', '--cached', 'lab')
   await lab.repository.commit({ '.gitignore': 'node_modules/\nlab/\n' })
-  assert.match((await expectFailure(lab.deploy())).message, 'gives other files than the working tree does')
+  assert.match((await expectFailure(lab.deploy())).message, 'renders different files than the working tree')
   rmSync(join(lab.repository.folder, '.git'), { recursive: true })
   const done = await lab.deploy()
   assert.is(done.exit, 0, done.note)
-  assert.match(done.note, 'refs/quorate/deployed is not set: the hosts have files that are in no commit')
+  assert.match(done.note, 'refs/quorate/deployed is not set: the hosts have files that are not committed')
 })
 
 test('a ref that somebody moved meanwhile is left as it is, and the next run sets it right', async ({ lab }) => {
@@ -194,7 +194,7 @@ test('a ref that somebody moved meanwhile is left as it is, and the next run set
   lab.repository.git('update-ref', '-d', 'refs/quorate/deployed')
   const done = await going
   assert.is(done.exit, 0, done.note)
-  assert.match(done.note, 'refs/quorate/deployed was not moved, because somebody else moved it during this run')
+  assert.match(done.note, 'refs/quorate/deployed was not updated, because someone else moved it')
   assert.is(lab.deployed(), null)
   assert.is.not(first, second)
   assert.is((await lab.deploy()).exit, 0)

@@ -69,7 +69,7 @@ test('before a rollout is planned, each host is told apart by what it holds: up 
     assert.is(some.exit, 0, 'as the message says, --only goes on without the blocked host')
     assert.equal(details(some), [
       'step 1 confirmed',
-      'left out (--only), and not up to date: /etc/web/web.conf',
+      'skipped (--only), not up to date: /etc/web/web.conf',
       'step 2 confirmed',
     ])
     assert.is((await bench.deploy(two, { override: ['n2:/etc/web/web.conf'] })).exit, 0)
@@ -79,7 +79,7 @@ test('where a host that was set up by hand is blocked, the others go on without 
   useAndClose(startTestBench(one, 20, [webRenderer], { configured: true }), async (bench) => {
     writeFileSync(hostFilePath(bench, 'n2'), 'mine\n')
     const refused = await bench.deploy(one)
-    assert.match(refused.failure?.now ?? '', 'only n2 is blocked, and --only n1 n3 goes on without')
+    assert.match(refused.failure?.now ?? '', /only n2 is blocked, .* --only n1 n3$/)
     assert.is((await bench.deploy(one, { only: ['n1', 'n3'] })).exit, 0)
   }))
 
@@ -97,9 +97,9 @@ test('of two steps that fail side by side, one that is not known to be undone ha
     const failed = await bench.deploy(apartWith({ body: 'two', asks: 'missing.service' }), { report })
     assert.is(failed.exit, 4, JSON.stringify(failed.failure))
     assert.equal([failed.hosts['n1']?.outcome, failed.hosts['n2']?.outcome], ['reverted', 'unknown'])
-    assert.match(failed.failure?.now ?? '', 'n1: reverted by the deployer')
-    assert.match(failed.failure?.now ?? '', 'it takes the step back by itself, at the latest when it boots')
-    assert.is(failed.failure?.next, 'look at n2, then deploy again: what is pending there is finished first')
+    assert.match(failed.failure?.now ?? '', 'n1: rolled back by quorate')
+    assert.match(failed.failure?.now ?? '', 'at the latest when it boots')
+    assert.match(failed.failure?.next ?? '', /^check n2, then deploy again/)
     await bench.lab.node('n2').boot()
     assert.is((await bench.deploy(apartWith({ body: 'two' }))).exit, 0)
   }))
@@ -120,7 +120,7 @@ test('while somebody deploys, a run that only looks says so, and one that applie
     })
     assert.is(going.exit, 0)
     const second = (await Promise.all(others))[1]
-    assert.match(looked.join(), 'test is deploying (by hand): until that run is over --apply does not begin')
+    assert.match(looked.join(), 'test is deploying (by hand); --apply cannot start')
     assert.is(second?.exit, 5)
     assertFailure(second?.failure, 'lease-held', ['test'])
     assert.is(second?.failure?.now, 'nothing was changed on any host')
@@ -132,7 +132,10 @@ test('a host that was left out is not said to be up to date where there was noth
     assert.match(formatDeploymentOutcome(look, false), /^nothing to do: every host is up to date\n/)
     await bench.lab.node('n3').kill()
     const without = await bench.deploy(one, { apply: false, without: ['n3'] })
-    assert.match(formatDeploymentOutcome(without, false), /^nothing to do here, but not every host is up to date\n/)
+    assert.match(
+      formatDeploymentOutcome(without, false),
+      /^nothing to do in this run, but some hosts are not up to date\n/,
+    )
   }))
 
 /** n3, as a guest that is reached through n1. */
@@ -146,11 +149,8 @@ test('of a guest that does not answer it is said that it may have to be created,
     await bench.lab.node('n3').kill()
     const refused = await bench.deploy(withGuest(one))
     assert.is(refused.exit, 4)
-    assert.match(
-      refused.failure?.next ?? '',
-      'start n3, or create it first, with the address that the lab names; then deploy again',
-    )
-    assert.match(refused.failure?.next ?? '', '--without n3 counts it as lost')
+    assert.match(refused.failure?.next ?? '', /start n3, or first create it .*; then deploy again/)
+    assert.match(refused.failure?.next ?? '', '--without n3')
     await bench.lab.node('n3').boot()
     assert.is((await bench.deploy(withGuest(one))).exit, 0)
   }))

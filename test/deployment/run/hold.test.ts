@@ -36,7 +36,7 @@ async function failed(lab: GitLab): Promise<readonly [string, string]> {
   const two = await lab.commit(holding('two', true))
   const run = await lab.deploy()
   assert.is(run.exit, 3, run.note)
-  assert.match(run.note, `refs/quorate/unfinished is at ${two.slice(0, 7)}: no other commit is deployed`)
+  assert.match(run.note, `refs/quorate/unfinished is at ${two.slice(0, 7)}, so no other commit is deployed`)
   assert.is(unfinished(lab), two)
   return [one, two]
 }
@@ -48,7 +48,7 @@ test('after a failure a commit that does not change what failed says what it wou
   const three = await lab.commit(holding('two'))
   const look = await lab.deploy({ apply: false })
   assert.is(look.exit, 0)
-  assert.match(look.note, 'with --apply it would not start')
+  assert.match(look.note, 'would be refused')
   const held = await lab.deploy({ json: true })
   assert.is(held.exit, 4)
   const outcome = JSON.parse(held.out) as DeployOutcome
@@ -57,19 +57,19 @@ test('after a failure a commit that does not change what failed says what it wou
     [outcome.held?.unfinished, outcome.held?.deployed, outcome.held?.carries.map(({ commit }) => commit)],
     [two, one, [three, two]],
   )
-  assert.match(held.note, `2 commits that touch the lab:\n  ${three.slice(0, 7)} change\n  ${two.slice(0, 7)} change\n`)
+  assert.match(held.note, `2 commits change the lab:\n  ${three.slice(0, 7)} change\n  ${two.slice(0, 7)} change\n`)
   assert.is(banner(lab), 'one\n')
   assert.equal([unfinished(lab), lab.deployed()], [two, one])
   const words = await lab.deploy()
-  assert.match(words.note, 'error: not deployed: the deployment before is not finished (exit 4)')
+  assert.match(words.note, 'error: not deployed: the previous deployment is unfinished (exit 4)')
   assert.match(
     words.note,
-    'this commit does not change what failed there (n1:/etc/motd.d/banner, n2:/etc/motd.d/banner)',
+    'this commit does not change the files that failed (n1:/etc/motd.d/banner, n2:/etc/motd.d/banner)',
   )
   assert.match(words.note, `quorate deploy --apply --at ${three.slice(0, 7)}`)
   const named = await lab.deploy({ at: three })
   assert.is(named.exit, 0, named.note)
-  assert.match(named.note, 'refs/quorate/unfinished is gone')
+  assert.match(named.note, 'refs/quorate/unfinished was deleted')
   assert.equal([banner(lab), unfinished(lab), lab.deployed()], ['two\n', '', three])
 })
 
@@ -83,16 +83,13 @@ test('a run that was taken back says which files a fix has to change, and the co
   const outcome = JSON.parse(run.out) as DeployOutcome
   assertContract('outcome', outcome)
   assert.equal([outcome.exit, outcome.failedFiles], [3, ['n1:/etc/motd.d/banner', 'n2:/etc/motd.d/banner']])
-  assert.match(outcome.failure?.now ?? '', 'n1: reverted by the deployer')
-  assert.match(outcome.failure?.now ?? '', 'n2: reverted by the deployer', 'its step failed beside the other')
-  assert.match(
-    outcome.failure?.next ?? '',
-    'a commit that changes what failed (n1:/etc/motd.d/banner, n2:/etc/motd.d/banner) is deployed like any other',
-  )
+  assert.match(outcome.failure?.now ?? '', 'n1: rolled back by quorate')
+  assert.match(outcome.failure?.now ?? '', 'n2: rolled back by quorate', 'its step failed beside the other')
+  assert.match(outcome.failure?.next ?? '', '(n1:/etc/motd.d/banner, n2:/etc/motd.d/banner) is deployed as usual')
   const three = await lab.commit(holding('three'))
   const look = await lab.deploy({ apply: false })
-  assert.match(look.note, 'this commit changes what failed in the deployment of')
-  assert.not.match(look.note, 'it would not start')
+  assert.match(look.note, 'this commit changes what failed')
+  assert.not.match(look.note, 'would be refused')
   const fixed = await lab.deploy()
   assert.is(fixed.exit, 0, fixed.note)
   assert.equal([banner(lab), unfinished(lab), lab.deployed()], ['three\n', '', three])
@@ -126,22 +123,22 @@ test('a fix is held like any other commit while a host does not answer, where no
   const held = async (why: string) => {
     const run = await lab.deploy()
     assert.is(run.exit, 4, run.note)
-    assert.match(run.note, 'error: not deployed: the deployment before is not finished (exit 4)')
+    assert.match(run.note, 'error: not deployed: the previous deployment is unfinished (exit 4)')
     assert.match(run.note, why)
   }
   await lab.hosts.node('n2').kill()
-  await held('n2 does not say what it is at')
+  await held('n2 is unreachable, so its state is unknown')
   await lab.hosts.node('n2').boot()
   const kept = ['n1', 'n2'].map((host) => join(lab.hosts.folder(host), 'var/lib/quorate/failed'))
   const words = kept.map((file) => readFileSync(file, 'utf8'))
   for (const other of ['{"commit":1}\n', (words[0] ?? '').replace(/"steps":.*/, '"steps":[]}')]) {
     for (const file of kept) writeFileSync(file, other)
-    await held('the hosts do not say that it was taken back completely')
+    await held('no record that it was rolled back')
   }
   for (const [index, file] of kept.entries()) writeFileSync(file, words[index] ?? '')
   assert.match((await lab.deploy({ apply: false })).note, 'this commit changes what failed')
   assert.is((await lab.deploy({ at: fix, only: ['n1'] })).exit, 0)
-  await held('the hosts do not say that it was taken back completely')
+  await held('no record that it was rolled back')
 })
 
 test('where not all was taken back nobody promises that a fix goes out', async ({ lab }) => {
@@ -159,7 +156,7 @@ test('where not all was taken back nobody promises that a fix goes out', async (
   await lab.commit(two('two', probe))
   const kept = await lab.deploy({ keep: true })
   assert.is(kept.exit, 4, kept.note)
-  assert.match(kept.note, 'to deploy another commit, name it with --at')
+  assert.match(kept.note, 'to deploy another commit, specify it with --at')
   await lab.commit(two('three', ''))
   assert.is((await lab.deploy()).exit, 4)
 })

@@ -27,10 +27,10 @@ test('takes no host back to yesterday, unless somebody says so', async ({ lab })
   // A clone has no such refs either.
   lab.repository.git('update-ref', '-d', 'refs/quorate/deployed')
 
-  const what = `n1, n2 are at ${today.slice(0, 7)}, which is not in the history of what is checked out here`
+  const what = `n1, n2 are at ${today.slice(0, 7)}, which is not in the history of this checkout`
   const look = await lab.deploy({ apply: false })
   assert.is(look.exit, 0, look.note)
-  assert.match(look.note, `${what}: --apply would not begin`)
+  assert.match(look.note, `${what}, so --apply would refuse to start`)
   const refused = await lab.deploy()
   assert.is(refused.exit, 4)
   assert.match(refused.note, what)

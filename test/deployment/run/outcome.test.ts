@@ -27,7 +27,7 @@ test('of a host it is known which steps were not begun, so that nobody takes a p
   assert.equal(hostAfter({ 1: 'confirmed', 2: 'confirmed' }), { outcome: 'applied', detail: 'steps 1, 2 confirmed' })
   assert.equal(hostAfter({ 1: 'confirmed' }), {
     outcome: 'applied',
-    detail: 'step 1 confirmed, step 2 not begun',
+    detail: 'step 1 confirmed, step 2 not started',
     notBegun: [2],
   })
   assert.equal(hostAfter({ 1: 'reverted' })?.notBegun, [2])

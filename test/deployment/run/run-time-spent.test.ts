@@ -33,7 +33,7 @@ test('packages, new guests and files that are sent have a time of their own', ()
       [89, phase('probed')],
       [90, phase('confirmed')],
     ),
-    '90 s: 3 s to look and plan, 30 s to install packages, 40 s to make guests, 3 s to send and check files, 12 s to watch what changed, 2 s for the rest',
+    '90 s: 3 s to inspect and plan, 30 s to install packages, 40 s to create guests, 3 s to upload and validate files, 12 s to monitor changes, 2 s for the rest',
   )
 })
 
@@ -41,7 +41,7 @@ test('what is done while a step is watched takes no time of its own, and after a
   const failed: DeployEvent = { kind: 'failed', step: 1, steps: 2, hosts: ['n1'], why: 'web is not active' }
   assert.is(
     said([1, planned], [2, phase('activated')], [5, phase('staged', 2)], [12, failed], [20, phase('probed')]),
-    '20 s: 1 s to look and plan, 10 s to watch what changed, 8 s to take back, 1 s for the rest',
+    '20 s: 1 s to inspect and plan, 10 s to monitor changes, 8 s to roll back, 1 s for the rest',
   )
 })
 

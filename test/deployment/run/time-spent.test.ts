@@ -20,7 +20,7 @@ test('steps that are watched at the same time are counted once', () => {
   tell(18, 1, 'probed')
   tell(20, 2, 'probed')
   tell(21, 2, 'confirmed')
-  assert.is(spent.text(), '21 s: 4 s to look and plan, 14 s to watch what changed, 3 s for the rest')
+  assert.is(spent.text(), '21 s: 4 s to inspect and plan, 14 s to monitor changes, 3 s for the rest')
   assert.is(heard.length, 6)
 })
 

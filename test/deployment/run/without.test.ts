@@ -46,7 +46,7 @@ test('where enough is left it goes on, gated by everybody else', async () => {
     assert.equal(bodies(bench, 4), ['two', 'two', 'two', 'one'])
     assert.equal(
       gates(bench),
-      hosts(3).map(() => 'web healthy but for web@n4'),
+      hosts(3).map(() => 'web healthy except for web@n4'),
     )
   })
 })
@@ -78,7 +78,7 @@ test('the gate counts again without the lost host, and refuses a step that would
     const outcome = await bench.deploy({ ...target, hosts: Object.fromEntries(bundles) }, { without: ['n4'], connect })
     assert.is(outcome.exit, 4)
     assertFailure(outcome.failure, 'group-below-minimum', ['web', '2', '3'])
-    assert.match(outcome.failure?.next ?? '', 'bring what is missing back first')
+    assert.match(outcome.failure?.next ?? '', 'bring the missing members back')
     assert.equal([verbs.has('stage'), verbs.has('arm')], [true, false])
     assert.equal(bodies(bench, 4), ['one', 'one', 'one', 'one'])
   })
@@ -112,7 +112,7 @@ test('and it goes through where those are well, the unfinished host first', asyn
     assert.is((await bench.deploy(all, { keep: true })).exit, 4)
     bench.events.length = 0
     await expectSuccess(bench.deploy(rendered(5, 'two')))
-    assert.is(gates(bench)[0], 'web healthy but for web@n5')
+    assert.is(gates(bench)[0], 'web healthy except for web@n5')
     assert.ok(gates(bench).every((gate) => gate.startsWith('web healthy')))
   })
 })
@@ -135,7 +135,7 @@ test('of the example lab with a dead node the router can change, and the VPN und
     edit('services/keepalived.yaml', 'pve2: 230', 'pve2: 220')
     bench.events.length = 0
     await expectSuccess(bench.deploy(await rendering(), { without: ['pve3'] }))
-    assert.match(gates(bench).join('; '), 'keepalived.services healthy but for keepalived.services@pve3')
+    assert.match(gates(bench).join('; '), 'keepalived.services healthy except for keepalived.services@pve3')
   })
 })
 

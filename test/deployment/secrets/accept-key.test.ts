@@ -60,17 +60,13 @@ test('the keys that were deployed are those that peers get', async () => {
   assert.equal(request.target.hosts['n1'], deployed('n1'))
   const pem = request.secrets?.value(idOf('n2'), 'rsa-key-pair', 'public') ?? ''
   assert.is(pem.split('\n').slice(1, -2).join(''), halves.n2)
-  assert.throws(() => request.secrets?.value(idOf('n2'), 'rsa-key-pair', 'private'), /stays on its host/)
+  assert.throws(() => request.secrets?.value(idOf('n2'), 'rsa-key-pair', 'private'), /never leaves its host/)
 })
 
 for (const [what, fact, said] of [
-  [
-    'another key',
-    says('n2', other),
-    /^n2 has another key "tinc\.mesh\.n2" than was deployed: SHA256:\S+ instead of SHA256:/,
-  ],
+  ['another key', says('n2', other), /^the key "tinc\.mesh\.n2" on n2 differs .*: SHA256:\S+ instead of SHA256:/],
   ['no key any more', says('n2', null), /^n2 has lost its key "tinc\.mesh\.n2", which was deployed as SHA256:/],
-  ['another key on an empty disk', says('n2', other, null), /^n2 has another key/],
+  ['another key on an empty disk', says('n2', other, null), /^the key "tinc\.mesh\.n2" on n2 differs/],
 ] as const) {
   test(`${what} is refused until a person accepts it`, async () => {
     const facts = [says('n1'), fact, says('n3')]
@@ -92,7 +88,7 @@ test("a lost host's public half is the one that its peers have; where they have 
   const unknown = await refusal([says('n1', halves.n1, null), says('n2', halves.n2, null)], without)
   assertFailure(unknown.failure, 'generated-key-unknown', ['"tinc.mesh.n3"'])
   const two = [says('n1'), says('n2', halves.n2, deployed('n2', { ...halves, n3: other }))]
-  assert.match((await refusal(two, without)).failure.what, 'its peers do not agree')
+  assert.match((await refusal(two, without)).failure.what, 'its peers disagree')
 })
 
 test.run()

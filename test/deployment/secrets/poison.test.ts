@@ -212,7 +212,7 @@ for (const [where, plant] of plants) {
     const said = leaky.note.slice(leaky.note.indexOf('error: the secret'))
     const id =
       where === 'standard error' ? 'tinc.mesh.n2' : where.endsWith('.md') ? 'tinc.mesh.n3' : 'keepalived.mesh.password'
-    assert.match(said, `error: the secret "${id}" is in what this run wrote`)
+    assert.match(said, `error: the secret "${id}" appears in the output`)
     assert.match(said, new RegExp(`where .*${where.replaceAll(/[./]/g, '.')}:\\d+ \\("${id}"\\)`))
     assert.not.ok(poison.some((form) => said.includes(form)))
     assert.ok(existsSync(artifacts))
@@ -262,7 +262,7 @@ test('a file that was tampered with is refused before a host is asked, also wher
     const connect = async () => assert.unreachable('a host was asked') as never
     const refused = await ran(context, { apply }, { ...lab.reach, connect: () => Promise.resolve(connect) })
     assert.is(refused.exit, 4)
-    assert.match(refused.note, 'error: the MAC of the secrets does not decrypt with their key and date')
+    assert.match(refused.note, 'error: the MAC of the secrets file cannot be decrypted')
     assert.match(refused.note, /where \S+\/lab\/secrets\.yaml:\d+\n/)
   }
 })

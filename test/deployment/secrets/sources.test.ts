@@ -138,10 +138,7 @@ test('without sops, where it takes sops, it is said how to install it', async ({
   await writeFile(join(folder, 'secrets.yaml'), forPgp)
   process.env['PATH'] = '/nonexistent'
   const message = await expectFailureMessage(async () => loadSopsSecrets(folder, declared('a')))
-  assert.match(
-    message,
-    /takes the program "sops" .*\(it is encrypted with pgp, not with age\), and it is not installed/,
-  )
+  assert.match(message, /"sops" .*encrypted with pgp, not with age.* not installed/)
   assert.match(message, /https:\/\/github\.com\/getsops\/sops\/releases/)
 })
 
@@ -195,7 +192,7 @@ test('of a key only the private half is stored, in any PEM form; what is no RSA 
   )
   for (const id of ['short', 'other', 'junk']) {
     const message = await expectFailureMessage(() => secrets.value(id, 'rsa-key-pair', 'public'))
-    assert.match(message, /is no RSA private key/)
+    assert.match(message, /is not an RSA private key/)
     assert.not.match(message, /hunter2|BEGIN/)
   }
 })

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { callHostScript, formatScriptCall } from '../../../scripts/lib/deployment/host/script-call.ts'
 import type { RemoteHost } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 /** A main that prints the fields of every line, as sh sees them. */
 const echo = `main() { set -f; while IFS= read -r line; do IFS='\t'; set -- $line; unset IFS; printf '[%s]' "$@"; echo; done <<CALL
@@ -42,8 +43,8 @@ for (const value of ['', 'a\nb', 'a\u001fb', 'a\u0000b', '\u007f', 'a\tb', 'a\rb
 
 for (const word of ['', 'A', 'a b', '$(id)', '../x', 'a;b', "a'", 'ä']) {
   test(`the word ${JSON.stringify(word)} is refused`, () => {
-    assert.throws(() => formatScriptCall('revert', [word], []), /no word/)
-    assert.throws(() => formatScriptCall(word, [], []), /no word/)
+    assert.throws(() => formatScriptCall('revert', [word], []), /not a valid argument/)
+    assert.throws(() => formatScriptCall(word, [], []), /not a valid argument/)
   })
 }
 
@@ -62,7 +63,7 @@ test('an answer that breaks off is never taken for a whole one', async () => {
       assert.unreachable()
     } catch (error) {
       assert.instance(error, FailureError)
-      assert.match((error as FailureError).message, 'broke off')
+      assertFailure((error as FailureError).failure, 'reply-truncated')
     }
   }
 })

@@ -22,6 +22,7 @@ import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connecto
 import { expectFailure } from '../../tools/failure-of.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const test = suite<{ lab: OpenSshServers }>('deploy over OpenSSH')
 const real = testUnlessSkipped(openSshSkipReason, test)
@@ -105,7 +106,7 @@ real(
     const unknown = await expectFailure(
       createSshConnector(options(lab, { knownHosts: parseKnownHosts('') }))('n1', way),
     )
-    assert.match(unknown.message, 'not pinned')
+    assertFailure(unknown.failure, 'host-key-unpinned')
     assert.is(unknown.exit, 4)
     const [, other] = lab.knownHosts.split('\n')
     const swapped = await expectFailure(
@@ -113,7 +114,7 @@ real(
         options(lab, { knownHosts: parseKnownHosts((other ?? '').replace('192.0.2.12', '192.0.2.11')) }),
       )('n1', way),
     )
-    assert.match(swapped.message, 'is not the pinned one')
+    assert.match(swapped.message, 'does not match the pinned key')
     assert.match(swapped.message, /SHA256:/)
   },
 )
@@ -138,7 +139,7 @@ real(
     })
     assert.is(remote.entry.address, '192.0.2.11')
     const late = await expectFailure(remote.exec('sleep 5', '', 200))
-    assert.match(late.message, 'no answer within')
+    assert.match(late.message, 'no response within')
     remote.close()
   },
 )
@@ -146,7 +147,7 @@ real(
 real('no server is used whose commands have another root', ({ lab }: { lab: OpenSshServers }) => {
   const port = lab.port(addresses.n1)
   assertSandboxRoot(port, lab.identity, lab.root('n1'))
-  assert.throws(() => assertSandboxRoot(port, lab.identity, lab.root('n2')), /n1 as their root, not .*n2$/)
+  assert.throws(() => assertSandboxRoot(port, lab.identity, lab.root('n2')), /n1 as their root instead of .*n2$/)
 })
 
 real('a guest is reached through a node', async ({ lab }: { lab: OpenSshServers }) => {
@@ -185,7 +186,7 @@ real(
     assert.is(sockets.length, 2)
     sockets[1]?.destroy()
     const { message } = await expectFailure(remote.put([file('fourth')], 5000))
-    assert.match(message, 'the upload was cut off')
+    assert.match(message, 'the upload was interrupted')
     assert.is((await remote.exec('echo here', '', 5000)).stdout, 'here\n')
     remote.close()
     assert.ok(sockets.every(({ destroyed }) => destroyed))

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert'
 import { openKnownHostsFile } from '../../../scripts/lib/deployment/trust/known-hosts-file.ts'
 import { expectFailure } from '../../tools/failure-of.ts'
 import { withTempFolder } from '../../tools/folders.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const withFile = (does: (folder: string, file: string) => Promise<void>) =>
   withTempFolder((folder) => does(folder, join(folder, 'known_hosts')))
@@ -37,8 +38,9 @@ test('what somebody else wrote meanwhile is not overwritten', async () => {
   await withFile(async (folder, file) => {
     const pins = await openKnownHostsFile(file)
     writeFileSync(file, 'theirs\n')
-    const { message, exit } = await expectFailure(pins.replace('ours\n'))
-    assert.is(message, `somebody else wrote the file at the same moment (${file}); it is as they left it; run again`)
+    const { failure, exit } = await expectFailure(pins.replace('ours\n'))
+    assertFailure(failure, 'concurrent-change')
+    assert.is(failure.where, file)
     assert.is(exit, 4)
     assert.is(readFileSync(file, 'utf8'), 'theirs\n')
     assert.equal(readdirSync(folder), ['known_hosts'])
@@ -48,13 +50,10 @@ test('what somebody else wrote meanwhile is not overwritten', async () => {
 test('a folder that is not there is said in words', async () => {
   await withFile(async (folder) => {
     const pins = await openKnownHostsFile(join(folder, 'no/known_hosts'))
-    const { message } = await expectFailure(pins.replace('x\n'))
-    assert.match(message, 'the pins cannot be written: ENOENT')
-    assert.match(message, 'name a file that you may write with --known-hosts')
-    assert.match(
-      (await expectFailure(openKnownHostsFile(folder))).message,
-      "the hosts' pinned keys cannot be read: EISDIR",
-    )
+    const { failure } = await expectFailure(pins.replace('x\n'))
+    assertFailure(failure, 'known-hosts-unwritable', ['ENOENT'])
+    assert.match(failure.next, '--known-hosts')
+    assertFailure((await expectFailure(openKnownHostsFile(folder))).failure, 'known-hosts-unreadable', ['EISDIR'])
   })
 })
 

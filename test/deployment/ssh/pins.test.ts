@@ -48,7 +48,8 @@ for (const [what, before, after] of removals) {
 test('a pattern that pins the old key is shown, for nobody knows whom else it is for', () => {
   assert.throws(
     () => removePins(`\n${line('192.0.2.*,pve1')}`, [pin]),
-    (error: Error) => error.message === 'known_hosts line 2 pins the old key for 192.0.2.1 by the pattern "192.0.2.*"',
+    (error: Error) =>
+      error.message === 'known_hosts line 2 pins the old key for 192.0.2.1 with the wildcard pattern "192.0.2.*"',
   )
 })
 

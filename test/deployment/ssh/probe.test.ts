@@ -9,6 +9,7 @@ import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import { createLocalHost } from '../local-host.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { fakeSession } from '../raw-calls.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 for (const [title, records] of [
   ['no exit code', [['ran', '0', '', '0', '0']]],
@@ -42,7 +43,7 @@ for (const [title, records] of [
       assert.unreachable()
     } catch (error) {
       assert.instance(error, FailureError)
-      assert.match((error as FailureError).message, 'the answer of n1 cannot be understood')
+      assertFailure((error as FailureError).failure, 'malformed-reply', ['n1'])
     }
   })
 }
@@ -103,8 +104,8 @@ test('a probe that knows which words tell has those quoted, whatever its exit co
   const probe = { title: 'all vote', run: ['x'], exit: [0], stdout: '^votes 3$', quote: '^votes.*', withinSeconds: 0 }
   const said = (exit: number, stdout: string, stderr = '') => describeProbeFailure(probe, { exit, stdout, stderr })
   assert.is(said(0, 'votes 3\nbye\n'), null)
-  assert.is(said(0, 'votes\t 2\nbye\n'), 'all vote: x says that this is not so (votes 2)')
-  assert.is(said(0, 'bye\n'), 'all vote: x says that this is not so')
+  assert.is(said(0, 'votes\t 2\nbye\n'), 'all vote: x reports otherwise (votes 2)')
+  assert.is(said(0, 'bye\n'), 'all vote: x reports otherwise')
   assert.is(said(2, 'votes 1\nbye\n'), 'all vote: x exited with 2 (votes 1)')
   assert.is(said(1, 'votes 1\n', 'no daemon\n'), 'all vote: x exited with 1 (no daemon)')
   assert.match(said(0, 'votes 2\n'.repeat(1000)) ?? '', /^.{400,450} …\)$/)

@@ -52,7 +52,7 @@ for (const line of ['Not allowed at this time\r\n', 'Exceeded MaxStartups\r\n'])
   test(`whom sshd turns away again and again is told why, and to wait: ${line.trim()}`, async () => {
     const connect = await withServer(turnAway(line), (options, way) => whyNot(createSshConnector(options)('pve1', way)))
     assert.match(connect.result.what, /^pve1 cannot be reached: .*PerSourcePenalties.*MaxStartups/)
-    assert.is(connect.result.next, 'wait a minute, and run again')
+    assert.is(connect.result.next, 'wait a minute and run again')
     assert.is(connect.connections, 8)
     const keys = await withServer(turnAway(line), (options, way) => whyNot(createKeyScanner(options)('pve1', way)))
     assert.match(keys.result.what, 'PerSourcePenalties')

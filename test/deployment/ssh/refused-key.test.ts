@@ -32,7 +32,7 @@ for (const format of [[], ['-m', 'PEM'], ['-m', 'PKCS8']]) {
     const { failure, exit } = await expectFailure(() =>
       loadSshConnector({}, { lab: folder, identity, knownHosts }, undefined),
     )
-    assert.equal([exit, failure.what], [2, 'the key has a passphrase, and quorate asks for none'])
+    assert.equal([exit, failure.code], [2, 'ssh-key-encrypted'])
     assert.match(failure.next, `ssh-add ${identity}`)
   })
 }

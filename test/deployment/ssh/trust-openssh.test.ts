@@ -25,6 +25,7 @@ import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connecto
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { recordingTerminal } from '../../tools/paper.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 interface Context {
   readonly lab: OpenSshServers
@@ -100,7 +101,7 @@ real('pins nothing where one of three fingerprints is wrong', async (context: Co
   const words = [`n1=${print('n1')}`, `n2=${print('n2')}`, `n3=${print('n2')}`]
   const error = await called(context, words).catch((thrown: unknown) => thrown)
   assert.instance(error, FailureError)
-  assert.match((error as FailureError).message, `n3 has no key ${print('n2')}`)
+  assertFailure((error as FailureError).failure, 'fingerprint-mismatch', ['n3', print('n2')])
   assert.throws(() => pinsOf(context), /ENOENT/)
 })
 
@@ -131,7 +132,7 @@ real('what it pins is what a deployment accepts, and nothing else', async (conte
     })
   const one = await called(context, ['n1'], { fingerprint: sshKeyFingerprint(keyIn(context, 'n1')) })
   assert.is(one.exit, 0, one.out)
-  assert.match((await deployed()).failure?.what ?? '', 'the key of n2 (192.0.2.12) is not pinned')
+  assert.match((await deployed()).failure?.what ?? '', 'the host key of n2 (192.0.2.12) is not pinned')
   const words = (['n2', 'n3'] as const).map((host) => `${host}=${sshKeyFingerprint(keyIn(context, host))}`)
   const { exit, out } = await called(context, words, { json: true })
   assert.is(exit, 0)
@@ -147,7 +148,7 @@ real('a host that was installed anew is refused until somebody says so', async (
   assert.match((await called(context, ['n2'])).out, 'n2 (192.0.2.12)  CHANGED: ')
   const fingerprint = sshKeyFingerprint(keyIn(context, 'n2'))
   const error = await called(context, ['n2'], { fingerprint }).catch((thrown: unknown) => thrown)
-  assert.match((error as FailureError).message, 'THE KEY OF n2 HAS CHANGED')
+  assert.match((error as FailureError).message, 'THE HOST KEY OF n2 HAS CHANGED')
   assert.is(pinsOf(context), before)
   const { exit, out } = await called(context, ['n2'], { fingerprint, replace: ['n2'] })
   assert.is(exit, 0, out)
@@ -182,7 +183,7 @@ real('a guest is asked through a node, once that node is pinned', async ({ lab }
   const error = await read('')('guest', way).catch((thrown: unknown) => thrown)
   assert.match(
     (error as FailureError).message,
-    'guest cannot be reached: through n1: the key of n1 (192.0.2.11) is not',
+    'guest cannot be reached: through n1: the host key of n1 (192.0.2.11) is not',
   )
 })
 

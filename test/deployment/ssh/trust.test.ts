@@ -3,9 +3,11 @@ import * as assert from 'uvu/assert'
 import { sshKeyFingerprint, parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
 import { pinHostKeys } from '../../../scripts/lib/deployment/trust/pin-host-keys.ts'
 import { parseFingerprintArgs, parseFingerprintFile } from '../../../scripts/lib/deployment/trust/fingerprints.ts'
+import type { FailureCode } from '../../../scripts/lib/failure-codes.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { fakePublicKeyBlob } from '../public-key.ts'
 import type { KeyScanResult } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const [young, old] = [fakePublicKeyBlob('young'), fakePublicKeyBlob('old')]
 const rsa = fakePublicKeyBlob('more', 'ssh-rsa')
@@ -62,54 +64,100 @@ test('told to replace, the old key is forgotten at every place and nothing else 
     assert.is(parseKnownHosts(after).keysFor(address, 22).judge(old), 'changed')
 })
 
-const refusals: readonly (readonly [why: string, shown: readonly KeyScanResult[], given: Given, message: string])[] = [
+interface Refusal {
+  readonly code: FailureCode
+  readonly data: readonly string[]
+  readonly where: string
+  readonly next: string
+}
+
+const refusals: readonly (readonly [why: string, shown: readonly KeyScanResult[], given: Given, expected: Refusal])[] =
   [
-    'a fingerprint that no key has',
-    [at('192.0.2.1', old)],
-    {},
-    `pve1 has no key ${sshKeyFingerprint(young)}: it shows ${sshKeyFingerprint(old)} (ssh-ed25519) (pve1); nothing was pinned for any host; run "ssh-keygen -lf" for each /etc/ssh/ssh_host_*_key.pub on the console of pve1: where it prints none of these, somebody else answers at its address`,
-  ],
-  [
-    'another key than the pinned one',
-    [at('192.0.2.1', young)],
-    { text: line('192.0.2.1') },
-    `THE KEY OF pve1 HAS CHANGED: pinned is ${sshKeyFingerprint(old)} (ssh-ed25519) at 192.0.2.1, and it shows ${sshKeyFingerprint(young)} (ssh-ed25519): it was installed anew, or somebody stands in between (pve1); nothing was pinned for any host; find out why; where pve1 has new keys for a reason that you know, say so with --replace pve1`,
-  ],
-  [
-    'somebody else at one of its addresses',
-    [at('192.0.2.1', young), at('192.0.2.2', old)],
-    {},
-    `somebody else than pve1 answers at 192.0.2.2: there is no ${sshKeyFingerprint(young)} (ssh-ed25519), but ${sshKeyFingerprint(old)} (ssh-ed25519) (pve1); nothing was pinned for any host; see in the lab whether 192.0.2.2 is an address of pve1, and who answers there`,
-  ],
-  [
-    'a host that does not answer',
-    [silent('192.0.2.1')],
-    {},
-    'pve1 shows no key (192.0.2.1: connect ETIMEDOUT) (pve1); nothing was pinned for any host; see that pve1 is up and its sshd answers, and run again',
-  ],
-  [
-    'a key that is revoked',
-    [at('192.0.2.1', young)],
-    { text: `@revoked ${line('*', young)}` },
-    `the key ${sshKeyFingerprint(young)} of pve1 is revoked in known_hosts (pve1); nothing was pinned for any host; make new keys on pve1 (rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh), and trust those`,
-  ],
-  [
-    'an old key that a pattern pins',
-    [at('192.0.2.1', young)],
-    { text: line('192.0.2.*'), replace: ['pve1'] },
-    'known_hosts line 1 pins the old key for 192.0.2.1 by the pattern "192.0.2.*" (known_hosts); nothing was pinned for any host; take that line out by hand, or have it name the other hosts one by one, and run again',
-  ],
-  [
-    'another key in the file that keys are taken over from',
-    [at('192.0.2.1', young)],
-    { from: line('192.0.2.1') },
-    `mine has another key for pve1 (192.0.2.1) than it shows now, which is ${sshKeyFingerprint(young)}: it was installed anew, or somebody stands in between (pve1); nothing was pinned for any host; compare with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the console of pve1, and name what it prints: quorate trust pve1=SHA256:…`,
-  ],
-]
-for (const [why, shown, given, message] of refusals) {
+    [
+      'a fingerprint that no key has',
+      [at('192.0.2.1', old)],
+      {},
+      {
+        code: 'fingerprint-mismatch',
+        data: [`no host key ${sshKeyFingerprint(young)}`, `presents ${sshKeyFingerprint(old)} (ssh-ed25519)`],
+        where: 'pve1',
+        next: 'ssh-keygen -lf',
+      },
+    ],
+    [
+      'another key than the pinned one',
+      [at('192.0.2.1', young)],
+      { text: line('192.0.2.1') },
+      {
+        code: 'host-key-changed',
+        data: [
+          `${sshKeyFingerprint(old)} (ssh-ed25519) at 192.0.2.1`,
+          `presents ${sshKeyFingerprint(young)} (ssh-ed25519)`,
+        ],
+        where: 'pve1',
+        next: '--replace pve1',
+      },
+    ],
+    [
+      'somebody else at one of its addresses',
+      [at('192.0.2.1', young), at('192.0.2.2', old)],
+      {},
+      {
+        code: 'host-key-changed',
+        data: [
+          '192.0.2.2',
+          `${sshKeyFingerprint(old)} (ssh-ed25519) instead of ${sshKeyFingerprint(young)} (ssh-ed25519)`,
+        ],
+        where: 'pve1',
+        next: '192.0.2.2 is an address of pve1',
+      },
+    ],
+    [
+      'a host that does not answer',
+      [silent('192.0.2.1')],
+      {},
+      { code: 'host-unreachable', data: ['192.0.2.1: connect ETIMEDOUT'], where: 'pve1', next: 'sshd' },
+    ],
+    [
+      'a key that is revoked',
+      [at('192.0.2.1', young)],
+      { text: `@revoked ${line('*', young)}` },
+      {
+        code: 'host-key-revoked',
+        data: [`${sshKeyFingerprint(young)}`],
+        where: 'pve1',
+        next: 'rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh',
+      },
+    ],
+    [
+      'an old key that a pattern pins',
+      [at('192.0.2.1', young)],
+      { text: line('192.0.2.*'), replace: ['pve1'] },
+      {
+        code: 'known-hosts-malformed',
+        data: ['line 1', '192.0.2.1', '"192.0.2.*"'],
+        where: 'known_hosts',
+        next: 'remove that line',
+      },
+    ],
+    [
+      'another key in the file that keys are taken over from',
+      [at('192.0.2.1', young)],
+      { from: line('192.0.2.1') },
+      {
+        code: 'host-key-changed',
+        data: ['mine', 'pve1 (192.0.2.1)', `presents ${sshKeyFingerprint(young)}`],
+        where: 'pve1',
+        next: 'quorate trust pve1=SHA256:…',
+      },
+    ],
+  ]
+for (const [why, shown, given, { code, data, where, next }] of refusals) {
   test(`refused, and nothing is pinned: ${why}`, () => {
     const error = failureOf(() => trustPve1(shown, given))
-    assert.is(error.message, message)
+    assertFailure(error.failure, code, data)
+    assert.equal([error.failure.where, error.failure.now], [where, 'nothing was pinned for any host'])
+    assert.match(error.failure.next, next)
     assert.is(error.exit, 4)
   })
 }
@@ -139,16 +187,16 @@ test('a fingerprint is found in what ssh-keygen prints', () => {
 })
 
 const wrong: readonly (readonly [text: string, message: string])[] = [
-  ['pve1=SHA256:abc', 'this is no fingerprint (pve1=SHA256:abc)'],
-  [`pve1=${real}A`, 'this is no fingerprint'],
-  ['pve1=', 'this is no fingerprint'],
+  ['pve1=SHA256:abc', 'this is not a fingerprint (pve1=SHA256:abc)'],
+  [`pve1=${real}A`, 'this is not a fingerprint'],
+  ['pve1=', 'this is not a fingerprint'],
   ['pve1=MD5:16:27:ac:a5:76:28:2d:36:63:1b:56:4d:eb:df:a6:48', 'this is an MD5 fingerprint, which can be forged'],
 ]
 for (const [text, message] of wrong) {
   test(`no fingerprint is guessed from ${text}`, () => {
     const error = failureOf(() => parseFingerprintArgs([text]))
     assert.match(error.message, message)
-    assert.match(error.message, 'SHA256: and 43 characters')
+    assert.match(error.message, /SHA256:.* 43 characters/)
     assert.is(error.exit, 2)
   })
 }

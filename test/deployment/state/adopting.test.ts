@@ -94,14 +94,14 @@ test('a bare host beside adopted ones comes first, without being asked for', asy
       stepsOf(bench).map(({ writes }) => writes[0]?.host),
       ['n3', 'n1', 'n2'],
     )
-    assert.is(gates(bench)[0], 'web healthy but for web@n3')
+    assert.is(gates(bench)[0], 'web healthy except for web@n3')
   })
 })
 
 test('bare hosts have nothing to lose, and nothing is gated', async () => {
   await withBench(async (bench) => {
     await expectSuccess(bench.deploy(one, { adopt: true }))
-    assert.equal(gates(bench), ['no group is touched', 'no group is touched', 'no group is touched'])
+    assert.equal(gates(bench), ['no group is affected', 'no group is affected', 'no group is affected'])
   })
 })
 

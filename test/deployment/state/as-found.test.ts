@@ -63,7 +63,7 @@ test('a lab that was set up by hand is taken over without --adopt: no file chang
     // What somebody wrote may speak in any way: all hosts get the lab's together.
     const ours = without((name) => name.endsWith('/keepalived.conf'))
     const refused = await bench.deploy(ours)
-    assert.match(refused.failure?.next ?? '', '--accept-outage keepalived.vi_10  (10 s at most)')
+    assert.match(refused.failure?.next ?? '', '--accept-outage keepalived.vi_10  (up to 10 s)')
     const changed = await bench.deploy(ours, { acceptOutage: ['keepalived.vi_10'] })
     assert.is(changed.exit, 0, JSON.stringify(changed.failure, null, 1))
     for (const host of nodes)

@@ -27,7 +27,7 @@ test('bare hosts have no drift, and nothing was deployed to them', async ({ benc
   const ahead = [{ commit: 'b'.repeat(40), subject: 'a change' }]
   assertContract('status', statusDocument(state, { deployed: 'a'.repeat(40), ahead, behind: [] }, 'c'.repeat(40)))
   assertContract('drift', driftDocument(state))
-  assert.match(formatLabStatus(state, Date.now()), 'n1  nothing was deployed yet · no drift')
+  assert.match(formatLabStatus(state, Date.now()), 'n1  nothing deployed yet · no drift')
 })
 
 test('every edited or removed file is named, and no content of it', async ({ bench }) => {
@@ -40,7 +40,7 @@ test('every edited or removed file is named, and no content of it', async ({ ben
   assertContract('drift', driftDocument(state))
   assert.is(
     formatDriftReport(state),
-    'n1  /etc/web/key.priv  edited\nn3  /etc/web/web.conf  removed\n2 files are not as deployed\n',
+    'n1  /etc/web/key.priv  edited\nn3  /etc/web/web.conf  removed\n2 files differ from what was deployed\n',
   )
   assert.not.match(JSON.stringify(state), 'another value')
   const shown = liveHostsTable({ at: '2026-12-18T21:00:00Z', state }).toString()
@@ -53,7 +53,7 @@ test('a host that does not answer is not known, and never taken for well', async
   const state = await queryLabStatus(one, ['n2'], bench.connect)
   assertContract('status', statusDocument(state, null, null))
   assert.is(state.hosts['n2']?.reachable, false)
-  assert.match(formatDriftReport(state), /n2 {2}not known: .*\nno drift on 0 hosts, 1 host did not answer/)
+  assert.match(formatDriftReport(state), /n2 {2}unknown: .*\nno drift on 0 hosts, 1 host unreachable/)
 })
 
 test.run()

@@ -63,7 +63,7 @@ test('they are taken over without --adopt, without a step, and stay byte by byte
     shown.adopted,
     hosts.map((host) => ({ host, path: conf, equal: 'meaning' })),
   )
-  assert.match(formatDeploymentOutcome(shown, false), '  n1  equal meaning  /etc/web/web.conf\n')
+  assert.match(formatDeploymentOutcome(shown, false), '  n1  equivalent  /etc/web/web.conf\n')
   await adopt(bench)
   assert.equal(
     hosts.map((host) => readHostFile(bench, host)),
@@ -132,7 +132,7 @@ test('rights that ours would not have stand in the way, with the command; fewer 
     [
       [
         'n2',
-        `it says what would be written, but is 0666 root:root instead of 0644 root:root; after "chmod 0644 ${conf}" there it is taken over as it is`,
+        `its content is equivalent, but it is 0666 root:root instead of 0644 root:root; run "chmod 0644 ${conf}" on the host, and quorate adopts it unchanged`,
       ],
     ],
   )

@@ -76,15 +76,15 @@ later('an edit blocks its host and is shown, line by line; the others can go on'
   ])
   assert.is(
     refused.failure?.now,
-    'nothing was changed on any host; only n1 is blocked, and --only n2 n3 goes on without',
+    'nothing was changed on any host; only n1 is blocked, so you can deploy the rest with --only n2 n3',
   )
   assert.match(
     refused.failure?.next ?? '',
-    `--override n1:${conf} (the old bytes stay on the host in /var/lib/quorate/adopted/)`,
+    `--override n1:${conf} (the old content is saved on the host in /var/lib/quorate/adopted/)`,
   )
   assert.match(
     formatDeploymentOutcome(refused, true),
-    `\nn1:${conf}: from what was deployed (-) to what is there now (+)\n  @@ -1,1 +1,1 @@\n  -one\n  +edited by hand\n`,
+    `\nn1:${conf}: deployed version (-) compared with the file on the host (+)\n  @@ -1,1 +1,1 @@\n  -one\n  +edited by hand\n`,
   )
   for (const host of ['n2', 'n3']) assert.is(readHostFile(bench, host), 'one\n')
   await expectSuccess(bench.deploy(two, { only: ['n2', 'n3'] }))
@@ -113,7 +113,7 @@ test('of a file with a secret it is said that it differs, and neither value', as
       kind: 'edited',
       from: null,
       hunks: null,
-      why: 'it differs; it holds secrets, and is not shown',
+      why: 'it differs, but is not shown because it contains secrets',
     },
   ])
   const said = `${JSON.stringify([refused, bench.events])}${formatDeploymentOutcome(refused, true)}`
@@ -125,7 +125,7 @@ test('a file that has lost its secret in the lab is not shown either: the host h
   await deployed(bench, secret)
   writeFileSync(hostFilePath(bench, 'n1', '/etc/web/key.priv'), 'a value of somebody\n', { mode: 0o644 })
   const refused = await bench.deploy(one)
-  assert.is(refused.edits?.[0]?.why, 'it differs; it holds secrets, and is not shown')
+  assert.is(refused.edits?.[0]?.why, 'it differs, but is not shown because it contains secrets')
 })
 
 test("a secret of the lab's that somebody wrote into another file is masked, also on a host that has no use for it", async ({
@@ -138,7 +138,7 @@ test("a secret of the lab's that somebody wrote into another file is masked, als
   assert.is(refused.edits?.[0]?.hunks, '@@ -1,1 +1,2 @@\n one\n+password ***\n')
   assert.not.match(JSON.stringify(refused), value)
   const keyless = await bench.deploy(secret, { apply: false, secrets: null })
-  assert.is(keyless.edits?.[0]?.why, 'it differs; without the secrets nobody can tell whether one is in it')
+  assert.is(keyless.edits?.[0]?.why, 'it differs, but is not shown because the secrets are not available to be masked')
   assert.not.match(JSON.stringify(keyless), value)
 })
 
@@ -146,19 +146,19 @@ const unseen: readonly (readonly [what: string, does: (file: string) => void, wh
   [
     'that only root may read',
     (file) => (writeFileSync(file, 'mine\n'), chmodSync(file, 0o600)),
-    'it differs; not everybody may read it, and it is not shown',
+    'it differs, but is not shown because it is not world-readable',
   ],
-  ['that is no text', (file) => writeFileSync(file, Buffer.from([0xff, 0, 1])), 'it differs; it is not text'],
+  ['that is no text', (file) => writeFileSync(file, Buffer.from([0xff, 0, 1])), 'it differs, but is not a text file'],
   [
     'that is long',
     (file) => writeFileSync(file, 'x'.repeat(70_000)),
-    'it differs; it is no regular file, or too long to be shown',
+    'it differs, but is not a regular file or is too long to show',
   ],
   ['that was removed', (file) => rmSync(file), 'it was removed'],
   [
     'of another mode',
     (file) => chmodSync(file, 0o666),
-    'its bytes are as deployed, its mode and owner are not: 0666 root:root instead of 0644 root:root',
+    'its content is unchanged, but its mode or owner differs: 0666 root:root instead of 0644 root:root',
   ],
 ]
 later(
@@ -189,7 +189,7 @@ later(
     const changed = await bench.deploy(two)
     const edit = changed.edits?.find(({ path }) => path === conf)
     assert.equal([edit?.from, edit?.hunks], ['wanted', '@@ -1,1 +1,1 @@\n-two\n+edited\n'])
-    assert.match(formatDeploymentOutcome(changed, true), 'what was deployed is not kept anywhere any more')
+    assert.match(formatDeploymentOutcome(changed, true), 'the deployed version is no longer available')
   },
 )
 
@@ -241,13 +241,13 @@ test('files that were there before us are shown against what would be written', 
     'nothing was changed on any host',
     'the others cannot go on without n2, where nothing runs yet',
   )
-  assert.match(formatDeploymentOutcome(refused, true), 'quorate never wrote it')
+  assert.match(formatDeploymentOutcome(refused, true), 'quorate has never written this file')
 })
 
 const strays: readonly (readonly [what: string, override: string, only: readonly string[], next: string])[] = [
-  ['that nobody edited', `n3:${conf}`, [], 'a file that nobody edited is written anyway'],
-  ['of no host', `n9:${conf}`, [], 'name HOST:PATH as "quorate drift" shows it'],
-  ['on a host that is left out', `n1:${conf}`, ['n2'], 'name n1 with --only too'],
+  ['that nobody edited', `n3:${conf}`, [], 'omit --override'],
+  ['of no host', `n9:${conf}`, [], 'HOST:PATH as "quorate drift" shows it'],
+  ['on a host that is left out', `n1:${conf}`, ['n2'], 'add n1 to --only'],
 ]
 later(
   '--override of what nobody edited, or of a host that is none or left out, is refused with what to do',
@@ -266,7 +266,7 @@ test('--override of a file that we never wrote is refused, and --adopt named', a
   writeFileSync(hostFilePath(bench, 'n2'), 'mine\n')
   const refused = await bench.deploy(one, { override: [`n2:${conf}`] })
   assert.is(refused.exit, 2)
-  assert.match(refused.failure?.next ?? '', `quorate never wrote n2:${conf}: --adopt takes it over`)
+  assert.match(refused.failure?.next ?? '', `n2:${conf} yet; use --adopt`)
 })
 
 later('a file that leaves the lab is kept in its generation', async ({ bench }) => {

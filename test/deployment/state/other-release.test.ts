@@ -24,7 +24,7 @@ test('hosts that run another release than the lab says are named, with what to w
   assert.is(describeReleaseMismatches(runs({ n1: '12.9', n2: '', n3: '13.2' }), hosts), null)
   assert.match(
     describeReleaseMismatches(runs({ n1: '13.2', n2: 'trixie/sid', n3: '12.9' }), hosts) ?? '',
-    /^n1 runs Debian 13 \(the lab: 12\), n3 runs Debian 12 \(the lab: 13\): .*"debian:" in lab.yaml/,
+    /^n1 runs Debian 13 \(the lab says 12\), n3 runs Debian 12 \(the lab says 13\).*"debian:" in lab.yaml/,
   )
 })
 

@@ -187,7 +187,7 @@ test('when a later step fails, what is taken back is only ours', async ({ bench 
   const fails = ['sh', '-c', `[ -e ${once} ] || { : >${once}; exit 1; }`]
   const failed = await bench.deploy(renderSharedFileLab({ ...disturbed(bench, 'failed.cfg', 0), fails }))
   assert.is(failed.exit, 3, JSON.stringify(failed.failure))
-  assert.match(failed.failure?.now ?? '', 'step 1 was taken back: all hosts are as before')
+  assert.match(failed.failure?.now ?? '', 'step 1 was rolled back, so all hosts are in their previous state')
   assert.is(read(bench, 'failed.cfg'), local + theirs)
 })
 
@@ -197,7 +197,7 @@ test('where ours cannot be told from what was written meanwhile, nothing is lost
   write(bench, 'unclear.cfg', '')
   const failed = await bench.deploy(renderSharedFileLab(disturbed(bench, 'unclear.cfg', 1)))
   assert.is(failed.exit, 4, JSON.stringify(failed.failure))
-  assert.match(failed.failure?.now ?? '', 'but for our entries in /etc/pve/unclear.cfg')
+  assert.match(failed.failure?.now ?? '', "except for quorate's entries in /etc/pve/unclear.cfg")
   assert.is(read(bench, 'unclear.cfg'), ours() + theirs)
 })
 

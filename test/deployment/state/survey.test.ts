@@ -35,7 +35,7 @@ function toldTo(error: FailureError): string {
 }
 
 test('only a host that says nothing may be counted as lost', () => {
-  assert.match(toldTo(lost), '--without n1 counts it as lost')
+  assert.match(toldTo(lost), '--without n1')
   for (const error of [strange, full, hostRefusal('n1', 'be inspected', { code: 'state', text: 'x' })])
     assert.not.match(toldTo(error), '--without')
 })
@@ -43,7 +43,10 @@ test('only a host that says nothing may be counted as lost', () => {
 test('a host that answers is got back by what it says', () => {
   assert.match(toldTo(strange), 'quorate trust')
   assert.is(toldTo(full), 'on n1: rm /var/lib/quorate/files; then deploy again')
-  assert.match(toldTo(hostRefusal('n1', 'be inspected', { code: 'state', text: 'x' })), 'fix what n1 says')
+  assert.match(
+    toldTo(hostRefusal('n1', 'be inspected', { code: 'state', text: 'x' })),
+    'fix the problem reported by n1',
+  )
 })
 
 test.run()

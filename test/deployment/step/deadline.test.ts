@@ -69,7 +69,7 @@ test('it is refused with the numbers when it needs longer, and only then', () =>
   assert.is(refused.kind, 'refused')
   const why = refused.kind === 'refused' ? refused.why : ''
   assert.match(why, 'HA is armed on a, b')
-  assert.match(why, 'within 24 s, and this one needs 48 s (units 30 s, soak 15 s, confirmation 3 s)')
+  assert.match(why, 'within 24 s, but this step needs 48 s (units 30 s, soak 15 s, confirmation 3 s)')
   assert.is(computeStepDeadline(step({ maxSeconds: 30 }), { ...options, fencing: [] }).kind, 'armed')
 })
 

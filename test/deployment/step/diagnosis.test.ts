@@ -35,7 +35,7 @@ const own = [
 
 test('a host that is away is said once, and then which groups are unhealthy', () => {
   const found = diagnoseFailures([own], [missing('vpn'), missing('votes')], new Set())
-  assert.is(found?.text, `${gone}; and 2 more: vpn, votes not healthy`)
+  assert.is(found?.text, `${gone}; also unhealthy: vpn, votes`)
   assert.is(found?.text.split('cannot be reached').length, 2)
 })
 
@@ -52,14 +52,14 @@ test('the full list holds every fault once', () => {
 test('a written host’s own probe comes before what follows from it', () => {
   const failed = [buildHostHealthView('b', []), { ...well, down: new Map([['b', 'vpn is active: failed']]) }] as const
   const group = [view('vpn'), { ...well, down: new Map([['vpn@a', 'a does not reach b']]) }] as const
-  assert.is(diagnoseFailures([failed], [group], new Set())?.text, 'vpn is active: failed; and 1 more: vpn not healthy')
+  assert.is(diagnoseFailures([failed], [group], new Set())?.text, 'vpn is active: failed; also unhealthy: vpn')
 })
 
 test('without either the first group that is unhealthy is told of', () => {
   const group = [view('vpn'), { ...well, down: new Map([['vpn@a', 'a does not reach b']]) }] as const
   const other = [view('votes'), { ...well, disagree: ['the ring id: not the same everywhere'] }] as const
   const found = diagnoseFailures([], [group, other], new Set())
-  assert.is(found?.text, 'vpn@a: a does not reach b; and 1 more: votes not healthy')
+  assert.is(found?.text, 'vpn@a: a does not reach b; also unhealthy: votes')
 })
 
 test('more than three causes are counted', () => {
@@ -69,7 +69,7 @@ test('more than three causes are counted', () => {
     { ...view('vpn'), members },
     { ...well, down },
   ] as const
-  assert.is(diagnoseFailures([many], [], new Set())?.text, '1 fails; 2 fails; 3 fails; and 2 faults more')
+  assert.is(diagnoseFailures([many], [], new Set())?.text, '1 fails; 2 fails; 3 fails; and 2 more problems')
 })
 
 test('hosts that count as lost are no fault, and where all is well there is none', () => {

@@ -83,9 +83,9 @@ test('a step that is too slow for the watchdog is carried out with HA disarmed, 
   const lines = bench.events.flatMap((event) => (event.kind === 'ha' ? [text.lines(event)] : []))
   assert.match(
     lines[0] ?? '',
-    /^00:00:00 {2}ha {8}1\/3 HA disarmed for this step; n1, n2, n3 arm it again by themselves in \d+ s\n$/,
+    /^00:00:00 {2}ha {8}1\/3 HA disarmed for this step; n1, n2, n3 will rearm it automatically in \d+ s\n$/,
   )
-  assert.is(lines[1], '00:00:00  ha        1/3 HA armed again\n')
+  assert.is(lines[1], '00:00:00  ha        1/3 HA rearmed\n')
 })
 
 test('a step that is fast enough leaves HA alone', async ({ bench, ha }) => {
@@ -111,7 +111,7 @@ for (const version of ['5.1.2', null]) {
     ha.version(version)
     const outcome = await bench.deploy(two)
     assert.is(outcome.exit, 4)
-    assert.match(outcome.failure?.what ?? '', /^HA is armed on n1, n2, n3: .* this one needs 45 s \([^;]*\)$/)
+    assert.match(outcome.failure?.what ?? '', /^HA is armed on n1, n2, n3, .* needs 45 s \([^;]*\)$/)
     assert.match(outcome.failure?.next ?? '', 'disarm-ha')
     assert.equal([ha.told(), content(bench, 'n1')], [[], 'one'])
   })
@@ -138,7 +138,7 @@ test('what somebody else is disarming at this moment is not touched, and the ste
   ha.defect('never-disarms', true)
   const outcome = await bench.deploy(single({ body: 'two' }))
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
-  assert.match(outcome.failure?.what ?? '', /^HA is armed on n1, n2, n3: [^;]*$/)
+  assert.match(outcome.failure?.what ?? '', /^HA is armed on n1, n2, n3, [^;]*$/)
   assert.equal([ha.told(), ha.state], [[], 'disarming'])
 })
 
@@ -149,7 +149,7 @@ test('what somebody else disarms between note and request stays theirs, and the 
   })
   const outcome = await bench.deploy(single({ body: 'two' }), { connect })
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
-  assert.match(outcome.failure?.what ?? '', 'HA could not be disarmed for it')
+  assertFailure(outcome.failure, 'ha-disarm-failed', ['could not be disarmed'])
   assert.equal([ha.told(), ha.state], [[], 'disarmed'])
   for (const host of hosts) assert.not.ok(isNoted(bench, host))
 })
@@ -158,7 +158,7 @@ test('HA that is not disarmed in time is armed again, and the step refused', asy
   ha.defect('never-disarms', true)
   const outcome = await bench.deploy(single({ body: 'two' }))
   assert.is(outcome.exit, 4)
-  assert.match(outcome.failure?.what ?? '', /after 60 s is still disarming on n1, disarming on n2, disarming on n3$/)
+  assert.match(outcome.failure?.what ?? '', /after 60 s it is still disarming on n1, disarming on n2, disarming on n3$/)
   assert.equal([ha.told().slice(0, 2), content(bench, 'n1')], [['disarm-ha freeze', 'arm-ha'], 'one'])
   assertClosed(bench, ha)
 })
@@ -169,7 +169,7 @@ test('where one host cannot note it HA is not disarmed, and no note stays', asyn
   )
   const outcome = await bench.deploy(single({ body: 'two' }), { connect })
   assert.is(outcome.exit, 4)
-  assert.match(outcome.failure?.what ?? '', /^HA is armed on .*; and HA was not disarmed for it: n3 is gone$/)
+  assert.match(outcome.failure?.what ?? '', /^HA is armed on .*; HA was not disarmed for the step: n3 is gone$/)
   assert.equal([ha.told(), has(outcome)], [[], [null]])
   assertClosed(bench, ha)
 })
@@ -205,7 +205,7 @@ test('a step is not begun that HA could be armed in the middle of', async ({ ben
   })
   const outcome = await bench.deploy(single({ body: 'two' }), { connect })
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
-  assert.match(outcome.failure?.what ?? '', 'too slowly')
+  assert.match(outcome.failure?.what ?? '', 'took too long')
   assert.is(content(bench, 'n1'), 'one')
   assertClosed(bench, ha)
 })
@@ -258,14 +258,14 @@ test('steps that could go side by side have HA disarmed one after the other', as
   assertClosed(bench, ha)
 })
 
-const stuckText = `error: stopped: a person has to look at this (exit 4)
-  why   HA was disarmed, and could not be armed again: n1 refuses to arm-ha: ha-manager does not arm: unable to open file: Permission denied; n2 refuses to arm-ha: ha-manager does not arm: unable to open file: Permission denied; n3 refuses to arm-ha: ha-manager does not arm: unable to open file: Permission denied
+const stuckText = `error: stopped: manual action is needed (exit 4)
+  why   HA was disarmed and could not be rearmed: n1 refuses to run "arm-ha": ha-manager failed to arm HA: unable to open file: Permission denied; n2 refuses to run "arm-ha": ha-manager failed to arm HA: unable to open file: Permission denied; n3 refuses to run "arm-ha": ha-manager failed to arm HA: unable to open file: Permission denied
   where n1, n2, n3
-  now   step 1 is confirmed; as long as HA is disarmed nothing is recovered and no node is fenced, in the whole cluster; n1, n2, n3 will arm it by themselves, within S s, and try every 10 s until it is armed; step 1 stays: while HA is not seen armed nothing else is touched
-  next  see with "ha-manager status" whether HA is armed; where it is not, run "ha-manager crm-command arm-ha" on a node that has quorum
+  now   step 1 is confirmed; while HA is disarmed, no guest is recovered and no node is fenced anywhere in the cluster; n1, n2, n3 will rearm it automatically within S s, retrying every 10 s until that succeeds; step 1 remains applied: nothing else is changed until HA is known to be armed
+  next  check "ha-manager status"; if HA is not armed, run "ha-manager crm-command arm-ha" on a node that has quorum
   n1  applied    step 1 confirmed
-  n2  unchanged  step 2 not begun
-  n3  unchanged  step 3 not begun
+  n2  unchanged  step 2 not started
+  n3  unchanged  step 3 not started
 `
 
 test('a run that cannot arm HA again ends there and says so, and the hosts go on trying', async ({ bench, ha }) => {
@@ -287,9 +287,9 @@ test('a step that failed, and HA that cannot be armed after it, are told togethe
   ha.defect('arm-fails', true)
   const outcome = await bench.deploy(single({ body: 'two', asks: 'missing.service' }))
   assert.is(outcome.exit, 4)
-  assert.match(outcome.failure?.what ?? '', /web is active.*; and HA was disarmed, and could not be armed again/)
-  assert.match(outcome.failure?.now ?? '', /n1: reverted by the deployer; as long as HA is disarmed/)
-  assert.match(outcome.failure?.next ?? '', /arm-ha.*; then: fix what is wrong/)
+  assert.match(outcome.failure?.what ?? '', /web is active.*; in addition, HA .* could not be rearmed/)
+  assert.match(outcome.failure?.now ?? '', /n1: rolled back by quorate; while HA is disarmed/)
+  assert.match(outcome.failure?.next ?? '', /arm-ha.*; then: fix the problem/)
 })
 
 for (const at of ['disarm-ha', 'arm', 'confirm', 'arm-ha', 'drop-ha']) {
@@ -313,7 +313,7 @@ for (const at of ['disarm-ha', 'arm', 'confirm', 'arm-ha', 'drop-ha']) {
     while (!deployer.dead) await bench.lab.clock.sleep(500)
     const events: DeployEvent[] = []
     const report = (event: DeployEvent) => {
-      if (event.kind === 'recovered' && event.detail.startsWith('generation')) assert.is(ha.state, 'armed')
+      if (event.kind === 'recovered' && event.detail.includes('generation')) assert.is(ha.state, 'armed')
       events.push(event)
     }
     assert.ok(isNoted(bench, 'n1'))
@@ -324,7 +324,7 @@ for (const at of ['disarm-ha', 'arm', 'confirm', 'arm-ha', 'drop-ha']) {
     }
     assert.is(next.exit, 0, JSON.stringify(next.failure))
     const found = events.flatMap((event) => (event.kind === 'recovered' ? [`${event.host}: ${event.detail}`] : []))
-    assert.match(found[0] ?? '', /^n1: HA was disarmed by an earlier run for its step 000002-s0001: armed again$/)
+    assert.match(found[0] ?? '', /^n1: rearmed HA, .* step 000002-s0001$/)
     assert.is(ha.state, 'armed')
     assertClosed(bench, ha)
   })
@@ -379,7 +379,7 @@ test('a run that only looks says that HA is disarmed, and does nothing about it'
   bench.events.length = 0
   await bench.deploy(one, { apply: false })
   const waits = bench.events.flatMap((event) => (event.kind === 'waiting' ? [event.detail] : []))
-  assert.match(waits[0] ?? '', /n1: HA is disarmed, and armed again from there in \d+ s/)
+  assert.match(waits[0] ?? '', /n1: HA is disarmed, and this node will rearm it in \d+ s/)
   assert.is(ha.told().length, told)
   const next = await bench.deploy(one)
   assert.is(next.exit, 4)

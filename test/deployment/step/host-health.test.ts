@@ -130,7 +130,7 @@ stable('dies later than the group’s soak: the step is taken back, and says whi
   assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
   assert.match(
     outcome.failure?.what ?? '',
-    'did not stay well: web is active: systemctl is-active web.service exited with 3 (failed)',
+    'did not stay healthy: web is active: systemctl is-active web.service exited with 3 (failed)',
   )
 })
 
@@ -140,7 +140,7 @@ stable('is started again and again by systemd: the step is taken back, and says 
   assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
   assert.match(
     outcome.failure?.what ?? '',
-    /did not hold still: during the soak of 12 s the run of web.service of n\d changed/,
+    /not stable: the invocation of web.service of n\d changed during the soak time of 12 s/,
   )
 })
 

@@ -11,6 +11,7 @@ import { buildLabDefinition } from '../../../scripts/lib/definition/definition.t
 import { startTestBench, type TestBench } from '../bench.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const somebody = `ssh-ed25519 ${Buffer.from(`\0\0\0\x0bssh-ed25519\0\0\0 ${'x'.repeat(32)}`).toString('base64')} anna`
 
@@ -45,10 +46,7 @@ test('it goes only when another file lets it in', () =>
       for (const apply of [false, true]) {
         const refused = await bench.deploy(withKeys(without), { apply })
         assert.is(refused.exit, 4)
-        assert.match(
-          refused.failure?.what ?? '',
-          'nobody would let quorate in to n1, n2 any more: its key is only in /etc/ssh/authorized_keys/root',
-        )
+        assertFailure(refused.failure, 'ssh-lockout', ['n1, n2', '/etc/ssh/authorized_keys/root'])
       }
     }
     for (const host of ['n1', 'n2']) {

@@ -20,7 +20,7 @@ async function gated(rings: readonly string[], ...pauses: readonly number[]) {
   return { why, seconds: clock.now() / 1000 }
 }
 
-const refused = /^it is not safe to begin: corosync@a: it is in a ring/
+const refused = /^it is not safe to start: corosync@a: it is in a ring/
 
 test('a healthy group is not waited for', async () => {
   assert.equal(await gated(['1.a'], 20), { why: null, seconds: 0 })
@@ -47,7 +47,7 @@ test('what stays away for longer than it may is refused then', async () => {
 test('a host that goes, or answers garbage, while it is waited for is refused at once', async () => {
   for (const [answer, words] of [
     ['gone', 'a is gone'],
-    ['garbage', 'is said to have exited with "x"'],
+    ['garbage', 'the "ran" record has 2 fields'],
   ] as const) {
     const { why, seconds } = await gated(['-', answer, '1.a'], 20)
     assert.match(why ?? '', words)

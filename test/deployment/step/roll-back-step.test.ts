@@ -40,7 +40,7 @@ test('a step that adopted a file is not taken back: that would remove the file, 
   const outcome = await bench.deploy(refusedLast, { adopt: true })
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
   assert.match(outcome.failure?.now ?? '', 'n1:/etc/web/web.conf')
-  assert.match(outcome.failure?.now ?? '', 'kept in /var/lib/quorate/adopted')
+  assert.match(outcome.failure?.now ?? '', 'saved in /var/lib/quorate/adopted')
   assert.is(readFileSync(hostFilePath(bench, 'n1'), 'utf8'), 'two\n')
   assert.is(readFileSync(hostFilePath(bench, 'n3'), 'utf8'), 'mine\n', 'the refused step was not begun')
   assert.match(readFileSync(join(bench.lab.folder('n1'), 'run/sim/units/web.service'), 'utf8'), 'ActiveState=active')
@@ -51,7 +51,7 @@ later('a step that overwrote an edited file is not said to be taken back', async
   const outcome = await bench.deploy(bad, { override: ['n1:/etc/web/web.conf'] })
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
   assert.match(outcome.failure?.now ?? '', 'n1:/etc/web/web.conf')
-  assert.not.match(outcome.failure?.now ?? '', 'as before')
+  assert.not.match(outcome.failure?.now ?? '', 'previous state')
 })
 
 later('steps that overwrote only our own files are taken back', async ({ bench }) => {

@@ -24,7 +24,7 @@ test('a ring that is formed anew some seconds late is watched for a whole soak f
 test('a ring that does not hold still until there is no time for another soak is not well', async () => {
   const rings = Array.from({ length: 40 }, (_, index) => `1.${index}`)
   const { why, seconds } = await soaked(rings, 30)
-  assert.match(why ?? '', 'did not hold still')
+  assert.match(why ?? '', 'not stable')
   assert.ok(seconds <= 40, String(seconds))
 })
 
@@ -34,10 +34,10 @@ test('a member that is noticed to be away within ten seconds, and is back, is wa
 
 test('one that stays away is given up on after these ten seconds, and one that goes later at once', async () => {
   const gone = await soaked(['1.a', '-'], 60)
-  assert.match(gone.why ?? '', 'did not stay well')
+  assert.match(gone.why ?? '', 'did not stay healthy')
   assert.ok(gone.seconds <= 12, String(gone.seconds))
   const later = await soaked(['1.a', '1.a', '1.a', '-'], 60)
-  assert.match(later.why ?? '', 'did not stay well')
+  assert.match(later.why ?? '', 'did not stay healthy')
   assert.is(later.seconds, 15)
 })
 
@@ -45,7 +45,7 @@ test('one that may pause is watched for a whole soak once it is back, and given 
   const pausing = { pauses: 4 }
   assert.equal(await soaked(['1.a', '1.a', '1.a', '-', '-', '1.a'], 60, pausing), { why: null, seconds: 32 })
   const gone = await soaked(['1.a', '1.a', '1.a', '-'], 60, pausing)
-  assert.match(gone.why ?? '', 'did not stay well')
+  assert.match(gone.why ?? '', 'did not stay healthy')
   assert.is(gone.seconds, 20)
 })
 
@@ -54,7 +54,7 @@ test('one that is noticed to be away at the second look, which is over ten secon
   const slow = { within: 30, each: 0.5 }
   assert.is((await soaked(['1.a', '1.a', ...away, '1.e'], 60, slow)).why, null)
   const gone = await soaked(['1.a', '1.a', '-'], 60, slow)
-  assert.match(gone.why ?? '', 'did not stay well')
+  assert.match(gone.why ?? '', 'did not stay healthy')
   assert.ok(gone.seconds > 29 && gone.seconds < 33, String(gone.seconds))
 })
 

@@ -90,8 +90,8 @@ test('a new address that nobody comes in by is taken back, though the old one st
   unroute(doors)
   const outcome = await doors.deploy(renderSshAccessLab({ addresses: [oldN1Address, newN1Address] }), start)
   assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
-  assert.match(outcome.failure?.what ?? '', `n1 does not let the deployer in at ${newN1Address} port 22`)
-  assert.equal(reverts(doors), ['reverted by the deployer'])
+  assert.match(outcome.failure?.what ?? '', `cannot log in to n1 at ${newN1Address} port 22`)
+  assert.equal(reverts(doors), ['rolled back by quorate'])
   assert.not.match(interfaces(doors), newN1Address)
 })
 
@@ -101,7 +101,7 @@ test('an address is not given up while the one that stays does not answer', asyn
   unroute(doors)
   const outcome = await doors.deploy(renderSshAccessLab({ addresses: [newN1Address] }), both)
   assert.is(outcome.exit, 4)
-  assert.match(outcome.failure?.what ?? '', /which is all that the step would leave/)
+  assert.match(outcome.failure?.what ?? '', /would leave no other SSH access/)
   assert.match(interfaces(doors), oldN1Address)
 })
 
@@ -110,7 +110,7 @@ test('one address instead of another is refused: at no time would both work', as
   assert.is(outcome.exit, 4)
   assert.match(
     outcome.failure?.what ?? '',
-    `the deployer comes to n1 at ${oldN1Address} port 22, and the new definition knows only ${newN1Address} port 22`,
+    `connects to n1 at ${oldN1Address} port 22, but the changed lab has only ${newN1Address} port 22`,
   )
   assert.match(outcome.failure?.next ?? '', '--accept-outage way@n1')
   assert.not.match(interfaces(doors), newN1Address)
@@ -129,7 +129,7 @@ test("accepted, and nobody comes in at the new address: the host's own timer bri
     acceptOutage: ['way@n1'],
   })
   assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
-  assert.equal(reverts(doors), ['reverted by its own timer'])
+  assert.equal(reverts(doors), ['rolled back by its rollback timer'])
   assert.match(interfaces(doors), oldN1Address)
   assert.is((await doors.deploy(start, start)).exit, 0)
 })
@@ -153,7 +153,7 @@ test('a deployer that runs on a host of the lab goes there last, and says before
     ['n2', 'n3', 'n1'],
   )
   const waiting = doors.bench.events.flatMap((event) => (event.kind === 'waiting' ? [event.detail] : []))
-  assert.match(waiting.join('\n'), /this run is on n1, .* and step 3 may end it: that counts as a kill/)
+  assert.match(waiting.join('\n'), /connected through n1, so step 3 may kill it/)
 })
 
 test('another port in the definition alone is refused where the hosts do not answer there', async (doors) => {
@@ -193,7 +193,10 @@ test('a user whom a host does not let in is refused before the first step', asyn
   })
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
   assert.equal([...new Set(outcome.steps.map((step) => step.outcome))], ['not-started'])
-  assert.match(outcome.failure?.next ?? '', 'on n1, n2, n3: give anna the key that root has in ~/.ssh/authorized_keys')
+  assert.match(
+    outcome.failure?.next ?? '',
+    'on n1, n2, n3: copy the key from ~root/.ssh/authorized_keys to ~anna/.ssh/authorized_keys',
+  )
 })
 
 test('another port in the definition alone is taken where the hosts answer there already', async (doors) => {
