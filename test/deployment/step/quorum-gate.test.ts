@@ -47,7 +47,7 @@ test('what stays away for longer than it may is refused then', async () => {
 test('a host that goes, or answers garbage, while it is waited for is refused at once', async () => {
   for (const [answer, words] of [
     ['gone', 'a is gone'],
-    ['garbage', 'the "ran" record has 2 fields'],
+    ['garbage', 'exit in the "ran" record is "x"'],
   ] as const) {
     const { why, seconds } = await gated(['-', answer, '1.a'], 20)
     assert.match(why ?? '', words)
