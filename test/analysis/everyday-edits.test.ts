@@ -34,12 +34,12 @@ const edits: readonly (readonly [edit: LabValues, headline: string, before?: Lab
   [{ [wiki]: { addresses: { lan: { address: '192.0.2.99' } } } }, '✅ Changes the network of wiki.'],
   [{ [wiki]: { tags: ['web'] } }, '✅ Configures proxmox on 1 host.'],
   [{ [wiki]: { node: 'pve2' } }, '⚠️ Moves and restarts wiki (about 1 min).'],
-  [{ [wiki]: { node: 'pve2', create: { restart: false } } }, '⚠️ Does not apply an edit of wiki.'],
+  [{ [wiki]: { node: 'pve2', create: { restart: false } } }, '⚠️ Ignores a change to wiki.'],
   [{ [docker]: { node: 'pve1' } }, '✅ Moves docker.'],
   [{ [wiki]: null, 'guests/docs.yaml': everydayLab[wiki]! }, '✅ Renames wiki.'],
   [{ [docker]: null, 'guests/apps.yaml': everydayLab[docker]! }, '⚠️ Reboots apps (about 1 min). Renames docker.'],
-  [{ [wiki]: { create: { template: 'debian-12-standard' } } }, '⚠️ Does not apply an edit of wiki.'],
-  [{ [docker]: { create: { storage: 'tank' } } }, '⚠️ Does not apply an edit of docker.'],
+  [{ [wiki]: { create: { template: 'debian-12-standard' } } }, '⚠️ Ignores a change to wiki.'],
+  [{ [docker]: { create: { storage: 'tank' } } }, '⚠️ Ignores a change to docker.'],
   [{ [wiki]: { backup: null }, [docker]: { backup: null } }, '⚠️ Stops backups of docker, wiki.'],
   [{ [wiki]: { backup: 'weekly' } }, '⚠️ Reduces backups of wiki.'],
   [inProxmox({ backups: { keep: { days: 1 } } }), '⚠️ Deletes older backups on nas.'],
@@ -50,12 +50,12 @@ const edits: readonly (readonly [edit: LabValues, headline: string, before?: Lab
   [inProxmox({ ha: { resources: { wiki: { state: 'stopped' } } } }), '⚠️ Shuts down wiki.'],
   [inProxmox({ storage: { isos: { dir: '/srv/isos', content: ['iso'] } } }), '✅ Adds the storage isos.'],
   [inProxmox({ storage: { spare: null } }), '⚠️ Removes the storage spare.'],
-  [inProxmox({ storage: { fast: { zfspool: 'fast', content: ['rootdir'] } } }), '⚠️ Does not apply an edit of wiki. Adds the storage fast.'],
+  [inProxmox({ storage: { fast: { zfspool: 'fast', content: ['rootdir'] } } }), '⚠️ Ignores a change to wiki. Adds the storage fast.'],
   [inProxmox({ groups: { ops: { members: ['anna@pve', 'ben@pve'] } } }), '✅ Grants access to 1 account.'],
-  [inProxmox({ access: null }), '⚠️ Revokes access of 2 accounts.'],
+  [inProxmox({ access: null }), '⚠️ Revokes access for 2 accounts.'],
   [inProxmox({ repository: 'no-subscription' }), '✅ Switches updates to no-subscription.'],
-  [{ 'nodes/pve4.yaml': pve4 }, '✅ Adds the node pve4. Starts replication of wiki. Quorum holds.'],
-  [{ 'nodes/pve4.yaml': null }, '⚠️ Reduces replication of wiki. Removes the node pve4. Quorum holds.', { 'nodes/pve4.yaml': pve4 }],
+  [{ 'nodes/pve4.yaml': pve4 }, '✅ Adds the node pve4. Starts replication of wiki. Quorum is maintained.'],
+  [{ 'nodes/pve4.yaml': null }, '⚠️ Reduces replication of wiki. Removes the node pve4. Quorum is maintained.', { 'nodes/pve4.yaml': pve4 }],
   [{ 'services/firewall.yaml': { flows: { web: { from: ['anywhere'], to: ['pve1'], tcp: [443] } } } }, '✅ Opens tcp 443.'],
   [{ 'services/firewall.yaml': null }, '⚠️ Removes the firewall of pve1, pve2, pve3.'],
   [{ 'lab.yaml': { upkeep: { window: 'Sun 03:00-05:00' } } }, '✅ Changes the update policy.'],
@@ -81,7 +81,7 @@ test('an edit that takes no effect names the command that would do it', () => {
 
 test('the definition of a guest that leaves the lab is not listed as removed', () => {
   const body = reviewCommentBody(reviewEdit(everydayLab, applyMergePatch(everydayLab, { [docker]: null })), null)
-  assert.match(body, /#### Files that stay, unmanaged\n\n- .*111\.conf/)
+  assert.match(body, /#### .*no longer managed\n\n- .*111\.conf/)
 })
 
 test('a member of etcd is not renamed', () => {

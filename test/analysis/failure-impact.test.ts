@@ -47,7 +47,7 @@ test('a network that all share takes what has no other, and is named once with a
   )
   assert.equal(
     cluster?.fixes.map(definition.locate).map(({ file, line, message }) => [`${file}:${line}`, message]),
-    [['lab/networks.yaml:7', 'corosync depends only on the network "cluster"']],
+    [['lab/networks.yaml:7', 'corosync depends on a single network, "cluster"']],
   )
 })
 
@@ -93,14 +93,14 @@ const points: Readonly<Record<string, Point>> = {
     edits: { 'guests/web1.yaml': 'type: lxc\nvmid: 110\nnode: pve3\naddresses: { services: 10.0.1.60 }\n' },
     fails: 'pve3',
     place: 'lab/guests/web1.yaml:3',
-    message: 'web1 runs on pve3 only, and the lab names no other guest that does the same work',
+    message: 'web1 runs only on pve3, and no other guest in the lab does the same work',
   },
   'two votes': {
     edits: { 'nodes/n3.yaml': null },
     lab: 'test/labs/trio',
     fails: 'n1',
     place: 'lab/services/corosync.yaml:2',
-    message: 'corosync loses its quorum without the votes of n1',
+    message: 'corosync loses quorum if n1 fails',
   },
   'a server behind a proxy that nobody stands in for': {
     lab: 'test/labs/front',

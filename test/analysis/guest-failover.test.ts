@@ -66,11 +66,11 @@ test('a guest whose disks are copied goes on with what they had, and it is said 
   assert.is(outcome, 'pause')
   assert.match(
     formatFailureAnalysis(all, collectFailureFixes(all, located), 200),
-    'web1 to pve2 in 3 min, without the last 15 min at most',
+    'web1 to pve2 in 3 min, losing up to 15 min',
   )
   assert.match(
     formatFailureAnalysis(all, collectFailureFixes(all, located), 200),
-    /the death of pve1 costs 3 min, .* up to 15 min of data/,
+    /If pve1 fails, .* 3 min, .* up to 15 min of data/,
   )
 })
 
@@ -85,37 +85,38 @@ const hindrances: Readonly<Record<string, Hindrance>> = {
     nodes: ['16GiB', '6GiB', '16GiB'],
     runs: 'no',
     place: 'lab/nodes/pve2.yaml',
-    message: 'web1 needs 4GiB, and pve2, which would have to start it, has 3584MiB left',
+    message: 'web1 needs 4GiB of memory, but would fail over to pve2, which has only 3584MiB free',
   },
   'nobody said how much the node has': {
     nodes: ['16GiB', null, '16GiB'],
     runs: 'unknown',
     place: 'lab/nodes/pve2.yaml',
-    message: 'the lab does not say how much memory pve2 has, so it is not known whether web1 fits on pve2',
+    message: 'quorate cannot tell whether web1 fits on pve2, because the lab does not say how much memory pve2 has',
   },
   'nobody said how much it takes': {
     takes: null,
     runs: 'unknown',
     place: 'lab/guests/web1.yaml',
-    message: 'the lab does not say how much memory web1 uses, so it is not known whether web1 fits on pve2',
+    message: 'quorate cannot tell whether web1 fits on pve2, because the lab does not say how much memory web1 uses',
   },
   'its disks are on the dead node': {
     storage: 'lvmthin: pve/data',
     runs: 'no',
     place: 'lab/services/proxmox.yaml',
-    message: 'pve2 would have to start web1, and does not have its disks',
+    message: "web1 would fail over to pve2, which has no access to the guest's disks",
   },
   'nobody said where its disks are': {
     ha: 'resources: { web1: {} }',
     runs: 'unknown',
     place: 'lab/services/proxmox.yaml',
-    message: 'the lab does not say where the disks of web1 are, so it is not known whether pve2 can start it',
+    message:
+      "quorate cannot tell whether pve2 can start web1, because the lab does not say which storage has the guest's disks",
   },
   'no other node may start it': {
     ha: 'resources: { web1: { storage: shared } }, placement: { home: { guests: [web1], nodes: { pve1: 1 }, only: true } }',
     runs: 'no',
     place: 'lab/services/proxmox.yaml',
-    message: 'no other node may start web1',
+    message: 'no other node is allowed to start web1',
   },
 }
 

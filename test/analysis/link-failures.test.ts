@@ -31,7 +31,7 @@ test('every pair of nodes has its case, and one of the two loses its vote where 
     found,
     pairs.map((pair) => [pair, 'corosync 2']),
   )
-  assert.equal(fixes, ['lab/services/tinc.yaml:4 set  detours: true  there'])
+  assert.equal(fixes, ['lab/services/tinc.yaml:4 set  detours: true  for this VPN'])
 })
 
 test('with detours nobody loses anything, and neither where one of two links has them', async () => {

@@ -47,15 +47,15 @@ test('a lab with a mistake is told what would fix it', async () => {
   assert.is(lab, null)
   const [free] = nextFreeAddresses(draft, 'cluster')
   assert.ok(
-    problems.some(({ help }) => help === `take a free address, for example ${free} (quorate next address cluster)`),
+    problems.some(({ help }) => help === `use a free address, for example ${free} (quorate next address cluster)`),
   )
 })
 
 const refused: readonly (readonly [ask: (draft: DraftLab) => unknown, what: RegExp])[] = [
   [(draft) => nextFreeAddresses(draft, 'servces'), /no network "servces".*did you mean "services"/],
-  [(draft) => nextFreeAddresses(draft, undefined), /no network was named.*choose one of cluster, services/],
-  [(draft) => nextFreeAddresses(draft, 'public'), /"public" has no subnets.*your provider gave/],
-  [(draft) => nextFreePort(draft, 'corosync'), /no port of "corosync" is written.*there is only "tinc"/],
+  [(draft) => nextFreeAddresses(draft, undefined), /no network was specified.* cluster, services/],
+  [(draft) => nextFreeAddresses(draft, 'public'), /"public" has no subnets.*provider/],
+  [(draft) => nextFreePort(draft, 'corosync'), /no port for "corosync".*"tinc"/],
 ]
 
 test('where none is free or nobody knows of what, it says what to do', async () => {
@@ -64,7 +64,10 @@ test('where none is free or nobody knows of what, it says what to do', async () 
   const small = await draftOf({ 'networks.yaml': [['10.0.0.0/24', '10.0.0.8/29']] })
   assert.equal(nextFreeAddresses(small, 'cluster'), ['10.0.0.14'])
   const full = { ...small, mentioned: new Set([...small.mentioned, '10.0.0.9', '10.0.0.10', '10.0.0.14']) }
-  assert.throws(() => nextFreeAddresses(full, 'cluster'), /"cluster" is full \(10\.0\.0\.8\/29\).*add a subnet/)
+  assert.throws(
+    () => nextFreeAddresses(full, 'cluster'),
+    /"cluster" has no free address \(10\.0\.0\.8\/29\).*add a subnet/,
+  )
 })
 
 test('each free one is printed on a line, or in a document that keeps its contract', async () => {

@@ -67,7 +67,7 @@ test('beyond a limit, which is said, the pairs grow with the nodes', () => {
   const [most, more] = [ofCells(maxNodesForAllPairs, 'one-vpn'), ofCells(2 * maxNodesForAllPairs, 'one-vpn')]
   assert.is(pairsOf(most), (maxNodesForAllPairs * (maxNodesForAllPairs - 1)) / 2)
   assert.ok(pairsOf(more) < 2 * maxNodesForAllPairs, String(pairsOf(more)))
-  const said = 'of more than 64 nodes, two at once are looked at only where they can bring down together'
+  const said = 'more than 64 nodes'
   const textOf = (all: readonly FailureImpact[]) =>
     formatFailureAnalysis(all, { fixes: [], failoverProblems: [], linkProblems: [] }, 100)
   assert.equal([textOf(more).includes(said), textOf(most).includes(said)], [true, false])

@@ -53,7 +53,7 @@ test('a host under another name is known by its number', () => {
   const now = { ...old, hosts: { ...others, node3: { ...pve3, name: 'node3' }, names: { ...dns2, name: 'names' } } }
   assert.match(
     describeRenamedHosts(old, now),
-    /^pve3 is called node3 now: .*nodes\/pve3.yaml again.*\ndns2 is called names now\n$/,
+    /^pve3 is renamed to node3, .*nodes\/pve3.yaml.*\ndns2 is renamed to names\n$/,
   )
   assert.is(describeRenamedHosts(old, old), '')
 })

@@ -64,17 +64,17 @@ const broken: readonly (readonly [title: string, edits: VariantEdits, said: stri
   [
     'no production services',
     { 'guests/dns1.yaml': [['node: pve1', 'node: pve1\ntags: [production]']] },
-    '28 warning wont-came-true: the lab need not do this, and does: "Production services run here" (the tag "production" is on dns1)',
+    '28 warning wont-came-true: the requirement "Production services run here" has the priority "wont", but the lab meets it (the tag "production" is on dns1)',
   ],
   [
     'nodes that work as one',
     { 'services/corosync.yaml': null, 'requirements.yaml': [['isolated: true, onlyFor: corosync', 'isolated: true']] },
-    '32 error must-fails: the requirement "The nodes work as one" is not met: no service of this lab has a quorum',
+    '32 error must-fails: the requirement "The nodes work as one" is not met: no service in this lab has a quorum',
   ],
   [
     'any one node may die',
     { 'guests/dns2.yaml': oneNode },
-    '36 error must-fails: the requirement "Any one node may die, and nothing is lost" is not met: a failure of pve1 would stop dnsmasq: dns1 and dns2, which provide dnsmasq, are on the same node',
+    '36 error must-fails: the requirement "Any one node may die, and nothing is lost" is not met: a failure of pve1 would stop dnsmasq, because dns1 and dns2, which provide dnsmasq, are on the same node',
   ],
 ]
 
@@ -119,20 +119,20 @@ test('what could be holds once it is there, and is only listed while it is not',
 const asked: readonly (readonly [check: string, found: string, edits?: VariantEdits])[] = [
   ['nodes: { atLeast: 2 }', 'the lab has 3 nodes'],
   ['nodes: { atLeast: 4 }', '-the lab has 3 nodes'],
-  ['replicated: dnsmasq', 'dnsmasq keeps running whichever host fails'],
-  ['replicated: keepalived', 'keepalived keeps running whichever host fails'],
+  ['replicated: dnsmasq', 'dnsmasq keeps running if any one host fails'],
+  ['replicated: keepalived', 'keepalived keeps running if any one host fails'],
   ['replicated: dnsmasq', '-a failure of pve1 would stop dnsmasq', { 'guests/dns2.yaml': oneNode }],
-  ['replicated: haproxy', '-the lab runs no service "haproxy"'],
+  ['replicated: haproxy', '-the lab does not run a service "haproxy"'],
   ['tagged: production', '-no host has the tag "production"'],
   ['quorum: [nodes, dns1]', '-dns1 has no vote in corosync'],
-  ['quorum: [pve9]', '-there is no host and no group "pve9"'],
+  ['quorum: [pve9]', '-there is no host or group "pve9"'],
   ['network: { name: clutser }', '-there is no network "clutser"'],
-  ['network: { name: services, onlyFor: dnsmasq }', '-guest@dns1 uses "services", too'],
+  ['network: { name: services, onlyFor: dnsmasq }', '-guest@dns1 also uses "services"'],
   [
     'network: { name: public, isolated: true }',
     '-"public" is a physical network in which pve1, pve2, pve3 have a gateway or a public address',
   ],
-  ['manual: { by: Ana, on: 2026-05-01 }', 'Ana looked on 2026-05-01'],
+  ['manual: { by: Ana, on: 2026-05-01 }', 'checked by Ana on 2026-05-01'],
 ]
 
 for (const [check, found, edits] of asked) {

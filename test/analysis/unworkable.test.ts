@@ -59,15 +59,15 @@ const cases: readonly (readonly [LabValues, RegExp, Readonly<Record<string, stri
   [{ 'services/corosync.yaml': { token: 300, retransmits: 10, tokenCoefficient: 0 } }, /error token-too-short: .*token: 306/],
   [vpn(1500), /^warning mtu-too-large: .*mtu: 1440/],
   [vpn(1420), /^$/],
-  [{ 'nodes/pve2.yaml': { memory: '2GiB' } }, /warning memory-overcommitted: the guests of pve2 may use 4GiB/],
+  [{ 'nodes/pve2.yaml': { memory: '2GiB' } }, /warning memory-overcommitted: .* pve2 .* 4GiB/],
   [{ 'services/k3s.yaml': { network: 'lan', servers: ['wiki'] } }, /warning k3s-in-container/],
   [{ [wiki]: { create: { mounts: { '/proc': { disk: '1GiB' } } } } }, /^error mount-on-system/],
   [{ 'networks.yaml': { lan: { bridge: 'lo' } } }, /error loopback-interface/],
-  [sysctl, /^warning file-not-read: Debian 13/, { 'files/nodes/etc/sysctl.conf': 'vm.swappiness=1\n' }],
+  [sysctl, /^warning file-not-read: .*Debian 13/, { 'files/nodes/etc/sysctl.conf': 'vm.swappiness=1\n' }],
   [{ [wiki]: { create: { order: 1 } } }, /^warning no-effect: "order"/],
   [{ 'lab.yaml': { upkeep: { restart: 'unattended' } } }, /^warning no-effect/],
-  [{}, /^error secret-damaged: .*cut off/, { 'secrets.yaml': 'tinc: ENC[AES256_GCM,data:aR98afnNal9N61' }],
-  [{}, /^error yaml-syntax: git left a merge conflict/, { 'secrets.yaml': 'a:\n<<<<<<< HEAD\n  b: x\n' }],
+  [{}, /^error secret-damaged: .*truncated/, { 'secrets.yaml': 'tinc: ENC[AES256_GCM,data:aR98afnNal9N61' }],
+  [{}, /^error yaml-syntax: .*merge conflict/, { 'secrets.yaml': 'a:\n<<<<<<< HEAD\n  b: x\n' }],
 ]
 
 for (const [edit, expected, texts] of cases)

@@ -126,7 +126,7 @@ test('what differs besides the text is noted', () => {
   const [diff] = between(before, after)
   assert.is(diff?.hunks, '')
   assert.equal(diff?.notes, [
-    'now written by toy.new, before by toy.old',
+    'now written by toy.new instead of toy.old',
     'mode 0644 → 0600',
     'owner root:root → root:adm',
     'secret toy.key changed or was re-encrypted (value not shown)',
@@ -139,20 +139,20 @@ test('of a file that others write too it is said that no more than our entries i
     emptyRendering('toy'),
     rendering(['n1'], () => shared),
   )
-  assert.equal(diff?.notes, ['others write to this file too: only these entries come from the lab'])
+  assert.equal(diff?.notes, ['shared file: quorate manages only these entries'])
 })
 
 test('of a file that its host may need it is said that it stays', () => {
   const before = rendering(['n1'], () => sampleFile('/etc/hosts', ['x\n'], { stays: true }))
   const [diff] = between(before, emptyRendering('toy'))
-  assert.equal([diff?.kind, diff?.notes], ['removed', ['it stays on the host, which may need it']])
+  assert.equal([diff?.kind, diff?.notes], ['removed', ['the file stays on the host, which may still need it']])
 })
 
 test('a secret that gets its first value, or loses it, says so', () => {
   const unset = rendering(['n1'], () => sampleFile('/a', [hole]))
   const set = rendering(['n1'], () => sampleFile('/a', [hole]), { 'toy.key': 'f00d' })
-  assert.equal(between(unset, set)[0]?.notes, ['secret toy.key has a value now (not shown)'])
-  assert.equal(between(set, unset)[0]?.notes, ['secret toy.key has no value any more'])
+  assert.equal(between(unset, set)[0]?.notes, ['secret toy.key is now set (value not shown)'])
+  assert.equal(between(set, unset)[0]?.notes, ['secret toy.key is no longer set'])
 })
 
 test('a content that is not known here, as on a host that only reports digests, is no empty file', () => {
@@ -191,10 +191,10 @@ test('a key that its host makes from now on shows as such, and as another one', 
   }
   assert.equal(shown(before, after), [
     '@@ -1,1 +1,1 @@\n-<secret tinc.mesh.n1 (private)>\n+<key tinc.mesh.n1 (private), made on n1>\n',
-    ['secret tinc.mesh.n1 is another key: n1 makes it by itself'],
+    ['secret tinc.mesh.n1 is a different key, now generated on n1'],
   ])
   assertContract('rendering', after)
-  assert.equal(shown(after, before)[1], ['secret tinc.mesh.n1 is another key: the lab has it now'])
+  assert.equal(shown(after, before)[1], ['secret tinc.mesh.n1 is a different key, now stored in the lab'])
 })
 
 test.run()

@@ -61,14 +61,14 @@ test('a text with a character that its file cannot hold is refused', () => {
   const text: FileContent = ['"', { ...hole('text'), without: String.raw`"\{` }, '"']
   assert.is(fillPlaceholders(text, secrets("it's #1"), {}), `"it's #1"`)
   for (const value of ['a"b"c', String.raw`a\b`, '{SSHA}'])
-    assert.throws(() => fillPlaceholders(text, secrets(value), {}), /not allowed in its file: " \\ \{;/)
+    assert.throws(() => fillPlaceholders(text, secrets(value), {}), /not allowed in its file: " \\ \{ \(/)
 })
 
 test('a VRRP password has 1 to 8 printable characters that keepalived reads as they are', () => {
   for (const fine of ['a', '12345678', 'a-b_c.d~', '%&/()=?*']) assert.is(filled(fine, 'vrrp-password'), `<${fine}>`)
   for (const bad of ['123456789', 'a b', 'a#b', '!abc', 'a"b', "a'b", 'a\\b', '$abc', 'a{b', 'pässw'])
     refusal(bad, 'vrrp-password')
-  assert.match(refusal('123456789', 'vrrp-password'), /9 characters, and VRRP allows 8 at most/)
+  assert.match(refusal('123456789', 'vrrp-password'), /9 characters.* at most 8/)
 })
 
 test('a key ends with exactly one newline, whatever was stored and whatever the template puts after it', () => {
@@ -86,7 +86,7 @@ test('a key ends with exactly one newline, whatever was stored and whatever the 
 })
 
 test('a half is refused where the other half is meant: no private key ever lands in a file for all', () => {
-  assert.match(refusal(privatePem, 'rsa-key-pair', 'public'), /is not PKCS#1 PEM \(public half\)/)
+  assert.match(refusal(privatePem, 'rsa-key-pair', 'public'), /not a public key in PKCS#1/)
   refusal(publicPem, 'rsa-key-pair', 'private')
   assert.is(filled(privatePem, 'rsa-key-pair', 'private'), `<${privatePem}>`)
 })
@@ -108,11 +108,11 @@ test('a certificate comes with its own key, and with nothing else', () => {
   fits(certificate(one) + certificate(other) + key(one))
   fits(key(one) + certificate(one))
   const refused = (pem: string) => refusal(pem, 'certificate-and-key')
-  assert.match(refused(certificate(one) + key(other)), /key that does not belong to its first certificate/)
-  assert.match(refused(certificate(other) + one), /key that does not belong to its first certificate/)
+  assert.match(refused(certificate(one) + key(other)), /not match the first certificate/)
+  assert.match(refused(certificate(other) + one), /not match the first certificate/)
   assert.match(refused(key(one)), /no certificate/)
-  assert.match(refused(certificate(one)), /no private key/)
-  assert.match(refused(`${one}bind :81\n`), /other text/)
+  assert.match(refused(certificate(one)), /one private key/)
+  assert.match(refused(`${one}bind :81\n`), /only certificates/)
   assert.match(refused(one.replace('PRIVATE KEY', 'ENCRYPTED PRIVATE KEY')), /passphrase/)
   assert.match(refused(one.replace(/MI/, 'AA')), /cannot be read/)
   assert.match(refused(certificate(one).repeat(40) + key(one)), /more than 16384/)

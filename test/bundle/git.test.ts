@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert'
 import { openGit, type GitRepository } from '../../scripts/lib/bundle/revisions/git.ts'
 import { suiteWithRepository } from './temporary-repository.ts'
 import { expectFailureMessage } from '../tools/failure-of.ts'
+import { assertRefused } from '../tools/assert-refused.ts'
 
 const test = suiteWithRepository('git')
 
@@ -22,7 +23,7 @@ test('a folder outside of any repository has no history', async ({ repository })
 test('a repository that git refuses is not taken for none', async ({ repository }) => {
   await rm(join(repository.folder, '.git'), { recursive: true })
   await repository.write({ '.git': 'no pointer\n' })
-  assert.match(await expectFailureMessage(openGit(repository.folder)), /git refuses .*invalid gitfile format/)
+  await assertRefused(openGit(repository.folder), 'git-failed', ['invalid gitfile format'], 2)
 })
 
 test('before the first commit there is none, and nothing to compare with', async ({ repository }) => {
@@ -97,10 +98,7 @@ for (const name of [
 ]) {
   test(`${JSON.stringify(name)} is no revision`, async ({ repository }) => {
     await repository.commit({ a: '1' })
-    assert.match(
-      await expectFailureMessage((await open(repository.folder)).resolve(name)),
-      /is not a commit of this repository/,
-    )
+    await assertRefused((await open(repository.folder)).resolve(name), 'revision-not-found', [], 2)
     assert.not.ok(existsSync(join(repository.folder, 'pwned')))
   })
 }
@@ -117,7 +115,7 @@ test('the deployed commit is moved where it still is what it was, and only there
   assert.is(await git.moveDeployed(first, second), true, 'back')
   assert.is(await git.deployed(), first)
   await repository.write({ '.git/refs/quorate/deployed.lock': '' })
-  assert.match(await expectFailureMessage(git.moveDeployed(second, first)), /git did not move refs\/quorate\/deployed/)
+  await assertRefused(git.moveDeployed(second, first), 'git-failed', ['refs/quorate/deployed'])
   assert.is(await git.deployed(), first)
 })
 

@@ -241,7 +241,7 @@ test('two parts that claim one path are a finding that names both, at the place 
   const [finding, ...more] = renderLab(sampleLab([sampleHost('n1')]), [toyRenderer(() => parts)], {}).findings
   assert.equal(more, [])
   assert.is(finding?.rule, 'path-claimed-twice')
-  assert.match(finding?.message ?? '', /toy\.a and by toy\.b/)
+  assert.match(finding?.message ?? '', /toy\.a and toy\.b/)
   assert.equal(finding?.at, at)
 })
 

@@ -123,13 +123,13 @@ test('a base without the lab, or without quorate, is compared with nothing, and 
   assert.equal(await atRevision(repository), {
     rendering: emptyRendering('now'),
     commit,
-    note: `${commit.slice(0, 7)} has no lab/: compared with an empty lab`,
+    note: `${commit.slice(0, 7)} has no lab/, so an empty lab is used for comparison`,
   })
   await repository.commit({})
   await repository.write({ 'package.json': '{"devDependencies":{"quorate":"1"}}' })
   const { rendering, note } = await atRevision(repository)
   assert.equal(rendering, emptyRendering('now'))
-  assert.match(note ?? '', /has no quorate to render it with/)
+  assert.match(note ?? '', /does not depend on quorate/)
 })
 
 test('outside of git, and before the first commit, there is nothing to compare with', async ({ repository }) => {
@@ -156,7 +156,7 @@ for (const format of [2, 'undefined', '"1"']) {
   test(`a rendering of format ${format} is refused`, async ({ repository }) => {
     await repository.commit({ ...ignore, ...ownTool(format), 'lab/lab.yaml': 'old' })
     await repository.write({ 'scripts/more.ts': '' })
-    assert.match(await expectFailureMessage(atRevision(repository)), /of format .*, not 1/)
+    assert.match(await expectFailureMessage(atRevision(repository)), /format .* instead of 1/)
   })
 }
 
@@ -202,7 +202,7 @@ test('what is no JSON is refused', async ({ repository }) => {
     'lab/lab.yaml': 'old',
   })
   await repository.write({ 'scripts/more.ts': '' })
-  assert.match(await expectFailureMessage(atRevision(repository)), /printed no JSON/)
+  assert.match(await expectFailureMessage(atRevision(repository)), /valid JSON/)
 })
 
 test('what a killed run left is removed; what a running one uses is not', async ({ repository }) => {

@@ -13,6 +13,7 @@ import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { createTemporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
 import { expectFailure } from '../tools/failure-of.ts'
+import { assertRefused } from '../tools/assert-refused.ts'
 
 const exampleLab = fileURLToPath(new URL('../../scripts/demo/lab', import.meta.url))
 
@@ -107,16 +108,14 @@ test('some hosts may be chosen; one that is none is refused', async ({ lab }) =>
   const document = JSON.parse(await rendered(lab, ['dns1'])) as { hosts: object }
   assertContract('rendering', document)
   assert.equal(Object.keys(document.hosts), ['dns1'])
-  const { exit, message } = await expectFailure(rendered(lab, ['dns3']))
-  assert.is(exit, 2)
-  assert.match(message, /"dns3" is not a host/)
+  await assertRefused(rendered(lab, ['dns3']), 'unknown-host', ['"dns3"'], 2)
 })
 
 test('bundles are written where --out says; without it nothing is rendered', async ({ lab, repository }) => {
   const terminal = paper()
   const out = join(repository.folder, 'out')
   await render({ lab, out, host: [], json: false }, terminal)
-  assert.match(terminal.notes.join(''), /files of 5 hosts written to/)
+  assert.match(terminal.notes.join(''), /wrote \d+ files for 5 hosts/)
   assert.equal(
     (await readdir(out)).filter((name) => !name.startsWith('.')),
     ['dns1', 'dns2', 'pve1', 'pve2', 'pve3'],
@@ -163,7 +162,7 @@ test('what was merged and is not deployed is told, where nobody names a base', a
   }
   assert.not.match(await notes(), 'deployed')
   repository.git('update-ref', 'refs/quorate/deployed', deployed)
-  const told = `1 commit of the base touches the lab and is not deployed: the hosts are at ${deployed.slice(0, 7)}`
+  const told = `1 commit in the base changes the lab but is not deployed yet; the hosts are at ${deployed.slice(0, 7)}`
   assert.is((await notes()).split(told).length, 3)
   assert.not.match(await notes('HEAD'), 'deployed')
 })
@@ -231,7 +230,7 @@ test('a new ciphertext shows as a changed secret on the hosts that use it, and n
   await repository.commit({ 'lab/secrets.yaml': sealed('cG9pc29u').replace('keepalived:\n  services', id) })
   await repository.write({ 'lab/secrets.yaml': sealed('cG9pc29uZWQ=').replace('keepalived:\n  services', id) })
   const text = await differs(lab)
-  assert.match(text, /^pve1 pve2 pve3 .*same text/m)
+  assert.match(text, /^pve1 pve2 pve3 .*content unchanged/m)
   assert.match(text, new RegExp(`secret ${id} changed or was re-encrypted \\(value not shown\\)`))
   const out = join(repository.folder, 'out')
   await render({ lab, out, host: [], json: false }, paper())

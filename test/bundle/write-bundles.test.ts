@@ -8,6 +8,7 @@ import { assertContract } from '../contracts/contract.ts'
 import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
 import { expectFailureMessage } from '../tools/failure-of.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
+import { assertRefused } from '../tools/assert-refused.ts'
 
 const test = suiteWithFolder('writing bundles')
 
@@ -84,7 +85,7 @@ for (const path of ['/../outside', '/etc/../../outside', 'etc/a', '/etc//a', '/m
 
 test('a rendering from elsewhere with a host that is a path is refused', async ({ folder }) => {
   const hostile = JSON.parse(JSON.stringify(rendering(['n1'])).replaceAll('"n1"', '"../n1"')) as Rendering
-  assert.match(await expectFailureMessage(writeBundles(hostile, join(folder, 'out'))), /not a host name/)
+  await assertRefused(writeBundles(hostile, join(folder, 'out')), 'unsafe-path', ['"../n1"'], 2)
 })
 
 test.run()

@@ -38,7 +38,7 @@ test('every kind of storage is in the lab, and deploying it changes nothing', ()
     ['dir', 'zfspool', 'btrfs', 'lvm', 'nfs', 'cifs', 'existing', 'existing', 'existing', 'existing', undefined],
   )
   assert.is(files.find(({ path }) => path === '/etc/pve/storage.cfg')?.same, 'bytes')
-  assert.is(said.at(-1), 'the storage "san" stays as it is: a lab cannot describe all of it')
+  assert.is(said.at(-1), 'the storage "san" is left unmanaged; quorate does not support all of its settings')
 })
 
 test('a namesake, a second NIC and a template are named, and so is the reason for a missing "create"', () => {
@@ -58,11 +58,11 @@ test('a namesake, a second NIC and a template are named, and so is the reason fo
   assert.equal(
     said.map((message) => message.replace(/in "\w+"$/, 'there')),
     [
-      'the guest "web" (102) was left out: the guest 101 has the same name',
-      'the address 10.0.1.34/24 on vmbr0 of the guest "db" (103) was left out: the guest already has a NIC there',
-      'the guest "db" (103) has no "create": /srv is a bind mount or a device',
-      'the guest "golden" (104) was left out: it is a template',
-      'the guest "pve1" (105) was left out: a node has the same name',
+      'the guest "web" (102) was not imported, because the guest 101 has the same name',
+      'the address 10.0.1.34/24 on vmbr0 of the guest "db" (103) was not imported, because the guest already has a NIC there',
+      'the guest "db" (103) was imported without "create", because /srv is a bind mount or a device',
+      'the guest "golden" (104) was not imported, because it is a template',
+      'the guest "pve1" (105) was not imported, because a node has the same name',
     ],
   )
 })

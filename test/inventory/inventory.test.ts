@@ -44,7 +44,7 @@ for (const name of ['example', 'duo', 'pair'] as const) {
     const { definition, files, left, remarks, disagreements } = importFromFiles(deployedLabFiles(lab), platform)
     assert.equal(definition.problems, [])
     // These containers have no disks.
-    const said = remarks.filter(({ message }) => !message.includes('has no "create"'))
+    const said = remarks.filter(({ message }) => !message.includes('without "create"'))
     assert.equal([left, said, disagreements], [[], [], []])
     const changed = files.filter(({ same, notes }) => same !== 'bytes' || notes.length > 0)
     assert.equal([...new Set(changed.map(({ path }) => path))], others[name])

@@ -11,6 +11,7 @@ import {
   listNodeBackups,
 } from '../../scripts/lib/inventory/node-backups/backup-folder.ts'
 import { withTempFolder } from '../tools/folders.ts'
+import { assertFailure } from '../tools/assert-refused.ts'
 
 const noon = Date.parse('2026-12-24T12:00:00Z')
 const hour = 3_600_000
@@ -40,7 +41,7 @@ test('where no copy can be written, that is said, and nothing half stays', () =>
   withTempFolder(async (folder) => {
     writeFileSync(join(folder, 'file'), '')
     const refused = await listNodeBackups(join(folder, 'file/kept')).catch((error: unknown) => error)
-    assert.match((refused as FailureError).failure.what, 'no copy can be kept in')
+    assertFailure((refused as FailureError).failure, 'file-unwritable', [join(folder, 'file/kept')])
     mkdirSync(join(folder, 'pve1.20261224T120000Z.tar.gz.age'))
     const failed = await saveNodeBackup(folder, 'pve1', noon, Buffer.from('new'), 2).catch((error: unknown) => error)
     assert.is((failed as FailureError).exit, 4)

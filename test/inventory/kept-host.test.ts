@@ -16,6 +16,7 @@ import { assertContract } from '../contracts/contract.ts'
 import { startTestBench } from '../deployment/bench.ts'
 import { recordingTerminal } from '../tools/paper.ts'
 import { useAndClose } from '../tools/closing.ts'
+import { assertFailure } from '../tools/assert-refused.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-keep-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
@@ -81,7 +82,7 @@ test('without anybody to encrypt for no host is asked', async () => {
   const error = await keep({ lab, to: join(folder, 'none'), now: true, json: false }, terminal, reach).catch(
     (thrown: unknown) => thrown,
   )
-  assert.match((error as Error).message, 'is no public key of age-keygen')
+  assertFailure((error as FailureError).failure, 'recipients-unusable', ['ssh-ed25519-of-somebody'])
   assert.not.ok(existsSync(join(folder, 'none')))
 })
 

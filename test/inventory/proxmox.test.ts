@@ -20,7 +20,7 @@ function withFiles(texts: Readonly<Record<string, string>>) {
     service: sources.find(({ path }) => path === 'services/proxmox.yaml')?.text ?? '',
     remarks: remarks
       .filter(({ at }) => !at.path.includes('/lxc/'))
-      .map(({ at, message }) => `${at.path}:${at.line} ${message.split(':')[0]}`),
+      .map(({ at, message }) => `${at.path}:${at.line} ${message.split(';')[0]}`),
     same: Object.fromEntries(shared.map(({ path, same }) => [path.replace('/etc/pve/', ''), same])),
   }
 }
@@ -76,8 +76,8 @@ pool:gone::999::
   assert.match(service, 'path: /vms/101')
   assert.not.match(service, 'corp')
   assert.equal(remarks, [
-    '/etc/pve/user.cfg:8 the pool "gone" stays as it is',
-    '/etc/pve/user.cfg:4 who has roles on "/" stays as it is',
+    '/etc/pve/user.cfg:8 the pool "gone" is left unmanaged',
+    '/etc/pve/user.cfg:4 the permission entry for "/" is left unmanaged',
   ])
   assert.equal(same, { 'user.cfg': 'bytes' })
 })
@@ -104,7 +104,7 @@ test('what HA manages comes as a whole, with groups', () => {
   assert.match(service, 'restarts: 2')
   assert.match(service, 'only: true')
   assert.match(service, 'encrypted: false')
-  assert.equal(remarks, ['/etc/pve/datacenter.cfg:3 the option "bwlimit" of the datacenter stays as it is'])
+  assert.equal(remarks, ['/etc/pve/datacenter.cfg:3 the datacenter option "bwlimit" is left unmanaged'])
   assert.equal(same, { 'datacenter.cfg': 'bytes', 'ha/groups.cfg': 'bytes', 'ha/resources.cfg': 'bytes' })
 })
 
@@ -117,7 +117,7 @@ test('nodes that are no cluster yet are shown as they differ', () => {
   const { disagreements, sources } = importFromFiles(files)
   assert.equal(
     disagreements.map(({ what, places }) => [what, ...places.map(({ at, says }) => `${at.host} ${says}`)]),
-    [['storage.cfg', 'pve1 one thing', 'pve2 another']],
+    [['storage.cfg', 'pve1 one version', 'pve2 a different version']],
   )
   assert.match(sources.find(({ path }) => path === 'services/proxmox.yaml')?.text ?? '', 'content: [backup]')
 })
@@ -125,7 +125,7 @@ test('nodes that are no cluster yet are shown as they differ', () => {
 test('HA with a guest that the lab does not know stays as it is', () => {
   const { service, remarks } = withFiles({ 'ha/resources.cfg': 'vm: 999\n\tstate started\n' })
   assert.is(service, '')
-  assert.equal(remarks, ['/etc/pve/ha/resources.cfg:1 what HA manages stays as it is'])
+  assert.equal(remarks, ['/etc/pve/ha/resources.cfg:1 the HA configuration is left unmanaged'])
 })
 
 test.run()

@@ -67,7 +67,7 @@ const cases: readonly Case[] = [
       'nodes/a1.yaml': ['address: 10.4.0.11/32', 'dhcp: true'],
       'as-found/a1/etc/network/interfaces': [/^no /],
     },
-    remarks: [/was reached by 10\.4\.0\.11/],
+    remarks: [/was reached at 10\.4\.0\.11/],
   },
   {
     title: 'a sourced file is read where it is named',
@@ -155,7 +155,7 @@ const cases: readonly Case[] = [
         ),
       },
     },
-    remarks: [/"web" \(101\) has no "create": its root disk/],
+    remarks: [/"web" \(101\) .*without "create".* root disk/],
     says: {
       'networks.yaml': ['bridge: vmbr9'],
       'nodes/a1.yaml': ['port: vmbr9'],
@@ -250,7 +250,7 @@ const cases: readonly Case[] = [
       },
     },
     says: { 'as-found/a1/etc/keepalived/keepalived.conf': ['vrrp_script up'] },
-    remarks: [/"vrrp_script up" stands behind the vrrp_instance/],
+    remarks: [/"vrrp_script up" .*after a vrrp_instance/],
   },
   {
     title: 'two instances with one name and other addresses are two',
@@ -372,7 +372,7 @@ const cases: readonly Case[] = [
       },
     },
     says: { 'services/corosync.yaml': [/^(?![^]*ping)/] },
-    remarks: [/no setting for "totem\.interface\.knet_ping_interval"/],
+    remarks: [/not support .*"totem\.interface\.knet_ping_interval"/],
   },
   {
     title: 'a cluster without a name is left out, and that is said',
@@ -492,7 +492,7 @@ const cases: readonly Case[] = [
   {
     title: 'a VPN that is a hub is none of a lab, and that is said',
     files: { a1: { [interfaces]: card('10.4.0.11'), ...vpn('a1', 'a2', '10.8.0.1', 'Mode = hub\n') } },
-    remarks: [/the VPN "home" is a hub/],
+    remarks: [/the VPN "home" .*hub mode/],
   },
 ]
 

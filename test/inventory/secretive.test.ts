@@ -44,8 +44,14 @@ test('a text that may hold a secret is not taken for one without', () => {
 })
 
 test('what not everybody may read on its host is not for a repository, whatever it says', () => {
-  assert.is(sensitiveFileReason({ text: 'plain\n', mode: '0600' }, false), 'not everybody may read it there')
-  assert.is(sensitiveFileReason({ text: 'plain\n', mode: '0640' }, false), 'not everybody may read it there')
+  assert.is(
+    sensitiveFileReason({ text: 'plain\n', mode: '0600' }, false),
+    'it is not world-readable, so it may contain a secret',
+  )
+  assert.is(
+    sensitiveFileReason({ text: 'plain\n', mode: '0640' }, false),
+    'it is not world-readable, so it may contain a secret',
+  )
   assert.is(sensitiveFileReason({ text: 'pwd=hunter2\n', mode: '0644' }, false), 'line 1 may contain a secret')
   assert.is(sensitiveFileReason({ text: 'plain\n', mode: '0644' }, false), null)
   assert.is(

@@ -59,30 +59,30 @@ const refused: readonly (readonly [Partial<InitOptionValues>, RegExp])[] = [
   [{ name: 'My Lab' }, /"My Lab" is not valid here.*--name.*Lower-case letters/],
   [{ name: 'lab\nplatform: x' }, /line break.*--name/],
   [{ domain: 'my lab' }, /"my lab" is not valid here.*--domain/],
-  [{ platform: 'promox' }, /"promox" is not one of.*--platform.*did you mean "proxmox"/],
+  [{ platform: 'promox' }, /"promox" is not allowed.*--platform.*did you mean "proxmox"/],
   [{ port: 'eno 1' }, /"eno 1" is not valid here.*--port/],
-  [{ node: ['198.51.100.11/24'] }, /is not a node.*--node.*NAME=ADDRESS\/PREFIX/],
-  [{ node: ['pve1=198.51.100.11'] }, /no address with its prefix/],
-  [{ node: ['PVE1=198.51.100.11/24'] }, /"PVE1" cannot be the name of a host.*Lower-case/],
-  [{ node: ['../../etc/passwd=198.51.100.11/24'] }, /cannot be the name of a host/],
+  [{ node: ['198.51.100.11/24'] }, /is not in the form.*--node.*NAME=ADDRESS\/PREFIX/],
+  [{ node: ['pve1=198.51.100.11'] }, /no address with a prefix/],
+  [{ node: ['PVE1=198.51.100.11/24'] }, /"PVE1" is not a valid host name.*Lower-case/],
+  [{ node: ['../../etc/passwd=198.51.100.11/24'] }, /is not a valid host name/],
   [{ node: ['localhost=198.51.100.11/24'] }, /"localhost" is reserved.*choose another name/],
-  [{ node: [trio[0]!, trio[0]!] }, /two nodes "pve1"/],
+  [{ node: [trio[0]!, trio[0]!] }, /two nodes .*"pve1"/],
   [{ node: [trio[0]!, 'pve2=198.51.100.11/24'] }, /198\.51\.100\.11.*--node/],
-  [{ node: ['pve1=198.51.100.0/24'] }, /is the address of the subnet/],
+  [{ node: ['pve1=198.51.100.0/24'] }, /is the network address/],
   [{ node: ['pve1=198.51.100.11/24,203.0.113.1'] }, /the gateway 203\.0\.113\.1 is not in a subnet/],
-  [{ node: ['pve1=198.51.100.11/32'] }, /the gateway of 198\.51\.100\.11\/32 is missing.*--node.*after a comma/],
-  [{ vpn: 'yes' }, /"yes" is not a subnet.*--vpn/],
-  [{ vpn: '10.0.0.1/24' }, /an address inside a subnet.*write 10\.0\.0\.0\/24/],
-  [{ vpn: '10.0.0.0/30' }, /no room for 3 nodes/],
+  [{ node: ['pve1=198.51.100.11/32'] }, /the gateway for 198\.51\.100\.11\/32 is missing.*--node.*after a comma/],
+  [{ vpn: 'yes' }, /"yes" is not a valid subnet.*--vpn/],
+  [{ vpn: '10.0.0.1/24' }, /is a host address.*write 10\.0\.0\.0\/24/],
+  [{ vpn: '10.0.0.0/30' }, /too small for 3 nodes/],
   [{ vpn: '198.51.100.0/24' }, /overlaps/],
   [{ guests: '10.0.0.0/24' }, /overlaps/],
-  [{ guests: '10.9.0.0/30' }, /no room for 4 addresses.*--guests/],
+  [{ guests: '10.9.0.0/30' }, /too small for 4 addresses.*--guests/],
   [{ guests: 'fd00::/64' }, /not an IPv4 subnet.*--guests/],
-  [{ guests: '10.9.0.0/24', vpn: 'none' }, /there is none.*--guests/],
+  [{ guests: '10.9.0.0/24', vpn: 'none' }, /needs a VPN.*--guests/],
   [{ recipients: 'age1nobody' }, /"age1nobody" is not a public age key/],
-  [{ witness: '198.51.100.99' }, /for an even number of nodes, and there are 3.*--witness/],
-  [{ node: trio.slice(1), witness: 'elsewhere' }, /"elsewhere" is neither a host.*nor a literal address.*--witness/],
-  [{ node: trio.slice(1), witness: '203.0.113.12' }, /is a node of the cluster.*--witness/],
+  [{ witness: '198.51.100.99' }, /even number of nodes.* 3.*--witness/],
+  [{ node: trio.slice(1), witness: 'elsewhere' }, /"elsewhere" is neither a host.*nor an IP address.*--witness/],
+  [{ node: trio.slice(1), witness: '203.0.113.12' }, /is a cluster node.*--witness/],
 ]
 
 test('what the rules of a lab refuse is refused at once, with the option and the reason', async () => {
@@ -148,7 +148,7 @@ test('a person is asked for everything, and again, with the reason, for what is 
 test('a vote from elsewhere is asked for where the nodes are an even number, and no other', async () => {
   const asksFor = async (nodes: readonly string[]) => {
     const { asked } = await fromPerson(['', '', '', '', ...nodes, '', '', '', '', '', ''])
-    return asked.at(-2)?.startsWith('address of a machine elsewhere')
+    return asked.at(-2)?.includes('quorum device')
   }
   assert.equal(await Promise.all([1, 2, 3].map(async (count) => await asksFor(trio.slice(0, count)))), [
     false,
@@ -174,7 +174,7 @@ test('where nobody can be asked, or a person leaves, it says which option is mis
     try {
       await attempt()
     } catch (error) {
-      assert.match((error as FailureError).message, /no node was named.*nothing was written.*--node pve1=/)
+      assert.match((error as FailureError).message, /no node was specified.*nothing was written.*--node pve1=/)
       continue
     }
     assert.unreachable()

@@ -25,10 +25,10 @@ test('it says what it wrote, and the document keeps its contract', async ({ fold
   const [one, other] = ['one', 'other'].map((name) => join(folder, name)) as [string, string]
   const node = ['pve1=198.51.100.11/24']
   const { out } = await ran({ words: [one], node }, null)
-  assert.match(out, /^\d+ files in .*\/one, a git repository/)
+  assert.match(out, /^created \d+ files in .*\/one, a new git repository/)
   assert.match(
     out,
-    /\n {2}cd \S+\/one && npm install\n {2}npx quorate check\n {2}npx quorate demo --lab lab\n.*\/one\/README\.md leads/,
+    /\n {2}cd \S+\/one && npm install\n {2}npx quorate check\n {2}npx quorate demo --lab lab\n.*\/one\/README\.md /,
   )
   const document = JSON.parse((await ran({ words: [other], node, json: true }, null)).out) as { files: string[] }
   assertContract('init', document)

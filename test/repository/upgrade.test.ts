@@ -14,6 +14,7 @@ import { upgradeRepository } from '../../scripts/lib/repository/upgrade-reposito
 import { writeRepository } from '../../scripts/lib/repository/write-repository.ts'
 import { upgrade, formatUpgradeResult } from '../../scripts/upgrade.ts'
 import { assertContract } from '../contracts/contract.ts'
+import { assertFailure } from '../tools/assert-refused.ts'
 
 const workflow = '.github/workflows/deploy.yml'
 const site = '.github/workflows/site.yml'
@@ -42,7 +43,7 @@ async function upgraded(folder: string, json = false): Promise<string> {
 }
 
 test('what is as new as the program stays as it is', async ({ folder }) => {
-  assert.is(await upgraded(folder), "the lab's files are in format 1, the newest; everything is up to date\n")
+  assert.is(await upgraded(folder), "the lab's files are already in the latest format (1); everything is up to date\n")
 })
 
 test('older workflows are brought along, and one that was removed stays away', async ({ folder }) => {
@@ -70,7 +71,7 @@ test('what git could not bring back is not written over', async ({ folder }) => 
     assert.unreachable()
   } catch (error) {
     assert.instance(error, FailureError)
-    assert.match((error as Error).message, `${workflow} would be changed`)
+    assertFailure((error as FailureError).failure, 'uncommitted-changes', [workflow])
   }
   assert.match(await readFile(join(folder, workflow), 'utf8'), '# my own word')
 })
@@ -81,7 +82,7 @@ test('nor is what git ignores, or was told to overlook', async ({ folder }) => {
   const refused = async () => {
     await upgraded(folder).then(
       () => assert.unreachable('it was written over'),
-      (error: Error) => assert.match(error.message, `${workflow} would be changed`),
+      (error: FailureError) => assertFailure(error.failure, 'uncommitted-changes', [workflow]),
     )
     assert.match(await readFile(join(folder, workflow), 'utf8'), own)
   }
@@ -109,7 +110,7 @@ test('files of the lab are written anew by migrations, once, and not while one o
   commit(folder)
   await upgradeRepository(folder, lab, [titled]).then(
     () => assert.unreachable('half of it was written'),
-    (error: Error) => assert.match(error.message, 'nodes/pve1.yaml cannot be read'),
+    (error: FailureError) => assertFailure(error.failure, 'lab-invalid', ['nodes/pve1.yaml']),
   )
   assert.match(await readFile(join(lab, 'lab.yaml'), 'utf8'), 'format: 1')
   await writeFile(node, `${text}# mine\n`)
@@ -128,7 +129,7 @@ test('a lab in a format that is not known yet is left alone', async ({ folder })
     await upgraded(folder)
     assert.unreachable()
   } catch (error) {
-    assert.match((error as Error).message, "the lab's files are in format 99")
+    assertFailure((error as FailureError).failure, 'lab-format-newer', ['99'])
   }
 })
 
@@ -136,11 +137,11 @@ test('a person reads what is different, and what to do next', () => {
   const text = formatUpgradeResult({ from: 1, to: 2, changes: ['a port has a name'], files: ['lab/lab.yaml'] })
   assert.is(
     text,
-    `the lab's files go from format 1 to 2; 1 file updated:
+    `the lab's files were upgraded from format 1 to 2; 1 file updated:
   lab/lab.yaml
-what changed in the lab:
+changes to the lab:
   a port has a name
-next: read "git diff"; "npx quorate diff --base HEAD" shows whether any host would get another file
+next: review "git diff", and run "npx quorate diff --base HEAD" to see whether any host's files would change
 `,
   )
 })

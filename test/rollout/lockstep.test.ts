@@ -46,8 +46,8 @@ test('it is counted as what it is: one of three is left, and nobody more may fai
   assert.is(step?.maxSeconds, 6)
   assert.equal(step?.lockstep, { inCharge: 'pve1', stop: { pve2: stop, pve3: stop }, apartSeconds: 2 })
   assert.equal(step?.because, [
-    'the password changes: hosts with the old keepalived and hosts with the new one would not hear each other, and more than one would be in charge',
-    'so pve2, pve3 stop first, pve1 changes alone, and then pve2, pve3 start with what is new',
+    'the password changes, so hosts with the old and the new keepalived configuration could not communicate, and more than one would become active',
+    'keepalived is therefore stopped on pve2, pve3 first, updated on pve1, and then started on pve2, pve3 with the new configuration',
   ])
 })
 
@@ -57,10 +57,10 @@ test('where the one in charge is away too, somebody has to accept that, and is t
   assert.is(refusal?.group, 'keepalived.services')
   assert.is(
     refusal?.why,
-    'changing keepalived on pve1, pve2, pve3 together (the password changes) takes keepalived.services from 3 to 0 of 3 members (needs 1)',
+    'changing keepalived on pve1, pve2, pve3 together (the password changes) reduces keepalived.services from 3 to 0 of 3 members (needs 1)',
   )
   assert.equal(refusal?.waysOut, [
-    'accept the outage for this change with  deploy --accept-outage keepalived.services  (6 s at most)',
+    'accept the outage for this change with  deploy --accept-outage keepalived.services  (up to 6 s)',
   ])
   const accepted = expectRollout(old, young, { acceptOutage: ['keepalived.services'] }, way([away]))
   assert.is(accepted.waves.flat()[0]?.groups[0]?.margin, -1)
@@ -88,7 +88,7 @@ test('hosts outside of the move change one by one, and nobody stops who has noth
     ['pve1', 'pve2'],
   )
   assert.equal(step?.lockstep?.stop, { pve1: stop, pve2: stop })
-  assert.match(step?.because[1] ?? '', 'pve3 goes on alone')
+  assert.match(step?.because[1] ?? '', 'kept running on pve3')
 })
 
 test.run()

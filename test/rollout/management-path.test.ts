@@ -61,7 +61,7 @@ test('of hosts that have nothing to do with each other one gets it first, alone,
   const rollout = expectRollout(reached(before), reached(after), { last: ['a'] })
   assert.equal(rolloutShape(rollout), [['sshd@b'], ['sshd@c', 'sshd@d', 'sshd@a']])
   assert.equal(rollout.waves[0]?.[0]?.because, [
-    'b gets sshd first, alone: where it locks the deployer out, c, d, a are not touched',
+    'sshd goes to b first; if that breaks SSH access, c, d, a are left unchanged',
   ])
   // Nobody comes in by a way that is not there.
   assert.is(expectRollout(before, after).waves.length, 1)
@@ -97,7 +97,7 @@ test('a way that is swapped for another one is refused, unless it is accepted fo
     refused.map(({ host, group }) => [host, group]),
     [['b', 'way@b']],
   )
-  assert.match(refused[0]?.why ?? '', 'knows only 192.0.2.98 port 2222: at no time would both work')
+  assert.match(refused[0]?.why ?? '', 'only 192.0.2.98 port 2222')
   const accepted = expectRollout(...sides, { acceptOutage: ['way@b'] })
   assert.equal(wayOf(accepted.waves[0]?.[0]), {
     keeps: '',

@@ -38,7 +38,7 @@ test('who sends others to an address comes after the hosts that hold it', () => 
 
 test('the last host does not give up unseen an address that files still name, and does where none names it', () => {
   const [refusal] = expectRefusals(lab('10.0.0.1', 'go by 10.0.0.1'), lab(null, 'go by 10.0.0.1'))
-  assert.match(refusal?.why ?? '', 'no host has 10.0.0.1, and files of the lab still name it (/etc/dhcp on c)')
+  assert.match(refusal?.why ?? '', /10\.0\.0\.1,.*\(\/etc\/dhcp on c\)/)
   assert.match(refusal?.waysOut.join() ?? '', '--accept-outage router')
   const accepted = expectRollout(lab('10.0.0.1', 'go by 10.0.0.1'), lab(null, 'go by 10.0.0.1'), {
     acceptOutage: ['router'],
@@ -47,7 +47,7 @@ test('the last host does not give up unseen an address that files still name, an
   const because = expectRollout(lab('10.0.0.1', 'go by 10.0.0.1'), lab(null, 'go by itself'))
     .waves.flat()
     .at(-1)?.because
-  assert.match(because?.join() ?? '', 'no host has 10.0.0.1 afterwards')
+  assert.match(because?.join() ?? '', 'no host has 10.0.0.1 after')
 })
 
 test.run()

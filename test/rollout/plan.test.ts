@@ -67,7 +67,7 @@ test('what is cheap to lose goes first, and one after the other: router, VPN und
 test('what carries the master of a router comes after what carries the backups, and says why', () => {
   const rollout = expectRollout(threeNodeRendering(), threeNodeRendering({ interfaces: 'young' }))
   assert.equal(rolloutShape(rollout).at(-1), ['interfaces@pve1'])
-  assert.match(rollout.waves.at(-1)?.[0]?.because.join() ?? '', /pve1 comes last: it is in charge of keepalived/)
+  assert.match(rollout.waves.at(-1)?.[0]?.because.join() ?? '', /pve1 is changed last.*active member of keepalived/)
 })
 
 test('a host to come last is last in its layer, and the step says why', () => {
@@ -75,7 +75,7 @@ test('a host to come last is last in its layer, and the step says why', () => {
     last: ['pve1'],
   })
   assert.equal(rolloutShape(rollout), [['tinc.cluster@pve2'], ['tinc.cluster@pve3'], ['tinc.cluster@pve1']])
-  assert.match(rollout.waves[2]?.[0]?.because.join() ?? '', /pve1 comes last/)
+  assert.match(rollout.waves[2]?.[0]?.because.join() ?? '', /pve1 is changed last/)
 })
 
 test('where every host would have to come last, no step says that it does', () => {
@@ -84,7 +84,7 @@ test('where every host would have to come last, no step says that it does', () =
   })
   const said = rollout.waves.flatMap((wave) => wave.flatMap(({ because }) => because))
   assert.equal(
-    said.filter((why) => /comes last/.test(why)),
+    said.filter((why) => /changed last/.test(why)),
     [],
   )
 })
@@ -92,7 +92,7 @@ test('where every host would have to come last, no step says that it does', () =
 test('a VPN that carries a quorum is of layer 6, and says so', () => {
   const step = expectRollout(threeNodeRendering(), threeNodeRendering({ 'tinc.cluster': 'young' })).waves[0]?.[0]
   assert.is(step?.layer, 6)
-  assert.match(step?.because.join() ?? '', /carries a quorum/)
+  assert.match(step?.because.join() ?? '', /quorum depends on tinc\.cluster/)
 })
 
 test('the numbers of a step: three votes, two meanwhile, none to spare', () => {
@@ -114,7 +114,7 @@ test('two nodes without a third vote are refused, with the group, the numbers an
   const found = expectRefusals(nodes(['a', 'b'], 'old'), nodes(['a', 'b'], 'young'))
   assert.is(found.length, 2)
   assert.is(found[0]?.group, 'corosync')
-  assert.is(found[0]?.why, 'changing tinc.cluster on a takes corosync from 2 to 1 of 2 votes (needs 2)')
+  assert.is(found[0]?.why, 'changing tinc.cluster on a reduces corosync from 2 to 1 of 2 votes (needs 2)')
   assert.match(found[0]?.waysOut.join('; ') ?? '', /one more vote.*--accept-outage corosync/)
   assertContract('rollout', { format: 1, kind: 'refused', refusals: found })
 })
@@ -228,7 +228,7 @@ test('nobody knows what a file says that was found on a host: what takes its pla
   }
   const rollout = expectRollout(side('old', true), side('young'), {}, [motd])
   assert.equal(rolloutShape(rollout), [['motd@a'], ['motd@b']])
-  assert.match(rollout.waves[0]?.[0]?.because.join() ?? '', 'motd has files as they were found: one host at a time')
+  assert.match(rollout.waves[0]?.[0]?.because.join() ?? '', /motd has as-found files.*one at a time/)
   assert.equal(rolloutShape(expectRollout(side('old', true), side('old'), {}, [motd])), [])
   assert.equal([...told], ['a,b'])
 })
@@ -329,7 +329,7 @@ test('a lost host has no vote: what five bear, three of four do not', () => {
   const found = expectRefusals(threeNodeRendering(), threeNodeRendering({ 'tinc.cluster': 'young' }), {
     lost: ['pve3'],
   })
-  assert.ok(found.some(({ why }) => why.includes('takes corosync from 2 to 1 of 3 votes (needs 2)')))
+  assert.ok(found.some(({ why }) => why.includes('corosync from 2 to 1 of 3 votes (needs 2)')))
 })
 
 test('a group that lost hosts left without a majority is not forgotten: what touches it is refused', () => {
@@ -406,7 +406,7 @@ test('while some voters have the old votes and some the new, both majorities hav
   // Without a two old votes of three are enough, but not two new ones of five.
   assert.equal(
     found.map(({ why }) => why),
-    ['changing vote on a takes vote from 5 to 2 of 5 votes (needs 3)'],
+    ['changing vote on a reduces vote from 5 to 2 of 5 votes (needs 3)'],
   )
 })
 

@@ -82,7 +82,7 @@ test('a VM is restarted for another address or gateway and for an added or remov
 test('the restart of a VM that moves to another network cannot be postponed', () => {
   const result = planOf(vm('public: 192.0.2.110'), vm('inner: 10.0.3.110'), { postponeRestarts: true })
   assert.equal(result.kind === 'refused' && result.refusals.map(({ why }) => why), [
-    'wiki moves to another network, and would be unreachable until its next restart',
+    'wiki moves to another network, and would be unreachable until its next reboot',
   ])
 })
 

@@ -45,7 +45,7 @@ test('guests of one group restart one after the other, and the plan names all th
   const names = { columns: 200, from: null, to: null, lines: () => null }
   const text = formatRolloutPlan({ kind: 'rollout', rollout }, names)
   assert.match(text, /pct reboot 111 +dns1: dnsmasq/)
-  assert.match(text, /dns1 is restarted, with all that it runs: it gets features only when it starts\./)
+  assert.match(text, /dns1 will reboot.* features /)
 })
 
 test('what a running guest takes on restarts nothing', () => {
@@ -61,7 +61,7 @@ test('where restarts are postponed, or are a person’s, the plan says what wait
       steps.flatMap(({ restarts = [], writes }) => [...restarts, ...writes.flatMap(({ acts }) => acts)]),
       [],
     )
-    const why = 'dns1 goes on as it runs: it gets features when it is started next (pct reboot 111)'
+    const why = 'dns1 keeps running, and the change to features takes effect at its next reboot (pct reboot 111)'
     assert.ok(steps[0]?.because.includes(why), steps[0]?.because.join('; '))
   }
 })

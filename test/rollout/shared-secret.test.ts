@@ -49,7 +49,7 @@ test('a shared secret whose service does not move all its hosts together is refu
   const result = planRollout(before, after, compareRenderings(before, after), without, { last: [] })
   if (result.kind !== 'refused') throw new Error('it was planned')
   assert.is(result.refusals.length, 1)
-  assert.match(result.refusals[0]?.why ?? '', 'keepalived.services.password changed, and pve1, pve2, pve3 share it')
+  assert.match(result.refusals[0]?.why ?? '', /keepalived\.services\.password.* pve1, pve2, pve3 /)
 })
 
 test('a changed VPN key is changed in one step: its peers get the public half, then its host the private one', () => {

@@ -40,7 +40,7 @@ test('with two_node nothing takes the one away while the other is missing: alone
   const plan = planChange(rendered(duo), slower(duo), { lost: ['right'] }, renderers, changes)
   assert.is(plan.kind, 'refused')
   const [refusal] = plan.kind === 'refused' ? plan.refusals : []
-  assert.match(refusal?.why ?? '', 'takes corosync from 1 to 0 of 2 votes (needs 1)')
+  assert.match(refusal?.why ?? '', 'corosync from 1 to 0 of 2 votes (needs 1)')
   assert.match(refusal?.waysOut[0] ?? '', /bring the other node back first.*wait_for_all/)
 })
 
@@ -48,7 +48,7 @@ test('two nodes without two_node are refused, and the way out names the key', ()
   const plan = planChange(rendered(plain), slower(plain), {}, renderers)
   assert.is(plan.kind, 'refused')
   const [refusal] = plan.kind === 'refused' ? plan.refusals : []
-  assert.match(refusal?.why ?? '', 'takes corosync from 2 to 1 of 2 votes (needs 2)')
+  assert.match(refusal?.why ?? '', 'corosync from 2 to 1 of 2 votes (needs 2)')
   assert.match(refusal?.waysOut[0] ?? '', 'twoNode: true  in services/corosync.yaml')
 })
 
@@ -75,7 +75,7 @@ test('with a node missing, the other one and the device are just enough, and not
   const plan = planChange(rendered(witnessed), slower(witnessed), order, renderers, only(slower(witnessed)))
   assert.is(plan.kind, 'refused')
   const [refusal] = plan.kind === 'refused' ? plan.refusals : []
-  assert.match(refusal?.why ?? '', 'takes corosync from 2 to 1 of 3 votes (needs 2)')
+  assert.match(refusal?.why ?? '', 'corosync from 2 to 1 of 3 votes (needs 2)')
   assert.match(refusal?.waysOut[0] ?? '', 'bring back who is away first')
 })
 

@@ -34,14 +34,14 @@ async function change(repository: TemporaryRepository, path: string, from: strin
 test('a lab as committed has nothing to roll out', async ({ repository }) => {
   const { exit, out } = await printed(repository)
   assert.is(exit, 0)
-  assert.is(out, 'nothing to roll out: no file changes on any host\n')
+  assert.is(out, 'nothing to roll out: no files change on any host\n')
 })
 
 test('a change in the working tree is planned against the base, one node at a time', async ({ repository }) => {
   await change(repository, 'lab/networks.yaml', 'mtu: 1400', 'mtu: 1380')
   const { exit, out } = await printed(repository)
   assert.is(exit, 0)
-  assert.match(out, /^Interrupts .*Quorum holds\.\n/)
+  assert.match(out, /^Interrupts .*Quorum is maintained\.\n/)
   assert.match(out, /^rollout [0-9a-f]{8} {3}[0-9a-f]{7} → [0-9a-f]{7} \+ uncommitted/m)
   assert.match(out, /3 → 2 {3}none to spare/)
 })
@@ -60,7 +60,7 @@ test('packages that hosts come to need are named, where the lab has them install
   await change(repository, 'lab/lab.yaml', 'platform: ', 'packages: install\nplatform: ')
   await repository.write({ 'lab/services/time.yaml': 'hosts: [nodes]\nservers: [ntp.example.org]\n' })
   const { out } = await printed(repository)
-  assert.match(out, 'installed first, where not there: chrony on pve1, pve2, pve3\n')
+  assert.match(out, 'if missing: chrony on pve1, pve2, pve3\n')
   const document = JSON.parse((await printed(repository, { json: true })).out)
   assertContract('rollout', document)
   assert.is(document.rollout.packages.length, 3)
@@ -78,7 +78,7 @@ test('against a base that has no lab everything is planned, and why is said', as
   const base = repository.git('commit-tree', tree, '-m', 'empty').trim()
   const { exit, out, note } = await printed(repository, { base })
   assert.is(exit, 0)
-  assert.match(note, /has no lab\/: compared with an empty lab/)
+  assert.match(note, /has no lab\/.* empty lab/)
   assert.match(out, /5 hosts, \d+ files/)
 })
 

@@ -76,7 +76,7 @@ test('a command is run without a shell, once for each recipient, until an identi
   await isRead(path)
   process.env['SOPS_AGE_KEY_CMD'] = `/bin/sh -c 'echo ${mine}; exit 3'`
   const message = await refused(path)
-  assert.match(message, /SOPS_AGE_KEY_CMD gives no age identity: it ended with 3/)
+  assert.match(message, /SOPS_AGE_KEY_CMD.* exited with 3/)
   assert.not.match(message, mine)
 })
 
@@ -85,7 +85,7 @@ test('without an identity it is said where it was looked for and whose would do'
   const path = await encryptedFor(folder, mine)
   const message = await refused(path)
   assert.match(message, await identityToRecipient(mine))
-  for (const place of ['SOPS_AGE_KEY', 'keys.txt (there is no such file)', 'SOPS_AGE_KEY_CMD']) {
+  for (const place of ['SOPS_AGE_KEY', 'keys.txt (no such file)', 'SOPS_AGE_KEY_CMD']) {
     assert.ok(message.includes(place), message)
   }
 })
@@ -96,17 +96,17 @@ test("somebody else's identity is told from a damaged data key; neither message 
   const [mine, other] = [await generateIdentity(), await generateIdentity()]
   process.env['SOPS_AGE_KEY'] = mine
   const stranger = await refused(await encryptedFor(folder, other))
-  assert.match(stranger, `the age identity of ${await identityToRecipient(mine)} does not decrypt the secrets`)
+  assert.match(stranger, `${await identityToRecipient(mine)} cannot decrypt`)
   const key = randomBytes(32)
   const age = await ageLines([await identityToRecipient(mine)], key)
   const cut = age.filter((_, index) => index !== 4)
   const path = join(folder, 'secrets.yaml')
   await writeFile(path, writeSopsText([['a', 'x']], { key, age: cut }))
   const damaged = await refused(path)
-  assert.match(damaged, /the data key for age1\S+ in the part "sops" of the secrets was changed or cut off/)
+  assert.match(damaged, /data key for age1\S+ .*modified/)
   process.env['SOPS_AGE_KEY'] = mine.slice(0, -1)
   const malformed = await refused(path)
-  assert.match(malformed, /an age identity is damaged/)
+  assert.match(malformed, /identity is malformed/)
   for (const message of [stranger, damaged, malformed]) assert.not.match(message, mine.slice(0, 30))
 })
 

@@ -39,7 +39,7 @@ test('the first rule counts whose expression fits, as Go reads it', () => {
   const rules = ['  - path_regex: (?i)LAB/Secrets\\.YAML$', '    age: age1a', '  - age: age1b']
   assert.equal(recipientsOf(...rules), ['age1a'])
   const { fault } = parseSopsCreationRule('creation_rules: [{ path_regex: "(?!a)" }]', 'lab/secrets.yaml')
-  assert.is(fault, 'has an expression in "path_regex" that SOPS or quorate cannot read')
+  assert.is(fault, 'has a "path_regex" that SOPS or quorate cannot parse')
 })
 
 test.run()

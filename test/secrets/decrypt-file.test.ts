@@ -131,7 +131,10 @@ test('a value that was moved to another key is named with where it came from', (
 
 test('a value of the same key from before is refused, though it decrypts', () => {
   const text = writeSopsText([['a', 'new']], { key })
-  assert.match(refused(text.replace(/ENC\[.*?\]/, encryptSopsValue('old', key, 'a:'))), /replaced by an old value/)
+  assert.match(
+    refused(text.replace(/ENC\[.*?\]/, encryptSopsValue('old', key, 'a:'))),
+    /do not match their MAC.*old value/,
+  )
 })
 
 test('a secret that was added, taken away or put elsewhere is refused', () => {
@@ -241,11 +244,11 @@ test('bytes that are no text are refused and not shown; text of any kind that SO
 })
 
 for (const [metadata, why] of [
-  [['encrypted_comment_regex: secret'], 'says by comments what is encrypted: encrypted_comment_regex'],
-  [['encrypted_regex: a(?i:secret)'], 'has an expression that only sops can read: encrypted_regex'],
+  [['encrypted_comment_regex: secret'], 'uses comments to select which values are encrypted: encrypted_comment_regex'],
+  [['encrypted_regex: a(?i:secret)'], 'has a regular expression that only sops can parse: encrypted_regex'],
   [
     ['encrypted_suffix: a', 'encrypted_regex: b'],
-    'has more than one rule of what is encrypted: encrypted_suffix, encrypted_regex',
+    'has more than one rule for which values are encrypted: encrypted_suffix, encrypted_regex',
   ],
   [['key_groups:', '    - age: []', '    - age: []'], 'splits its data key over several key groups'],
 ] as const) {
@@ -261,7 +264,7 @@ for (const value of [0.5, 1e21, '2026-01-02', '2026-1-2T03:04:05Z']) {
       return parseSopsFile(writeSopsText(secrets, { key, isEncrypted: () => false, macOnlyEncrypted }), 'secrets.yaml')
         .unsupportedReason
     }
-    assert.match(of(false) ?? '', 'counts as SOPS spells it: a_unencrypted')
+    assert.match(of(false) ?? '', 'only sops can verify: a_unencrypted')
     assert.is(of(true), null)
   })
 }

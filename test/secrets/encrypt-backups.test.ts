@@ -7,6 +7,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { findNodeBackupSopsRule, createAgeEncrypter } from '../../scripts/lib/secrets/encrypt-backups.ts'
+import { assertFailure } from '../tools/assert-refused.ts'
 
 const [anna, ben] = [await generateIdentity(), await generateIdentity()]
 const groups = `{ path_regex: 'secrets\\.yaml$', key_groups: [{ age: [${await identityToRecipient(anna)}] }, { age: [${await identityToRecipient(ben)}] }]`
@@ -37,8 +38,8 @@ test('where the secrets are read by several people together only, nobody gets a 
     (error: unknown) => error,
   )
   if (!(refusal instanceof FailureError)) throw new Error('a copy was made')
-  assert.match(refusal.failure.what, '2 groups of keys together')
-  const written = /write (\{.*\}), and/.exec(refusal.failure.next)?.[1] ?? ''
+  assertFailure(refusal.failure, 'recipients-unusable', ['2 key groups'])
+  const written = /(\{.*\})/.exec(refusal.failure.next)?.[1] ?? ''
   const copy = await sealed(written.replace('age1…,age1…', await identityToRecipient(anna)), `${groups} }`)
   assert.equal([await opens(anna, copy), await opens(ben, copy)], [true, false])
 })

@@ -48,7 +48,7 @@ const before: Readonly<Record<string, FailureError>> = {
   "somebody else's identity": refusals.notARecipientError('lab/secrets.yaml', recipients.slice(0, 1), recipients),
   'a malformed identity': refusals.malformedAgeIdentityError('SOPS_AGE_KEY'),
   'a damaged data key': refusals.damagedDataKeyError('lab/secrets.yaml', recipients[0]!),
-  'a command that fails': refusals.ageKeyCommandError('it ended with 1'),
+  'a command that fails': refusals.ageKeyCommandError('it exited with 1'),
   'bytes that are no text': refusals.nonUtf8SecretError('lab/secrets.yaml:3', 'a.b'),
 }
 

@@ -116,7 +116,10 @@ test('rotating lets in whom .sops.yaml names now, and nobody else', async ({ fol
   await encryptedFor(folder, [others])
   const file = join(lab, 'secrets.yaml')
   const before = await readFile(file, 'utf8')
-  assert.is(await rotate({ lab, json: false }, paper().terminal).catch(reasonOf), 'sops did not make a new data key')
+  assert.is(
+    await rotate({ lab, json: false }, paper().terminal).catch(reasonOf),
+    'sops failed to generate a new data key',
+  )
   assert.is(await readFile(file, 'utf8'), before, 'who takes themselves out cannot make the new key')
   process.env['SOPS_AGE_KEY'] = `${mine}\n${others}`
   assert.is(await rotate({ lab, json: false }, paper().terminal), 0)
@@ -125,10 +128,7 @@ test('rotating lets in whom .sops.yaml names now, and nobody else', async ({ fol
   const seen = execFileSync('sops', ['decrypt', '--extract', '["keepalived"]["services"]["password"]', file])
   assert.is(seen.toString(), 'hunter2s')
   process.env['SOPS_AGE_KEY'] = mine
-  assert.match(
-    await valueOf(lab, password).catch(reasonOf),
-    /^the age identity of age1\w+ does not decrypt the secrets/,
-  )
+  assert.match(await valueOf(lab, password).catch(reasonOf), /^the age identity for age1\w+ cannot decrypt/)
 })
 
 function reasonOf(error: unknown): string {

@@ -19,6 +19,7 @@ import { ageLines, writeSopsText, type SopsOptions, type SopsEntries } from './s
 import { installFakeSops } from './stand-in-sops.ts'
 import { expectFailure } from '../tools/failure-of.ts'
 import { recordingTerminal } from '../tools/paper.ts'
+import { assertFailure } from '../tools/assert-refused.ts'
 
 const exampleLab = fileURLToPath(new URL('../../scripts/demo/lab', import.meta.url))
 const mine = await identityToRecipient(await generateIdentity())
@@ -135,12 +136,12 @@ test('a key that its host makes is not asked for, is told of where it is there a
   assert.equal((await checked(lab)).rules, [])
   const { printed, terminal } = recordingTerminal()
   await checkSecrets({ lab, json: false }, terminal)
-  assert.match(printed.out, /^host   tinc\.cluster\.pve1 +rsa-key-pair, made on pve1$/m)
+  assert.match(printed.out, /^host   tinc\.cluster\.pve1 +rsa-key-pair, generated on pve1$/m)
   assert.match(printed.out, '4 secrets, all set')
   const no = await expectFailure(async () =>
     set({ lab, json: false, words: ['tinc.cluster.pve1'] }, terminal, piped(pem)),
   )
-  assert.match(no.message, 'pve1 makes the key "tinc.cluster.pve1" by itself')
+  assertFailure(no.failure, 'usage', ['"tinc.cluster.pve1"', 'on pve1'])
 })
 
 test('check warns where no .sops.yaml says for whom', async ({ folder, lab }) => {
@@ -174,7 +175,7 @@ test('set asks a person, shows nothing of what is typed, and takes back what the
   assert.is(await set({ lab, json: false, words: [password] }, terminal, keyboard), 0)
   assert.is(await sops.read(), '"hunter2s"')
   assert.equal(raw, [true, false])
-  assert.is(printed.note, `value of ${password} (it is not shown): \n`)
+  assert.is(printed.note, `value of ${password} (input is hidden): \n`)
 })
 
 test('set keeps the lines of a key', async ({ folder, lab }) => {
@@ -200,13 +201,13 @@ test('the first secret makes the file, encrypted before it is written', async ({
   const clear = await expectFailure(async () =>
     set({ lab, json: false, words: [password] }, recordingTerminal().terminal, piped('x')),
   )
-  assert.match(clear.message, /would leave the secret "keepalived.services.password" in clear/)
+  assertFailure(clear.failure, 'secret-unencrypted', [password, 'plain text'])
   assert.not.ok(existsSync(join(lab, 'secrets.yaml')))
   await rm(join(folder, '.sops.yaml'))
   const unsaid = await expectFailure(async () =>
     set({ lab, json: false, words: [password] }, recordingTerminal().terminal, piped('x')),
   )
-  assert.match(unsaid.message, /there is no \.sops\.yaml that says for whom/)
+  assertFailure(unsaid.failure, 'recipients-unusable', ['.sops.yaml'])
 })
 
 const wrong: readonly (readonly [
@@ -217,10 +218,10 @@ const wrong: readonly (readonly [
   metadata: readonly string[],
 ])[] = [
   [2, /did you mean "tinc\.cluster\.pve1"/, 'tinc.cluster.pve', 'hunter2', []],
-  [2, /there is no value for/, password, '\n', []],
-  [1, /has 14 characters, and VRRP allows 8 at most/, password, 'hunter2hunter2', []],
-  [1, /is no RSA private key/, 'tinc.cluster.pve1', pem, []],
-  [4, /would leave the secret .* in clear/, password, 'hunter2', ['encrypted_regex: ^tinc$']],
+  [2, /no value for/, password, '\n', []],
+  [1, /has 14 characters.* at most 8/, password, 'hunter2hunter2', []],
+  [1, /is not an RSA private key/, 'tinc.cluster.pve1', pem, []],
+  [4, /would leave the secret .* in plain text/, password, 'hunter2', ['encrypted_regex: ^tinc$']],
   [4, /cannot tell whether the secret .* would be encrypted/, password, 'hunter2', ['encrypted_comment_regex: x']],
 ]
 for (const [exit, says, id, value, metadata] of wrong) {
@@ -245,7 +246,7 @@ test('what sops says is passed on without the value', async ({ folder, lab }) =>
     set({ lab, json: false, words }, recordingTerminal().terminal, piped('hunter2s')),
   )
   assert.is(failure.exit, 4)
-  assert.match(failure.message, /sops did not set the secret: cannot do this with "\*\*\*"/)
+  assertFailure(failure.failure, 'sops-failed', ['cannot do this with "***"'])
 })
 
 test('without sops it is said how to install it, exit 4', async ({ lab }) => {
@@ -289,7 +290,7 @@ test('rotate takes those out that are not named any more before it makes a new k
     ['updatekeys', '--yes', path],
     ['rotate', '--in-place', path],
   ])
-  assert.match(printed.out, /a new data key, for 1 recipient/)
+  assert.match(printed.out, /a new data key for 1 recipient/)
   await rm(join(folder, '.sops.yaml'))
   await installFakeSops(folder, { code: 1, says: 'no key' })
   assert.match(
