@@ -14,7 +14,7 @@ const host = (name: string, files: number): HostWorkload => ({
 
 test('a host gets each file of its steps once, and each unit is told once', async () => {
   const all = await planBenchmarkRollouts()
-  const smaller = all.find(({ name }) => name === 'smaller packets in a VPN')
+  const smaller = all.find(({ name }) => name === 'a lower MTU in a VPN')
   assert.equal(
     smaller?.workloads.map(({ host: name, files, units }) => [name, files.map(({ path }) => path), units]),
     ['pve1', 'pve2', 'pve3'].map((name) => [

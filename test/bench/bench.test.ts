@@ -48,13 +48,13 @@ test('what is compared runs in turn, and the first round does not count', async 
 
 test('a report reads as ratios, with the soak and what was not measured apart', () => {
   const text = formatBenchReport(report, 120)
-  assert.match(text, /nothing changed, against ssh true +200 ms \(100–300\) +100 ms \(100–100\) +2\.00 ×/)
-  assert.match(text, /quorate --help, against node -e 0 +100 ms \(100–100\) +50 ms \(50–50\) +2\.00 ×/)
+  assert.match(text, /no changes vs\. ssh true +200 ms \(100–300\) +100 ms \(100–100\) +2\.00 ×/)
+  assert.match(text, /quorate --help vs\. node -e 0 +100 ms \(100–100\) +50 ms \(50–50\) +2\.00 ×/)
   assert.match(text, /300 hosts in one VPN +1 +2 +3 +4 +5 +15/)
   assert.match(text, /one more guest +17 +31 +8 +84 s +30 s/)
-  assert.match(text, 'so 40 for the step')
+  assert.match(text, 'so 40 per step')
   assert.match(text, 'Not counted: the 15 s that each step waits')
-  assert.match(text, 'Installed size: 3.0 MiB, 1.0 of it')
+  assert.match(text, 'Installed size: 3.0 MiB (1.0 MiB for quorate')
   assert.match(text, 'Not measured: how far it is to the moon')
   assertContract('bench', report)
 })
@@ -62,15 +62,15 @@ test('a report reads as ratios, with the soak and what was not measured apart', 
 test('without an OpenSSH server the rest is still told', () => {
   const without = { ...report, hostsReached: null, footprint: { ...report.footprint, size: null } }
   const text = formatBenchReport(without, 120)
-  assert.not.match(text, 'nothing changed')
-  assert.match(text, 'Installed size: npm could not tell')
+  assert.not.match(text, 'no changes')
+  assert.match(text, 'Installed size: not reported by npm')
   assertContract('bench', without)
 })
 
 test('a number of hosts that is none is wrong usage', async () => {
   const { printed, terminal } = recordingTerminal()
   assert.is(await runCli(['bench', '--hosts', 'three'], terminal, plainCliHooks), 2)
-  assert.match(printed.note, '--hosts "three" is not a whole number')
+  assert.match(printed.note, '--hosts "three" is not an integer')
 })
 
 const name = 'real servers are deployed to, by the tool in a process of its own, beside ssh and sftp'

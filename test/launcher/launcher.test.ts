@@ -151,7 +151,7 @@ test('one that npm took from git without building it says so', async () => {
   rmSync(join(folder, 'scripts/quorate.ts'))
   const { exit, err } = await launched(folder)
   assert.is(exit, 4)
-  assert.match(err, /it was not built: npm took it from git.*\n {2}next {2}npm ci.*without --ignore-scripts/)
+  assert.match(err, /it was not built.* from git.*\n {2}next {2}run "npm ci".*without --ignore-scripts/)
 })
 
 test.run()

@@ -264,7 +264,7 @@ test('without its library for SSH it says so, and takes no host for away', async
   renameSync(`${library}.aside`, library)
   rmSync(join(repository, 'one'), { recursive: true })
   server.close()
-  assert.match(stderr, /^error: a library that quorate needs is not installed: .*ssh2.*\n.*\n {2}next {2}npm ci/m)
+  assert.match(stderr, /^error: a library that quorate needs is not installed: .*ssh2.*\n.*\n {2}next {2}run "npm ci"/m)
   assert.is(status, 4)
 })
 

@@ -34,8 +34,8 @@ test('a daemon that dies after its step was over is found, and one that was star
     found({ vpn: state('active', '1'), dns: state('active', '2') }),
   ])
   assert.equal(well, [])
-  assert.equal(dead, ['vpn on b did not stay up within 12 s of step 2, which had found it well'])
-  assert.equal(anew, ['dns on b ended and was started anew within 12 s of step 3, which had found it well'])
+  assert.equal(dead, ['vpn on b went down within 12 s of passing the health check of step 2'])
+  assert.equal(anew, ['dns on b exited and was restarted within 12 s of passing the health check of step 3'])
 })
 
 test.run()

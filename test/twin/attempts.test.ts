@@ -61,7 +61,7 @@ test('where the hosts cannot go back, the faults that had no turn are counted', 
   assert.is(attempts.length, 1)
   assert.is(
     stopReason,
-    '2 faults were not tried: the hosts cannot go back to the base: the deployment ended without a result',
+    '2 faults were not tested: redeploying the base revision failed: the deployment ended without a result',
   )
 })
 

@@ -52,13 +52,13 @@ const dead = { was: 'active', is: 'failed' }
 test('a refused configuration that was taken back completely is nothing against the rollout, and the report tells how it ended', () => {
   const { violations, faults } = found('config-refused', 3, { held: { a: 'old' }, unit: alive })
   assert.equal(violations, [])
-  assert.is(faults[0]?.rollout, 'ended with exit 3: x.service does not start')
+  assert.is(faults[0]?.rollout, 'failed with exit code 3: x.service does not start')
 })
 
 test('a unit that died unnoticed is told of', () => {
   const { violations, faults } = found('unit-dies', 0, { held: { a: 'new' }, unit: dead })
   assert.equal(violations, [])
-  assert.is(faults[0]?.rollout, 'succeeded, and nothing in it noticed that x.service of a is failed')
+  assert.is(faults[0]?.rollout, 'succeeded without noticing that x.service on a is failed')
 })
 
 const against: readonly (readonly [
@@ -73,26 +73,26 @@ const against: readonly (readonly [
     'unit-dies',
     3,
     { held: { a: 'old', b: 'mixed: /etc/x new' }, unit: alive },
-    'b was not taken back completely: mixed: /etc/x new',
+    'b was not completely rolled back: mixed: /etc/x new',
   ],
   [
     'that leaves the unit dead by taking back',
     'unit-dies',
     3,
     { held: { a: 'old' }, unit: dead },
-    'everything was taken back, and x.service is failed',
+    'everything was rolled back, but x.service is failed',
   ],
   [
     'that goes through although the unit refused its configuration',
     'config-refused',
     0,
     { held: { a: 'new' }, unit: alive },
-    'x.service refused its configuration, and the rollout went on all the same',
+    'x.service rejected its configuration, but the rollout continued',
   ],
 ]
 for (const [what, name, exit, left, why] of against) {
   test(`a rollout ${what} is found`, () => {
-    assert.equal(found(name, exit, left).violations, [`with ${name} of a at step 1, gated: ${why}`])
+    assert.equal(found(name, exit, left).violations, [`with ${name} on a at step 1, phase gated: ${why}`])
   })
 }
 
@@ -120,7 +120,7 @@ test('a group that fell below its minimum counts, unless that was accepted', () 
       seconds: { boot: 1, base: 1, rollout: 1, total: 3 },
     }).violations
   }
-  assert.equal(violationsWith([]), ['web fell to 0, and needs 1'])
+  assert.equal(violationsWith([]), ['web dropped to 0, below its minimum of 1'])
   assert.equal(violationsWith(['web']), [])
 })
 

@@ -10,7 +10,7 @@ test('the limit of a new Linux is raised and that is said; one that is high enou
   const file = join(folder, 'max_user_instances')
   try {
     writeFileSync(file, '128\n')
-    assert.match((await raiseInotifyLimit(file)) ?? '', 'was 128 and is 1024')
+    assert.match((await raiseInotifyLimit(file)) ?? '', 'from 128 to 1024')
     assert.is(readFileSync(file, 'utf8'), '1024')
     assert.is(await raiseInotifyLimit(file), null)
     writeFileSync(file, '8192\n')

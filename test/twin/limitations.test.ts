@@ -46,13 +46,13 @@ test('lines that are as slow and lossy as the lab says are no limit of a rehears
 
 test('where the kernel does not do that, it is said with the lab’s figures and the kernel’s words', () => {
   assert.equal(sentences({ a: slow, b: far }, ['a', 'b']), [
-    `delay and loss of the lines (a 12 ms and 0.5 % lost; b 9.5 ms and 0 % lost; each way): this machine's kernel does not do that (${why})`,
+    `latency and packet loss on the links (a 12 ms and 0.5 % loss; b 9.5 ms and 0 % loss; in each direction): this machine's kernel cannot simulate them (${why})`,
   ])
 })
 
 test('a line that the lab says nothing of is named', () => {
   assert.equal(sentences({ a: slow, b: null, c: null }, []), [
-    'delay and loss of the lines of b, c: the lab does not name them ("line:" beside "port:")',
+    'latency and packet loss on the links of b, c: the lab does not specify them (add "line:" next to "port:")',
   ])
 })
 
@@ -66,7 +66,9 @@ test('a bond is one cable on a twin, which is said', async () => {
   )
   const { rendering } = renderLab(lab, renderers, {})
   assert.equal(hostsWithBonds(rendering), ['pve1'])
-  assert.equal(sentences({ a: slow }, [], ['pve1']), ['the bonds of pve1: each is a single port on the copies'])
+  assert.equal(sentences({ a: slow }, [], ['pve1']), [
+    'the bonds on pve1: rehearsal hosts use a single NIC for each bond',
+  ])
   const played = simplifyInterfacesForTwin(rendering)
   const file = played.hosts['pve1']?.parts
     .flatMap(({ files }) => files)

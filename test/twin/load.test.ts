@@ -28,7 +28,7 @@ test('where corosync missed its turn, that is said with the node and both times'
   const load = startCpuLoadMonitor()
   assert.is(
     await load.describeStarvation(twin({ a: skip('3000'), b: skip('4200') }), ['a', 'b']),
-    'corosync on b got no processor for 4.2 s, and its token allows 2.9 s',
+    'corosync on b got no CPU time for 4.2 s, and its token timeout allows 2.9 s',
   )
   load.stop()
 })
@@ -38,19 +38,16 @@ test('a process that is kept from running notices by itself', async () => {
   await new Promise((done) => setTimeout(done, 100))
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1300)
   await new Promise((done) => setTimeout(done, 100))
-  assert.match(
-    (await load.describeStarvation(twin({}), ['a'])) ?? '',
-    /^programs waited up to \d+\.\d s for a processor$/,
-  )
+  assert.match((await load.describeStarvation(twin({}), ['a'])) ?? '', /^programs waited up to \d+\.\d s for CPU time$/)
   load.stop()
 })
 
 test('on a busy machine nothing passes, and nothing is blamed on the change', () => {
   assert.equal(addOverloadCaveat([], 'x'), [])
   assert.equal(addOverloadCaveat(['corosync fell to 1'], null), ['corosync fell to 1'])
-  const [first, second] = addOverloadCaveat(['corosync fell to 1'], 'programs waited up to 3.0 s for a processor')
-  assert.match(first ?? '', /^this machine was too busy to tell, which is not the change's fault: programs waited/)
-  assert.is(second, 'perhaps only for that reason: corosync fell to 1')
+  const [first, second] = addOverloadCaveat(['corosync fell to 1'], 'programs waited up to 3.0 s for CPU time')
+  assert.match(first ?? '', /^the result is inconclusive .*: programs waited/)
+  assert.is(second, 'possibly caused by the overload: corosync fell to 1')
 })
 
 test.run()

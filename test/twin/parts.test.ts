@@ -26,7 +26,7 @@ test('a fault is read with its host, its step and its phase, and has defaults fo
     step: 1,
     phase: 'armed',
   })
-  assert.is(describeRehearsalFault(parseFaultOption('wan-cut:pve1@2', nodes)), 'wan-cut of pve1 at step 2, armed')
+  assert.is(describeRehearsalFault(parseFaultOption('wan-cut:pve1@2', nodes)), 'wan-cut on pve1 at step 2, phase armed')
 })
 
 test('a fault of a unit is laid before the step is armed, unless somebody wants it earlier', () => {
@@ -41,20 +41,20 @@ test('a line breaks between the two nodes that are named, whatever hyphens they 
   assert.equal(parseFaultOption('line-cut:pve-1-pve-2@2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 2 })
   assert.is(
     describeRehearsalFault(parseFaultOption('line-refused:pve1-pve2', nodes)),
-    'line-refused of pve1-pve2 after the rollout',
+    'line-refused on pve1-pve2 after the rollout',
   )
 })
 
 for (const [text, why] of [
-  ['line-cut', "line-cut needs the line's two nodes"],
+  ['line-cut', 'line-cut needs the nodes at both ends'],
   ['line-cut:pve1', '"pve1" does not name two nodes'],
   ['line-cut:pve1-pve1', '"pve1-pve1" does not name two nodes'],
-  ['meteor', 'there is no fault "meteor"'],
+  ['meteor', 'unknown fault "meteor"'],
   ['node-killed:pve9', '"pve9" is not a node'],
-  ['node-killed@1.soon', 'a step has no phase "soon"'],
-  ['node-killed@x', 'there is no fault'],
-  ['unit-dies@1.armed', 'unit-dies has to be set up before the step is armed, and "armed" is too late'],
-  ['config-refused@1.confirmed', 'config-refused has to be set up before the step is armed'],
+  ['node-killed@1.soon', 'unknown phase "soon"'],
+  ['node-killed@x', 'unknown fault'],
+  ['unit-dies@1.armed', '"armed" is too late for unit-dies'],
+  ['config-refused@1.confirmed', '"confirmed" is too late for config-refused'],
 ] as const) {
   test(`a fault that makes no sense is refused before anything is built: ${text}`, () => {
     assert.throws(

@@ -53,13 +53,13 @@ test('an interruption that was declared, and is as short as declared, is none of
 
 test('one that lasts longer than declared is found, with both figures', () => {
   assert.equal(found(['net:cluster@a'], 1, 5, 8), [
-    'net:cluster@a was away for 3.0 s during step 1 (tinc.cluster), and 1 s at most were declared',
+    'net:cluster@a was down for 3.0 s during step 1 (tinc.cluster), longer than the declared maximum of 1 s',
   ])
 })
 
 test('one that nobody declared is found', () => {
   assert.equal(found(['net:services@a'], 5, 5, 8), [
-    'net:cluster@a was away for 3.0 s during step 1 (tinc.cluster), which is not declared to interrupt it',
+    'net:cluster@a was down for 3.0 s during step 1 (tinc.cluster), but no interruption was declared',
   ])
 })
 
@@ -83,10 +83,10 @@ test('users may miss what a group offers for as long as a step interrupts one of
   assert.equal(missed(['keepalived@a'], 3), [])
   assert.equal(missed(['net:services@c'], 3), [], 'whoever asks is cut off meanwhile')
   assert.equal(missed(['keepalived@a'], 2), [
-    'the router was away for 3.0 s during step 1 (tinc.cluster), and 2 s at most were declared',
+    'the router was down for 3.0 s during step 1 (tinc.cluster), longer than the declared maximum of 2 s',
   ])
   assert.equal(missed(['keepalived@b'], 3), [
-    'the router was away for 3.0 s during step 1 (tinc.cluster), which is not declared to interrupt it',
+    'the router was down for 3.0 s during step 1 (tinc.cluster), but no interruption was declared',
   ])
 })
 
@@ -170,7 +170,7 @@ test('two owners at once are found, and one that hands over to the other is not'
   })
   assert.equal(findSplitBrains([said('a', 0, 8), said('b', 8, 20)], 0, 20_000), [])
   assert.equal(findSplitBrains([said('a', 0, 8), said('b', 5, 20)], 0, 20_000), [
-    'the owner of 10.0.1.1: a and b both, for 2.0 s',
+    'the owner of 10.0.1.1: claimed by both a and b for 2.0 s',
   ])
   const off = (host: string, from: number, to: number) => {
     const { readings, ...rest } = said(host, 0, 20)

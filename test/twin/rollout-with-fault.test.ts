@@ -34,13 +34,13 @@ function context(cannot: 'down' | 'up'): RehearsalContext {
   return stubRehearsalContext({ twin, sides, nodes: ['a'], deploy })
 }
 
-for (const [cannot, what] of [
-  ['down', 'brought about'],
-  ['up', 'fixed'],
+for (const [cannot, what, verb] of [
+  ['down', 'brought about', 'injected'],
+  ['up', 'fixed', 'fixed'],
 ] as const) {
   test(`a fault that cannot be ${what} counts against the rehearsal, and does not end it`, async () => {
     const { missed, recovery } = await rollOutOnTwin(context(cannot), cut, false, () => {})
-    assert.is(missed, `wan-cut of a at step 1, armed could not be ${what}: ip: no such device`)
+    assert.is(missed, `wan-cut on a at step 1, phase armed could not be ${verb}: ip: no such device`)
     assert.is(recovery, went)
   })
 }
@@ -79,7 +79,10 @@ test('what a unit is to be struck with is there before the deployer goes on', as
 test('a step that tells no unit anything cannot be struck by way of its unit, and that counts against the rehearsal', async () => {
   const stage = context('down')
   const { missed } = await rollOutOnTwin(stage, { ...cut, name: 'config-refused' }, false, () => {})
-  assert.is(missed, 'config-refused of a at step 1, armed could not be brought about: step 1 restarts nothing on a')
+  assert.is(
+    missed,
+    'config-refused on a at step 1, phase armed could not be injected: step 1 does not restart any unit on a',
+  )
 })
 
 test.run()

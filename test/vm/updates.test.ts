@@ -68,7 +68,7 @@ test('a kernel that does not boot is reported after a power cycle', async () => 
   await server.boot()
   const { exit, output } = await trial
   assert.is(exit, 4)
-  assert.match(output, `came back with the kernel ${oldKernel}`)
+  assert.match(output, `booted the kernel ${oldKernel} instead`)
   assert.match((await quorate('status')).output, 'did not boot')
 })
 

@@ -385,7 +385,7 @@ test('which commit is meant is worked out before anything else, and what is none
   try {
     const commit = await repository.commit({ a: '1' })
     const env = { GIT_DIR: join(repository.folder, '.git') }
-    const at = (AT: string) => stepOf('begin', 'See which commit is meant', 0, { ...env, AT })
+    const at = (AT: string) => stepOf('begin', 'Resolve the commit', 0, { ...env, AT })
     for (const right of ['', 'main', commit.slice(0, 7)]) assert.is(at(right).output, `commit=${commit}\n`)
     for (const wrong of ['--help', '$(touch owned)', 'nobody', ':/']) {
       const { status, output, owned } = at(wrong)
@@ -432,7 +432,7 @@ test('the way into the lab is there for one job, and its key in no argument and 
 test('of a deployment that wrote a secret nobody gets to see the outcome: not the summary, not the artifact, not the jobs after it', () => {
   const text = readFileSync(join(repositoryRoot, '.github/workflows/deploy.yml'), 'utf8')
   const steps = (parse(text) as { jobs: { deploy: { steps: readonly LeakStep[] } } }).jobs.deploy.steps
-  const [deploys, withholds] = ['Deploy', 'Withhold an outcome that shows a secret'].map((name) =>
+  const [deploys, withholds] = ['Deploy', 'Delete the outcome if it contains a secret'].map((name) =>
     steps.findIndex((step) => step.name === name),
   ) as [number, number]
   assert.is(steps[withholds]?.if, "always() && steps.deploy.outputs.leak == 'true'")

@@ -173,7 +173,7 @@ test('where nobody has the old bytes any more the new file stays, and is named w
     } as unknown as StepJob
     const { host: end } = await rollBackStepHosts(tools, job, 0)
     assert.is(end?.state, 'unknown')
-    assert.match(end?.detail ?? '', `${pathOf('b')}: the copy of what stood there is damaged`)
+    assert.match(end?.detail ?? '', `${pathOf('b')}: the saved previous content is damaged`)
     assert.match(end?.detail ?? '', `--override host:${pathOf('b')}`)
     assert.equal(inPlace(host), [text('a', 0), text('b', 1)])
   }))

@@ -398,9 +398,10 @@ test('a command that fails each time is given up, by name, once all else is back
   const facts = await inspectHost('host', host.session)
   const error = await finishKilledRun(tools(host), [facts]).catch((caught: unknown) => caught)
   assert.instance(error, FailureError)
-  const { what, now, next } = (error as FailureError).failure
-  assert.is(what, 'host cannot take back what an earlier run left: ifreload -a (no such folder)')
-  assert.match(now, 'all its files are as before, and all other units run with them; host does not try it again')
+  const { code, what, now, next } = (error as FailureError).failure
+  assert.is(code, 'rollback-stuck')
+  assert.match(what, /^host .*: ifreload -a \(no such folder\)$/)
+  assert.match(now, /all its files are restored.*; host does not retry/)
   assert.match(next, 'run that command')
   assert.is((await triesOf(host, 1)).length, pauses.length, 'no timer is started any more')
   assert.is((await generation())?.trouble?.willRetry, false)
@@ -516,7 +517,7 @@ test('a deployer that comes in while the timer takes the step back waits for it,
   host.write('/gate', 'go on\n')
   const [{ refused }, { host: end }] = await Promise.all([timer, ends])
   assert.is(refused, null)
-  assert.equal(end, { state: 'reverted', detail: 'reverted by its own timer' })
+  assert.equal(end, { state: 'reverted', detail: 'rolled back by its rollback timer' })
   assert.equal([count(host, 'restart web.service'), host.read('/reloads')], [before + 1, '\n'])
 })
 
@@ -536,7 +537,7 @@ test('a deployer that cannot wait for the timer’s work any longer looks again'
     await clock.sleep(ms)
   }
   const ends = await rollBackStepHosts({ ...rest, clock: { ...clock, sleep: goesOn } }, job, 0)
-  assert.equal(ends['host'], { state: 'reverted', detail: 'reverted by its own timer, not at the first try' })
+  assert.equal(ends['host'], { state: 'reverted', detail: 'rolled back by its rollback timer after retrying' })
 })
 
 test('bytes that we did not write are kept for good, however many deployments follow', async ({ host }) => {
@@ -599,7 +600,7 @@ test('a manifest that is no JSON makes its host one that cannot be understood', 
   for (const text of ['', '{', '7']) {
     host.write('/var/lib/quorate/manifest.json', text)
     const error = await expectFailure(inspectHost('host', host.session))
-    assert.match(error.message, 'manifest.json is not what was written there')
+    assert.match(error.message, 'manifest.json is corrupt')
   }
 })
 
@@ -613,7 +614,7 @@ test('state without a number is what the first version left, and is numbered by 
 test('state of a later version is left alone, and says so', async ({ host }) => {
   await activated(host, [web])
   for (const [form, code, said] of [
-    ['2\n', 'later', 'in form 2'],
+    ['2\n', 'later', 'state format 2'],
     ['\n', 'state', 'format is damaged'],
     ['garbage', 'state', 'format is damaged'],
   ] as const) {

@@ -399,7 +399,7 @@ test('checkers see the staged bytes at their real paths, and nobody else does', 
   const error = await expectFailure(
     validateStagedFiles(host.session, 'host', 'g1', [says('/etc/web/changed.conf', 'old')]),
   )
-  assert.match(error.message, 'nothing was put in place')
+  assert.match(error.message, 'not installed')
 })
 
 test('where mounts are denied they see a copy instead, of a file and of its folder', async ({ host }) => {

@@ -93,9 +93,10 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
  * sentences about the program.
  */
 export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
+  'cli/command-hints.ts': ['qmrestore'],
   'cli/commands/hosts.ts': ['pve-firewall @HOST'],
-  'proxmox-cluster/form-cluster.ts': ['pvecm says', 'pvecm status'],
-  'proxmox-cluster/join-cluster.ts': ['pvecm says'],
+  'proxmox-cluster/form-cluster.ts': ['pvecm reported', 'pvecm status'],
+  'proxmox-cluster/join-cluster.ts': ['pvecm reported'],
   'corosync/qdevice-change.ts': ['pvecm qdevice remove', 'pvecm qdevice setup'],
   'corosync/transition.ts': ['pvecm', 'pvecm qdevice remove.'],
   'corosync/qdevice-part.ts': ['pvecm qdevice setup'],
@@ -103,15 +104,16 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'ha/backup-problems.ts': ['proxmox-backup-client key'],
   'proxmox-guests/create-guest.ts': ['pvesm free'],
   'proxmox-guests/missing-guests.ts': ['pvesm list', 'qmrestore', 'tool unlock'],
+  'host-script/create-guest.sh': ['pct or'],
   'host-script/update-guest.sh': ['qm resize'],
-  'host-script/high-availability.sh': ['ha-manager does'],
+  'host-script/high-availability.sh': ['ha-manager failed'],
   'proxmox/health.py': ['ha-manager set', 'pvesr status'],
   'proxmox-firewall/check-pve-firewall.ts': ['pve-firewall compile'],
   'proxmox-firewall/dropped-flow-findings.ts': ['pve-firewall @*'],
   'proxmox-restore-test/find-backup.ts': ['pvesm status'],
   'step/quorum-gate.ts': ['pvecm status'],
   'text/replacement-text.ts': ['ha-manager set', 'qmrestore'],
-  'twin/limitations.ts': ['pvecm of'],
+  'twin/limitations.ts': ['pvecm on'],
   'upkeep/guest-status.ts': ['pvestatd'],
   'upkeep/drain-node.ts': ['ha-manager set', 'pvesr status'],
 }

@@ -63,7 +63,7 @@ twinTest('without them a node is without quorum until the line is whole again, a
     const { report } = await runRehearseCommand(folder, '--fault', 'line-cut:pve1-pve2')
     assert.match(
       report.violations.join('\n'),
-      /line-cut of pve1-pve2 after the rollout: corosync@pve[12] was without quorum/,
+      /line-cut on pve1-pve2 after the rollout: corosync@pve[12] had no quorum/,
     )
   }),
 )

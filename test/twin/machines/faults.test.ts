@@ -14,7 +14,7 @@ const cases = [
     faults: ['deployer-killed@1.activated'],
     ended: ['ended without a result'],
     hosts: ['new'],
-    slow: 'n1 3 ms and 0.1 % lost',
+    slow: 'n1 3 ms and 0.1 % loss',
   },
   {
     name: 'sshd refuses what it gets, and sshd dies ten seconds after it was told',
@@ -22,8 +22,8 @@ const cases = [
     edits: [['files/n2/etc/ssh/sshd_config.d/10-lab.conf', null, 'MaxAuthTries 5\n']],
     faults: ['config-refused@1', 'unit-dies@1'],
     ended: [
-      'ended with exit 3: n2 refuses to activate: systemctl restart ssh.service exited with 1',
-      'ended with exit 3: did not stay well: ssh.service has not failed: systemctl is-failed ssh.service exited with 0',
+      'failed with exit code 3: n2 refuses to activate: systemctl restart ssh.service exited with 1',
+      'failed with exit code 3: did not stay healthy: ssh.service has not failed: systemctl is-failed ssh.service exited with 0',
     ],
     hosts: ['new', 'unchanged'],
     slow: null,
@@ -50,7 +50,7 @@ for (const { name, edits, faults, ended, hosts, slow } of cases) {
         JSON.stringify(last, null, 2),
       )
       assert.equal([...new Set(Object.values(report.hosts))].toSorted(), hosts)
-      const fast = report.notRehearsed.some((what) => what.includes(`lines (${slow}; each way)`))
+      const fast = report.notRehearsed.some((what) => what.includes(`links (${slow}; in each direction)`))
       assert.is(fast, slow !== null && !hasNetem, report.notRehearsed.join('\n'))
       assert.equal(rehearsalLeftovers(), [])
     }),

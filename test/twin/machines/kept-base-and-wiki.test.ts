@@ -28,7 +28,7 @@ twinTest(
 
       assert.equal(wiki?.exits, [null, 0, 0], JSON.stringify(wiki?.why))
       assert.is(wiki?.left, 0, 'the same again has nothing to do')
-      assert.is(wiki?.guest.filter((detail) => detail.startsWith('is made: container 110 on pve1')).length, 1)
+      assert.is(wiki?.guest.filter((detail) => detail.startsWith('creating container 110 on pve1')).length, 1)
       assert.equal([wiki?.name, wiki?.page], ['10.0.1.53', 'all that we know'])
       assert.ok(wiki?.certificate, 'HAProxy shows a certificate')
 

@@ -11,7 +11,7 @@ twinTest('a rehearsal that is killed leaves no machine, and the next one removes
     await new Promise<void>((resolve) => {
       child.stderr.on('data', (chunk: Buffer) => {
         // Another test may have left a base that is kept.
-        if (/deploying the base|starting from the base/.test(chunk.toString())) resolve()
+        if (/deploying the base|starting from the cached base/.test(chunk.toString())) resolve()
       })
       child.once('close', () => resolve())
     })

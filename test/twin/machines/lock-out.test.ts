@@ -10,7 +10,7 @@ twinTest(
     assert.is(cuts.length, 4)
     for (const { name, exit, why: said, back, held, again } of cuts) {
       assert.is(exit, 3, `${name}: ${said}`)
-      assert.equal(back, ['reverted by its own timer'], name)
+      assert.equal(back, ['rolled back by its rollback timer'], name)
       assert.equal(
         [...new Set(Object.values(held))].filter((is) => is !== 'unchanged'),
         ['old'],

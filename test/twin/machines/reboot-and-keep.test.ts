@@ -23,7 +23,7 @@ twinTest('machines that are kept can be looked into until Ctrl-C ends them', () 
     async (folder) => {
       const nothing = look(folder, 'n1', '')
       assert.is(nothing.status, 4, nothing.stderr)
-      assert.match(nothing.stderr, /no copies of the hosts of .* are running/)
+      assert.match(nothing.stderr, 'no rehearsal hosts are running')
       const child = startRehearsal(folder, '--keep')
       child.stdout.resume()
       const ended = new Promise<number | null>((resolve) => void child.once('close', resolve))
@@ -32,7 +32,7 @@ twinTest('machines that are kept can be looked into until Ctrl-C ends them', () 
         const kept = new Promise<true>((resolve) => {
           child.stderr.on('data', (chunk: Buffer) => {
             log += chunk.toString()
-            if (log.includes('the copies keep running')) resolve(true)
+            if (log.includes('the rehearsal hosts are still running')) resolve(true)
           })
         })
         assert.is(await Promise.race([kept, ended]), true, log.slice(-3000))
@@ -45,7 +45,7 @@ twinTest('machines that are kept can be looked into until Ctrl-C ends them', () 
         assert.match(seen.stdout, /^n2\nactive\nactive\nQuorate: +Yes\n$/)
         const stranger = look(folder, 'n9', 'hostname\n')
         assert.is(stranger.status, 2, stranger.stderr)
-        assert.match(stranger.stderr, 'no copy of a host "n9" is running')
+        assert.match(stranger.stderr, 'no rehearsal host named "n9"')
       } finally {
         child.kill('SIGINT')
       }

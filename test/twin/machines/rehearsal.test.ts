@@ -33,7 +33,7 @@ twinTest(
         assert.equal(report.violations, [], log.slice(-3000))
         assert.is(exit, 0)
         assert.equal(report.machines, { nodes: 3, guests: 2 })
-        assert.match(log, /dns2 +is made: container 102 on pve2/)
+        assert.match(log, /dns2 +creating container 102 on pve2/)
         assert.is(report.deployment.exit, 0)
         const corosync = report.groups.find(({ id }) => id === 'corosync')
         assert.ok((corosync?.fewest ?? 0) >= 2, JSON.stringify(corosync))

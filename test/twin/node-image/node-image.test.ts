@@ -46,7 +46,7 @@ test('one that nodes cannot boot from is refused with exit 2, and the reason', a
     [join(folder, 'absent'), [], 'does not exist'],
     ['/', [], 'is the running system'],
     [imageIn(join(folder, 'a,upperdir=b')), [], 'has a comma'],
-    [imageIn(join(folder, 'debian'), ['bin/pmxcfs', 'bin/pvecm']), [], 'has no pmxcfs, pvecm'],
+    [imageIn(join(folder, 'debian'), ['bin/pmxcfs', 'bin/pvecm']), [], 'does not contain pmxcfs, pvecm'],
     [imageIn(join(folder, 'whole')), ['haproxy', 'keepalived', 'tinc'], 'needs (haproxy, keepalived)'],
   ] as const
   for (const [path, packages, reason] of cases) {

@@ -12,6 +12,7 @@ import { startTestBench, type TestBench } from '../../deployment/bench.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { copyDemoLab } from '../../deployment/labs/demo-copy.ts'
 import { renderers } from '../../../renderers/index.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 interface Context {
   /** What the nodes hold, with corosync's default token. */
@@ -86,7 +87,7 @@ test('one node that does not hear the others: put back on /etc/pve under the nex
   latency(bench, ['pve3'], 2000)
   const outcome = await bench.deploy(hasty)
   assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
-  assert.match(outcome.failure?.now ?? '', 'pve1: reverted by the deployer')
+  assert.match(outcome.failure?.now ?? '', 'pve1: rolled back by quorate')
   assert.equal([ends(outcome)['pve1'], ends(outcome)['pve3']], ['reverted', 'reverted'])
   assert.equal(numbers(bench), { shared: 3, pve1: 3, pve2: 3, pve3: 3 })
   assert.equal(restarts(bench), [0, 0, 1], 'who is quorate waits for /etc/pve, and restarts nothing')
@@ -116,7 +117,7 @@ test('the last confirmation gets lost: who had let go already has what was put b
   const outcome = await bench.deploy(hasty, { connect })
   assert.ok(lost)
   assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
-  assert.match(outcome.failure?.now ?? '', 'pve2: it has what was put back on pmxcfs')
+  assert.match(outcome.failure?.now ?? '', 'pve2: has the content that was restored')
   assert.equal(numbers(bench), { shared: 3, pve1: 3, pve2: 3, pve3: 3 })
   await isAsBefore(bench, base)
 })
@@ -203,10 +204,10 @@ test('a copy that is not what /etc/pve holds: nothing is begun', async ({ bench,
   writeFileSync(file, readFileSync(file, 'utf8').replace('config_version: 1', 'config_version: 7'))
   const outcome = await bench.deploy(hasty)
   assert.is(outcome.exit, 4)
-  assert.match(
-    outcome.failure?.what ?? '',
-    '/etc/corosync/corosync.conf on pve2 is not what /etc/pve/corosync.conf holds',
-  )
+  assertFailure(outcome.failure, 'shared-file-differs', [
+    '/etc/corosync/corosync.conf on pve2',
+    '/etc/pve/corosync.conf',
+  ])
   assert.is(numbers(bench)['shared'], 1)
   assert.equal(states(bench), [])
 })

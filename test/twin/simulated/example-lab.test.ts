@@ -104,7 +104,7 @@ test('a mistake that cuts a host off is taken back by its own timer, to the last
     pve2: 'reverted',
     pve3: 'unchanged',
   })
-  assert.match(outcome.failure?.now ?? '', 'reverted by its own timer')
+  assert.match(outcome.failure?.now ?? '', 'rolled back by its rollback timer')
   assert.equal(contents(everything(bench)), contents(before))
   assert.equal(
     seen.filter((sample) => sample.filter((count) => count >= 2).length < 2),

@@ -60,7 +60,7 @@ await deploy(failoverEdits)
 assert.is(await sh('pve1', 'grep target /etc/pve/replication.cfg | sort | xargs'), 'target pve1 target pve3')
 
 const restoreTest = await quorate('restore-test dns1 --apply')
-assert.match(restoreTest.out, 'was restored, tried and removed')
+assert.match(restoreTest.out, 'was restored and tested')
 assert.is(await sh('pve2', 'ls /etc/pve/nodes/pve2/lxc'), '101.conf')
 await deploy([service])
 await pass()

@@ -53,7 +53,7 @@ export async function startOperatedTwin() {
       child.stdout.on('data', (chunk: Buffer) => (out += chunk.toString()))
       child.stderr.on('data', (chunk: Buffer) => {
         process.stderr.write(chunk)
-        const [, leaving] = /(\S+) +restarts: /.exec(chunk.toString()) ?? []
+        const [, leaving] = /(\S+) +rebooting: /.exec(chunk.toString()) ?? []
         if (leaving !== undefined) void twin.moveTestClients(leaving)
         if (fatal.test(chunk.toString())) setTimeout(() => child.kill('SIGKILL'), 1000)
       })

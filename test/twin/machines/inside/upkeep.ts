@@ -59,7 +59,7 @@ await publish(nodes, '2.0', 'exit 1', ':')
 assert.match((await quorate('upkeep')).out, 'quorate-sample 1.0 → 2.0')
 assert.match((await quorate('upkeep --apply')).out, /^pve3 +unfinished/m)
 assert.is(await versions(), '1.0 1.0 2.0')
-assert.match((await quorate('status --host pve3')).out, 'its update is not finished')
+assert.match((await quorate('status --host pve3')).out, 'its update is unfinished')
 
 // The next version restarts corosync and requests a reboot. The run is killed while dpkg runs on pve2, and so is dpkg.
 await publish(
@@ -70,7 +70,7 @@ await publish(
 )
 await publish(['dns1'], '3.0', 'exec sleep infinity', 'systemctl restart dnsmasq')
 const third = off('pve3').then(() => on('pve3'))
-assert.is((await quorate('upkeep --apply --fresh', /pve2 +updates its packages/)).exit, null)
+assert.is((await quorate('upkeep --apply --fresh', /pve2 +updating packages/)).exit, null)
 await third
 assert.match(
   await sh(
@@ -83,7 +83,7 @@ assert.match(
 // The archive gets a newer version. pve2 stays down after its reboot, and nothing else is touched until it is back.
 await publish(nodes, '4.0', 'exit 1', ':')
 const second = off('pve2')
-await retryWhileLocked('upkeep --apply', /pve2 +waits for it/)
+await retryWhileLocked('upkeep --apply', /pve2 +waiting up to/)
 await second
 const stopped = await retryWhileLocked('upkeep --apply')
 assert.equal([stopped.exit, await sh('pve1', "dpkg-query -W -f '${Version}' quorate-sample")], [4, '1.0'])
