@@ -84,6 +84,7 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
     'qm --online': () => [['qm', 'migrate', '--online', '--with-local-disks']],
   },
   'upkeep/kernel-trial-boot.sh': { 'proxmox-boot-tool': none },
+  'cli/command-hints.ts': { qmrestore: none },
   'haproxy/listen-problems.ts': { pveproxy: none },
   'proxmox/health.py': { 'pvesh get *': none, 'pct move-volume': none, 'qm disk move': none },
 }
@@ -93,7 +94,6 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
  * sentences about the program.
  */
 export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
-  'cli/command-hints.ts': ['qmrestore'],
   'cli/commands/hosts.ts': ['pve-firewall @HOST'],
   'proxmox-cluster/form-cluster.ts': ['pvecm reported', 'pvecm status'],
   'proxmox-cluster/join-cluster.ts': ['pvecm reported'],
