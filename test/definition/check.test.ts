@@ -29,12 +29,12 @@ test('a lab without problems ends with 0 and says what was looked at', async ({ 
     exit: 0,
     out: [
       'lab example: 3 nodes, 2 guests, 6 services in 16 files; no problems',
-      'requirements: 6 of 6 musts are met',
-      '  could be, and is not: There is a shared network for storage (there is no network "storage")',
-      '  could be, and is not: Users come from an LDAP provider (Proxmox VE knows only its own realms)',
-      'recommended, and not required:',
-      '  lab/services/corosync.yaml:3  all votes depend on the VPN "cluster": a node whose VPN daemon stops or hangs loses the quorum',
-      '    help: add a second link:  links: [{ network: cluster, priority: 20 }, { network: public, priority: 10 }];  it costs UDP port 5406, open between the nodes in "public", and "onlyFor: corosync" in requirements.yaml has to go\n',
+      'requirements: 6 of 6 mandatory met',
+      '  optional, not met: There is a shared network for storage (there is no network "storage")',
+      '  optional, not met: Users come from an LDAP provider (Proxmox VE has only its built-in realms)',
+      'optional recommendations:',
+      '  lab/services/corosync.yaml:3  all votes depend on the VPN "cluster", so a node loses quorum if its VPN daemon stops or hangs',
+      '    help: add a second link:  links: [{ network: cluster, priority: 20 }, { network: public, priority: 10 }];  this needs UDP port 5406 open between the nodes in "public", and remove "onlyFor: corosync" from requirements.yaml\n',
     ].join('\n'),
     note: '',
   })
@@ -54,8 +54,8 @@ test('a requirement is named as the price only of advice that goes against it', 
   const { exit, out } = await run(lab, false)
   assert.is(exit, 0)
   assert.equal(out.split('\n').slice(-3), [
-    '  lab/services/corosync.yaml:2  one ping that is lost in the VPN "cluster" takes corosync\'s link down for seconds',
-    '    help: add  pingInterval: 200  to this file; corosync takes it without a restart',
+    '  lab/services/corosync.yaml:2  a single lost ping in the VPN "cluster" takes the corosync link down for several seconds',
+    '    help: add  pingInterval: 200  to this file; corosync applies it without a restart',
     '',
   ])
 })
@@ -80,7 +80,7 @@ test('a must that does not hold ends with 1, on its line; the others are counted
   const { exit, out } = await run(lab, false)
   assert.is(exit, 1)
   assert.match(out, /^lab\/requirements\.yaml:1:\d+ {2}error {2}must-fails$/m)
-  assert.match(out, /\n1 error in 16 files\nrequirements: 0 of 1 musts are met\n$/)
+  assert.match(out, /\n1 error in 16 files\nrequirements: 0 of 1 mandatory met\n$/)
   const document = JSON.parse((await run(lab, true)).out) as { requirements: unknown[] }
   assertContract('problems', document)
   assert.is(document.requirements.length, 1)

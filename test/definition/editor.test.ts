@@ -59,7 +59,7 @@ test('allowed values are offered', async () => {
 
 test('a key is explained in words', async () => {
   const text = `${modeline('../', 'networks')}public:\n  carrier: physical\n`
-  assert.match(await editor.explained('lab/networks.yaml', text, 'carrier: phy'), /What carries the network/)
+  assert.match(await editor.explained('lab/networks.yaml', text, 'carrier: phy'), /How the network is provided/)
 })
 
 test.run()

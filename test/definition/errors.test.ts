@@ -45,7 +45,7 @@ function rulesInCode(): readonly string[] {
   const folder = join(packageRoot, 'scripts', 'lib', 'definition')
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'))
   const code = files.map((file) => readFileSync(join(folder, file), 'utf8')).join('\n')
-  const named = code.matchAll(/(?:mistake|mistakenKey|say)\(\s*'([a-z-]+)'|\brule: '([a-z-]+)'/g)
+  const named = code.matchAll(/(?:errorFinding|keyErrorFinding|report)\(\s*'([a-z-]+)'|\brule: '([a-z-]+)'/g)
   return [...new Set([...named].map(([, said, kept]) => said ?? kept!))].toSorted()
 }
 

@@ -37,7 +37,7 @@ test('without a word everything is listed, and with one its example and its keys
 test('a key says what may stand there, its default and what is below it; names that users give may be left out', async () => {
   const text = await printed(['haproxy.backends'])
   assert.match(text, /^ {2}backends:\n {4}web:\n/m)
-  assert.match(text, /^ NAME.mode +http or tcp +http +The mode of/m)
+  assert.match(text, /^ NAME.mode +http or tcp +http +The proxy mode/m)
   assert.is(await printed(['haproxy.backends.port']), await printed(['haproxy.backends.NAME.port']))
   assert.match(await printed(['lab.management.port']), /default: 22\)/)
 })

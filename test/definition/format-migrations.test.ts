@@ -105,7 +105,7 @@ test('a lab in a later format is not read by guesswork: that is the one thing th
   assert.is(definition.problems.length, 1)
   const report = formatProblems(definition, { colour: false })
   assert.match(report, /lab\/lab\.yaml:5:9/)
-  assert.match(report, `the lab's files are in format 7, and this version of quorate reads format ${currentLabFormat}`)
+  assert.match(report, `in format 7, but this version of quorate reads format ${currentLabFormat}`)
   assert.match(report, 'npm ci')
 })
 

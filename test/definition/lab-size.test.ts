@@ -37,7 +37,7 @@ test('of one that is larger nothing else is said, and no other file is looked in
   const { problems, files } = buildLabDefinition([lab, ...unread], 'lab', renderers)
   assert.equal(
     problems.map(({ file, message }) => [file, message]),
-    [['lab/lab.yaml', 'the lab has 5,001 nodes and guests, and at most 5,000 are allowed']],
+    [['lab/lab.yaml', 'the lab has 5,001 nodes and guests, but the maximum is 5,000']],
   )
   assert.is(files, maxLabHosts + 2)
 })

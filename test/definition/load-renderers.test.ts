@@ -40,8 +40,8 @@ test("quorate's own repository and one without a registry are rendered with quor
 async function loadedByBuild(registry: string): Promise<unknown> {
   const folder = repository(`${registry}\nglobalThis.loaded = renderers`)
   writeFileSync(join(folder, 'package.json'), '{}')
-  const built = (await import(await freshBuild())) as { readonly run: typeof runCli }
-  await built.run(['check', '--lab', join(folder, 'lab')], recordingTerminal().terminal, plainCliHooks)
+  const built = (await import(await freshBuild())) as { readonly runCli: typeof runCli }
+  await built.runCli(['check', '--lab', join(folder, 'lab')], recordingTerminal().terminal, plainCliHooks)
   return (globalThis as { loaded?: unknown }).loaded
 }
 
@@ -71,7 +71,7 @@ test('a changed registry is built again, an unchanged one is kept, and nothing h
 const unusable: readonly (readonly [what: string, registry: string, says: string])[] = [
   ['does not parse', 'export const renderers = [', 'renderers/index.ts:1'],
   ['imports what is not there', `import './gone.ts'\nexport const renderers = []`, './gone.ts'],
-  ['exports no list', 'export const services = []', 'exports no list named "renderers"'],
+  ['exports no list', 'export const services = []', 'does not export an array named "renderers"'],
   ['throws', `throw new Error('on purpose')`, 'on purpose'],
 ]
 

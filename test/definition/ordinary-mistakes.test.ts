@@ -52,19 +52,19 @@ const written: Readonly<Record<string, Mistake>> = {
     wiki,
     '  services',
     'services',
-    /wiki.yaml:6:1 .*\n.*not indented far enough: it belongs to "addresses"/,
+    /wiki.yaml:6:1 .*\n.*belongs under "addresses", but is not indented far enough/,
   ],
   'a line that is indented too far': [
     wiki,
     'vmid',
     '  vmid',
-    /wiki.yaml:3:1 .*\n.*indented further than the one above/,
+    /wiki.yaml:3:1 .*\n.*indented further than the line above/,
   ],
   'a line beside the name that it belongs to': [
     haproxy,
     '    backend',
     '  backend',
-    /haproxy.yaml:5:3 .*\n.*it belongs to "web"/,
+    /haproxy.yaml:5:3 .*\n.*belongs under "web"/,
   ],
   'an address outside its network': [
     wiki,
@@ -76,10 +76,10 @@ const written: Readonly<Record<string, Mistake>> = {
     node,
     '198.51.100.11/24',
     '198.51.100.11',
-    /pve1.yaml:7:15 .*\n.*198.51.100.11 has no prefix/,
+    /pve1.yaml:7:15 .*\n.*198.51.100.11 needs a prefix length/,
   ],
-  'a VMID twice': [wiki, '110', '101', /wiki.yaml:3:7 .*\n.*"dns1" already has the vmid 101/],
-  'a key twice': [wiki, 'node: pve2', 'node: pve2\nnode: pve1', /wiki.yaml:5:1 .*\n.*"node" is there twice/],
+  'a VMID twice': [wiki, '110', '101', /wiki.yaml:3:7 .*\n.*VMID 101 is already used by "dns1"/],
+  'a key twice': [wiki, 'node: pve2', 'node: pve2\nnode: pve1', /wiki.yaml:5:1 .*\n.*"node" appears twice/],
   'a forgotten node': [wiki, 'node: pve2\n', '', /wiki.yaml:1:1 .*\n.*"node" is missing/],
   'a number in quotes': [wiki, '110', '"110"', /wiki.yaml:3:7 .*\n.*"110" is not a whole number\n.*remove the quotes/],
   'no space after a colon': [wiki, 'vmid: 110', 'vmid:110', /wiki.yaml:3:6 .*\n.*no space after "vmid:"/],
@@ -108,7 +108,7 @@ const written: Readonly<Record<string, Mistake>> = {
     proxmox,
     '/vms/110',
     '/vms/wiki',
-    /proxmox.yaml:3:13 .*\n.*by their numbers.*\n.*write \/vms\/110/,
+    /proxmox.yaml:3:13 .*\n.*by VMID.*\n.*write \/vms\/110/,
   ],
 }
 
@@ -163,13 +163,13 @@ test('in the wrong folder one is told the right one, and without pinned keys how
       process.chdir(join(folder, wrong))
       const { exit, said } = await quorate(['check'])
       assert.is(exit, 2)
-      assert.match(said, /next {2}there is one in \S+\/my-lab\/lab: run this in \S+\/my-lab, or add --lab/)
+      assert.match(said, /next {2}there is a lab in \S+\/my-lab\/lab: run this command in \S+\/my-lab, or add --lab/)
     }
     process.chdir(join(folder, 'my-lab'))
-    assert.match((await quorate(['check', '--lab', '.'])).said, /there is one in \S+\/my-lab\/lab/)
+    assert.match((await quorate(['check', '--lab', '.'])).said, /there is a lab in \S+\/my-lab\/lab/)
     const { exit, said } = await quorate(['status'])
     assert.is(exit, 2)
-    assert.match(said, /no host's SSH key is pinned yet: there is no \S+\/lab\/known_hosts[^]*"quorate trust" shows/)
+    assert.match(said, /no SSH host keys are pinned yet, because \S+\/lab\/known_hosts does not exist[^]*quorate trust/)
   } finally {
     process.chdir(here)
     rmSync(folder, { recursive: true })

@@ -14,7 +14,7 @@ import { recordingTerminal, plainCliHooks } from '../tools/paper.ts'
 import { sampleCases } from '../tools/cases.ts'
 
 test('a build finds the same mistakes, word by word', async () => {
-  const built = (await import(await freshBuild())) as { readonly run: typeof runCli }
+  const built = (await import(await freshBuild())) as { readonly runCli: typeof runCli }
   const folder = mkdtempSync(join(tmpdir(), 'quorate-test-'))
   try {
     for (const name of sampleCases(brokenLabNames, 3)) {
@@ -26,7 +26,7 @@ test('a build finds the same mistakes, word by word', async () => {
         writeFileSync(join(lab, path), text)
       }
       const { printed, terminal } = recordingTerminal()
-      await built.run(['check', '--json', '--lab', lab], terminal, plainCliHooks)
+      await built.runCli(['check', '--json', '--lab', lab], terminal, plainCliHooks)
       const { problems } = JSON.parse(printed.out) as { readonly problems: readonly Problem[] }
       const expected = buildLabDefinition(sources, 'lab', renderers).problems
       // Whether the lab is what it has to be is asked later.

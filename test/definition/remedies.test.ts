@@ -22,7 +22,7 @@ function fixed(text: string, { line, column, length, help, rule }: Problem): str
   const lines = text.split('\n')
   const old = lines[line - 1]!
   if (rule === 'yaml-duplicate-key') return lines.toSpliced(line - 1, 1).join('\n')
-  const word = /did you mean "([^"]+)"|take a free \w+, for example (\S+)/.exec(help)
+  const word = /did you mean "([^"]+)"|use a free \w+, for example (\S+)/.exec(help)
   const wanted = word?.[1] ?? word?.[2] ?? byHand[rule]
   assert.ok(wanted, `nothing to write in: ${help}`)
   return lines.with(line - 1, old.slice(0, column - 1) + wanted + old.slice(column - 1 + length)).join('\n')
@@ -61,7 +61,7 @@ test('in every broken lab, a word that the help offers is one that works', async
   for (const name of brokenLabNames) {
     const sources = brokenLabSources(name)
     const before = problemsOf(sources)
-    for (const problem of before.filter(({ help }) => /did you mean "|take a free \w+, for example /.test(help))) {
+    for (const problem of before.filter(({ help }) => /did you mean "|use a free \w+, for example /.test(help))) {
       const after = problemsOf(remedied(sources, problem))
       const same = after.filter((other) => other.file === problem.file && other.line === problem.line)
       assert.equal(

@@ -45,7 +45,7 @@ test('a password that is too long for VRRP is found without the key, and nothing
   const kinds = { 'k.right': password, 'k.long': password, 'k.unset': password, 'k.other': { kind: 'text' } as const }
   assert.equal(
     vrrpPasswordLengthErrors(sizes, kinds).map(({ rule, at, message }) => [rule, at.path, message]),
-    [['password-too-long', ['k', 'long'], 'the password "k.long" has 9 characters, and VRRP allows 8 at most']],
+    [['password-too-long', ['k', 'long'], 'the password "k.long" has 9 characters, but VRRP allows at most 8']],
   )
 })
 

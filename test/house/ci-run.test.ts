@@ -45,7 +45,9 @@ test('the whole suite runs, none of it skipped, and the counts come last', () =>
 })
 
 test('npm test runs the static checks first, and passes its arguments to the tests', () => {
-  const { scripts } = JSON.parse(readFileSync(join(top, 'package.json'), 'utf8')) as { scripts: { test: string } }
+  const { scripts } = JSON.parse(readFileSync(join(repositoryRoot, 'package.json'), 'utf8')) as {
+    scripts: { test: string }
+  }
   assert.match(scripts.test, /test:static && .*test:all --$/)
 })
 

@@ -9,7 +9,7 @@ import type { SettingsTestLab } from './simulated-lab.ts'
 export async function followRefusalAdvice(
   lab: SettingsTestLab,
   to: LabValues,
-  { next, where }: Failure,
+  { code, next, where }: Failure,
 ): Promise<Partial<DeployRequest> | null> {
   const released = /quorate release (.+) --apply, then quorate deploy/.exec(next)?.[1]
   if (released !== undefined) {
@@ -24,8 +24,8 @@ export async function followRefusalAdvice(
   // Adopts only files that quorate left behind on purpose. Any other file would be one that quorate wrote and lost
   // track of.
   const isLeftover = where.split(', ').every((location) => lab.left.has(location))
-  if (next.includes('--adopt overwrites') && isLeftover) return { adopt: true }
-  if (next.startsWith('move them to another node (qm migrate, pct migrate)')) {
+  if (code === 'unmanaged-files' && next.includes('--adopt') && isLeftover) return { adopt: true }
+  if (code === 'node-has-guests' && next.includes('qm migrate, pct migrate')) {
     await lab.type(labNodeNames(to)[0], migrateGuestsCommand(where, labNodeNames(to)[0]))
     return {}
   }

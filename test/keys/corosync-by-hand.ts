@@ -24,18 +24,17 @@ interface Sentence {
 
 const sentences: readonly Sentence[] = [
   {
-    words:
-      /^Disarm HA \((ha-manager crm-command disarm-ha freeze), or take all resources out of HA and wait ten minutes\)$/,
+    words: /^Disarm HA \((ha-manager crm-command disarm-ha freeze), or remove all HA resources and wait ten minutes\)$/,
     follow: ({ lab, nodes }, [, command = '']) => lab.type(nodes[0], command),
   },
   {
     words:
-      /^On one node while the cluster is quorate: in \/etc\/pve, copy corosync\.conf to corosync\.conf\.new, edit the copy to what {2}quorate render {2}writes, with a config_version one higher, look at it twice, then mv corosync\.conf\.new corosync\.conf$/,
+      /^On one node, while the cluster is quorate: in \/etc\/pve, copy corosync\.conf to corosync\.conf\.new, edit the copy to match the output of {2}quorate render {2}and increment config_version, double-check it, then run mv corosync\.conf\.new corosync\.conf$/,
     follow: ({ lab, to, nodes }) => lab.type(nodes[0], editCorosyncConfCommand(renderLabValues(to))),
   },
   {
     words:
-      /^When \/etc\/corosync\/corosync\.conf is the same on all nodes: (systemctl stop corosync) on all nodes, then (systemctl start corosync) on all: the cluster is without quorum meanwhile$/,
+      /^Once \/etc\/corosync\/corosync\.conf is the same on all nodes, run (systemctl stop corosync) on all nodes, then (systemctl start corosync) on all nodes$/,
     async follow({ lab, nodes }, [, stop = '', start = '']) {
       // Compares with the first node's /etc/pve, because a node that has not received the change yet also has two equal
       // files.
@@ -45,18 +44,20 @@ const sentences: readonly Sentence[] = [
         for (const node of nodes) await lab.type(node, command)
     },
   },
+  { words: /^The cluster has no quorum in between$/, follow: () => Promise.resolve() },
   {
     words:
-      /^(?:When|Watch corosync-quorumtool -s on all nodes until) all members are there, (?:then )?arm HA again \((ha-manager crm-command arm-ha)\) and run: quorate deploy --adopt$/,
+      /^(?:When all nodes have rejoined,|Wait until corosync-quorumtool -s lists all members on every node, then) re-arm HA \((ha-manager crm-command arm-ha)\) and run: quorate deploy --adopt$/,
     async follow({ lab, nodes }, [, arm = '']) {
       const allMembersJoined = `corosync-quorumtool -s | grep -q '^Nodes: *${nodes.length}$'`
       for (const node of nodes) await lab.type(node, retryUntilSuccess(allMembersJoined))
       await lab.type(nodes[0], arm)
     },
   },
-  { words: /^Nodes of Proxmox VE need their cluster whenever they start$/, follow: () => Promise.resolve() },
+  { words: /^Proxmox VE nodes need their cluster at every boot$/, follow: () => Promise.resolve() },
   {
-    words: /^Leave corosync\.yaml in the lab; or let the nodes go as they are: quorate release ([^.]+)$/,
+    words:
+      /^Keep corosync\.yaml in the lab, or stop managing the nodes and leave them unchanged: quorate release ([^.]+)$/,
     follow: ({ lab, to }, [, hosts = '']) => lab.release(hosts.split(' '), to),
   },
 ]

@@ -59,9 +59,7 @@ export async function deploySettingBatches(
 }
 
 function releasesNodes(from: LabValues, to: LabValues): boolean {
-  return planCommitJourney(from, to).legs.some(
-    ({ byHand }) => byHand?.includes('let the nodes go as they are') === true,
-  )
+  return planCommitJourney(from, to).legs.some(({ byHand }) => byHand?.includes('stop managing the nodes') === true)
 }
 
 /**

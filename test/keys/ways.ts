@@ -23,15 +23,15 @@ const commitWorkarounds: readonly CommitWorkaround[] = [
     commits: (_from, to, service) => [applyMergePatch(to, { [`services/${service}.yaml`]: null }), to],
   },
   {
-    words: /can be named one by one: keys: \{ HOST: on-host \}/,
+    words: /one at a time with keys: \{ HOST: on-host \}/,
     commits: (_from, to) => [applyMergePatch(to, oneKey), to],
   },
   {
-    words: /take the network "([^"]+)" out of the lab and run quorate deploy; then add the network again/,
+    words: /remove the network "([^"]+)" from the lab and run quorate deploy, then add it again/,
     commits: (_from, to, network) => [withoutNetwork(to, network), to],
   },
   {
-    words: /give the link another number in the same change/,
+    words: /In the same change, give the link a new number/,
     commits: (_from, to) => [
       applyMergePatch(to, { 'services/corosync.yaml': { links: ['inner', { network: 'storage', number: 1 }] } }),
     ],
@@ -60,7 +60,7 @@ export function findWorkaround(refusals: readonly PlanRefusal[], from: LabValues
   }
   const groups = refusals.map(({ waysOut }) => /--accept-outage (\S+)/.exec(waysOut.join('\n'))?.[1])
   if (groups.every((group) => group !== undefined)) return { kind: 'accept', groups: [...new Set(groups)] }
-  if (/run: quorate deploy --adopt|run quorate deploy: it sees|quorate release /.test(advice))
+  if (/run: quorate deploy --adopt|run quorate deploy, which detects|quorate release /.test(advice))
     return { kind: 'by-hand', commands: advice }
   throw new Error(
     `the refusal names no way that a person could take: ${refusals.map(({ why }) => why).join('; ')}\n${advice}`,

@@ -39,7 +39,7 @@ const router = (key: string, value: Json): Lab =>
 
 const kept: readonly (readonly [what: string, after: All, why: RegExp])[] = [
   ['another interval', keepalived.settings(router('interval', 2)), /interval .* from 1 s to 2 s/],
-  ['no password any more', keepalived.settings(router('password', false)), /password .* is taken away/],
+  ['no password any more', keepalived.settings(router('password', false)), /password .* is removed/],
   [
     'another virtual address',
     keepalived.settings(withLabValue(example, ['networks', 'services', 'router', 0], '10.0.1.2')),
@@ -136,17 +136,17 @@ test('routers with a host in common move together, as one daemon plays them; oth
 
 test('refused: adverts so often that a second master is up before anybody could help', () => {
   const often = each(settings, (one) => ({ ...one, interval: 0.5 }))
-  assert.match(refusal(settings, often), 'with adverts every 0.5 s there is too little time')
-  assert.match(refusal(often, settings), 'with adverts every 0.5 s there is too little time')
+  assert.match(refusal(settings, often), 'advertisements every 0.5 s')
+  assert.match(refusal(often, settings), 'advertisements every 0.5 s')
 })
 
 test('refused: a host that leaves the router in the same commit, or that is not there', () => {
   const two = keepalived.settings(router('priorities', { pve1: 250, pve2: 230 }))
   const other = each(two, (one) => ({ ...one, id: 11 }))
-  assert.match(refusal(settings, other), 'pve3 leaves the router in the same change')
+  assert.match(refusal(settings, other), 'pve3 is removed from the router in the same change')
   const { pve3: _, ...before } = settings
   const { pve3: __, ...after } = each(settings, (one) => ({ ...one, id: 11 }))
-  assert.match(refusal(before, after), 'pve3 has a part in it and is not there')
+  assert.match(refusal(before, after), 'pve3 belongs to the router but is absent')
 })
 
 test.run()

@@ -34,7 +34,7 @@ test('of a few that are equally near, all are named; of many, all there are', ()
 
 test('where none is near, all there are is listed, a dozen at most', () => {
   assert.is(suggestValidName('zzz', ['b', 'a'], 'network'), 'choose one of a, b')
-  assert.is(suggestValidName('zzz', ['a', 'a'], 'network'), 'there is only "a"')
+  assert.is(suggestValidName('zzz', ['a', 'a'], 'network'), 'the only valid value is "a"')
   assert.is(suggestValidName('zzz', [], 'network'), 'there is no network yet: add it, or remove "zzz" here')
   assert.match(
     suggestValidName(

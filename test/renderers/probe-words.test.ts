@@ -92,7 +92,7 @@ for (const [title, stdout, words] of [
     assert.ok(probe)
     assert.is(
       describeProbeFailure(probe, { exit: 0, stdout, stderr: '' }),
-      `${probe.title}: ${probe.run.join(' ')} says that this is not so (${words})`,
+      `${probe.title}: ${probe.run.join(' ')} reports otherwise (${words})`,
     )
   })
 }

@@ -49,7 +49,7 @@ for (const [what, service, lab, path, value] of refused) {
     assert.is(transition.kind, 'refuse')
     if (transition.kind !== 'refuse') return
     assert.ok(transition.why.length > 20)
-    assert.match(transition.manual, /quorate deploy|commit of its own/)
+    assert.match(transition.manual, /quorate deploy|separate commit/)
   })
 }
 
@@ -119,17 +119,17 @@ test('a node joins corosync and leaves it again, and on Proxmox VE the plan says
     assert.is(move('corosync', platform(before, 'debian'), platform(after, 'debian')).kind, 'rolling')
     assert.equal(move('corosync', before, after), {
       kind: 'rolling',
-      first: `pve3 ${word} the cluster right before (pvecm)`,
+      first: `pve3 ${word} the cluster just before this step (pvecm)`,
     })
     const both = move('corosync', before, withLabValue(after, ['services', 'corosync', 'crypto'], false))
     assert.match(both.kind === 'refuse' ? both.why : both.kind, 'encryption', 'what is refused anyway is not hidden')
   }
   const { pve2: __, ...others } = example.hosts
   const swapped = move('corosync', without, { ...example, hosts: others })
-  assert.match(swapped.kind === 'refuse' ? swapped.manual : '', 'Let nodes leave first')
+  assert.match(swapped.kind === 'refuse' ? swapped.manual : '', 'Remove the old nodes first')
   const moved = withLabValue(example, ['hosts', 'pve1', 'addresses', 'cluster', 'addresses', 0, 'ip'], '10.0.0.77')
   const both = move('corosync', platform(without, 'debian'), platform(moved, 'debian'))
-  assert.match(both.kind === 'refuse' ? both.why : '', 'link 0 ("cluster") is the only link, and it changes')
+  assert.match(both.kind === 'refuse' ? both.why : '', 'link 0 ("cluster") is the only link')
 })
 
 test('tinc: who is no peer any more is cut off by those that it leaves', () => {

@@ -198,7 +198,8 @@ real(
         (error: unknown) => error,
       )
       assert.instance(failure, FailureError)
-      assert.match(String(failure), `the hosts' files cannot be laid out here: ENOTDIR`)
+      assert.is((failure as FailureError).failure.code, 'file-unwritable')
+      assert.match(String(failure), 'ENOTDIR')
     } finally {
       if (before === undefined) delete process.env['TMPDIR']
       else process.env['TMPDIR'] = before

@@ -42,17 +42,17 @@ test('a link goes to other addresses under another number, the old address kept 
   const back = withLabValue(pair, lan, [ip('192.0.2.7'), ip('192.0.2.77')])
   assert.is(move(moved(pair, true), back).kind, 'rolling', 'and back')
   const cut = refused(pair, moved(pair, false))
-  assert.match(cut, 'link 1 is taken away while node-a (192.0.2.7) gives up its address in "lan" in the same change')
+  assert.match(cut, 'removes both link 1 and the address in "lan" that it uses on node-a (192.0.2.7)')
   assert.match(cut, 'nodes/node-a.yaml, addresses.lan')
   assert.match(cut, 'lan: [NEW, 192.0.2.7]')
 })
 
 test('another address of a link that keeps its number is refused: corosync keeps the old one', () => {
   const one = refused(pair, withLabValue(pair, [...lan, 0], ip('192.0.2.77')))
-  assert.match(one, 'link 1 gets another address on node-a: 192.0.2.7 → 192.0.2.77 (nodes/node-a.yaml, addresses.lan)')
+  assert.match(one, 'link 1 changes on node-a: 192.0.2.7 → 192.0.2.77 (nodes/node-a.yaml, addresses.lan)')
   assert.match(one, '{ network: lan, number: 2 }')
   const zero = refused(pair, withLabValue(pair, [...mesh, 0], ip('10.9.0.77')))
-  assert.match(zero, 'link 0 gets another address on node-a: 10.9.0.7 → 10.9.0.77')
+  assert.match(zero, 'link 0 changes on node-a: 10.9.0.7 → 10.9.0.77')
   assert.match(
     zero,
     'mesh: [10.9.0.77, 10.9.0.7] in nodes/node-a.yaml',
@@ -64,7 +64,7 @@ test('link 0 moves by restarts while another link carries the cluster, and all e
   const way = move(pair, withLabValue(pair, mesh, [ip('10.9.0.77'), ip('10.9.0.7')]))
   if (way.kind !== 'by-hand') throw new Error(way.kind)
   assert.is(way.rest, 'goes-on')
-  assert.match(way.manual, 'one node after the other: systemctl restart corosync')
+  assert.match(way.manual, 'one node at a time: run systemctl restart corosync')
   // The command as a person would paste it.
   const [command = ''] = /awk '.*' corosync.conf(?= > corosync.conf.new && mv)/.exec(way.manual) ?? []
   const conf = 'totem {\n  config_version: 9\n}\nnode {\n  ring0_addr: 10.9.0.7\n  ring1_addr: 10.9.0.7\n}\n'
@@ -88,18 +88,18 @@ test('two links at once, and the only one, are refused with what to do first', (
     { network: 'rack', number: 4 },
   ])
   const two = refused(three, both)
-  assert.match(two, 'links 1 and 2 change in one version of services/corosync.yaml')
-  assert.match(two, 'One link per version: change link 1 first, run quorate deploy, then link 2.')
+  assert.match(two, 'links 1 and 2 change at the same time in services/corosync.yaml')
+  assert.match(two, 'change link 1 and run quorate deploy, then do the same for link 2.')
   const added = refused(withLabValue(pair, links, ['mesh']), three)
-  assert.match(added, 'links 1 and 2 are added in one version')
+  assert.match(added, 'links 1 and 2 are added at the same time')
   const all = refused(
     pair,
     withLabValue(withLabValue(pair, [...lan, 0], ip('192.0.2.77')), [...mesh, 0], ip('10.9.0.77')),
   )
-  assert.match(all, 'no link stays as it is')
-  assert.match(all, 'One link per version')
+  assert.match(all, 'are the only links')
+  assert.match(all, 'one link per deployment')
   const swapped = refused(pair, withLabValue(pair, links, ['lan', 'mesh']))
-  assert.match(swapped, 'link 0 ("mesh") and link 1 ("lan") change places')
+  assert.match(swapped, 'link 0 ("mesh") and link 1 ("lan") would swap numbers')
   const numbered = [
     { network: 'lan', number: 1 },
     { network: 'mesh', number: 0 },
@@ -110,11 +110,11 @@ test('two links at once, and the only one, are refused with what to do first', (
     example,
     withLabValue(example, ['hosts', 'pve1', 'addresses', 'cluster', 'addresses', 0], ip('10.0.0.77')),
   )
-  assert.match(sole, 'link 0 ("cluster") is the only link, and it changes')
-  assert.match(sole, 'Add a second link first')
+  assert.match(sole, 'link 0 ("cluster") is the only link')
+  assert.match(sole, 'First add a second link')
   assert.match(
     sole,
-    'cluster: [NEW, OLD]: quorate does the rest and prints the commands that you have to run',
+    'cluster: [NEW, OLD]. quorate applies what it can and prints the commands that you have to run',
     'the whole way',
   )
 })
@@ -146,7 +146,7 @@ test('a link comes and goes while another one carries the cluster', () => {
 test('nodes and links do not change together', () => {
   const { 'node-b': _, ...rest } = pair.hosts
   const alone = withLabValue({ ...pair, hosts: rest }, links, ['mesh'])
-  assert.match(refused(pair, alone), 'node-b leaves the cluster while links come or go')
+  assert.match(refused(pair, alone), 'node-b leaves the cluster while links are added or removed')
 })
 
 test('of several links each is asked for by itself, and what the daemon prints is understood', () => {

@@ -63,7 +63,7 @@ test('who joins comes as a learner first, and who leaves is taken out before any
   const leaves = way(trinity, two)
   if (leaves.kind !== 'by-hand') throw new Error(leaves.kind)
   assert.is(leaves.rest, 'waits')
-  assert.match(leaves.manual, 'with the ID of s3 in it')
+  assert.match(leaves.manual, 'with the ID listed for s3')
   assert.not.ok(new RegExp(leaves.done.stdout ?? '', 'm').test(all))
 })
 
@@ -92,15 +92,20 @@ const refused: readonly (readonly [what: string, before: Lab, after: Lab, RegExp
     'all members go to another network',
     trinity,
     withLabValue(trinity, own('network'), 'lan'),
-    /addresses of s1, s2, s3 change/,
+    /address changes for s1, s2, s3/,
   ],
   [
     'the only member goes to another network',
     withLabValue(trinity, own('hosts'), ['s1']),
     withLabValue(withLabValue(trinity, own('hosts'), ['s1']), own('network'), 'lan'),
-    /addresses of s1 change/,
+    /address changes for s1$/,
   ],
-  ['two join at once', withLabValue(trinity, own('hosts'), ['s1']), trinity, /s2, s3 would join the cluster at once/],
+  [
+    'two join at once',
+    withLabValue(trinity, own('hosts'), ['s1']),
+    trinity,
+    /s2, s3 would join the cluster at the same time/,
+  ],
   [
     'one takes the place of another',
     two,
@@ -114,7 +119,7 @@ for (const [what, before, after, why] of refused) {
     const transition = way(before, after)
     if (transition.kind !== 'refuse') throw new Error(transition.kind)
     assert.match(transition.why, why)
-    assert.match(transition.manual, /quorate deploy|commit of its own/)
+    assert.match(transition.manual, /quorate deploy|one member per commit/)
   })
 }
 

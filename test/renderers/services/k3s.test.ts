@@ -75,10 +75,10 @@ const refused: readonly (readonly [what: string, before: Lab, after: Lab, RegExp
     'pods get other addresses',
     trinity,
     withLabValue(trinity, own('pods'), '10.50.0.0/16'),
-    /cannot move what the cluster has/,
+    /cannot migrate an existing cluster/,
   ],
-  ['a new server comes first', two, trinity, /k1 joins as the first server/],
-  ['one server takes the place of another', two, withLabValue(two, own('servers'), ['k2', 'k1']), /k3 still counts/],
+  ['a new server comes first', two, trinity, /k1 is new and listed as the first server/],
+  ['one server takes the place of another', two, withLabValue(two, own('servers'), ['k2', 'k1']), /still counts k3/],
   [
     'a server changes its address',
     trinity,
@@ -93,7 +93,7 @@ const refused: readonly (readonly [what: string, before: Lab, after: Lab, RegExp
       ['hosts', 'k1', 'addresses', 'apps', 'addresses', 0, 'ip'],
       '10.8.0.77',
     ),
-    /addresses of k1 change/,
+    /address changes for k1$/,
   ],
 ]
 

@@ -131,13 +131,13 @@ test('an expression is understood as far as quotes, brackets and comparisons go'
     assert.is(findPromqlError(fine), null, fine)
   }
   for (const [wrong, what] of [
-    ['up = 0', /"=" compares nothing/],
-    ['a === 1', /"=" compares nothing/],
+    ['up = 0', /"=" is not a comparison operator/],
+    ['a === 1', /"=" is not a comparison operator/],
     ['sum(x', /a "\)" is missing/],
-    ['sum(x))', /closes nothing/],
+    ['sum(x))', /no matching opening bracket/],
     ['x{a="b"', /a "}" is missing/],
-    ['rate(x[5m)]', /a "\)" where a "]"/],
-    ['x{a="b}', /a quote that starts at "b} is not closed/],
+    ['rate(x[5m)]', /expected "]" but found "\)"/],
+    ['x{a="b}', /string that starts at "b} is not closed/],
   ] as const) {
     assert.match(findPromqlError(wrong)?.message ?? '', what, wrong)
   }

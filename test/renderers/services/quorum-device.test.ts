@@ -120,16 +120,16 @@ test('the unit of the device comes after corosync’s own, and its certificates 
 test('a device comes, goes and changes by hand, and nodes do not come and go beside it', () => {
   const without = withLabValue(duo, device, undefined)
   assert.is(change(duo, withLabValue(duo, ['services', 'corosync', 'token'], 5000)), 'rolling')
-  assert.match(change(without, duo), /a quorum device comes.*certutil -Q -n duo.*enable --now corosync-qdevice/)
+  assert.match(change(without, duo), /192\.0\.2\.53 is added.*certutil -Q -n duo.*enable --now corosync-qdevice/)
   assert.match(change(onProxmox(without), onProxmox(duo)), /pvecm qdevice setup 192\.0\.2\.53.*run quorate deploy/)
-  assert.match(change(duo, without), /192\.0\.2\.53 goes.*disable --now corosync-qdevice/)
+  assert.match(change(duo, without), /192\.0\.2\.53 is removed.*disable --now corosync-qdevice/)
   assert.match(change(onProxmox(duo), onProxmox(without)), 'pvecm qdevice remove')
   assert.match(
     change(duo, withLabValue(duo, [...device, 'tls'], 'required')),
     /changes: .*tls on\) → .*tls required\).*; then /,
   )
   const { right: _, ...left } = duo.hosts
-  assert.match(change({ ...duo, hosts: left }, duo), 'a node comes or goes while there is a quorum device')
+  assert.match(change({ ...duo, hosts: left }, duo), 'a node is added or removed while the cluster has a quorum device')
 })
 
 test('what a running corosync has loaded is held against the definition, node by node', () => {

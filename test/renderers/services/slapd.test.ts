@@ -11,8 +11,12 @@ const set = (key: string, value: Json | undefined) => withLabValue(visited, ['se
 const way = (before: Lab, after: Lab) => slapd.transition(slapd.settings(before), slapd.settings(after))
 
 for (const [what, after, why] of [
-  ['another base', set('base', 'dc=other'), /its base changes from dc=visited,dc=example to dc=other/],
-  ['a first server that had no copy', set('hosts', ['home1', 'people1']), /it moves from people1 to home1/],
+  ['another base', set('base', 'dc=other'), /base DN changes from dc=visited,dc=example to dc=other/],
+  [
+    'a first server that had no copy',
+    set('hosts', ['home1', 'people1']),
+    /primary server changes from people1 to home1/,
+  ],
 ] as const) {
   test(`${what}: refused, with how to take the people along`, () => {
     const transition = way(visited, after)

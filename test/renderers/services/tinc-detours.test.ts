@@ -27,7 +27,7 @@ test('where it is the only way between the votes, somebody has to accept that th
   const result = await planned({}, { [tinc]: [detours] })
   assert.is(result.kind, 'refused')
   const ways = result.kind === 'refused' ? result.refusals.flatMap(({ waysOut }) => waysOut).join('\n') : ''
-  assert.match(ways, 'spare corosync that')
+  assert.match(ways, 'a second network for corosync')
   assert.match(ways, '--accept-outage corosync')
 })
 

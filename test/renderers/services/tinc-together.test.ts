@@ -48,7 +48,7 @@ test('another mode, and another way to speak: all hosts of the VPN change in one
   ] as const) {
     const way = move(withLabValue(example, [...cluster, key], value))
     assert.is(way.kind, 'lockstep', key)
-    assert.match(way.kind === 'lockstep' ? (way.moves[0]?.why ?? '') : '', 'how the hosts of the VPN "cluster" speak')
+    assert.match(way.kind === 'lockstep' ? (way.moves[0]?.why ?? '') : '', 'forwarding settings of the VPN "cluster"')
   }
 })
 
@@ -74,10 +74,7 @@ test('another physical network below it does the same to each VPN that runs over
   if (way.kind !== 'lockstep') return
   assert.equal(
     way.moves.map(({ part, why }) => [part, why]),
-    ['cluster', 'services'].map((name) => [
-      `tinc.${name}`,
-      `the VPN "${name}" runs over "cable" and no longer over "public"`,
-    ]),
+    ['cluster', 'services'].map((name) => [`tinc.${name}`, `the VPN "${name}" moves from network "public" to "cable"`]),
   )
 })
 

@@ -109,7 +109,7 @@ test('the votes do not move from one carrier to the other in place', async () =>
   )
   assert.match(
     result.kind === 'refused' ? (result.refusals[0]?.why ?? '') : '',
-    'the first node that moves would be cut off',
+    'the first node to switch would be cut off',
   )
 })
 
