@@ -103,7 +103,7 @@ later('--keep leaves the earlier steps, and the run says what stands', async ({ 
   })
   assert.is(outcome.exit, 4)
   assert.equal(ends(outcome), ['applied', 'applied', 'reverted'])
-  assert.match(outcome.failure?.now ?? '', 'stay (--keep)')
+  assert.match(outcome.failure?.now ?? '', 'applied (--keep)')
 })
 
 later('what the checker refuses never reaches its place', async ({ bench }) => {

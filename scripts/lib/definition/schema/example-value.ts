@@ -36,7 +36,7 @@ export function findExampleValue(node: JsonSchemaNode, defs: SchemaDefs, known: 
   if (form !== undefined && schema.type === undefined) return findExampleValue(form, defs, known)
   const [type] = [schema.type ?? 'string'].flat()
   if (type === 'boolean') return true
-  if (type === 'object') return known.find(isRecord)
+  if (type === 'object') return known.filter(isRecord).find((map) => hasOnlyKnownKeys(map, schema))
   if (type !== 'array') return findScalar(schema, type === 'string', known.flat())
   const item = findExampleValue(schema.items ?? {}, defs, known.flat())
   return item === undefined ? undefined : [item]
@@ -48,6 +48,11 @@ export function valuesUnderKey(value: unknown, key: string): readonly unknown[] 
   return Object.entries(value).flatMap(([name, child]: [string, unknown]) =>
     name === key ? [child] : valuesUnderKey(child, key),
   )
+}
+
+/** The same key may hold another kind of map elsewhere in the file. */
+function hasOnlyKnownKeys(map: object, { properties = {}, additionalProperties }: JsonSchemaNode): boolean {
+  return additionalProperties !== false || Object.keys(map).every((key) => Object.hasOwn(properties, key))
 }
 
 function findScalar(schema: JsonSchemaNode, isText: boolean, known: readonly unknown[]): unknown {
@@ -66,5 +71,5 @@ function findScalar(schema: JsonSchemaNode, isText: boolean, known: readonly unk
 function mentionedValues(description: string): readonly string[] {
   return [...description.matchAll(/(?:for example|such as|:) (\S+?)[.,;]?(?=\s|$)/gi)]
     .map(([, word = '']) => word)
-    .filter((word) => /[\d./@]/.test(word))
+    .filter((word) => /[\d./@]|[a-z][A-Z]/.test(word))
 }
