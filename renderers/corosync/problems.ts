@@ -132,7 +132,7 @@ function voteProblems(lab: Lab, service: CorosyncService): readonly Finding[] {
     findings.push(errorFinding('two-node', serviceLabPath('corosync', 'twoNode'), message, 'remove twoNode'))
   } else if (total % 2 === 0 && service.twoNode !== true && service.device === undefined) {
     const lost = total / 2 - 1
-    const message = `the cluster has an even number of votes (${total}), so it can lose only ${lost}, the same as a cluster with ${total - 1}`
+    const message = `the cluster has an even number of votes (${total}), so it can lose only ${lost}. A cluster with ${total - 1} can lose just as many`
     const help =
       cluster.length === 2
         ? 'set twoNode: true, add a quorum device (device:), or add a node'

@@ -167,10 +167,7 @@ function checkRanges(lab: Lab, service: DnsmasqService): readonly Finding[] {
     ...valid.flatMap(({ text, at }) => {
       const [first, ...more] = usedAddresses(lab, service).filter(({ ip }) => isInAddressRange(ip, text))
       if (first === undefined) return []
-      const others =
-        more.length === 0
-          ? ''
-          : `, and ${more.map(({ ip }) => ip).join(', ')}, which ${more.length === 1 ? 'is' : 'are'} also in use`
+      const others = more.length === 0 ? '' : `. Also in use: ${more.map(({ ip }) => ip).join(', ')}`
       const message = `${text} contains ${first.ip}, which is ${first.by}${others}`
       return [
         errorFinding('range-holds-static-address', at, message, 'choose a range that contains only free addresses'),

@@ -91,7 +91,7 @@ function checkMembers(lab: Lab, name: string, router: RouterDefinition): readonl
         keyErrorFinding(
           'router-without-address',
           hostLabPath(host, 'addresses'),
-          `${member} ${routerAddressName(router) === 'router' ? 'is a router' : `can take over the virtual IP "${routerAddressName(router)}"`} in "${router.network}" but has no IPv${family} address there to send VRRP advertisements from`,
+          `${member} ${routerAddressName(router) === 'router' ? 'is a router' : `can take over the virtual IP "${routerAddressName(router)}"`} in "${router.network}" but has no IPv${family} address there, which VRRP requires`,
           `give ${member} an IPv${family} address in "${router.network}"`,
         ),
       )

@@ -74,7 +74,7 @@ function checkAddresses(lab: Lab, service: PrometheusService): readonly Finding[
         keyErrorFinding(
           'monitor-without-address',
           hostLabPath(host, 'addresses'),
-          `${host.name} ${role} in "${service.network}" but has no address in that network`,
+          `${host.name} ${role} over the "${service.network}" network but has no address in it`,
           `give ${host.name} an address in "${service.network}", or remove it from services/prometheus.yaml`,
         ),
       ]

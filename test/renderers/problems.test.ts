@@ -743,7 +743,7 @@ const planted: readonly Planted[] = [
     watched,
     ['hosts', 'w2', 'addresses', 'guests'],
     undefined,
-    /w2 is monitored in "guests" but has no address/,
+    /w2 is monitored over the "guests" network but has no address/,
   ],
   [
     'no-common-family',

@@ -61,7 +61,7 @@ test('of hosts that have nothing to do with each other one gets it first, alone,
   const rollout = expectRollout(reached(before), reached(after), { last: ['a'] })
   assert.equal(rolloutShape(rollout), [['sshd@b'], ['sshd@c', 'sshd@d', 'sshd@a']])
   assert.equal(rollout.waves[0]?.[0]?.because, [
-    'sshd goes to b first; if that breaks SSH access, c, d, a are left unchanged',
+    'the sshd change goes to b first; if that breaks SSH access, c, d, a are left unchanged',
   ])
   // Nobody comes in by a way that is not there.
   assert.is(expectRollout(before, after).waves.length, 1)

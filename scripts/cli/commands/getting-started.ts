@@ -33,7 +33,7 @@ function addInit(add: AddCommand): void {
     .argument('<dir>', 'a new or empty folder')
     .option(
       '--node <name=address...>',
-      'a node with its address and prefix length, such as pve1=198.51.100.11/24. After commas, add any further addresses, and the gateway if it is not the first address of the subnet. Without --node, init asks for all settings',
+      'a node with its address and prefix length, such as pve1=198.51.100.11/24. Separate further addresses with commas. Add the gateway in the same way, unless it is the first address of the subnet. Without --node, init asks for all settings',
       [],
     )
     .option('--name <name>', "the lab's name (default: the folder's name)")
@@ -56,6 +56,6 @@ function addInit(add: AddCommand): void {
     .option('--recipients <keys>', 'comma-separated age public keys of the people who may read the secrets')
     .option(
       '--witness <address>',
-      'address of an external quorum device, which adds a vote to an even number of nodes, or "none" (default: none, in which case two nodes do not form a cluster)',
+      'address of an external quorum device, or "none". It breaks ties between an even number of nodes. Without one, a two-node lab is not clustered (default: none)',
     )
 }

@@ -12,7 +12,7 @@ export function addGitHubCommands(add: AddCommand): void {
   )
     .option(
       '--review <dir>',
-      'folder with the --json output files problems.json, changes.json, rollout.json and rehearsal.json; missing files are skipped (default: review; if that folder does not exist, --dry-run reviews the working tree)',
+      'folder with saved --json output: problems.json, changes.json, rollout.json and rehearsal.json. Missing files are skipped. If the default folder does not exist, --dry-run reviews the working tree (default: review)',
     )
     .option('--lab <dir>', "with --dry-run: the lab's folder (default: lab)")
     .option('--base <rev>', 'with --dry-run: revision to compare with (default: the merge base with the main branch)')
@@ -42,7 +42,7 @@ export function addGitHubCommands(add: AddCommand): void {
     .addOption(
       new Option(
         '--held <state>',
-        'whether refs/quorate/unfinished blocks later commits until someone intervenes (default: yes)',
+        '"yes", the default, reports that refs/quorate/unfinished is blocking later commits',
       ).choices(['yes', 'no']),
     )
     .option('--repository <owner/name>', 'the repository to report to (default: GITHUB_REPOSITORY)')

@@ -50,8 +50,8 @@ export function addHostCommands(add: AddCommand, onDeploy: () => void): void {
   )
 
   const loadImport = async () => (await import('../../import.ts')).importHosts
-  add('import', 'write a lab from the configuration of running hosts', importExample, loadImport)
-    .argument('<host...>', 'nodes and the guests behind them, each as NAME=ADDRESS or a resolvable name')
+  add('import', 'create a lab from the configuration of existing hosts', importExample, loadImport)
+    .argument('<host...>', 'the nodes and guests to import, each as NAME=ADDRESS or a resolvable name')
     .option('--out <dir>', 'a new or empty folder for the lab', 'lab')
     .option('--user <name>', 'SSH user', 'root')
     .option('--port <number>', 'SSH port', '22')

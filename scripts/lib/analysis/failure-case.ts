@@ -26,7 +26,7 @@ export function failedComponentIds({ hosts, carrier, network }: FailureCase): re
 /** A name for display: "pve1 and pve2", "tinc.cluster@pve1", "the network cluster", or "the link pve1-pve2". */
 export function failureName({ kind, hosts, carrier, network }: FailureCase): string {
   if (kind === 'line') return `the link ${hosts.join('-')}`
-  return network === null ? (carrier ?? hosts.join(' and ')) : `the network ${network}`
+  return network === null ? (carrier ?? hosts.join(' and ')) : `the "${network}" network`
 }
 
 /**

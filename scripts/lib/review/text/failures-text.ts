@@ -1,5 +1,6 @@
 /** Formats the failure analysis for a terminal. */
 import type { Problem } from '../../definition/problem.ts'
+import { joinWithOr } from '../../definition/schema/describe-type.ts'
 import type { FailureImpact } from '../../analysis/failure-impact.ts'
 import { failureName } from '../../analysis/failure-case.ts'
 import type { FailureFixes } from '../../analysis/failure-fixes.ts'
@@ -99,11 +100,7 @@ function formatNodeFailureCosts(all: readonly FailureImpact[]): readonly string[
     },
   )
   const sentences = [...costs].map(
-    ([cost, failures]) =>
-      `If ${failures
-        .flatMap(({ hosts }) => hosts)
-        .toSorted()
-        .join(' or ')} fails, ${cost}.\n`,
+    ([cost, failures]) => `If ${joinWithOr(failures.flatMap(({ hosts }) => hosts).toSorted())} fails, ${cost}.\n`,
   )
   return sentences.length === 0 ? [] : [sentences.join('')]
 }

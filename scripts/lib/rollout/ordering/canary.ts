@@ -46,6 +46,6 @@ export function canaryReason(draft: DraftStep, canaryByStep: ReadonlyMap<DraftSt
   const rest = others.length > 3 ? `${others.length} other hosts` : others.join(', ')
   const are = others.length === 1 ? 'is' : 'are'
   return [
-    `${draft.part} goes to ${hosts([draft]).join(', ')} first; if that breaks SSH access, ${rest} ${are} left unchanged`,
+    `the ${draft.part} change goes to ${hosts([draft]).join(', ')} first; if that breaks SSH access, ${rest} ${are} left unchanged`,
   ]
 }

@@ -40,7 +40,7 @@ export function explainStepOrder(
     ),
     ...(draft.reach === 'cluster' ? [`${draft.part} is shared by all its hosts, so it is deployed in one step`] : []),
     ...(isLayerRaised(model, draft)
-      ? [`a quorum depends on ${draft.part}, so less critical changes are deployed first`]
+      ? [`less critical changes are deployed first, because quorum depends on ${draft.part}`]
       : []),
     ...(draft.move === null ? [] : lockstepReasons(draft, draft.move)),
     ...(draft.unlike === null ? [] : [`${draft.unlike}, so hosts are changed one at a time`]),
@@ -96,7 +96,7 @@ function masterLastReasons(model: PlannerModel, draft: DraftStep): readonly stri
       const others = hosts.length === 1 ? it : 'they'
       const reason = hasSingleMaster(group)
         ? `${it} is the active member of ${group.id}`
-        : `${others} ${keep} ${group.id} available until then`
+        : `${others} ${keep} ${group.id} available while the other members change`
       return `${hosts.join(', ')} ${be} changed last, because ${reason}`
     })
 }
