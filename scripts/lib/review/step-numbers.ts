@@ -7,14 +7,14 @@ export function formatStepRanges(ids: readonly number[]): string {
     .join(', ')
 }
 
-/** For example "step 4", "steps 4 and 5" or "steps 2, 4 to 6". */
+/** For example "step 4", "steps 4 and 5" or "steps 1, 2 and 4 to 6". */
 export function formatStepPhrase(ids: readonly number[]): string {
   const sorted = [...new Set(ids)].toSorted((a, b) => a - b)
   if (sorted.length === 1) return `step ${sorted[0]}`
-  if (sorted.length === 2) return `steps ${sorted[0]} and ${sorted[1]}`
-  return `steps ${consecutiveRanges(sorted)
-    .map(([first, final]) => (first === final ? `${first}` : `${first} to ${final}`))
-    .join(', ')}`
+  const items = consecutiveRanges(sorted).flatMap(([first, final]) =>
+    final - first > 1 ? [`${first} to ${final}`] : [...new Set([first, final])].map(String),
+  )
+  return `steps ${items.join(', ').replace(/, (?=[^,]*$)/, ' and ')}`
 }
 
 function consecutiveRanges(sorted: readonly number[]): readonly (readonly [number, number])[] {
