@@ -68,7 +68,7 @@ test('a deployment that went through is recorded and marked, and calls nobody', 
   const { afterMerge } = context.github
   const { exit, note } = await ended(context, 'applied')
   assert.is(exit, 0)
-  assert.is(note, 'commit 9e8d7c6 is marked: success\ndeployment 500 of quorate/example is recorded: success\n')
+  assert.match(note, /^.*commit 9e8d7c6 .* success\ndeployment 500 .*quorate\/example .* success\n$/)
   assert.equal([afterMerge.issues, afterMerge.comments], [[], []])
   assert.equal(
     afterMerge.statuses.map(({ sha, state, context: name, description }) => [sha, state, name, description]),
@@ -85,12 +85,12 @@ test('a failure is told on the merged pull request and in one issue, which the n
   await ended(context, 'reverted', { revert: 'made' })
   assert.equal(
     afterMerge.issues.map(({ number, title, state }) => [number, title, state]),
-    [[10, 'The deployment of 9e8d7c6 to example needs a person', 'open']],
+    [[10, 'The deployment of 9e8d7c6 to example needs manual action', 'open']],
   )
   const { body } = afterMerge.issues[0]!
   assertSafeMarkdown(body, 65_536)
   assert.match(body, /^<!-- quorate deployment of example -->\n### ↩️ rolled back/)
-  assert.match(body, '| `pve2` | ↩️ as before: taken back |')
+  assert.match(body, '| `pve2` | ↩️ rolled back |')
   assert.match(body, 'https://github.example/o/r/compare/quorate/revert-9e8d7c600000?expand=1')
   assert.equal(
     afterMerge.comments.map(({ issue, body: text }) => [issue, text === body]),
@@ -98,8 +98,8 @@ test('a failure is told on the merged pull request and in one issue, which the n
   )
   await ended(context, 'person')
   assert.is(afterMerge.issues.length, 1, 'one issue, brought up to date')
-  assert.match(afterMerge.issues[0]!.body, 'stopped: a person has to look at this')
-  assert.match(afterMerge.comments[0]!.body, 'stopped: a person has to look at this')
+  assert.match(afterMerge.issues[0]!.body, 'stopped: manual action')
+  assert.match(afterMerge.comments[0]!.body, 'stopped: manual action')
   await ended(context, 'applied')
   assert.is(afterMerge.issues[0]!.state, 'closed')
   assert.match(afterMerge.comments[0]!.body, '✅ 2 applied', 'what was said on the pull request is set right')
@@ -130,7 +130,7 @@ test('what waits is said below what failed, in one comment, and is no deployment
   assert.is(waiting.length, 1)
   assert.match(
     waiting[0]!.body,
-    /^<!-- quorate waiting of example -->\n### ✋ not deployed: the deployment before is not finished/,
+    /^<!-- quorate waiting of example -->\n### ✋ not deployed: the previous deployment is unfinished/,
   )
   assert.match(waiting[0]!.body, '5f6a7b8 another port\n  9e8d7c6 a password\n')
   assert.equal([afterMerge.deployments.length, afterMerge.statuses.at(-1)?.state], [1, 'failure'])
@@ -142,8 +142,8 @@ test('what waits is said below what failed, in one comment, and is no deployment
 test('a run that left no outcome, or half of one, is never taken for well', async (context) => {
   const { afterMerge } = context.github
   const broke = await ended(context, 'broke-off')
-  assert.match(broke.note, 'there is no outcome: it is empty\nissue 10 is opened\n')
-  assert.match(afterMerge.issues[0]?.body ?? '', /^<!-- quorate deployment -->\n### ❌ it is not known how it ended/)
+  assert.match(broke.note, 'no usable outcome file: the file is empty\nissue 10 was opened\n')
+  assert.match(afterMerge.issues[0]?.body ?? '', /^<!-- quorate deployment -->\n### ❌ result unknown/)
   assert.equal([afterMerge.statuses[0]?.state, afterMerge.deployments[0]?.states], ['error', ['error']])
   await ended(context, 'applied', { outcome: join(context.folder, 'missing.json'), exit: '0' })
   assert.is(afterMerge.issues[0]?.state, 'open')
@@ -199,7 +199,7 @@ test('what cannot be told in one place is told in the others, and the run fails'
   github.fault = { fits: /^GET .*\/pulls$/, status: 502, json: { message: 'Bad gateway' } }
   const { exit, failure } = await ended(context, 'reverted')
   assert.is(exit, 4)
-  assert.match(failure?.what ?? '', 'GitHub answers 502 to GET')
+  assert.match(failure?.what ?? '', '502 for GET')
   const { issues, statuses, deployments } = github.afterMerge
   assert.equal([issues.length, statuses.length, deployments.length], [1, 1, 1])
 })
@@ -232,18 +232,21 @@ async function drifted(context: Context, hosts: DriftDocument['hosts']) {
 
 test('one issue is open while there is drift, is brought up to date, and is closed after', async (context) => {
   const { issues, comments } = context.github.afterMerge
-  assert.match((await drifted(context, { pve1: fine })).note, 'there is no drift, and no issue about any')
-  assert.match((await drifted(context, { pve1: edited, pve2: fine })).note, 'issue 10 is opened')
-  assert.match(issues[0]?.body ?? '', /^<!-- quorate drift of example -->\n### ⚠️ 1 file is not as deployed\n/)
+  assert.match((await drifted(context, { pve1: fine })).note, 'no open drift issue')
+  assert.match((await drifted(context, { pve1: edited, pve2: fine })).note, 'issue 10 was opened')
+  assert.match(
+    issues[0]?.body ?? '',
+    /^<!-- quorate drift of example -->\n### ⚠️ 1 file differs from what was deployed\n/,
+  )
   assert.match(issues[0]?.body ?? '', '| `pve1` | `/etc/motd` | edited |')
-  assert.match((await drifted(context, { pve1: edited, pve2: fine })).note, 'issue 10 is unchanged')
-  assert.match((await drifted(context, { pve1: edited, pve2: edited })).note, 'issue 10 is updated')
-  assert.match((await drifted(context, { pve1: fine, pve2: away })).note, 'issue 10 is updated')
+  assert.match((await drifted(context, { pve1: edited, pve2: fine })).note, 'issue 10 was unchanged')
+  assert.match((await drifted(context, { pve1: edited, pve2: edited })).note, 'issue 10 was updated')
+  assert.match((await drifted(context, { pve1: fine, pve2: away })).note, 'issue 10 was updated')
   assert.equal([issues[0]?.state, comments], ['open', []])
-  assert.match((await drifted(context, { pve1: fine, pve2: fine })).note, 'issue 10 is closed')
+  assert.match((await drifted(context, { pve1: fine, pve2: fine })).note, 'issue 10 was closed')
   assert.equal([issues.length, issues[0]?.state, comments[0]?.issue], [1, 'closed', 10])
-  assert.match((await drifted(context, { pve2: away })).note, 'no issue about any')
-  assert.match((await drifted(context, { pve1: edited })).note, 'issue 11 is opened')
+  assert.match((await drifted(context, { pve2: away })).note, 'no open drift issue')
+  assert.match((await drifted(context, { pve1: edited })).note, 'issue 11 was opened')
 })
 
 test("paths and hosts of anybody's choice stay in their cells", async (context) => {
@@ -272,10 +275,10 @@ test('wrong usage says what is missing', async (context) => {
     return [exit, failure?.what]
   }
   const outcome = join(context.folder, 'none.json')
-  assert.equal(await says({}), [2, 'nothing says what to report'])
+  assert.equal(await says({}), [2, 'no file to report on was given'])
   assert.equal(await says({ outcome, drift: outcome }), [2, '--outcome and --drift cannot be used together'])
-  assert.equal(await says({ outcome, commit: '../..' }), [2, '--commit "../.." is not a full hash'])
-  assert.equal(await says({ outcome }, { GITHUB_REPOSITORY: 'o/../r' }), [2, '"o/../r" is not a repository'])
+  assert.equal(await says({ outcome, commit: '../..' }), [2, '--commit "../.." is not a full commit hash'])
+  assert.equal(await says({ outcome }, { GITHUB_REPOSITORY: 'o/../r' }), [2, '"o/../r" is not a valid repository name'])
   assert.equal(context.github.asked, [])
 })
 

@@ -65,7 +65,7 @@ test('a difference without lines says why', () => {
   assert.match(changesMarkdown([large]), /1 line before, 20000 lines after/)
   assert.match(
     formatFileDiffs([diff({ hunks: '', added: 0, removed: 0, notes: ['owner a:a → b:b'] })], colourless),
-    /same text/,
+    /content unchanged/,
   )
 })
 

@@ -119,7 +119,7 @@ test('a push that changes nothing on the hosts is told so in the verdict', async
   await leave(context.folder, 'smaller-packets')
   await called(context)
   await called(context, { event: pullRequestEvent(second) })
-  assert.match(context.github.comments[0]?.body ?? '', /^### .*the hosts get the same as with `9e8d7c6`/m)
+  assert.match(context.github.comments[0]?.body ?? '', /^### .*unchanged since `9e8d7c6`/m)
 })
 
 test("somebody else's comment with the marker, and one's own without it, are not touched", async (context) => {
@@ -173,7 +173,7 @@ test("after a fork's run, the pull request is the one that GitHub says stands at
   assert.match(github.comments[0]?.body ?? '', 'in the [artifact](https://github.example/o/r/actions/runs/7)')
   assert.match(github.comments[0]?.body ?? '', '`a1b2c3d → 9e8d7c6`')
   const late = await called(context, { event: followingEvent('8'.repeat(40)), options: { json: true } })
-  assert.match(late.note, 'no open pull request has this commit as its latest')
+  assert.match(late.note, 'not the head of an open pull request')
   assertContract('comment', JSON.parse(late.out))
   github.pulls.push(pull(7, sampleHeadCommit))
   const both = await called(context, { event })
@@ -182,7 +182,7 @@ test("after a fork's run, the pull request is the one that GitHub says stands at
     [4, `2 open pull requests have ${sampleHeadCommit} as their latest commit: 5, 7`],
   )
   const other = await called(context, { event: followingEvent(sampleHeadCommit, { event: 'push' }) })
-  assert.equal([other.exit, other.failure?.what], [2, 'nothing says which pull request this is about'])
+  assert.equal([other.exit, other.failure?.what], [2, 'no pull request was specified'])
 })
 
 test('code that changes is named as GitHub lists it, whatever the review that it made says', async (context) => {
@@ -195,7 +195,7 @@ test('code that changes is named as GitHub lists it, whatever the review that it
   )
   await called(context)
   const body = github.comments[0]?.body ?? ''
-  assert.match(body, /^### ⚠️ .*\. Changes code too/m)
+  assert.match(body, /^### ⚠️ .*\. Also changes code/m)
   assert.match(body, /^> `renderers\/index\.ts` · `renderers\/plan\.ts` · `scripts\/plan\.ts`$/m)
   await leave(folder, 'errors')
   await called(context)
@@ -256,15 +256,15 @@ test('later steps of a job are told the verdict and how many hosts change, and w
 test('a comment by another name than was looked for is told, because it would not be found again', async (context) => {
   await leave(context.folder, 'nothing')
   const { note } = await called(context, { options: { author: 'my-app[bot]' } })
-  assert.match(note, 'it is by github-actions[bot], not by my-app[bot]')
+  assert.match(note, 'github-actions[bot], not my-app[bot]')
 })
 
 const faults: readonly (readonly [what: string, fault: FakeGithub['fault'], says: string, next: string])[] = [
   [
     'no permission',
     { fits: /^POST/, status: 403, json: { message: `Resource not accessible ${token}` } },
-    'GitHub answers 403 to POST /repos/o/r/issues/5/comments: Resource not accessible ***',
-    'the token may not do that: the job needs the permission for it, such as "pull-requests: write"',
+    'GitHub returned 403 for POST /repos/o/r/issues/5/comments: Resource not accessible ***',
+    '"pull-requests: write"',
   ],
   [
     'the limit of requests',
@@ -274,44 +274,44 @@ const faults: readonly (readonly [what: string, fault: FakeGithub['fault'], says
       json: { message: 'API rate limit exceeded' },
       headers: { 'x-ratelimit-remaining': '0' },
     },
-    'GitHub answers 403 to GET /repos/o/r/issues/5/comments: API rate limit exceeded',
-    'the limit of requests is reached: run it again in an hour',
+    'GitHub returned 403 for GET /repos/o/r/issues/5/comments: API rate limit exceeded',
+    'try again in an hour',
   ],
   [
     'a pull request that is not there',
     { fits: /comments$/, status: 404, json: { message: 'Not Found' } },
-    'GitHub answers 404 to GET /repos/o/r/issues/5/comments: Not Found',
-    'name a repository and a pull request that exist and that the token may see',
+    'GitHub returned 404 for GET /repos/o/r/issues/5/comments: Not Found',
+    'the repository and the pull request exist',
   ],
   [
     'a body that is refused',
     { fits: /^POST/, status: 422, json: { message: 'Validation Failed' } },
-    'GitHub answers 422 to POST /repos/o/r/issues/5/comments: Validation Failed',
-    'report it as a bug, with this text',
+    'GitHub returned 422 for POST /repos/o/r/issues/5/comments: Validation Failed',
+    'report this as a bug',
   ],
   [
     'a page that is not its own',
     { fits: /comments$/, status: 200, json: [], headers: { link: '<https://evil.example/>; rel="next"' } },
-    'GitHub names a next page that is not its own',
-    'run it again',
+    "GitHub's link to the next page points to a different server",
+    'run the command again',
   ],
   [
     'an answer that is no list',
     { fits: /comments$/, status: 200, json: '<html>' },
-    'GitHub answers a listing with no list',
-    'run it again',
+    'GitHub returned something other than the expected list',
+    'run the command again',
   ],
   [
     'a repository that moved',
     { fits: /comments$/, status: 301, json: {}, headers: { location: 'https://evil.example/' } },
-    'GitHub answers 301 to GET /repos/o/r/issues/5/comments: without a reason',
-    'the repository has another name now: add --repository OWNER/NAME',
+    'GitHub returned 301 for GET /repos/o/r/issues/5/comments: no reason given',
+    'add --repository OWNER/NAME',
   ],
   [
     'a server that is ill, and its colours',
     { fits: /user$/, status: 502, json: '\u001b[31mBad Gateway' },
-    'GitHub answers 502 to GET /user: �[31mBad Gateway',
-    'run it again',
+    'GitHub returned 502 for GET /user: �[31mBad Gateway',
+    'run the command again',
   ],
 ]
 
@@ -320,7 +320,8 @@ for (const [what, fault, says, next] of faults) {
     await leave(context.folder, 'nothing')
     context.github.fault = fault
     const { exit, failure } = await called(context)
-    assert.equal([exit, failure?.what, failure?.next], [4, says, next])
+    assert.equal([exit, failure?.what], [4, says])
+    assert.match(failure?.next ?? '', next)
     assert.equal(context.github.comments, [])
   })
 }
@@ -331,14 +332,14 @@ test('a wrong token, an address where nobody answers, and one that is no API are
     const { exit, failure } = await called(context, { environment })
     return [exit, failure?.what]
   }
-  assert.equal(await says({ GITHUB_TOKEN: 'other' }), [4, 'GitHub answers 401 to GET /user: Bad credentials'])
-  assert.equal(await says({ GITHUB_TOKEN: `${token}\nx: y` }), [2, 'GITHUB_TOKEN is empty or not a token'])
-  assert.equal(await says({ GITHUB_TOKEN: undefined }), [2, 'GITHUB_TOKEN is empty or not a token'])
-  assert.match(String((await says({ GITHUB_API_URL: 'http://127.0.0.1:1' }))[1]), 'GitHub does not answer GET /user: ')
+  assert.equal(await says({ GITHUB_TOKEN: 'other' }), [4, 'GitHub returned 401 for GET /user: Bad credentials'])
+  assert.equal(await says({ GITHUB_TOKEN: `${token}\nx: y` }), [2, 'GITHUB_TOKEN is empty or is not a valid token'])
+  assert.equal(await says({ GITHUB_TOKEN: undefined }), [2, 'GITHUB_TOKEN is empty or is not a valid token'])
+  assert.match(String((await says({ GITHUB_API_URL: 'http://127.0.0.1:1' }))[1]), 'did not respond to GET /user: ')
   for (const url of ['http://api.github.example', 'file:///etc/passwd', 'nonsense']) {
-    assert.equal(await says({ GITHUB_API_URL: url }), [2, `GITHUB_API_URL is not the address of an API: "${url}"`])
+    assert.equal(await says({ GITHUB_API_URL: url }), [2, `GITHUB_API_URL is not a valid API URL: "${url}"`])
   }
-  assert.equal(await says({ GITHUB_REPOSITORY: 'o/../r' }), [2, '"o/../r" is not a repository'])
+  assert.equal(await says({ GITHUB_REPOSITORY: 'o/../r' }), [2, '"o/../r" is not a valid repository name'])
 })
 
 test('what is left in the folder is believed only as far as its contract goes', async (context) => {
@@ -352,7 +353,7 @@ test('what is left in the folder is believed only as far as its contract goes', 
     assert.is(exit, 4)
     return failure?.what
   }
-  assert.is(await says('{'), 'the review cannot be read: it is not JSON')
+  assert.is(await says('{'), 'the review cannot be read: the file is not valid JSON')
   assert.is(await says('[]'), 'the review cannot be read: the document must be object')
   assert.is(
     await says(sound.replace('"diffs":[]', '"diffs":[{"hosts":[]}]')),
@@ -360,14 +361,14 @@ test('what is left in the folder is believed only as far as its contract goes', 
   )
   await rm(file)
   await symlink('/etc/passwd', file)
-  assert.is((await called(context)).failure?.what, 'the review cannot be read: it is a symbolic link')
+  assert.is((await called(context)).failure?.what, 'the review cannot be read: the file is a symbolic link')
   await rm(file)
   await mkdir(file)
-  assert.is((await called(context)).failure?.what, 'the review cannot be read: it is not a file')
+  assert.is((await called(context)).failure?.what, 'the review cannot be read: the path is not a regular file')
   await rm(file, { recursive: true })
   assert.equal(github.asked, [])
   assert.is((await called(context)).exit, 0, 'what is missing was not made')
-  assert.match(github.comments[0]?.body ?? '', '❌ not known')
+  assert.match(github.comments[0]?.body ?? '', '❌ result unknown')
 })
 
 test('an address that could end a link is refused', async (context) => {

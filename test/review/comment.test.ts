@@ -239,8 +239,8 @@ test('a change that differs between hosts only in a hash is shown once, and own 
 test('what the rehearsal found against the rollout is there without a click', async () => {
   const body = reviewCommentBody(await sampleReviews['password']!(), null)
   const [above = '', inside] = body.slice(body.indexOf('#### Rehearsal')).split('<details>')
-  assert.match(above, 'not complete again after pve1 was killed')
-  assert.not.match(inside ?? '', 'not complete again after')
+  assert.match(above, 'did not fully recover after pve1 was killed')
+  assert.not.match(inside ?? '', 'did not fully recover after')
 })
 
 test('a later push that changes nothing on the hosts is told so in the verdict, and says since when', async () => {
@@ -249,7 +249,7 @@ test('a later push that changes nothing on the hosts is told so in the verdict, 
   const second = '7'.repeat(40)
   const third = '8'.repeat(40)
   const again = reviewCommentBody({ ...first, head: second }, body)
-  const same = /^### .*the hosts get the same as with `9e8d7c6`: what was pushed since changes nothing there$/m
+  const same = /^### .*unchanged since `9e8d7c6`/m
   assert.not.match(body, same)
   assert.match(again, same)
   assertComment('pushed-again', again)

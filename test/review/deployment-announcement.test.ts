@@ -30,8 +30,8 @@ for (const [name, ending] of Object.entries(sampleEndings)) {
 
 test('where nothing is held nobody is told that later commits wait', () => {
   const summary = deploymentSummaryMarkdown(sampleEndings['untouched']!, { ...sampleSurroundings, isHeld: false })
-  assert.match(summary, 'later commits can be deployed:')
-  assert.not.match(summary, /refs\/quorate\/unfinished|as `at`/)
+  assert.match(summary, 'later commits are not blocked')
+  assert.not.match(summary, /refs\/quorate\/unfinished|`at`/)
 })
 
 test('what is announced keeps the contract of what deploy prints', () => {
@@ -69,12 +69,12 @@ test('each host is as before, updated, partly updated, up to date, or needs a pe
   const says = (host: Parameters<typeof hostOutcomeLabel>[0]) => hostOutcomeLabel(host, begun)
   assert.match(says({ outcome: 'applied', detail: '' }), /✅ updated/)
   assert.match(says({ outcome: 'applied', detail: '', notBegun: [2] }), 'partly updated')
-  assert.match(says({ outcome: 'reverted', detail: '', notBegun: [2] }), 'as before')
-  assert.match(says({ outcome: 'unchanged', detail: '', notBegun: [2] }), 'as before')
+  assert.match(says({ outcome: 'reverted', detail: '', notBegun: [2] }), 'rolled back')
+  assert.match(says({ outcome: 'unchanged', detail: '', notBegun: [2] }), 'not updated')
   assert.match(says({ outcome: 'unchanged', detail: '' }), /✅ up to date/)
-  assert.match(says({ outcome: 'unchanged', detail: '', behind: true }), 'as before: not updated')
+  assert.match(says({ outcome: 'unchanged', detail: '', behind: true }), 'not updated')
   assert.match(says({ outcome: 'applied', detail: '', behind: true }), 'partly updated')
-  assert.match(says({ outcome: 'unknown', detail: '' }), 'a person has to look')
+  assert.match(says({ outcome: 'unknown', detail: '' }), 'check manually')
   assert.match(hostOutcomeLabel({ outcome: 'unknown', detail: '' }, []), 'nothing was written')
 })
 

@@ -17,16 +17,16 @@ const events: readonly DeployEvent[] = [
   { kind: 'phase', ...at, phase: 'armed', detail: '25 s' },
   { kind: 'phase', ...at, phase: 'activated', detail: 'reload keepalived.service' },
   { kind: 'failed', ...at, why: 'corosync@pve2 is not a member' },
-  { kind: 'reverted', step: 1, steps: 5, host: 'pve3', detail: 'reverted by the deployer' },
+  { kind: 'reverted', step: 1, steps: 5, host: 'pve3', detail: 'rolled back by quorate' },
   { kind: 'waiting', detail: 'all groups are healthy' },
 ]
 
 const expected = `21:04:11  inspect   3 hosts · no drift
 21:04:11  lock      held on pve1 pve2 pve3 until 21:14
-21:04:11  pve3      1/5 staged 1 file · keepalived accepts it · gate ok (corosync whole) · revert armed, 25 s
+21:04:11  pve3      1/5 staged 1 file · keepalived accepts it · safety check passed (corosync whole) · rollback timer set, 25 s
 21:04:11  pve3      1/5 reload keepalived.service
 21:04:11  pve3      1/5 failed: corosync@pve2 is not a member
-21:04:11  pve3      1/5 reverted by the deployer
+21:04:11  pve3      1/5 rolled back by quorate
 21:04:11            all groups are healthy
 `
 
@@ -58,26 +58,26 @@ test('a failure says why, where, what stands and what to do', () => {
     exit: 3,
     hosts: {
       pve1: { outcome: 'unchanged', detail: 'up to date' },
-      pve2: { outcome: 'reverted', detail: 'step 3 taken back' },
+      pve2: { outcome: 'reverted', detail: 'step 3 rolled back' },
     },
     steps: [{ id: 3, outcome: 'reverted', detail: 'x' }],
     failure: {
       code: 'group-unhealthy',
       what: 'no address',
       where: 'step 3',
-      now: 'pve2: reverted by the deployer',
+      now: 'pve2: rolled back by quorate',
       next: 'fix it',
     },
   }
   assert.is(
     formatDeploymentOutcome(outcome, true),
-    `error: rolled back: everything this run had changed is as before (exit 3)
+    `error: rolled back: all changes from this run were undone (exit 3)
   why   no address
   where step 3
-  now   pve2: reverted by the deployer
+  now   pve2: rolled back by quorate
   next  fix it
   pve1  unchanged  up to date
-  pve2  reverted   step 3 taken back
+  pve2  reverted   step 3 rolled back
 `,
   )
   assert.match(formatDeploymentOutcome({ ...outcome, failure: null, exit: 0 }, true), /^1 unchanged, 1 reverted\n/)

@@ -37,12 +37,12 @@ const reverted: DeployOutcome = {
   ...applied,
   exit: 3,
   hosts: {
-    pve1: { outcome: 'reverted', detail: 'step 1 taken back' },
-    pve2: { outcome: 'reverted', detail: 'step 2 taken back, step 3 not begun', notBegun: [3] },
+    pve1: { outcome: 'reverted', detail: 'step 1 rolled back' },
+    pve2: { outcome: 'reverted', detail: 'step 2 rolled back, step 3 not begun', notBegun: [3] },
     pve3: { outcome: 'unchanged', detail: 'step 4 not begun', notBegun: [4] },
   },
   steps: [
-    { id: 1, outcome: 'reverted', detail: 'confirmed, and taken back later' },
+    { id: 1, outcome: 'reverted', detail: 'confirmed, then rolled back' },
     {
       id: 2,
       outcome: 'reverted',
@@ -56,7 +56,7 @@ const reverted: DeployOutcome = {
     code: 'group-unhealthy',
     what: 'keepalived.service is not active',
     where: 'pve2',
-    now: 'step 2 was taken back by the deployer, and step 1 after it',
+    now: 'step 2 was rolled back by quorate, and step 1 after it',
     next: 'see what the unit said, fix the lab, and deploy again',
   },
   logs: ['pve2: journalctl -u keepalived --since "2026-01-01 10:00:00"'],
@@ -149,7 +149,7 @@ export const sampleEndings: Readonly<Record<string, DeploymentExitInfo>> = {
       'example',
       later,
       { unfinished: commit, deployed: deployedCommit, carries },
-      'the hosts do not say that it was taken back completely',
+      'the hosts have no record that it was rolled back completely',
     ),
   ),
   'broke-off': { outcome: null, commit, exit: null },

@@ -47,7 +47,7 @@ test('where GitHub does not say when, it is a minute', async () => {
 
 test('nobody waits longer than a job has', async () => {
   const once = await written({ status: 429, json: secondary, headers: { 'retry-after': '3000' } }, 1)
-  assert.equal([once.pauses, once.next], [[], 'GitHub wants a pause: run it again in 50 min'])
+  assert.equal([once.pauses, once.next], [[], 'GitHub is rate limiting requests; try again in 50 min'])
   const again = await written({ status: 429, json: secondary, headers: { 'retry-after': '100' } }, Infinity)
   assert.equal([again.pauses, again.comments], [[100_000, 100_000, 100_000], 0])
 })

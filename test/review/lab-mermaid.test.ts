@@ -32,11 +32,11 @@ test('a lab in which nothing changes is drawn without marks: networks, nodes, an
 test('what comes, goes and changes is marked, by a word and by a colour', async () => {
   const smaller = await renderExample((text) => text.replace('mtu: 1400', 'mtu: 1380'))
   const changes = labMermaidDiagram(marksOf(now, smaller)) ?? ''
-  assert.match(changes, '["pve1<br/>changes: tinc.cluster')
+  assert.match(changes, '["pve1<br/>changed: tinc.cluster')
   assert.match(changes, /classDef changed .*\n {2}class h\d,h\d,h\d changed\n$/)
   const comes = labMermaidDiagram(marksOf(without('dns1'), now)) ?? ''
   assert.match(comes, '["dns1<br/>new"]')
-  assert.match(labMermaidDiagram(marksOf(now, without('dns1'))) ?? '', '["dns1<br/>goes"]')
+  assert.match(labMermaidDiagram(marksOf(now, without('dns1'))) ?? '', '["dns1<br/>removed"]')
 })
 
 function node(name: string, over: Partial<TopologyDiffHost> = {}): TopologyDiffHost {

@@ -15,10 +15,10 @@ test('the example lab: nodes side by side, networks that join them, and what han
     '        pve1                pve2                pve3',
     '   198.51.100.11        203.0.113.12         192.0.2.13',
     '         │                   │                   │',
-    ' ══ cluster 10.0.0.0/24, carried by tinc ═══════════════════',
+    ' ══ cluster 10.0.0.0/24, over tinc ═════════════════════════',
     '         │                   │                   │',
-    ' ══ services 10.0.1.0/24, carried by tinc ══════════════════',
-    '     └─ router 10.0.1.1 (moves between the nodes) · dns1 10.0.1.53 (on pve1) · dns2 10.0.1.54 (on pve2)',
+    ' ══ services 10.0.1.0/24, over tinc ════════════════════════',
+    '     └─ router 10.0.1.1 (virtual IP) · dns1 10.0.1.53 (on pve1) · dns2 10.0.1.54 (on pve2)',
   ])
 })
 

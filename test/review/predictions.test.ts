@@ -41,7 +41,7 @@ test('a difference counts against the rollout where every node dies to find it',
   assert.ok(held(other, false).well)
   const { well, violations } = held(other)
   assert.not.ok(well)
-  assert.equal(violations, ['without pve1, corosync had 1 at the lowest, and quorate failures says 2'])
+  assert.equal(violations, ['while pve1 was down, corosync dropped to 1, but "quorate failures" predicts 2'])
 })
 
 test('nothing is predicted of a fault in the middle of a rollout, whose step takes members away as well', () => {

@@ -156,10 +156,10 @@ test('opened, it is commented on; pushed to, the same comment changes; a push th
   const posted = await commented(world, first, opened.artifact)
   assert.ok(posted.ok, posted.log)
   assert.match(posted.outputs, /^url<<.*\nhttps:\/\/github\.example\/o\/r\/pull\/5#issuecomment-1$/m)
-  assert.match(verdict(), /^✅ Interrupts .*Quorum holds\. Rehearsed\. &nbsp; /)
+  assert.match(verdict(), /^✅ Interrupts .*Quorum is maintained\. Rehearsed\. &nbsp; /)
   assert.match(verdict(), `\`${merged.slice(0, 7)} → ${first.head.slice(0, 7)}\``)
   assert.match(body(), '#### Rehearsal')
-  assert.match(body(), /#### Merged and not deployed\n\n```\n1 commit of the base touches the lab and is not deployed/)
+  assert.match(body(), /#### Merged but not deployed\n\n```\n1 commit in the base changes the lab/)
   assert.match(body(), 'in the [artifact](https://github.com/octo-org/octo-repo/actions/runs/')
   assert.match(opened.summary, /<summary>\d+ files on 3 hosts/)
 
@@ -170,10 +170,7 @@ test('opened, it is commented on; pushed to, the same comment changes; a push th
 
   const third = push(await author.commit(await edited(world, 'lab/lab.yaml', 'three rented', 'some rented')))
   await commented(world, third, (await reviewed(world, third, 'synchronize')).artifact)
-  assert.match(
-    verdict(),
-    `the hosts get the same as with \`${second.head.slice(0, 7)}\`: what was pushed since changes nothing`,
-  )
+  assert.match(verdict(), `unchanged since \`${second.head.slice(0, 7)}\``)
 
   const fourth = push(
     await author.commit(await edited(world, 'lab/nodes/pve3.yaml', 'services: 10.0.1.13', 'services: 10.0.1.60')),
@@ -238,11 +235,11 @@ test('a run that broke off before it left anything is said as well, and a late o
   const push: Push = { head: early, branch: 'b', from: 'fork/r', title: 't' }
   await mkdir(join(folder, 'nothing'))
   await commented(world, push, join(folder, 'nothing'))
-  assert.match(github.comments[0]?.body ?? '', '### ❌ not known: the review broke off')
+  assert.match(github.comments[0]?.body ?? '', '### ❌ result unknown: the review did not finish')
   const before = JSON.stringify(github.comments)
   const late = await commented(world, push, join(folder, 'nothing'), '7'.repeat(40))
   assert.ok(late.ok)
-  assert.match(late.log, 'no open pull request has this commit as its latest')
+  assert.match(late.log, 'not the head of an open pull request')
   assert.is(JSON.stringify(github.comments), before)
 })
 

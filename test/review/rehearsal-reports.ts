@@ -11,8 +11,8 @@ export const passedRehearsal: RehearsalReport = {
   violations: [],
   standIns: ['the cluster file system (/etc/pve) and pvecm of pve1, pve2, pve3'],
   notRehearsed: [
-    'delay and loss of the lines of pve3: the lab does not name them ("line:" beside "port:")',
-    "delay and loss of the lines (pve1 12 ms and 0.5 % lost; pve2 9.5 ms and 0 % lost; each way): this machine's kernel does not do that (Error: Specified qdisc kind is unknown.)",
+    'latency and packet loss on the links of pve3: the lab does not specify them (add "line:" next to "port:")',
+    "latency and packet loss on the links (pve1 12 ms and 0.5 % lost; pve2 9.5 ms and 0 % lost; in each direction): this machine's kernel cannot simulate them (Error: Specified qdisc kind is unknown.)",
   ],
   seconds: { boot: 9.2, base: 100, rollout: 90.5, total: 261 },
   deployment: { exit: 0, digest: 'a'.repeat(64), failure: null },
@@ -59,7 +59,7 @@ export const failedRehearsal: RehearsalReport = {
   well: false,
   violations: [
     'pve2 is left half-way: /etc/a | `b` <b>@someone</b>',
-    'not complete again after pve1 was killed and switched on',
+    'the lab did not fully recover after pve1 was killed and powered on again',
   ],
   steps: [],
   offers: [],
@@ -68,7 +68,7 @@ export const failedRehearsal: RehearsalReport = {
       name: 'node-frozen',
       host: null,
       when: 'at step 2, armed',
-      rollout: 'ended with exit 4: pve2 does not answer',
+      rollout: 'failed with exit code 4: pve2 does not answer',
       away: [{ id: 'net:cluster@pve2', seconds: 40, open: true }],
       fewest: [],
       wholeAfterSeconds: null,

@@ -34,8 +34,7 @@ test('a plan fits a terminal of eighty columns without losing a letter', async (
   const plan = planChange(threeNodeRendering(), threeNodeRendering({ interfaces: 'young' }))
   const text = formatRolloutPlan(plan, { ...options, columns: 80 })
   golden('narrow.txt', undigested(text))
-  const [, table = ''] = text.split('\n\n')
-  assert.ok(table.split('\n').every((line) => line.length <= 80))
+  assert.ok(text.split('\n').every((line) => line.length <= 80))
 })
 
 test('a refusal says which step takes which group how far, and the ways out', async () => {
@@ -55,14 +54,14 @@ test('a refusal says which step takes which group how far, and the ways out', as
   const accepted = planChange(side('old'), side('young'), { acceptOutage: ['corosync'] })
   assert.match(
     formatRolloutPlan(accepted, options),
-    /NOT safe, and accepted: step 1 takes corosync from 2 to 1 \(needs 2\)/,
+    /NOT safe \(outage accepted\): step 1 reduces corosync from 2 to 1 \(needs 2\)/,
   )
 })
 
 test('nothing to roll out is said in a sentence', () => {
   assert.is(
     formatRolloutPlan(planChange(threeNodeRendering(), threeNodeRendering()), options),
-    'nothing to roll out: no file changes on any host\n',
+    'nothing to roll out: no files change on any host\n',
   )
 })
 

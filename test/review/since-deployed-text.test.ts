@@ -18,11 +18,11 @@ const commits = (count: number) =>
 
 test('what waits is listed, ten at most, and the rest is counted', () => {
   const text = formatDeployedCommit({ deployed: a, ahead: commits(12), behind: [] })
-  assert.match(text, 'all hosts were last at aaaaaaa; 12 later commits that touch the lab:\n  ccccccc subject 0\n')
+  assert.match(text, 'all hosts is aaaaaaa; 12 later commits change the lab:\n  ccccccc subject 0\n')
   assert.match(text, /subject 9\n {2}… and 2 more\n$/)
   assert.is(
     formatDeployedCommit({ deployed: a, ahead: [], behind: [] }),
-    'all hosts were last at aaaaaaa; no later commit touches the lab\n',
+    'the last commit deployed to all hosts is aaaaaaa; no later commit changes the lab\n',
   )
   assert.match(
     formatDeployedCommit({ deployed: null, ahead: [], behind: [] }),
@@ -43,7 +43,7 @@ test('a base that the hosts are at is nothing to tell', () => {
   assert.is(formatUndeployedCommits({ deployed: a, ahead: [], behind: commits(1) }), '')
   assert.is(formatUndeployedCommits({ deployed: null, ahead: [], behind: [] }), '')
   assert.is(formatUndeployedCommits(null), '')
-  assert.match(formatNeverDeployedWarning({ deployed: null, ahead: [], behind: [] }), 'the first one brings all of it')
+  assert.match(formatNeverDeployedWarning({ deployed: null, ahead: [], behind: [] }), 'will apply the whole lab')
   assert.is(formatNeverDeployedWarning({ deployed: a, ahead: [], behind: [] }) + formatNeverDeployedWarning(null), '')
 })
 
@@ -51,15 +51,18 @@ test('a deployment says from where to where it goes, what comes and what goes', 
   const one = commits(1)
   const says = (ahead: typeof one, behind: typeof one, deployed: string | null = a) =>
     formatDeploymentRange({ deployed, ahead, behind }, b, false)
-  assert.is(says(one, []), 'goes from aaaaaaa to bbbbbbb; 1 commit that touches the lab:\n  ccccccc subject 0\n')
-  assert.is(says([], one), 'goes from aaaaaaa back to bbbbbbb; takes back 1 commit:\n  ccccccc subject 0\n')
+  assert.is(says(one, []), 'updating from aaaaaaa to bbbbbbb; 1 commit changes the lab:\n  ccccccc subject 0\n')
+  assert.is(says([], one), 'rolling back from aaaaaaa to bbbbbbb; this undoes 1 commit:\n  ccccccc subject 0\n')
   assert.match(
     says(one, one),
-    /^goes from aaaaaaa to bbbbbbb; 1 commit that touches the lab:\n.*\ntakes back 1 commit:\n/,
+    /^updating from aaaaaaa to bbbbbbb; 1 commit changes the lab:\n.*\nthis undoes 1 commit:\n/,
   )
-  assert.is(says([], []), 'goes from aaaaaaa to bbbbbbb; no commit in between touches the lab\n')
-  assert.match(says([], [], null), 'deploys bbbbbbb; the commit before is not known')
-  assert.is(formatDeploymentRange(null, null, false), 'the hosts have files that are in no commit\n')
+  assert.is(says([], []), 'updating from aaaaaaa to bbbbbbb; no commit in between changes the lab\n')
+  assert.match(says([], [], null), 'deploying bbbbbbb; the previous commit is unknown')
+  assert.is(
+    formatDeploymentRange(null, null, false),
+    'the hosts have files that were deployed without being committed\n',
+  )
 })
 
 test('a subject moves no cursor', () => {

@@ -34,7 +34,7 @@ test('every host, network and service has a page', () => {
 test('the front page says that failures beside those of nodes are others, and what carries the votes', () => {
   const words = (pagesOf(example).get('index.html') ?? '').replaceAll(/<[^>]*>|\s+/g, ' ').replaceAll(/ +/g, ' ')
   assert.match(words, /any one node may fail; \d other failures cause an outage/)
-  assert.match(words, 'cluster carries the votes of corosync')
+  assert.match(words, 'cluster carries the corosync traffic')
 })
 
 const hostile = `</script><script>alert(1)</script><a href="javascript:alert(2)" onclick='x'>`
@@ -94,7 +94,7 @@ test('a rehearsal is drawn in time, and the table below says the same: what was 
   assert.match(table, 'tinc.cluster@pve2</a> <span class="bad">7.3 s</span>')
   assert.match(table, 'corosync@pve2</a> <span class="quiet">0.4 s</span>')
   assert.match(table, 'dnsmasq@&lt;b&gt;')
-  assert.match(table, /5 s at most/)
+  assert.match(table, /up to 5 s/)
   assert.ok(pages.every((page) => page.text.includes('<a href="rehearsal.html"')))
 })
 

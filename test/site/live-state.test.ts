@@ -13,9 +13,9 @@ function pages(live: LiveLabState | null): ReadonlyMap<string, string> {
 
 test('the front page says of every host what it is at, when it was asked, and those that want looking at first', () => {
   const front = pages(mixedLiveState).get('index.html') ?? ''
-  assert.match(front, 'State at 2026-01-03 10:20 UTC.')
-  assert.match(front, '1 host does not answer, drift on 1, a deployment is not finished on 1')
-  const table = front.split('aria-label="Hosts now"')[1]?.split('</table>')[0] ?? ''
+  assert.match(front, 'As of 2026-01-03 10:20 UTC.')
+  assert.match(front, '1 host unreachable, drift on 1, unfinished deployment on 1')
+  const table = front.split('aria-label="Host status"')[1]?.split('</table>')[0] ?? ''
   const hosts = [...table.matchAll(/<th scope="row"><a href="host-(\w+)/g)].map(([, name]) => name)
   assert.equal(hosts, ['pve2', 'pve3', 'pve1'])
   assert.match(pages(sampleLiveState({ pve1: healthyHostState })).get('index.html') ?? '', '1 host as deployed')
@@ -23,16 +23,16 @@ test('the front page says of every host what it is at, when it was asked, and th
 
 test("a host's page says what it is at, and one that does not answer is shown as that, and nothing of it as known", () => {
   const found = pages(mixedLiveState)
-  const now = (name: string) => found.get(`host-${name}.html`)?.split('<h2>Now</h2>')[1]?.split('<h2')[0] ?? ''
+  const now = (name: string) => found.get(`host-${name}.html`)?.split('<h2>Status</h2>')[1]?.split('<h2')[0] ?? ''
   assert.match(now('pve1'), /a1b2c3d.*2026-01-02 03:04 UTC.*none/)
   assert.match(now('pve2'), /\/etc\/hosts&lt;b&gt;<\/span> edited/)
   assert.match(now('pve3'), 'timed out &lt;script&gt;')
   assert.not.match(now('pve3'), /Commit|Drift/)
-  assert.match(now('app3'), 'Not asked')
+  assert.match(now('app3'), 'Not checked')
 })
 
 test('without it no page speaks of now', () => {
-  for (const [file, text] of pages(null)) assert.not.match(text, /Hosts now|<h2>Now/, file)
+  for (const [file, text] of pages(null)) assert.not.match(text, /Host status|<h2>Status/, file)
 })
 
 test.run()

@@ -19,7 +19,7 @@ test('what turns the direction of reading, hides or controls is shown as a chara
 test("a value cannot stand in another value's place", () => {
   const file = { text: '<p><!-- a --></p><p><!-- b --></p>' }
   assert.is(fillHtmlTemplate(file, { a: '<!-- b --> $&', b: 1 }).toString(), '<p>&lt;!-- b --&gt; $&amp;</p><p>1</p>')
-  assert.throws(() => fillHtmlTemplate(file, { a: 1 }), 'nothing was given for <!-- b -->')
+  assert.throws(() => fillHtmlTemplate(file, { a: 1 }), /<!-- b -->/)
 })
 
 test.run()

@@ -45,7 +45,7 @@ async function written(folder: string): Promise<string> {
 const forms = [password, password.replace('>', '&gt;'), encodeURIComponent(password), btoa(password)]
 
 test('it says where the front page is, and with --json in one document', async ({ folder }) => {
-  assert.match((await ran(folder)).note, /^\d+ pages, \d+ KiB: open .*index\.html\n$/)
+  assert.match((await ran(folder)).note, /^wrote \d+ pages \(\d+ KiB\); open .*index\.html\n$/)
   const document = JSON.parse((await ran(folder, { json: true })).out) as { index: string }
   assertContract('site', document)
   assert.match(await readFile(document.index, 'utf8'), 'three rented Proxmox VE servers')
@@ -102,7 +102,7 @@ test('a rollout that "plan --json" left in a folder is shown, unless it changes 
 
 test('with --live and no way to the hosts it is not written, and says what is missing', async ({ folder }) => {
   const { error } = await ran(folder, { live: true })
-  assert.match(error, "no host's SSH key is pinned yet")
+  assert.match(error, 'no SSH host keys are pinned')
   assert.not.ok((await readdir(folder)).includes('site'))
 })
 

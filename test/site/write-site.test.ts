@@ -71,7 +71,7 @@ test('a page cannot leave the folder', async ({ out }) => {
   for (const file of ['../index.html', '/etc/a.html', 'a/b.html', '.html', 'javascript:alert(1)']) {
     await writeSite([{ file, text: '' }], out).then(
       () => assert.unreachable(file),
-      (error: Error) => assert.match(error.message, 'no name for a page'),
+      (error: Error) => assert.match(error.message, 'not a valid page name'),
     )
   }
 })

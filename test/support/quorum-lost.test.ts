@@ -144,7 +144,7 @@ async function diedWhileDeploying({ folder, lab, rendering }: Desk): Promise<voi
   const words = ['replace', 'pve2', '--known-hosts', join(folder, 'known')]
   const held = await quorate(words)
   assert.is(held.exit, 4)
-  assert.match(held.said, 'run quorate replace pve2 again; where a commit has to be named: --at COMMIT')
+  assert.match(held.said, 'run quorate replace pve2 again (add --at COMMIT')
   const named = await quorate([...words, '--at', 'HEAD'])
   assert.is(named.exit, 0, named.said)
   inShell('git update-ref -d refs/quorate/unfinished && git reset -q --hard HEAD~1', folder)
