@@ -54,15 +54,18 @@ export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S
   flows?(lab: Lab): readonly Flow[]
   /** Returns the settings of each host that runs the service. Equal settings must render equal files. */
   settings(lab: Lab): PerHost<S>
-  /** Renders the files of one host, grouped into parts. Each part is deployed in its own step. */
+  /**
+   * Renders the files of one host, grouped into parts. A part is a set of files that is deployed together in its own
+   * step.
+   */
   parts(host: string, settings: S): readonly Part[]
-  /** Returns the groups whose quorum or minimum must be kept during a rollout. */
+  /** Returns the groups of redundant servers whose quorum or minimum size must be kept during a rollout. */
   groups(all: PerHost<S>): readonly Group[]
   /**
-   * Decides how the hosts move from one set of settings to another.
+   * Chooses the rollout strategy for a change of settings.
    * `secrets`: the secrets whose value changes.
-   * `found`: hosts with a file that was not rendered by quorate on one side, and that differs on the other side. Such a
-   * difference is unknown, so a "rolling" transition changes one host at a time.
+   * `found`: hosts with a changing file whose old or new version was not rendered by quorate. quorate cannot tell what
+   * such a change does, so a "rolling" transition changes one host at a time.
    */
   transition(
     before: PerHost<S>,
@@ -71,13 +74,13 @@ export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S
     found?: ReadonlySet<string>,
   ): RolloutTransition
   /**
-   * Declares what a step changes on a host besides files and units, and what a rollback cannot undo. If absent, this is
-   * inferred from the step's layer, files and commands.
+   * Declares what a step changes on a host besides files and units, and what a rollback cannot undo. Without this
+   * method, both are inferred from the step's rollout layer, files and commands.
    */
   rollback?(activation: PartActivation<S>): RollbackScope
   /**
-   * Describes how a change affects guests, data and users. Called with any two labs without errors, even if they do not
-   * run the service.
+   * Describes how a change affects guests, data and users. Called with any two valid labs, even labs that do not run
+   * this service.
    */
   effects?(before: Lab, after: Lab): readonly LabEffect[]
   /** Validates the service's secrets, given the size of each value in bytes. */

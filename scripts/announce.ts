@@ -6,20 +6,24 @@ import { readFile } from 'node:fs/promises'
 import type { DeployOutcome } from './lib/deployment/outcome.ts'
 import { sanitizeForDisplay } from './lib/definition/display-value.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
-import { announceDeployment, type GitHubReportTarget } from './lib/review/github/announce-deployment.ts'
-import { findSchemaViolation, type DocumentSchemaName } from './lib/review/validate-document.ts'
+import { reportDeploymentToGitHub, type GitHubReportTarget } from './lib/review/github/announce-deployment.ts'
+import { findJsonOutputSchemaViolation, type JsonOutputSchemaName } from './lib/review/validate-document.ts'
 import { deploymentSummaryMarkdown, type DeploymentReportContext } from './lib/review/github/deployment-report.ts'
-import { announceDrift, driftSummaryMarkdown, type DriftDocument } from './lib/review/github/announce-drift.ts'
+import {
+  reportDriftInGitHubIssue,
+  driftSummaryMarkdown,
+  type DriftJsonOutput,
+} from './lib/review/github/announce-drift.ts'
 import { createGitHubClient } from './lib/review/github/github-api.ts'
-import { isSafeLinkUrl, isRepositoryName } from './lib/review/github/url-validation.ts'
-import { truncateWithCount } from './lib/review/markdown/markdown.ts'
-import { fetchTokenLogin } from './lib/review/github/post-comment.ts'
+import { isSafeLinkUrl, isValidGitHubRepositoryName } from './lib/review/github/url-validation.ts'
+import { truncateTextWithOmittedCount } from './lib/review/markdown/markdown.ts'
+import { fetchGitHubTokenUsername } from './lib/review/github/post-comment.ts'
 import type { RevertBranchState } from './lib/review/github/revert-branch.ts'
-import { announceUpkeep, upkeepSummaryMarkdown } from './lib/review/github/announce-upkeep.ts'
-import type { UpkeepOutcome } from './lib/deployment/upkeep/rolling-update.ts'
-import type { Terminal } from './cli/terminal.ts'
+import { reportUpdatesInGitHubIssue, rollingUpdateSummaryMarkdown } from './lib/review/github/announce-upkeep.ts'
+import type { RollingUpdateOutcome } from './lib/deployment/upkeep/rolling-update.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 
-export interface AnnounceOptions {
+export interface AnnounceCommandOptions {
   /** File with the output of `deploy --json`. */
   readonly outcome?: string
   /** File with the output of `drift --json`. */
@@ -40,9 +44,9 @@ export interface AnnounceOptions {
 }
 
 /** With `dryRun`, prints the text and sends nothing. Throws a FailureError if reporting fails. */
-export async function announce(
-  options: AnnounceOptions,
-  terminal: Terminal,
+export async function runAnnounceCommand(
+  options: AnnounceCommandOptions,
+  terminal: TerminalOutput,
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<ExitCode> {
   const told: string[] = []
@@ -61,8 +65,8 @@ export async function announce(
 }
 
 async function reportDeployment(
-  options: AnnounceOptions,
-  terminal: Terminal,
+  options: AnnounceCommandOptions,
+  terminal: TerminalOutput,
   environment: NodeJS.ProcessEnv,
   log: (line: string) => void,
 ): Promise<string> {
@@ -72,43 +76,46 @@ async function reportDeployment(
   const commit = outcome?.commit ?? parseCommitHash(options.commit)
   const result = { outcome, commit, exit: options.exit ?? null }
   const context = workflowContext(options, environment)
-  if (!options.dryRun) await announceDeployment(result, context, await resolveReportTarget(options, environment), log)
+  if (!options.dryRun)
+    await reportDeploymentToGitHub(result, context, await resolveReportTarget(options, environment), log)
   return deploymentSummaryMarkdown(result, context)
 }
 
 async function reportDrift(
-  options: AnnounceOptions,
+  options: AnnounceCommandOptions,
   file: string,
   environment: NodeJS.ProcessEnv,
   log: (line: string) => void,
 ): Promise<string> {
   if (options.outcome !== undefined)
     throw usageError('--outcome and --drift cannot be used together', 'use only one of them')
-  const document = await readDocument<DriftDocument>(file, 'drift')
+  const document = await readDocument<DriftJsonOutput>(file, 'drift')
   const { run } = workflowContext(options, environment)
-  if (!options.dryRun) log(await announceDrift(document, run, await resolveReportTarget(options, environment)))
+  if (!options.dryRun)
+    log(await reportDriftInGitHubIssue(document, run, await resolveReportTarget(options, environment)))
   return driftSummaryMarkdown(document, run)
 }
 
 async function reportUpkeep(
-  options: AnnounceOptions,
+  options: AnnounceCommandOptions,
   file: string,
   environment: NodeJS.ProcessEnv,
   log: (line: string) => void,
 ): Promise<string> {
   if ((options.outcome ?? options.drift) !== undefined)
     throw usageError('--upkeep cannot be used with --outcome or --drift', 'use only one of them')
-  const outcome = await readDocument<UpkeepOutcome>(file, 'upkeep')
+  const outcome = await readDocument<RollingUpdateOutcome>(file, 'upkeep')
   const { run } = workflowContext(options, environment)
-  if (!options.dryRun) log(await announceUpkeep(outcome, run, await resolveReportTarget(options, environment)))
-  return upkeepSummaryMarkdown(outcome, run)
+  if (!options.dryRun)
+    log(await reportUpdatesInGitHubIssue(outcome, run, await resolveReportTarget(options, environment)))
+  return rollingUpdateSummaryMarkdown(outcome, run)
 }
 
 /**
  * Returns null if an aborted run left the file missing or truncated. That case is still reported, and never as a
  * success.
  */
-async function readOutcome(file: string, terminal: Terminal): Promise<DeployOutcome | null> {
+async function readOutcome(file: string, terminal: TerminalOutput): Promise<DeployOutcome | null> {
   try {
     return await readDocument<DeployOutcome>(file, 'outcome')
   } catch (error) {
@@ -118,13 +125,13 @@ async function readOutcome(file: string, terminal: Terminal): Promise<DeployOutc
   }
 }
 
-async function readDocument<Document>(file: string, name: DocumentSchemaName): Promise<Document> {
+async function readDocument<Document>(file: string, name: JsonOutputSchemaName): Promise<Document> {
   const failure = (what: string) => {
     const next = 'check the log of the run that wrote the file'
     return new FailureError(
       {
         code: 'malformed-document',
-        what: truncateWithCount(sanitizeForDisplay(what), 300),
+        what: truncateTextWithOmittedCount(sanitizeForDisplay(what), 300),
         where: file,
         now: 'nothing was sent',
         next,
@@ -141,12 +148,15 @@ async function readDocument<Document>(file: string, name: DocumentSchemaName): P
   } catch {
     throw failure(text === '' ? 'the file is empty' : 'the file is not valid JSON')
   }
-  const violation = findSchemaViolation(name, document)
+  const violation = findJsonOutputSchemaViolation(name, document)
   if (violation !== null) throw failure(violation)
   return document as Document
 }
 
-function workflowContext({ revert, held }: AnnounceOptions, environment: NodeJS.ProcessEnv): DeploymentReportContext {
+function workflowContext(
+  { revert, held }: AnnounceCommandOptions,
+  environment: NodeJS.ProcessEnv,
+): DeploymentReportContext {
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name, GITHUB_RUN_ID: id } = environment
   const linkOrNull = (url: string) => (isSafeLinkUrl(url) ? url : null)
   const repository = server === undefined || name === undefined ? null : linkOrNull(`${server}/${name}`)
@@ -155,11 +165,11 @@ function workflowContext({ revert, held }: AnnounceOptions, environment: NodeJS.
 }
 
 async function resolveReportTarget(
-  options: AnnounceOptions,
+  options: AnnounceCommandOptions,
   environment: NodeJS.ProcessEnv,
 ): Promise<GitHubReportTarget> {
   const repository = options.repository ?? environment['GITHUB_REPOSITORY'] ?? ''
-  if (!isRepositoryName(repository)) {
+  if (!isValidGitHubRepositoryName(repository)) {
     throw usageError(
       `${JSON.stringify(repository)} is not a valid repository name`,
       'add --repository OWNER/NAME, or run this command in a workflow',
@@ -167,7 +177,7 @@ async function resolveReportTarget(
   }
   const url = environment['GITHUB_API_URL'] ?? 'https://api.github.com'
   const github = createGitHubClient(url, environment['GITHUB_TOKEN'] ?? '')
-  return { github, repository, author: options.author ?? (await fetchTokenLogin(github)) }
+  return { github, repository, author: options.author ?? (await fetchGitHubTokenUsername(github)) }
 }
 
 /** Validates the hash, because it becomes part of a URL. */

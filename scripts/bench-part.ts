@@ -6,22 +6,22 @@ import { readFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { deploy } from './deploy.ts'
-import type { BenchSshAccess } from './lib/bench/environment.ts'
+import { runDeployCommand } from './deploy.ts'
+import type { BenchmarkSshPortsAndKeys } from './lib/bench/environment.ts'
 import { parseKnownHosts } from './lib/deployment/ssh/known-hosts.ts'
 import { wallClock } from './lib/deployment/wall-clock.ts'
 import type { ExitCode } from './lib/failure.ts'
-import type { Terminal } from './cli/terminal.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import { createSshConnector } from './lib/deployment/ssh/connector.ts'
 
 /**
  * `part` is "deploy", or "preview" for a run without --apply. Reads the hosts' connection details from standard input.
  */
-export async function benchPart(
+export async function runBenchmarkSubprocess(
   { part, lab }: { readonly part: string; readonly lab: string },
-  terminal: Terminal,
+  terminal: TerminalOutput,
 ): Promise<ExitCode> {
-  const { ports, knownHosts, identity } = JSON.parse(await text(process.stdin)) as BenchSshAccess
+  const { ports, knownHosts, identity } = JSON.parse(await text(process.stdin)) as BenchmarkSshPortsAndKeys
   const privateKey = await readFile(identity, 'utf8')
   const defaults = {
     only: [],
@@ -34,7 +34,7 @@ export async function benchPart(
     adopt: false,
     keep: false,
   }
-  return await deploy({ lab, apply: part === 'deploy', json: true, ...defaults }, terminal, {
+  return await runDeployCommand({ lab, apply: part === 'deploy', json: true, ...defaults }, terminal, {
     connect: (ways) =>
       Promise.resolve(
         createSshConnector({

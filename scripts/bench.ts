@@ -1,22 +1,22 @@
 /**
- * `quorate bench`: measures quorate against a baseline, the minimum that the same work takes in the same run on the
- * same machine.
+ * `quorate bench`: measures quorate against a baseline. The baseline is the minimum time for the same work, measured in
+ * the same run on the same machine.
  */
 import { availableParallelism } from 'node:os'
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
-import { measureAnsibleSeconds, ansibleVersion } from './lib/bench/ansible.ts'
+import { measureAnsibleRolloutSeconds, ansibleVersion } from './lib/bench/ansible.ts'
 import { measureVpnThroughput } from './lib/bench/vpn-throughput.ts'
-import { measureInstallFootprint } from './lib/bench/footprint.ts'
+import { measureInstallSizeAndStartupTime } from './lib/bench/footprint.ts'
 import { benchmarkDeployments } from './lib/bench/deploy-times.ts'
-import { sshdPath } from './lib/bench/openssh-servers.ts'
-import { benchmarkPreviews } from './lib/bench/preview-times.ts'
+import { localSshdBinaryPath } from './lib/bench/openssh-servers.ts'
+import { benchmarkDeployPreviews } from './lib/bench/preview-times.ts'
 import type { BenchReport } from './lib/bench/report.ts'
-import { planBenchmarkRollouts, type RolloutEstimate } from './lib/bench/rollout-estimates.ts'
+import { planBenchmarkRollouts, type RolloutDurationEstimate } from './lib/bench/rollout-estimates.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
-import { formatBenchReport, formatRolloutBenchTable } from './lib/review/text/bench-text.ts'
-import type { Terminal } from './cli/terminal.ts'
+import { formatBenchmarkReport, formatRolloutEstimateTable } from './lib/review/text/bench-text.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 
-export interface BenchOptions {
+export interface BenchCommandOptions {
   readonly hosts: string
   readonly runs: string
   readonly delay: string
@@ -26,7 +26,7 @@ export interface BenchOptions {
 }
 
 /** Prints a table, or one document with --json. Takes a few minutes. */
-export async function bench(options: BenchOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runBenchCommand(options: BenchCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const hosts = parseIntegerOption('--hosts', options.hosts, 1, 250)
   const runs = parseIntegerOption('--runs', options.runs, 1, 100)
   const delay = parseIntegerOption('--delay', options.delay, 0, 10_000)
@@ -36,14 +36,14 @@ export async function bench(options: BenchOptions, terminal: Terminal): Promise<
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130))
   const { rollouts, without } = await compareRolloutsWithAnsible(note)
   if (options.rollouts) {
-    terminal.out(options.json ? formatJson(rollouts) : formatRolloutBenchTable(rollouts, terminal.columns))
+    terminal.out(options.json ? formatJson(rollouts) : formatRolloutEstimateTable(rollouts, terminal.columns))
     return 0
   }
   note('measuring size and startup time\n')
-  const size = await measureInstallFootprint(runs)
+  const size = await measureInstallSizeAndStartupTime(runs)
   note('measuring the preview: check, render both revisions, compare, diff, plan\n')
-  const preview = await benchmarkPreviews(runs)
-  const hostsReached = sshdPath === null ? null : await benchmarkDeployments(hosts, runs, delay, note)
+  const preview = await benchmarkDeployPreviews(runs)
+  const hostsReached = localSshdBinaryPath === null ? null : await benchmarkDeployments(hosts, runs, delay, note)
   const carriers = await measureVpnThroughput()
   const report: BenchReport = {
     format: 1,
@@ -57,32 +57,32 @@ export async function bench(options: BenchOptions, terminal: Terminal): Promise<
     ...(carriers === null ? {} : { userSpaceCarriers: carriers }),
     notMeasured: [
       ...(carriers === null ? ['VPN throughput, which needs namespaces, tinc, wireguard-tools and wireguard-go'] : []),
-      ...(sshdPath === null
+      ...(localSshdBinaryPath === null
         ? ['deployments to hosts, because sshd is not installed (apt-get install openssh-server)']
         : []),
       ...(without === null ? [] : [`the comparison with Ansible: ${without}`]),
     ],
   }
-  terminal.out(options.json ? formatJson(report) : formatBenchReport(report, terminal.columns))
+  terminal.out(options.json ? formatJson(report) : formatBenchmarkReport(report, terminal.columns))
   return 0
 }
 
 /** `without` is the reason why Ansible was not measured, or null if it was. */
 async function compareRolloutsWithAnsible(
   note: (text: string) => void,
-): Promise<{ readonly rollouts: readonly RolloutEstimate[]; readonly without: string | null }> {
+): Promise<{ readonly rollouts: readonly RolloutDurationEstimate[]; readonly without: string | null }> {
   note('planning rollouts of the example lab\n')
   const planned = await planBenchmarkRollouts()
   const quorateOnly = planned.map(({ name, hosts, steps, waves, seconds }) => ({ name, hosts, steps, waves, seconds }))
   const version = await ansibleVersion()
   if (version === null)
     return { rollouts: quorateOnly, without: 'Ansible is not installed (apt-get install ansible-core)' }
-  if (sshdPath === null) return { rollouts: quorateOnly, without: 'sshd is not installed' }
-  const rollouts: RolloutEstimate[] = []
+  if (localSshdBinaryPath === null) return { rollouts: quorateOnly, without: 'sshd is not installed' }
+  const rollouts: RolloutDurationEstimate[] = []
   for (const { workloads, ...figures } of planned) {
     note(`deploying the same files and units with Ansible ${version}: ${figures.name}\n`)
     try {
-      rollouts.push({ ...figures, ansibleSeconds: await measureAnsibleSeconds(workloads) })
+      rollouts.push({ ...figures, ansibleSeconds: await measureAnsibleRolloutSeconds(workloads) })
     } catch (error) {
       return { rollouts: quorateOnly, without: error instanceof Error ? error.message : String(error) }
     }
@@ -90,7 +90,7 @@ async function compareRolloutsWithAnsible(
   return { rollouts, without: null }
 }
 
-function formatJson(value: BenchReport | readonly RolloutEstimate[]): string {
+function formatJson(value: BenchReport | readonly RolloutDurationEstimate[]): string {
   return `${JSON.stringify(sortKeysDeep(value), null, 2)}\n`
 }
 

@@ -2,28 +2,28 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { secretsFileName } from './lib/definition/secrets-file.ts'
-import { collectServiceAdvice } from './lib/analysis/service-advice.ts'
-import { evaluateRequirements, requirementFindings } from './lib/analysis/evaluate-requirements.ts'
+import { collectFaultToleranceAdvice } from './lib/analysis/service-advice.ts'
+import { evaluateLabRequirements, unmetRequirementFindings } from './lib/analysis/evaluate-requirements.ts'
 import { renderLabFolder } from './lib/bundle/load-lab.ts'
-import type { Rendering } from './lib/bundle/rendering.ts'
-import type { LabDefinition } from './lib/definition/definition.ts'
+import type { LabRendering } from './lib/bundle/rendering.ts'
+import type { LabDefinitionWithProblems } from './lib/definition/definition.ts'
 import type { Problem } from './lib/definition/problem.ts'
-import { loadRenderers } from './lib/definition/load-renderers.ts'
-import { formatProblems } from './lib/definition/format-problems.ts'
+import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
+import { formatLabProblemsForTerminal } from './lib/definition/format-problems.ts'
 import type { ExitCode } from './lib/failure.ts'
-import { formatServiceAdvice } from './lib/review/text/advice-text.ts'
+import { formatServiceRecommendations } from './lib/review/text/advice-text.ts'
 import {
-  buildRequirementReports,
-  formatRequirementsStatus,
-  type RequirementReport,
+  buildLabRequirementReports,
+  formatLabRequirementsStatus,
+  type AvailabilityRequirementReport,
 } from './lib/review/text/requirements-text.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { Finding, Lab, Renderer } from '../renderers/renderer.ts'
-import type { Terminal } from './cli/terminal.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import { pluralize } from './lib/plural.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 
-export interface CheckOptions extends LabCommandOptions {
+export interface CheckCommandOptions extends LabCommandOptions {
   /** Also validate the rendered files with the daemons' own config checkers. */
   readonly daemons?: boolean
   /** Treat a checker that is not installed as an error. */
@@ -31,24 +31,29 @@ export interface CheckOptions extends LabCommandOptions {
 }
 
 /** Prints the problems and the status of the requirements. Returns 1 if any problem is an error. */
-export async function check(options: CheckOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runCheckCommand(options: CheckCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const folder = resolve(options.lab)
   const repoRoot = findRepoRoot(folder)
-  const { definition, requirements, advice } = await runChecks(folder, repoRoot, await loadRenderers(repoRoot), options)
+  const { definition, requirements, advice } = await runChecks(
+    folder,
+    repoRoot,
+    await loadServiceRenderers(repoRoot),
+    options,
+  )
   const { problems } = definition
   terminal.out(
     options.json
       ? formatJson(definition, requirements)
-      : `${formatText(definition, terminal.colour)}${formatRequirementsStatus(requirements ?? [])}${formatServiceAdvice(advice)}`,
+      : `${formatText(definition, terminal.colour)}${formatLabRequirementsStatus(requirements ?? [])}${formatServiceRecommendations(advice)}`,
   )
   terminal.show?.(problems)
   return problems.some(({ severity }) => severity === 'error') ? 1 : 0
 }
 
 interface CheckResult {
-  readonly definition: LabDefinition
+  readonly definition: LabDefinitionWithProblems
   /** Null if the lab has errors, because the requirements cannot be evaluated then. */
-  readonly requirements: readonly RequirementReport[] | null
+  readonly requirements: readonly AvailabilityRequirementReport[] | null
   readonly advice: readonly Problem[]
 }
 
@@ -56,14 +61,14 @@ async function runChecks(
   folder: string,
   repoRoot: string,
   renderers: readonly Renderer[],
-  options: CheckOptions,
+  options: CheckCommandOptions,
 ): Promise<CheckResult> {
   const { definition, rendering, sources } = await renderLabFolder(folder, repoRoot, renderers)
   if (definition.lab === null || rendering === null) return { definition, requirements: null, advice: [] }
-  const evaluated = evaluateRequirements(definition.requirements, definition.lab, rendering, renderers)
-  const reports = buildRequirementReports(evaluated, definition.locate)
+  const evaluated = evaluateLabRequirements(definition.requirements, definition.lab, rendering, renderers)
+  const reports = buildLabRequirementReports(evaluated, definition.locate)
   const findings = [
-    ...requirementFindings(evaluated),
+    ...unmetRequirementFindings(evaluated),
     ...(sources.some(({ path }) => path === secretsFileName)
       ? await secretProblems(definition, rendering, renderers)
       : []),
@@ -73,13 +78,15 @@ async function runChecks(
   const { lab } = definition
   // Advice is given only once all errors are fixed.
   const hasNoErrors = !findings.some(({ severity }) => severity === 'error')
-  const advice = hasNoErrors ? collectServiceAdvice(lab, definition.requirements, renderers).map(definition.locate) : []
+  const advice = hasNoErrors
+    ? collectFaultToleranceAdvice(lab, definition.requirements, renderers).map(definition.locate)
+    : []
   return { definition: definition.withFindings(findings), requirements: reports, advice }
 }
 
 async function secretProblems(
-  { lab, secrets }: LabDefinition,
-  rendering: Rendering,
+  { lab, secrets }: LabDefinitionWithProblems,
+  rendering: LabRendering,
   renderers: readonly Renderer[],
 ): Promise<readonly Finding[]> {
   const { findUnsetSecrets } = await import('./lib/secrets/audit.ts')
@@ -90,27 +97,30 @@ async function secretProblems(
 
 async function scheduleProblems({ upkeep }: Lab, repoRoot: string): Promise<readonly Finding[]> {
   if (upkeep?.window === undefined) return []
-  const { findScheduleProblems, upkeepWorkflowPath } = await import('./lib/repository/upkeep-schedule.ts')
+  const { findUpkeepCronProblems, upkeepWorkflowPath } = await import('./lib/repository/upkeep-schedule.ts')
   const path = resolve(repoRoot, upkeepWorkflowPath)
-  return findScheduleProblems(upkeep.window, existsSync(path) ? readFileSync(path, 'utf8') : null)
+  return findUpkeepCronProblems(upkeep.window, existsSync(path) ? readFileSync(path, 'utf8') : null)
 }
 
 async function daemonCheckFindings(
   lab: Lab,
-  rendering: Rendering,
-  { daemons = false, requireCheckers = false }: CheckOptions,
+  rendering: LabRendering,
+  { daemons = false, requireCheckers = false }: CheckCommandOptions,
 ): Promise<readonly Finding[]> {
   if (!daemons && !requireCheckers) return []
-  const { runDaemonChecks } = await import('./lib/deployment/daemon-checks.ts')
-  return await runDaemonChecks(lab, rendering, requireCheckers)
+  const { runDaemonConfigCheckersLocally } = await import('./lib/deployment/daemon-checks.ts')
+  return await runDaemonConfigCheckersLocally(lab, rendering, requireCheckers)
 }
 
-function formatJson({ lab, files, problems }: LabDefinition, requirements: CheckResult['requirements']): string {
+function formatJson(
+  { lab, files, problems }: LabDefinitionWithProblems,
+  requirements: CheckResult['requirements'],
+): string {
   return `${JSON.stringify({ format: 1, lab: lab?.name ?? null, files, problems, requirements }, null, 2)}\n`
 }
 
-function formatText(definition: LabDefinition, colour: boolean): string {
-  const report = formatProblems(definition, { colour })
+function formatText(definition: LabDefinitionWithProblems, colour: boolean): string {
+  const report = formatLabProblemsForTerminal(definition, { colour })
   const { lab, files } = definition
   if (lab === null) return report
   const summary = `lab ${lab.name}: ${summarizeLab(lab)} in ${pluralize(files, 'file')}`

@@ -3,27 +3,31 @@
  */
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { isCodeFile, isTrustFile } from './lib/bundle/revisions/code-changes.ts'
+import { isCodeOrBuildFilePath, isKnownHostsOrSopsConfig } from './lib/bundle/revisions/code-changes.ts'
 import { FailureError, type ExitCode, type Failure } from './lib/failure.ts'
 import { reviewCommentBody } from './lib/review/markdown/review-comment.ts'
-import { isSafeLinkUrl, isRepositoryName } from './lib/review/github/url-validation.ts'
-import { findMarkedBodyIndex } from './lib/review/github/comment-marker.ts'
+import { isSafeLinkUrl, isValidGitHubRepositoryName } from './lib/review/github/url-validation.ts'
+import { findCommentIndexByMarker } from './lib/review/github/comment-marker.ts'
 import { createGitHubClient, type GitHubClient } from './lib/review/github/github-api.ts'
-import { fetchTokenLogin, createOrUpdateComment, type PostedComment } from './lib/review/github/post-comment.ts'
 import {
-  type WorkflowEvent,
-  parseWorkflowEvent,
-  listPullRequestPaths,
+  fetchGitHubTokenUsername,
+  createOrUpdateGitHubComment,
+  type PostedGitHubComment,
+} from './lib/review/github/post-comment.ts'
+import {
+  type GitHubWorkflowEvent,
+  parseGitHubWorkflowEvent,
+  listPullRequestChangedPaths,
   type PullRequest,
-  findPullRequestForRun,
+  findPullRequestForWorkflowRun,
   fetchPullRequest,
 } from './lib/review/github/pull-request.ts'
-import { readReviewFolder } from './lib/review/github/review-folder.ts'
+import { readPullRequestReviewJsonFiles } from './lib/review/github/review-folder.ts'
 import { formatReviewVerdict } from './lib/review/verdict.ts'
-import { setStepOutputs } from './lib/review/github/workflow-commands.ts'
-import type { Terminal } from './cli/terminal.ts'
+import { setGitHubActionsStepOutputs } from './lib/review/github/workflow-commands.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 
-export interface CommentOptions {
+export interface PullRequestCommentOptions {
   /**
    * Folder with the JSON output of the other commands. Defaults to "review". If that default does not exist, a dry run
    * reviews the working tree.
@@ -41,9 +45,9 @@ export interface CommentOptions {
 }
 
 /** Posts or updates the comment. With `dryRun`, prints it and sends nothing. Throws a FailureError on failure. */
-export async function comment(
-  options: CommentOptions,
-  terminal: Terminal,
+export async function runPullRequestCommentCommand(
+  options: PullRequestCommentOptions,
+  terminal: TerminalOutput,
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<ExitCode> {
   const event = await readEvent(environment['GITHUB_EVENT_PATH'])
@@ -52,8 +56,8 @@ export async function comment(
   const review = reviewsWorkingTree
     ? await (
         await import('./cli/working-tree-review.ts')
-      ).reviewWorkingTree(options.lab ?? 'lab', options.base, terminal)
-    : await readReviewFolder(options.review ?? 'review')
+      ).buildWorkingTreeReview(options.lab ?? 'lab', options.base, terminal)
+    : await readPullRequestReviewJsonFiles(options.review ?? 'review')
   if (options.dryRun) {
     const head = event.pullRequest?.head ?? event.triggeringRun?.head ?? null
     const body = reviewCommentBody({ ...review, head, artifact }, null)
@@ -72,13 +76,13 @@ export async function comment(
     if (options.json) terminal.out(formatJson({ action: 'none', number: null, url: null, body: null }))
     return 0
   }
-  const author = options.author ?? (await fetchTokenLogin(github))
+  const author = options.author ?? (await fetchGitHubTokenUsername(github))
   const { number, head } = pullRequest
-  const code = mergeCodePaths(review.code, await listPullRequestPaths(pullRequest, repository, github))
+  const code = mergeCodePaths(review.code, await listPullRequestChangedPaths(pullRequest, repository, github))
   let body = ''
-  const find = (bodies: readonly string[]) => findMarkedBodyIndex(bodies, review.lab)
+  const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, review.lab)
   const target = { repository, number, author, find }
-  const posted = await createOrUpdateComment(
+  const posted = await createOrUpdateGitHubComment(
     github,
     target,
     (before) => (body = reviewCommentBody({ ...review, code, head, artifact }, before)),
@@ -92,14 +96,14 @@ export async function comment(
 /** Sets outputs for later steps of the job. They contain no user-supplied text, and the URL comes from GitHub. */
 async function writeStepOutputs(
   environment: NodeJS.ProcessEnv,
-  review: Awaited<ReturnType<typeof readReviewFolder>>,
+  review: Awaited<ReturnType<typeof readPullRequestReviewJsonFiles>>,
   url: string | null,
 ): Promise<void> {
   const file = environment['GITHUB_OUTPUT']
   if (file === undefined || file === '') return
   const verdict = formatReviewVerdict(review)
   const hosts = new Set(review.changes?.diffs.flatMap((diff) => diff.hosts)).size
-  await setStepOutputs({
+  await setGitHubActionsStepOutputs({
     verdict,
     stop: String(verdict.startsWith('❌')),
     hosts: review.changes === null ? '' : String(hosts),
@@ -108,19 +112,22 @@ async function writeStepOutputs(
 }
 
 /**
- * Adds the changed files that GitHub lists, because code in an untrusted pull request could have removed itself from
- * the review.
+ * Adds GitHub's own list of changed files to the reported ones, because code in an untrusted pull request could have
+ * hidden its own files from the review.
  */
 function mergeCodePaths(
   reported: readonly string[],
-  { paths, whole }: Awaited<ReturnType<typeof listPullRequestPaths>>,
+  { paths, whole }: Awaited<ReturnType<typeof listPullRequestChangedPaths>>,
 ): readonly string[] {
-  const codePaths = new Set([...reported, ...paths.filter((path) => isCodeFile(path) || isTrustFile(path))])
+  const codePaths = new Set([
+    ...reported,
+    ...paths.filter((path) => isCodeOrBuildFilePath(path) || isKnownHostsOrSopsConfig(path)),
+  ])
   return [...(whole ? [] : ['anything beyond the 3000 files that GitHub lists']), ...[...codePaths].toSorted()]
 }
 
 interface CommentResult {
-  readonly action: PostedComment['action'] | 'printed' | 'none'
+  readonly action: PostedGitHubComment['action'] | 'printed' | 'none'
   readonly number: number | null
   readonly url: string | null
   readonly body: string | null
@@ -130,7 +137,7 @@ function formatJson(content: CommentResult): string {
   return `${JSON.stringify({ format: 1, ...content })}\n`
 }
 
-function describePostedComment({ action, url, author }: PostedComment, expected: string): string {
+function describePostedComment({ action, url, author }: PostedGitHubComment, expected: string): string {
   const authorHint =
     action === 'created' && author !== null && author !== expected
       ? `; its author is ${author}, not ${expected}, so add --author ${author} or every run will post a new comment`
@@ -140,7 +147,7 @@ function describePostedComment({ action, url, author }: PostedComment, expected:
 
 async function findPullRequest(
   option: string | undefined,
-  event: WorkflowEvent,
+  event: GitHubWorkflowEvent,
   repository: string,
   github: GitHubClient,
 ): Promise<PullRequest | null> {
@@ -149,14 +156,14 @@ async function findPullRequest(
     return await fetchPullRequest(Number(option), repository, github)
   }
   if (event.pullRequest !== null) return event.pullRequest
-  if (event.triggeringRun !== null) return await findPullRequestForRun(event.triggeringRun, repository, github)
+  if (event.triggeringRun !== null) return await findPullRequestForWorkflowRun(event.triggeringRun, repository, github)
   throw usageError('no pull request was specified')
 }
 
-async function readEvent(path: string | undefined): Promise<WorkflowEvent> {
-  if (path === undefined || path === '') return parseWorkflowEvent(null)
+async function readEvent(path: string | undefined): Promise<GitHubWorkflowEvent> {
+  if (path === undefined || path === '') return parseGitHubWorkflowEvent(null)
   try {
-    return parseWorkflowEvent(JSON.parse(await readFile(path, 'utf8')))
+    return parseGitHubWorkflowEvent(JSON.parse(await readFile(path, 'utf8')))
   } catch (error) {
     const failure: Failure = {
       code: 'file-unreadable',
@@ -170,7 +177,7 @@ async function readEvent(path: string | undefined): Promise<WorkflowEvent> {
 }
 
 function requireRepository(name: string | null): string {
-  if (name !== null && isRepositoryName(name)) return name
+  if (name !== null && isValidGitHubRepositoryName(name)) return name
   throw usageError(
     name === null ? 'no repository was specified' : `${JSON.stringify(name)} is not a valid repository name`,
   )

@@ -4,12 +4,12 @@ import { join, relative, resolve } from 'node:path'
 import { runUserLabDemo } from './demo/user-lab-demo.ts'
 import { runExampleDemo } from './demo/example-lab-demo.ts'
 import { resetDemoFolder } from './demo/demo-folder.ts'
-import { compareWithBase } from './lib/bundle/revisions/compare-with-base.ts'
+import { compareLabWithBaseRevision } from './lib/bundle/revisions/compare-with-base.ts'
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
 import type { ExitCode } from './lib/failure.ts'
-import type { Terminal } from './cli/terminal.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 
-export interface DemoOptions {
+export interface DemoCommandOptions {
   /** Output folder for the lab, the bundles, the plan and the report. */
   readonly folder?: string
   /** Folder of the user's own lab. Defaults to the example lab. */
@@ -20,9 +20,9 @@ export interface DemoOptions {
 }
 
 /** Runs the demo and explains each stage. Returns 0 if everything went as expected. */
-export async function demo(options: DemoOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runDemoCommand(options: DemoCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const folder = resolve(options.folder ?? 'quorate-demo')
-  const userLab = options.lab === undefined ? null : await compareWithBase({ lab: options.lab }, terminal)
+  const userLab = options.lab === undefined ? null : await compareLabWithBaseRevision({ lab: options.lab }, terminal)
   const lab = await resetDemoFolder(folder, options.lab)
   let report = ''
   const print = (text: string) => {

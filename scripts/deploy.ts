@@ -1,31 +1,39 @@
 /** `quorate deploy`: applies the lab definition to the hosts, or shows what it would do. */
 import { resolve } from 'node:path'
 import { createRedactingTerminal } from './cli/redacting-terminal.ts'
-import { loadDeployTarget } from './lib/bundle/revisions/deploy-target.ts'
-import type { Rendering } from './lib/bundle/rendering.ts'
-import { checkDeploymentCoverage } from './lib/deployment/run/deployment-coverage.ts'
+import { loadRevisionToDeploy } from './lib/bundle/revisions/deploy-target.ts'
+import type { LabRendering } from './lib/bundle/rendering.ts'
+import { checkAllHostsReachedCommit } from './lib/deployment/run/deployment-coverage.ts'
 import { runDeployment as rollOut } from './lib/deployment/deploy.ts'
 import { checkCommitFixesFailure } from './lib/deployment/run/after-failure/detect-fix.ts'
-import { abbreviateFileList, addNextCommitHint } from './lib/deployment/run/after-failure/unfinished-deployment.ts'
-import { mergeSshRoutes } from './lib/deployment/ssh/routes.ts'
+import {
+  abbreviateFileList,
+  addHintToDeployNextCommit,
+} from './lib/deployment/run/after-failure/unfinished-deployment.ts'
+import { mergeOldAndNewSshRoutes } from './lib/deployment/ssh/routes.ts'
 import type { ExitCode } from './lib/failure.ts'
-import { formatDeploymentRange } from './lib/review/text/deployed-commit-text.ts'
+import { formatDeploymentCommitRange } from './lib/review/text/deployed-commit-text.ts'
 import { listJumpHosts } from './lib/rollout/planner-options.ts'
-import { hostsUsedByDeployer, sshTransport, createRunIdentity, type HostTransport } from './cli/host-transport.ts'
-import type { Terminal } from './cli/terminal.ts'
+import {
+  findHostsThisProcessDependsOn,
+  sshConnectorAndClock,
+  createLockHolderIdentity,
+  type HostConnectorAndClock,
+} from './cli/host-transport.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import type { HostCommandOptions } from './cli/options.ts'
 import {
-  readDeploymentRefs,
-  decideHold,
-  createRefUpdater,
-  historyCallbacks,
-  type HoldDecision,
+  readDeploymentGitRefs,
+  checkUnfinishedDeploymentHold,
+  createDeploymentGitRefUpdater,
+  createGitHistoryCallbacks,
+  type UnfinishedDeploymentVerdict,
 } from './lib/deployment/run/git-refs.ts'
-import { printOutcome, createDeployPrinter } from './cli/deploy-output.ts'
-import { selectHosts } from './lib/deployment/run/select-hosts.ts'
+import { printDeployOutcome, createDeployProgressPrinter } from './cli/deploy-output.ts'
+import { selectHostsToDeploy } from './lib/deployment/run/select-hosts.ts'
 import { loadDeploySecrets } from './cli/deploy-secrets.ts'
 
-export interface DeployOptions extends HostCommandOptions {
+export interface DeployCommandOptions extends HostCommandOptions {
   readonly apply: boolean
   /** Deploy this revision instead of the working tree. */
   readonly at?: string
@@ -50,42 +58,42 @@ export interface DeployOptions extends HostCommandOptions {
 }
 
 /** Prints the progress, then the outcome. Throws a FailureError if it fails before it contacts a host. */
-export async function deploy(
-  given: DeployOptions,
-  output: Terminal,
-  transport: HostTransport = sshTransport,
+export async function runDeployCommand(
+  given: DeployCommandOptions,
+  output: TerminalOutput,
+  transport: HostConnectorAndClock = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const terminal = createRedactingTerminal(output)
   const options = { ...given, lab: resolve(given.lab) }
-  const target = await loadDeployTarget(given, terminal)
-  const refs = await readDeploymentRefs(options.lab, target, options.at)
-  terminal.note(formatDeploymentRange(refs.since, target.commit, target.uncommitted))
+  const target = await loadRevisionToDeploy(given, terminal)
+  const refs = await readDeploymentGitRefs(options.lab, target, options.at)
+  terminal.note(formatDeploymentCommitRange(refs.since, target.commit, target.uncommitted))
 
   const isForAllHosts = [options.only, options.cells, options.without].every(({ length }) => length === 0)
   const findFix = () =>
     checkCommitFixesFailure(
       target.rendering,
-      () => transport.connect(mergeSshRoutes(target.rendering, {}), options),
+      () => transport.connect(mergeOldAndNewSshRoutes(target.rendering, {}), options),
       transport.clock,
     )
-  const hold = await decideHold(refs, { isForAllHosts, findFix })
+  const hold = await checkUnfinishedDeploymentHold(refs, { isForAllHosts, findFix })
   if (hold.kind === 'held' && (options.apply || options.gone !== undefined)) {
-    printOutcome(hold.outcome, options, terminal)
+    printDeployOutcome(hold.outcome, options, terminal)
     return hold.outcome.exit
   }
   terminal.note(describeHold(hold))
 
-  const { wholeLab, ...hosts } = await selectHosts(refs, options.cells)
-  const connect = await transport.connect(mergeSshRoutes(wholeLab, hosts.formerWays), options)
+  const { wholeLab, ...hosts } = await selectHostsToDeploy(refs, options.cells)
+  const connect = await transport.connect(mergeOldAndNewSshRoutes(wholeLab, hosts.formerWays), options)
   const secrets = await loadDeploySecrets(hosts.target, options, terminal)
-  const printer = await createDeployPrinter(refs, options, terminal)
-  const refUpdater = createRefUpdater(refs, options)
+  const printer = await createDeployProgressPrinter(refs, options, terminal)
+  const refUpdater = createDeploymentGitRefUpdater(refs, options)
   const result = await rollOut({
     ...options,
     ...hosts,
     ...hostsToDeployLast(hosts.target),
-    ...historyCallbacks(refs, { isForAllHosts }),
-    ...createRunIdentity(),
+    ...createGitHistoryCallbacks(refs, { isForAllHosts }),
+    ...createLockHolderIdentity(),
     renderers: target.renderers,
     commit: target.commit,
     reviewed: options.reviewed ?? null,
@@ -97,26 +105,26 @@ export async function deploy(
     report: printer.report,
   })
 
-  const outcome = target.git !== null && options.apply ? addNextCommitHint(result) : result
+  const outcome = target.git !== null && options.apply ? addHintToDeployNextCommit(result) : result
   printer.finish(outcome)
   const only = options.cells.length === 0 ? options.only : Object.keys(hosts.target.hosts)
   terminal.note(
     await refUpdater.finish(
       outcome,
-      checkDeploymentCoverage(outcome, { ...options, only }, Object.keys(target.rendering.hosts)),
+      checkAllHostsReachedCommit(outcome, { ...options, only }, Object.keys(target.rendering.hosts)),
     ),
   )
   return outcome.exit
 }
 
-function describeHold(hold: HoldDecision): string {
+function describeHold(hold: UnfinishedDeploymentVerdict): string {
   if (hold.kind === 'free') return ''
   if (hold.kind === 'held') return `with --apply, this deployment would be refused: ${hold.outcome.failure?.what}\n`
   return `the deployment of ${hold.commit.slice(0, 7)} was rolled back, and this commit changes what failed: ${abbreviateFileList(hold.files)}\n`
 }
 
 /** The jump hosts of guests, plus the hosts that this process runs on or is routed through. */
-function hostsToDeployLast(rendering: Rendering) {
-  const own = hostsUsedByDeployer(rendering)
+function hostsToDeployLast(rendering: LabRendering) {
+  const own = findHostsThisProcessDependsOn(rendering)
   return { last: [...new Set([...listJumpHosts(rendering), ...own])].toSorted(), own }
 }

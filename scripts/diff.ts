@@ -1,36 +1,36 @@
 /** `quorate diff`: shows what changes on which host, compared with another revision. */
-import { diffReachability } from './lib/analysis/reachability.ts'
+import { diffAllowedTraffic } from './lib/analysis/reachability.ts'
 import { describeRenamedHosts } from './lib/analysis/renamed-hosts.ts'
-import { compareWithBase } from './lib/bundle/revisions/compare-with-base.ts'
-import { changedCodeAndTrustFiles } from './lib/bundle/revisions/code-changes.ts'
-import { diffChanges } from './lib/bundle/diff.ts'
+import { compareLabWithBaseRevision } from './lib/bundle/revisions/compare-with-base.ts'
+import { listChangedSecuritySensitiveFiles } from './lib/bundle/revisions/code-changes.ts'
+import { buildLineDiffsForFileChanges } from './lib/bundle/diff.ts'
 import { commitsSinceDeployment } from './lib/bundle/revisions/since-deployed.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
-import { changesMarkdown } from './lib/review/markdown/changes-markdown.ts'
+import { formatFileDiffsAsMarkdown } from './lib/review/markdown/changes-markdown.ts'
 import { formatFileDiffs } from './lib/review/text/changes-text.ts'
-import { formatReachabilityChange } from './lib/review/text/reachability-text.ts'
+import { formatNetworkReachabilityDiff } from './lib/review/text/reachability-text.ts'
 import { diffTopology, type TopologyDiff } from './lib/review/markdown/topology-diff.ts'
 import { labMermaidDiagram } from './lib/review/markdown/lab-mermaid.ts'
 import { formatNeverDeployedWarning, formatUndeployedCommits } from './lib/review/text/deployed-commit-text.ts'
-import type { Terminal } from './cli/terminal.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 
-export interface DiffOptions extends LabCommandOptions {
+export interface DiffCommandOptions extends LabCommandOptions {
   /** The revision to compare with. Defaults to the merge base with the main branch. */
   readonly base?: string
   readonly format: 'text' | 'markdown' | 'mermaid' | 'json'
 }
 
 /** Prints the changes from the base revision to the working tree. */
-export async function diff(options: DiffOptions, terminal: Terminal): Promise<ExitCode> {
-  const { before, after, changes, base, labs, baseLab, renderers } = await compareWithBase(options, terminal)
-  const diffs = diffChanges(before, after, changes)
+export async function runDiffCommand(options: DiffCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
+  const { before, after, changes, base, labs, baseLab, renderers } = await compareLabWithBaseRevision(options, terminal)
+  const diffs = buildLineDiffsForFileChanges(before, after, changes)
   // Changes in reachability can be computed only if the previous lab is available.
   const [oldLab, newLab] = labs.length === 1 || baseLab === null ? [] : [baseLab, labs[1]]
-  const reach = oldLab === undefined || newLab === undefined ? undefined : diffReachability(oldLab, newLab, renderers)
+  const reach = oldLab === undefined || newLab === undefined ? undefined : diffAllowedTraffic(oldLab, newLab, renderers)
   if (options.json || options.format === 'json') {
     const since = await commitsSinceDeployment(options.lab, base.commit)
-    const code = await changedCodeAndTrustFiles(options.lab, base.commit)
+    const code = await listChangedSecuritySensitiveFiles(options.lab, base.commit)
     const marks = diffTopology(before, after, changes)
     const document = { format: 1, lab: after.lab, base, code, changes, diffs, sinceDeployed: since, marks, reach }
     terminal.out(`${JSON.stringify(document)}\n`)
@@ -46,8 +46,11 @@ export async function diff(options: DiffOptions, terminal: Terminal): Promise<Ex
     terminal.out(renderDiagram(diffTopology(before, after, changes)))
     return 0
   }
-  if (options.format === 'markdown') terminal.out(changesMarkdown(diffs))
-  else terminal.out(`${formatFileDiffs(diffs, terminal)}${reach === undefined ? '' : formatReachabilityChange(reach)}`)
+  if (options.format === 'markdown') terminal.out(formatFileDiffsAsMarkdown(diffs))
+  else
+    terminal.out(
+      `${formatFileDiffs(diffs, terminal)}${reach === undefined ? '' : formatNetworkReachabilityDiff(reach)}`,
+    )
   return 0
 }
 

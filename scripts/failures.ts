@@ -1,37 +1,43 @@
-/** `quorate failures`: shows the impact if a node, a guest or a network's carrier fails, or two nodes fail at once. */
+/**
+ * `quorate failures`: shows the impact if a node, a guest or a service that provides a network (such as a VPN) fails,
+ * or if two nodes fail at once.
+ */
 import { resolve } from 'node:path'
 import type { Finding } from '../renderers/renderer.ts'
-import { analyzeFailures, type FailureImpact } from './lib/analysis/failure-impact.ts'
-import { collectFailureFixes } from './lib/analysis/failure-fixes.ts'
+import { analyzeFailureScenarios, type FailureImpact } from './lib/analysis/failure-impact.ts'
+import { collectFaultToleranceSuggestions } from './lib/analysis/failure-fixes.ts'
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
-import { requireValidLab } from './lib/bundle/load-lab.ts'
-import type { LabDefinition } from './lib/definition/definition.ts'
-import { loadRenderers } from './lib/definition/load-renderers.ts'
+import { loadValidLabOrThrow } from './lib/bundle/load-lab.ts'
+import type { LabDefinitionWithProblems } from './lib/definition/definition.ts'
+import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
 import type { ExitCode } from './lib/failure.ts'
 import { formatFailureAnalysis } from './lib/review/text/failures-text.ts'
 import { findRepoRoot } from './lib/roots.ts'
-import type { Terminal } from './cli/terminal.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 
-export type FailuresOptions = LabCommandOptions
+export type FailureAnalysisCommandOptions = LabCommandOptions
 
 /** Prints the failure scenarios, worst first. Throws a FailureError if the lab cannot be rendered. */
-export async function failures(options: FailuresOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runFailureAnalysisCommand(
+  options: FailureAnalysisCommandOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
   const folder = resolve(options.lab)
   const repoRoot = findRepoRoot(folder)
-  const renderers = await loadRenderers(repoRoot)
-  const { lab, rendering, definition } = await requireValidLab(folder, repoRoot, renderers, terminal)
-  const impacts = analyzeFailures(lab, rendering, renderers)
+  const renderers = await loadServiceRenderers(repoRoot)
+  const { lab, rendering, definition } = await loadValidLabOrThrow(folder, repoRoot, renderers, terminal)
+  const impacts = analyzeFailureScenarios(lab, rendering, renderers)
   terminal.out(
     options.json
       ? `${JSON.stringify(sortKeysDeep(failuresDocument(lab.name, impacts, definition)), null, 2)}\n`
-      : formatFailureAnalysis(impacts, collectFailureFixes(impacts, definition.locate), terminal.columns),
+      : formatFailureAnalysis(impacts, collectFaultToleranceSuggestions(impacts, definition.locate), terminal.columns),
   )
   return 0
 }
 
 /** Builds the --json output. Format 1 uses the key "mend" for a fix. */
-function failuresDocument(lab: string, impacts: readonly FailureImpact[], definition: LabDefinition) {
+function failuresDocument(lab: string, impacts: readonly FailureImpact[], definition: LabDefinitionWithProblems) {
   const locate = (finding: Finding) => {
     const { file, line, message, help } = definition.locate(finding)
     return { file, line, message, help }

@@ -5,24 +5,24 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, resolve } from 'node:path'
 import { createRedactingTerminal } from './cli/redacting-terminal.ts'
-import { loadRenderers } from './lib/definition/load-renderers.ts'
-import { loadSshConnector } from './lib/deployment/trust/access.ts'
-import { filterKnownHosts } from './lib/deployment/ssh/known-hosts.ts'
+import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
+import { createSshConnectorFromCliOptions } from './lib/deployment/trust/access.ts'
+import { filterKnownHostsByEndpoints } from './lib/deployment/ssh/known-hosts.ts'
 import type { ExitCode } from './lib/failure.ts'
-import { parseImportHosts } from './lib/inventory/host-arguments.ts'
+import { parseImportHostArguments } from './lib/inventory/host-arguments.ts'
 import { scanHostsForImport } from './lib/inventory/scan-hosts.ts'
-import { buildImportResult } from './lib/inventory/inventory.ts'
+import { buildLabFromScannedHosts } from './lib/inventory/inventory.ts'
 import { encryptImportedSecrets } from './lib/inventory/secrets/encrypt-secrets.ts'
-import { resolveLabLocation } from './lib/inventory/lab-location.ts'
+import { resolveLabFolderAndSchemaPaths } from './lib/inventory/lab-location.ts'
 import { requireEmptyLabFolder, writeNewLabFolder } from './lib/inventory/write-lab-folder.ts'
 import { loadImportReaders } from './lib/inventory/readers.ts'
-import { excludeFilesWithSecrets } from './lib/inventory/secrets/exclude-secret-files.ts'
-import { buildImportDocument, isImportDeployable } from './lib/review/import-document.ts'
-import { formatImportReport } from './lib/review/text/import-text.ts'
+import { excludeFilesWithUnencryptedSecrets } from './lib/inventory/secrets/exclude-secret-files.ts'
+import { buildImportJsonOutput, isImportedLabDeployable } from './lib/review/import-document.ts'
+import { formatLabImportReport } from './lib/review/text/import-text.ts'
 import { findRepoRoot } from './lib/roots.ts'
-import type { Terminal } from './cli/terminal.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 
-export interface ImportOptions {
+export interface ImportCommandOptions {
   /** Positional arguments: the hosts, as NAME=ADDRESS. */
   readonly words: readonly string[]
   /** Folder for the new lab. */
@@ -35,23 +35,32 @@ export interface ImportOptions {
 }
 
 /** Returns 0 if the lab can be deployed without changing any host, and 1 if it needs manual work first. */
-export async function importHosts(options: ImportOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runImportCommand(options: ImportCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const lab = resolve(options.out)
-  const routes = parseImportHosts(options.words, options.user, Number(options.port))
+  const routes = parseImportHostArguments(options.words, options.user, Number(options.port))
   await requireEmptyLabFolder(lab)
-  const connect = await loadSshConnector(routes, { ...options, lab }, process.env['SSH_AUTH_SOCK'])
+  const connect = await createSshConnectorFromCliOptions(routes, { ...options, lab }, process.env['SSH_AUTH_SOCK'])
   const repoRoot = findRepoRoot(lab)
-  const renderers = await loadRenderers(repoRoot)
+  const renderers = await loadServiceRenderers(repoRoot)
   const readers = await loadImportReaders(renderers)
   const hosts = await scanHostsForImport(routes, connect, readers)
-  const inventory = buildImportResult(hosts, renderers, readers, routes, resolveLabLocation(lab, repoRoot))
+  const inventory = buildLabFromScannedHosts(
+    hosts,
+    renderers,
+    readers,
+    routes,
+    resolveLabFolderAndSchemaPaths(lab, repoRoot),
+  )
   const redacted = createRedactingTerminal(terminal)
   redacted.hide(inventory.hidden)
   const endpoints = Object.values(routes).map(({ addresses: [address = ''], port }) => ({ address, port }))
-  const pins = filterKnownHosts(await readFile(options.knownHosts ?? join(lab, 'known_hosts'), 'utf8'), endpoints)
+  const pins = filterKnownHostsByEndpoints(
+    await readFile(options.knownHosts ?? join(lab, 'known_hosts'), 'utf8'),
+    endpoints,
+  )
   await writeNewLabFolder(lab, [...inventory.sources, { path: 'known_hosts', text: pins }])
   const secrets = await encryptImportedSecrets(lab, inventory.secrets)
-  const stripped = excludeFilesWithSecrets(
+  const stripped = excludeFilesWithUnencryptedSecrets(
     inventory,
     secrets.unset.map(({ secret }) => secret.id),
   )
@@ -59,7 +68,9 @@ export async function importHosts(options: ImportOptions, terminal: Terminal): P
     await mkdir(dirname(join(lab, path)), { recursive: true })
     await writeFile(join(lab, path), text)
   }
-  const document = buildImportDocument(relative('', lab), stripped.inventory, secrets)
-  redacted.out(options.json ? `${JSON.stringify(document, null, 2)}\n` : formatImportReport(document, terminal.colour))
-  return isImportDeployable(document) ? 0 : 1
+  const document = buildImportJsonOutput(relative('', lab), stripped.inventory, secrets)
+  redacted.out(
+    options.json ? `${JSON.stringify(document, null, 2)}\n` : formatLabImportReport(document, terminal.colour),
+  )
+  return isImportedLabDeployable(document) ? 0 : 1
 }

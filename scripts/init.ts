@@ -3,39 +3,39 @@
  * contacts no host.
  */
 import { join, resolve } from 'node:path'
-import { createPrompter, type KeyboardInput } from './cli/prompts.ts'
-import { loadRenderers } from './lib/definition/load-renderers.ts'
+import { createTerminalPrompter, type PromptInputStream } from './cli/prompts.ts'
+import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
 import type { ExitCode } from './lib/failure.ts'
-import { collectInitAnswers, type InitOptionValues } from './lib/repository/collect-answers.ts'
+import { collectInitWizardAnswers, type InitCommandOptionValues } from './lib/repository/collect-answers.ts'
 import { defaultLabName } from './lib/repository/lab-name.ts'
 import { packQuorateTarball } from './lib/repository/pack-quorate.ts'
-import { generateRepositoryFiles } from './lib/repository/repository-files.ts'
-import { requireEmptyRepoFolder, writeRepository, type GitInitResult } from './lib/repository/write-repository.ts'
-import { packageRoot } from './lib/roots.ts'
-import type { Terminal } from './cli/terminal.ts'
+import { generateNewLabRepositoryFiles } from './lib/repository/repository-files.ts'
+import { requireEmptyRepoFolder, writeNewLabRepository, type GitInitResult } from './lib/repository/write-repository.ts'
+import { quoratePackageRoot } from './lib/roots.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import { pluralize } from './lib/plural.ts'
 
-export interface InitOptions extends InitOptionValues {
+export interface InitCommandOptions extends InitCommandOptionValues {
   /** Positional argument: the folder. */
   readonly words: readonly string[]
   readonly json: boolean
 }
 
 /** Writes the repository and prints its location. On a FailureError (exit 2), nothing was written. */
-export async function init(
-  options: InitOptions,
-  terminal: Terminal,
-  keyboard: KeyboardInput = process.stdin,
+export async function runInitCommand(
+  options: InitCommandOptions,
+  terminal: TerminalOutput,
+  keyboard: PromptInputStream = process.stdin,
 ): Promise<ExitCode> {
   const [folderArg = '.'] = options.words
   const folder = resolve(folderArg)
   await requireEmptyRepoFolder(folder)
-  const renderers = await loadRenderers(packageRoot)
-  const prompter = keyboard.isTTY === true ? createPrompter(keyboard, terminal) : null
+  const renderers = await loadServiceRenderers(quoratePackageRoot)
+  const prompter = keyboard.isTTY === true ? createTerminalPrompter(keyboard, terminal) : null
   try {
-    const answers = await collectInitAnswers(options, defaultLabName(folder), renderers, prompter?.ask ?? null)
-    const files = { ...(await generateRepositoryFiles(answers, renderers)), ...(await packQuorateTarball()) }
-    const git = await writeRepository(folder, files)
+    const answers = await collectInitWizardAnswers(options, defaultLabName(folder), renderers, prompter?.ask ?? null)
+    const files = { ...(await generateNewLabRepositoryFiles(answers, renderers)), ...(await packQuorateTarball()) }
+    const git = await writeNewLabRepository(folder, files)
     const paths = Object.keys(files).toSorted()
     const count = pluralize(paths.length, 'file')
     if (options.json) terminal.out(`${JSON.stringify({ format: 1, folder, git, files: paths }, null, 2)}\n`)

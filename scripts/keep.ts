@@ -1,22 +1,22 @@
 /** `quorate keep`: saves encrypted node backups outside the lab, with everything needed to rebuild the nodes. */
 import { join, resolve } from 'node:path'
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
-import { requireRendering } from './lib/bundle/load-lab.ts'
+import { renderLabOrThrow } from './lib/bundle/load-lab.ts'
 import { readNodeBackupSettings } from './lib/definition/resolve/node-backup-settings.ts'
-import { loadRenderers } from './lib/definition/load-renderers.ts'
+import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
 import { sanitizeForDisplay } from './lib/definition/display-value.ts'
-import { readLabSources } from './lib/definition/read-sources.ts'
-import { mergeSshRoutes } from './lib/deployment/ssh/routes.ts'
+import { readLabSourceFiles } from './lib/definition/read-sources.ts'
+import { mergeOldAndNewSshRoutes } from './lib/deployment/ssh/routes.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
 import { nodesDueForBackup, saveNodeBackup, listNodeBackups } from './lib/inventory/node-backups/backup-folder.ts'
 import { downloadNodeBackup } from './lib/inventory/node-backups/download-backup.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import { findNodeBackupSopsRule, createAgeEncrypter } from './lib/secrets/encrypt-backups.ts'
-import { sshTransport, type HostTransport } from './cli/host-transport.ts'
-import type { Terminal } from './cli/terminal.ts'
+import { sshConnectorAndClock, type HostConnectorAndClock } from './cli/host-transport.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import type { HostCommandOptions } from './cli/options.ts'
 
-export interface KeepOptions extends HostCommandOptions {
+export interface NodeBackupCommandOptions extends HostCommandOptions {
   /** Destination folder for the backups. */
   readonly to: string
   /** Also back up nodes whose latest backup is still recent enough. */
@@ -27,23 +27,24 @@ export interface KeepOptions extends HostCommandOptions {
  * Returns 0 if every node has a recent enough backup. Tries all nodes first, then throws a FailureError that names
  * those that failed.
  */
-export async function keep(
-  options: KeepOptions,
-  terminal: Terminal,
-  transport: HostTransport = sshTransport,
+export async function runNodeBackupCommand(
+  options: NodeBackupCommandOptions,
+  terminal: TerminalOutput,
+  transport: HostConnectorAndClock = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const lab = resolve(options.lab)
   const repoRoot = findRepoRoot(lab)
   const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
-  const rendering = await requireRendering(lab, repoRoot, await loadRenderers(repoRoot), report)
+  const rendering = await renderLabOrThrow(lab, repoRoot, await loadServiceRenderers(repoRoot), report)
   const encrypt = await createAgeEncrypter(await findNodeBackupSopsRule(lab, repoRoot))
-  const { hours, copies } = readNodeBackupSettings(readLabSources(lab))
+  const { hours, copies } = readNodeBackupSettings(readLabSourceFiles(lab))
   const folder = resolve(options.to)
   const existing = await listNodeBackups(folder)
   const nodes = Object.values(rendering.hosts).filter(({ kind }) => kind === 'node')
   const names = nodes.map(({ host }) => host)
   const due = options.now ? names : nodesDueForBackup(names, existing, transport.clock.now(), hours)
-  const connect = due.length === 0 ? null : await transport.connect(mergeSshRoutes(rendering, {}), { ...options, lab })
+  const connect =
+    due.length === 0 ? null : await transport.connect(mergeOldAndNewSshRoutes(rendering, {}), { ...options, lab })
   const saved: Record<string, string> = {}
   const failures: FailureError[] = []
   for (const { host, way } of nodes) {
@@ -57,7 +58,7 @@ export async function keep(
       failures.push(error)
     }
   }
-  const document = nodeBackupDocument(
+  const document = buildNodeBackupJsonOutput(
     rendering.lab,
     folder,
     names,
@@ -86,7 +87,7 @@ function combineFailures(failures: readonly FailureError[]): FailureError {
 }
 
 /** Builds the --json output of `quorate keep`. */
-export function nodeBackupDocument(
+export function buildNodeBackupJsonOutput(
   lab: string,
   folder: string,
   nodes: readonly string[],
@@ -97,7 +98,7 @@ export function nodeBackupDocument(
   return { format: 1, lab, folder, nodes: Object.fromEntries(entries) }
 }
 
-function formatNodeBackups({ folder, nodes }: ReturnType<typeof nodeBackupDocument>): string {
+function formatNodeBackups({ folder, nodes }: ReturnType<typeof buildNodeBackupJsonOutput>): string {
   const lines = Object.entries(nodes).map(([node, { newest, isNew }]) => {
     if (newest === null) return `${node}  has no backup`
     return `${node}  ${isNew ? 'backed up' : 'latest backup'}: ${join(folder, newest)}`

@@ -1,26 +1,29 @@
 /** `quorate next`: finds a free address, VMID, virtual router ID or port. */
 import { relative, resolve, sep } from 'node:path'
-import { nextFreeAddresses, nextFreePort, nextFreeRouterId, nextFreeVmid } from './lib/analysis/next-free.ts'
-import { buildLabDefinition } from './lib/definition/definition.ts'
-import type { DraftLab } from './lib/definition/resolve/draft.ts'
-import { loadRenderers } from './lib/definition/load-renderers.ts'
-import { readLabSources } from './lib/definition/read-sources.ts'
+import { nextFreeIpPerSubnet, nextFreePort, nextFreeVrrpRouterId, nextFreeVmid } from './lib/analysis/next-free.ts'
+import { parseAndValidateLab } from './lib/definition/definition.ts'
+import type { PartiallyResolvedLab } from './lib/definition/resolve/draft.ts'
+import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
+import { readLabSourceFiles } from './lib/definition/read-sources.ts'
 import type { ExitCode } from './lib/failure.ts'
 import { findRepoRoot } from './lib/roots.ts'
-import type { Terminal } from './cli/terminal.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 
-export interface NextOptions extends LabCommandOptions {
+export interface NextFreeValueCommandOptions extends LabCommandOptions {
   /** Positional arguments: what to find ("address", "vmid", "vrid", "port"), then the network or service. */
   readonly words: readonly string[]
 }
 
 /** Prints one free value per line. Also works on a lab with errors. Throws a FailureError if nothing is free. */
-export async function next({ lab, json, words }: NextOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runNextFreeValueCommand(
+  { lab, json, words }: NextFreeValueCommandOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
   const folder = resolve(lab)
   const repoRoot = findRepoRoot(folder)
   const path = relative(repoRoot, folder).split(sep).join('/')
-  const { draft } = buildLabDefinition(readLabSources(folder), path, await loadRenderers(repoRoot))
+  const { draft } = parseAndValidateLab(readLabSourceFiles(folder), path, await loadServiceRenderers(repoRoot))
   // The argument parser has already rejected any other value.
   const [what, of] = words as [keyof typeof finders, string?]
   const free = finders[what](draft, of)
@@ -29,8 +32,8 @@ export async function next({ lab, json, words }: NextOptions, terminal: Terminal
 }
 
 const finders = {
-  address: nextFreeAddresses,
-  vmid: (draft: DraftLab) => [nextFreeVmid(draft)],
-  vrid: (draft: DraftLab) => [nextFreeRouterId(draft)],
-  port: (draft: DraftLab, of?: string) => [nextFreePort(draft, of)],
+  address: nextFreeIpPerSubnet,
+  vmid: (draft: PartiallyResolvedLab) => [nextFreeVmid(draft)],
+  vrid: (draft: PartiallyResolvedLab) => [nextFreeVrrpRouterId(draft)],
+  port: (draft: PartiallyResolvedLab, of?: string) => [nextFreePort(draft, of)],
 }

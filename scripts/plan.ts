@@ -1,22 +1,22 @@
 /** `quorate plan`: shows the rollout from a base revision to the working tree. */
-import { planWithEffects } from './lib/analysis/plan-with-effects.ts'
+import { planRolloutAndListChangeEffects } from './lib/analysis/plan-with-effects.ts'
 import { describeRenamedHosts } from './lib/analysis/renamed-hosts.ts'
-import { compareWithBase } from './lib/bundle/revisions/compare-with-base.ts'
+import { compareLabWithBaseRevision } from './lib/bundle/revisions/compare-with-base.ts'
 import { describeCurrentRevision } from './lib/bundle/revisions/current-revision.ts'
 import { createChangedLineCounter } from './lib/bundle/diff.ts'
 import { commitsSinceDeployment } from './lib/bundle/revisions/since-deployed.ts'
 import type { ExitCode } from './lib/failure.ts'
-import { buildPlanDocument } from './lib/review/rollout-document.ts'
+import { buildPlanJsonOutput } from './lib/review/rollout-document.ts'
 import { rolloutMermaidDiagram } from './lib/review/markdown/rollout-mermaid.ts'
 import { formatRolloutPlan } from './lib/review/text/rollout-text.ts'
 import { formatNeverDeployedWarning, formatUndeployedCommits } from './lib/review/text/deployed-commit-text.ts'
 import { readableColumns, wrapLines } from './lib/review/text/wrap-lines.ts'
 import type { RolloutPlan } from './lib/rollout/rollout.ts'
 import { findRepoRoot } from './lib/roots.ts'
-import type { Terminal } from './cli/terminal.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 
-export interface PlanOptions extends LabCommandOptions {
+export interface PlanCommandOptions extends LabCommandOptions {
   /** The base revision. Defaults to the merge base with the main branch. */
   readonly base?: string
   readonly format: 'text' | 'mermaid' | 'json'
@@ -26,10 +26,10 @@ export interface PlanOptions extends LabCommandOptions {
  * Prints the rollout, or why it is refused. Returns 0 if it is safe and 4 if it is refused. Throws a FailureError if
  * the lab cannot be rendered.
  */
-export async function plan(options: PlanOptions, output: Terminal): Promise<ExitCode> {
+export async function runPlanCommand(options: PlanCommandOptions, output: TerminalOutput): Promise<ExitCode> {
   const columns = readableColumns(output.columns)
-  const terminal: Terminal = { ...output, note: (text) => output.note(wrapLines(text, columns)) }
-  const sides = await compareWithBase(options, terminal)
+  const terminal: TerminalOutput = { ...output, note: (text) => output.note(wrapLines(text, columns)) }
+  const sides = await compareLabWithBaseRevision(options, terminal)
   const { before, after, base, labs } = sides
   if (base.note !== null) terminal.note(`${base.note}\n`)
   const [oldLab, newLab] = labs
@@ -38,7 +38,7 @@ export async function plan(options: PlanOptions, output: Terminal): Promise<Exit
     const since = await commitsSinceDeployment(options.lab, base.commit)
     terminal.note(`${formatNeverDeployedWarning(since)}${formatUndeployedCommits(since)}`)
   }
-  const { result, effects } = planWithEffects(sides)
+  const { result, effects } = planRolloutAndListChangeEffects(sides)
   const textOptions = {
     columns,
     colour: terminal.colour,
@@ -46,14 +46,14 @@ export async function plan(options: PlanOptions, output: Terminal): Promise<Exit
     to: await describeCurrentRevision(findRepoRoot(options.lab)),
     lines: createChangedLineCounter(before, after),
   }
-  const document = () => buildPlanDocument(result, before.hosts, after, effects)
+  const document = () => buildPlanJsonOutput(result, before.hosts, after, effects)
   terminal.out(formatPlan(result, options, document, () => formatRolloutPlan(result, { ...textOptions, effects })))
   return result.kind === 'rollout' ? 0 : 4
 }
 
 function formatPlan(
   result: RolloutPlan,
-  { format, json }: PlanOptions,
+  { format, json }: PlanCommandOptions,
   document: () => object,
   text: () => string,
 ): string {

@@ -1,21 +1,24 @@
 /** The CLI entry point. Runs one command and turns its result or error into a message and an exit code. */
-import { createCliRunner, type ProcessContext } from './cli/command-line.ts'
+import { createCliRunner, type CliProcessEnvironment } from './cli/command-line.ts'
 import { createRedactingTerminal, type RedactingTerminal } from './cli/redacting-terminal.ts'
-import { findSecretLeak, readOutputFiles } from './lib/deployment/secrets/leaks.ts'
+import { findSecretLeak, readFilesToScanForSecrets } from './lib/deployment/secrets/leaks.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
-import { openTerminal, type Terminal } from './cli/terminal.ts'
-import { recordOutput } from './cli/output-recorder.ts'
-import { workflowStepFiles, setLeakOutput } from './cli/workflow-step.ts'
+import { createTerminalOutput, type TerminalOutput } from './cli/terminal.ts'
+import { startRecordingProcessOutput } from './cli/output-recorder.ts'
+import { githubStepOutputFilePaths, setSecretLeakStepOutput } from './cli/workflow-step.ts'
 
 /** Runs the command given in process.argv and sets the exit code. Never throws. */
 export async function main(): Promise<void> {
-  const streams = recordOutput({ 'standard output': process.stdout, 'standard error': process.stderr })
-  const terminal = createRedactingTerminal(openTerminal(process.stdout, process.stderr, process.env))
+  const streams = startRecordingProcessOutput({ 'standard output': process.stdout, 'standard error': process.stderr })
+  const terminal = createRedactingTerminal(createTerminalOutput(process.stdout, process.stderr, process.env))
   const args = process.argv.slice(2)
   installCrashHandler(terminal, args.includes('--debug'))
   const isWorkflow = process.env['GITHUB_ACTIONS'] === 'true'
-  const written = async () => [...streams(), ...(await readOutputFiles(workflowStepFiles(process.env)))]
-  const onLeak = () => setLeakOutput(process.env)
+  const written = async () => [
+    ...streams(),
+    ...(await readFilesToScanForSecrets(githubStepOutputFilePaths(process.env))),
+  ]
+  const onLeak = () => setSecretLeakStepOutput(process.env)
   process.exitCode = await runCli(args, terminal, { onInterrupt, isWorkflow, written, onLeak })
 }
 
@@ -23,7 +26,7 @@ export async function main(): Promise<void> {
  * Treats an error outside the command's promise as a bug (exit 4). Node's default exit code, 1, would be mistaken for a
  * problem in the lab definition.
  */
-function installCrashHandler(terminal: Terminal, debug: boolean): void {
+function installCrashHandler(terminal: TerminalOutput, debug: boolean): void {
   process.exitCode = 4
   process.once('uncaughtException', (error) => {
     terminal.note(formatCliError(error, debug).text)
@@ -32,18 +35,22 @@ function installCrashHandler(terminal: Terminal, debug: boolean): void {
 }
 
 /** Runs a command and returns its exit code. `args` are the arguments after "quorate". */
-export async function runCli(args: readonly string[], terminal: Terminal, context: ProcessContext): Promise<ExitCode> {
+export async function runCli(
+  args: readonly string[],
+  terminal: TerminalOutput,
+  context: CliProcessEnvironment,
+): Promise<ExitCode> {
   const command = async (redacted: RedactingTerminal) => await createCliRunner(redacted, context)(args)
-  return await runWithErrorHandling(command, terminal, context, args.includes('--debug'))
+  return await runCliCommandWithErrorHandling(command, terminal, context, args.includes('--debug'))
 }
 
 /**
  * Runs a command and returns its exit code. Prints errors as messages, and fails if a secret leaked into the output.
  */
-export async function runWithErrorHandling(
+export async function runCliCommandWithErrorHandling(
   command: (redacted: RedactingTerminal) => Promise<ExitCode>,
-  terminal: Terminal,
-  context: Pick<ProcessContext, 'written' | 'onLeak'>,
+  terminal: TerminalOutput,
+  context: Pick<CliProcessEnvironment, 'written' | 'onLeak'>,
   debug: boolean,
 ): Promise<ExitCode> {
   const redacted = createRedactingTerminal(terminal)
@@ -66,9 +73,9 @@ export async function runWithErrorHandling(
 async function checkForSecretLeak(
   exit: ExitCode,
   { hidden, searched }: RedactingTerminal,
-  context: Pick<ProcessContext, 'written' | 'onLeak'>,
+  context: Pick<CliProcessEnvironment, 'written' | 'onLeak'>,
 ): Promise<ExitCode> {
-  const leak = findSecretLeak([...(await context.written()), ...(await readOutputFiles(searched))], hidden)
+  const leak = findSecretLeak([...(await context.written()), ...(await readFilesToScanForSecrets(searched))], hidden)
   if (leak === null) return exit
   context.onLeak()
   throw leak
@@ -84,8 +91,8 @@ export function formatCliError(error: unknown, debug: boolean): { readonly exit:
 }
 
 /**
- * Libraries are loaded lazily, so one can turn out to be missing mid-run. That is deliberately not a FailureError,
- * which would be mistaken for an unreachable host.
+ * Formats the error for a library that turns out to be missing mid-run, which can happen because libraries are loaded
+ * lazily. This case is deliberately not a FailureError, because callers would mistake that for an unreachable host.
  */
 function formatMissingLibrary(error: unknown): string | null {
   if (!(error instanceof Error && 'code' in error && /^(?:ERR_)?MODULE_NOT_FOUND$/.test(String(error.code))))

@@ -4,28 +4,31 @@
  */
 import { resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { loadRenderers } from './lib/definition/load-renderers.ts'
+import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
 import { findRepoRoot } from './lib/roots.ts'
-import { serveDeployerRequest } from './lib/twin/deployer-process.ts'
+import { runRehearsalDeployFromStdin } from './lib/twin/deployer-process.ts'
 import { runRehearsal } from './lib/twin/rehearsal.ts'
 import type { RehearsalRequest } from './lib/twin/request.ts'
-import { runTestClient } from './lib/twin/sampling/test-client.ts'
-import type { RehearsalMessage } from './rehearse.ts'
-import type { Terminal } from './cli/terminal.ts'
+import { runTestClientRequestLoop } from './lib/twin/sampling/test-client.ts'
+import type { RehearsalSubprocessMessage } from './rehearse.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 
-export interface RehearsePartOptions {
+export interface RehearsalSubprocessOptions {
   readonly part: string
   /** The lab's folder. */
   readonly lab: string
 }
 
 /** Reads its instructions from standard input and writes results to standard output, one JSON document per line. */
-export async function rehearsePart({ part, lab }: RehearsePartOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runRehearsalSubprocess(
+  { part, lab }: RehearsalSubprocessOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
   const print = (line: string) => terminal.out(line)
-  if (part === 'visitor') await runTestClient(process.stdin, print)
+  if (part === 'visitor') await runTestClientRequestLoop(process.stdin, print)
   else if (part === 'deployer')
-    await serveDeployerRequest(process.stdin, print, await loadRenderers(findRepoRoot(resolve(lab))))
+    await runRehearsalDeployFromStdin(process.stdin, print, await loadServiceRenderers(findRepoRoot(resolve(lab))))
   else await runInsideNamespaces(print).finally(() => process.stdout.write('', () => process.exit()))
   return 0
 }
@@ -35,7 +38,7 @@ export async function rehearsePart({ part, lab }: RehearsePartOptions, terminal:
  * everything in the namespaces.
  */
 async function runInsideNamespaces(print: (line: string) => void): Promise<void> {
-  const send = (message: RehearsalMessage) => print(`${JSON.stringify(message)}\n`)
+  const send = (message: RehearsalSubprocessMessage) => print(`${JSON.stringify(message)}\n`)
   try {
     const request = JSON.parse(await text(process.stdin)) as RehearsalRequest
     send({ kind: 'report', report: await runRehearsal(request, send) })

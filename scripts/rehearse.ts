@@ -3,39 +3,39 @@ import { constants, writeFileSync } from 'node:fs'
 import { access, writeFile } from 'node:fs/promises'
 import { delimiter, join, resolve } from 'node:path'
 import { spawnSync } from 'node:child_process'
-import { analyzeFailures } from './lib/analysis/failure-impact.ts'
-import { compareWithBase } from './lib/bundle/revisions/compare-with-base.ts'
+import { analyzeFailureScenarios } from './lib/analysis/failure-impact.ts'
+import { compareLabWithBaseRevision } from './lib/bundle/revisions/compare-with-base.ts'
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
 import { FailureError, type ExitCode, type Failure } from './lib/failure.ts'
 import type { FailureCode } from './lib/failure-codes.ts'
-import { createProgressFormatter } from './lib/review/text/deployment-text.ts'
-import { rehearsalMarkdown } from './lib/review/markdown/rehearsal-markdown.ts'
+import { createDeployProgressFormatter } from './lib/review/text/deployment-text.ts'
+import { rehearsalReportMarkdown } from './lib/review/markdown/rehearsal-markdown.ts'
 import { formatRehearsalReport } from './lib/review/text/rehearsal-text.ts'
-import { withFailurePredictions } from './lib/review/predictions.ts'
-import { collectGroups } from './lib/rollout/groups.ts'
-import { packageRoot } from './lib/roots.ts'
+import { addPredictionsToRehearsalReport } from './lib/review/predictions.ts'
+import { collectAvailabilityGroups } from './lib/rollout/groups.ts'
+import { quoratePackageRoot } from './lib/roots.ts'
 import {
-  removeTwinSandbox,
-  createTwinSandbox,
-  runInTwinSandbox,
+  removeRehearsalSandbox,
+  createRehearsalSandbox,
+  runInRehearsalSandbox,
   findRunningRehearsalPid,
-  checkTwinPrerequisites,
+  checkRehearsalPrerequisites,
 } from './lib/twin/machines/sandbox.ts'
 import { raiseInotifyLimit } from './lib/twin/machines/inotify.ts'
 import type { RehearsalReport } from './lib/twin/report.ts'
 import { buildRehearsalRequest } from './lib/twin/build-request.ts'
 import type { RehearsalRequest, RehearsalProgressListener } from './lib/twin/request.ts'
 import type { Lab } from '../renderers/renderer.ts'
-import type { Terminal } from './cli/terminal.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 
-export interface RehearseOptions extends LabCommandOptions {
+export interface RehearseCommandOptions extends LabCommandOptions {
   /** The base revision. Defaults to the merge base with the main branch. */
   readonly base?: string
   readonly fault: readonly string[]
   /** After the rollout, kill each node in turn. */
   readonly eachNode: boolean
-  /** Groups that may fall below their minimum. */
+  /** Availability groups that are allowed to fall below their minimum during the rollout. */
   readonly acceptOutage: readonly string[]
   readonly keep: boolean
   readonly shell?: string
@@ -47,7 +47,7 @@ export interface RehearseOptions extends LabCommandOptions {
 }
 
 /** One line of output from the child process that runs inside the rehearsal's namespaces. */
-export type RehearsalMessage =
+export type RehearsalSubprocessMessage =
   | Parameters<RehearsalProgressListener>[0]
   | { readonly kind: 'report'; readonly report: RehearsalReport }
   | { readonly kind: 'failure'; readonly failure: Failure; readonly exit: ExitCode }
@@ -61,12 +61,12 @@ const baseFolder = '/var/cache/quorate/bases'
  * Prints the report. Returns 0 if every prediction held, otherwise 3. Throws a FailureError if the rollout could not be
  * started.
  */
-export async function rehearse(options: RehearseOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runRehearseCommand(options: RehearseCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   if (options.shell !== undefined) return await openShell(options.shell, options.lab)
   if (options.report !== undefined) await truncateReportFile(options.report)
-  const obstacle = await checkTwinPrerequisites(isInstalled)
+  const obstacle = await checkRehearsalPrerequisites(isInstalled)
   if (obstacle !== null) throw rehearsalError('sandbox-unavailable', obstacle.what, obstacle.next, 4)
-  const sides = await compareWithBase(options, terminal)
+  const sides = await compareLabWithBaseRevision(options, terminal)
   if (sides.base.note !== null) terminal.note(`${sides.base.note}\n`)
   const making = (packages: readonly string[], suite: string) =>
     terminal.note(`building a ${suite} image with ${packages.join(' ')}; it will be cached in ${imageFolder}\n`)
@@ -76,9 +76,9 @@ export async function rehearse(options: RehearseOptions, terminal: Terminal): Pr
   }
   const inotifyNote = await raiseInotifyLimit()
   if (inotifyNote !== null) terminal.note(`${inotifyNote}\n`)
-  const nodeFailures = analyzeFailures(sides.labs.at(-1) as Lab, sides.after, sides.renderers, ['node'])
+  const nodeFailures = analyzeFailureScenarios(sides.labs.at(-1) as Lab, sides.after, sides.renderers, ['node'])
   const addPredictions = (report: RehearsalReport) =>
-    withFailurePredictions(report, nodeFailures, collectGroups(sides.after), options.eachNode)
+    addPredictionsToRehearsalReport(report, nodeFailures, collectAvailabilityGroups(sides.after), options.eachNode)
   const runOnce = () => runInSandbox(request, options, terminal, addPredictions)
   const first = await runOnce()
   if (first.last?.kind !== 'failure' || first.last.failure.code !== 'kept-base-unusable') return toExitCode(first)
@@ -90,26 +90,29 @@ export async function rehearse(options: RehearseOptions, terminal: Terminal): Pr
 
 interface RehearsalRunResult {
   /** The last report or failure that the child process sent. */
-  readonly last: RehearsalMessage | null
+  readonly last: RehearsalSubprocessMessage | null
   readonly aborted: boolean
 }
 
 /** Runs one rehearsal in its own sandbox, starting from bare machines or a cached base, and prints the report. */
 async function runInSandbox(
   request: RehearsalRequest,
-  options: RehearseOptions,
-  terminal: Terminal,
+  options: RehearseCommandOptions,
+  terminal: TerminalOutput,
   addPredictions: (report: RehearsalReport) => RehearsalReport,
 ): Promise<RehearsalRunResult> {
-  const enclosure = await createTwinSandbox(resolve(options.lab))
+  const enclosure = await createRehearsalSandbox(resolve(options.lab))
   const interrupted = new AbortController()
   const onSignal = () => interrupted.abort()
   process.once('SIGINT', onSignal).once('SIGTERM', onSignal)
-  let last: RehearsalMessage | null = null
+  let last: RehearsalSubprocessMessage | null = null
   try {
-    const lines = createProgressFormatter({ now: () => Date.now(), groups: process.env['GITHUB_ACTIONS'] === 'true' })
+    const lines = createDeployProgressFormatter({
+      now: () => Date.now(),
+      groups: process.env['GITHUB_ACTIONS'] === 'true',
+    })
     const onLine = (line: string) => {
-      const message = JSON.parse(line) as RehearsalMessage
+      const message = JSON.parse(line) as RehearsalSubprocessMessage
       if (message.kind === 'stage')
         terminal.note(`${new Date().toISOString().slice(11, 19)}  rehearsal ${message.text}\n`)
       else if (message.kind === 'event') terminal.note(lines.lines(message.event))
@@ -120,7 +123,7 @@ async function runInSandbox(
       }
     }
     const input = JSON.stringify({ ...request, folder: join(enclosure.folder, 'machines'), cgroup: enclosure.cgroup })
-    await runInTwinSandbox(
+    await runInRehearsalSandbox(
       enclosure,
       [...launcher, 'rehearse-part', 'inside', '--lab', options.lab],
       input,
@@ -130,13 +133,13 @@ async function runInSandbox(
     terminal.note(lines.close())
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal)
-    await removeTwinSandbox(enclosure)
+    await removeRehearsalSandbox(enclosure)
   }
   return { last, aborted: interrupted.signal.aborted }
 }
 
 /** The command that starts quorate's child processes. They always run the build, also in tests. */
-const launcher = [process.execPath, join(packageRoot, 'scripts/launcher.js')]
+const launcher = [process.execPath, join(quoratePackageRoot, 'scripts/launcher.js')]
 
 /**
  * Called first, so that an unwritable path fails before half an hour of work and a failed run leaves no stale report.
@@ -148,7 +151,7 @@ async function truncateReportFile(file: string): Promise<void> {
   })
 }
 
-function printReport(report: RehearsalReport, options: RehearseOptions, terminal: Terminal): void {
+function printReport(report: RehearsalReport, options: RehearseCommandOptions, terminal: TerminalOutput): void {
   if (options.report !== undefined) writeFileSync(options.report, formatJson(report))
   terminal.out(formatReport(report, options, terminal.columns))
   if (options.keep)
@@ -157,9 +160,9 @@ function printReport(report: RehearsalReport, options: RehearseOptions, terminal
     )
 }
 
-function formatReport(report: RehearsalReport, { format, json }: RehearseOptions, columns: number): string {
+function formatReport(report: RehearsalReport, { format, json }: RehearseCommandOptions, columns: number): string {
   if (json || format === 'json') return formatJson(report)
-  return format === 'markdown' ? rehearsalMarkdown(report) : formatRehearsalReport(report, columns)
+  return format === 'markdown' ? rehearsalReportMarkdown(report) : formatRehearsalReport(report, columns)
 }
 
 function formatJson(report: RehearsalReport): string {

@@ -3,57 +3,61 @@ import { randomBytes } from 'node:crypto'
 import { hostname, userInfo } from 'node:os'
 import { resolve } from 'node:path'
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
-import { requireRendering } from './lib/bundle/load-lab.ts'
-import { loadRenderers } from './lib/definition/load-renderers.ts'
-import { loadSshConnector } from './lib/deployment/trust/access.ts'
-import { releaseHosts, type ReleaseOutcome } from './lib/deployment/release.ts'
-import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
-import { mergeSshRoutes } from './lib/deployment/ssh/routes.ts'
+import { renderLabOrThrow } from './lib/bundle/load-lab.ts'
+import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
+import { createSshConnectorFromCliOptions } from './lib/deployment/trust/access.ts'
+import { releaseHostsFromManagement, type UnmanageHostsOutcome } from './lib/deployment/release.ts'
+import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
+import { mergeOldAndNewSshRoutes } from './lib/deployment/ssh/routes.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
-import { formatReleasedHosts } from './lib/review/text/release-text.ts'
+import { formatHostsReleasedFromManagement } from './lib/review/text/release-text.ts'
 import { findRepoRoot } from './lib/roots.ts'
-import { createAncestryCheck } from './cli/git-history.ts'
-import type { Terminal } from './cli/terminal.ts'
+import { createGitAncestryCheck } from './cli/git-history.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import type { HostCommandOptions } from './cli/options.ts'
 
-export interface ReleaseOptions extends HostCommandOptions {
+export interface ReleaseHostsCommandOptions extends HostCommandOptions {
   readonly apply: boolean
   /** Positional arguments: the hosts. */
   readonly words: readonly string[]
 }
 
 /** Prints the result for each host. Throws a FailureError if a host cannot be released or the run was interrupted. */
-export async function release(options: ReleaseOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runReleaseHostsCommand(
+  options: ReleaseHostsCommandOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
   const lab = resolve(options.lab)
   const repoRoot = findRepoRoot(lab)
   const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
-  const rendering = await requireRendering(lab, repoRoot, await loadRenderers(repoRoot), report)
-  refuseUnknownHosts(rendering, options.words, 'quorate release')
-  const connect = await loadSshConnector(
-    mergeSshRoutes(rendering, {}),
+  const rendering = await renderLabOrThrow(lab, repoRoot, await loadServiceRenderers(repoRoot), report)
+  refuseUnknownHostNames(rendering, options.words, 'quorate release')
+  const connect = await createSshConnectorFromCliOptions(
+    mergeOldAndNewSshRoutes(rendering, {}),
     { ...options, lab },
     process.env['SSH_AUTH_SOCK'],
   )
   const owner = `${userInfo().username}@${hostname()}`
   const lockOwner = { owner, run: 'quorate release', token: randomBytes(8).toString('hex') }
-  const outcome = await releaseHosts({
+  const outcome = await releaseHostsFromManagement({
     rendering,
     hosts: options.words,
     apply: options.apply,
     connect,
     ...lockOwner,
-    ...(await createAncestryCheck(lab)),
+    ...(await createGitAncestryCheck(lab)),
   })
   const nodes = options.words.filter((host) => rendering.hosts[host]?.kind === 'node')
-  const document = releaseDocument(rendering.lab, outcome)
+  const document = buildHostReleaseJsonOutput(rendering.lab, outcome)
   terminal.out(
-    options.json ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n` : formatReleasedHosts(outcome, nodes),
+    options.json
+      ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n`
+      : formatHostsReleasedFromManagement(outcome, nodes),
   )
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return outcome.exit
 }
 
-/** Builds the --json output. */
-export function releaseDocument(lab: string, { hosts, failure }: ReleaseOutcome) {
+export function buildHostReleaseJsonOutput(lab: string, { hosts, failure }: UnmanageHostsOutcome) {
   return { format: 1, lab, hosts, failure }
 }

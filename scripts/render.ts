@@ -1,16 +1,16 @@
 /** `quorate render`: writes every host's bundle as folders, or prints them as one JSON document. */
 import { resolve } from 'node:path'
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
-import { requireRendering } from './lib/bundle/load-lab.ts'
+import { renderLabOrThrow } from './lib/bundle/load-lab.ts'
 import { restrictRenderingToHosts } from './lib/bundle/select-hosts.ts'
-import { writeBundles } from './lib/bundle/write-bundles.ts'
-import { loadRenderers } from './lib/definition/load-renderers.ts'
+import { writeHostBundlesToFolder } from './lib/bundle/write-bundles.ts'
+import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
 import { findRepoRoot } from './lib/roots.ts'
-import type { Terminal } from './cli/terminal.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 
-export interface RenderOptions extends LabCommandOptions {
+export interface RenderCommandOptions extends LabCommandOptions {
   /** Output folder. */
   readonly out?: string
   /** Render only these hosts. Empty means all. */
@@ -18,14 +18,14 @@ export interface RenderOptions extends LabCommandOptions {
 }
 
 /** Renders the lab and writes or prints the hosts' files. */
-export async function render(options: RenderOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runRenderCommand(options: RenderCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   if (options.out === undefined && !options.json) throw missingOutputError
   const lab = resolve(options.lab)
   const repoRoot = findRepoRoot(lab)
-  const fullRendering = await requireRendering(lab, repoRoot, await loadRenderers(repoRoot), terminal)
+  const fullRendering = await renderLabOrThrow(lab, repoRoot, await loadServiceRenderers(repoRoot), terminal)
   const rendering = restrictRenderingToHosts(fullRendering, options.host)
   if (options.out !== undefined) {
-    const files = await writeBundles(rendering, resolve(options.out))
+    const files = await writeHostBundlesToFolder(rendering, resolve(options.out))
     terminal.note(`wrote ${files} files for ${Object.keys(rendering.hosts).length} hosts to ${options.out}\n`)
   }
   if (options.json) terminal.out(`${JSON.stringify(sortKeysDeep(rendering))}\n`)

@@ -2,23 +2,23 @@
 import { randomBytes } from 'node:crypto'
 import { hostname, userInfo } from 'node:os'
 import { resolve } from 'node:path'
-import { deploy, type DeployOptions } from './deploy.ts'
+import { runDeployCommand, type DeployCommandOptions } from './deploy.ts'
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
-import { loadDeployTarget } from './lib/bundle/revisions/deploy-target.ts'
-import { planNodeReplacement, prepareNodeReplacement, type ReplacementPlan } from './lib/deployment/replace-node.ts'
-import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
-import { mergeSshRoutes } from './lib/deployment/ssh/routes.ts'
+import { loadRevisionToDeploy } from './lib/bundle/revisions/deploy-target.ts'
+import { planNodeReplacement, prepareNodeReplacement, type NodeReplacementPlan } from './lib/deployment/replace-node.ts'
+import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
+import { mergeOldAndNewSshRoutes } from './lib/deployment/ssh/routes.ts'
 import type { ExitCode } from './lib/failure.ts'
-import { createProgressFormatter } from './lib/review/text/deployment-text.ts'
-import { nodeReplacementDocument, formatNodeReplacement } from './lib/review/text/replacement-text.ts'
-import { createAncestryCheck } from './cli/git-history.ts'
-import { sshTransport, type HostTransport } from './cli/host-transport.ts'
-import type { Terminal } from './cli/terminal.ts'
+import { createDeployProgressFormatter } from './lib/review/text/deployment-text.ts'
+import { buildNodeReplacementJsonOutput, formatNodeReplacementReport } from './lib/review/text/replacement-text.ts'
+import { createGitAncestryCheck } from './cli/git-history.ts'
+import { sshConnectorAndClock, type HostConnectorAndClock } from './cli/host-transport.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 
 type SharedOptionNames =
   'lab' | 'apply' | 'at' | 'without' | 'adopt' | 'acceptOutage' | 'acceptLoss' | 'identity' | 'knownHosts' | 'json'
 
-export interface ReplaceOptions extends Pick<DeployOptions, SharedOptionNames> {
+export interface ReplaceNodeCommandOptions extends Pick<DeployCommandOptions, SharedOptionNames> {
   /** Confirms that the old server will never boot again from its old disks. */
   readonly offForGood: boolean
   /** Positional argument: the node. */
@@ -29,16 +29,16 @@ export interface ReplaceOptions extends Pick<DeployOptions, SharedOptionNames> {
  * Returns the exit code of the deployment that adds the new server. Throws a FailureError if it fails before that
  * deployment.
  */
-export async function replace(
-  options: ReplaceOptions,
-  terminal: Terminal,
-  transport: HostTransport = sshTransport,
+export async function runReplaceNodeCommand(
+  options: ReplaceNodeCommandOptions,
+  terminal: TerminalOutput,
+  transport: HostConnectorAndClock = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const lab = resolve(options.lab)
   const note = (text: string) => terminal.note(text)
-  const { rendering: target, renderers } = await loadDeployTarget({ ...options, lab }, terminal)
-  refuseUnknownHosts(target, [...options.words, ...options.without], 'quorate replace')
-  const lines = createProgressFormatter({ now: () => Date.now(), groups: false })
+  const { rendering: target, renderers } = await loadRevisionToDeploy({ ...options, lab }, terminal)
+  refuseUnknownHostNames(target, [...options.words, ...options.without], 'quorate replace')
+  const lines = createDeployProgressFormatter({ now: () => Date.now(), groups: false })
   const request = {
     node: options.words[0] ?? '',
     isOff: options.offForGood,
@@ -46,8 +46,8 @@ export async function replace(
     without: options.without,
     target,
     renderers,
-    ...(options.at === undefined ? await createAncestryCheck(lab) : {}),
-    connect: await transport.connect(mergeSshRoutes(target, {}), { ...options, lab }),
+    ...(options.at === undefined ? await createGitAncestryCheck(lab) : {}),
+    connect: await transport.connect(mergeOldAndNewSshRoutes(target, {}), { ...options, lab }),
     clock: transport.clock,
     report: (event: Parameters<typeof lines.lines>[0]) => note(lines.lines(event)),
     owner: `${userInfo().username}@${hostname()}`,
@@ -57,18 +57,22 @@ export async function replace(
   const replacement = await planNodeReplacement(request)
   const deployOptions = toDeployOptions(options, replacement)
   const print = (deployment: ExitCode | null) => {
-    const document = nodeReplacementDocument(target.lab, replacement, deployment)
+    const document = buildNodeReplacementJsonOutput(target.lab, replacement, deployment)
     terminal.out(
-      options.json ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n` : formatNodeReplacement(document),
+      options.json ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n` : formatNodeReplacementReport(document),
     )
   }
   // Do not remove a node from the cluster until a dry run shows that the new server can be deployed to.
   const needsDryRun = !options.apply || replacement.vacancy.place === 'taken'
   const dryRunExit = needsDryRun
-    ? await deploy({ ...deployOptions, apply: false, gone: request.node }, redirectToStderr(terminal), transport)
+    ? await runDeployCommand(
+        { ...deployOptions, apply: false, gone: request.node },
+        redirectToStderr(terminal),
+        transport,
+      )
     : 0
   if (dryRunExit !== 0) {
-    // The deployment's error advises deploying again, which would only lead back here.
+    // The failed dry run tells the user to deploy again, but the right next step is to rerun `quorate replace`.
     const at = options.at === undefined ? ' (add --at COMMIT if a commit is required)' : ''
     note(`nothing was changed. Fix the error above, then run quorate replace ${request.node} again${at}\n`)
     return dryRunExit
@@ -78,18 +82,21 @@ export async function replace(
     return 0
   }
   await prepareNodeReplacement(request, replacement)
-  const exit = await deploy(deployOptions, redirectToStderr(terminal), transport)
+  const exit = await runDeployCommand(deployOptions, redirectToStderr(terminal), transport)
   print(exit)
   return exit
 }
 
 /** Standard output is reserved for the result of the replacement. */
-function redirectToStderr(terminal: Terminal): Terminal {
+function redirectToStderr(terminal: TerminalOutput): TerminalOutput {
   return { ...terminal, out: (text) => terminal.note(text) }
 }
 
 /** Options that deploy to the whole lab, except for hosts that are down. */
-function toDeployOptions(options: ReplaceOptions, { without, otherKeys }: ReplacementPlan): DeployOptions {
+function toDeployOptions(
+  options: ReplaceNodeCommandOptions,
+  { without, otherKeys }: NodeReplacementPlan,
+): DeployCommandOptions {
   const { words: _node, offForGood: _isOff, ...shared } = options
   const wholeLab = { only: [], cells: [], override: [], keep: false, artifacts: [], json: false }
   return { ...shared, ...wholeLab, without, acceptKey: otherKeys }

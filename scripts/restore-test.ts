@@ -2,23 +2,23 @@
  * `quorate restore-test`: restores each guest's latest backup next to the original, tests the restored guest and
  * removes it.
  */
-import { prepareMaintenance, type MaintenanceOptions } from './cli/maintenance-context.ts'
+import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from './cli/maintenance-context.ts'
 import { sanitizeForDisplay } from './lib/definition/display-value.ts'
 import { runRestoreTest, type RestoreTestResult } from './lib/deployment/proxmox-restore-test/restore-test.ts'
-import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
+import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
-import { sshTransport } from './cli/host-transport.ts'
-import type { Terminal } from './cli/terminal.ts'
+import { sshConnectorAndClock } from './cli/host-transport.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 
 /** `words` names the guests, and defaults to all that have `backup:`. Returns 4 if any test fails. */
-export async function testRestores(
-  options: MaintenanceOptions & { readonly words: readonly string[] },
-  terminal: Terminal,
-  transport = sshTransport,
+export async function runBackupRestoreTestCommand(
+  options: HostMaintenanceCommandOptions & { readonly words: readonly string[] },
+  terminal: TerminalOutput,
+  transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const { words, apply } = options
-  const { lab, onHosts, ...work } = await prepareMaintenance(options, terminal, transport)
-  refuseUnknownHosts(work.target, words, 'quorate restore-test')
+  const { lab, onHosts, ...work } = await loadHostMaintenanceContext(options, terminal, transport)
+  refuseUnknownHostNames(work.target, words, 'quorate restore-test')
   const hosts = Object.values(lab.hosts).filter(({ name, guest }) =>
     words.length === 0 ? guest?.backup !== undefined : words.includes(name),
   )

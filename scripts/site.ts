@@ -2,22 +2,22 @@
  * `quorate site`: generates the lab's documentation as web pages. Needs no key, and contacts hosts only with --live.
  */
 import { join, resolve } from 'node:path'
-import { analyzeFailures } from './lib/analysis/failure-impact.ts'
-import { evaluateRequirements } from './lib/analysis/evaluate-requirements.ts'
+import { analyzeFailureScenarios } from './lib/analysis/failure-impact.ts'
+import { evaluateLabRequirements } from './lib/analysis/evaluate-requirements.ts'
 import { describeCurrentRevision } from './lib/bundle/revisions/current-revision.ts'
-import { requireValidLab } from './lib/bundle/load-lab.ts'
-import { loadRenderers } from './lib/definition/load-renderers.ts'
+import { loadValidLabOrThrow } from './lib/bundle/load-lab.ts'
+import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
-import { buildRequirementReports } from './lib/review/text/requirements-text.ts'
-import { readReviewFolder } from './lib/review/github/review-folder.ts'
+import { buildLabRequirementReports } from './lib/review/text/requirements-text.ts'
+import { readPullRequestReviewJsonFiles } from './lib/review/github/review-folder.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { LiveLabState } from './lib/site/live-state.ts'
-import { generateSitePages } from './lib/site/generate-pages.ts'
-import { writeSite } from './lib/site/write-site.ts'
-import type { Terminal } from './cli/terminal.ts'
+import { generateDocsSitePages } from './lib/site/generate-pages.ts'
+import { writeDocsSiteAtomically } from './lib/site/write-site.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import type { HostCommandOptions } from './cli/options.ts'
 
-export interface SiteOptions extends HostCommandOptions {
+export interface DocsSiteCommandOptions extends HostCommandOptions {
   /** Output folder. */
   readonly out?: string
   /** A folder that may contain rollout.json and rehearsal.json. */
@@ -32,30 +32,30 @@ export interface SiteOptions extends HostCommandOptions {
  * Writes the pages and prints their location. Throws a FailureError if the lab cannot be rendered or the folder
  * contains other files.
  */
-export async function site(options: SiteOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runDocsSiteCommand(options: DocsSiteCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   if (options.out === undefined) throw missingOutputError
   const folder = resolve(options.lab)
   const repoRoot = findRepoRoot(folder)
-  const renderers = await loadRenderers(repoRoot)
-  const { lab, rendering, definition } = await requireValidLab(folder, repoRoot, renderers, terminal)
-  const evaluated = evaluateRequirements(definition.requirements, lab, rendering, renderers)
-  const review = options.review === undefined ? null : await readReviewFolder(options.review)
+  const renderers = await loadServiceRenderers(repoRoot)
+  const { lab, rendering, definition } = await loadValidLabOrThrow(folder, repoRoot, renderers, terminal)
+  const evaluated = evaluateLabRequirements(definition.requirements, lab, rendering, renderers)
+  const review = options.review === undefined ? null : await readPullRequestReviewJsonFiles(options.review)
   const live = options.live ? await queryLiveState(options, terminal) : null
-  const pages = generateSitePages({
+  const pages = generateDocsSitePages({
     lab,
     title: definition.title,
     revision: await describeCurrentRevision(repoRoot),
     rendering,
     renderers,
     problems: definition.problems,
-    requirements: buildRequirementReports(evaluated, definition.locate),
-    failures: analyzeFailures(lab, rendering, renderers),
+    requirements: buildLabRequirementReports(evaluated, definition.locate),
+    failures: analyzeFailureScenarios(lab, rendering, renderers),
     located: definition.locate,
     live,
     plan: review?.plan ?? null,
     rehearsal: review?.rehearsal ?? null,
   })
-  await writeSite(pages, resolve(options.out))
+  await writeDocsSiteAtomically(pages, resolve(options.out))
   const bytes = pages.reduce((sum, { text }) => sum + Buffer.byteLength(text), 0)
   const index = join(options.out, 'index.html')
   terminal.note(`wrote ${pages.length} pages (${Math.ceil(bytes / 1024)} KiB); open ${index}\n`)
@@ -64,10 +64,10 @@ export async function site(options: SiteOptions, terminal: Terminal): Promise<Ex
 }
 
 /** Imports the SSH code lazily, because only --live needs it. */
-async function queryLiveState(options: SiteOptions, terminal: Terminal): Promise<LiveLabState> {
-  const { queryLabState } = await import('./status.ts')
+async function queryLiveState(options: DocsSiteCommandOptions, terminal: TerminalOutput): Promise<LiveLabState> {
+  const { queryHostsDeploymentStatus } = await import('./status.ts')
   const at = new Date().toISOString()
-  return { at, state: await queryLabState({ ...options, host: [] }, terminal) }
+  return { at, state: await queryHostsDeploymentStatus({ ...options, host: [] }, terminal) }
 }
 
 const missingOutputError = new FailureError(

@@ -4,28 +4,34 @@
  */
 import { resolve } from 'node:path'
 import type { ExitCode } from './lib/failure.ts'
-import { upgradeRepository, type RepositoryUpgradeResult } from './lib/repository/upgrade-repository.ts'
+import { upgradeLabRepoToInstalledVersion, type LabRepoUpgradeResult } from './lib/repository/upgrade-repository.ts'
 import { findRepoRoot } from './lib/roots.ts'
-import type { Terminal } from './cli/terminal.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 import { pluralize } from './lib/plural.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 
-export type UpgradeOptions = LabCommandOptions
+export type RepositoryUpgradeOptions = LabCommandOptions
 
 /** Prints the updated files. On a FailureError (exit 2), nothing was written. */
-export async function upgrade(options: UpgradeOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runRepositoryUpgradeCommand(
+  options: RepositoryUpgradeOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
   const lab = resolve(options.lab)
-  const upgraded = await upgradeRepository(findRepoRoot(lab), lab)
-  terminal.out(options.json ? `${JSON.stringify(upgradeDocument(upgraded), null, 2)}\n` : formatUpgradeResult(upgraded))
+  const upgraded = await upgradeLabRepoToInstalledVersion(findRepoRoot(lab), lab)
+  terminal.out(
+    options.json
+      ? `${JSON.stringify(buildUpgradeJsonOutput(upgraded), null, 2)}\n`
+      : formatRepositoryUpgradeResult(upgraded),
+  )
   return 0
 }
 
-/** Builds the --json output. */
-export function upgradeDocument({ from, to, changes, files }: RepositoryUpgradeResult) {
+export function buildUpgradeJsonOutput({ from, to, changes, files }: LabRepoUpgradeResult) {
   return { format: 1, lab: { from, to, changes }, files }
 }
 
-export function formatUpgradeResult({ from, to, changes, files }: RepositoryUpgradeResult): string {
+export function formatRepositoryUpgradeResult({ from, to, changes, files }: LabRepoUpgradeResult): string {
   const state =
     from === to
       ? `the lab's files are already in the latest format (${to})`

@@ -1,14 +1,14 @@
 /** `quorate upkeep`: shows pending updates and reboots, and performs them with --apply. */
-import { prepareMaintenance, type MaintenanceOptions } from './cli/maintenance-context.ts'
-import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
+import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from './cli/maintenance-context.ts'
+import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
 import { createGroupHealthCheck } from './lib/deployment/upkeep/health-gates.ts'
-import type { UpkeepRequest } from './lib/deployment/upkeep/request.ts'
-import { runUpkeep, type UpkeepOutcome } from './lib/deployment/upkeep/rolling-update.ts'
+import type { RollingUpdateRequest } from './lib/deployment/upkeep/request.ts'
+import { runRollingHostUpdate, type RollingUpdateOutcome } from './lib/deployment/upkeep/rolling-update.ts'
 import { isInMaintenanceWindow } from './lib/deployment/upkeep/maintenance-window.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
-import { formatUpkeepOutcome } from './lib/review/text/upkeep-text.ts'
-import { hostsUsedByDeployer, sshTransport } from './cli/host-transport.ts'
-import type { Terminal } from './cli/terminal.ts'
+import { formatHostUpdateRunOutcome } from './lib/review/text/upkeep-text.ts'
+import { findHostsThisProcessDependsOn, sshConnectorAndClock } from './cli/host-transport.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
 
 type UpkeepOptionNames =
   | 'only'
@@ -20,12 +20,20 @@ type UpkeepOptionNames =
   | 'powerSwitchTried'
   | 'backupFirst'
   | 'retryKernel'
-export type UpkeepOptions = MaintenanceOptions & Pick<UpkeepRequest, UpkeepOptionNames>
+export type HostUpdatesCommandOptions = HostMaintenanceCommandOptions & Pick<RollingUpdateRequest, UpkeepOptionNames>
 
-export async function keepUp(options: UpkeepOptions, terminal: Terminal, transport = sshTransport): Promise<ExitCode> {
-  const { lab, target, renderers, reportProgress, onHosts } = await prepareMaintenance(options, terminal, transport)
-  refuseUnknownHosts(target, options.only, '--only')
-  refuseUnknownHosts(target, options.without, '--without')
+export async function runHostUpdatesCommand(
+  options: HostUpdatesCommandOptions,
+  terminal: TerminalOutput,
+  transport = sshConnectorAndClock,
+): Promise<ExitCode> {
+  const { lab, target, renderers, reportProgress, onHosts } = await loadHostMaintenanceContext(
+    options,
+    terminal,
+    transport,
+  )
+  refuseUnknownHostNames(target, options.only, '--only')
+  refuseUnknownHostNames(target, options.without, '--without')
   const window = lab.upkeep?.window
   if (options.unattended && window === undefined) {
     const next = 'add a window to lab.yaml, for example upkeep: { window: Sun 03:00-05:00 }'
@@ -47,15 +55,16 @@ export async function keepUp(options: UpkeepOptions, terminal: Terminal, transpo
     return 0
   }
   const programs = renderers.flatMap((renderer) => renderer.program?.(lab) ?? [])
-  const request = { ...options, lab, target, programs, reportProgress, own: hostsUsedByDeployer(target) }
+  const request = { ...options, lab, target, programs, reportProgress, own: findHostsThisProcessDependsOn(target) }
   const outcome = await onHosts((context, session) =>
-    runUpkeep({ ...request, ...context, checkGroupHealth: createGroupHealthCheck(session, context.clock) }),
-  ).catch((error: unknown): UpkeepOutcome => {
-    // Return an outcome even if the lock is taken, because the workflow reports this document.
+    runRollingHostUpdate({ ...request, ...context, checkGroupHealth: createGroupHealthCheck(session, context.clock) }),
+  ).catch((error: unknown): RollingUpdateOutcome => {
+    // Return an outcome even if another run holds the lock, because the GitHub workflow needs the JSON output for its
+    // report.
     if (!(error instanceof FailureError)) throw error
     return { format: 1, lab: lab.name, hosts: [], failure: error.failure, exit: error.exit }
   })
-  terminal.out(options.json ? `${JSON.stringify(outcome, null, 2)}\n` : formatUpkeepOutcome(outcome))
+  terminal.out(options.json ? `${JSON.stringify(outcome, null, 2)}\n` : formatHostUpdateRunOutcome(outcome))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return 0
 }

@@ -2,14 +2,14 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { SecretSource } from '../scripts/lib/bundle/fill-placeholders.ts'
+import type { SecretValueProvider } from '../scripts/lib/bundle/fill-placeholders.ts'
 import { createFakeSecrets } from '../scripts/lib/deployment/secrets/sources.ts'
-import { packageRoot } from '../scripts/lib/roots.ts'
+import { quoratePackageRoot } from '../scripts/lib/roots.ts'
 
-const folder = join(packageRoot, 'node_modules/.cache/quorate/test-keys')
+const folder = join(quoratePackageRoot, 'node_modules/.cache/quorate/test-keys')
 
 /** The keys are unique within one result, but every result uses the same keys. */
-export function cachedFakeSecrets(): SecretSource {
+export function cachedFakeSecrets(): SecretValueProvider {
   return createFakeSecrets(new RsaKeyCache())
 }
 

@@ -8,7 +8,7 @@ const linkPorts = [5405, 5412] as const
 const devicePort = 5403
 
 /** The nodes connect to each other in the network of every link, and to the quorum device if it is a lab host. */
-export function corosyncFlows(lab: Lab): readonly Flow[] {
+export function corosyncNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<CorosyncService>(lab, 'corosync')
   if (service === null) return []
   const nodes = corosyncNodes(lab, service)

@@ -7,7 +7,7 @@ import {
   type PerHost,
   type Probe,
 } from '../renderer.ts'
-import { tokenTimeoutMs, type CorosyncCluster, type CorosyncSettings } from './settings.ts'
+import { corosyncTokenTimeoutMs, type CorosyncClusterSettings, type CorosyncSettings } from './settings.ts'
 
 /**
  * After a restart of its VPN, a node sometimes took 30 s to rejoin (measured with corosync 3.1.9). knet runs path MTU
@@ -16,10 +16,10 @@ import { tokenTimeoutMs, type CorosyncCluster, type CorosyncSettings } from './s
 const joinSeconds = 45
 
 /**
- * Returns the quorum group. The ring ID and the members are checked on every host, because a single host keeps listing
- * members that have left (measured: for 6 s).
+ * Returns the quorum group. The ring ID and the member list are checked on every host, because one host alone can
+ * report stale members (measured: for 6 s after they left).
  */
-export function corosyncGroups(all: PerHost<CorosyncSettings>): readonly Group[] {
+export function corosyncQuorumGroups(all: PerHost<CorosyncSettings>): readonly Group[] {
   const hosts = Object.entries(all)
   const cluster = hosts[0]?.[1].cluster
   if (cluster === undefined) return []
@@ -28,7 +28,7 @@ export function corosyncGroups(all: PerHost<CorosyncSettings>): readonly Group[]
     id: `corosync@${host}`,
     host,
     votes: cluster.nodes.find((node) => node.name === host)?.votes ?? 0,
-    // Any one of the links is enough.
+    // The node needs only one of its links to be up.
     needs: [settings.links.map((network) => networkAttachmentId(network, host))],
     provides: settings.platform === 'proxmox' ? [clusterFilesystemId(host)] : [],
     up: [
@@ -63,7 +63,7 @@ export function corosyncGroups(all: PerHost<CorosyncSettings>): readonly Group[]
  * wait_for_all, so the remaining node must keep running: a node that starts alone never becomes quorate (tested with
  * corosync 3.1.7).
  */
-function twoNodeRemedies({ nodes, twoNode, device }: CorosyncCluster): readonly string[] {
+function twoNodeRemedies({ nodes, twoNode, device }: CorosyncClusterSettings): readonly string[] {
   if (nodes.length !== 2) return []
   if (device !== null) return ['bring back who is away first: two nodes and a quorum device can spare one of the three']
   if (twoNode) {
@@ -77,11 +77,11 @@ function twoNodeRemedies({ nodes, twoNode, device }: CorosyncCluster): readonly 
 }
 
 /** Three times the token timeout, which is long enough to detect a lost token. */
-function soakSeconds(cluster: CorosyncCluster): number {
-  return Math.max(15, Math.ceil((3 * tokenTimeoutMs(cluster, cluster.nodes.length)) / 1000))
+function soakSeconds(cluster: CorosyncClusterSettings): number {
+  return Math.max(15, Math.ceil((3 * corosyncTokenTimeoutMs(cluster, cluster.nodes.length)) / 1000))
 }
 
-function totalNodeVotes(cluster: CorosyncCluster): number {
+function totalNodeVotes(cluster: CorosyncClusterSettings): number {
   return cluster.nodes.reduce((votes, node) => votes + node.votes, 0)
 }
 
@@ -89,7 +89,7 @@ function totalNodeVotes(cluster: CorosyncCluster): number {
  * `corosync-quorumtool -s` exits with 0 if quorate, 2 if not, and 1 on error. With two nodes, the probe also checks
  * that the running two_node flag matches the file, because the flag makes one vote enough.
  */
-function quorateProbe(host: string, { nodes, twoNode }: CorosyncCluster): Probe {
+function quorateProbe(host: string, { nodes, twoNode }: CorosyncClusterSettings): Probe {
   const flag = twoNode ? String.raw`.*\b2Node\b` : String.raw`(?!.*\b2Node\b)`
   return {
     title: `corosync@${host} is a member of a quorate cluster`,
@@ -116,7 +116,7 @@ function totalVotesProbe(host: string, votes: number): Probe {
  * Matches the flags that `corosync-quorumtool -s` 3.1.7 prints: A (alive) or NA, V (votes) or NV, and NR if
  * corosync-qdevice is not running.
  */
-function qdeviceVoteProbes(host: string, { device, nodes }: CorosyncCluster): readonly Probe[] {
+function qdeviceVoteProbes(host: string, { device, nodes }: CorosyncClusterSettings): readonly Probe[] {
   const id = nodes.find(({ name }) => name === host)?.id
   if (device === null || id === undefined) return []
   return [
@@ -132,11 +132,11 @@ function qdeviceVoteProbes(host: string, { device, nodes }: CorosyncCluster): re
 }
 
 /**
- * Models the quorum device as a member without a host. Its votes count only while every running node can reach it and,
- * if it is a lab host, while that host is up. The probes for the device run on the nodes.
+ * Models the quorum device as a group member without a host. The device's votes count only while every running node can
+ * reach it. If the device is a lab host, that host must also be up. The probes for the device run on the nodes.
  */
 function qdeviceMember(
-  { device }: CorosyncCluster,
+  { device }: CorosyncClusterSettings,
   hosts: readonly (readonly [string, CorosyncSettings])[],
 ): readonly GroupMember[] {
   if (device === null) return []
@@ -161,8 +161,8 @@ function qdeviceMember(
  */
 const linkRecoverySeconds = 20
 
-/** Checks each of several links separately, because the other probes pass as long as any one link works. */
-function linkProbes(host: string, { numbers, nodes }: CorosyncCluster): readonly Probe[] {
+/** Probes each link separately if there are several, because the other probes pass as long as any one link works. */
+function linkProbes(host: string, { numbers, nodes }: CorosyncClusterSettings): readonly Probe[] {
   if (numbers.length < 2) return []
   return numbers.map((number) => {
     const rows = nodes.map(({ id }) => String.raw`(?=(?:\t.*\n)*\t+nodeid:\s+${id}:\s+(?:connected|localhost)$)`)
@@ -187,7 +187,8 @@ const agreements: readonly AgreementCheck[] = [
   },
   {
     title: 'the members',
-    // Compares node IDs, because the name in the same row is followed by "(local)" on one host only.
+    // Compares node IDs instead of names, because the output appends "(local)" to the name of the host that runs the
+    // command.
     run: ['corosync-quorumtool', '-s'],
     pick: String.raw`^\s+(\d+)\s+\d+\s+\S`,
     across: 'same',

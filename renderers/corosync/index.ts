@@ -1,36 +1,40 @@
 /** Renders the cluster-wide corosync.conf, and a drop-in that makes the unit wait for the interfaces of its links. */
 import { filesAndUnitsRollback, noEffect, serviceLabPath, type Part, type LabPath, type Renderer } from '../renderer.ts'
-import { corosyncFlows } from './flows.ts'
-import { qdeviceParts } from './qdevice-part.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
-import { proxmoxCluster } from './proxmox-cluster.ts'
-import { initialCorosyncService } from './new-lab-defaults.ts'
+import { corosyncNetworkFlows } from './flows.ts'
+import { renderQdeviceServiceParts } from './qdevice-part.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { desiredProxmoxCluster } from './proxmox-cluster.ts'
+import { corosyncDefinitionForNewLab } from './new-lab-defaults.ts'
 import { renderCorosyncConf } from './render-conf.ts'
-import { corosyncGroups } from './groups.ts'
-import { pingIntervalAdvice } from './pings.ts'
-import { corosyncProblems } from './problems.ts'
+import { corosyncQuorumGroups } from './groups.ts'
+import { suggestFasterKnetPings } from './pings.ts'
+import { validateCorosyncService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { secondLinkAdvice } from './second-link-advice.ts'
-import { corosyncSettings, type CorosyncSettings } from './settings.ts'
-import { corosyncTransition } from './transition.ts'
+import { suggestSecondCorosyncLink } from './second-link-advice.ts'
+import { corosyncSettingsByHost, type CorosyncSettings } from './settings.ts'
+import { corosyncRolloutStrategy } from './transition.ts'
 
 export const corosync: Renderer<CorosyncSettings> = {
   service: 'corosync',
   version: 2,
   schema,
-  problems: corosyncProblems,
-  flows: corosyncFlows,
-  settings: corosyncSettings,
-  parts: (_host, hostSettings) => [confPart(hostSettings), unitPart(hostSettings), ...qdeviceParts(hostSettings)],
-  groups: corosyncGroups,
-  transition: corosyncTransition,
+  problems: validateCorosyncService,
+  flows: corosyncNetworkFlows,
+  settings: corosyncSettingsByHost,
+  parts: (_host, hostSettings) => [
+    confPart(hostSettings),
+    unitPart(hostSettings),
+    ...renderQdeviceServiceParts(hostSettings),
+  ],
+  groups: corosyncQuorumGroups,
+  transition: corosyncRolloutStrategy,
   rollback: filesAndUnitsRollback,
-  clustering: initialCorosyncService,
-  cluster: proxmoxCluster,
-  advice: (lab) => [...secondLinkAdvice(lab), ...pingIntervalAdvice(lab)],
-  reader: async () => (await import('./read.ts')).corosyncReader,
+  clustering: corosyncDefinitionForNewLab,
+  cluster: desiredProxmoxCluster,
+  advice: (lab) => [...suggestSecondCorosyncLink(lab), ...suggestFasterKnetPings(lab)],
+  reader: async () => (await import('./read.ts')).corosyncImportReader,
 }
 
 const unit = 'corosync.service'
@@ -71,7 +75,7 @@ function confPart(hostSettings: CorosyncSettings): Part {
 
 function unitPart(hostSettings: CorosyncSettings): Part {
   const labPaths: readonly LabPath[] = [serviceLabPath('corosync', 'links')]
-  const dropIn = renderUnitDropIn(
+  const dropIn = renderSystemdDropIn(
     { unit, after: ['networking.service'], interfaces: hostSettings.interfaces, startPost: null, stopPost: null },
     labPaths,
     {
@@ -85,15 +89,16 @@ function unitPart(hostSettings: CorosyncSettings): Part {
     id: 'corosync.unit',
     layer: 8,
     reach: 'host',
-    // A Proxmox VE cluster keeps running after it is removed from the lab.
+    // The drop-in stays on Proxmox VE nodes, because their cluster keeps running after corosync is removed from the
+    // lab.
     files: [hostSettings.platform === 'proxmox' ? { ...dropIn, stays: true } : dropIn],
     onRemove: {
-      acts: stopAndDisableUnit(unit),
+      acts: stopAndDisableUnitActions(unit),
       interrupts: [`corosync@${hostSettings.node}`],
       maxSeconds: 30,
     },
     needs: { packages: { corosync: '/usr/sbin/corosync' }, directories: [] },
     check: [],
-    probe: [unitActiveProbe(unit, 30)],
+    probe: [systemdUnitActiveProbe(unit, 30)],
   }
 }

@@ -1,25 +1,34 @@
 /** Decides which link changes a running corosync can apply. */
 import type { PerHost } from '../renderer.ts'
-import { temporaryLinkProcedure, planLinkZeroMove } from './link-zero.ts'
-import { nodeLinkAddress, freeLinkNumber, linkAddressChanges, linkNetwork } from './links.ts'
+import { temporaryKnetLinkInstructions, planCorosyncLink0Readdressing } from './link-zero.ts'
+import {
+  nodeAddressOnCorosyncLink,
+  findFreeCorosyncLinkNumber,
+  findCorosyncLinkAddressChanges,
+  corosyncLinkNetworkName,
+} from './links.ts'
 import type { CorosyncChangeRefusal } from './refusal.ts'
 import type { CorosyncSettings } from './settings.ts'
 
 /**
- * Returns null if a reload can apply the link changes while one link stays up.
- * Tested with corosync 3.1.7: links can be added and removed while the others carry the traffic, and the ring stays the
- * same. The addresses of an existing link cannot change: -R fails ("To reconfigure an interface it must be deleted and
- * recreated. A working interface needs to be available to corosync at all times") and no other key is reloaded. A link
- * therefore moves by getting a new number, which takes one reload and one config version. Link 0 cannot be renumbered;
- * see link-zero.ts.
+ * Returns null if a reload can apply the link changes while one link stays up. Tested with corosync 3.1.7:
+ * - Links can be added and removed while the others carry the traffic. The ring stays the same.
+ * - The addresses of an existing link cannot change. `corosync-cfgtool -R` fails ("To reconfigure an interface it must
+ * be deleted and recreated. A working interface needs to be available to corosync at all times") and reloads no other
+ * key.
+ * - A link therefore gets new addresses under a new link number, in one reload and one config version.
+ * - Link 0 cannot be renumbered; see link-zero.ts.
  */
-export function checkLinkChange(old: CorosyncSettings, after: PerHost<CorosyncSettings>): CorosyncChangeRefusal | null {
+export function refuseUnsafeCorosyncLinkChange(
+  old: CorosyncSettings,
+  after: PerHost<CorosyncSettings>,
+): CorosyncChangeRefusal | null {
   const next = Object.values(after)[0]
   if (next === undefined) return null
   const [oldNumbers, newNumbers] = [old.cluster.numbers, next.cluster.numbers]
   const changes = {
     moved: oldNumbers.filter(
-      (number) => newNumbers.includes(number) && linkAddressChanges(number, old, next).length > 0,
+      (number) => newNumbers.includes(number) && findCorosyncLinkAddressChanges(number, old, next).length > 0,
     ),
     gone: oldNumbers.filter((number) => !newNumbers.includes(number)),
     added: newNumbers.filter((number) => !oldNumbers.includes(number)),
@@ -48,7 +57,9 @@ function refuseReorder(
   old: CorosyncSettings,
   next: CorosyncSettings,
 ): CorosyncChangeRefusal | null {
-  const swapped = moved.filter((number) => linkNetwork(number, old) !== linkNetwork(number, next))
+  const swapped = moved.filter(
+    (number) => corosyncLinkNetworkName(number, old) !== corosyncLinkNetworkName(number, next),
+  )
   if (swapped.length < 2 || !next.links.every((network) => old.links.includes(network))) return null
   const links = next.links.map((network, index) => {
     const priority = next.cluster.priorities[index] ?? null
@@ -74,8 +85,8 @@ function refuseWithoutStableLink(
     why: `${description} ${numbers.length === 1 ? 'is the only link' : 'are the only links'}, so the nodes would lose contact while ${numbers.length === 1 ? 'it changes' : 'they change'}`,
     // Changing one link at a time would temporarily put two links in the same network.
     manual:
-      numbers.length === 1 || old.links.indexOf(linkNetwork(0, next)) > 0
-        ? temporaryLinkProcedure(old, next)
+      numbers.length === 1 || old.links.indexOf(corosyncLinkNetworkName(0, next)) > 0
+        ? temporaryKnetLinkInstructions(old, next)
         : oneLinkAtATimeAdvice(numbers),
   }
 }
@@ -102,21 +113,23 @@ function refuseAddressChange(
 ): CorosyncChangeRefusal | null {
   const [number, next] = [moved[0], Object.values(after)[0]]
   if (number === undefined || next === undefined) return null
-  const [first] = linkAddressChanges(number, old, next)
-  const file = first === undefined ? '' : ` (nodes/${first.name}.yaml, addresses.${linkNetwork(number, next)})`
-  const why = `the address of link ${number} changes on ${linkAddressChanges(number, old, next)
+  const [first] = findCorosyncLinkAddressChanges(number, old, next)
+  const file =
+    first === undefined ? '' : ` (nodes/${first.name}.yaml, addresses.${corosyncLinkNetworkName(number, next)})`
+  const why = `the address of link ${number} changes on ${findCorosyncLinkAddressChanges(number, old, next)
     .map(({ name, from, to }) => `${name}: ${from} → ${to}`)
     .join(', ')}${file}; corosync cannot change the address of an existing link while it is running`
-  if (number === 0) return planLinkZeroMove(why, old, after)
+  if (number === 0) return planCorosyncLink0Readdressing(why, old, after)
   const more = gone.length + added.length > 0 ? ' Do not change the other links at the same time.' : ''
   return {
     why,
-    manual: `In the same change, give the link a new number in services/corosync.yaml: links: [ …, { network: ${linkNetwork(number, next)}, number: ${freeLinkNumber(old) ?? 'an unused number'} } ]. Until that is deployed, list each node's old address after its new one: ${linkNetwork(number, next)}: [NEW, OLD]. Then run quorate deploy.${more}`,
+    manual: `In the same change, give the link a new number in services/corosync.yaml: links: [ …, { network: ${corosyncLinkNetworkName(number, next)}, number: ${findFreeCorosyncLinkNumber(old) ?? 'an unused number'} } ]. Until that is deployed, list each node's old address after its new one: ${corosyncLinkNetworkName(number, next)}: [NEW, OLD]. Then run quorate deploy.${more}`,
   }
 }
 
 /**
- * A link's address must exist until corosync drops the link. Otherwise the link is down while other steps depend on it.
+ * Refuses to remove a node's address before corosync has dropped the link that uses it. Otherwise the link would be
+ * down while other steps depend on it.
  */
 function refuseEarlyAddressRemoval(
   { gone }: LinkChanges,
@@ -124,9 +137,9 @@ function refuseEarlyAddressRemoval(
   after: PerHost<CorosyncSettings>,
 ): CorosyncChangeRefusal | null {
   for (const number of gone) {
-    const network = linkNetwork(number, old)
+    const network = corosyncLinkNetworkName(number, old)
     const affectedNodes = old.cluster.nodes.flatMap((node) => {
-      const address = nodeLinkAddress(number, old.cluster, node.name)
+      const address = nodeAddressOnCorosyncLink(number, old.cluster, node.name)
       const host = after[node.name]
       if (host === undefined || address === null) return []
       const nodeAddresses = host.standing[network]
@@ -144,5 +157,5 @@ function refuseEarlyAddressRemoval(
 }
 
 function describeLink(number: number, settings: CorosyncSettings): string {
-  return `link ${number} ("${linkNetwork(number, settings)}")`
+  return `link ${number} ("${corosyncLinkNetworkName(number, settings)}")`
 }

@@ -1,43 +1,44 @@
 /**
- * Moves link 0 to new addresses. It cannot be renumbered, because corosync counts its nodes by link 0, and a running
- * corosync keeps a link's addresses (3.1.7: "Internal value was NOT changed"). The addresses are read at startup, so
- * another link carries the cluster until every node has restarted.
+ * Moves link 0 to new addresses. Link 0 cannot be renumbered, because corosync counts its nodes by that link. A running
+ * corosync also ignores new addresses for a link (3.1.7: "Internal value was NOT changed"). Every node must therefore
+ * restart corosync, while another link carries the cluster traffic.
  */
 import type { PerHost } from '../renderer.ts'
-import { fullRestartProcedure, disarmHaInstruction } from './manual-procedures.ts'
-import { freeLinkNumber, linkAddressChanges, linkNetwork } from './links.ts'
+import { corosyncFullRestartInstructions, disarmHaInstruction } from './manual-procedures.ts'
+import { findFreeCorosyncLinkNumber, findCorosyncLinkAddressChanges, corosyncLinkNetworkName } from './links.ts'
 import type { CorosyncChangeRefusal } from './refusal.ts'
 import type { CorosyncSettings } from './settings.ts'
 
 /**
- * Instructions for the case that no other link stays unchanged. They describe the whole procedure, so that the user
- * does not learn it one refusal at a time.
+ * Returns instructions for moving link 0 if no other link stays unchanged. They cover the whole procedure, so that the
+ * user does not discover each step through another refused deployment.
  */
-export function temporaryLinkProcedure(old: CorosyncSettings, next: CorosyncSettings): string {
-  const [from, to] = [linkNetwork(0, old), linkNetwork(0, next)]
+export function temporaryKnetLinkInstructions(old: CorosyncSettings, next: CorosyncSettings): string {
+  const [from, to] = [corosyncLinkNetworkName(0, old), corosyncLinkNetworkName(0, next)]
   const remainingSteps = 'quorate applies what it can and prints the commands that you have to run'
   if (from === to) {
     return `First add a second link in services/corosync.yaml, on a network in which every node has an address: links: [${from}, NETWORK]. Run quorate deploy. Then deploy this change, keeping the second link and listing each node’s old address after its new one: ${from}: [NEW, OLD]. ${remainingSteps}. After running them, you can remove the old addresses and the second link.`
   }
-  const third = `{ network: THIRD, number: ${freeLinkNumber(old) ?? 7} }`
-  return `Use a temporary link on a third network in which every node has an address. This takes three commits, each followed by quorate deploy: first links: [${from}, ${third}], then links: [${to}, ${third}] (${remainingSteps}), and finally this change. Without a third network, you have to stop the cluster briefly. ${fullRestartProcedure(old.platform === 'proxmox')}`
+  const third = `{ network: THIRD, number: ${findFreeCorosyncLinkNumber(old) ?? 7} }`
+  return `Use a temporary link on a third network in which every node has an address. This takes three commits, each followed by quorate deploy: first links: [${from}, ${third}], then links: [${to}, ${third}] (${remainingSteps}), and finally this change. Without a third network, you have to stop the cluster briefly. ${corosyncFullRestartInstructions(old.platform === 'proxmox')}`
 }
 
 /**
- * Handles the case that another link stays unchanged. The administrator restarts corosync node by node after everything
- * else is deployed, and until then every node needs both addresses. `why` describes the address change.
+ * Plans the move of link 0 if another link stays unchanged. After everything else is deployed, the administrator
+ * restarts corosync node by node. Until then, every node needs both its old and its new address. `why` describes the
+ * address change.
  */
-export function planLinkZeroMove(
+export function planCorosyncLink0Readdressing(
   why: string,
   old: CorosyncSettings,
   after: PerHost<CorosyncSettings>,
 ): CorosyncChangeRefusal {
   const moved = Object.values(after)
     .slice(0, 1)
-    .flatMap((next) => linkAddressChanges(0, old, next))
-  const network = linkNetwork(0, old)
-  // The settings have no addresses for a network that is no longer a link, so the node may still have its old address
-  // there.
+    .flatMap((next) => findCorosyncLinkAddressChanges(0, old, next))
+  const network = corosyncLinkNetworkName(0, old)
+  // The new settings list no addresses for a network that corosync stops using. The node may therefore still have its
+  // old address in that network.
   const affectedNodes = moved.filter(({ name, from }) => after[name]?.standing[network]?.includes(from) === false)
   const [first] = affectedNodes
   if (first !== undefined) {

@@ -11,13 +11,13 @@ const restartInstruction =
  * The procedure for settings that corosync reads only at startup, or that must match on all members for them to
  * communicate.
  */
-export function fullRestartProcedure(isProxmox: boolean): string {
+export function corosyncFullRestartInstructions(isProxmox: boolean): string {
   return isProxmox
     ? `${disarmHaInstruction} On one node, while the cluster is quorate: in /etc/pve, ${editInstruction}. Once /etc/corosync/corosync.conf is the same on all nodes, ${restartInstruction} When all nodes have rejoined, re-arm HA (ha-manager crm-command arm-ha) and run: quorate deploy --adopt.`
     : `On every node: in /etc/corosync, ${editInstruction}. Once all nodes have the same file, ${restartInstruction} Then run: quorate deploy --adopt.`
 }
 
-export function manualReloadProcedure(isProxmox: boolean): string {
+export function corosyncManualReloadInstructions(isProxmox: boolean): string {
   return isProxmox
     ? `${disarmHaInstruction} On one node, while the cluster is quorate: in /etc/pve, ${editInstruction}. Wait until corosync-quorumtool -s lists all members on every node, then re-arm HA (ha-manager crm-command arm-ha) and run: quorate deploy --adopt.`
     : `On every node: in /etc/corosync, ${editInstruction}. Once all nodes have the same file, run corosync-cfgtool -R on one of them. Wait until corosync-quorumtool -s lists all members on every node, then run: quorate deploy --adopt.`

@@ -1,18 +1,18 @@
 /** Handles nodes that join or leave the cluster. */
 import { isDeepStrictEqual } from 'node:util'
 import type { CorosyncChangeRefusal } from './refusal.ts'
-import type { CorosyncCluster } from './settings.ts'
+import type { CorosyncClusterSettings } from './settings.ts'
 
 /**
  * Returns null if the membership change can be deployed. On Proxmox VE, the deployment adds or removes nodes with pvecm
  * before it writes corosync.conf (see proxmox-cluster.ts), and cannot do both in one change.
  */
-export function checkMembershipChange(
-  old: CorosyncCluster,
-  next: CorosyncCluster,
+export function refuseUnsafeNodeJoinOrLeave(
+  old: CorosyncClusterSettings,
+  next: CorosyncClusterSettings,
   isProxmox: boolean,
 ): CorosyncChangeRefusal | null {
-  const why = describeMembershipChange(old, next)
+  const why = describeNodeJoinsAndLeaves(old, next)
   if (why === null) return null
   if (!isDeepStrictEqual(old.numbers, next.numbers)) {
     const manual = 'Change the links in a separate commit and run quorate deploy, then change the nodes.'
@@ -27,13 +27,13 @@ export function checkMembershipChange(
 }
 
 /** Returns a phrase such as "pve4 joins the cluster", or null if the nodes are unchanged. */
-export function describeMembershipChange(old: CorosyncCluster, next: CorosyncCluster): string | null {
+export function describeNodeJoinsAndLeaves(old: CorosyncClusterSettings, next: CorosyncClusterSettings): string | null {
   const describe = (names: readonly string[], verb: string) =>
     names.length === 0 ? [] : [`${names.join(', ')} ${names.length === 1 ? `${verb}s` : verb} the cluster`]
   const all = [...describe(nodeNameDifference(next, old), 'join'), ...describe(nodeNameDifference(old, next), 'leave')]
   return all.length === 0 ? null : all.join(' and ')
 }
 
-function nodeNameDifference(one: CorosyncCluster, other: CorosyncCluster): readonly string[] {
+function nodeNameDifference(one: CorosyncClusterSettings, other: CorosyncClusterSettings): readonly string[] {
   return one.nodes.map(({ name }) => name).filter((name) => !other.nodes.some((node) => node.name === name))
 }

@@ -1,9 +1,9 @@
 import type { Renderer } from '../renderer.ts'
-import { fastPingIntervalMs } from './pings.ts'
+import { minKnetPingIntervalMs } from './pings.ts'
 import type { CorosyncService } from './schema.ts'
 
 /** Generates the content of lab/services/corosync.yaml for a new lab. */
-export const initialCorosyncService: NonNullable<Renderer['clustering']> = (
+export const corosyncDefinitionForNewLab: NonNullable<Renderer['clustering']> = (
   lab,
   networks,
   quorumDevice,
@@ -13,17 +13,17 @@ export const initialCorosyncService: NonNullable<Renderer['clustering']> = (
     cluster: clusterName(lab),
     links: networks.length === 1 ? networks : networks.map(linkWithPriority),
     ...(canReroute ? { token: reroutingTokenMs } : {}),
-    pingInterval: fastPingIntervalMs,
+    pingInterval: minKnetPingIntervalMs,
     ...(quorumDevice === null ? {} : { device: quorumDevice }),
   }
   return service
 }
 
 /**
- * A VPN needs about 5 s to reroute around a broken link. knet then needs two ping responses to use the link again, and
- * pings every quarter of the token timeout. With 3 % packet loss and a 0.1 s round trip, a node lost quorum in 1 of 2
- * link cuts at 5000 ms, and in 0 of 4 at 8000 ms. A failed node is still detected within 20 s, and the HA watchdog
- * waits 60 s.
+ * The token timeout for a VPN that reroutes around a broken link, which takes about 5 s. knet then needs two ping
+ * responses to use the link again, and pings every quarter of the token timeout. Measured with 3 % packet loss and a
+ * 0.1 s round trip: a node lost quorum in 1 of 2 link cuts at 5000 ms, and in 0 of 4 at 8000 ms. A failed node is still
+ * detected within 20 s, well before the HA watchdog's 60 s.
  */
 const reroutingTokenMs = 8000
 

@@ -41,7 +41,10 @@ export function parseCorosyncConfs(hosts: readonly RunningHost[]): readonly Pars
   })
 }
 
-export function findConfEntry(settings: readonly CorosyncConfEntry[], key: string): CorosyncConfEntry | undefined {
+export function findCorosyncConfEntry(
+  settings: readonly CorosyncConfEntry[],
+  key: string,
+): CorosyncConfEntry | undefined {
   // corosync uses the last occurrence of a key.
   return settings.findLast((setting) => setting.key === key)
 }

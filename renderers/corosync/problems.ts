@@ -9,16 +9,16 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
-import { qdeviceProblems } from './qdevice-problems.ts'
-import { knetPingProblems } from './pings.ts'
-import { corosyncLinks, corosyncNodes, tokenTimeoutMs } from './settings.ts'
+import { validateQdeviceDefinition } from './qdevice-problems.ts'
+import { validateKnetPingTimes } from './pings.ts'
+import { corosyncLinks, corosyncNodes, corosyncTokenTimeoutMs } from './settings.ts'
 import type { CorosyncService } from './schema.ts'
 
 /**
  * Finds errors that `corosync -t` misses or would only report on the host: networks, votes, link numbers and two-node
  * clusters.
  */
-export function corosyncProblems(lab: Lab): readonly Finding[] {
+export function validateCorosyncService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<CorosyncService>(lab, 'corosync')
   if (service === null) return []
   const cluster = corosyncNodes(lab, service)
@@ -27,10 +27,10 @@ export function corosyncProblems(lab: Lab): readonly Finding[] {
     ...linkProblems(lab, service),
     ...nodeProblems(lab, service),
     ...voteProblems(lab, service),
-    ...qdeviceProblems(lab, service.device, cluster, counts, service.twoNode === true),
+    ...validateQdeviceDefinition(lab, service.device, cluster, counts, service.twoNode === true),
     ...consensusProblems(service),
     ...retransmitProblems(service, cluster.length),
-    ...knetPingProblems(lab, service),
+    ...validateKnetPingTimes(lab, service),
   ]
 }
 
@@ -161,7 +161,7 @@ function consensusProblems(service: CorosyncService): readonly Finding[] {
  */
 function retransmitProblems(service: CorosyncService, nodeCount: number): readonly Finding[] {
   const { token = 3000, retransmits = 4 } = service
-  const missing = Math.ceil(30 * (retransmits + 0.2) - 1e-6) - tokenTimeoutMs(service, nodeCount)
+  const missing = Math.ceil(30 * (retransmits + 0.2) - 1e-6) - corosyncTokenTimeoutMs(service, nodeCount)
   if (missing <= 0) return []
   const at = serviceLabPath('corosync', service.token === undefined ? 'retransmits' : 'token')
   const message = `corosync rejects a token timeout of ${token} ms with ${retransmits} retransmits, because each retransmit needs 30 ms`

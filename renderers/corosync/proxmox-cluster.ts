@@ -5,7 +5,7 @@ import type { CorosyncSettings } from './settings.ts'
  * Returns the Proxmox VE cluster that the nodes must form. Null on other platforms, where corosync.conf alone defines
  * the cluster.
  */
-export function proxmoxCluster(all: PerHost<CorosyncSettings>): ProxmoxCluster | null {
+export function desiredProxmoxCluster(all: PerHost<CorosyncSettings>): ProxmoxCluster | null {
   const [settings] = Object.values(all)
   if (settings === undefined || settings.platform !== 'proxmox') return null
   const { name, nodes, numbers, priorities } = settings.cluster

@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from 'node:util'
 import { qdeviceCertutilCommand } from './qdevice-certificates.ts'
 import type { CorosyncChangeRefusal } from './refusal.ts'
-import type { CorosyncCluster } from './settings.ts'
+import type { CorosyncClusterSettings } from './settings.ts'
 
 /**
- * Refuses a change of the quorum device, or of the nodes while there is a device. Returns null otherwise. A new device
- * needs certificates that only the administrator can distribute. To add or remove nodes, the device is removed first
- * and added back at an even node count (DOMAIN §2.4).
+ * Refuses any change to the quorum device, and any change to the node list while a device exists. Returns null
+ * otherwise. A new device needs certificates that only the administrator can distribute. To add or remove nodes, the
+ * device is removed first and added back at an even node count (DOMAIN §2.4).
  */
-export function checkQdeviceChange(
-  old: CorosyncCluster,
-  next: CorosyncCluster,
+export function refuseUnsafeQdeviceChange(
+  old: CorosyncClusterSettings,
+  next: CorosyncClusterSettings,
   isProxmox: boolean,
 ): CorosyncChangeRefusal | null {
-  const names = ({ nodes }: CorosyncCluster) => nodes.map(({ name }) => name)
+  const names = ({ nodes }: CorosyncClusterSettings) => nodes.map(({ name }) => name)
   if (isDeepStrictEqual(old.device, next.device)) {
     if (next.device === null || isDeepStrictEqual(names(old), names(next))) return null
     return {
@@ -44,7 +44,7 @@ function removalInstructions(isProxmox: boolean): string {
     : `on every node: systemctl disable --now corosync-qdevice, remove device { … } from /etc/corosync/corosync.conf and increment config_version; then on one node: corosync-cfgtool -R`
 }
 
-function setupInstructions(cluster: CorosyncCluster, isProxmox: boolean): string {
+function setupInstructions(cluster: CorosyncClusterSettings, isProxmox: boolean): string {
   const { device } = cluster
   if (device === null) return ''
   if (isProxmox) {

@@ -1,7 +1,7 @@
 import { serviceLabPath, type ManagedFile, type Part } from '../renderer.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { qdeviceCertDbPath, qdeviceCertutilCommand } from './qdevice-certificates.ts'
 import type { CorosyncSettings } from './settings.ts'
 
@@ -12,7 +12,7 @@ const unit = 'corosync-qdevice.service'
  * the part for corosync's unit. corosync-qdevice.service requires corosync.service, so it restarts whenever corosync
  * does.
  */
-export function qdeviceParts({ platform, cluster }: CorosyncSettings): readonly Part[] {
+export function renderQdeviceServiceParts({ platform, cluster }: CorosyncSettings): readonly Part[] {
   const { device } = cluster
   if (device === null) return []
   const setupInstructions =
@@ -20,7 +20,7 @@ export function qdeviceParts({ platform, cluster }: CorosyncSettings): readonly 
       ? `on one node, once the nodes are one cluster: pvecm qdevice setup ${device.address} (where they are none yet, deploy first without "device:" in services/corosync.yaml)`
       : `on one node: ${qdeviceCertutilCommand(cluster)}`
   const labPaths = [serviceLabPath('corosync', 'device')]
-  const qdeviceDropIn = renderUnitDropIn(
+  const qdeviceDropIn = renderSystemdDropIn(
     { unit, after: ['corosync.service'], interfaces: [], startPost: null, stopPost: null },
     labPaths,
     {
@@ -35,12 +35,13 @@ export function qdeviceParts({ platform, cluster }: CorosyncSettings): readonly 
       id: 'corosync.witness',
       layer: 8,
       reach: 'host',
-      // A Proxmox VE cluster keeps running after it is removed from the lab, and still needs the device's vote.
+      // The files stay on Proxmox VE nodes, because their cluster keeps running after corosync is removed from the lab,
+      // and still needs the device's vote.
       files: [qdeviceDropIn, startWithCorosync(qdeviceDropIn)].map((file) =>
         platform === 'proxmox' ? { ...file, stays: 'unless-taken-out' } : file,
       ),
       onRemove: {
-        acts: stopAndDisableUnit(unit),
+        acts: stopAndDisableUnitActions(unit),
         interrupts: [`qdevice@${device.host ?? device.address}`],
         maxSeconds: 30,
       },
@@ -50,14 +51,15 @@ export function qdeviceParts({ platform, cluster }: CorosyncSettings): readonly 
         ...(device.tls === 'off' ? {} : { byHand: { [qdeviceCertDbPath]: setupInstructions } }),
       },
       check: [],
-      probe: [unitActiveProbe(unit, 30)],
+      probe: [systemdUnitActiveProbe(unit, 30)],
     },
   ]
 }
 
 /**
- * If corosync fails at boot because its address is late, systemd cancels the start of corosync-qdevice and restarts only corosync. Not "Wants=": with
- * that, systemd 257 restarts a failing corosync without any pause (measured).
+ * Starts corosync-qdevice whenever corosync starts. If corosync fails at boot because its address is late, systemd
+ * cancels the start of corosync-qdevice and would restart only corosync. "Wants=" is not used, because it makes systemd
+ * 257 restart a failing corosync without any pause (measured).
  */
 function startWithCorosync(dropIn: ManagedFile): ManagedFile {
   const start = `! systemctl --quiet is-enabled ${unit} || systemctl --no-block start ${unit}`

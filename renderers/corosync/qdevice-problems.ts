@@ -1,14 +1,16 @@
 import { isIP } from 'node:net'
 import { warningFinding, errorFinding, serviceLabPath, type Finding, type Host, type Lab } from '../renderer.ts'
 import { unknownNetworkError } from '../shared/unknown-name.ts'
-import { resolveQdevice, type QdeviceDefinition } from './qdevice.ts'
+import { resolveQdeviceSettings, type QdeviceDefinition } from './qdevice.ts'
 
 /**
- * Finds quorum device errors that `corosync -t` misses (corosync-qdevice(8), votequorum(5)): a device that fails
- * together with a node, votes that the algorithm does not allow, and a device combined with two_node. `votes` lists the
- * votes of each node.
+ * Finds quorum device errors that `corosync -t` misses (corosync-qdevice(8), votequorum(5)):
+ * - a device that fails together with a node
+ * - votes that the algorithm does not allow
+ * - a device combined with two_node
+ * `votes` lists the votes of each node.
  */
-export function qdeviceProblems(
+export function validateQdeviceDefinition(
   lab: Lab,
   device: QdeviceDefinition | undefined,
   nodes: readonly Host[],
@@ -90,7 +92,10 @@ function placementProblems(lab: Lab, device: QdeviceDefinition, nodes: readonly 
 
 function voteProblems(lab: Lab, device: QdeviceDefinition, votes: readonly number[]): readonly Finding[] {
   const total = votes.reduce((sum, count) => sum + count, 0)
-  const { algorithm, votes: deviceVotes } = resolveQdevice(lab, device, total) ?? { algorithm: 'ffsplit', votes: 1 }
+  const { algorithm, votes: deviceVotes } = resolveQdeviceSettings(lab, device, total) ?? {
+    algorithm: 'ffsplit',
+    votes: 1,
+  }
   const findings: Finding[] = []
   if (algorithm === 'ffsplit' && (deviceVotes !== 1 || votes.some((count) => count !== 1))) {
     const message = `ffsplit requires one vote per node and one for the quorum device, but the nodes have ${votes.join(', ')} and the device has ${deviceVotes}`

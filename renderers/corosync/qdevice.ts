@@ -8,8 +8,8 @@ import type { CorosyncService } from './schema.ts'
 export type QdeviceDefinition = NonNullable<CorosyncService['device']>
 
 /**
- * ffsplit: gives one vote to one half of an even number of nodes. lms (last man standing): gives the remaining nodes
- * one vote less than the total of all nodes.
+ * ffsplit: the device gives one vote to one half of an evenly split cluster.
+ * lms (last man standing): the device gives the surviving nodes N - 1 votes, where N is the total of all nodes' votes.
  */
 export type QdeviceAlgorithm = NonNullable<QdeviceDefinition['algorithm']>
 
@@ -28,7 +28,7 @@ export type QdeviceSettings = {
  * Fills in the address and the defaults. `nodeVotes` is the total of all nodes. The device gets one vote with ffsplit,
  * and otherwise one vote less than that total (corosync-qdevice(8)).
  */
-export function resolveQdevice(
+export function resolveQdeviceSettings(
   lab: Lab,
   device: QdeviceDefinition | undefined,
   nodeVotes: number,

@@ -1,7 +1,7 @@
 /** Reads the nodes of a running cluster and matches them to lab hosts by address. */
 import type { Host, Lab, RunningHost, HostFileLocation } from '../renderer.ts'
 import { isIpAddress } from '../shared/network/subnet.ts'
-import { findConfEntry, type ParsedCorosyncConf } from './parse-corosync-conf.ts'
+import { findCorosyncConfEntry, type ParsedCorosyncConf } from './parse-corosync-conf.ts'
 
 export interface CorosyncConfNode {
   readonly name: string
@@ -17,7 +17,7 @@ export interface CorosyncConfNode {
  * A node without a name is named after its first address. An address may be a host name, which is resolved through
  * /etc/hosts (corosync.conf(5)).
  */
-export function readClusterMembers(
+export function readCorosyncConfNodes(
   { host, nodes }: ParsedCorosyncConf,
   hosts: readonly RunningHost[],
 ): readonly CorosyncConfNode[] {
@@ -29,12 +29,12 @@ export function readClusterMembers(
       const [, number] = /^nodelist\.node\.ring([0-7])_addr$/.exec(key) ?? []
       return number === undefined ? [] : [{ number: Number(number), value }]
     })
-    const id = findConfEntry(node, 'nodelist.node.nodeid')
+    const id = findCorosyncConfEntry(node, 'nodelist.node.nodeid')
     if (id === undefined || !/^\d+$/.test(id.value)) return []
-    const votes = findConfEntry(node, 'nodelist.node.quorum_votes')
+    const votes = findCorosyncConfEntry(node, 'nodelist.node.quorum_votes')
     return [
       {
-        name: findConfEntry(node, 'nodelist.node.name')?.value ?? ringAddresses[0]?.value ?? `node ${id.value}`,
+        name: findCorosyncConfEntry(node, 'nodelist.node.name')?.value ?? ringAddresses[0]?.value ?? `node ${id.value}`,
         id: Number(id.value),
         votes: Number(votes?.value ?? 1),
         at: id.at,
@@ -58,8 +58,14 @@ function parseHostsFile(text: string): ReadonlyMap<string, string> {
   return new Map(pairs.toReversed())
 }
 
-/** Returns the lab node that has one of the member's addresses, or else its lower-case name. Null if there is none. */
-export function findLabNodeName({ name, rings }: Pick<CorosyncConfNode, 'name' | 'rings'>, lab: Lab): string | null {
+/**
+ * Returns the name of the lab node that matches a corosync member, first by address and then by lower-case name. Null
+ * if no node matches.
+ */
+export function findLabNodeForCorosyncMember(
+  { name, rings }: Pick<CorosyncConfNode, 'name' | 'rings'>,
+  lab: Lab,
+): string | null {
   const ips = new Set(rings.map(({ ip }) => ip))
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
   const hasRingAddress = ({ addresses }: Host) =>

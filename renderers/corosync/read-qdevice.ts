@@ -1,10 +1,10 @@
 import type { Json, Lab } from '../renderer.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
-import { findConfEntry, type CorosyncConfEntry } from './parse-corosync-conf.ts'
+import { findCorosyncConfEntry, type CorosyncConfEntry } from './parse-corosync-conf.ts'
 
 /** Converts the quorum device of a running cluster to the lab's `device` value. Null if there is no device. */
-export function readQdevice(settings: readonly CorosyncConfEntry[], lab: Lab): Json {
-  const deviceValue = (key: string) => findConfEntry(settings, `quorum.device.${key}`)?.value
+export function importQdeviceDefinition(settings: readonly CorosyncConfEntry[], lab: Lab): Json {
+  const deviceValue = (key: string) => findCorosyncConfEntry(settings, `quorum.device.${key}`)?.value
   const address = deviceValue('net.host')
   if (address === undefined) return null
   const owner = Object.values(lab.hosts).find((host) =>

@@ -9,18 +9,18 @@ import {
   type ImportedService,
   type RunningHost,
 } from '../renderer.ts'
-import { readQdevice } from './read-qdevice.ts'
-import { findLabNodeName, readClusterMembers, type CorosyncConfNode } from './read-members.ts'
-import { isImportedPingSetting, readPingTimes } from './read-pings.ts'
+import { importQdeviceDefinition } from './read-qdevice.ts'
+import { findLabNodeForCorosyncMember, readCorosyncConfNodes, type CorosyncConfNode } from './read-members.ts'
+import { isImportedKnetPingSetting, readKnetPingTimes } from './read-pings.ts'
 import {
   parseCorosyncConfs,
   corosyncConfPaths,
-  findConfEntry,
+  findCorosyncConfEntry,
   type ParsedCorosyncConf,
   type CorosyncConfEntry,
 } from './parse-corosync-conf.ts'
 
-export const corosyncReader: ImportReader = {
+export const corosyncImportReader: ImportReader = {
   paths: [...corosyncConfPaths, '/etc/hosts'],
   facts: readFacts,
   service: readService,
@@ -28,10 +28,10 @@ export const corosyncReader: ImportReader = {
 
 function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
   return parseCorosyncConfs(hosts).flatMap((cluster): readonly ImportFact[] => {
-    const name = findConfEntry(cluster.settings, 'totem.cluster_name')
+    const name = findCorosyncConfEntry(cluster.settings, 'totem.cluster_name')
     return [
       ...(name === undefined ? [] : [{ at: name.at, kind: 'lab', name: name.value } as const]),
-      ...readClusterMembers(cluster, hosts).map(({ at, name: nodeName, id, rings }): ImportFact => {
+      ...readCorosyncConfNodes(cluster, hosts).map(({ at, name: nodeName, id, rings }): ImportFact => {
         return { at, kind: 'node', name: nodeName, id, addresses: rings.map(({ ip }) => ip) }
       }),
     ]
@@ -43,21 +43,24 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   const disagreements: ImportConflict[] = []
   const commonValue = (key: string) => {
     const claims = clusters.map(({ host, settings }) => {
-      const found = findConfEntry(settings, key)
+      const found = findCorosyncConfEntry(settings, key)
       return { at: found?.at ?? confLocation(host, settings), value: found?.value ?? null }
     })
     return reconcileObservedValues(`the corosync setting "${key}"`, claims, disagreements) ?? null
   }
   const name = commonValue('totem.cluster_name')
   const [first] = clusters
-  const pings = first === undefined ? {} : readPingTimes(first)
+  const pings = first === undefined ? {} : readKnetPingTimes(first)
   const remarks = clusters.flatMap(({ settings }) =>
     settings
-      .filter((setting) => isUnsupported(setting) && !isImportedPingSetting(pings, setting))
+      .filter((setting) => isUnsupported(setting) && !isImportedKnetPingSetting(pings, setting))
       .map(unsupportedRemark),
   )
   if (first === undefined) return { service: null, remarks }
-  const members = readClusterMembers(first, hosts).map((member) => ({ ...member, host: findLabNodeName(member, lab) }))
+  const members = readCorosyncConfNodes(first, hosts).map((member) => ({
+    ...member,
+    host: findLabNodeForCorosyncMember(member, lab),
+  }))
   const links = readLinks(members, first.links, lab)
   const reason = reasonNotImported(name, members, links)
   if (reason !== null) {
@@ -73,7 +76,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   const votes = readVotes(clusters, hosts, lab, disagreements)
   const [secauth, cipher] = [commonValue('totem.secauth'), commonValue('totem.crypto_cipher')]
   const isEncrypted = cipher === null ? secauth === 'on' : cipher !== 'none'
-  const device = readQdevice(first.settings, lab)
+  const device = importQdeviceDefinition(first.settings, lab)
   const value: Json = {
     cluster: name,
     links,
@@ -126,8 +129,10 @@ function readLinks(
     const network = attachments.find(({ addresses }) => addresses.some(({ ip }) => ips.includes(ip)))?.network
     if (network === undefined) return []
     const links = interfaceSections.filter((section) => linkNumber(section) === number)
-    // The last value wins.
-    const priority = links.flatMap((link) => findConfEntry(link, 'totem.interface.knet_link_priority') ?? []).at(-1)
+    // If the priority is set more than once, the last value wins.
+    const priority = links
+      .flatMap((link) => findCorosyncConfEntry(link, 'totem.interface.knet_link_priority') ?? [])
+      .at(-1)
     const names = members.flatMap(({ host, rings }) =>
       rings
         .filter((ring) => ring.number === number && ring.written !== ring.ip && host !== null)
@@ -144,7 +149,7 @@ function readLinks(
 
 /** corosync 3 ignores the "ringnumber" of corosync 2, so a section without "linknumber" applies to link 0. */
 function linkNumber(link: readonly CorosyncConfEntry[]): number {
-  return Number(findConfEntry(link, 'totem.interface.linknumber')?.value ?? 0)
+  return Number(findCorosyncConfEntry(link, 'totem.interface.linknumber')?.value ?? 0)
 }
 
 /** Returns the votes of the nodes that do not have exactly one. */
@@ -155,8 +160,12 @@ function readVotes(
   disagreements: ImportConflict[],
 ): Readonly<Record<string, number>> {
   const all = clusters
-    .flatMap((cluster) => readClusterMembers(cluster, hosts))
-    .map((member) => ({ name: findLabNodeName(member, lab) ?? member.name, at: member.votesAt, value: member.votes }))
+    .flatMap((cluster) => readCorosyncConfNodes(cluster, hosts))
+    .map((member) => ({
+      name: findLabNodeForCorosyncMember(member, lab) ?? member.name,
+      at: member.votesAt,
+      value: member.votes,
+    }))
   const names = [...new Set(all.map(({ name }) => name))].toSorted()
   const votes = names.map((name) => {
     const claims = all.filter((claim) => claim.name === name)
@@ -166,8 +175,8 @@ function readVotes(
 }
 
 /**
- * The settings that survive an import. A pattern matches the values that the renderer always writes. Null accepts any
- * value, because the lab can express the setting.
+ * The corosync.conf settings that an import preserves. With a pattern, only the values that the renderer always writes
+ * are preserved. With null, any value is preserved, because the lab can express the setting.
  */
 const supportedSettings: Readonly<Record<string, RegExp | null>> = {
   'logging.debug': /^off$/,

@@ -3,8 +3,8 @@ export interface CorosyncChangeRefusal {
   readonly why: string
   readonly manual: string
   /**
-   * Set if quorate can detect in the running corosync that the manual step is done, and then continue. Until then, the
-   * rest of the rollout proceeds ("goes-on") or is blocked ("waits").
+   * Set if quorate can tell from the running corosync when the administrator has done the manual step. Until then, the
+   * rest of the rollout either proceeds ("goes-on") or is blocked ("waits").
    */
   readonly byHand?: 'goes-on' | 'waits'
 }

@@ -46,7 +46,8 @@ export function renderCorosyncConf({ cluster, platform }: CorosyncSettings): Man
     ],
     syntax,
     onChange: isProxmox ? noEffect : reload,
-    // Without its cluster, a Proxmox VE node waits for quorum at the next boot and starts no guests.
+    // The file is never deleted on Proxmox VE, because a node without its cluster waits for quorum at the next boot and
+    // starts no guests.
     ...(isProxmox ? { copy, stays: true } : {}),
   }
 }
@@ -65,8 +66,8 @@ const syntax: FileSyntax = {
 }
 
 /**
- * Uses a restart, because a reload involves the other members, which may be unreachable, and because corosync exits
- * after reading an unusable configuration.
+ * Restarts corosync after its local file is restored. A reload would involve the other members, which may be
+ * unreachable, and corosync may have exited after reading an unusable configuration.
  */
 const copy: NodeLocalCopy = {
   path: '/etc/corosync/corosync.conf',

@@ -1,13 +1,13 @@
 import type { Probe } from '../renderer.ts'
-import type { CorosyncCluster } from './settings.ts'
+import type { CorosyncClusterSettings } from './settings.ts'
 
 /**
  * Checks that the running corosync has exactly these nodes (with IDs, votes and addresses) and this quorum device, or
  * none. corosync-cmapctl 3.1.7 prints one key per line, such as "nodelist.node.0.name (str) = pve1". The nodes in
  * `optional` may be missing.
  */
-export function runningConfigProbe(
-  { nodes, numbers, device }: CorosyncCluster,
+export function corosyncRuntimeConfigProbe(
+  { nodes, numbers, device }: CorosyncClusterSettings,
   optional: readonly string[] = [],
 ): Probe {
   const expectLine = (line: string) => `(?=[^]*^${line}$)`

@@ -3,11 +3,11 @@ import { corosyncLinks, corosyncNodes } from './settings.ts'
 import type { CorosyncService } from './schema.ts'
 
 /**
- * Suggests a second link if all votes go through one VPN, and so through one daemon per node. With a link on another
- * network, no vote is lost while that daemon is down (measured: 10 s down, no membership change). Link i uses port 5405
- * + i (corosync.conf(5)).
+ * Suggests a second link if all corosync traffic goes through one VPN, and so depends on one VPN daemon per node. With
+ * a link on another network, no vote is lost while that daemon is down (measured: 10 s down, no membership change).
+ * Link i uses port 5405 + i (corosync.conf(5)).
  */
-export function secondLinkAdvice(lab: Lab): readonly Advice[] {
+export function suggestSecondCorosyncLink(lab: Lab): readonly Advice[] {
   const service = serviceDefinition<CorosyncService>(lab, 'corosync')
   const [link, ...others] = service === null ? [] : corosyncLinks(service)
   if (service === null || link === undefined || others.length > 0) return []

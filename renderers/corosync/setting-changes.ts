@@ -1,8 +1,8 @@
 /** Decides for each key of services/corosync.yaml whether a change can be reloaded or needs the administrator. */
 import type { PerHost } from '../renderer.ts'
-import { manualReloadProcedure, fullRestartProcedure } from './manual-procedures.ts'
-import { checkQdeviceChange } from './qdevice-change.ts'
-import { checkLinkChange } from './link-change.ts'
+import { corosyncManualReloadInstructions, corosyncFullRestartInstructions } from './manual-procedures.ts'
+import { refuseUnsafeQdeviceChange } from './qdevice-change.ts'
+import { refuseUnsafeCorosyncLinkChange } from './link-change.ts'
 import type { CorosyncChangeRefusal } from './refusal.ts'
 import type { CorosyncSettings } from './settings.ts'
 import type { CorosyncService } from './schema.ts'
@@ -11,14 +11,14 @@ import type { CorosyncService } from './schema.ts'
  * Returns the reasons why `corosync-cfgtool -R` cannot take one host from its old to the new settings. Empty if a
  * reload is enough.
  */
-export function checkSettingChanges(
+export function findUnreloadableCorosyncChanges(
   old: CorosyncSettings,
   after: PerHost<CorosyncSettings>,
   isProxmox: boolean,
 ): readonly CorosyncChangeRefusal[] {
   const next = Object.values(after)[0]
   if (next === undefined) return []
-  return [...Object.values(changeChecksByKey), checkNodeIdChange].flatMap(
+  return [...Object.values(corosyncReloadChecksByKey), checkNodeIdChange].flatMap(
     (check) => check({ old, next, after, isProxmox }) ?? [],
   )
 }
@@ -34,46 +34,46 @@ interface SettingsChange {
 type ChangeCheck = (change: SettingsChange) => CorosyncChangeRefusal | null
 
 /**
- * A running corosync reloads its timers (corosync 3.1.7, exec/cfg.c and totemconfig.c). Up to 3.1.9, ping times that
- * the lab does not set follow a new token timeout one reload late (corosync issue 813).
+ * A running corosync reloads its timers (corosync 3.1.7, exec/cfg.c and totemconfig.c). Up to 3.1.9, the default ping
+ * times adapt to a new token timeout only at the following reload (corosync issue 813).
  */
 const reloadable: ChangeCheck = () => null
 
 /**
- * One check for every key of services/corosync.yaml, which a test compares with the schema. A setting that a reload
- * silently ignores needs a full cluster restart.
+ * For each key of services/corosync.yaml, checks whether a reload can apply a change. A test verifies that no key of
+ * the schema is missing. A setting that a reload silently ignores needs a full cluster restart.
  */
-export const changeChecksByKey: Readonly<Record<keyof Required<CorosyncService>, ChangeCheck>> = {
+export const corosyncReloadChecksByKey: Readonly<Record<keyof Required<CorosyncService>, ChangeCheck>> = {
   cluster: ({ old, next, isProxmox }) =>
     old.cluster.name === next.cluster.name
       ? null
       : {
           why: `the cluster name changes from "${old.cluster.name}" to "${next.cluster.name}", which requires a restart of corosync`,
-          manual: fullRestartProcedure(isProxmox),
+          manual: corosyncFullRestartInstructions(isProxmox),
         },
   crypto: ({ old, next, isProxmox }) =>
     old.cluster.crypto === next.cluster.crypto
       ? null
       : {
           why: 'encryption is turned on or off, and nodes with different settings cannot communicate',
-          manual: fullRestartProcedure(isProxmox),
+          manual: corosyncFullRestartInstructions(isProxmox),
         },
   twoNode: ({ old, next, isProxmox }) =>
     old.cluster.twoNode === next.cluster.twoNode
       ? null
       : {
           why: 'two_node changes, which affects how many votes are needed for quorum',
-          manual: manualReloadProcedure(isProxmox),
+          manual: corosyncManualReloadInstructions(isProxmox),
         },
-  device: ({ old, next, isProxmox }) => checkQdeviceChange(old.cluster, next.cluster, isProxmox),
-  links: ({ old, after }) => checkLinkChange(old, after),
+  device: ({ old, next, isProxmox }) => refuseUnsafeQdeviceChange(old.cluster, next.cluster, isProxmox),
+  links: ({ old, after }) => refuseUnsafeCorosyncLinkChange(old, after),
   votes: ({ old, next, isProxmox }) => {
     const names = changedNodeNames(old, next, (node, previous) => node.votes !== previous.votes)
     return names.length === 0
       ? null
       : {
           why: `the votes of ${names.join(', ')} change, which affects how quorum is calculated`,
-          manual: manualReloadProcedure(isProxmox),
+          manual: corosyncManualReloadInstructions(isProxmox),
         }
   },
   token: reloadable,
@@ -91,7 +91,7 @@ const checkNodeIdChange: ChangeCheck = ({ old, next, isProxmox }) => {
     ? null
     : {
         why: `the id or name of ${names.join(', ')} changes, which requires a restart of corosync`,
-        manual: fullRestartProcedure(isProxmox),
+        manual: corosyncFullRestartInstructions(isProxmox),
       }
 }
 

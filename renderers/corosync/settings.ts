@@ -1,6 +1,6 @@
 import { serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { resolveQdevice, type QdeviceSettings } from './qdevice.ts'
-import { nodeInterfaceName } from '../shared/network/node-interface.ts'
+import { resolveQdeviceSettings, type QdeviceSettings } from './qdevice.ts'
+import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import type { CorosyncService } from './schema.ts'
 
 export type CorosyncSettings = {
@@ -8,16 +8,16 @@ export type CorosyncSettings = {
   readonly node: string
   readonly platform: 'proxmox' | 'debian'
   /** Identical on every host. */
-  readonly cluster: CorosyncCluster
+  readonly cluster: CorosyncClusterSettings
   /** The network of each link, starting with link 0. */
   readonly links: readonly string[]
-  /** This host's interfaces in those networks, sorted. */
+  /** This host's interfaces in the networks of the links, sorted. */
   readonly interfaces: readonly string[]
-  /** All addresses of this host in those networks, keyed by network. The link uses the first address. */
+  /** All of this host's addresses in the networks of the links, keyed by network. Each link uses the first address. */
   readonly standing: PerHost<readonly string[]>
 }
 
-export type CorosyncCluster = {
+export type CorosyncClusterSettings = {
   readonly name: string
   readonly crypto: boolean
   readonly twoNode: boolean
@@ -57,7 +57,7 @@ export type CorosyncNode = {
 }
 
 /** Returns the settings of each cluster node, that is each node attached to the networks of the links. */
-export function corosyncSettings(lab: Lab): PerHost<CorosyncSettings> {
+export function corosyncSettingsByHost(lab: Lab): PerHost<CorosyncSettings> {
   const service = serviceDefinition<CorosyncService>(lab, 'corosync')
   if (service === null) return {}
   const links = corosyncLinks(service)
@@ -65,7 +65,7 @@ export function corosyncSettings(lab: Lab): PerHost<CorosyncSettings> {
   const cluster = buildCluster(lab, service, nodes)
   return Object.fromEntries(
     nodes.map((node) => {
-      const interfaces = links.flatMap(({ network }) => nodeInterfaceName(lab, node, network) ?? [])
+      const interfaces = links.flatMap(({ network }) => nodeInterfaceNameForNetwork(lab, node, network) ?? [])
       const hostSettings: CorosyncSettings = {
         node: node.name,
         platform: node.platform,
@@ -83,7 +83,7 @@ export function corosyncSettings(lab: Lab): PerHost<CorosyncSettings> {
  * Returns the effective token timeout for a cluster of this size. corosync adds token_coefficient for each node beyond
  * the second (corosync.conf(5)).
  */
-export function tokenTimeoutMs(
+export function corosyncTokenTimeoutMs(
   { token, tokenCoefficient = 650 }: { readonly token?: number | null; readonly tokenCoefficient?: number },
   nodes: number,
 ): number {
@@ -119,7 +119,7 @@ function nodeAddresses(node: Host, network: string): readonly string[] {
 }
 
 /**
- * Returns the nodes with an address in at least one link network. `corosyncProblems` requires an address in each of
+ * Returns the nodes with an address in at least one link network. `validateCorosyncService` requires an address in each of
  * them.
  */
 export function corosyncNodes(lab: Lab, service: CorosyncService): readonly Host[] {
@@ -129,7 +129,7 @@ export function corosyncNodes(lab: Lab, service: CorosyncService): readonly Host
   )
 }
 
-function buildCluster(lab: Lab, service: CorosyncService, nodes: readonly Host[]): CorosyncCluster {
+function buildCluster(lab: Lab, service: CorosyncService, nodes: readonly Host[]): CorosyncClusterSettings {
   const links = corosyncLinks(service)
   const entries = nodes.map((node) => {
     const addresses = links.map(({ network }) => nodeAddresses(node, network)[0] ?? '')
@@ -146,7 +146,7 @@ function buildCluster(lab: Lab, service: CorosyncService, nodes: readonly Host[]
     name: service.cluster,
     crypto: service.crypto ?? true,
     twoNode: service.twoNode ?? false,
-    device: resolveQdevice(
+    device: resolveQdeviceSettings(
       lab,
       service.device,
       entries.reduce((sum, { votes }) => sum + votes, 0),

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { noEffect, type PerHost, type RolloutTransition } from '../renderer.ts'
-import { checkSettingChanges } from './setting-changes.ts'
-import { runningConfigProbe } from './running-config-probe.ts'
-import { describeMembershipChange, checkMembershipChange } from './membership.ts'
+import { findUnreloadableCorosyncChanges } from './setting-changes.ts'
+import { corosyncRuntimeConfigProbe } from './running-config-probe.ts'
+import { describeNodeJoinsAndLeaves, refuseUnsafeNodeJoinOrLeave } from './membership.ts'
 import type { CorosyncChangeRefusal } from './refusal.ts'
 import type { CorosyncSettings } from './settings.ts'
 
@@ -10,7 +10,7 @@ import type { CorosyncSettings } from './settings.ts'
  * Returns a rolling transition for the first deployment and for changes that `corosync-cfgtool -R` can apply. All other
  * changes are left to the administrator.
  */
-export function corosyncTransition(
+export function corosyncRolloutStrategy(
   deployed: PerHost<CorosyncSettings>,
   after: PerHost<CorosyncSettings>,
 ): RolloutTransition {
@@ -35,13 +35,13 @@ export function corosyncTransition(
   const refusals = Object.values(before).flatMap((previous) =>
     [
       // Replacing a server does not change the number of votes, so the quorum device can stay.
-      ...checkSettingChanges(previous, previous.cluster.device === null ? after : others, isProxmox),
-      checkMembershipChange(previous.cluster, next.cluster, isProxmox) ?? [],
+      ...findUnreloadableCorosyncChanges(previous, previous.cluster.device === null ? after : others, isProxmox),
+      refuseUnsafeNodeJoinOrLeave(previous.cluster, next.cluster, isProxmox) ?? [],
     ].flat(),
   )
   const [refusal] = refusals.toSorted((a, b) => Number(a.byHand !== undefined) - Number(b.byHand !== undefined))
   if (refusal === undefined) {
-    const membershipChange = isProxmox ? describeMembershipChange(old.cluster, next.cluster) : null
+    const membershipChange = isProxmox ? describeNodeJoinsAndLeaves(old.cluster, next.cluster) : null
     return {
       kind: 'rolling',
       ...(membershipChange === null ? {} : { first: `${membershipChange} just before this step (pvecm)` }),
@@ -51,12 +51,12 @@ export function corosyncTransition(
   if (rest === undefined) return refuse(refusal)
   const isDeviceGone = old.cluster.device !== null && next.cluster.device === null
   const manual = isDeviceGone && replaced.length > 0 ? qdeviceRemovalInstructions(replaced) : refusal.manual
-  return { kind: 'by-hand', why, manual, done: runningConfigProbe(next.cluster, replaced), rest }
+  return { kind: 'by-hand', why, manual, done: corosyncRuntimeConfigProbe(next.cluster, replaced), rest }
 }
 
 /**
- * Treats a Proxmox VE node with nothing deployed as joining, even if the other nodes already list its name. A
- * replacement server has joined with its own addresses by the time the file is written.
+ * Treats a Proxmox VE node with nothing deployed as a joining node, even if the cluster already lists its name. Such a
+ * node is a replacement server, and joins with its own addresses before corosync.conf is written.
  */
 function withoutJoiningNodes(
   deployed: PerHost<CorosyncSettings>,
@@ -93,8 +93,8 @@ function qdeviceRemovalInstructions(offlineNodes: readonly string[]): string {
 }
 
 /**
- * corosync is not running yet, so writing the file triggers no reload. The unit's part then starts corosync host by
- * host.
+ * In the first deployment corosync is not running yet, so writing the file triggers no reload. A later step starts
+ * corosync host by host.
  */
 function firstDeployment(after: PerHost<CorosyncSettings>): RolloutTransition {
   const nodes = Object.values(after)

@@ -21,9 +21,10 @@ const accessPatterns = [
 ]
 
 /**
- * Returns the `stays` setting of a path, which decides whether the file is kept when its item is removed from a host.
+ * Returns the `stays` setting for a path. It decides whether the file remains on a host after its entry in
+ * services/custom.yaml is removed.
  */
-export function fileRemovalPolicy(path: string): Pick<ManagedFile, 'stays'> {
+export function customFileRemovalPolicy(path: string): Pick<ManagedFile, 'stays'> {
   if (accessPatterns.some((pattern) => pattern.test(path))) return { stays: 'unless-taken-out' }
   return alwaysKeptPatterns.some((pattern) => pattern.test(path)) ? { stays: true } : {}
 }

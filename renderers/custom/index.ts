@@ -12,17 +12,17 @@ import {
   type PerHost,
   type Renderer,
 } from '../renderer.ts'
-import { fileRemovalPolicy } from './essential-files.ts'
-import { customProblems } from './problems.ts'
-import { initialMasquerading } from './new-lab-masquerading.ts'
+import { customFileRemovalPolicy } from './essential-files.ts'
+import { validateCustomService } from './problems.ts'
+import { masqueradingRulesForNewLab } from './new-lab-masquerading.ts'
 import schema from './schema.json' with { type: 'json' }
-import { customSettings, type CustomSettings, type CustomItem } from './settings.ts'
+import { customFilesSettingsByHost, type CustomFilesSettings, type ResolvedCustomFileSet } from './settings.ts'
 
-export const custom: Renderer<CustomSettings> = {
+export const custom: Renderer<CustomFilesSettings> = {
   service: 'custom',
   version: 1,
   schema,
-  problems: customProblems,
+  problems: validateCustomService,
   missed: ({ files }) =>
     Object.keys(files)
       .toSorted()
@@ -31,15 +31,15 @@ export const custom: Renderer<CustomSettings> = {
         const help = 'list its destination path in services/custom.yaml ("quorate explain custom"), or remove the file'
         return warningFinding('source-unused', at, `lab/files/${source} is not deployed to any host`, help)
       }),
-  settings: customSettings,
+  settings: customFilesSettingsByHost,
   parts: (host, { kind, items }) => Object.entries(items).map(([name, item]) => itemPart(host, kind, name, item)),
   groups: itemGroups,
   transition: () => ({ kind: 'rolling' }),
-  routing: initialMasquerading,
-  reader: async () => (await import('./read.ts')).customReader,
+  routing: masqueradingRulesForNewLab,
+  reader: async () => (await import('./read.ts')).customFilesImportReader,
 }
 
-function itemPart(host: string, kind: 'node' | 'guest', name: string, item: CustomItem): Part {
+function itemPart(host: string, kind: 'node' | 'guest', name: string, item: ResolvedCustomFileSet): Part {
   const onChange = itemEffect(host, name, item, item.onChange)
   const from = [serviceLabPath('custom', name), hostLabPath({ name: host, kind })]
   return {
@@ -54,7 +54,7 @@ function itemPart(host: string, kind: 'node' | 'guest', name: string, item: Cust
       text: file.text,
       from,
       onChange,
-      ...fileRemovalPolicy(file.path),
+      ...customFileRemovalPolicy(file.path),
     })),
     onRemove: itemEffect(host, name, item, item.onRemove),
     needs: { packages: item.packages, directories: item.directories },
@@ -63,8 +63,8 @@ function itemPart(host: string, kind: 'node' | 'guest', name: string, item: Cust
   }
 }
 
-/** Each item that sets `minimum` forms its own group. */
-function itemGroups(all: PerHost<CustomSettings>): readonly Group[] {
+/** Each entry of services/custom.yaml that sets `minimum` forms its own availability group. */
+function itemGroups(all: PerHost<CustomFilesSettings>): readonly Group[] {
   const names = new Set(Object.values(all).flatMap(({ items }) => Object.keys(items)))
   return [...names].toSorted().flatMap((name): readonly Group[] => {
     const instances = Object.entries(all).flatMap(([host, { items }]) => {
@@ -94,7 +94,7 @@ function itemGroups(all: PerHost<CustomSettings>): readonly Group[] {
   })
 }
 
-function itemEffect(host: string, name: string, item: CustomItem, acts: HostEffect['acts']): HostEffect {
+function itemEffect(host: string, name: string, item: ResolvedCustomFileSet, acts: HostEffect['acts']): HostEffect {
   const ownMemberIds = item.minimum !== null && item.maxSeconds > 0 ? [memberId(name, host)] : []
   const interrupts = acts.length === 0 ? [] : [...ownMemberIds, ...item.interrupts.map((id) => `${id}@${host}`)]
   return { acts, interrupts, maxSeconds: interrupts.length === 0 ? 0 : item.maxSeconds }

@@ -15,8 +15,13 @@ import {
 import { isSshdConfigPath, parseSshdConfig } from '../shared/formats/parse-sshd-config.ts'
 import { findSshdLockouts } from '../shared/sshd-lockouts.ts'
 import { TemplateError } from '../shared/templates/template.ts'
-import { hasInputHook, findBlockingRule } from './nftables-analysis.ts'
-import { customLayersByName, customFilePath, renderCustomFile, type CustomItemDefinition } from './settings.ts'
+import { hasNftInputHook, findNftRuleBlockingPort } from './nftables-analysis.ts'
+import {
+  rolloutLayerNumbersByName,
+  customFileDestinationPath,
+  renderCustomFile,
+  type CustomFileSetDefinition,
+} from './settings.ts'
 import type { CustomService } from './schema.ts'
 
 /** A rendered file that affects access to a host, with the lab path that declares it. */
@@ -28,7 +33,7 @@ interface AccessFile {
 }
 
 /** Reports each problem only for the first host that it affects. */
-export function customLockoutProblems(lab: Lab, service: CustomService): readonly Finding[] {
+export function findCustomFileSshLockouts(lab: Lab, service: CustomService): readonly Finding[] {
   const findings = Object.values(lab.hosts).flatMap((host) => {
     const files = hostAccessFiles(lab, host, service)
     return [...sshdProblems(lab, host, files), ...firewallProblems(lab, host, files), ...keyProblems(lab, host, files)]
@@ -48,9 +53,9 @@ function hostAccessFiles(lab: Lab, host: Host, service: CustomService): readonly
 }
 
 /** Skips files that fail to render, because those are reported elsewhere. */
-function itemAccessFiles(lab: Lab, host: Host, name: string, item: CustomItemDefinition): readonly AccessFile[] {
+function itemAccessFiles(lab: Lab, host: Host, name: string, item: CustomFileSetDefinition): readonly AccessFile[] {
   return item.files.flatMap((entry, index) => {
-    const path = customFilePath(entry)
+    const path = customFileDestinationPath(entry)
     const kind = accessFileKind(path)
     if (kind === null) return []
     try {
@@ -83,18 +88,19 @@ function accessFileKind(path: string): AccessFileKind | null {
   return null
 }
 
-/** Returns the layer that a file needs regardless of its item's setting, or null if the user may choose. */
+/** Returns the rollout layer that this kind of file must be in, or null if the user may choose the layer. */
 function requiredLayer({ kind, text }: AccessFile): 'access' | 'interfaces' | null {
   if (kind === 'interfaces') return 'interfaces'
-  return kind !== 'firewall' || hasInputHook(text) ? 'access' : null
+  return kind !== 'firewall' || hasNftInputHook(text) ? 'access' : null
 }
 
-/** Files that control access need a layer that is deployed to one host first and verified. */
+/** Files that control access must be in a rollout layer that goes to one host first and is verified there. */
 function layerProblems(lab: Lab, service: CustomService): readonly Finding[] {
   return Object.entries(service).flatMap(([name, item]) => {
     const files = selectHosts(lab, item.hosts).flatMap((host) => itemAccessFiles(lab, host, name, item))
     const file = files.find(
-      (candidate) => customLayersByName[item.layer] < customLayersByName[requiredLayer(candidate) ?? item.layer],
+      (candidate) =>
+        rolloutLayerNumbersByName[item.layer] < rolloutLayerNumbersByName[requiredLayer(candidate) ?? item.layer],
     )
     if (file === undefined) return []
     const at = serviceLabPath('custom', name, 'layer')
@@ -105,7 +111,8 @@ function layerProblems(lab: Lab, service: CustomService): readonly Finding[] {
 }
 
 /**
- * The lab does not contain the deployer's public key, so only an authorized_keys file without any key can be detected.
+ * Detects only an authorized_keys file without any key. The deployer's public key is not in the lab, so its presence
+ * cannot be checked.
  */
 function keyProblems({ management: { user } }: Lab, host: Host, files: readonly AccessFile[]): readonly Finding[] {
   const home = user === 'root' ? '/root' : `/home/${user}`
@@ -132,7 +139,7 @@ function firewallProblems({ management }: Lab, host: Host, files: readonly Acces
     .filter(({ kind }) => kind === 'firewall')
     .flatMap(({ path, text, at }) => {
       const blocked = [management.port, ...(management.otherPorts ?? [])].flatMap((port) => {
-        const rule = findBlockingRule(text, port)
+        const rule = findNftRuleBlockingPort(text, port)
         return rule === null ? [] : [{ port, rule }]
       })
       const first = blocked[0]

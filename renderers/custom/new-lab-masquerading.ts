@@ -6,7 +6,7 @@ const path = '/etc/nftables.conf'
  * Generates the masquerading rules for a new lab. Guest addresses are not routable on the internet, so their traffic
  * leaves with the node's address.
  */
-export const initialMasquerading: NonNullable<Renderer['routing']> = (network, outside) => ({
+export const masqueradingRulesForNewLab: NonNullable<Renderer['routing']> = (network, outside) => ({
   service: {
     masquerade: {
       title: 'Guests reach the internet through the node that is the router',

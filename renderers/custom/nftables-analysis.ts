@@ -4,7 +4,7 @@
  * Searches the input chains for a rule that blocks the port, or for a drop policy with no rule that accepts it. Returns
  * null unless the port is certainly blocked.
  */
-export function findBlockingRule(text: string, port: number): string | null {
+export function findNftRuleBlockingPort(text: string, port: number): string | null {
   for (const rules of inputChains(text.replaceAll(/#.*$/gm, ''))) {
     if (rules.some(hasExternalReference)) continue
     for (const rule of rules) {
@@ -18,7 +18,7 @@ export function findBlockingRule(text: string, port: number): string | null {
 }
 
 /** Whether the ruleset filters incoming traffic at all. */
-export function hasInputHook(text: string): boolean {
+export function hasNftInputHook(text: string): boolean {
   return /\bhook\s+input\b/.test(text.replaceAll(/#.*$/gm, ''))
 }
 

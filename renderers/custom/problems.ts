@@ -10,33 +10,38 @@ import {
   unknownHostNames,
   defaultDebianRelease,
 } from '../renderer.ts'
-import { closestMatch } from '../shared/did-you-mean.ts'
-import { unknownHostListErrors } from '../shared/unknown-name.ts'
+import { closestNameByEditDistance } from '../shared/did-you-mean.ts'
+import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import { TemplateError } from '../shared/templates/template.ts'
-import { customFileHasSecrets, customFilePath, renderCustomFile, type CustomItemDefinition } from './settings.ts'
-import { sourceCandidates, findCustomSource } from './source-lookup.ts'
-import { customLockoutProblems } from './lockout-problems.ts'
+import {
+  customFileHasSecrets,
+  customFileDestinationPath,
+  renderCustomFile,
+  type CustomFileSetDefinition,
+} from './settings.ts'
+import { customFileSourceCandidates, findCustomFileSource } from './source-lookup.ts'
+import { findCustomFileSshLockouts } from './lockout-problems.ts'
 import type { CustomService } from './schema.ts'
 
 /**
  * Reports unknown hosts, missing or unused sources, templates that fail to render, and paths that are written twice.
  */
-export function customProblems(lab: Lab): readonly Finding[] {
+export function validateCustomService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<CustomService>(lab, 'custom') ?? {}
   return [
     ...Object.entries(service).flatMap(([name, item]) => [
-      ...unknownHostListErrors(lab, item.hosts, serviceLabPath('custom', name, 'hosts')),
+      ...errorsForUnknownHostsInList(lab, item.hosts, serviceLabPath('custom', name, 'hosts')),
       ...fileProblems(lab, name, item),
       ...retiredFileProblems(lab, name, item),
       ...patternProblems(name, item),
     ]),
     ...duplicatePathProblems(lab, service),
     ...unusedSourceProblems(lab, service),
-    ...customLockoutProblems(lab, service),
+    ...findCustomFileSshLockouts(lab, service),
   ]
 }
 
-function fileProblems(lab: Lab, name: string, item: CustomItemDefinition): readonly Finding[] {
+function fileProblems(lab: Lab, name: string, item: CustomFileSetDefinition): readonly Finding[] {
   const hosts = selectHosts(lab, item.hosts)
   return item.files.flatMap((entry, index) => {
     const at = serviceLabPath('custom', name, 'files', index)
@@ -45,10 +50,11 @@ function fileProblems(lab: Lab, name: string, item: CustomItemDefinition): reado
       const error = firstFileProblem(lab, host, name, entry, at)
       if (error !== null) return [error]
       // Most hosts share a source, so each source is scanned only once.
-      const source = findCustomSource(lab, host, customFilePath(entry))
+      const source = findCustomFileSource(lab, host, customFileDestinationPath(entry))
       if (source === null || searched.has(source)) continue
       searched.add(source)
-      const finding = findPlaintextSecret(lab, source, customFilePath(entry), at) ?? findMergeConflict(lab, source, at)
+      const finding =
+        findPlaintextSecret(lab, source, customFileDestinationPath(entry), at) ?? findMergeConflict(lab, source, at)
       if (finding !== null) return [finding]
     }
     return []
@@ -61,13 +67,13 @@ const retiredFiles = new Map([
   ['/etc/sysctl.conf', { since: 13, instead: '/etc/sysctl.d/60-lab.conf' }],
 ])
 
-function retiredFileProblems(lab: Lab, name: string, item: CustomItemDefinition): readonly Finding[] {
+function retiredFileProblems(lab: Lab, name: string, item: CustomFileSetDefinition): readonly Finding[] {
   return item.files.flatMap((entry, index) => {
-    const retired = retiredFiles.get(customFilePath(entry))
+    const retired = retiredFiles.get(customFileDestinationPath(entry))
     if (retired === undefined) return []
     const host = selectHosts(lab, item.hosts).find(({ debian = defaultDebianRelease }) => debian >= retired.since)
     if (host === undefined) return []
-    const message = `${host.name} runs Debian ${host.debian ?? defaultDebianRelease}, which does not read ${customFilePath(entry)} at boot`
+    const message = `${host.name} runs Debian ${host.debian ?? defaultDebianRelease}, which does not read ${customFileDestinationPath(entry)} at boot`
     return [
       warningFinding(
         'file-not-read',
@@ -84,10 +90,10 @@ function firstFileProblem(
   lab: Lab,
   host: Host,
   item: string,
-  entry: CustomItemDefinition['files'][number],
+  entry: CustomFileSetDefinition['files'][number],
   at: Finding['at'],
 ): Finding | null {
-  const path = customFilePath(entry)
+  const path = customFileDestinationPath(entry)
   if (path.split('/').includes('..') || path.includes('//')) {
     return errorFinding('path-not-plain', at, `${path} is not a normalized path`, 'write it without ".." and "//"')
   }
@@ -99,7 +105,7 @@ function firstFileProblem(
       'remove the entry, and let Proxmox VE manage the file',
     )
   }
-  const source = findCustomSource(lab, host, path)
+  const source = findCustomFileSource(lab, host, path)
   if (source !== null && customFileHasSecrets(entry) && !source.endsWith('.njk')) {
     const message = `lab/files/${source} is not a template, so it cannot contain a secret`
     return errorFinding(
@@ -110,9 +116,9 @@ function firstFileProblem(
     )
   }
   if (source === null) {
-    const candidatePaths = sourceCandidates(host, path)
+    const candidatePaths = customFileSourceCandidates(host, path)
     const suggestedPath = candidatePaths.at(-4) ?? path
-    const similar = closestMatch(suggestedPath, Object.keys(lab.files))
+    const similar = closestNameByEditDistance(suggestedPath, Object.keys(lab.files))
     const help = `create lab/files/${suggestedPath}${similar === null ? '' : `, or rename lab/files/${similar} if you meant that file`}`
     return errorFinding('source-missing', at, `lab/files/ has no source file for ${path} on ${host.name}`, help)
   }
@@ -149,7 +155,7 @@ function findMergeConflict(lab: Lab, source: string, at: Finding['at']): Finding
 }
 
 /** Validates the regular expressions of checks and probes, which would otherwise only fail on the host. */
-function patternProblems(name: string, item: CustomItemDefinition): readonly Finding[] {
+function patternProblems(name: string, item: CustomFileSetDefinition): readonly Finding[] {
   return (['check', 'probe'] as const).flatMap((list) =>
     (item[list] ?? []).flatMap((probe, index) =>
       (['stdout', 'stderrNot'] as const).flatMap((key) => {
@@ -182,7 +188,7 @@ function duplicatePathProblems(lab: Lab, service: CustomService): readonly Findi
     item.files.map((entry, index) => ({
       name,
       index,
-      path: customFilePath(entry),
+      path: customFileDestinationPath(entry),
       hosts: selectHosts(lab, item.hosts),
     })),
   )
@@ -209,14 +215,14 @@ function unusedSourceProblems(lab: Lab, service: CustomService): readonly Findin
   const used = new Set(
     items.flatMap((item) =>
       selectHosts(lab, item.hosts).flatMap((host) =>
-        item.files.map((entry) => findCustomSource(lab, host, customFilePath(entry))),
+        item.files.map((entry) => findCustomFileSource(lab, host, customFileDestinationPath(entry))),
       ),
     ),
   )
-  // If an item has a misspelled host, the sources that it would use are unknown.
+  // If an entry has a misspelled host, it is unknown which source files the entry would use.
   const uncertainPaths = items
     .filter(({ hosts }) => unknownHostNames(lab, hosts).length > 0)
-    .flatMap((item) => item.files.map(customFilePath))
+    .flatMap((item) => item.files.map(customFileDestinationPath))
   const mayBeUsed = (source: string) =>
     uncertainPaths.some((path) => [path, `${path}.njk`].some((end) => source.endsWith(end)))
   return Object.keys(lab.files)

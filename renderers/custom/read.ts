@@ -9,13 +9,13 @@ import type {
   RunningHostFile,
   RunningHost,
 } from '../renderer.ts'
-import { hasInputHook } from './nftables-analysis.ts'
-import { customLayersByName } from './settings.ts'
+import { hasNftInputHook } from './nftables-analysis.ts'
+import { rolloutLayerNumbersByName } from './settings.ts'
 
 /** Files that are commonly written by hand, each with its validation command and the actions to run when it changes. */
 const commonFiles: readonly {
   readonly path: string
-  readonly layer: keyof typeof customLayersByName
+  readonly layer: keyof typeof rolloutLayerNumbersByName
   readonly check?: readonly string[]
   readonly acts: readonly HostAction[]
 }[] = [
@@ -58,7 +58,7 @@ const secretFreePaths = [
   '/etc/sysctl.d/*.conf',
 ]
 
-export const customReader: ImportReader = {
+export const customFilesImportReader: ImportReader = {
   paths: commonFiles.map(({ path }) => path),
   plain: secretFreePaths,
   takesRest: true,
@@ -85,7 +85,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   const files: Record<string, string> = {}
   const items: Record<string, Json> = {}
   for (const path of [...new Set(importable.map((entry) => entry.path))].toSorted()) {
-    // An item has a single mode and owner, so each combination becomes its own item.
+    // An entry of services/custom.yaml has a single mode and owner, so each combination gets its own entry.
     const samePath = importable.filter((entry) => entry.path === path)
     for (const [index, access] of [...new Set(samePath.map(modeAndOwner))].entries()) {
       const sameAccess = samePath.filter((entry) => modeAndOwner(entry) === access)
@@ -110,7 +110,8 @@ function modeAndOwner({ file }: FileOnHost): string {
 function buildItem(path: string, hostFiles: readonly FileOnHost[], lab: Lab): Json {
   const [first] = hostFiles
   const commonFile = commonFiles.find((entry) => globToRegExp(entry.path).test(path))
-  const isFirewall = commonFile?.path === '/etc/nftables.conf' && hostFiles.some(({ file }) => hasInputHook(file.text))
+  const isFirewall =
+    commonFile?.path === '/etc/nftables.conf' && hostFiles.some(({ file }) => hasNftInputHook(file.text))
   const { mode = '0644', owner = 'root:root' } = first?.file ?? {}
   const hasDefaultAccess = mode === '0644' && owner === 'root:root'
   const acts = (commonFile?.acts ?? []) as readonly Json[]

@@ -10,18 +10,18 @@ import {
   type Probe,
   type SecretPlaceholder,
 } from '../renderer.ts'
-import { findCustomSource } from './source-lookup.ts'
+import { findCustomFileSource } from './source-lookup.ts'
 import type { CustomService } from './schema.ts'
 
-export type CustomSettings = {
+export type CustomFilesSettings = {
   readonly kind: 'node' | 'guest'
-  readonly items: Readonly<Record<string, CustomItem>>
+  readonly items: Readonly<Record<string, ResolvedCustomFileSet>>
 }
 
 /** One entry of services/custom.yaml, resolved for one host. */
-export type CustomItem = {
+export type ResolvedCustomFileSet = {
   readonly layer: RolloutLayer
-  readonly files: readonly CustomItemFile[]
+  readonly files: readonly RenderedCustomFile[]
   readonly packages: Readonly<Record<string, string>>
   readonly directories: readonly string[]
   readonly check: readonly ItemProbe[]
@@ -32,7 +32,7 @@ export type CustomItem = {
   readonly interrupts: readonly string[]
   readonly needs: readonly string[]
   readonly maxSeconds: number
-  /** Null if the item does not form a group. */
+  /** How many of the entry's hosts must stay up. Null if they form no availability group. */
   readonly minimum: number | null
   readonly soak: number
 }
@@ -40,7 +40,7 @@ export type CustomItem = {
 /** `Probe` as a mapped type, which makes it assignable to `Json`. */
 type ItemProbe = { readonly [K in keyof Probe]: Probe[K] }
 
-export type CustomItemFile = {
+export type RenderedCustomFile = {
   readonly path: string
   readonly mode: string
   readonly owner: string
@@ -51,10 +51,10 @@ export type CustomItemFile = {
 /** `SecretPlaceholder` as a mapped type, which makes it assignable to `Json`. */
 type JsonSecretPlaceholder = { readonly [K in keyof SecretPlaceholder]: SecretPlaceholder[K] }
 
-export type CustomItemDefinition = CustomService[string]
+export type CustomFileSetDefinition = CustomService[string]
 
 /** Maps the layer names of lab/services/custom.yaml to layer numbers. */
-export const customLayersByName = {
+export const rolloutLayerNumbersByName = {
   monitoring: 1,
   names: 2,
   router: 3,
@@ -64,7 +64,7 @@ export const customLayersByName = {
 } as const
 
 /** Returns the items of each host, with their files rendered. */
-export function customSettings(lab: Lab): PerHost<CustomSettings> {
+export function customFilesSettingsByHost(lab: Lab): PerHost<CustomFilesSettings> {
   const service = serviceDefinition<CustomService>(lab, 'custom') ?? {}
   const all = Object.entries(service)
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
@@ -78,14 +78,14 @@ export function customSettings(lab: Lab): PerHost<CustomSettings> {
 }
 
 /** Returns the destination path of an entry in an item's `files`. */
-export function customFilePath(entry: CustomItemDefinition['files'][number]): string {
+export function customFileDestinationPath(entry: CustomFileSetDefinition['files'][number]): string {
   return typeof entry === 'string' ? entry : entry.path
 }
 
 /** Returns the secrets that a file's template may print, keyed by the name that the template uses. */
 export function customFileSecrets(
   item: string,
-  entry: CustomItemDefinition['files'][number],
+  entry: CustomFileSetDefinition['files'][number],
 ): Readonly<Record<string, JsonSecretPlaceholder>> {
   const names = typeof entry === 'string' ? [] : (entry.secrets ?? [])
   const placeholders = names.map(
@@ -96,16 +96,16 @@ export function customFileSecrets(
 
 /**
  * Renders a file for one host, or throws a TemplateError. The result is empty if the source is missing, which
- * `customProblems` reports earlier.
+ * `validateCustomService` reports earlier.
  */
 export function renderCustomFile(
   lab: Lab,
   host: Host,
   item: string,
-  entry: CustomItemDefinition['files'][number],
+  entry: CustomFileSetDefinition['files'][number],
 ): readonly (string | JsonSecretPlaceholder)[] {
-  const path = customFilePath(entry)
-  const source = findCustomSource(lab, host, path)
+  const path = customFileDestinationPath(entry)
+  const source = findCustomFileSource(lab, host, path)
   if (source === null) return []
   const text = lab.files[source] ?? ''
   if (!source.endsWith('.njk')) return text === '' ? [] : [text]
@@ -118,11 +118,15 @@ export function renderCustomFile(
  * Returns a function that resolves the item for a host. Hosts with the same source share one file object, unless the
  * source is a template.
  */
-function createItemRenderer(lab: Lab, name: string, definition: CustomItemDefinition): (host: Host) => CustomItem {
+function createItemRenderer(
+  lab: Lab,
+  name: string,
+  definition: CustomFileSetDefinition,
+): (host: Host) => ResolvedCustomFileSet {
   const common = sharedItemSettings(definition)
-  const staticFiles = new Map<string, CustomItemFile>()
-  const hostFile = (host: Host, file: CustomItemDefinition['files'][number]): CustomItemFile => {
-    const source = findCustomSource(lab, host, customFilePath(file)) ?? ''
+  const staticFiles = new Map<string, RenderedCustomFile>()
+  const hostFile = (host: Host, file: CustomFileSetDefinition['files'][number]): RenderedCustomFile => {
+    const source = findCustomFileSource(lab, host, customFileDestinationPath(file)) ?? ''
     const rendered = staticFiles.get(source) ?? buildItemFile(lab, host, name, file)
     if (source !== '' && !source.endsWith('.njk')) staticFiles.set(source, rendered)
     return rendered
@@ -134,21 +138,21 @@ function buildItemFile(
   lab: Lab,
   host: Host,
   item: string,
-  entry: CustomItemDefinition['files'][number],
-): CustomItemFile {
+  entry: CustomFileSetDefinition['files'][number],
+): RenderedCustomFile {
   const { mode, owner } = typeof entry === 'string' ? {} : entry
   return {
     mode: mode ?? (customFileHasSecrets(entry) ? '0600' : '0644'),
     owner: owner ?? 'root:root',
-    path: customFilePath(entry),
+    path: customFileDestinationPath(entry),
     text: renderCustomFile(lab, host, item, entry),
   }
 }
 
 /** Returns the settings of an item that are the same on all its hosts. */
-function sharedItemSettings(definition: CustomItemDefinition): Omit<CustomItem, 'files'> {
+function sharedItemSettings(definition: CustomFileSetDefinition): Omit<ResolvedCustomFileSet, 'files'> {
   return {
-    layer: customLayersByName[definition.layer],
+    layer: rolloutLayerNumbersByName[definition.layer],
     packages: definition.packages ?? {},
     directories: definition.directories ?? [],
     check: (definition.check ?? []).map((probe) => ({ exit: [0], withinSeconds: 0, ...probe })),
@@ -164,7 +168,7 @@ function sharedItemSettings(definition: CustomItemDefinition): Omit<CustomItem, 
 }
 
 /** Whether the file contains secrets, and so should be readable only by its owner. */
-export function customFileHasSecrets(file: CustomItemDefinition['files'][number]): boolean {
+export function customFileHasSecrets(file: CustomFileSetDefinition['files'][number]): boolean {
   return typeof file !== 'string' && (file.secrets ?? []).length > 0
 }
 

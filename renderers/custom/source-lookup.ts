@@ -4,14 +4,14 @@ import type { Host, Lab } from '../renderer.ts'
  * Finds the source of a host's file in lab/files/. The folders are searched in this order: the host's name, its tags,
  * "nodes" or "guests", "all".
  */
-export function findCustomSource({ files }: Lab, host: Host, path: string): string | null {
+export function findCustomFileSource({ files }: Lab, host: Host, path: string): string | null {
   const byOwner = indexSources(files).get(path)
   const owner = byOwner && sourceFolders(host).find((name) => byOwner.has(name))
   return (owner && byOwner.get(owner)) ?? null
 }
 
 /** Returns the paths at which a source may be, most specific first. A path that ends in ".njk" is a template. */
-export function sourceCandidates(host: Host, path: string): readonly string[] {
+export function customFileSourceCandidates(host: Host, path: string): readonly string[] {
   return sourceFolders(host).flatMap((owner) => [`${owner}${path}`, `${owner}${path}.njk`])
 }
 

@@ -5,7 +5,7 @@ import type { DnsmasqService } from './schema.ts'
 const unspecifiedAddress = '0.0.0.0'
 
 /** Allows DNS and DHCP requests from the whole network to the dnsmasq servers. */
-export function dnsmasqFlows(lab: Lab): readonly Flow[] {
+export function dnsmasqNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<DnsmasqService>(lab, 'dnsmasq')
   if (service === null) return []
   const { network } = service

@@ -20,34 +20,41 @@ import {
 } from '../renderer.ts'
 import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
-import { bindModeConflictChecks, interfaceBindMode, restartUntilInterfaceDropIn } from './interface-binding.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import {
+  dnsmasqBindModeConflictChecks,
+  dnsmasqInterfaceBindMode,
+  dnsmasqStartRetryDropIn,
+} from './interface-binding.ts'
 import conf from './dnsmasq.conf.njk'
-import { dnsmasqFlows } from './flows.ts'
+import { dnsmasqNetworkFlows } from './flows.ts'
 import names from './names.njk'
 import ownConf from './own.conf.njk'
-import { dnsmasqProblems } from './problems.ts'
+import { validateDnsmasqService } from './problems.ts'
 import reservations from './reservations.njk'
 import schema from './schema.json' with { type: 'json' }
-import { dnsmasqConfPath, dnsmasqSettings, type DnsmasqSettings } from './settings.ts'
+import { dnsmasqConfPath, dnsmasqSettingsByHost, type DnsmasqSettings } from './settings.ts'
 
 export const dnsmasq: Renderer<DnsmasqSettings> = {
   service: 'dnsmasq',
   version: 1,
   schema,
-  problems: dnsmasqProblems,
-  flows: dnsmasqFlows,
-  settings: dnsmasqSettings,
+  problems: validateDnsmasqService,
+  flows: dnsmasqNetworkFlows,
+  settings: dnsmasqSettingsByHost,
   parts,
   groups,
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
-  reader: async () => (await import('./read.ts')).dnsmasqReader,
+  reader: async () => (await import('./read.ts')).dnsmasqImportReader,
 }
 
 const unit = 'dnsmasq.service'
-/** These files are outside /etc/dnsmasq.d, because Debian's unit would read them there as configuration. */
+/**
+ * The names and reservations files are outside /etc/dnsmasq.d, because Debian's unit would read them there as
+ * configuration.
+ */
 const namesPath = '/etc/dnsmasq.names'
 const reservationsPath = '/etc/dnsmasq.reservations'
 
@@ -62,9 +69,9 @@ function parts(host: string, settings: DnsmasqSettings): readonly Part[] {
       id: 'dnsmasq',
       layer: 2,
       reach: 'host',
-      files: [...renderFiles(host, settings, from), ...restartUntilInterfaceDropIn(unit, settings, from)],
+      files: [...renderFiles(host, settings, from), ...dnsmasqStartRetryDropIn(unit, settings, from)],
       onRemove: {
-        acts: stopAndDisableUnit(unit),
+        acts: stopAndDisableUnitActions(unit),
         interrupts: [memberId(host)],
         maxSeconds: 5,
       },
@@ -79,10 +86,10 @@ function parts(host: string, settings: DnsmasqSettings): readonly Part[] {
           stderrNot: 'error|bad |unknown|illegal|cannot',
           withinSeconds: 0,
         },
-        ...bindModeConflictChecks(settings),
+        ...dnsmasqBindModeConflictChecks(settings),
       ],
       probe: [
-        unitActiveProbe(unit, 10),
+        systemdUnitActiveProbe(unit, 10),
         ...settings.addresses.map((ip) => interfaceAddressProbe(ip, settings.interface, 10)),
         ...dnsProbes(host, settings),
       ],
@@ -135,7 +142,7 @@ function dhcpTemplateValues({ amongOthers, mtu }: DnsmasqSettings) {
 
 function bindingTemplateValues(settings: DnsmasqSettings) {
   const { lateInterface, ranges, options = [] } = settings
-  const binding = interfaceBindMode(settings)
+  const binding = dnsmasqInterfaceBindMode(settings)
   const followsInterface = binding === 'bind-dynamic' && lateInterface === 'vpn' && ranges.length > 0
   return { binding, followsInterface, options: options.filter((line) => line !== binding) }
 }
@@ -147,7 +154,7 @@ function groups(byHost: PerHost<DnsmasqSettings>): readonly Group[] {
     votes: 1,
     needs: [[networkAttachmentId(settings.network, host)]],
     provides: [],
-    up: [unitActiveProbe(unit, 10), ...dnsProbes(host, settings)],
+    up: [systemdUnitActiveProbe(unit, 10), ...dnsProbes(host, settings)],
   }))
   if (members.length === 0) return []
   const networks = [...new Set(Object.values(byHost).map(({ network }) => network))]

@@ -1,4 +1,4 @@
-import { nodeInterfaceName } from '../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import {
   warningFinding,
   hostLabPath,
@@ -19,14 +19,14 @@ import {
 } from '../shared/network/subnet.ts'
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
 import { isReservedDnsmasqOption } from './reserved-options.ts'
-import { isInAddressRange, hostIpsInNetwork, splitAddressRange } from './settings.ts'
+import { isIpInRange, hostIpsInNetwork, splitIpRange } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
 
 /**
  * Finds errors that "dnsmasq --test" misses, such as ranges and reservations that are outside the network or conflict
  * with each other. That test does not read the names and reservations files.
  */
-export function dnsmasqProblems(lab: Lab): readonly Finding[] {
+export function validateDnsmasqService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<DnsmasqService>(lab, 'dnsmasq')
   if (service === null) return []
   const network = lab.networks[service.network]
@@ -104,7 +104,7 @@ function checkServers(lab: Lab, service: DnsmasqService): readonly Finding[] {
  * that interface.
  */
 function checkServerInterface(lab: Lab, { network, servers }: DnsmasqService, host: Host): readonly Finding[] {
-  const [configured, actual] = [servers[host.name]?.interface, nodeInterfaceName(lab, host, network)]
+  const [configured, actual] = [servers[host.name]?.interface, nodeInterfaceNameForNetwork(lab, host, network)]
   if (configured === undefined || actual === null || configured === actual) return []
   const at = serviceLabPath('dnsmasq', 'servers', host.name, 'interface')
   const message = `the address of ${host.name} in "${network}" is on ${actual}, not on ${configured}`
@@ -165,7 +165,7 @@ function checkRanges(lab: Lab, service: DnsmasqService): readonly Finding[] {
       ]
     }),
     ...valid.flatMap(({ text, at }) => {
-      const [first, ...more] = usedAddresses(lab, service).filter(({ ip }) => isInAddressRange(ip, text))
+      const [first, ...more] = usedAddresses(lab, service).filter(({ ip }) => isIpInRange(ip, text))
       if (first === undefined) return []
       const others = more.length === 0 ? '' : `. Also in use: ${more.map(({ ip }) => ip).join(', ')}`
       const message = `${text} contains ${first.ip}, which is ${first.by}${others}`
@@ -177,7 +177,7 @@ function checkRanges(lab: Lab, service: DnsmasqService): readonly Finding[] {
 }
 
 function isValidRange(lab: Lab, service: DnsmasqService, text: string): boolean {
-  const [first, last] = splitAddressRange(text)
+  const [first, last] = splitIpRange(text)
   if (!isIpAddress(first) || !isIpAddress(last) || text.includes(':')) return false
   const subnets = lab.networks[service.network]?.subnets ?? []
   const subnet = findContainingSubnet(first, subnets)
@@ -185,7 +185,7 @@ function isValidRange(lab: Lab, service: DnsmasqService, text: string): boolean 
 }
 
 function rangesOverlap(a: string, b: string): boolean {
-  return isInAddressRange(splitAddressRange(a)[0], b) || isInAddressRange(splitAddressRange(b)[0], a)
+  return isIpInRange(splitIpRange(a)[0], b) || isIpInRange(splitIpRange(b)[0], a)
 }
 
 /** Returns the addresses of the network that are already in use, in ascending order. */

@@ -4,7 +4,7 @@ import type { DnsmasqOption } from './parse-conf.ts'
 import { isReservedDnsmasqOption } from './reserved-options.ts'
 import { dnsmasqConfPath } from './settings.ts'
 
-export interface CustomDnsmasqConf {
+export interface HandWrittenDnsmasqConf {
   readonly upstream: readonly string[]
   readonly lease: string | null
   /** Keyed by host name. */
@@ -17,10 +17,10 @@ export interface CustomDnsmasqConf {
  * `servers` maps each host to all its options, and `isOption` tests whether a line is allowed in a lab. Returns null if
  * the servers disagree, if other files contain part of the configuration, or if quorate generated it.
  */
-export function readCustomDnsmasqConf(
+export function importHandWrittenDnsmasqConf(
   servers: Readonly<Record<string, readonly DnsmasqOption[]>>,
   isOption: (line: string) => boolean,
-): CustomDnsmasqConf | null {
+): HandWrittenDnsmasqConf | null {
   const all = Object.entries(servers).map(([host, options]) => [host, parseServerConf(options)] as const)
   const [first] = all
   const usesOtherFiles = Object.values(servers).some((options) => options.some(({ at }) => at.path !== dnsmasqConfPath))

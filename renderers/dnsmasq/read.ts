@@ -10,14 +10,14 @@ import {
   type ImportedService,
   type RunningHost,
 } from '../renderer.ts'
-import { nodeInterfaceName } from '../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
-import { formatDnsmasqOption, readCustomDnsmasqConf, type CustomDnsmasqConf } from './read-custom-conf.ts'
+import { formatDnsmasqOption, importHandWrittenDnsmasqConf, type HandWrittenDnsmasqConf } from './read-custom-conf.ts'
 import { nonCommentLines, readDnsmasqOptions, type DnsmasqOption } from './parse-conf.ts'
 import { isReservedDnsmasqOption } from './reserved-options.ts'
 import { dnsmasqConfPath as conf } from './settings.ts'
 
-export const dnsmasqReader: ImportReader = {
+export const dnsmasqImportReader: ImportReader = {
   paths: [conf, '/etc/dnsmasq.d/*', '/etc/dnsmasq.names', '/etc/dnsmasq.reservations'],
   needs: ['/usr/bin/dig'],
   facts: readFacts,
@@ -66,7 +66,7 @@ function readService(
   const network = findServedNetwork(first, lab)
   const isOption = (line: string) =>
     !maySecret(line) && isLegal({ network, servers: { a: {} }, additions: false, options: [line] })
-  const custom = readCustomDnsmasqConf(
+  const custom = importHandWrittenDnsmasqConf(
     Object.fromEntries(servers.map(({ host, options }) => [host.name, options])),
     isOption,
   )
@@ -87,7 +87,8 @@ function readService(
   const lease = reconcileObservedValues('the lease time', leases, disagreements)
   const reserved = readReservations(servers)
   const unknown = servers.map(({ options }) => options.filter((option) => !isCoveredByLab(option, options, lab)))
-  // An option can move into the lab if all servers have it in dnsmasq.conf and not only in a file in dnsmasq.d.
+  // Imports an extra option only if it appears in the main dnsmasq.conf of every server. Files in dnsmasq.d do not
+  // count.
   const sharedOptions = (unknown[0] ?? [])
     .filter(({ at }) => at.path === conf)
     .map(formatDnsmasqOption)
@@ -114,7 +115,11 @@ function readService(
   return { service: value, remarks, disagreements }
 }
 
-/** The lab keeps bind-interfaces if a file in dnsmasq.d sets it, which rules out bind-dynamic, or if quorate wrote the configuration with it. */
+/**
+ * Whether the import must keep bind-interfaces. That is the case if:
+ * - a file in dnsmasq.d sets the option, which rules out bind-dynamic, or
+ * - quorate wrote the existing configuration with the option.
+ */
 function needsBindInterfaces({ options }: RunningServer): boolean {
   const isRendered = options.some((option) => formatDnsmasqOption(option) === 'addn-hosts=/etc/dnsmasq.names')
   return options.some(({ key, at }) => key === 'bind-interfaces' && (isRendered || at.path !== conf))
@@ -122,7 +127,7 @@ function needsBindInterfaces({ options }: RunningServer): boolean {
 
 /** Builds a service definition that renders exactly the lines of the hand-written configuration. */
 function customConfService(
-  { upstream, lease, ranges, reservations, options }: CustomDnsmasqConf,
+  { upstream, lease, ranges, reservations, options }: HandWrittenDnsmasqConf,
   servers: readonly RunningServer[],
   network: string,
   lab: Lab,
@@ -156,7 +161,7 @@ function findServedNetwork({ labHost, options }: RunningServer, lab: Lab): strin
   const names = options.filter(({ key }) => key === 'interface').map(({ value }) => value)
   const attachment =
     attachments.find(({ addresses }) => addresses.some(({ ip }) => listenAddresses.includes(ip))) ??
-    attachments.find(({ network }) => names.includes(nodeInterfaceName(lab, labHost, network) ?? '')) ??
+    attachments.find(({ network }) => names.includes(nodeInterfaceNameForNetwork(lab, labHost, network) ?? '')) ??
     attachments[0]
   return found?.name ?? attachment?.network ?? ''
 }
@@ -164,7 +169,7 @@ function findServedNetwork({ labHost, options }: RunningServer, lab: Lab): strin
 function serverEntry({ labHost, options }: RunningServer, network: string, lab: Lab): Readonly<Record<string, Json>> {
   const ranges = dhcpRanges(options).map(([from, to]) => `${from}-${to}`)
   const names = options.filter(({ key, value }) => key === 'interface' && value !== 'lo').map(({ value }) => value)
-  const defaultInterface = nodeInterfaceName(lab, labHost, network) ?? 'eth0'
+  const defaultInterface = nodeInterfaceNameForNetwork(lab, labHost, network) ?? 'eth0'
   const customInterface = names.length === 0 || names.includes(defaultInterface) ? undefined : names[0]
   return {
     ...(ranges.length === 0 ? {} : { ranges }),

@@ -1,4 +1,4 @@
-import { nodeInterfaceName } from '../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { isAsFound, serviceDefinition, type Host, type Lab, type Network, type PerHost } from '../renderer.ts'
 import { ipToBigInt, subnetToNetmask, findContainingSubnet } from '../shared/network/subnet.ts'
 import type { DnsmasqService } from './schema.ts'
@@ -44,7 +44,7 @@ export type DnsmasqSettings = {
 export const dnsmasqConfPath = '/etc/dnsmasq.conf'
 
 /** Returns the settings of each dnsmasq server. */
-export function dnsmasqSettings(lab: Lab): PerHost<DnsmasqSettings> {
+export function dnsmasqSettingsByHost(lab: Lab): PerHost<DnsmasqSettings> {
   const service = serviceDefinition<DnsmasqService>(lab, 'dnsmasq')
   if (service === null) return {}
   const hosts = Object.values(lab.hosts).filter((host) => service.servers[host.name] !== undefined)
@@ -60,14 +60,14 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
   return {
     kind: host.kind,
     network: service.network,
-    interface: server.interface ?? nodeInterfaceName(lab, host, service.network) ?? 'eth0',
+    interface: server.interface ?? nodeInterfaceNameForNetwork(lab, host, service.network) ?? 'eth0',
     ...lateInterfaceSetting(host, network),
     addresses: hostIpsInNetwork(host, service.network),
     domain: lab.domain,
     upstream: service.upstream ?? [],
     ...(service.options === undefined ? {} : { options: service.options }),
     ranges: (server.ranges ?? []).map((range) => {
-      const [first, last] = splitAddressRange(range)
+      const [first, last] = splitIpRange(range)
       return {
         first,
         last,
@@ -101,14 +101,14 @@ function lateInterfaceSetting(host: Host, network: Network | undefined): Pick<Dn
 }
 
 /** Splits a range such as "10.0.1.100-10.0.1.199" into its first and last address. */
-export function splitAddressRange(range: string): readonly [string, string] {
+export function splitIpRange(range: string): readonly [string, string] {
   const [first = '', last = ''] = range.split('-')
   return [first, last]
 }
 
 /** The range includes both ends. */
-export function isInAddressRange(ip: string, range: string): boolean {
-  const [first, last] = splitAddressRange(range)
+export function isIpInRange(ip: string, range: string): boolean {
+  const [first, last] = splitIpRange(range)
   if (!isIpv4(ip)) return false
   return ipToBigInt(first) <= ipToBigInt(ip) && ipToBigInt(ip) <= ipToBigInt(last)
 }

@@ -6,7 +6,7 @@ import type { EtcdService } from './schema.ts'
  * Members reach each other on the peer and client ports. With "clients: anybody", the whole network may also reach the
  * client port.
  */
-export function etcdFlows(lab: Lab): readonly Flow[] {
+export function etcdNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<EtcdService>(lab, 'etcd')
   if (service === null) return []
   const { network, clients } = service

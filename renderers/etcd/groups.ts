@@ -1,12 +1,12 @@
 import { networkAttachmentId, tcpPortId, type Group, type PerHost, type Probe } from '../renderer.ts'
-import { etcdctlCommand, etcdMemberListProbe, etcdMemberId } from './member.ts'
+import { etcdctlBaseCommand, etcdMemberListProbe, etcdGroupMemberId } from './member.ts'
 import type { EtcdMember, EtcdSettings } from './settings.ts'
 
 /**
  * Returns the etcd quorum group. Each member is probed at its own address only, because another member could otherwise
  * respond in its place.
  */
-export function etcdGroups(byHost: PerHost<EtcdSettings>): readonly Group[] {
+export function etcdQuorumGroups(byHost: PerHost<EtcdSettings>): readonly Group[] {
   const hosts = Object.entries(byHost)
   const cluster = hosts[0]?.[1].cluster
   if (cluster === undefined) return []
@@ -19,7 +19,7 @@ export function etcdGroups(byHost: PerHost<EtcdSettings>): readonly Group[] {
       // timeout.
       soakSeconds: Math.max(5, Math.ceil((3 * cluster.election) / 1000)),
       members: hosts.map(([host, settings]) => ({
-        id: etcdMemberId(host),
+        id: etcdGroupMemberId(host),
         host,
         votes: 1,
         needs: [[networkAttachmentId(settings.network, host)]],
@@ -50,7 +50,7 @@ export function etcdGroups(byHost: PerHost<EtcdSettings>): readonly Group[] {
 function quorumReadProbe(self: EtcdMember): Probe {
   return {
     title: `etcd@${self.name} reads what a majority has written`,
-    run: [...etcdctlCommand([self]), 'endpoint', 'health'],
+    run: [...etcdctlBaseCommand([self]), 'endpoint', 'health'],
     exit: [0],
     withinSeconds: 30,
   }

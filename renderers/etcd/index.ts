@@ -1,5 +1,5 @@
 /** Renderer for etcd. The members start as one cluster, and each keeps its own copy of the data. */
-import { reportOnlyReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import {
   hostLabPath,
   noEffect,
@@ -12,18 +12,25 @@ import {
   type Template,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { daemonReload, renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import environment from './etcd.njk'
 import firstStart from './first-start.njk'
-import { etcdFlows } from './flows.ts'
-import { etcdGroups } from './groups.ts'
-import { etcdClientUrl, etcdDataDirectory, etcdMemberId, etcdMetricsUrl, etcdPeerUrl, etcdPorts } from './member.ts'
-import { etcdProblems } from './problems.ts'
+import { etcdNetworkFlows } from './flows.ts'
+import { etcdQuorumGroups } from './groups.ts'
+import {
+  etcdClientUrl,
+  etcdDataDirectory,
+  etcdGroupMemberId,
+  etcdMetricsUrl,
+  etcdPeerUrl,
+  etcdPorts,
+} from './member.ts'
+import { validateEtcdService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { etcdSettings, type EtcdMember, type EtcdSettings } from './settings.ts'
-import { etcdTransition } from './transition.ts'
+import { etcdSettingsByHost, type EtcdMember, type EtcdSettings } from './settings.ts'
+import { etcdRolloutStrategy } from './transition.ts'
 import { tcpListenProbe } from '../shared/network/listen-probe.ts'
 
 export const etcd: Renderer<EtcdSettings> = {
@@ -31,14 +38,14 @@ export const etcd: Renderer<EtcdSettings> = {
   hasNamedMembers: true,
   version: 1,
   schema,
-  problems: etcdProblems,
-  settings: etcdSettings,
+  problems: validateEtcdService,
+  settings: etcdSettingsByHost,
   parts,
-  groups: etcdGroups,
-  flows: etcdFlows,
-  transition: etcdTransition,
+  groups: etcdQuorumGroups,
+  flows: etcdNetworkFlows,
+  transition: etcdRolloutStrategy,
   rollback: ({ before }) => ({ irreversible: before === null ? ['the data directory of a new etcd member'] : [] }),
-  reader: reportOnlyReader('/etc/default/etcd'),
+  reader: createReportOnlyImportReader('/etc/default/etcd'),
 }
 
 const unit = 'etcd.service'
@@ -71,8 +78,8 @@ function parts(host: string, settings: EtcdSettings): readonly Part[] {
     interfaces: settings.interface === null ? [] : [settings.interface],
     startPost: null,
     stopPost: null,
-    // Debian's unit (Type=notify) only counts as started once there is a quorum. The first member would time out
-    // waiting for one and be stopped.
+    // Overrides Debian's Type=notify, with which etcd only counts as started once there is a quorum. The first member
+    // would time out waiting for the others and be stopped.
     service: ['Type=exec', `EnvironmentFile=${firstStartFile}`],
   }
   return [
@@ -85,28 +92,28 @@ function parts(host: string, settings: EtcdSettings): readonly Part[] {
       files: [
         file('/etc/default/etcd', environment, {
           // Restart instead of start, because Debian's default instance may already be running.
-          acts: [daemonReload, { unit, do: 'enable' }, { unit, do: 'restart' }],
-          interrupts: [etcdMemberId(host)],
+          acts: [systemdDaemonReloadAction, { unit, do: 'enable' }, { unit, do: 'restart' }],
+          interrupts: [etcdGroupMemberId(host)],
           maxSeconds: 10 + Math.ceil((2 * cluster.election) / 1000),
         }),
         file(firstStartFile, firstStart, noEffect),
-        renderUnitDropIn(dropIn, from, { acts: [daemonReload], interrupts: [], maxSeconds: 0 }),
+        renderSystemdDropIn(dropIn, from, { acts: [systemdDaemonReloadAction], interrupts: [], maxSeconds: 0 }),
       ],
-      onRemove: { acts: stopAndDisableUnit(unit), interrupts: [etcdMemberId(host)], maxSeconds: 10 },
+      onRemove: { acts: stopAndDisableUnitActions(unit), interrupts: [etcdGroupMemberId(host)], maxSeconds: 10 },
       needs: {
         packages: { 'etcd-server': '/usr/bin/etcd', 'etcd-client': '/usr/bin/etcdctl' },
         directories: ['/var/lib/etcd'],
       },
       // etcd has no configuration checker. It exits on an invalid setting, which the probes detect.
       check: [],
-      probe: [unitActiveProbe(unit, 10), peerPortProbe(self)],
+      probe: [systemdUnitActiveProbe(unit, 10), peerPortProbe(self)],
     },
   ]
 }
 
 /**
- * Also passes before there is a quorum. Debian's default instance, which starts when the package is installed, does not
- * pass because it listens on localhost only.
+ * Checks that etcd listens on its peer port, which works even before there is a quorum. The default instance that
+ * Debian starts at installation fails this probe, because it listens on localhost only.
  */
 function peerPortProbe(self: EtcdMember): Probe {
   const endpoint = `${self.address}:${etcdPorts.peer}`

@@ -1,6 +1,6 @@
 /** The URLs of an etcd member, and the probe of its member list. */
 import type { Probe } from '../renderer.ts'
-import type { EtcdCluster, EtcdMember } from './settings.ts'
+import type { EtcdClusterSettings, EtcdMember } from './settings.ts'
 
 /**
  * The client and peer ports are the ones registered for etcd. Prometheus uses the metrics port, which is read-only,
@@ -21,23 +21,24 @@ export function etcdMetricsUrl({ address }: EtcdMember): string {
 }
 
 /**
- * Never /var/lib/etcd/default, which contains the data of the single-member cluster that Debian starts when the package
- * is installed.
+ * Avoids /var/lib/etcd/default, which contains the data of the single-member cluster that Debian starts when the
+ * package is installed.
  */
-export function etcdDataDirectory({ name }: Pick<EtcdCluster, 'name'>): string {
+export function etcdDataDirectory({ name }: Pick<EtcdClusterSettings, 'name'>): string {
   return `/var/lib/etcd/quorate-${name}`
 }
 
 /** The member's ID in quorate's etcd group. */
-export function etcdMemberId(host: string): string {
+export function etcdGroupMemberId(host: string): string {
   return `etcd@${host}`
 }
 
 /**
- * Checks that `endpoints` report exactly these members, all started and voting. A member that once started on its own,
- * with whatever data, keeps running alone and reports itself healthy, but lists only itself. etcdctl 3.4.23 prints one
- * member per line: "a91dfedfb23e9e3, started, a, http://10.8.0.11:2380, http://10.8.0.11:2379, false". The name is
- * empty until the member has started. The last field is true for a learner, which has no vote.
+ * Checks that `endpoints` report exactly these members, all started and voting. This detects a member that once started
+ * as its own cluster, which reports itself healthy but lists only itself.
+ * etcdctl 3.4.23 prints one member per line: "a91dfedfb23e9e3, started, a, http://10.8.0.11:2380,
+ * http://10.8.0.11:2379, false". The name is empty until the member has started. The last field is true for a learner,
+ * which has no vote.
  */
 export function etcdMemberListProbe(
   title: string,
@@ -51,7 +52,7 @@ export function etcdMemberListProbe(
   const names = members.map(({ name }) => name).join('|')
   return {
     title,
-    run: [...etcdctlCommand(endpoints), 'member', 'list'],
+    run: [...etcdctlBaseCommand(endpoints), 'member', 'list'],
     exit: [0],
     // Anchored at the very start of the output.
     stdout: String.raw`(?<![^])${rows.join('')}(?![^]*^[0-9a-f]+, [a-z]+, (?!(?:${names}),))`,
@@ -61,7 +62,7 @@ export function etcdMemberListProbe(
 }
 
 /** The start of an etcdctl command line that connects to any of these members. */
-export function etcdctlCommand(members: readonly EtcdMember[]): readonly string[] {
+export function etcdctlBaseCommand(members: readonly EtcdMember[]): readonly string[] {
   return ['etcdctl', `--endpoints=${members.map(etcdClientUrl).join(',')}`]
 }
 

@@ -8,22 +8,22 @@ import {
   serviceLabPath,
 } from '../renderer.ts'
 import type { Finding, Host, Lab } from '../renderer.ts'
-import { unknownHostListErrors, unknownNetworkError } from '../shared/unknown-name.ts'
-import { etcdAddressFamily, etcdTimers } from './settings.ts'
+import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { etcdAddressFamily, etcdHeartbeatAndElectionMs } from './settings.ts'
 import type { EtcdService } from './schema.ts'
-import { firstHostAddress } from '../shared/network/host-address.ts'
+import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 
 /**
  * Finds problems that would only show at runtime or when a node fails: members that cannot reach each other, share a
  * node, or never finish an election.
  */
-export function etcdProblems(lab: Lab): readonly Finding[] {
+export function validateEtcdService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<EtcdService>(lab, 'etcd')
   if (service === null) return []
   const at = serviceLabPath('etcd', 'hosts')
   const hosts = selectHosts(lab, service.hosts)
   return [
-    ...unknownHostListErrors(lab, service.hosts, at),
+    ...errorsForUnknownHostsInList(lab, service.hosts, at),
     ...(lab.networks[service.network] === undefined
       ? [unknownNetworkError(lab, service.network, serviceLabPath('etcd', 'network'))]
       : checkAddresses(hosts, service.network)),
@@ -36,7 +36,7 @@ export function etcdProblems(lab: Lab): readonly Finding[] {
 function checkAddresses(hosts: readonly Host[], network: string): readonly Finding[] {
   const family = etcdAddressFamily(hosts, network)
   return hosts
-    .filter((host) => firstHostAddress(host, network, family) === null)
+    .filter((host) => firstHostAddressInNetwork(host, network, family) === null)
     .map((host) => {
       const message = `${host.name} is an etcd member but has no IPv${family} address in "${network}"`
       const help = `give ${host.name} an IPv${family} address, because all members must use the same IP version`
@@ -61,7 +61,7 @@ function checkMembers(hosts: readonly Host[]): readonly Finding[] {
 
 /** etcd 3.4 exits with "--election-timeout[400ms] should be at least as 5 times as --heartbeat-interval[100ms]". */
 function checkTimers(service: EtcdService): readonly Finding[] {
-  const { heartbeat, election } = etcdTimers(service)
+  const { heartbeat, election } = etcdHeartbeatAndElectionMs(service)
   if (election >= 5 * heartbeat) return []
   const at = serviceLabPath('etcd', service.election === undefined ? 'heartbeat' : 'election')
   const message = `the election timeout is ${election} ms, but must be at least 5 times the heartbeat interval (${heartbeat} ms)`

@@ -1,9 +1,9 @@
 /**
- * Instructions for moving the data when etcd would see the members as new ones, because the cluster name or their
- * addresses change.
+ * Instructions for moving etcd's data with a snapshot. This is needed if the cluster name or the member addresses
+ * change, because etcd then treats the members as new.
  */
-import { etcdctlCommand, etcdDataDirectory, etcdPeerUrl } from './member.ts'
-import type { EtcdCluster, EtcdMember } from './settings.ts'
+import { etcdctlBaseCommand, etcdDataDirectory, etcdPeerUrl } from './member.ts'
+import type { EtcdClusterSettings, EtcdMember } from './settings.ts'
 
 const snapshotPath = '/root/etcd.db'
 
@@ -11,10 +11,12 @@ const snapshotPath = '/root/etcd.db'
  * Returns the manual steps in order. The cluster is down between the first deployment and the second. Tested with etcd
  * 3.4.23.
  */
-export function snapshotMigrationInstructions(previous: EtcdCluster, next: EtcdCluster): string {
+export function etcdSnapshotMigrationInstructions(previous: EtcdClusterSettings, next: EtcdClusterSettings): string {
   const [first] = previous.members
   const saveStep =
-    first === undefined ? '' : `On ${first.name}: ${etcdctlCommand([first]).join(' ')} snapshot save ${snapshotPath}`
+    first === undefined
+      ? ''
+      : `On ${first.name}: ${etcdctlBaseCommand([first]).join(' ')} snapshot save ${snapshotPath}`
   const copyStep =
     next.members.length > 1 ? `, and copy that file to ${next.members.map(({ name }) => name).join(', ')}` : ''
   const restoreSteps = next.members.map((member) => `on ${member.name}: ${restoreCommand(member, next)}`).join('; ')
@@ -22,7 +24,7 @@ export function snapshotMigrationInstructions(previous: EtcdCluster, next: EtcdC
 }
 
 /** The data directory must not exist before the restore, and must be owned by etcd afterwards. */
-function restoreCommand(member: EtcdMember, cluster: EtcdCluster): string {
+function restoreCommand(member: EtcdMember, cluster: EtcdClusterSettings): string {
   const folder = etcdDataDirectory(cluster)
   const initial = cluster.members.map((peer) => `${peer.name}=${etcdPeerUrl(peer)}`).join(',')
   return [

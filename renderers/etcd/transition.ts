@@ -1,13 +1,14 @@
 import type { PerHost, RolloutTransition } from '../renderer.ts'
-import { etcdctlCommand, etcdClientUrl, etcdDataDirectory, etcdMemberListProbe, etcdPeerUrl } from './member.ts'
-import type { EtcdCluster, EtcdMember, EtcdSettings } from './settings.ts'
-import { snapshotMigrationInstructions } from './snapshot-migration.ts'
+import { etcdctlBaseCommand, etcdClientUrl, etcdDataDirectory, etcdMemberListProbe, etcdPeerUrl } from './member.ts'
+import type { EtcdClusterSettings, EtcdMember, EtcdSettings } from './settings.ts'
+import { etcdSnapshotMigrationInstructions } from './snapshot-migration.ts'
 
 /**
- * The first deployment and changes that only need a restart are rolling. Membership is stored in etcd's data, not in
- * its files, so an administrator changes it in the cluster first and quorate then updates the files.
+ * Chooses a rolling update for the first deployment and for changes that only need a restart. etcd stores its
+ * membership in its data and not in its files. An administrator therefore adds or removes a member first, and quorate
+ * then updates the files.
  */
-export function etcdTransition(before: PerHost<EtcdSettings>, after: PerHost<EtcdSettings>): RolloutTransition {
+export function etcdRolloutStrategy(before: PerHost<EtcdSettings>, after: PerHost<EtcdSettings>): RolloutTransition {
   const next = Object.values(after)[0]?.cluster
   if (next === undefined) return { kind: 'rolling' }
   // Some hosts may already have the new settings if an earlier run was interrupted.
@@ -18,10 +19,10 @@ export function etcdTransition(before: PerHost<EtcdSettings>, after: PerHost<Etc
   )
 }
 
-function clusterTransition(previous: EtcdCluster, next: EtcdCluster): RolloutTransition {
+function clusterTransition(previous: EtcdClusterSettings, next: EtcdClusterSettings): RolloutTransition {
   if (previous.name !== next.name) {
     const why = `the cluster name changes from ${previous.name} to ${next.name}, which would start a new, empty cluster`
-    const manual = `Keep the name ${previous.name}, and run quorate deploy. Or migrate the data as follows. ${snapshotMigrationInstructions(previous, next)}`
+    const manual = `Keep the name ${previous.name}, and run quorate deploy. Or migrate the data as follows. ${etcdSnapshotMigrationInstructions(previous, next)}`
     return { kind: 'refuse', why, manual }
   }
   const [moved, ...more] = next.members.filter((member) =>
@@ -30,10 +31,10 @@ function clusterTransition(previous: EtcdCluster, next: EtcdCluster): RolloutTra
   if (moved !== undefined && (more.length > 0 || next.members.length === 1)) {
     const names = [moved, ...more].map(({ name }) => name).join(', ')
     const why = `the members identify each other by address, and the address changes for ${names}`
-    return { kind: 'refuse', why, manual: snapshotMigrationInstructions(previous, next) }
+    return { kind: 'refuse', why, manual: etcdSnapshotMigrationInstructions(previous, next) }
   }
   if (moved !== undefined) return refuseAddressChange(moved)
-  const missing = (from: EtcdCluster, to: EtcdCluster) =>
+  const missing = (from: EtcdClusterSettings, to: EtcdClusterSettings) =>
     from.members.filter(({ name }) => !to.members.some((member) => member.name === name))
   const [joined, left] = [missing(next, previous), missing(previous, next)]
   const remaining = previous.members.filter((member) => !left.includes(member))
@@ -49,8 +50,8 @@ function clusterTransition(previous: EtcdCluster, next: EtcdCluster): RolloutTra
     return { kind: 'by-hand', why, manual: joinInstructions(newMember, remaining, next), done, rest: 'goes-on' }
   }
   const oldMember = left[0] as EtcdMember
-  // The rest of the rollout waits, because it may remove the member's network while the member still counts towards the
-  // quorum.
+  // Blocks the rest of the rollout, which could otherwise remove the member's network while the member still counts
+  // towards the quorum.
   return {
     kind: 'by-hand',
     why: `${oldMember.name} leaves the cluster`,
@@ -67,9 +68,9 @@ function clusterTransition(previous: EtcdCluster, next: EtcdCluster): RolloutTra
 function joinInstructions(
   newMember: EtcdMember,
   remaining: readonly EtcdMember[],
-  { name, members }: EtcdCluster,
+  { name, members }: EtcdClusterSettings,
 ): string {
-  const etcdctl = etcdctlCommand(remaining).join(' ')
+  const etcdctl = etcdctlBaseCommand(remaining).join(' ')
   const folder = etcdDataDirectory({ name })
   const initial = members.map((member) => `${member.name}=${etcdPeerUrl(member)}`).join(',')
   const start = [
@@ -83,7 +84,7 @@ function joinInstructions(
 
 /** etcd exits by itself once it is no longer a member. */
 function leaveInstructions(oldMember: EtcdMember, remaining: readonly EtcdMember[]): string {
-  const etcdctl = etcdctlCommand(remaining).join(' ')
+  const etcdctl = etcdctlBaseCommand(remaining).join(' ')
   return `On ${remaining[0]?.name}: ${etcdctl} member list; then, with the ID listed for ${oldMember.name}: ${etcdctl} member remove ID. Then run quorate deploy again. It detects that the member was removed and continues.`
 }
 

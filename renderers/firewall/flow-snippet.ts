@@ -4,7 +4,7 @@ import { serviceLabPath, type FlowSnippet, type SuggestedFlow } from '../rendere
  * Returns the YAML that adds these flows to services/firewall.yaml, one line per flow. `listed` contains the flow names
  * already in use.
  */
-export function formatFlowSnippet(flows: readonly SuggestedFlow[], listed: readonly string[]): FlowSnippet {
+export function formatFirewallFlowsAsYaml(flows: readonly SuggestedFlow[], listed: readonly string[]): FlowSnippet {
   const entries = flows.map(({ name, from, to, protocol, ports }) => {
     const ranges = ports.map((port) => (typeof port === 'number' ? port : port.join('-'))).join(', ')
     return `${unusedName(name, listed)}: { from: ${yamlList(from)}, to: ${yamlList(to)}, ${protocol}: [${ranges}] }`

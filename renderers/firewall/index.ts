@@ -15,14 +15,19 @@ import {
 } from '../renderer.ts'
 import flushed from '../shared/network/flushed.njk'
 import { template } from '../shared/templates/template.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
-import { parseAcceptRules } from './accept-rules.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { parseNftAcceptRules } from './accept-rules.ts'
 import open from './firewall.njk'
-import { formatFlowSnippet } from './flow-snippet.ts'
-import { firewallProblems } from './problems.ts'
+import { formatFirewallFlowsAsYaml } from './flow-snippet.ts'
+import { validateFirewallService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { firewallFiltering, listedFirewallFlows, firewallSettings, type FirewallSettings } from './settings.ts'
+import {
+  firewallHostsAndOwnFlows,
+  userDefinedFirewallFlows,
+  firewallSettingsByHost,
+  type FirewallSettings,
+} from './settings.ts'
 import shut from './shut.njk'
 import unitFile from './unit.njk'
 
@@ -30,12 +35,12 @@ export const firewall: Renderer<FirewallSettings> = {
   service: 'firewall',
   version: 1,
   schema,
-  problems: firewallProblems,
-  filtering: firewallFiltering,
-  listedFlows: listedFirewallFlows,
+  problems: validateFirewallService,
+  filtering: firewallHostsAndOwnFlows,
+  listedFlows: userDefinedFirewallFlows,
   packetFilter,
-  flowSnippet: formatFlowSnippet,
-  settings: firewallSettings,
+  flowSnippet: formatFirewallFlowsAsYaml,
+  settings: firewallSettingsByHost,
   parts,
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
@@ -52,10 +57,10 @@ const shutPath = '/etc/quorate/firewall.shut.nft'
 const shutPattern = '/etc/quorate/firewall.shut.nf[t]'
 
 /**
- * Two files contain the same statements, and the chain includes both. The first file is deployed before everything else
- * and allows the new traffic. The second is deployed after everything else, drops the old rules and blocks all other
- * traffic. In between, every host accepts the traffic of both the old and the new definition, however far the rollout
- * has progressed.
+ * Deploys the same accept rules in two files, and the chain includes both:
+ * - The first file is deployed at the start of the rollout, and allows the new traffic.
+ * - The second file is deployed at the end, replaces the old rules and blocks all other traffic.
+ * In between, every host accepts both the old and the new traffic.
  */
 function parts(host: string, { kind, accepts }: FirewallSettings): readonly Part[] {
   const from = [serviceLabPath('firewall'), hostLabPath({ name: host, kind }, 'addresses')]
@@ -75,17 +80,17 @@ function parts(host: string, { kind, accepts }: FirewallSettings): readonly Part
           from,
         ),
       ],
-      onRemove: { acts: stopAndDisableUnit(unit), interrupts: [], maxSeconds: 0 },
+      onRemove: { acts: stopAndDisableUnitActions(unit), interrupts: [], maxSeconds: 0 },
       afterwards: 'this host accepts every connection again',
       check: [syntaxCheck],
-      probe: [unitActiveProbe(unit, 10), loadedTableProbe(`lets in ${fingerprint}`)],
+      probe: [systemdUnitActiveProbe(unit, 10), loadedTableProbe(`lets in ${fingerprint}`)],
     },
     {
       ...common,
       id: closingPart,
       layer: 9,
       files: [configFile(shutPath, template(shut, { accepts, fingerprint, openPath }), from)],
-      // Nothing to do, because firewall.open is removed first and deletes the table.
+      // No action is needed, because the part "firewall.open" is removed first, which deletes the nftables table.
       onRemove: noEffect,
       check: [syntaxCheck],
       probe: [loadedTableProbe(`shuts out ${fingerprint}`)],
@@ -94,7 +99,7 @@ function parts(host: string, { kind, accepts }: FirewallSettings): readonly Part
 }
 
 function packetFilter({ accepts }: FirewallSettings): PacketFilter {
-  return { closingPart, isEnforced: loadedTableProbe('shuts out [0-9a-f]+'), rules: parseAcceptRules(accepts) }
+  return { closingPart, isEnforced: loadedTableProbe('shuts out [0-9a-f]+'), rules: parseNftAcceptRules(accepts) }
 }
 
 /**

@@ -12,22 +12,19 @@ import {
   type Lab,
   type LabPath,
 } from '../renderer.ts'
-import { suggestValidName } from '../shared/did-you-mean.ts'
+import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { findContainingSubnet } from '../shared/network/subnet.ts'
-import { unknownHostListErrors } from '../shared/unknown-name.ts'
-import { parsePorts, type FirewallFlowDefinition } from './definition.ts'
-import { resolveFlowSource } from './sources.ts'
+import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
+import { parsePortOrRange, type FirewallFlowDefinition } from './definition.ts'
+import { resolveFirewallFlowSource } from './sources.ts'
 import type { FirewallService } from './schema.ts'
 
-/**
- * Finds unknown or ambiguous names, flows that allow nothing, and SSH access that depends on the services it would be
- * needed to repair.
- */
-export function firewallProblems(lab: Lab): readonly Finding[] {
+/** Finds unknown or ambiguous names, flows that allow nothing, and SSH access that works only through a VPN. */
+export function validateFirewallService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return []
   return [
-    ...unknownHostListErrors(lab, service.hosts, serviceLabPath('firewall', 'hosts')),
+    ...errorsForUnknownHostsInList(lab, service.hosts, serviceLabPath('firewall', 'hosts')),
     ...checkSources(lab, service.management ?? [], serviceLabPath('firewall', 'management')),
     ...checkSshLockout(lab, service),
     ...Object.entries(service.flows ?? {}).flatMap(([name, flow]) => checkFlow(lab, service, name, flow)),
@@ -39,7 +36,7 @@ function checkFlow(lab: Lab, service: FirewallService, name: string, flow: Firew
   const { tcp, udp, protocols } = flow
   return [
     ...checkSources(lab, flow.from, at('from')),
-    ...unknownHostListErrors(lab, flow.to, at('to')),
+    ...errorsForUnknownHostsInList(lab, flow.to, at('to')),
     ...checkTargetsHaveFirewall(lab, service, flow, at('to')),
     ...((tcp ?? udp ?? protocols)
       ? []
@@ -69,12 +66,12 @@ function checkSources(lab: Lab, entries: readonly string[], at: LabPath): readon
         ),
       ]
     }
-    if (resolveFlowSource(lab, entry) !== null) return []
+    if (resolveFirewallFlowSource(lab, entry) !== null) return []
     const hosts = Object.values(lab.hosts)
     const names = [...hosts.map(({ name }) => name), ...hosts.flatMap(({ tags }) => tags)]
     const knownNames = [anySourceLabel, ...Object.keys(lab.networks), ...builtinHostGroups, ...names]
     const message = `"${entry}" is not a network, host, group, address or subnet`
-    return [errorFinding('unknown-source', location, message, suggestValidName(entry, knownNames, 'source'))]
+    return [errorFinding('unknown-source', location, message, formatDidYouMeanHelp(entry, knownNames, 'source'))]
   })
 }
 
@@ -97,7 +94,7 @@ function checkTargetsHaveFirewall(
 
 function checkPortRanges(entries: readonly (number | string)[], at: LabPath): readonly Finding[] {
   return entries.flatMap((entry, index) => {
-    const ports = parsePorts(entry)
+    const ports = parsePortOrRange(entry)
     if (typeof ports === 'number' || (ports[0] < ports[1] && ports[1] <= 65_535)) return []
     const help = 'write FIRST-LAST, with both ports between 1 and 65535'
     return [
@@ -122,7 +119,7 @@ function checkSshLockout(lab: Lab, { management }: FirewallService): readonly Fi
  * that is already reported as an error.
  */
 function isReachableWithoutVpn(lab: Lab, entry: string): boolean {
-  const from = resolveFlowSource(lab, entry)?.from
+  const from = resolveFirewallFlowSource(lab, entry)?.from
   if (from === undefined || from === null) return true
   const vpnNetworks = Object.values(lab.networks).filter(({ carrier }) => carrier !== 'physical')
   const subnets = vpnNetworks.flatMap((network) => network.subnets)

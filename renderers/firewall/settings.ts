@@ -9,10 +9,10 @@ import {
   type PerHost,
   type Traffic,
 } from '../renderer.ts'
-import { nodeInterfaceName } from '../shared/network/node-interface.ts'
-import { parsePorts, type FirewallFlowDefinition } from './definition.ts'
-import { addressesInAllNetworks, resolveFlowSource } from './sources.ts'
-import { nftAddressMatches, nftTrafficMatch } from '../shared/formats/nft-match.ts'
+import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+import { parsePortOrRange, type FirewallFlowDefinition } from './definition.ts'
+import { hostAddressesInAllNetworks, resolveFirewallFlowSource } from './sources.ts'
+import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
 import type { FirewallService } from './schema.ts'
 
 export type FirewallSettings = {
@@ -22,7 +22,7 @@ export type FirewallSettings = {
 }
 
 /** Returns the settings of each host that has a firewall. */
-export function firewallSettings(lab: Lab): PerHost<FirewallSettings> {
+export function firewallSettingsByHost(lab: Lab): PerHost<FirewallSettings> {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return {}
   if (lab.flows === undefined)
@@ -40,9 +40,10 @@ export function firewallSettings(lab: Lab): PerHost<FirewallSettings> {
 }
 
 /**
- * Returns the hosts with a firewall, and the flows that the firewall allows by itself rather than for another service.
+ * Returns the hosts with a firewall, and the allowed flows that come from the firewall service itself and not from
+ * other services.
  */
-export function firewallFiltering(lab: Lab) {
+export function firewallHostsAndOwnFlows(lab: Lab) {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return null
   const flows = [...sshFlows(lab, service), ...proxmoxFlows(lab), ...userFlows(lab, service)]
@@ -50,7 +51,7 @@ export function firewallFiltering(lab: Lab) {
 }
 
 /** Returns the flows defined under "flows:". */
-export function listedFirewallFlows(lab: Lab): readonly Flow[] {
+export function userDefinedFirewallFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   return service === null ? [] : userFlows(lab, service)
 }
@@ -60,7 +61,7 @@ function hostSettings(lab: Lab, host: Host, flows: readonly Flow[]): FirewallSet
     flows.flatMap(({ network, alsoBy }) => (alsoBy === undefined ? [] : [[network, [alsoBy].flat()]])),
   )
   const statements = flows.flatMap((flow) => {
-    const first = flow.network === null ? null : nodeInterfaceName(lab, host, flow.network)
+    const first = flow.network === null ? null : nodeInterfaceNameForNetwork(lab, host, flow.network)
     return [first, ...(extraInterfaces.get(flow.network) ?? [])].flatMap((name) => nftAcceptStatements(flow, name))
   })
   return { kind: host.kind, accepts: [...new Set(statements)] }
@@ -75,7 +76,7 @@ function sshFlows(lab: Lab, service: FirewallService): readonly Flow[] {
   const definition = { from: service.management ?? [anySourceLabel], to: ['all'] }
   const fromNodes = {
     title: 'SSH',
-    from: addressesInAllNetworks(lab, listNodes(lab)),
+    from: hostAddressesInAllNetworks(lab, listNodes(lab)),
     network: null,
     to: Object.keys(lab.hosts),
     traffic,
@@ -95,7 +96,7 @@ function proxmoxFlows(lab: Lab): readonly Flow[] {
   return [
     {
       title: 'Proxmox VE',
-      from: addressesInAllNetworks(lab, nodes),
+      from: hostAddressesInAllNetworks(lab, nodes),
       network: null,
       to,
       traffic: [{ protocol: 'tcp', ports }],
@@ -117,7 +118,7 @@ function flowsPerSourceNetwork(
   { from, to }: Pick<FirewallFlowDefinition, 'from' | 'to'>,
   traffic: readonly Traffic[],
 ): readonly Flow[] {
-  const sources = from.flatMap((entry) => resolveFlowSource(lab, entry) ?? [])
+  const sources = from.flatMap((entry) => resolveFirewallFlowSource(lab, entry) ?? [])
   const names = selectHosts(lab, to).map(({ name }) => name)
   if (sources.some((source) => source.from === null)) return [{ title, from: null, network: null, to: names, traffic }]
   const networks = [...new Set(sources.map(({ network }) => network))]
@@ -129,8 +130,8 @@ function flowsPerSourceNetwork(
 
 function flowTraffic({ tcp = [], udp = [], protocols = [] }: FirewallFlowDefinition): readonly Traffic[] {
   return [
-    ...(tcp.length > 0 ? [{ protocol: 'tcp', ports: tcp.map(parsePorts) } as const] : []),
-    ...(udp.length > 0 ? [{ protocol: 'udp', ports: udp.map(parsePorts) } as const] : []),
+    ...(tcp.length > 0 ? [{ protocol: 'tcp', ports: tcp.map(parsePortOrRange) } as const] : []),
+    ...(udp.length > 0 ? [{ protocol: 'udp', ports: udp.map(parsePortOrRange) } as const] : []),
     ...protocols.map((protocol) => ({ protocol })),
   ]
 }
@@ -147,10 +148,10 @@ function nftAcceptStatements({ title, from, traffic }: Flow, interfaceName: stri
   // Matches by name, because the interface may not exist yet and a VPN interface comes and goes.
   const interfaceMatch = interfaceName === null ? [] : [`iifname "${interfaceName}"`]
   // A flow with an empty source list has no address family and produces no statements.
-  const sources = from === null ? [[]] : nftAddressMatches('saddr', from).map(({ text }) => [text])
+  const sources = from === null ? [[]] : buildNftAddressMatches('saddr', from).map(({ text }) => [text])
   return sources.flatMap((source) =>
     traffic.map((entry) =>
-      [...interfaceMatch, ...source, nftTrafficMatch(entry), `accept comment "${title}"`].join(' '),
+      [...interfaceMatch, ...source, buildNftProtocolAndPortMatch(entry), `accept comment "${title}"`].join(' '),
     ),
   )
 }

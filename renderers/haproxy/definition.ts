@@ -1,14 +1,14 @@
 import type { HaproxyService } from './schema.ts'
 
-export type HaproxyMode = NonNullable<FrontendDefinition['mode']>
+export type HaproxyMode = NonNullable<HaproxyFrontendDefinition['mode']>
 
-export type FrontendDefinition = HaproxyService['frontends'][string]
+export type HaproxyFrontendDefinition = HaproxyService['frontends'][string]
 
-export type ListenDefinition = FrontendDefinition['listen'][number]
+export type HaproxyListenDefinition = HaproxyFrontendDefinition['listen'][number]
 
-export type BackendDefinition = HaproxyService['backends'][string]
+export type HaproxyBackendDefinition = HaproxyService['backends'][string]
 
-export type BackendServerDefinition = BackendDefinition['servers'][string]
+export type HaproxyServerDefinition = HaproxyBackendDefinition['servers'][string]
 
 /** Each value includes its unit. */
 export type HaproxyTimeouts = Readonly<

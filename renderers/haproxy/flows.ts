@@ -1,6 +1,6 @@
 import { hostSourceAddresses, virtualIps, serviceDefinition, type Flow, type Lab } from '../renderer.ts'
-import type { ListenDefinition, BackendServerDefinition } from './definition.ts'
-import { haproxyUnit } from './groups.ts'
+import type { HaproxyListenDefinition, HaproxyServerDefinition } from './definition.ts'
+import { haproxySystemdUnit } from './groups.ts'
 import { haproxyHosts } from './settings.ts'
 import type { HaproxyService } from './schema.ts'
 
@@ -8,7 +8,7 @@ import type { HaproxyService } from './schema.ts'
  * Frontends accept clients from anywhere, so only the listen address restricts access. The HAProxy instances may also
  * connect to the backend servers.
  */
-export function haproxyFlows(lab: Lab): readonly Flow[] {
+export function haproxyNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<HaproxyService>(lab, 'haproxy')
   if (service === null) return []
   const instances = haproxyHosts(lab, service)
@@ -23,7 +23,7 @@ export function haproxyFlows(lab: Lab): readonly Flow[] {
       traffic: [{ protocol: 'tcp', ports }],
     } as const
     const addresses = [...new Set(listen.flatMap((entry) => listenVips(lab, entry)))]
-    return addresses.length === 0 ? flow : { ...flow, moving: { addresses, unit: haproxyUnit } }
+    return addresses.length === 0 ? flow : { ...flow, moving: { addresses, unit: haproxySystemdUnit } }
   })
   const servers = sortedEntries(service.backends).flatMap(([name, backend]) => {
     const from = hostSourceAddresses(lab, instances, backend.network)
@@ -42,7 +42,7 @@ export function haproxyFlows(lab: Lab): readonly Flow[] {
 }
 
 /** Excludes the virtual router's addresses, because guests need their gateway whether or not the proxy is running. */
-function listenVips(lab: Lab, { network, address }: ListenDefinition): readonly string[] {
+function listenVips(lab: Lab, { network, address }: HaproxyListenDefinition): readonly string[] {
   if (address === undefined || address === 'own' || address === 'router') return []
   return virtualIps(lab.networks[network], address)
 }
@@ -55,7 +55,7 @@ function backendHosts(
   lab: Lab,
   network: string,
   name: string,
-  { address }: BackendServerDefinition,
+  { address }: HaproxyServerDefinition,
 ): readonly string[] {
   if (address === undefined) return [name]
   const { router = [], virtual = {} } = lab.networks[network] ?? {}

@@ -1,14 +1,14 @@
 import { networkAttachmentId, type Group, type ClientFacingService, type PerHost, type Probe } from '../renderer.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { unitDependencyId } from '../shared/units/unit-id.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { systemdUnitDependencyId } from '../shared/units/unit-id.ts'
 import type { HaproxySettings } from './settings.ts'
 
-export const haproxyUnit = 'haproxy.service'
+export const haproxySystemdUnit = 'haproxy.service'
 /** Only root can open this socket. */
 export const haproxyStatusSocket = '/run/haproxy/quorate.sock'
 
 /** Returns one pool in which one instance must be up at all times. The members are in definition order. */
-export function haproxyGroups(byHost: PerHost<HaproxySettings>): readonly Group[] {
+export function haproxyAvailabilityGroups(byHost: PerHost<HaproxySettings>): readonly Group[] {
   const instances = Object.entries(byHost).toSorted(([, a], [, b]) => a.rank - b.rank)
   if (instances.length === 0) return []
   return [
@@ -18,12 +18,12 @@ export function haproxyGroups(byHost: PerHost<HaproxySettings>): readonly Group[
       minimum: Math.min(1, instances.length - 1),
       soakSeconds: 3,
       members: instances.map(([host, settings]) => ({
-        id: haproxyMemberId(host),
+        id: haproxyGroupMemberId(host),
         host,
         votes: 1,
         needs: settings.networks.map((network) => [networkAttachmentId(network, host)]),
-        provides: [unitDependencyId(haproxyUnit, host)],
-        up: [unitActiveProbe(haproxyUnit, 10), statusProbe(host), ...backendProbes(settings)],
+        provides: [systemdUnitDependencyId(haproxySystemdUnit, host)],
+        up: [systemdUnitActiveProbe(haproxySystemdUnit, 10), statusProbe(host), ...backendProbes(settings)],
       })),
       agree: [],
       offers: frontendOffers(Object.values(byHost)),
@@ -32,7 +32,7 @@ export function haproxyGroups(byHost: PerHost<HaproxySettings>): readonly Group[
 }
 
 /** The instance's ID in the pool. */
-export function haproxyMemberId(host: string): string {
+export function haproxyGroupMemberId(host: string): string {
   return `haproxy@${host}`
 }
 
@@ -40,12 +40,12 @@ export function haproxyMemberId(host: string): string {
  * Returns the curl command, run as root, that requests a path from HAProxy's status frontend. If the request fails,
  * curl prints the reason to standard error.
  */
-export function haproxyStatusCommand(path: string): readonly string[] {
+export function haproxyStatusCurlCommand(path: string): readonly string[] {
   return ['curl', '-sS', '--fail', '--max-time', '2', '--unix-socket', haproxyStatusSocket, `http://localhost${path}`]
 }
 
 function statusProbe(host: string): Probe {
-  return { title: `haproxy@${host} answers`, run: haproxyStatusCommand('/'), exit: [0], withinSeconds: 10 }
+  return { title: `haproxy@${host} answers`, run: haproxyStatusCurlCommand('/'), exit: [0], withinSeconds: 10 }
 }
 
 function backendProbes({ backends }: HaproxySettings): readonly Probe[] {
@@ -53,7 +53,7 @@ function backendProbes({ backends }: HaproxySettings): readonly Probe[] {
     .filter(({ needed }) => needed)
     .map(({ name, servers }) => ({
       title: `a server of "${name}" answers haproxy`,
-      run: haproxyStatusCommand('/metrics?scope=backend'),
+      run: haproxyStatusCurlCommand('/metrics?scope=backend'),
       exit: [0],
       stdout: String.raw`^haproxy_backend_active_servers\{proxy="${name}"\} [1-9]`,
       quote: String.raw`^haproxy_backend_active_servers\{proxy="${name}"\} .*`,
@@ -63,7 +63,10 @@ function backendProbes({ backends }: HaproxySettings): readonly Probe[] {
     }))
 }
 
-/** Returns one offer per frontend and listen address, to be tested from guests in that network. */
+/**
+ * Returns one client-facing service per frontend and listen address. A rehearsal tests each from guests in the
+ * address's network.
+ */
 function frontendOffers(instances: readonly HaproxySettings[]): readonly ClientFacingService[] {
   const found = instances.flatMap(({ frontends }) =>
     frontends.flatMap(({ name, sockets }) =>

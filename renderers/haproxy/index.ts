@@ -1,5 +1,5 @@
 /** Renderer for HAProxy, which balances connections to an address and port across the healthy backend servers. */
-import { reportOnlyReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import { createHash } from 'node:crypto'
 import {
   filesAndUnitsRollback,
@@ -17,33 +17,39 @@ import {
   type FileContent,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
-import { haproxyFlows } from './flows.ts'
-import { haproxyGroups, haproxyMemberId, haproxyStatusSocket, haproxyStatusCommand, haproxyUnit } from './groups.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { haproxyNetworkFlows } from './flows.ts'
+import {
+  haproxyAvailabilityGroups,
+  haproxyGroupMemberId,
+  haproxyStatusSocket,
+  haproxyStatusCurlCommand,
+  haproxySystemdUnit,
+} from './groups.ts'
 import conf from './haproxy.cfg.njk'
 import hosts from './hosts.njk'
 import { haproxyPortsFreeProbe } from './port-check.ts'
-import { haproxyProblems } from './problems.ts'
+import { validateHaproxyService } from './problems.ts'
 import proxies from './proxies.njk'
 import schema from './schema.json' with { type: 'json' }
-import { haproxySettings, formatSocketAddress, type HaproxySettings } from './settings.ts'
+import { haproxySettingsByHost, formatSocketAddress, type HaproxySettings } from './settings.ts'
 import type { HaproxyService } from './schema.ts'
 
 export const haproxy: Renderer<HaproxySettings> = {
   service: 'haproxy',
   version: 1,
   schema,
-  problems: haproxyProblems,
-  flows: haproxyFlows,
-  settings: haproxySettings,
+  problems: validateHaproxyService,
+  flows: haproxyNetworkFlows,
+  settings: haproxySettingsByHost,
   parts,
-  groups: haproxyGroups,
+  groups: haproxyAvailabilityGroups,
   // Instances are independent of each other.
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
   pools,
-  reader: reportOnlyReader('/etc/haproxy/haproxy.cfg'),
+  reader: createReportOnlyImportReader('/etc/haproxy/haproxy.cfg'),
 }
 
 const configPath = '/etc/haproxy/haproxy.cfg'
@@ -56,7 +62,7 @@ const ciphers = [
   'ECDHE-ECDSA-CHACHA20-POLY1305',
   'ECDHE-RSA-CHACHA20-POLY1305',
 ]
-const enableUnit: HostAction = { unit: haproxyUnit, do: 'enable' }
+const enableUnit: HostAction = { unit: haproxySystemdUnit, do: 'enable' }
 /**
  * A reload rereads haproxy.cfg and all files that it references. The master re-executes itself and passes its listening
  * sockets to a new worker, whereas a restart would drop every connection. "start" does nothing if HAProxy is already
@@ -64,7 +70,7 @@ const enableUnit: HostAction = { unit: haproxyUnit, do: 'enable' }
  * reloads. Without idle-close-on-response, some requests on keep-alive connections failed in 15 of those runs.
  */
 const reloadEffect: HostEffect = {
-  acts: [enableUnit, { unit: haproxyUnit, do: 'start' }, { unit: haproxyUnit, do: 'reload' }],
+  acts: [enableUnit, { unit: haproxySystemdUnit, do: 'start' }, { unit: haproxySystemdUnit, do: 'reload' }],
   interrupts: [],
   maxSeconds: 0,
 }
@@ -99,7 +105,11 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
       layer: 1,
       reach: 'host',
       files: [configFile(configPath, renderConfig(settings, fingerprint), from), ...maps, ...certificates],
-      onRemove: { acts: stopAndDisableUnit(haproxyUnit), interrupts: [haproxyMemberId(host)], maxSeconds: 5 },
+      onRemove: {
+        acts: stopAndDisableUnitActions(haproxySystemdUnit),
+        interrupts: [haproxyGroupMemberId(host)],
+        maxSeconds: 5,
+      },
       needs: { packages: { haproxy: '/usr/sbin/haproxy', curl: '/usr/bin/curl' }, directories: ['/etc/haproxy'] },
       check: [
         { title: `${configPath} is there and not empty`, run: ['test', '-s', configPath], exit: [0], withinSeconds: 0 },
@@ -114,12 +124,12 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
         haproxyPortsFreeProbe(settings),
       ],
       probe: [
-        unitActiveProbe(haproxyUnit, 10),
+        systemdUnitActiveProbe(haproxySystemdUnit, 10),
         {
           // The unit's state is not enough, because after a failed reload the old worker keeps running and the unit
           // stays active (tested with 2.6.12).
           title: `haproxy@${host} runs what ${configPath} says`,
-          run: haproxyStatusCommand('/'),
+          run: haproxyStatusCurlCommand('/'),
           exit: [0],
           stdout: `^${fingerprint}$`,
           withinSeconds: 10,

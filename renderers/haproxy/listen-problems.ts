@@ -10,13 +10,13 @@ import {
   type Lab,
   type LabPath,
 } from '../renderer.ts'
-import { suggestValidName } from '../shared/did-you-mean.ts'
+import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { unknownNetworkError } from '../shared/unknown-name.ts'
-import { haproxyMetricsPort, type ListenDefinition } from './definition.ts'
-import { haproxyHosts, listenSockets, formatSocketAddress } from './settings.ts'
+import { haproxyMetricsPort, type HaproxyListenDefinition } from './definition.ts'
+import { haproxyHosts, haproxyListenSockets, formatSocketAddress } from './settings.ts'
 import type { HaproxyService } from './schema.ts'
 
-export function haproxyListenProblems(lab: Lab, service: HaproxyService): readonly Finding[] {
+export function validateHaproxyListenAddresses(lab: Lab, service: HaproxyService): readonly Finding[] {
   const listeners = allListeners(service)
   const instances = haproxyHosts(lab, service)
   return [
@@ -29,7 +29,7 @@ export function haproxyListenProblems(lab: Lab, service: HaproxyService): readon
 }
 
 interface Listener {
-  readonly listen: ListenDefinition
+  readonly listen: HaproxyListenDefinition
   /** The frontend's name in quotes, or "the metrics". */
   readonly label: string
   readonly at: LabPath
@@ -61,7 +61,7 @@ function checkListenAddress(lab: Lab, instances: readonly Host[], { listen, at }
   const location = { ...at, path: [...at.path, 'address'] }
   if (address !== 'own' && address !== 'router' && network.virtual?.[address] === undefined) {
     const knownNames = ['own', 'router', ...Object.keys(network.virtual ?? {})]
-    const help = suggestValidName(address, knownNames, 'address')
+    const help = formatDidYouMeanHelp(address, knownNames, 'address')
     const message = `network "${network.name}" has no virtual IP "${address}"`
     return [errorFinding('unknown-virtual-address', location, message, help)]
   }
@@ -112,9 +112,9 @@ function checkDuplicateListener(
   earlier: readonly Listener[],
 ): readonly Finding[] {
   for (const host of instances) {
-    for (const text of listenSockets(lab, host, listener.listen).map(formatSocketAddress)) {
+    for (const text of haproxyListenSockets(lab, host, listener.listen).map(formatSocketAddress)) {
       const other = earlier.find(({ listen }) =>
-        listenSockets(lab, host, listen).some((socket) => formatSocketAddress(socket) === text),
+        haproxyListenSockets(lab, host, listen).some((socket) => formatSocketAddress(socket) === text),
       )
       if (other === undefined) continue
       const message = `${other.label} already listens on ${text}, so connections would be split between the two`

@@ -1,29 +1,29 @@
 import { warningFinding, errorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
-import { suggestValidName } from '../shared/did-you-mean.ts'
-import { unknownHostListErrors } from '../shared/unknown-name.ts'
-import type { FrontendDefinition } from './definition.ts'
-import { haproxyListenProblems } from './listen-problems.ts'
-import { haproxyServerProblems } from './server-problems.ts'
+import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
+import type { HaproxyFrontendDefinition } from './definition.ts'
+import { validateHaproxyListenAddresses } from './listen-problems.ts'
+import { validateHaproxyBackendServers } from './server-problems.ts'
 import type { HaproxyService } from './schema.ts'
 
 /**
  * Finds errors that `haproxy -c` reports only on the host or not at all, such as a route to a missing backend, two
  * frontends that split the traffic of one port, or a port used by another daemon.
  */
-export function haproxyProblems(lab: Lab): readonly Finding[] {
+export function validateHaproxyService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<HaproxyService>(lab, 'haproxy')
   if (service === null) return []
   const frontends = Object.entries(service.frontends)
   return [
-    ...unknownHostListErrors(lab, service.hosts, serviceLabPath('haproxy', 'hosts')),
-    ...haproxyListenProblems(lab, service),
+    ...errorsForUnknownHostsInList(lab, service.hosts, serviceLabPath('haproxy', 'hosts')),
+    ...validateHaproxyListenAddresses(lab, service),
     ...frontends.flatMap(([name, frontend]) => [
       ...checkHasBackend(name, frontend),
       ...checkHttpOnlyKeys(name, frontend),
       ...backendReferences(name, frontend).flatMap((target) => checkBackendReference(service, frontend, target)),
     ]),
     ...checkUnusedBackends(service),
-    ...haproxyServerProblems(lab, service),
+    ...validateHaproxyBackendServers(lab, service),
   ]
 }
 
@@ -32,7 +32,10 @@ interface BackendReference {
   readonly path: readonly string[]
 }
 
-function backendReferences(name: string, { backend, routes = {} }: FrontendDefinition): readonly BackendReference[] {
+function backendReferences(
+  name: string,
+  { backend, routes = {} }: HaproxyFrontendDefinition,
+): readonly BackendReference[] {
   const defaultBackend = backend === undefined ? [] : [{ backend, path: ['frontends', name, 'backend'] }]
   return [
     ...defaultBackend,
@@ -42,13 +45,13 @@ function backendReferences(name: string, { backend, routes = {} }: FrontendDefin
 
 function checkBackendReference(
   service: HaproxyService,
-  { mode = 'http' }: FrontendDefinition,
+  { mode = 'http' }: HaproxyFrontendDefinition,
   target: BackendReference,
 ): readonly Finding[] {
   const at = serviceLabPath('haproxy', ...target.path)
   const backend = service.backends[target.backend]
   if (backend === undefined) {
-    const help = suggestValidName(target.backend, Object.keys(service.backends), 'backend')
+    const help = formatDidYouMeanHelp(target.backend, Object.keys(service.backends), 'backend')
     return [errorFinding('unknown-backend', at, `there is no backend "${target.backend}"`, help)]
   }
   const backendMode = backend.mode ?? 'http'
@@ -57,7 +60,7 @@ function checkBackendReference(
   return [errorFinding('modes-differ', at, message, 'give both the same "mode:" (the default is http)')]
 }
 
-function checkHasBackend(name: string, frontend: FrontendDefinition): readonly Finding[] {
+function checkHasBackend(name: string, frontend: HaproxyFrontendDefinition): readonly Finding[] {
   const redirectsAll =
     frontend.redirect !== undefined && frontend.listen.every(({ certificate }) => certificate === undefined)
   if (redirectsAll || backendReferences(name, frontend).length > 0) return []
@@ -68,7 +71,7 @@ function checkHasBackend(name: string, frontend: FrontendDefinition): readonly F
 }
 
 /** In tcp mode HAProxy does not parse requests, so it would ignore "redirect" and "routes". */
-function checkHttpOnlyKeys(name: string, frontend: FrontendDefinition): readonly Finding[] {
+function checkHttpOnlyKeys(name: string, frontend: HaproxyFrontendDefinition): readonly Finding[] {
   if (frontend.mode !== 'tcp') return []
   const keys = (['redirect', 'routes'] as const).filter((key) => frontend[key] !== undefined)
   return keys.map((key) => {

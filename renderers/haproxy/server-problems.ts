@@ -2,14 +2,14 @@
 import { hostLabPath, errorFinding, keyErrorFinding, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
-import type { BackendDefinition, BackendServerDefinition } from './definition.ts'
-import { haproxyHosts, backendServerIp, listenSockets, formatSocketAddress } from './settings.ts'
+import type { HaproxyBackendDefinition, HaproxyServerDefinition } from './definition.ts'
+import { haproxyHosts, haproxyBackendServerIp, haproxyListenSockets, formatSocketAddress } from './settings.ts'
 import type { HaproxyService } from './schema.ts'
 
-export function haproxyServerProblems(lab: Lab, service: HaproxyService): readonly Finding[] {
+export function validateHaproxyBackendServers(lab: Lab, service: HaproxyService): readonly Finding[] {
   const frontendSockets = haproxyHosts(lab, service).flatMap((host) =>
     Object.values(service.frontends).flatMap(({ listen }) =>
-      listen.flatMap((definition) => listenSockets(lab, host, definition).map(formatSocketAddress)),
+      listen.flatMap((definition) => haproxyListenSockets(lab, host, definition).map(formatSocketAddress)),
     ),
   )
   return Object.entries(service.backends).flatMap(([name, backend]) => {
@@ -28,9 +28,9 @@ export function haproxyServerProblems(lab: Lab, service: HaproxyService): readon
 function checkServerAddress(
   lab: Lab,
   name: string,
-  backend: BackendDefinition,
+  backend: HaproxyBackendDefinition,
   server: string,
-  definition: BackendServerDefinition,
+  definition: HaproxyServerDefinition,
 ): Finding | null {
   const at = serviceLabPath('haproxy', 'backends', name, 'servers', server)
   const host = lab.hosts[server]
@@ -55,7 +55,7 @@ function checkServerAddress(
     )
   }
   if (host === undefined) return unknownServer(lab, server, at)
-  if (backendServerIp(lab, backend, server, definition) !== null) return null
+  if (haproxyBackendServerIp(lab, backend, server, definition) !== null) return null
   const message = `${server} is a backend server in "${backend.network}" but has no address in that network`
   const help = `give ${server} an address in "${backend.network}"`
   return keyErrorFinding('server-without-address', hostLabPath(host, 'addresses'), message, help)
@@ -66,17 +66,17 @@ function unknownServer(lab: Lab, server: string, at: Finding['at']): Finding {
   return { ...finding, help: `add "address:" if the server is not a host in the lab; ${finding.help}` }
 }
 
-/** Checks whether the last of these servers duplicates an earlier one or points at an HAProxy frontend. */
+/** Checks whether the last server in the list duplicates an earlier one or points at an HAProxy frontend. */
 function checkDuplicateServer(
   lab: Lab,
   name: string,
-  backend: BackendDefinition,
-  entries: readonly (readonly [string, BackendServerDefinition])[],
+  backend: HaproxyBackendDefinition,
+  entries: readonly (readonly [string, HaproxyServerDefinition])[],
   frontendSockets: readonly string[],
 ): readonly Finding[] {
   const targets = entries.map(([server, definition]) =>
     formatSocketAddress({
-      ip: backendServerIp(lab, backend, server, definition) ?? '',
+      ip: haproxyBackendServerIp(lab, backend, server, definition) ?? '',
       port: definition.port ?? backend.port,
     }),
   )

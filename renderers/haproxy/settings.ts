@@ -1,11 +1,11 @@
 import { selectHosts, virtualIps, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import {
   haproxyMetricsPort,
-  type BackendDefinition,
-  type FrontendDefinition,
-  type ListenDefinition,
+  type HaproxyBackendDefinition,
+  type HaproxyFrontendDefinition,
+  type HaproxyListenDefinition,
   type HaproxyMode,
-  type BackendServerDefinition,
+  type HaproxyServerDefinition,
   type HaproxyTimeouts,
 } from './definition.ts'
 import type { HaproxyService } from './schema.ts'
@@ -18,15 +18,15 @@ export type HaproxySettings = {
   readonly networks: readonly string[]
   readonly timeouts: HaproxyTimeouts
   /** Sorted by name. */
-  readonly frontends: readonly FrontendSettings[]
+  readonly frontends: readonly HaproxyFrontendSettings[]
   /** Sorted by name. */
-  readonly backends: readonly BackendSettings[]
+  readonly backends: readonly HaproxyBackendSettings[]
   /** The sockets that serve metrics, in addition to the root-only status socket. */
-  readonly metrics: readonly ListenSocket[]
+  readonly metrics: readonly HaproxyListenSocket[]
 }
 
 /** An address and port to listen on. */
-export type ListenSocket = {
+export type HaproxyListenSocket = {
   readonly network: string
   readonly ip: string
   readonly port: number
@@ -34,17 +34,17 @@ export type ListenSocket = {
   readonly certificate: string | null
 }
 
-export type FrontendSettings = {
+export type HaproxyFrontendSettings = {
   readonly name: string
   readonly mode: HaproxyMode
-  readonly sockets: readonly ListenSocket[]
+  readonly sockets: readonly HaproxyListenSocket[]
   readonly redirect: boolean
   readonly backend: string | null
   /** Sorted by host. */
   readonly routes: readonly { readonly host: string; readonly backend: string }[]
 }
 
-export type BackendSettings = {
+export type HaproxyBackendSettings = {
   readonly name: string
   readonly mode: HaproxyMode
   readonly balance: string
@@ -70,7 +70,7 @@ const defaultTimeouts: HaproxyTimeouts = {
 }
 
 /** The settings are identical on all HAProxy hosts, except for each host's own addresses. */
-export function haproxySettings(lab: Lab): PerHost<HaproxySettings> {
+export function haproxySettingsByHost(lab: Lab): PerHost<HaproxySettings> {
   const service = serviceDefinition<HaproxyService>(lab, 'haproxy')
   if (service === null) return {}
   return Object.fromEntries(
@@ -98,22 +98,27 @@ function instanceSettings(lab: Lab, service: HaproxyService, host: Host, rank: n
     timeouts: { ...defaultTimeouts, ...service.timeouts },
     frontends,
     backends: sortedEntries(service.backends).map(([name, definition]) => backendSettings(lab, name, definition)),
-    metrics: metrics ? listenSockets(lab, host, { port: haproxyMetricsPort, ...metrics }) : [],
+    metrics: metrics ? haproxyListenSockets(lab, host, { port: haproxyMetricsPort, ...metrics }) : [],
   }
 }
 
-function frontendSettings(lab: Lab, host: Host, name: string, definition: FrontendDefinition): FrontendSettings {
+function frontendSettings(
+  lab: Lab,
+  host: Host,
+  name: string,
+  definition: HaproxyFrontendDefinition,
+): HaproxyFrontendSettings {
   return {
     name,
     mode: definition.mode ?? 'http',
-    sockets: definition.listen.flatMap((listen) => listenSockets(lab, host, listen)),
+    sockets: definition.listen.flatMap((listen) => haproxyListenSockets(lab, host, listen)),
     redirect: definition.redirect === 'https',
     backend: definition.backend ?? null,
     routes: sortedEntries(definition.routes ?? {}).map(([route, to]) => ({ host: route, backend: to })),
   }
 }
 
-function backendSettings(lab: Lab, name: string, definition: BackendDefinition): BackendSettings {
+function backendSettings(lab: Lab, name: string, definition: HaproxyBackendDefinition): HaproxyBackendSettings {
   const { check } = definition
   return {
     name,
@@ -122,7 +127,7 @@ function backendSettings(lab: Lab, name: string, definition: BackendDefinition):
     check: check === undefined ? null : { path: check.path, status: check.status ?? 200, host: check.host ?? name },
     needed: definition.needed ?? false,
     servers: sortedEntries(definition.servers).flatMap(([server, entry]) => {
-      const ip = backendServerIp(lab, definition, server, entry)
+      const ip = haproxyBackendServerIp(lab, definition, server, entry)
       if (ip === null) return []
       const target = formatSocketAddress({ ip, port: entry.port ?? definition.port })
       return [{ name: server, target, weight: entry.weight ?? null, backup: entry.backup ?? false }]
@@ -131,11 +136,11 @@ function backendSettings(lab: Lab, name: string, definition: BackendDefinition):
 }
 
 /** Returns all sockets that a host binds for one "listen" entry. */
-export function listenSockets(
+export function haproxyListenSockets(
   lab: Lab,
   host: Host,
-  { network, address, port, certificate }: ListenDefinition,
-): readonly ListenSocket[] {
+  { network, address, port, certificate }: HaproxyListenDefinition,
+): readonly HaproxyListenSocket[] {
   const hostIps = host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
   const ips = address === undefined || address === 'own' ? hostIps : virtualIps(lab.networks[network], address)
   return ips.map((ip) => ({ network, ip, port, certificate: certificate ?? null }))
@@ -145,17 +150,17 @@ export function listenSockets(
  * Returns the server's explicit address, otherwise the first address of the host with that name, or null if there is
  * neither.
  */
-export function backendServerIp(
+export function haproxyBackendServerIp(
   lab: Lab,
-  { network }: BackendDefinition,
+  { network }: HaproxyBackendDefinition,
   name: string,
-  { address }: BackendServerDefinition,
+  { address }: HaproxyServerDefinition,
 ): string | null {
   return address ?? lab.hosts[name]?.addresses[network]?.addresses[0]?.ip ?? null
 }
 
 /** For example "10.0.1.21:8080" or "[fd00:1::21]:8080". */
-export function formatSocketAddress({ ip, port }: Pick<ListenSocket, 'ip' | 'port'>): string {
+export function formatSocketAddress({ ip, port }: Pick<HaproxyListenSocket, 'ip' | 'port'>): string {
   return ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`
 }
 

@@ -1,6 +1,6 @@
 /** Renders /etc/hosts, so that lab hosts resolve without DNS. */
-import { reportOnlyReader } from '../shared/report-only-reader.ts'
-import { pveIgnoreFile } from '../shared/lxc-on-proxmox.ts'
+import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
+import { renderPveIgnoreMarkerFile } from '../shared/lxc-on-proxmox.ts'
 import {
   filesAndUnitsRollback,
   hostLabPath,
@@ -11,34 +11,34 @@ import {
   type Part,
   type Renderer,
 } from '../renderer.ts'
-import { renderHostsFile } from './render-hosts-file.ts'
-import { hostsFileProblems } from './problems.ts'
+import { renderEtcHostsFile } from './render-hosts-file.ts'
+import { validateHostsFileService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { hostsFileSettings, type HostsSettings } from './settings.ts'
+import { etcHostsSettingsByHost, type EtcHostsSettings } from './settings.ts'
 
-export const hosts: Renderer<HostsSettings> = {
+export const hosts: Renderer<EtcHostsSettings> = {
   service: 'hosts',
   version: 1,
   schema,
-  problems: hostsFileProblems,
-  settings: hostsFileSettings,
+  problems: validateHostsFileService,
+  settings: etcHostsSettingsByHost,
   parts: (host, hostSettings) => [hostsPart(host, hostSettings)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
-  reader: reportOnlyReader('/etc/hosts'),
+  reader: createReportOnlyImportReader('/etc/hosts'),
 }
 
 /** cloud-init writes /etc/hosts from this file at every boot, because Proxmox VE always sets manage_etc_hosts (qemu-server 9.2.6, Cloudinit.pm). */
 const cloudInitTemplate = '/etc/cloud/templates/hosts.debian.tmpl'
 
-function hostsPart(host: string, { kind, network, isContainerOfProxmox, hasCloudInit, lines }: HostsSettings): Part {
+function hostsPart(host: string, { kind, network, isContainerOfProxmox, hasCloudInit, lines }: EtcHostsSettings): Part {
   const from = [
     serviceLabPath('hosts'),
     hostLabPath({ name: host, kind }, 'addresses', network),
     networkLabPath(network),
   ]
-  const { text, ips } = renderHostsFile(lines)
+  const { text, ips } = renderEtcHostsFile(lines)
   const ownAddresses = ips.get(host) ?? []
   // Queries one address family only. Otherwise getent also looks for an IPv6 address and, if the file has none, queries
   // name servers that may be unreachable.
@@ -54,7 +54,7 @@ function hostsPart(host: string, { kind, network, isContainerOfProxmox, hasCloud
     syntax: { comments: '#', inline: true, indents: true, between: ' ', order: 'lines' },
     // The file is read again at every lookup.
     onChange: noEffect,
-    // pmxcfs does not start without this file.
+    // The file is never deleted, because pmxcfs does not start without it.
     stays: true,
   }
   return {
@@ -64,14 +64,15 @@ function hostsPart(host: string, { kind, network, isContainerOfProxmox, hasCloud
     files: [
       file,
       ...(hasCloudInit === true ? [{ ...file, path: cloudInitTemplate }] : []),
-      ...(isContainerOfProxmox ? [pveIgnoreFile('hosts', from)] : []),
+      ...(isContainerOfProxmox ? [renderPveIgnoreMarkerFile('hosts', from)] : []),
     ],
     onRemove: noEffect,
     needs: { packages: {}, directories: [] },
     check: [],
     probe: [
       {
-        // The Debian installer writes 127.0.1.1, which prevents pmxcfs from starting.
+        // Catches the 127.0.1.1 that the Debian installer writes for the host name, which prevents pmxcfs from
+        // starting.
         title: `${host} is known by its real address`,
         run: ['getent', family, host],
         exit: [0],

@@ -7,11 +7,11 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { unknownHostListErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
 import type { HostsService } from './schema.ts'
 
 /** Reports hosts whose /etc/hosts would not contain their own name. */
-export function hostsFileProblems(lab: Lab): readonly Finding[] {
+export function validateHostsFileService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<HostsService>(lab, 'hosts')
   if (service === null) return []
   const { network, hosts } = service
@@ -19,7 +19,7 @@ export function hostsFileProblems(lab: Lab): readonly Finding[] {
     return [unknownNetworkError(lab, network, serviceLabPath('hosts', 'network'))]
   const withoutAddress = selectHosts(lab, hosts ?? ['nodes']).filter((host) => host.addresses[network] === undefined)
   return [
-    ...unknownHostListErrors(lab, hosts ?? [], serviceLabPath('hosts', 'hosts')),
+    ...errorsForUnknownHostsInList(lab, hosts ?? [], serviceLabPath('hosts', 'hosts')),
     ...withoutAddress.map((host) => {
       const message = `${host.name} has no address in "${network}", so its /etc/hosts would not contain its own name`
       const help = `give ${host.name} an address in "${network}", or choose another network for /etc/hosts`

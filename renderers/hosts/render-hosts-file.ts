@@ -1,9 +1,9 @@
 import type { FileContent } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import file from './hosts.njk'
-import type { HostsSettings } from './settings.ts'
+import type { EtcHostsSettings } from './settings.ts'
 
-type HostsLines = HostsSettings['lines']
+type HostsLines = EtcHostsSettings['lines']
 
 interface RenderedHostsFile {
   readonly text: FileContent
@@ -17,7 +17,7 @@ const cache = new WeakMap<HostsLines, RenderedHostsFile>()
  * Returns the text of /etc/hosts and the addresses of each name in it. Cached, because the file lists every host and is
  * the same on nearly all of them.
  */
-export function renderHostsFile(lines: HostsLines): RenderedHostsFile {
+export function renderEtcHostsFile(lines: HostsLines): RenderedHostsFile {
   const cached = cache.get(lines)
   if (cached !== undefined) return cached
   const ips = new Map<string, string[]>()

@@ -2,7 +2,7 @@ import { isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
 import { selectHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import type { HostsService } from './schema.ts'
 
-export type HostsSettings = {
+export type EtcHostsSettings = {
   readonly kind: 'node' | 'guest'
   readonly network: string
   readonly isContainerOfProxmox: boolean
@@ -12,13 +12,13 @@ export type HostsSettings = {
 }
 
 /** Returns the settings of each host that gets the file. */
-export function hostsFileSettings(lab: Lab): PerHost<HostsSettings> {
+export function etcHostsSettingsByHost(lab: Lab): PerHost<EtcHostsSettings> {
   const service = serviceDefinition<HostsService>(lab, 'hosts')
   if (service === null) return {}
   const { network } = service
   const listedHosts = Object.values(lab.hosts).filter((host) => host.addresses[network] !== undefined)
   const hosts = selectHosts(lab, service.hosts ?? ['all']).filter((host) => host.addresses[network] !== undefined)
-  // Nearly all hosts share this list, because it grows with the number of hosts.
+  // Builds the common lines once and shares them between hosts, because the list is long in a large lab.
   const common = listedHosts.flatMap((listed) => hostLines(lab, network, listed, false))
   return Object.fromEntries(
     hosts.map((host) => {
@@ -37,10 +37,11 @@ export function hostsFileSettings(lab: Lab): PerHost<HostsSettings> {
 }
 
 /**
- * A Proxmox VE node lists only one address for its own name. pmxcfs announces the first address that it finds, which
- * would change once IPv6 is added, and the address of a cluster node must not change (DOMAIN §12).
+ * A Proxmox VE node lists only one address for its own name, because the address of a cluster node must not change
+ * (DOMAIN §12). pmxcfs announces the first address that it finds, so adding an IPv6 address would change the announced
+ * one.
  */
-function hostLines(lab: Lab, network: string, host: Host, isSelf: boolean): HostsSettings['lines'] {
+function hostLines(lab: Lab, network: string, host: Host, isSelf: boolean): EtcHostsSettings['lines'] {
   const ips = host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
   const isSingleAddress = isSelf && host.kind === 'node' && host.platform === 'proxmox'
   const names = lab.domain === null ? [host.name] : [`${host.name}.${lab.domain}`, host.name]

@@ -1,14 +1,14 @@
 import type { Host } from '../renderer.ts'
 
 /** A bond that ifupdown2 creates. */
-export type BondSettings = {
+export type NetworkBondSettings = {
   readonly name: string
   readonly ports: readonly string[]
   readonly mode: string
 }
 
 /** Returns the bonds of a node without duplicates, because a VLAN on a bond may repeat the bond's definition. */
-export function nodeBonds({ addresses }: Host): readonly BondSettings[] {
+export function nodeNetworkBonds({ addresses }: Host): readonly NetworkBondSettings[] {
   const bonds = Object.values(addresses).flatMap(({ port, bond }) =>
     port === null || bond === undefined
       ? []
@@ -21,7 +21,7 @@ export function nodeBonds({ addresses }: Host): readonly BondSettings[] {
  * Returns the bond options as the Proxmox web interface writes them. Without "miimon" the kernel does not monitor links
  * (bonding.rst), and the bond would keep sending on a failed port.
  */
-export function bondOptionLines({ ports, mode }: BondSettings): readonly string[] {
+export function ifupdownBondOptionLines({ ports, mode }: NetworkBondSettings): readonly string[] {
   return [
     `bond-slaves ${ports.join(' ')}`,
     'bond-miimon 100',

@@ -2,23 +2,23 @@
 import { serviceDefinition, type Lab } from '../renderer.ts'
 import type { InterfacesService } from './schema.ts'
 
-export type ExtraInterfaceOptions = NonNullable<InterfacesService['options']>[string]
+export type ExtraIfupdownOptions = NonNullable<InterfacesService['options']>[string]
 
 /** Returns a node's extra options, keyed by interface, or null if it has none. */
-export function extraInterfaceOptions(lab: Lab, host: string): ExtraInterfaceOptions | null {
+export function extraIfupdownOptionsForNode(lab: Lab, host: string): ExtraIfupdownOptions | null {
   return serviceDefinition<InterfacesService>(lab, 'interfaces')?.options?.[host] ?? null
 }
 
 /** Merges generated and user-supplied lines. User-supplied lines replace all generated lines with the same key. */
-export function mergeInterfaceOptions(lines: readonly string[], extra: readonly string[] = []): readonly string[] {
+export function mergeIfupdownOptionLines(lines: readonly string[], extra: readonly string[] = []): readonly string[] {
   const keys = new Set(extra.map(optionKey))
-  // Addresses are added instead, because an interface can have several.
+  // A user-supplied address does not replace the generated ones, because an interface can have several addresses.
   keys.delete('address')
   return [...lines.filter((line) => !keys.has(optionKey(line))), ...extra]
 }
 
 /** Returns stanzas for the interfaces that appear only in the extra options, and not in `generatedNames`. */
-export function extraInterfaceStanzas(extra: ExtraInterfaceOptions, generatedNames: readonly string[]) {
+export function userDefinedIfupdownStanzas(extra: ExtraIfupdownOptions, generatedNames: readonly string[]) {
   return Object.entries(extra)
     .filter(([name]) => !generatedNames.includes(name))
     .map(([name, lines]) => ({

@@ -20,43 +20,43 @@ import {
 import { dhcpLeaseCommentPrefix } from '../shared/formats/normalize-interfaces.ts'
 import { refuseVpnBridgeChange } from '../shared/network/refuse-vpn-bridge-change.ts'
 import { template } from '../shared/templates/template.ts'
-import { bondOptionLines, nodeBonds, type BondSettings } from './bonds.ts'
+import { ifupdownBondOptionLines, nodeNetworkBonds, type NetworkBondSettings } from './bonds.ts'
 import file from './interfaces.njk'
-import { unconfiguredPortWarnings } from './unconfigured-port-warnings.ts'
-import { interfacesProblems } from './problems.ts'
+import { warnOfUnmanagedVlansAndBonds } from './unconfigured-port-warnings.ts'
+import { validateInterfacesService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { attachmentLinks, type NodeLink } from './node-link.ts'
+import { nodeInterfacesForNetwork, type NodeNetworkInterface } from './node-link.ts'
 import {
-  extraInterfaceStanzas,
-  extraInterfaceOptions,
-  mergeInterfaceOptions,
-  type ExtraInterfaceOptions,
+  userDefinedIfupdownStanzas,
+  extraIfupdownOptionsForNode,
+  mergeIfupdownOptionLines,
+  type ExtraIfupdownOptions,
 } from './extra-options.ts'
 import type { InterfacesService } from './schema.ts'
 
-export type InterfacesSettings = {
-  readonly links: readonly NodeLink[]
+export type NetworkInterfacesSettings = {
+  readonly links: readonly NodeNetworkInterface[]
   /** Absent if there are no bonds. */
-  readonly bonds?: readonly BondSettings[]
+  readonly bonds?: readonly NetworkBondSettings[]
   /** The physical networks that this host is attached to through one of the links. */
   readonly networks: readonly string[]
   /** User-supplied option lines, keyed by interface. Absent if there are none. */
-  readonly own?: ExtraInterfaceOptions
+  readonly own?: ExtraIfupdownOptions
 }
 
-export const interfaces: Renderer<InterfacesSettings> = {
+export const interfaces: Renderer<NetworkInterfacesSettings> = {
   service: 'interfaces',
   version: 1,
   schema,
-  problems: interfacesProblems,
-  missed: unconfiguredPortWarnings,
+  problems: validateInterfacesService,
+  missed: warnOfUnmanagedVlansAndBonds,
   settings,
   parts,
   groups,
   transition,
   rollback,
   routing: () => ({ service: { hosts: ['nodes'] } }),
-  reader: async () => (await import('./read.ts')).interfacesReader,
+  reader: async () => (await import('./read.ts')).networkInterfacesImportReader,
 }
 
 /** ifupdown2 sets kernel variables for options such as ip-forward, and runs the commands of pre-up, up and post-up. */
@@ -68,16 +68,18 @@ function rollback({ files }: PartActivation): RollbackScope {
   return { state: ['network', 'nftables', 'sysctl'], irreversible: [hooks] }
 }
 
-function settings(lab: Lab): PerHost<InterfacesSettings> {
+function settings(lab: Lab): PerHost<NetworkInterfacesSettings> {
   const service = serviceDefinition<InterfacesService>(lab, 'interfaces')
   if (service === null) return {}
   const nodes = selectHosts(lab, service.hosts).filter((host) => host.kind === 'node')
   return Object.fromEntries(
     nodes.map((host) => {
-      const links = Object.values(host.addresses).flatMap((attachment) => attachmentLinks(lab, host.name, attachment))
+      const links = Object.values(host.addresses).flatMap((attachment) =>
+        nodeInterfacesForNetwork(lab, host.name, attachment),
+      )
       const networks = links.filter((link) => link.physical).map((link) => link.network)
-      const bonds = nodeBonds(host)
-      const own = extraInterfaceOptions(lab, host.name)
+      const bonds = nodeNetworkBonds(host)
+      const own = extraIfupdownOptionsForNode(lab, host.name)
       return [
         host.name,
         { links, networks, ...(bonds.length === 0 ? {} : { bonds }), ...(own === null ? {} : { own }) },
@@ -86,7 +88,10 @@ function settings(lab: Lab): PerHost<InterfacesSettings> {
   )
 }
 
-function transition(before: PerHost<InterfacesSettings>, after: PerHost<InterfacesSettings>): RolloutTransition {
+function transition(
+  before: PerHost<NetworkInterfacesSettings>,
+  after: PerHost<NetworkInterfacesSettings>,
+): RolloutTransition {
   const staleClients = Object.entries(after).flatMap(([host, { links }]) =>
     links.flatMap((link) => {
       const old = before[host]?.links.find(({ name }) => name === link.name)
@@ -109,7 +114,7 @@ function transition(before: PerHost<InterfacesSettings>, after: PerHost<Interfac
  * HAS_SIBLINGS). A client that keeps running removes the address when its lease expires, hours after the deployment
  * succeeded.
  */
-function leavesDhcpClientRunning(old: NodeLink, next: NodeLink): boolean {
+function leavesDhcpClientRunning(old: NodeNetworkInterface, next: NodeNetworkInterface): boolean {
   return old.byDhcp !== next.byDhcp && (old.addresses.length > 1 || next.addresses.length > 1)
 }
 
@@ -122,7 +127,7 @@ function refuseDhcpSwitch(hosts: readonly string[]): RolloutTransition {
   }
 }
 
-function parts(host: string, { links, bonds = [], own = {} }: InterfacesSettings): readonly Part[] {
+function parts(host: string, { links, bonds = [], own = {} }: NetworkInterfacesSettings): readonly Part[] {
   return [
     {
       id: 'interfaces',
@@ -137,10 +142,10 @@ function parts(host: string, { links, bonds = [], own = {} }: InterfacesSettings
           text: template(file, {
             bonds: bonds.map((bond) => ({
               ...bond,
-              lines: mergeInterfaceOptions(bondOptionLines(bond), own[bond.name]),
+              lines: mergeIfupdownOptionLines(ifupdownBondOptionLines(bond), own[bond.name]),
             })),
             links: links.map((link) => linkStanzas(link, bonds, own[link.name])),
-            others: extraInterfaceStanzas(
+            others: userDefinedIfupdownStanzas(
               own,
               [...bonds, ...links].map(({ name }) => name),
             ),
@@ -163,7 +168,7 @@ function parts(host: string, { links, bonds = [], own = {} }: InterfacesSettings
       },
       check: [
         {
-          // pvenetcommit.service would rename that file over the deployed one at the next boot.
+          // pvenetcommit.service would rename interfaces.new over the deployed file at the next boot.
           title: 'no network change is staged in the Proxmox web interface (/etc/network/interfaces.new)',
           run: ['test', '!', '-e', '/etc/network/interfaces.new'],
           exit: [0],
@@ -182,7 +187,7 @@ function parts(host: string, { links, bonds = [], own = {} }: InterfacesSettings
   ]
 }
 
-function groups(all: PerHost<InterfacesSettings>): readonly Group[] {
+function groups(all: PerHost<NetworkInterfacesSettings>): readonly Group[] {
   const members = Object.entries(all).map(([host, { links, networks }]) => ({
     id: memberId(host),
     host,
@@ -211,10 +216,12 @@ const dhcpClientPackage = { 'isc-dhcp-client': '/sbin/dhclient' }
 const routingTablesFolder = '/etc/iproute2/rt_tables.d'
 
 /**
- * Matches the messages of the syntax check that count as errors. The exit code is not reliable: in a simulated run,
- * ifupdown2 3.0.0 warns about `bridge-ports none` and a bridge's mtu and exits with 1, although a real run accepts both
- * and exits with 0 (measured). Exit code 89 means that another ifupdown2 is running. "recv() error" is unrelated to the
- * file: it comes from the netlink listener thread, which continues afterwards (nlmanager/nllistener.py).
+ * Matches the error messages of ifupdown2's syntax check, whose exit code is not reliable.
+ * - A simulated run of 3.0.0 warns about `bridge-ports none` and a bridge's mtu and exits with 1. A real run accepts
+ * both and exits with 0 (measured).
+ * - Exit code 89 means that another ifupdown2 is running.
+ * - "recv() error" is unrelated to the file. It comes from the netlink listener thread, which continues afterwards
+ * (nlmanager/nllistener.py).
  */
 const ifupErrorPattern = String.raw`^(?!.*(?:bridge-ports: invalid value "none"|bridge inherits mtu from its ports|brctl: missing|recv\(\) error)).*(?:error|warning|invalid)`
 
@@ -222,7 +229,11 @@ const ifupErrorPattern = String.raw`^(?!.*(?:bridge-ports: invalid value "none"|
  * Builds the stanzas of one interface as the Proxmox web interface writes them, with bridge options only in the first
  * stanza.
  */
-function linkStanzas(link: NodeLink, bonds: readonly BondSettings[], extraLines: readonly string[] | undefined) {
+function linkStanzas(
+  link: NodeNetworkInterface,
+  bonds: readonly NetworkBondSettings[],
+  extraLines: readonly string[] | undefined,
+) {
   const options = [
     ...(link.bridge === null ? [] : bridgeLines(link.bridge)),
     ...(link.mtu === null ? [] : [`mtu ${link.mtu}`]),
@@ -248,12 +259,12 @@ function linkStanzas(link: NodeLink, bonds: readonly BondSettings[], extraLines:
     ports: (link.bridge?.ports ?? []).filter((port) => link.mtu !== null || !bonds.some(({ name }) => name === port)),
     families: rendered.map((family, index) => ({
       ...family,
-      lines: index === 0 ? mergeInterfaceOptions([...family.lines, ...options], extraLines) : family.lines,
+      lines: index === 0 ? mergeIfupdownOptionLines([...family.lines, ...options], extraLines) : family.lines,
     })),
   }
 }
 
-function bridgeLines(bridge: NonNullable<NodeLink['bridge']>): readonly string[] {
+function bridgeLines(bridge: NonNullable<NodeNetworkInterface['bridge']>): readonly string[] {
   return [
     `bridge-ports ${bridge.ports.join(' ') || 'none'}`,
     'bridge-stp off',
@@ -263,11 +274,11 @@ function bridgeLines(bridge: NonNullable<NodeLink['bridge']>): readonly string[]
   ]
 }
 
-function addressProbes(links: readonly NodeLink[]) {
+function addressProbes(links: readonly NodeNetworkInterface[]) {
   return links.flatMap((link) => link.addresses.map((address) => interfaceAddressProbe(address.ip, link.name, 10)))
 }
 
-function labPaths(host: string, links: readonly NodeLink[]): readonly LabPath[] {
+function labPaths(host: string, links: readonly NodeNetworkInterface[]): readonly LabPath[] {
   const node = { name: host, kind: 'node' as const }
   return [
     ...links.map((link) => hostLabPath(node, 'addresses', link.network)),

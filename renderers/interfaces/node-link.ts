@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Attachment, Lab } from '../renderer.ts'
 
 /** One network interface that ifupdown2 configures. */
-export type NodeLink = {
+export type NodeNetworkInterface = {
   readonly name: string
   readonly network: string
   /**
@@ -25,10 +25,14 @@ export type NodeLink = {
 }
 
 /**
- * Returns the link for a node's attachment to a network. Empty for a VPN without a bridge, because the tap device has
- * the address then.
+ * Returns the interface that connects a node to a network. Empty for a VPN without a bridge, because the VPN's own tap
+ * device has the address.
  */
-export function attachmentLinks(lab: Lab, host: string, attachment: Attachment): readonly NodeLink[] {
+export function nodeInterfacesForNetwork(
+  lab: Lab,
+  host: string,
+  attachment: Attachment,
+): readonly NodeNetworkInterface[] {
   const network = lab.networks[attachment.network]
   if (network === undefined) return []
   const physical = network.carrier === 'physical'
@@ -47,9 +51,9 @@ export function attachmentLinks(lab: Lab, host: string, attachment: Attachment):
 }
 
 /**
- * Matches the unlisted ports that ifupdown2 must leave in the bridge: the VPN's tap device, and the ports that Proxmox
- * VE or a container adds for guests. Every ifreload removes all other unlisted ports and sets them down (ifupdown2
- * 3.0.0, addons/bridge.py; measured).
+ * Matches the bridge ports that ifupdown2 must keep although the file does not list them: the VPN's tap device, and the
+ * ports that Proxmox VE or a container adds for guests. Every ifreload removes all other unlisted ports and sets them
+ * down (ifupdown2 3.0.0, addons/bridge.py; measured).
  */
 function condonedPortsPattern(port: string, physical: boolean): string {
   const vpnPorts = physical ? [] : [port.replaceAll('.', String.raw`\.`)]

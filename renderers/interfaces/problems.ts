@@ -11,23 +11,23 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { findContainingSubnet } from '../shared/network/subnet.ts'
-import { virtualPortProblems } from './virtual-port-problems.ts'
-import { unknownHostListErrors } from '../shared/unknown-name.ts'
+import { warnOfUndefinedVirtualInterfaces } from './virtual-port-problems.ts'
+import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 
 /** Reports hosts that do not exist or are not nodes, and virtual ports that nothing creates. */
-export function interfacesProblems(lab: Lab): readonly Finding[] {
+export function validateInterfacesService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<{ hosts: readonly string[] }>(lab, 'interfaces')
   if (service === null) return []
   const at = serviceLabPath('interfaces', 'hosts')
   const guests = selectHosts(lab, service.hosts).filter(({ kind }) => kind === 'guest')
   return [
-    ...unknownHostListErrors(lab, service.hosts, at),
+    ...errorsForUnknownHostsInList(lab, service.hosts, at),
     ...guests.map(({ name }) => {
       const message = `"${name}" is a guest, so its network is configured by its node`
       return errorFinding('interfaces-of-a-guest', at, message, 'list only nodes')
     }),
     ...selectHosts(lab, service.hosts).flatMap((host) => [
-      ...virtualPortProblems(lab, host),
+      ...warnOfUndefinedVirtualInterfaces(lab, host),
       ...missingRouteProblems(lab, host),
     ]),
   ]
@@ -57,7 +57,7 @@ function missingRouteProblems(lab: Lab, host: Host): readonly Finding[] {
       message,
       'add "gateway:" with the address of its router',
     )
-    // A second network may connect the same nodes, so this one is not necessarily used.
+    // The route may be unnecessary if a second network connects the same nodes.
     const isNeeded = network === lab.management.network && !hasOwnRoutes()
     return [isNeeded ? finding : { ...finding, severity: 'warning' as const }]
   })

@@ -1,5 +1,9 @@
 /** Imports the network attachments of running hosts from /etc/network/interfaces. */
-import { dhcpAddressMarker, normalizeInterfaces, notAtBootMarker } from '../shared/formats/normalize-interfaces.ts'
+import {
+  interfaceUsesDhcpMarker,
+  normalizeIfupdownConfig,
+  interfaceNotAutoStartedMarker,
+} from '../shared/formats/normalize-interfaces.ts'
 import type {
   ImportFact,
   Json,
@@ -11,15 +15,15 @@ import type {
   RunningHost,
 } from '../renderer.ts'
 import { netmaskToPrefixLength } from '../shared/network/subnet.ts'
-import { interfaces, type InterfacesSettings } from './index.ts'
-import { readHostStanzas, type StanzaWithPath } from './sourced-stanzas.ts'
-import { parseInterfacesFile, type StanzaOption } from '../shared/formats/parse-interfaces.ts'
+import { interfaces, type NetworkInterfacesSettings } from './index.ts'
+import { readHostIfupdownStanzas, type IfupdownStanzaWithFilePath } from './sourced-stanzas.ts'
+import { parseNetworkInterfacesFile, type IfupdownStanzaOption } from '../shared/formats/parse-interfaces.ts'
 
 const path = '/etc/network/interfaces'
 
-export const interfacesReader: ImportReader = {
+export const networkInterfacesImportReader: ImportReader = {
   paths: [path, '/etc/network/interfaces.d/*'],
-  // Plain Debian has ifupdown, which installing ifupdown2 would replace.
+  // Requires ifupdown2 to be installed already, because installing it on plain Debian would replace ifupdown.
   needs: ['/usr/share/ifupdown2/ifupdown2', '/etc/network/interfaces.d', '/sbin/dhclient'],
   facts: readFacts,
   service: readService,
@@ -27,7 +31,7 @@ export const interfacesReader: ImportReader = {
 
 function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
   return hosts.flatMap((host) => {
-    const stanzas = readHostStanzas(host).filter(({ kind }) => kind === 'iface')
+    const stanzas = readHostIfupdownStanzas(host).filter(({ kind }) => kind === 'iface')
     const names = [...new Set(stanzas.map(interfaceName))].filter((name) => name !== 'lo' && name !== '')
     return names.map((name) => {
       const interfaceStanzas = stanzas.filter((stanza) => interfaceName(stanza) === name)
@@ -42,11 +46,11 @@ function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
 }
 
 /** An alias such as "eth0:1" is an additional address of eth0 (interfaces(5)). */
-function interfaceName({ words: [name = ''] }: StanzaWithPath): string {
+function interfaceName({ words: [name = ''] }: IfupdownStanzaWithFilePath): string {
   return name.replace(/:.*$/, '')
 }
 
-function interfaceFact(name: string, stanzas: readonly StanzaWithPath[]): InterfaceImportFact {
+function interfaceFact(name: string, stanzas: readonly IfupdownStanzaWithFilePath[]): InterfaceImportFact {
   const options = stanzas.flatMap((stanza) => stanza.options)
   const values = (key: string) => options.filter((option) => option.key === key).map(firstWord)
   const mtu = Number(values('mtu')[0] ?? Number.NaN)
@@ -62,7 +66,7 @@ function interfaceFact(name: string, stanzas: readonly StanzaWithPath[]): Interf
 }
 
 /** Returns the ports of a Linux or Open vSwitch bridge, or null for any other interface. */
-function bridgePorts(options: readonly StanzaOption[]): readonly string[] | null {
+function bridgePorts(options: readonly IfupdownStanzaOption[]): readonly string[] | null {
   const isSwitch = options.some(({ key, value }) => key === 'ovs-type' && value === 'OVSBridge')
   const ports = options.find(({ key }) => key === 'bridge-ports' || (isSwitch && key === 'ovs-ports'))?.value
   if (ports === undefined) return isSwitch ? [] : null
@@ -70,7 +74,7 @@ function bridgePorts(options: readonly StanzaOption[]): readonly string[] | null
 }
 
 /** An address without a prefix or netmask is a host address (/32 or /128), as in `ip addr add`. */
-function stanzaAddresses({ options }: StanzaWithPath): readonly string[] {
+function stanzaAddresses({ options }: IfupdownStanzaWithFilePath): readonly string[] {
   const netmask = options.find(({ key }) => key === 'netmask')
   const prefix = netmask === undefined ? null : netmaskToPrefixLength(firstWord(netmask))
   return options
@@ -80,13 +84,13 @@ function stanzaAddresses({ options }: StanzaWithPath): readonly string[] {
 }
 
 /** Drops a trailing comment after the value, as the shell that receives the value does. */
-function firstWord({ value }: StanzaOption): string {
+function firstWord({ value }: IfupdownStanzaOption): string {
   return value.split(' ')[0] ?? ''
 }
 
 /**
- * Lines that the renderer would not generate are imported as extra options. Anything that the lab cannot express is
- * reported, and the file is kept as found.
+ * Imports lines that the renderer would not generate as extra options. If the lab cannot express something, the import
+ * reports it and keeps the host's file unchanged.
  */
 function readService(
   hosts: readonly RunningHost[],
@@ -96,7 +100,7 @@ function readService(
 ): ImportedService {
   const managedNodes = hosts.filter(({ name, files }) => files[path] !== undefined && lab.hosts[name]?.kind === 'node')
   const remarks = managedNodes.flatMap((host) =>
-    readHostStanzas(host).flatMap((stanza): readonly ImportRemark[] =>
+    readHostIfupdownStanzas(host).flatMap((stanza): readonly ImportRemark[] =>
       unsupportedLines(stanza).map(({ line, message }) => ({
         at: { host: host.name, path: stanza.path, line },
         message,
@@ -122,10 +126,10 @@ function readService(
 
 /** Reports files in interfaces.d that are not sourced now, because the rendered file sources the whole folder. */
 function unsourcedFileRemarks(host: RunningHost): readonly ImportRemark[] {
-  const sourcedPaths = new Set(readHostStanzas(host).map((stanza) => stanza.path))
+  const sourcedPaths = new Set(readHostIfupdownStanzas(host).map((stanza) => stanza.path))
   const others = Object.entries(host.files).filter(
     ([file, { text }]) =>
-      file.startsWith(`${path}.d/`) && !sourcedPaths.has(file) && parseInterfacesFile(text).length > 0,
+      file.startsWith(`${path}.d/`) && !sourcedPaths.has(file) && parseNetworkInterfacesFile(text).length > 0,
   )
   return others.map(([file]) => {
     const message =
@@ -134,19 +138,19 @@ function unsourcedFileRemarks(host: RunningHost): readonly ImportRemark[] {
   })
 }
 
-function renderedText(host: string, settings: InterfacesSettings): string {
+function renderedText(host: string, settings: NetworkInterfacesSettings): string {
   const files = interfaces.parts(host, settings).flatMap((part) => part.files)
   return files.flatMap(({ text }) => text.filter((piece) => typeof piece === 'string')).join('')
 }
 
 /** Returns the lines that are in the host's file but not in the rendered one, keyed by interface. */
 function extraLines(text: string, rendered: string): Readonly<Record<string, readonly string[]>> {
-  const [actual, generated] = [normalizeInterfaces(text), normalizeInterfaces(rendered)]
+  const [actual, generated] = [normalizeIfupdownConfig(text), normalizeIfupdownConfig(rendered)]
   if (actual === null || generated === null) return {}
   const entries = [...actual].flatMap(([name, lines]): readonly (readonly [string, readonly string[]])[] => {
     const extra = lines.filter((line) => generated.get(name)?.includes(line) !== true)
-    return extra.includes(notAtBootMarker) ||
-      extra.includes(dhcpAddressMarker) ||
+    return extra.includes(interfaceNotAutoStartedMarker) ||
+      extra.includes(interfaceUsesDhcpMarker) ||
       (extra.length === 0 && generated.has(name))
       ? []
       : [[name, extra.map(toProxmoxSpelling)]]
@@ -164,7 +168,7 @@ interface UnsupportedLine {
   readonly message: string
 }
 
-function unsupportedLines({ kind, words, line }: StanzaWithPath): readonly UnsupportedLine[] {
+function unsupportedLines({ kind, words, line }: IfupdownStanzaWithFilePath): readonly UnsupportedLine[] {
   if (['auto', 'allow-hotplug', 'allow-auto', 'source', 'source-directory'].includes(kind)) return []
   const [name, family = '', method = ''] = words
   if (kind !== 'iface') return [{ line, message: `quorate does not support "${kind}" stanzas` }]

@@ -1,8 +1,8 @@
 /** Reads the interface stanzas of a host, and expands "source" directives in place (interfaces(5)). */
 import type { RunningHost } from '../renderer.ts'
-import { parseInterfacesFile, type InterfacesStanza } from '../shared/formats/parse-interfaces.ts'
+import { parseNetworkInterfacesFile, type IfupdownStanza } from '../shared/formats/parse-interfaces.ts'
 
-export interface StanzaWithPath extends InterfacesStanza {
+export interface IfupdownStanzaWithFilePath extends IfupdownStanza {
   readonly path: string
 }
 
@@ -10,10 +10,10 @@ const path = '/etc/network/interfaces'
 /** The line that the Debian installer writes. */
 const defaultSourceLine = 'source /etc/network/interfaces.d/*'
 
-export function readHostStanzas({ files }: RunningHost): readonly StanzaWithPath[] {
+export function readHostIfupdownStanzas({ files }: RunningHost): readonly IfupdownStanzaWithFilePath[] {
   const paths = Object.keys(files).toSorted()
-  const read = (from: string, text: string, ancestors: readonly string[]): readonly StanzaWithPath[] =>
-    parseInterfacesFile(text).flatMap((stanza): readonly StanzaWithPath[] => {
+  const read = (from: string, text: string, ancestors: readonly string[]): readonly IfupdownStanzaWithFilePath[] =>
+    parseNetworkInterfacesFile(text).flatMap((stanza): readonly IfupdownStanzaWithFilePath[] => {
       const pattern = sourcePattern(stanza)
       if (pattern === null) return [{ ...stanza, path: from }]
       const matches = paths.filter((candidate) => pattern.test(candidate) && ![from, ...ancestors].includes(candidate))
@@ -26,11 +26,11 @@ export function readHostStanzas({ files }: RunningHost): readonly StanzaWithPath
  * Returns a pattern for the files that a "source" or "source-directory" stanza includes, or null for other stanzas. A
  * directory includes only names made of letters, digits, "_" and "-".
  */
-function sourcePattern({ kind, words: [target = ''] }: InterfacesStanza): RegExp | null {
+function sourcePattern({ kind, words: [target = ''] }: IfupdownStanza): RegExp | null {
   if (kind === 'source-directory') return new RegExp(`^${escapeRegExp(target.replace(/\/$/, ''))}/[A-Za-z0-9_-]+$`)
   if (kind !== 'source') return null
   const full = (target.startsWith('/') ? target : `/etc/network/${target}`).replaceAll(/\*+/g, '*')
-  // So many wildcards are unrealistic, and matching them could take very long.
+  // Ignores a path with more than three wildcards, because it is unrealistic and matching it could take very long.
   if (full.split('*').length > 4) return /$^/
   return new RegExp(
     `^${escapeRegExp(full)

@@ -1,10 +1,10 @@
 import { warningFinding, hostLabPath, type Renderer } from '../renderer.ts'
 
 /**
- * Warns about VLANs and bonds in a lab without this service, because no installer creates them. Each is reported once,
- * at its first node.
+ * Warns about VLANs and bonds in a lab without the interfaces service, because no installer creates them. Each is
+ * reported once, at the first node that uses it.
  */
-export const unconfiguredPortWarnings: NonNullable<Renderer['missed']> = ({ hosts }) => {
+export const warnOfUnmanagedVlansAndBonds: NonNullable<Renderer['missed']> = ({ hosts }) => {
   const virtualPorts = Object.values(hosts).flatMap((host) =>
     host.kind === 'guest'
       ? []

@@ -1,4 +1,4 @@
-import { nodeBonds } from './bonds.ts'
+import { nodeNetworkBonds } from './bonds.ts'
 import {
   warningFinding,
   hostLabPath,
@@ -8,7 +8,7 @@ import {
   type Host,
   type Lab,
 } from '../renderer.ts'
-import { extraInterfaceOptions } from './extra-options.ts'
+import { extraIfupdownOptionsForNode } from './extra-options.ts'
 
 /**
  * Name patterns of virtual ports, each with the ifupdown2 options that create such a port
@@ -20,13 +20,13 @@ const virtualPortHints: readonly (readonly [name: RegExp, lines: string])[] = [
 ]
 
 /**
- * Warns about virtual ports of a node that no lab file creates. The renderer writes only their name, and ifupdown2 sets
- * a bond without ports down (3.0.0). This is not an error, because the host may have its own file that the lab does not
- * know.
+ * Warns if a node uses a virtual port, such as a bond, that no lab file defines. The renderer writes only the port's
+ * name, and ifupdown2 sets a bond without members down (3.0.0). This is only a warning, because a file outside the lab
+ * may define the port.
  */
-export function virtualPortProblems(lab: Lab, host: Host): readonly Finding[] {
+export function warnOfUndefinedVirtualInterfaces(lab: Lab, host: Host): readonly Finding[] {
   if (host.kind !== 'node' || isAsFound(lab, host.name, '/etc/network/interfaces')) return []
-  const bonds = nodeBonds(host).map(({ name }) => name)
+  const bonds = nodeNetworkBonds(host).map(({ name }) => name)
   return Object.values(host.addresses).flatMap(({ network, port }) => {
     if (port === null || isPortDefined(lab, host, port)) return []
     const [name = port] = port.split('.')
@@ -50,7 +50,7 @@ const creatingOptionPattern = /^(?:ovs[_-]type|vlan[_-]raw[_-]device|bond[_-]sla
 
 /** Also searches custom files, because ifupdown2 merges the stanzas of an interface from all files. */
 function isPortDefined(lab: Lab, host: Host, port: string): boolean {
-  if ((extraInterfaceOptions(lab, host.name)?.[port] ?? []).some((line) => creatingOptionPattern.test(line)))
+  if ((extraIfupdownOptionsForNode(lab, host.name)?.[port] ?? []).some((line) => creatingOptionPattern.test(line)))
     return true
   const stanza = new RegExp(String.raw`^\s*iface\s+${port.replaceAll('.', String.raw`\.`)}\s`, 'm')
   return Object.entries(lab.files).some(([path, text]) => {

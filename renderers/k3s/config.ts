@@ -27,7 +27,7 @@ export function renderK3sConfig(settings: K3sSettings): string {
 function serverFlags(settings: K3sSettings) {
   const { api, pods, services, datastore, disable } = settings.cluster
   const isFirstServer = settings.cluster.servers[0]?.name === settings.name
-  // Joins through the first server's own address, because the host with the virtual IP may not be up yet.
+  // Other servers join through the first server's own address, because the host with the virtual IP may not be up yet.
   const clusterFlags = isFirstServer ? { 'cluster-init': true } : { server: apiUrl(firstServerAddress(settings)) }
   return {
     ...(datastore.length > 0 ? { 'datastore-endpoint': datastore.join(',') } : clusterFlags),

@@ -1,12 +1,12 @@
 import { networkAttachmentId, type Group, type GroupMember, type PerHost, type Probe } from '../renderer.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import type { K3sSettings } from './settings.ts'
 
 /**
  * Servers form a quorum if they use embedded etcd, and a pool if they use an external datastore. Agents form a pool
  * that needs at least one server.
  */
-export function k3sGroups(byHost: PerHost<K3sSettings>): readonly Group[] {
+export function k3sAvailabilityGroups(byHost: PerHost<K3sSettings>): readonly Group[] {
   const cluster = Object.values(byHost)[0]?.cluster
   if (cluster === undefined) return []
   const names = cluster.servers.map(({ name }) => name).filter((name) => byHost[name] !== undefined)
@@ -27,21 +27,21 @@ export function k3sGroups(byHost: PerHost<K3sSettings>): readonly Group[] {
   if (agents.length === 0) return [servers]
   const members = agents.map((settings) => {
     const { needs, ...rest } = groupMember(settings)
-    return { ...rest, needs: [...needs, names.map((name) => k3sMemberId('server', name))], up: agentProbes }
+    return { ...rest, needs: [...needs, names.map((name) => k3sGroupMemberId('server', name))], up: agentProbes }
   })
   const minimum = Math.min(1, agents.length - 1)
   return [servers, { id: 'k3s.agent', kind: 'pool', minimum, soakSeconds: 5, members, agree: [] }]
 }
 
 /** For example "k3s.server@k1". */
-export function k3sMemberId(role: K3sSettings['role'], host: string): string {
+export function k3sGroupMemberId(role: K3sSettings['role'], host: string): string {
   return `k3s.${role}@${host}`
 }
 
 function groupMember({ role, name, network, cluster: { stores } }: K3sSettings): Omit<GroupMember, 'up'> {
   const datastoreNeeds = role === 'server' && stores !== undefined ? [stores] : []
   return {
-    id: k3sMemberId(role, name),
+    id: k3sGroupMemberId(role, name),
     host: name,
     votes: 1,
     needs: [[networkAttachmentId(network, name)], ...datastoreNeeds],
@@ -61,8 +61,8 @@ function apiReadyProbe(name: string): Probe {
 }
 
 /**
- * Also fails if a removed server is still listed, because it counts as a member of the embedded etcd until its node is
- * deleted.
+ * Checks the cluster's list of servers. A removed server that is still listed fails the probe, because it remains a
+ * member of the embedded etcd until its Kubernetes node is deleted.
  */
 function serverListProbe(name: string, servers: readonly string[]): Probe {
   const rows = servers.map((server) => String.raw`(?=[^]*^${server}\s+Ready[\s,])`)
@@ -77,7 +77,7 @@ function serverListProbe(name: string, servers: readonly string[]): Probe {
 }
 
 const agentProbes: readonly Probe[] = [
-  unitActiveProbe('k3s-agent.service', 60),
+  systemdUnitActiveProbe('k3s-agent.service', 60),
   {
     title: 'the kubelet is well',
     run: ['curl', '-sS', '--fail', '--max-time', '2', 'http://127.0.0.1:10248/healthz'],

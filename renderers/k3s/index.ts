@@ -12,34 +12,37 @@ import {
   type Renderer,
   type RollbackScope,
 } from '../renderer.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { renderK3sConfig, k3sTokenPath, k3sTokenSecretId } from './config.ts'
-import { k3sFlows } from './flows.ts'
-import { k3sGroups, k3sMemberId } from './groups.ts'
-import { k3sProblems } from './problems.ts'
-import { k3sProgram } from './upgrade.ts'
+import { k3sNetworkFlows } from './flows.ts'
+import { k3sAvailabilityGroups, k3sGroupMemberId } from './groups.ts'
+import { validateK3sService } from './problems.ts'
+import { k3sBinaryUpgradeSpec } from './upgrade.ts'
 import schema from './schema.json' with { type: 'json' }
-import { k3sSettings, type K3sSettings } from './settings.ts'
-import { k3sTransition } from './transition.ts'
+import { k3sSettingsByHost, type K3sSettings } from './settings.ts'
+import { k3sRolloutStrategy } from './transition.ts'
 
 export const k3s: Renderer<K3sSettings> = {
   service: 'k3s',
   hasNamedMembers: true,
   version: 1,
   schema,
-  problems: k3sProblems,
-  flows: k3sFlows,
-  settings: k3sSettings,
+  problems: validateK3sService,
+  flows: k3sNetworkFlows,
+  settings: k3sSettingsByHost,
   parts,
-  groups: k3sGroups,
-  transition: k3sTransition,
+  groups: k3sAvailabilityGroups,
+  transition: k3sRolloutStrategy,
   rollback,
-  program: k3sProgram,
-  reader: async () => (await import('./read.ts')).k3sReader,
+  program: k3sBinaryUpgradeSpec,
+  reader: async () => (await import('./read.ts')).k3sImportReader,
 }
 
-/** Stopping k3s leaves its pods running, and they need the kernel variables that it has set. */
+/**
+ * The first start of k3s cannot be rolled back. Stopping k3s leaves its pods running, and the pods need the kernel
+ * variables that k3s has set.
+ */
 function rollback({ before }: PartActivation<K3sSettings>): RollbackScope {
   const leftovers = 'the containers, interfaces, iptables rules and kernel variables of a new k3s node'
   return { irreversible: before === null ? [leftovers] : [] }
@@ -48,7 +51,7 @@ function rollback({ before }: PartActivation<K3sSettings>): RollbackScope {
 function parts(host: string, settings: K3sSettings): readonly Part[] {
   const { role } = settings
   const unit = role === 'server' ? 'k3s.service' : 'k3s-agent.service'
-  const interrupts = [k3sMemberId(role, host)]
+  const interrupts = [k3sGroupMemberId(role, host)]
   const onChange: HostEffect = {
     acts: [
       { unit, do: 'enable' },
@@ -71,14 +74,14 @@ function parts(host: string, settings: K3sSettings): readonly Part[] {
       layer: 3,
       reach: 'host',
       files,
-      onRemove: { acts: stopAndDisableUnit(unit), interrupts, maxSeconds: 90 },
+      onRemove: { acts: stopAndDisableUnitActions(unit), interrupts, maxSeconds: 90 },
       needs: {
         packages: role === 'agent' ? { curl: '/usr/bin/curl' } : {},
         directories: [],
         byHand: { '/usr/local/bin/k3s': installInstructions(role) },
       },
       check: [],
-      probe: [unitActiveProbe(unit, 90)],
+      probe: [systemdUnitActiveProbe(unit, 90)],
     },
   ]
 }

@@ -9,22 +9,22 @@ import {
   serviceLabPath,
 } from '../renderer.ts'
 import type { Finding, Host, Lab } from '../renderer.ts'
-import { suggestValidName } from '../shared/did-you-mean.ts'
+import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { isIpAddress, subnetsOverlap } from '../shared/network/subnet.ts'
-import { unknownHostListErrors, unknownNetworkError } from '../shared/unknown-name.ts'
-import { k3sAddressRanges, k3sServerHosts } from './settings.ts'
+import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { k3sPodAndServiceCidrs, k3sServerHosts } from './settings.ts'
 import type { K3sService } from './schema.ts'
-import { firstHostAddress } from '../shared/network/host-address.ts'
+import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 
 /** Finds problems that would only show when k3s runs or when a node fails. */
-export function k3sProblems(lab: Lab): readonly Finding[] {
+export function validateK3sService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<K3sService>(lab, 'k3s')
   if (service === null) return []
   const { network, agents = [] } = service
   const servers = k3sServerHosts(lab, service)
   return [
-    ...unknownHostListErrors(lab, service.servers, serviceLabPath('k3s', 'servers')),
-    ...unknownHostListErrors(lab, agents, serviceLabPath('k3s', 'agents')),
+    ...errorsForUnknownHostsInList(lab, service.servers, serviceLabPath('k3s', 'servers')),
+    ...errorsForUnknownHostsInList(lab, agents, serviceLabPath('k3s', 'agents')),
     ...(lab.networks[network] === undefined
       ? [unknownNetworkError(lab, network, serviceLabPath('k3s', 'network'))]
       : [...checkAddresses([...servers, ...selectHosts(lab, agents)], network), ...checkApiAddress(lab, service)]),
@@ -37,7 +37,7 @@ export function k3sProblems(lab: Lab): readonly Finding[] {
 
 function checkAddresses(hosts: readonly Host[], network: string): readonly Finding[] {
   return hosts
-    .filter((host) => firstHostAddress(host, network) === null)
+    .filter((host) => firstHostAddressInNetwork(host, network) === null)
     .map((host) => {
       const message = `${host.name} runs k3s but has no IPv4 address in "${network}"`
       return keyErrorFinding(
@@ -51,7 +51,7 @@ function checkAddresses(hosts: readonly Host[], network: string): readonly Findi
 
 function checkApiAddress(lab: Lab, { network, api: name }: K3sService): readonly Finding[] {
   if (name === undefined || virtualIps(lab.networks[network], name).length > 0) return []
-  const help = suggestValidName(
+  const help = formatDidYouMeanHelp(
     name,
     Object.keys(lab.networks[network]?.virtual ?? {}),
     'name under "virtual:" in networks.yaml',
@@ -94,7 +94,7 @@ function checkServerPlacement(servers: readonly Host[], { datastore }: K3sServic
  * into the cluster.
  */
 function checkAddressRanges(lab: Lab, service: K3sService): readonly Finding[] {
-  const { pods, services } = k3sAddressRanges(service)
+  const { pods, services } = k3sPodAndServiceCidrs(service)
   const networks = Object.values(lab.networks).flatMap(({ name, subnets }) =>
     subnets.map((subnet) => ({ subnet, of: `network "${name}"` })),
   )

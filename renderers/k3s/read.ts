@@ -19,7 +19,7 @@ const knownFlags =
 
 type Flags = ReadonlyMap<string, readonly string[]>
 
-export const k3sReader: ImportReader = {
+export const k3sImportReader: ImportReader = {
   paths: [
     configPath,
     `${configPath}.d/*`,
@@ -97,7 +97,7 @@ function unsupportedReason({ name, files }: RunningHost, flags: Flags): string |
     return 'it uses options that quorate does not support'
   if (!['cluster-init', 'server', 'datastore-endpoint'].some((flag) => flags.has(flag)))
     return 'it stores its data in SQLite'
-  // Other datastore URLs contain passwords.
+  // Only plain http:// datastore URLs without a user are imported, because other URLs contain passwords.
   if (flags.get('datastore-endpoint')?.some((url) => !/^http:\/\/[^@]*$/.test(url)) === true)
     return 'its datastore is not etcd over plain HTTP without credentials'
   return (flags.get('node-name')?.[0] ?? name) === name ? null : 'its node name differs from the hostname'

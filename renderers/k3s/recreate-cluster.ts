@@ -2,12 +2,12 @@
  * Manual instructions for changing settings that k3s applies only when it creates a cluster. The commands are from
  * docs.k3s.io.
  */
-import type { K3sCluster } from './settings.ts'
+import type { K3sClusterSettings } from './settings.ts'
 
 const dataDirectory = '/var/lib/rancher/k3s'
 
 /** Replaces the cluster with a new one and discards all its data. */
-export function recreateClusterInstructions(previous: K3sCluster, next: K3sCluster): string {
+export function recreateK3sClusterInstructions(previous: K3sClusterSettings, next: K3sClusterSettings): string {
   const keepsDatastore = next.datastore.length > 0 && String(previous.datastore) === String(next.datastore)
   const clearDatastoreStep = keepsDatastore
     ? `; on a datastore member: etcdctl --endpoints=${next.datastore[0]} del --prefix /`
@@ -19,7 +19,7 @@ export function recreateClusterInstructions(previous: K3sCluster, next: K3sClust
  * For a change of every server's address. The first server is reset to a single-member cluster that keeps all data, and
  * the others rejoin it.
  */
-export function readdressClusterInstructions({ servers }: K3sCluster): string {
+export function readdressK3sServersInstructions({ servers }: K3sClusterSettings): string {
   const [first, ...others] = servers
   const joining = others.map(({ name }) => name).join(', ')
   const rejoinStep = others.length === 0 ? '' : `; on ${joining}: rm -rf ${dataDirectory}/server/db`

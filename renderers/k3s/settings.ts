@@ -9,21 +9,21 @@ import {
   type PerHost,
 } from '../renderer.ts'
 import type { K3sService } from './schema.ts'
-import { firstHostAddress } from '../shared/network/host-address.ts'
+import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 
 export type K3sSettings = {
   readonly name: string
   readonly kind: 'node' | 'guest'
   readonly role: 'server' | 'agent'
   readonly network: string
-  /** The host's address in that network. */
+  /** The host's address in the network that k3s uses. */
   readonly address: string
   /** Identical on every host. */
-  readonly cluster: K3sCluster
+  readonly cluster: K3sClusterSettings
 }
 
 /** The single source of the settings that must match on all servers. */
-export type K3sCluster = {
+export type K3sClusterSettings = {
   /** In definition order. The first server creates the cluster. */
   readonly servers: readonly { readonly name: string; readonly address: string }[]
   /** The API's virtual IPs. Empty if there are none. */
@@ -32,27 +32,27 @@ export type K3sCluster = {
   readonly services: string
   /** The URLs of an external etcd. Empty if the servers use embedded etcd. */
   readonly datastore: readonly string[]
-  /** The lab hosts and ports behind those URLs. Absent if any URL points outside the lab. */
+  /** The lab hosts and ports behind the `datastore` URLs. Absent if any URL points outside the lab. */
   readonly stores?: readonly Id[]
   readonly disable: readonly string[]
   readonly podInterface?: string
 }
 
 /** Returns the settings of each server and agent. */
-export function k3sSettings(lab: Lab): PerHost<K3sSettings> {
+export function k3sSettingsByHost(lab: Lab): PerHost<K3sSettings> {
   const service = serviceDefinition<K3sService>(lab, 'k3s')
   if (service === null) return {}
   const { network, api, datastore = [], disable = [] } = service
   const withAddresses = (hosts: readonly Host[]) =>
     hosts.flatMap((host) => {
-      const address = firstHostAddress(host, network)
+      const address = firstHostAddressInNetwork(host, network)
       return address === null ? [] : [{ name: host.name, kind: host.kind, address }]
     })
   const servers = withAddresses(k3sServerHosts(lab, service))
-  const cluster: K3sCluster = {
+  const cluster: K3sClusterSettings = {
     servers: servers.map(({ name, address }) => ({ name, address })),
     api: api === undefined ? [] : virtualIps(lab.networks[network], api),
-    ...k3sAddressRanges(service),
+    ...k3sPodAndServiceCidrs(service),
     datastore,
     ...datastoreDependencies(lab, datastore),
     ...(service.podInterface === undefined ? {} : { podInterface: service.podInterface }),
@@ -65,11 +65,11 @@ export function k3sSettings(lab: Lab): PerHost<K3sSettings> {
   return Object.fromEntries(members.map((host) => [host.name, { ...host, network, cluster }]))
 }
 
-function datastoreDependencies(lab: Lab, urls: readonly string[]): Pick<K3sCluster, 'stores'> {
+function datastoreDependencies(lab: Lab, urls: readonly string[]): Pick<K3sClusterSettings, 'stores'> {
   const stores = urls.flatMap((url) => {
     const [, ip = '', port] = /\/\/(.*):(\d+)/.exec(url) ?? []
     const host = Object.values(lab.hosts).find((candidate) =>
-      Object.keys(candidate.addresses).some((name) => firstHostAddress(candidate, name) === ip),
+      Object.keys(candidate.addresses).some((name) => firstHostAddressInNetwork(candidate, name) === ip),
     )
     return host === undefined ? [] : [tcpPortId(Number(port), host.name)]
   })
@@ -82,9 +82,9 @@ export function k3sServerHosts(lab: Lab, { servers }: K3sService): readonly Host
 }
 
 /** Unset ranges get k3s's defaults (docs.k3s.io/cli/server). */
-export function k3sAddressRanges({
+export function k3sPodAndServiceCidrs({
   pods = '10.42.0.0/16',
   services = '10.43.0.0/16',
-}: K3sService): Pick<K3sCluster, 'pods' | 'services'> {
+}: K3sService): Pick<K3sClusterSettings, 'pods' | 'services'> {
   return { pods, services }
 }

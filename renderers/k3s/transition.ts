@@ -1,13 +1,13 @@
 import type { Id, PerHost, RolloutTransition } from '../renderer.ts'
-import { recreateClusterInstructions, readdressClusterInstructions } from './recreate-cluster.ts'
+import { recreateK3sClusterInstructions, readdressK3sServersInstructions } from './recreate-cluster.ts'
 import { k3sTokenSecretId } from './config.ts'
-import type { K3sCluster, K3sSettings } from './settings.ts'
+import type { K3sClusterSettings, K3sSettings } from './settings.ts'
 
 /**
- * Changes are rolling, but are refused if the cluster's data depends on the setting or if they would create a second
- * cluster.
+ * Chooses a rolling update. Refuses a change to a setting that the cluster's data depends on, and a change that would
+ * create a second cluster.
  */
-export function k3sTransition(
+export function k3sRolloutStrategy(
   before: PerHost<K3sSettings>,
   after: PerHost<K3sSettings>,
   secrets: ReadonlySet<Id> = new Set(),
@@ -23,7 +23,7 @@ export function k3sTransition(
   return refusals[0] ?? { kind: 'rolling' }
 }
 
-function refuseUnsafeChange(previous: K3sCluster, next: K3sCluster): RolloutTransition | null {
+function refuseUnsafeChange(previous: K3sClusterSettings, next: K3sClusterSettings): RolloutTransition | null {
   // Switching to other members of the same etcd needs only a restart.
   const isSameStore = previous.datastore.some((url) => next.datastore.includes(url))
   const immutableKey = (['pods', 'services', 'datastore'] as const).find(
@@ -31,15 +31,15 @@ function refuseUnsafeChange(previous: K3sCluster, next: K3sCluster): RolloutTran
   )
   if (immutableKey !== undefined) {
     const why = `"${immutableKey}" changes, and k3s cannot migrate an existing cluster to the new value`
-    const recreateOption = `Or create a new cluster, which loses everything that runs in this one. ${recreateClusterInstructions(previous, next)}`
+    const recreateOption = `Or create a new cluster, which loses everything that runs in this one. ${recreateK3sClusterInstructions(previous, next)}`
     return refuse(why, `Restore the old value of "${immutableKey}", and run quorate deploy. ${recreateOption}`)
   }
   // Servers only track each other by name and address if they use embedded etcd.
   return next.datastore.length > 0 ? null : refuseUnsafeMemberChange(previous, next)
 }
 
-function refuseUnsafeMemberChange(previous: K3sCluster, next: K3sCluster): RolloutTransition | null {
-  const missing = (from: K3sCluster, to: K3sCluster) =>
+function refuseUnsafeMemberChange(previous: K3sClusterSettings, next: K3sClusterSettings): RolloutTransition | null {
+  const missing = (from: K3sClusterSettings, to: K3sClusterSettings) =>
     from.servers.filter(({ name }) => !to.servers.some((server) => server.name === name)).map(({ name }) => name)
   const [joined, left] = [missing(next, previous), missing(previous, next)]
   const first = next.servers[0]?.name ?? ''
@@ -67,7 +67,7 @@ function refuseUnsafeMemberChange(previous: K3sCluster, next: K3sCluster): Rollo
   if (more.length > 0 || next.servers.length === 1) {
     const names = [moved, ...more].map(({ name }) => name).join(', ')
     const why = `the embedded etcd identifies its members by address, and the address changes for ${names}`
-    return refuse(why, readdressClusterInstructions(next))
+    return refuse(why, readdressK3sServersInstructions(next))
   }
   const why = `the address of the server ${moved.name} changes, but etcd on the other servers would keep using the old one`
   return refuse(

@@ -2,12 +2,12 @@
 import { serviceDefinition, type Lab, type PerHost, type UpgradableProgram } from '../renderer.ts'
 import install from './install.sh'
 import type { K3sService } from './schema.ts'
-import { k3sSettings } from './settings.ts'
+import { k3sSettingsByHost } from './settings.ts'
 
-export function k3sProgram(lab: Lab): UpgradableProgram | null {
+export function k3sBinaryUpgradeSpec(lab: Lab): UpgradableProgram | null {
   const release = serviceDefinition<K3sService>(lab, 'k3s')?.release
   if (release === undefined) return null
-  const members = Object.values(k3sSettings(lab))
+  const members = Object.values(k3sSettingsByHost(lab))
   const [servers = [], agents = []] = ['server', 'agent'].map((role) =>
     members.filter((member) => member.role === role).map(({ name }) => name),
   )

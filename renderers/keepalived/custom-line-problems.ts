@@ -1,11 +1,11 @@
 /** Finds user-supplied lines that keepalived cannot parse or that quorate already generates from the lab. */
 import { errorFinding, virtualIps, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
 import { unknownHostError } from '../shared/unknown-name.ts'
-import { hasBalancedBlocks, splitKeepalivedStatements } from './custom-lines.ts'
-import { routerAddressName, type RouterDefinition } from './settings.ts'
+import { hasBalancedBraces, splitKeepalivedStatements } from './custom-lines.ts'
+import { vrrpRouterVipName, type VrrpRouterDefinition } from './settings.ts'
 import type { KeepalivedService } from './schema.ts'
 
-export function keepalivedCustomLineProblems(lab: Lab, service: KeepalivedService): readonly Finding[] {
+export function validateKeepalivedCustomLines(lab: Lab, service: KeepalivedService): readonly Finding[] {
   const { additions = true, options = {}, routers } = service
   const hostNames = Object.keys(lab.hosts)
   const globalFindings = Object.entries(options).flatMap(([host, lines]) => {
@@ -30,8 +30,8 @@ export function keepalivedCustomLineProblems(lab: Lab, service: KeepalivedServic
   ]
 }
 
-function checkPrefixLength(lab: Lab, name: string, router: RouterDefinition): readonly Finding[] {
-  const ipv4 = virtualIps(lab.networks[router.network], routerAddressName(router)).find((ip) => !ip.includes(':'))
+function checkPrefixLength(lab: Lab, name: string, router: VrrpRouterDefinition): readonly Finding[] {
+  const ipv4 = virtualIps(lab.networks[router.network], vrrpRouterVipName(router)).find((ip) => !ip.includes(':'))
   if (router.prefix === undefined || router.prefix <= 32 || ipv4 === undefined) return []
   const at = serviceLabPath('keepalived', 'routers', name, 'prefix')
   return [
@@ -51,7 +51,7 @@ const generatedWithAdditions = new RegExp(
 )
 
 function checkCustomLines(lines: readonly string[], path: readonly string[], reserved: RegExp): readonly Finding[] {
-  if (!hasBalancedBlocks(lines)) {
+  if (!hasBalancedBraces(lines)) {
     const help = 'end the first line of each block with "{", and close the block with "}" on its own line'
     return [
       errorFinding(

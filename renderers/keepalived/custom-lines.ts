@@ -13,7 +13,7 @@ export function splitKeepalivedStatements(lines: readonly string[]): readonly (r
 }
 
 /** Whether every block is closed and no line contains a stray brace. */
-export function hasBalancedBlocks(lines: readonly string[]): boolean {
+export function hasBalancedBraces(lines: readonly string[]): boolean {
   const isPlain = lines.every(
     (line) => line === '}' || !/[{}]/.test(line.replace(/(?<=\S) ?\{$/, '').replaceAll(/"[^"]*"/g, '')),
   )
@@ -41,7 +41,7 @@ export function indentKeepalivedLines(lines: readonly string[]): readonly string
  * Returns the virtual_ipaddress_excluded addresses without their prefix length. They move with the other virtual IPs
  * but are not listed in adverts.
  */
-export function excludedVirtualIps(lines: readonly string[]): readonly string[] {
+export function vipsExcludedFromVrrpAdverts(lines: readonly string[]): readonly string[] {
   const blocks = splitKeepalivedStatements(lines).filter(([head = '']) => /^virtual_ipaddress_excluded\b/.test(head))
   return blocks.flatMap(([, ...inner]) => inner.map((line) => line.replace(/[ /].*/, '')))
 }
@@ -53,7 +53,10 @@ const localOnlyStatement = /^(?:state|track_|notify|smtp_|garp_|preempt_delay|de
  * Returns the lines that affect how the host communicates with a router's other hosts. `globalLines` apply to the whole
  * daemon, and `routerLines` to the router.
  */
-export function vrrpProtocolLines(globalLines: readonly string[], routerLines: readonly string[]): readonly string[] {
+export function linesAffectingVrrpProtocol(
+  globalLines: readonly string[],
+  routerLines: readonly string[],
+): readonly string[] {
   const globalDefs = splitKeepalivedStatements(globalLines).filter(([head = '']) => head.startsWith('global_defs'))
   return [
     ...globalDefs.flat().filter((line) => /^(?:vrrp_(?!garp|notify|priority|process)|default_interface)/.test(line)),

@@ -2,7 +2,7 @@ import { fullMeshFlow, serviceDefinition, type Flow, type Lab } from '../rendere
 import type { KeepalivedService } from './schema.ts'
 
 /** Allows VRRP adverts between the hosts of each router. */
-export function keepalivedFlows(lab: Lab): readonly Flow[] {
+export function keepalivedNetworkFlows(lab: Lab): readonly Flow[] {
   const { routers } = serviceDefinition<KeepalivedService>(lab, 'keepalived') ?? { routers: {} }
   const sorted = Object.entries(routers).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return sorted.map(([name, { network, priorities }]) => {

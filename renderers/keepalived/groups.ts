@@ -6,14 +6,14 @@ import {
   type ClientFacingService,
   type PerHost,
 } from '../renderer.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { unitDependencyId } from '../shared/units/unit-id.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { systemdUnitDependencyId } from '../shared/units/unit-id.ts'
 import type { VrrpInstance, KeepalivedSettings } from './settings.ts'
 
 /**
  * Returns one pool per router. Backups are ordered before the master, so the virtual IP moves only once, at the end.
  */
-export function keepalivedGroups(byHost: PerHost<KeepalivedSettings>): readonly Group[] {
+export function keepalivedAvailabilityGroups(byHost: PerHost<KeepalivedSettings>): readonly Group[] {
   const allInstances = Object.entries(byHost).flatMap(([host, { instances }]) =>
     instances.map((instance) => ({ host, instance })),
   )
@@ -51,13 +51,13 @@ function groupMember(host: string, instances: readonly VrrpInstance[]) {
       ...new Set(
         instances.flatMap(({ network, answering = [] }) => [
           networkAttachmentId(network, host),
-          ...answering.map((unit) => unitDependencyId(unit, host)),
+          ...answering.map((unit) => systemdUnitDependencyId(unit, host)),
         ]),
       ),
     ].map((id) => [id]),
     provides: [],
     up: [
-      unitActiveProbe('keepalived.service', 10),
+      systemdUnitActiveProbe('keepalived.service', 10),
       ...instances.map((entry) => interfaceAddressProbe(entry.source, entry.interface, 10)),
     ],
   }

@@ -11,30 +11,30 @@ import {
   type FileContent,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
-import { keepalivedFlows } from './flows.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { keepalivedNetworkFlows } from './flows.ts'
 import { keepalivedReloadActions } from './removed-routers.ts'
-import { keepalivedGroups } from './groups.ts'
+import { keepalivedAvailabilityGroups } from './groups.ts'
 import instanceOf from './instance.njk'
 import conf from './keepalived.conf.njk'
 import { indentKeepalivedLines } from './custom-lines.ts'
-import { keepalivedProblems } from './problems.ts'
+import { validateKeepalivedService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { keepalivedConfPath, keepalivedSettings, type VrrpInstance, type KeepalivedSettings } from './settings.ts'
-import { keepalivedTransition } from './transition.ts'
+import { keepalivedConfPath, keepalivedSettingsByHost, type VrrpInstance, type KeepalivedSettings } from './settings.ts'
+import { keepalivedRolloutStrategy } from './transition.ts'
 import { keepalivedUnitFiles } from './unit-files.ts'
 
 export const keepalived: Renderer<KeepalivedSettings> = {
   service: 'keepalived',
   version: 1,
   schema,
-  problems: keepalivedProblems,
-  flows: keepalivedFlows,
-  settings: keepalivedSettings,
+  problems: validateKeepalivedService,
+  flows: keepalivedNetworkFlows,
+  settings: keepalivedSettingsByHost,
   parts,
-  groups: keepalivedGroups,
-  transition: keepalivedTransition,
+  groups: keepalivedAvailabilityGroups,
+  transition: keepalivedRolloutStrategy,
   rollback: filesAndUnitsRollback,
   routing: (network, _outside, nodes, detours = false) => ({
     service: {
@@ -43,7 +43,7 @@ export const keepalived: Renderer<KeepalivedSettings> = {
       },
     },
   }),
-  reader: async () => (await import('./read.ts')).keepalivedReader,
+  reader: async () => (await import('./read.ts')).keepalivedImportReader,
 }
 
 /** The lowest valid priority is 1. */
@@ -93,7 +93,7 @@ function parts(host: string, settings: KeepalivedSettings): readonly Part[] {
         ...keepalivedUnitFiles(settings, from),
       ],
       onRemove: {
-        acts: stopAndDisableUnit(unit),
+        acts: stopAndDisableUnitActions(unit),
         interrupts: [...new Set(instances.map((instance) => `keepalived.${instance.router}@${host}`))],
         maxSeconds: 5,
       },
@@ -116,7 +116,7 @@ function parts(host: string, settings: KeepalivedSettings): readonly Part[] {
         },
       ],
       probe: [
-        unitActiveProbe(unit, 10),
+        systemdUnitActiveProbe(unit, 10),
         ...instances.map((instance) => interfaceAddressProbe(instance.source, instance.interface, 10)),
       ],
     },

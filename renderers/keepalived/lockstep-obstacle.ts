@@ -1,10 +1,13 @@
 import type { PerHost } from '../renderer.ts'
-import type { RouterChange } from './router-changes.ts'
+import type { VrrpRouterSettingChange } from './router-changes.ts'
 import type { VrrpInstance, KeepalivedSettings } from './settings.ts'
 
-/** Returns why a router's hosts cannot change in lockstep, with manual instructions, or null if they can. */
-export function findLockstepObstacle(
-  { host, previous, next }: RouterChange,
+/**
+ * Returns why a router's hosts cannot all change in one coordinated step (lockstep), with manual instructions. Null if
+ * they can.
+ */
+export function findVrrpLockstepBlocker(
+  { host, previous, next }: VrrpRouterSettingChange,
   before: PerHost<KeepalivedSettings>,
   after: PerHost<KeepalivedSettings>,
 ): { readonly why: string; readonly manual: string } | null {
@@ -38,7 +41,10 @@ export function findLockstepObstacle(
   }
 }
 
-/** Whether the host's source address changes without the host having both addresses before and after the change. */
+/**
+ * Whether the host's VRRP source address changes without an overlap. An overlap means that the host has both the old
+ * and the new address throughout the change.
+ */
 function changesSourceWithoutOverlap(previous: VrrpInstance, next: VrrpInstance): boolean {
   if (previous.network !== next.network || previous.source === next.source) return false
   const has = ({ own, source }: VrrpInstance, ip: string) => (own ?? [source]).includes(ip)

@@ -1,27 +1,28 @@
-/** Plans the lockstep change of one router, or of several routers that share hosts. */
+/**
+ * Plans a lockstep change, in which all hosts of a router change in one step. Routers that share hosts change together.
+ */
 import type { HostEffect, Id, LockstepMove, PerHost } from '../renderer.ts'
-import type { RouterChange } from './router-changes.ts'
-import { removedRouterMemberIds } from './removed-routers.ts'
+import type { VrrpRouterSettingChange } from './router-changes.ts'
+import { removedVrrpGroupMemberIds } from './removed-routers.ts'
 import type { VrrpInstance, KeepalivedSettings } from './settings.ts'
-import { daemonReload } from '../shared/units/unit-drop-in.ts'
+import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 
 const unit = 'keepalived.service'
 
 /**
  * The backups stop, the master reloads, and the backups start again. Measured with keepalived 2.2.7 on three hosts in
- * network namespaces, with one advert per second and a ping to the virtual IP every 20 ms
- * (test/renderers/daemons/keepalived-daemon.test.ts repeats part of this):
- * - Changing, adding or removing the password, changing the interval (1 s to 3 s and back) or the VRRP version, adding
- * or replacing a further virtual IP, or adding a peer: the master keeps its address during the reload and no ping is
- * lost. Backups that start with the new settings receive its adverts and remain backups.
- * - Changing the ID or the interface: keepalived treats this as a new instance. The master releases the address,
- * listens for another master, and takes the address back after 3.4 s (3 intervals plus (256 - priority) / 256). With a
- * restart instead of a reload, it took 4.5 s.
- * - Reloading the master with a new password while the backups keep running: two hosts have the address 3.6 s later.
- * - Stopping the host that has the address, with nopreempt: the remaining host takes over after 0.43 s.
+ * network namespaces, with one advert per second and a ping to the virtual IP every 20 ms (partly repeated in
+ * test/renderers/daemons/keepalived-daemon.test.ts):
+ * - No ping is lost for a change of the password, the interval (1 s to 3 s and back) or the VRRP version, for an added
+ * or replaced further virtual IP, or for a new peer. The master keeps its address, and the restarted backups remain
+ * backups.
+ * - A new ID or interface counts as a new instance. The master releases the address and takes it back after 3.4 s (3
+ * intervals plus (256 - priority) / 256), or after 4.5 s with a restart instead of a reload.
+ * - If the master gets a new password while the backups keep running, two hosts have the address 3.6 s later.
+ * - If the master stops, with nopreempt, the remaining host takes over after 0.43 s.
  */
-export function keepalivedLockstep(
-  changes: readonly RouterChange[],
+export function planKeepalivedLockstepChange(
+  changes: readonly VrrpRouterSettingChange[],
   before: PerHost<KeepalivedSettings>,
   after: PerHost<KeepalivedSettings>,
 ): LockstepMove {
@@ -39,14 +40,14 @@ export function keepalivedLockstep(
     host,
     host === inCharge
       ? {
-          acts: [daemonReload, { unit, do: 'reload' }],
-          ...masterReloadInterruption(changes, host, takeoverSeconds, removedRouterMemberIds(host, before, after)),
+          acts: [systemdDaemonReloadAction, { unit, do: 'reload' }],
+          ...masterReloadInterruption(changes, host, takeoverSeconds, removedVrrpGroupMemberIds(host, before, after)),
         }
       : {
-          acts: [daemonReload, { unit, do: 'enable' }, { unit, do: 'start' }],
+          acts: [systemdDaemonReloadAction, { unit, do: 'enable' }, { unit, do: 'start' }],
           interrupts: hostRouters(host, before, after).map((router) => `keepalived.${router}@${host}`),
-          // Stopping was measured at 1.1 s and starting at less. The rest allows for several hosts and the calls to
-          // them. On busy hosts it took 7.8 s.
+          // Stopping keepalived took 1.1 s, and starting it took less (measured). The limit also allows for several
+          // hosts and the calls to them. On busy hosts, the whole change took 7.8 s.
           maxSeconds: 10,
         },
   ])
@@ -56,8 +57,8 @@ export function keepalivedLockstep(
     inCharge,
     stop: Object.fromEntries(hosts.filter((host) => host !== inCharge).map((host) => [host, [{ unit, do: 'stop' }]])),
     effects: Object.fromEntries(effects),
-    // A backup takes over after 3 intervals without a valid advert. The remaining interval is reserved for the reload
-    // itself.
+    // Old and new settings may coexist for 2 advert intervals. A backup takes over after 3 intervals without a valid
+    // advert, and one interval is reserved for the reload.
     apartSeconds: 2 * minInterval,
   }
 }
@@ -66,7 +67,7 @@ export function keepalivedLockstep(
  * Prefers a host that already has the new settings from an earlier rollout. Otherwise picks the host with the highest
  * current priority in the first router.
  */
-function chooseMaster(changes: readonly RouterChange[], hosts: readonly string[]): string {
+function chooseMaster(changes: readonly VrrpRouterSettingChange[], hosts: readonly string[]): string {
   const priorities =
     changes.find(({ previous }) => previous !== null)?.previous?.priorities ?? changes[0]?.next.priorities ?? {}
   const upToDate = hosts.filter((host) => !changes.some((change) => change.host === host))
@@ -87,7 +88,7 @@ function maxTakeoverSeconds({ interval, missed = 3 }: VrrpInstance): number {
  * lists the memberships that end permanently.
  */
 function masterReloadInterruption(
-  changes: readonly RouterChange[],
+  changes: readonly VrrpRouterSettingChange[],
   host: string,
   takeoverSeconds: number,
   removed: readonly Id[],

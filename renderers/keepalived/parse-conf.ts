@@ -1,13 +1,13 @@
 /** Parses the virtual routers configured on running hosts (keepalived.conf(5)). */
 import {
-  findBracedSections,
+  findBracedConfigSections,
   parseBracedConfig,
   type BracedConfigStatement,
 } from '../shared/formats/parse-braced-config.ts'
 import type { RunningHost, HostFileLocation } from '../renderer.ts'
 import { keepalivedConfPath } from './settings.ts'
 
-export interface RunningVrrpInstance {
+export interface ImportedVrrpInstance {
   readonly host: string
   /** The router's name, converted to a valid lab name. */
   readonly router: string
@@ -23,15 +23,15 @@ export interface RunningVrrpInstance {
 /**
  * Returns the instances in host order. An IPv6 instance named NAME_6 belongs to the router of the IPv4 instance NAME.
  */
-export function readVrrpInstances(hosts: readonly RunningHost[]): readonly RunningVrrpInstance[] {
+export function readVrrpInstances(hosts: readonly RunningHost[]): readonly ImportedVrrpInstance[] {
   return hosts.flatMap(({ name: host, files }) => {
-    const sections = findBracedSections(parseKeepalivedConf(files[keepalivedConfPath]?.text), 'vrrp_instance')
+    const sections = findBracedConfigSections(parseKeepalivedConf(files[keepalivedConfPath]?.text), 'vrrp_instance')
     const names = sections.map(({ text }) => labRouterName(text))
-    return sections.map(({ line, body }, index): RunningVrrpInstance => {
+    return sections.map(({ line, body }, index): ImportedVrrpInstance => {
       const name = names[index] ?? ''
       const base = name.replace(/_6$/, '')
       const vipSections = ['virtual_ipaddress', 'virtual_ipaddress_excluded'].flatMap((key) =>
-        findBracedSections(body, key),
+        findBracedConfigSections(body, key),
       )
       return {
         host,
@@ -39,7 +39,7 @@ export function readVrrpInstances(hosts: readonly RunningHost[]): readonly Runni
         router: base !== name && names.includes(base) ? base : name,
         statements: body,
         addresses: vipSections.flatMap((section) => section.body.map(({ text }) => text.split(/[ /]/)[0] ?? '')),
-        interface: findKeywordArgument(body, 'interface')?.text ?? '',
+        interface: findKeepalivedKeywordValue(body, 'interface')?.text ?? '',
         at: { host, path: keepalivedConfPath, line },
       }
     })
@@ -51,7 +51,7 @@ export function parseKeepalivedConf(text = ''): readonly BracedConfigStatement[]
 }
 
 /** Returns the text after a keyword and its line number, or undefined if the keyword does not appear. */
-export function findKeywordArgument(statements: readonly BracedConfigStatement[], keyword: string) {
+export function findKeepalivedKeywordValue(statements: readonly BracedConfigStatement[], keyword: string) {
   const found = statements.find(({ text, body }) => body === null && text.split(' ')[0] === keyword)
   return found === undefined ? undefined : { text: found.text.slice(keyword.length + 1), line: found.line }
 }

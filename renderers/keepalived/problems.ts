@@ -12,20 +12,20 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { suggestValidName } from '../shared/did-you-mean.ts'
+import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
-import { keepalivedCustomLineProblems } from './custom-line-problems.ts'
+import { validateKeepalivedCustomLines } from './custom-line-problems.ts'
 import {
-  firstAddressInFamily,
-  routerAddressName,
-  hasWholeSecondInterval,
+  firstHostIpInFamily,
+  vrrpRouterVipName,
+  hasWholeSecondAdvertInterval,
   keepalivedConfPath,
-  type RouterDefinition,
+  type VrrpRouterDefinition,
 } from './settings.ts'
 import type { KeepalivedService } from './schema.ts'
 
 /** Finds routers whose hosts could not reach each other, would compete for an address, or would fail over slowly. */
-export function keepalivedProblems(lab: Lab): readonly Finding[] {
+export function validateKeepalivedService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<KeepalivedService>(lab, 'keepalived')
   if (service === null) return []
   const routers = Object.entries(service.routers)
@@ -37,21 +37,21 @@ export function keepalivedProblems(lab: Lab): readonly Finding[] {
       ...checkPasswordInterval(name, router),
       ...checkMixedAsFound(lab, name, router),
     ]),
-    ...keepalivedCustomLineProblems(lab, service),
+    ...validateKeepalivedCustomLines(lab, service),
     ...checkDuplicateRouters(routers),
     ...checkUnassignedVips(lab, routers),
   ]
 }
 
-function checkVirtualAddress(lab: Lab, name: string, router: RouterDefinition): readonly Finding[] {
+function checkVirtualAddress(lab: Lab, name: string, router: VrrpRouterDefinition): readonly Finding[] {
   const at = serviceLabPath('keepalived', 'routers', name, 'network')
   const network = lab.networks[router.network]
   if (network === undefined) return [unknownNetworkError(lab, router.network, at)]
-  if (virtualIps(network, routerAddressName(router)).length > 0) return []
-  if (routerAddressName(router) !== 'router') {
-    const help = suggestValidName(routerAddressName(router), Object.keys(network.virtual ?? {}), virtualNameHint)
+  if (virtualIps(network, vrrpRouterVipName(router)).length > 0) return []
+  if (vrrpRouterVipName(router) !== 'router') {
+    const help = formatDidYouMeanHelp(vrrpRouterVipName(router), Object.keys(network.virtual ?? {}), virtualNameHint)
     const location = serviceLabPath('keepalived', 'routers', name, 'address')
-    const description = `network "${network.name}" has no virtual IP "${routerAddressName(router)}"`
+    const description = `network "${network.name}" has no virtual IP "${vrrpRouterVipName(router)}"`
     return [errorFinding('unknown-virtual-address', location, description, help)]
   }
   const message = `network "${router.network}" has no address for its virtual router`
@@ -65,17 +65,17 @@ function checkVirtualAddress(lab: Lab, name: string, router: RouterDefinition): 
   ]
 }
 
-function checkMembers(lab: Lab, name: string, router: RouterDefinition): readonly Finding[] {
+function checkMembers(lab: Lab, name: string, router: VrrpRouterDefinition): readonly Finding[] {
   const network = lab.networks[router.network]
   if (network === undefined) return []
   const families = [
-    ...new Set(virtualIps(network, routerAddressName(router)).map((ip): 4 | 6 => (ip.includes(':') ? 6 : 4))),
+    ...new Set(virtualIps(network, vrrpRouterVipName(router)).map((ip): 4 | 6 => (ip.includes(':') ? 6 : 4))),
   ]
   return Object.keys(router.priorities).flatMap((member) => {
     const at = serviceLabPath('keepalived', 'routers', name, 'priorities', member)
     const host = lab.hosts[member]
     if (host === undefined) return [unknownHostError(Object.keys(lab.hosts), member, at)]
-    if (host.kind === 'guest' && routerAddressName(router) === 'router') {
+    if (host.kind === 'guest' && vrrpRouterVipName(router) === 'router') {
       return [
         keyErrorFinding(
           'router-is-a-guest',
@@ -86,19 +86,19 @@ function checkMembers(lab: Lab, name: string, router: RouterDefinition): readonl
       ]
     }
     return families
-      .filter((family) => firstAddressInFamily(host, router.network, family) === null)
+      .filter((family) => firstHostIpInFamily(host, router.network, family) === null)
       .map((family) =>
         keyErrorFinding(
           'router-without-address',
           hostLabPath(host, 'addresses'),
-          `${member} ${routerAddressName(router) === 'router' ? 'is a router' : `can take over the virtual IP "${routerAddressName(router)}"`} in "${router.network}" but has no IPv${family} address there, which VRRP requires`,
+          `${member} ${vrrpRouterVipName(router) === 'router' ? 'is a router' : `can take over the virtual IP "${vrrpRouterVipName(router)}"`} in "${router.network}" but has no IPv${family} address there, which VRRP requires`,
           `give ${member} an IPv${family} address in "${router.network}"`,
         ),
       )
   })
 }
 
-function checkPriorities(name: string, router: RouterDefinition): readonly Finding[] {
+function checkPriorities(name: string, router: VrrpRouterDefinition): readonly Finding[] {
   const entries = Object.entries(router.priorities)
   const duplicates = entries.flatMap(([member, priority], index) => {
     const other = entries.slice(0, index).find(([, candidate]) => candidate === priority)
@@ -124,8 +124,8 @@ function checkPriorities(name: string, router: RouterDefinition): readonly Findi
   return [...duplicates, warningFinding('slow-takeover', at, message, help)]
 }
 
-function checkPasswordInterval(name: string, router: RouterDefinition): readonly Finding[] {
-  if (router.password !== true || hasWholeSecondInterval(router)) return []
+function checkPasswordInterval(name: string, router: VrrpRouterDefinition): readonly Finding[] {
+  if (router.password !== true || hasWholeSecondAdvertInterval(router)) return []
   return [
     errorFinding(
       'password-needs-whole-seconds',
@@ -137,10 +137,10 @@ function checkPasswordInterval(name: string, router: RouterDefinition): readonly
 }
 
 /**
- * Either all hosts of a router keep their as-found keepalived.conf or none does, because a hand-written file may
- * communicate differently, for example by multicast.
+ * Reports a router on which only some hosts keep their imported keepalived.conf (as-found/). A hand-written file may
+ * communicate differently from a generated one, for example by multicast.
  */
-function checkMixedAsFound(lab: Lab, name: string, router: RouterDefinition): readonly Finding[] {
+function checkMixedAsFound(lab: Lab, name: string, router: VrrpRouterDefinition): readonly Finding[] {
   const routerHosts = Object.keys(router.priorities)
   const asFoundHosts = routerHosts.filter((member) => isAsFound(lab, member, keepalivedConfPath))
   const [first] = asFoundHosts
@@ -154,13 +154,13 @@ function checkMixedAsFound(lab: Lab, name: string, router: RouterDefinition): re
 const virtualNameHint = 'name under "virtual:" in networks.yaml'
 
 /** Two routers with the same addresses must be merged, because both would claim them. */
-function mergeHelp(router: RouterDefinition): string {
-  return routerAddressName(router) === 'router'
+function mergeHelp(router: VrrpRouterDefinition): string {
+  return vrrpRouterVipName(router) === 'router'
     ? 'merge the two routers, because a network can have only one virtual router'
     : 'merge the two routers'
 }
 
-function checkDuplicateRouters(routers: readonly (readonly [string, RouterDefinition])[]): readonly Finding[] {
+function checkDuplicateRouters(routers: readonly (readonly [string, VrrpRouterDefinition])[]): readonly Finding[] {
   return routers.flatMap(([name, router], index) => {
     const sameId = routers
       .slice(0, index)
@@ -169,7 +169,7 @@ function checkDuplicateRouters(routers: readonly (readonly [string, RouterDefini
       .slice(0, index)
       .find(
         ([, candidate]) =>
-          candidate.network === router.network && routerAddressName(candidate) === routerAddressName(router),
+          candidate.network === router.network && vrrpRouterVipName(candidate) === vrrpRouterVipName(router),
       )
     if (sameId !== undefined) {
       const at = serviceLabPath('keepalived', 'routers', name, 'id')
@@ -178,7 +178,7 @@ function checkDuplicateRouters(routers: readonly (readonly [string, RouterDefini
           'router-id-taken',
           at,
           `virtual router ID ${router.id} is already used by "${sameId[0]}" in network "${router.network}"`,
-          routerAddressName(router) === routerAddressName(sameId[1])
+          vrrpRouterVipName(router) === vrrpRouterVipName(sameId[1])
             ? mergeHelp(router)
             : 'use another ID, because VRRP treats routers with the same ID in a network as one',
         ),
@@ -187,9 +187,9 @@ function checkDuplicateRouters(routers: readonly (readonly [string, RouterDefini
     if (sameAddress === undefined) return []
     const at = serviceLabPath('keepalived', 'routers', name, 'network')
     const description =
-      routerAddressName(router) === 'router'
+      vrrpRouterVipName(router) === 'router'
         ? 'is already the virtual router'
-        : `already manages the virtual IP "${routerAddressName(router)}"`
+        : `already manages the virtual IP "${vrrpRouterVipName(router)}"`
     return [
       errorFinding(
         'two-routers',
@@ -201,12 +201,15 @@ function checkDuplicateRouters(routers: readonly (readonly [string, RouterDefini
   })
 }
 
-function checkUnassignedVips(lab: Lab, routers: readonly (readonly [string, RouterDefinition])[]): readonly Finding[] {
+function checkUnassignedVips(
+  lab: Lab,
+  routers: readonly (readonly [string, VrrpRouterDefinition])[],
+): readonly Finding[] {
   return Object.values(lab.networks).flatMap((network) =>
     Object.keys(network.virtual ?? {})
       .filter(
         (name) =>
-          !routers.some(([, candidate]) => candidate.network === network.name && routerAddressName(candidate) === name),
+          !routers.some(([, candidate]) => candidate.network === network.name && vrrpRouterVipName(candidate) === name),
       )
       .map((name) => {
         const message = `no router manages the virtual IP "${name}" of network "${network.name}"`

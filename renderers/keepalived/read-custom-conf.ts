@@ -2,19 +2,22 @@
 import type { BracedConfigStatement } from '../shared/formats/parse-braced-config.ts'
 import { normalizeKeepalivedConf } from '../shared/formats/normalize-keepalived.ts'
 import type { RunningHost } from '../renderer.ts'
-import { findKeywordArgument, parseKeepalivedConf, type RunningVrrpInstance } from './parse-conf.ts'
+import { findKeepalivedKeywordValue, parseKeepalivedConf, type ImportedVrrpInstance } from './parse-conf.ts'
 import { keepalivedConfPath } from './settings.ts'
 
 /**
  * Whether the file's lines can be copied into the lab. The file must be hand-written, have a known structure, and
  * contain no possible secrets other than router passwords.
  */
-export function isAdoptableKeepalivedConf({ name, files }: RunningHost, maySecret: (text: string) => boolean): boolean {
+export function isImportableKeepalivedConf(
+  { name, files }: RunningHost,
+  maySecret: (text: string) => boolean,
+): boolean {
   const text = files[keepalivedConfPath]?.text ?? ''
   const statements = parseKeepalivedConf(text)
   const lines = [
     ...linesOutsideVrrpInstances(statements),
-    ...statements.filter(isInstance).flatMap(({ body }) => customInstanceLines(body ?? [])),
+    ...statements.filter(isInstance).flatMap(({ body }) => handWrittenVrrpInstanceLines(body ?? [])),
   ]
   return !isGeneratedByQuorate(name, statements) && normalizeKeepalivedConf(text) !== null && !lines.some(maySecret)
 }
@@ -23,7 +26,9 @@ export function isAdoptableKeepalivedConf({ name, files }: RunningHost, maySecre
 function isGeneratedByQuorate(host: string, statements: readonly BracedConfigStatement[]): boolean {
   const globals = statements.find(({ text }) => text === 'global_defs')?.body?.map(({ text }) => text) ?? []
   const isUnicast = ({ body }: BracedConfigStatement) =>
-    ['unicast_src_ip', 'garp_master_refresh'].every((keyword) => findKeywordArgument(body ?? [], keyword) !== undefined)
+    ['unicast_src_ip', 'garp_master_refresh'].every(
+      (keyword) => findKeepalivedKeywordValue(body ?? [], keyword) !== undefined,
+    )
   return (
     [`router_id ${host}`, 'enable_script_security', 'script_user root'].every((line) => globals.includes(line)) &&
     statements.filter(isInstance).every(isUnicast)
@@ -39,7 +44,7 @@ export function linesOutsideVrrpInstances(statements: readonly BracedConfigState
 }
 
 /** Returns the lines of an instance that quorate does not generate from the lab. */
-export function customInstanceLines(body: readonly BracedConfigStatement[]): readonly string[] {
+export function handWrittenVrrpInstanceLines(body: readonly BracedConfigStatement[]): readonly string[] {
   return body.filter(({ text }) => !generatedStatement.test(text)).flatMap(flattenStatement)
 }
 
@@ -51,9 +56,9 @@ function flattenStatement({ text, body }: BracedConfigStatement): readonly strin
 }
 
 /** Returns the router's "instance" name, if it differs from the router name, and its custom lines per host. */
-export function customRouterSettings(instances: readonly RunningVrrpInstance[], name: string) {
+export function importHandWrittenVrrpSettings(instances: readonly ImportedVrrpInstance[], name: string) {
   const called = instances[0]?.called ?? name
-  const lines = instances.map(({ host, statements }) => [host, customInstanceLines(statements)] as const)
+  const lines = instances.map(({ host, statements }) => [host, handWrittenVrrpInstanceLines(statements)] as const)
   const options = Object.fromEntries(lines.filter(([, hostLines]) => hostLines.length > 0))
   return {
     ...(called === name ? {} : { instance: called }),

@@ -2,16 +2,16 @@
  * Finds the addresses of interfaces that are not in /etc/network/interfaces, such as those set up by NetworkManager,
  * netplan or systemd-networkd.
  */
-import { findBracedSections } from '../shared/formats/parse-braced-config.ts'
+import { findBracedConfigSections } from '../shared/formats/parse-braced-config.ts'
 import type { ImportFact, RunningHost } from '../renderer.ts'
-import { isIpAddress, isAddressOrSubnet, findContainingSubnet } from '../shared/network/subnet.ts'
-import { findKeywordArgument, readVrrpInstances, type RunningVrrpInstance } from './parse-conf.ts'
+import { isIpAddress, isIpAddressOrCidr, findContainingSubnet } from '../shared/network/subnet.ts'
+import { findKeepalivedKeywordValue, readVrrpInstances, type ImportedVrrpInstance } from './parse-conf.ts'
 
 /**
  * Returns the interfaces of the host's routers with the addresses that the kernel reports. If it reports none,
  * keepalived's source address is used.
  */
-export function vrrpInterfaceFacts(host: RunningHost): readonly ImportFact[] {
+export function importVrrpInterfaceAddresses(host: RunningHost): readonly ImportFact[] {
   const instances = readVrrpInstances([host])
   const nics = [...new Set(instances.map((entry) => entry.interface))].filter(
     (nic) => nic !== '' && !isInInterfacesFile(host, nic),
@@ -40,12 +40,12 @@ function isInInterfacesFile({ files }: RunningHost, nic: string): boolean {
 }
 
 /** Returns "unicast_src_ip" with the prefix length of a virtual IP in the same subnet. */
-function sourceAddressWithPrefix({ statements }: RunningVrrpInstance): readonly string[] {
-  const source = findKeywordArgument(statements, 'unicast_src_ip')?.text ?? ''
-  const vips = findBracedSections(statements, 'virtual_ipaddress').flatMap(({ body }) =>
+function sourceAddressWithPrefix({ statements }: ImportedVrrpInstance): readonly string[] {
+  const source = findKeepalivedKeywordValue(statements, 'unicast_src_ip')?.text ?? ''
+  const vips = findBracedConfigSections(statements, 'virtual_ipaddress').flatMap(({ body }) =>
     body.map(({ text }) => text.split(' ')[0] ?? ''),
   )
-  const subnets = vips.filter((address) => /\/(?!32$|128$)\d+$/.test(address) && isAddressOrSubnet(address))
+  const subnets = vips.filter((address) => /\/(?!32$|128$)\d+$/.test(address) && isIpAddressOrCidr(address))
   const subnet = isIpAddress(source) ? findContainingSubnet(source, subnets) : null
   return subnet === null ? [] : [`${source}/${subnet.split('/')[1]}`]
 }

@@ -1,5 +1,5 @@
 /** Reads keepalived.conf from running hosts into lab/services/keepalived.yaml. */
-import { findBracedSections, type BracedConfigStatement } from '../shared/formats/parse-braced-config.ts'
+import { findBracedConfigSections, type BracedConfigStatement } from '../shared/formats/parse-braced-config.ts'
 import {
   reconcileObservedValues,
   type ObservedValue,
@@ -13,24 +13,28 @@ import {
   type ImportRemark,
   type RunningHost,
 } from '../renderer.ts'
-import { vrrpInterfaceFacts } from './read-interfaces.ts'
-import { isAdoptableKeepalivedConf, linesOutsideVrrpInstances, customRouterSettings } from './read-custom-conf.ts'
-import { matchInstancesToRouters } from './read-routers.ts'
-import { findKeywordArgument, parseKeepalivedConf, type RunningVrrpInstance } from './parse-conf.ts'
-import { vrrpPasswordSecretId, keepalivedConfPath, waitForPeersScriptPath } from './settings.ts'
+import { importVrrpInterfaceAddresses } from './read-interfaces.ts'
+import {
+  isImportableKeepalivedConf,
+  linesOutsideVrrpInstances,
+  importHandWrittenVrrpSettings,
+} from './read-custom-conf.ts'
+import { matchVrrpInstancesToRouters } from './read-routers.ts'
+import { findKeepalivedKeywordValue, parseKeepalivedConf, type ImportedVrrpInstance } from './parse-conf.ts'
+import { vrrpPasswordSecretId, keepalivedConfPath, vrrpWaitForPeersScriptPath } from './settings.ts'
 import { isIpAddress, subnetPrefixLength, findContainingSubnet } from '../shared/network/subnet.ts'
 
-export const keepalivedReader: ImportReader = {
-  paths: [keepalivedConfPath, waitForPeersScriptPath],
+export const keepalivedImportReader: ImportReader = {
+  paths: [keepalivedConfPath, vrrpWaitForPeersScriptPath],
   facts: readFacts,
   service: readService,
 }
 
 function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
-  const vipFacts = matchInstancesToRouters(hosts).flatMap(({ at, router, addresses, interface: name }) =>
+  const vipFacts = matchVrrpInstancesToRouters(hosts).flatMap(({ at, router, addresses, interface: name }) =>
     addresses.map((address): ImportFact => ({ at, kind: 'moving', interface: name, address, name: router })),
   )
-  return [...hosts.flatMap(vrrpInterfaceFacts), ...vipFacts]
+  return [...hosts.flatMap(importVrrpInterfaceAddresses), ...vipFacts]
 }
 
 function readService(
@@ -44,14 +48,15 @@ function readService(
     ({ name, files }) => lab.hosts[name] !== undefined && files[keepalivedConfPath] !== undefined,
   )
   const isHandWritten =
-    routerHosts.length > 0 && routerHosts.every((host) => isAdoptableKeepalivedConf(host, maySecret))
+    routerHosts.length > 0 && routerHosts.every((host) => isImportableKeepalivedConf(host, maySecret))
   const remarks = isHandWritten ? [] : hosts.flatMap(unsupportedStatementRemarks)
-  const instances = matchInstancesToRouters(hosts).filter(({ host }) => lab.hosts[host] !== undefined)
+  const instances = matchVrrpInstancesToRouters(hosts).filter(({ host }) => lab.hosts[host] !== undefined)
   const names = [...new Set(instances.map(({ router }) => router))].toSorted()
   const routers = names.flatMap((name): readonly (readonly [string, Json])[] => {
     const routerInstances = instances.filter(({ router }) => router === name)
     const base = readRouter(name, routerInstances, lab, disagreements)
-    const router = base === null || !isHandWritten ? base : { ...base, ...customRouterSettings(routerInstances, name) }
+    const router =
+      base === null || !isHandWritten ? base : { ...base, ...importHandWrittenVrrpSettings(routerInstances, name) }
     if (router !== null && isLegal({ routers: { [name]: router } })) return [[name, router]]
     const reason =
       router === null ? "has no address in any of the lab's networks" : 'uses a value that quorate does not support'
@@ -81,7 +86,7 @@ function customGlobalSettings(hosts: readonly RunningHost[]): Readonly<Record<st
 
 function readRouter(
   name: string,
-  instances: readonly RunningVrrpInstance[],
+  instances: readonly ImportedVrrpInstance[],
   lab: Lab,
   disagreements: ImportConflict[],
 ): Readonly<Record<string, Json>> | null {
@@ -94,7 +99,7 @@ function readRouter(
   if (vipSet === undefined) return null
   const one = (keyword: string, fallback: string | null) => {
     const claims = instances.map(({ statements, at }): ObservedValue<string | null> => {
-      const found = findKeywordArgument(statements, keyword)
+      const found = findKeepalivedKeywordValue(statements, keyword)
       return { at: { ...at, line: found?.line ?? at.line }, value: found?.text ?? fallback }
     })
     return reconcileObservedValues(`"${keyword}" of the router "${name}"`, claims, disagreements) ?? fallback
@@ -112,7 +117,7 @@ function readRouter(
     id: Number(one('virtual_router_id', '51')),
     ...(interval === 1 ? {} : { interval }),
     ...(missed === 3 ? {} : { missed }),
-    ...(instances.some(({ statements }) => findKeywordArgument(statements, 'nopreempt') !== undefined)
+    ...(instances.some(({ statements }) => findKeepalivedKeywordValue(statements, 'nopreempt') !== undefined)
       ? { preempt: false }
       : {}),
     ...(instances.some((instance) => readPasswords(instance).length > 0) ? { password: true } : {}),
@@ -121,12 +126,12 @@ function readRouter(
 }
 
 /**
- * Returns the prefix length that all virtual IPs share, or null if it varies or matches their subnets. An address
- * without a prefix length counts as /32 or /128.
+ * Returns the prefix length that all virtual IPs share. Null if the lengths differ, or equal those of the subnets. An
+ * address without a prefix length counts as /32 or /128.
  */
-function customPrefixLength(instances: readonly RunningVrrpInstance[], subnets: readonly string[]): number | null {
+function customPrefixLength(instances: readonly ImportedVrrpInstance[], subnets: readonly string[]): number | null {
   const lines = instances.flatMap(({ statements }) =>
-    findBracedSections(statements, 'virtual_ipaddress').flatMap(({ body }) =>
+    findBracedConfigSections(statements, 'virtual_ipaddress').flatMap(({ body }) =>
       body.map(({ text }) => text.split(' ')[0] ?? ''),
     ),
   )
@@ -144,12 +149,12 @@ function customPrefixLength(instances: readonly RunningVrrpInstance[], subnets: 
 
 /** 100 is keepalived's default priority. */
 function readPriority(statements: readonly BracedConfigStatement[]): number {
-  return Number(findKeywordArgument(statements, 'priority')?.text ?? 100)
+  return Number(findKeepalivedKeywordValue(statements, 'priority')?.text ?? 100)
 }
 
-function readPasswords({ router, statements, at }: RunningVrrpInstance): readonly ImportedSecret[] {
-  return findBracedSections(statements, 'authentication').flatMap(({ body }) => {
-    const found = findKeywordArgument(body, 'auth_pass')
+function readPasswords({ router, statements, at }: ImportedVrrpInstance): readonly ImportedSecret[] {
+  return findBracedConfigSections(statements, 'authentication').flatMap(({ body }) => {
+    const found = findKeepalivedKeywordValue(body, 'auth_pass')
     if (found === undefined) return []
     return [{ id: vrrpPasswordSecretId(router), value: found.text, at: { ...at, line: found.line } }]
   })
@@ -178,7 +183,7 @@ const knownKeywords: Readonly<Record<string, readonly string[] | 'anything'>> = 
 
 function unsupportedStatementRemarks({ name: host, files }: RunningHost): readonly ImportRemark[] {
   const statements = parseKeepalivedConf(files[keepalivedConfPath]?.text)
-  const first = findBracedSections(statements, 'vrrp_instance')[0]?.line ?? Infinity
+  const first = findBracedConfigSections(statements, 'vrrp_instance')[0]?.line ?? Infinity
   return unknownStatements(statements, []).map(({ text, line }) => {
     const isLate = text.startsWith('vrrp_script ') && line > first
     const message = isLate

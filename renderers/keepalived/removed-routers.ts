@@ -16,14 +16,14 @@ export const keepalivedReloadActions: readonly HostAction[] = [
 ]
 
 /**
- * Returns the effect for each host that leaves a router but keeps running keepalived. The reload removes only that
+ * Returns a keepalived reload for each host that leaves one router but still runs others. The reload removes only that
  * router's addresses.
  */
-export function routerRemovalEffects(
+export function reloadsForRemovedVrrpRouters(
   before: PerHost<KeepalivedSettings>,
   after: PerHost<KeepalivedSettings>,
 ): PerHost<Readonly<Record<string, HostEffect>>> {
-  const hosts = Object.keys(after).map((host) => [host, removedRouterMemberIds(host, before, after)] as const)
+  const hosts = Object.keys(after).map((host) => [host, removedVrrpGroupMemberIds(host, before, after)] as const)
   return Object.fromEntries(
     hosts
       .filter(([, interrupts]) => interrupts.length > 0)
@@ -35,7 +35,7 @@ export function routerRemovalEffects(
 }
 
 /** Returns the host's member IDs in the router groups that it leaves. */
-export function removedRouterMemberIds(
+export function removedVrrpGroupMemberIds(
   host: string,
   before: PerHost<KeepalivedSettings>,
   after: PerHost<KeepalivedSettings>,

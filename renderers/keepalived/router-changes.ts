@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Id, PerHost } from '../renderer.ts'
 import type { VrrpInstance, KeepalivedSettings } from './settings.ts'
 
-export interface RouterChange {
+export interface VrrpRouterSettingChange {
   readonly host: string
   /** Null if the host is joining the router. */
   readonly previous: VrrpInstance | null
@@ -18,19 +18,19 @@ export interface RouterChange {
 }
 
 /**
- * Returns the changes to existing routers, one per address family and per host that runs the router afterwards. A
- * renamed router is matched by its ID and network.
+ * Returns the changes to existing routers. There is one change per address family for each host that will run the
+ * router. A renamed router is matched by its ID and network.
  */
-export function findRouterChanges(
+export function findVrrpRouterSettingChanges(
   before: PerHost<KeepalivedSettings>,
   after: PerHost<KeepalivedSettings>,
   secrets: ReadonlySet<Id>,
   byHand: ReadonlySet<string>,
-): readonly RouterChange[] {
+): readonly VrrpRouterSettingChange[] {
   const routers = Object.values(before).flatMap(({ instances }) => instances)
   const nextNames = new Set(Object.values(after).flatMap(({ instances }) => instances.map(({ name }) => name)))
   return Object.entries(after).flatMap(([host, { instances }]) =>
-    instances.flatMap((next): readonly RouterChange[] => {
+    instances.flatMap((next): readonly VrrpRouterSettingChange[] => {
       const existing =
         routers.find(({ name }) => name === next.name) ??
         routers.find((instance) => isRenamed(instance, next, nextNames))

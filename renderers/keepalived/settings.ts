@@ -1,11 +1,11 @@
-import { nodeInterfaceName } from '../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { isAsFound, virtualIps, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { subnetPrefixLength, findContainingSubnet } from '../shared/network/subnet.ts'
-import { excludedVirtualIps, vrrpProtocolLines } from './custom-lines.ts'
+import { vipsExcludedFromVrrpAdverts, linesAffectingVrrpProtocol } from './custom-lines.ts'
 import type { KeepalivedService } from './schema.ts'
 
 export const keepalivedConfPath = '/etc/keepalived/keepalived.conf'
-export const waitForPeersScriptPath = '/etc/keepalived/quorate-wait-for-peers.sh'
+export const vrrpWaitForPeersScriptPath = '/etc/keepalived/quorate-wait-for-peers.sh'
 const dropInPath = '/etc/systemd/system/keepalived.service.d/quorate.conf'
 
 export type KeepalivedSettings = {
@@ -18,7 +18,10 @@ export type KeepalivedSettings = {
   readonly own?: true
   /** User-supplied lines that precede the instances. Absent if there are none. */
   readonly lines?: readonly string[]
-  /** Set if the drop-in is in as-found/ and the script is not, so that nothing would call the script. */
+  /**
+   * Set if the wait-for-peers script is not deployed. That happens if as-found/ replaces the drop-in that would call
+   * the script, and has no copy of the script.
+   */
   readonly withoutWaitScript?: true
 }
 
@@ -28,7 +31,7 @@ export type VrrpInstance = {
   readonly name: string
   readonly router: string
   readonly network: string
-  /** The addresses that the router manages: "router", or a name under the network's "virtual:". */
+  /** The name of the virtual IPs that the router manages: "router", or a name under the network's "virtual:". */
   readonly held: string
   readonly interface: string
   readonly family: 4 | 6
@@ -75,10 +78,10 @@ export type VrrpInstance = {
   readonly speaks?: readonly string[]
 }
 
-export type RouterDefinition = KeepalivedService['routers'][string]
+export type VrrpRouterDefinition = KeepalivedService['routers'][string]
 
 /** Returns the settings of each host that runs at least one router. */
-export function keepalivedSettings(lab: Lab): PerHost<KeepalivedSettings> {
+export function keepalivedSettingsByHost(lab: Lab): PerHost<KeepalivedSettings> {
   const service = serviceDefinition<KeepalivedService>(lab, 'keepalived')
   if (service === null) return {}
   const routers = Object.entries(service.routers).toSorted(([a], [b]) => (a < b ? -1 : 1))
@@ -95,7 +98,7 @@ export function keepalivedSettings(lab: Lab): PerHost<KeepalivedSettings> {
     const customSettings = {
       ...(service.additions === false ? { own: true as const } : {}),
       ...(lines === undefined ? {} : { lines }),
-      ...(isAsFound(lab, host.name, dropInPath) && !isAsFound(lab, host.name, waitForPeersScriptPath)
+      ...(isAsFound(lab, host.name, dropInPath) && !isAsFound(lab, host.name, vrrpWaitForPeersScriptPath)
         ? { withoutWaitScript: true as const }
         : {}),
     }
@@ -107,7 +110,7 @@ export function keepalivedSettings(lab: Lab): PerHost<KeepalivedSettings> {
 const families = [4, 6] as const
 
 /** Returns the name under which the network defines the router's virtual IPs. */
-export function routerAddressName({ address }: RouterDefinition): string {
+export function vrrpRouterVipName({ address }: VrrpRouterDefinition): string {
   return address ?? 'router'
 }
 
@@ -115,16 +118,16 @@ export function routerAddressName({ address }: RouterDefinition): string {
 function buildInstance(
   lab: Lab,
   name: string,
-  router: RouterDefinition,
+  router: VrrpRouterDefinition,
   family: 4 | 6,
   host: Host,
 ): readonly VrrpInstance[] {
   const network = lab.networks[router.network]
-  const vips = virtualIps(network, routerAddressName(router)).filter((ip) => ip.includes(':') === (family === 6))
+  const vips = virtualIps(network, vrrpRouterVipName(router)).filter((ip) => ip.includes(':') === (family === 6))
   const own = addressesInFamily(host, router.network, family)
   const [source] = own
   const interfaceName =
-    host.kind === 'guest' ? (router.interface ?? 'eth0') : nodeInterfaceName(lab, host, router.network)
+    host.kind === 'guest' ? (router.interface ?? 'eth0') : nodeInterfaceNameForNetwork(lab, host, router.network)
   if (vips.length === 0 || source === undefined || interfaceName === null) return []
   const answering = unitsServingVips(lab, host, vips, router)
   const carrier =
@@ -135,7 +138,7 @@ function buildInstance(
       name: family === 4 ? name : `${name}_6`,
       router: name,
       network: router.network,
-      held: routerAddressName(router),
+      held: vrrpRouterVipName(router),
       interface: interfaceName,
       family,
       id: router.id,
@@ -143,12 +146,12 @@ function buildInstance(
       priorities: router.priorities,
       interval: router.interval ?? 1,
       ...(router.missed === undefined ? {} : { missed: router.missed }),
-      version: family === 6 || !hasWholeSecondInterval(router) ? 3 : 2,
+      version: family === 6 || !hasWholeSecondAdvertInterval(router) ? 3 : 2,
       preempt: router.preempt ?? true,
       ...(carrier === interfaceName ? {} : { carrier }),
       source,
       ...(own.length > 1 ? { own } : {}),
-      peers: others.toSorted().flatMap((other) => firstAddressInFamily(lab.hosts[other], router.network, family) ?? []),
+      peers: others.toSorted().flatMap((other) => firstHostIpInFamily(lab.hosts[other], router.network, family) ?? []),
       addresses: vips.map(
         (ip) => `${ip}/${router.prefix ?? subnetPrefixLength(findContainingSubnet(ip, network?.subnets ?? []) ?? ip)}`,
       ),
@@ -161,14 +164,14 @@ function buildInstance(
 function applyCustomLines(
   base: VrrpInstance,
   { additions = true, options = {} }: KeepalivedService,
-  router: RouterDefinition,
+  router: VrrpRouterDefinition,
   host: string,
 ): VrrpInstance {
   const lines = router.options?.[host]
-  const speaks = vrrpProtocolLines(options[host] ?? [], lines ?? [])
+  const speaks = linesAffectingVrrpProtocol(options[host] ?? [], lines ?? [])
   const called = base.family === 4 || router.instance === undefined ? router.instance : `${router.instance}_6`
   const { answering, ...rest } = base
-  const excluded = excludedVirtualIps(lines ?? [])
+  const excluded = vipsExcludedFromVrrpAdverts(lines ?? [])
   const tracked = additions ? answering : router.unit === undefined ? undefined : [router.unit]
   return {
     ...rest,
@@ -181,14 +184,14 @@ function applyCustomLines(
 }
 
 /**
- * Returns the units that services declare for these addresses in their flows, plus the router's "unit" for a daemon
- * that quorate does not manage.
+ * Returns the systemd units that serve the virtual IPs. Services declare such units in their flows. The router's "unit"
+ * key adds a daemon that quorate does not manage.
  */
 function unitsServingVips(
   { flows = [] }: Lab,
   { name }: Host,
   addresses: readonly string[],
-  { unit }: RouterDefinition,
+  { unit }: VrrpRouterDefinition,
 ): readonly string[] {
   const vipFlows = flows.filter(
     ({ to, moving }) => to.includes(name) && moving?.addresses.some((ip) => addresses.includes(ip)),
@@ -197,7 +200,7 @@ function unitsServingVips(
   return [...new Set(unit === undefined ? serviceUnits : [...serviceUnits, unit])].toSorted()
 }
 
-export function hasWholeSecondInterval(router: RouterDefinition): boolean {
+export function hasWholeSecondAdvertInterval(router: VrrpRouterDefinition): boolean {
   return Number.isInteger(router.interval ?? 1)
 }
 
@@ -206,7 +209,7 @@ export function vrrpPasswordSecretId(router: string): string {
 }
 
 /** Returns a host's first address of the given family in a network. */
-export function firstAddressInFamily(host: Host | undefined, network: string, family: 4 | 6): string | null {
+export function firstHostIpInFamily(host: Host | undefined, network: string, family: 4 | 6): string | null {
   return addressesInFamily(host, network, family)[0] ?? null
 }
 

@@ -1,14 +1,14 @@
 /** Makes keepalived start correctly at boot, in whatever order its interfaces, addresses and peers appear. */
 import { noEffect, type ManagedFile, type LabPath } from '../renderer.ts'
-import { daemonReload, renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
-import { waitForPeersScriptPath, type VrrpInstance, type KeepalivedSettings } from './settings.ts'
+import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { vrrpWaitForPeersScriptPath, type VrrpInstance, type KeepalivedSettings } from './settings.ts'
 import waitScript from './wait-for-peers.sh'
 
 const unit = 'keepalived.service'
 
 /**
- * `silence` covers a switch port that blocks for 30 s and tinc's next attempt after that. `rest` covers the 15 s after
- * which tinc's keys expire.
+ * Time limits for the wait-for-peers script. `silence` allows for a switch port that blocks for 30 s, plus tinc's next
+ * connection attempt. `rest` allows for the 15 s after which tinc's keys expire.
  */
 const waitLimitsSeconds = { interfaces: 300, silence: 60, rest: 20 }
 
@@ -24,14 +24,18 @@ export function keepalivedUnitFiles(
   const waiting = instances.filter(({ preempt, peers }) => !preempt && peers.length > 0 && withoutWaitScript !== true)
   const service = [...waitForPeers(waiting), ...reloadOnNewAddress([...new Set(instances.map(({ source }) => source))])]
   const dropInSpec = { unit, after: ['networking.service'], interfaces, startPost: null, stopPost: null, service }
-  const dropIn = renderUnitDropIn(dropInSpec, from, { acts: [daemonReload], interrupts: [], maxSeconds: 0 })
+  const dropIn = renderSystemdDropIn(dropInSpec, from, {
+    acts: [systemdDaemonReloadAction],
+    interrupts: [],
+    maxSeconds: 0,
+  })
   if (waiting.length === 0) return [dropIn]
-  return [dropIn, { ...dropIn, path: waitForPeersScriptPath, text: [waitScript.text], onChange: noEffect }]
+  return [dropIn, { ...dropIn, path: vrrpWaitForPeersScriptPath, text: [waitScript.text], onChange: noEffect }]
 }
 
 /**
- * vrrp_startup_delay is not used, because it is a fixed delay that would also apply to every restart during a
- * deployment.
+ * Returns the unit lines that wait for the VRRP peers. vrrp_startup_delay is not used, because its fixed delay would
+ * also apply to every restart during a deployment.
  */
 function waitForPeers(instances: readonly VrrpInstance[]): readonly string[] {
   if (instances.length === 0) return []
@@ -40,7 +44,7 @@ function waitForPeers(instances: readonly VrrpInstance[]): readonly string[] {
   )
   const { interfaces, silence, rest } = waitLimitsSeconds
   return [
-    `ExecStartPre=-/bin/bash ${[waitForPeersScriptPath, interfaces, silence, rest, ...routers].join(' ')}`,
+    `ExecStartPre=-/bin/bash ${[vrrpWaitForPeersScriptPath, interfaces, silence, rest, ...routers].join(' ')}`,
     `TimeoutStartSec=${interfaces + silence + 30}`,
   ]
 }

@@ -1,10 +1,10 @@
 /** The inputs of the built-in alerts, which are identical on every server. */
 import { isHostSelected, type Lab } from '../renderer.ts'
-import { monitoredFacts, nodesAttachedToNetwork } from './facts.ts'
+import { listHostSelfCheckMetrics, nodesAttachedToNetwork } from './facts.ts'
 import { hostsWithMonitoringAddress } from './service.ts'
 import type { PrometheusService } from './schema.ts'
 
-export type AlertScope = {
+export type BuiltinAlertParameters = {
   /** DiskFull fires below this percentage of free space. */
   readonly diskFree: number
   /** The hosts that report their quorum state, sorted. */
@@ -19,13 +19,13 @@ export type AlertScope = {
 }
 
 /**
- * Derives the scope from the facts that monitored hosts report. A missing virtual IP can only be detected if all nodes
- * of its network are monitored.
+ * Derives the alert parameters from what the monitored hosts report about themselves. A missing virtual IP can only be
+ * detected if all nodes of its network are monitored.
  */
-export function buildAlertScope(lab: Lab, service: PrometheusService): AlertScope {
+export function deriveBuiltinAlertParameters(lab: Lab, service: PrometheusService): BuiltinAlertParameters {
   const exporters = hostsWithMonitoringAddress(lab, service, service.exporters)
   const exporterHosts = new Set(exporters)
-  const facts = exporters.flatMap((host) => monitoredFacts(lab, service, host))
+  const facts = exporters.flatMap((host) => listHostSelfCheckMetrics(lab, service, host))
   const networks = (kind: 'address' | 'peer') =>
     [...new Set(facts.flatMap((fact) => (fact.kind === kind ? [fact.network] : [])))].toSorted()
   return {

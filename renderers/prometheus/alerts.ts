@@ -2,11 +2,11 @@
  * The alerts derived from the lab. Each has a test case in which it fires and one in which it does not, and promtool
  * runs both.
  */
-import { factMetricsPath } from './paths.ts'
+import { metricsCollectorOutputPath } from './paths.ts'
 import type { PrometheusServerSettings } from './settings.ts'
-import type { AlertScope } from './alert-scope.ts'
+import type { BuiltinAlertParameters } from './alert-scope.ts'
 
-export interface AlertRule {
+export interface PrometheusAlertRule {
   readonly name: string
   readonly expr: string
   /** How long the condition must last, for example "2m". Null fires immediately. */
@@ -15,7 +15,7 @@ export interface AlertRule {
   readonly summary: string
 }
 
-export interface TestedAlertRule extends AlertRule {
+export interface AlertRuleWithTestCases extends PrometheusAlertRule {
   /** In minutes or hours. */
   readonly for: string
   /**
@@ -34,10 +34,10 @@ export interface TestedAlertRule extends AlertRule {
 type Series = Readonly<Record<string, string>>
 
 /** Returns the alerts in the order of the rules file. */
-export function builtinAlerts({
+export function builtinPrometheusAlerts({
   watched,
   jobs,
-}: Pick<PrometheusServerSettings, 'watched' | 'jobs'>): readonly TestedAlertRule[] {
+}: Pick<PrometheusServerSettings, 'watched' | 'jobs'>): readonly AlertRuleWithTestCases[] {
   return [
     hostDown,
     ...(jobs.some(({ name }) => name !== 'node') ? [targetDown] : []),
@@ -79,9 +79,10 @@ const hostSelectorStart = (host: string) => `{host="${host}",instance="${host}:9
 const hostLabels = (host: string) => ({ host, instance: `${host}:9100`, job: 'node' })
 
 /**
- * Requires a host label, to exclude targets scraped under Debian's default configuration before the lab's was deployed.
+ * The alert matches only targets with a host label. This excludes targets that Debian's default configuration scraped
+ * before the first deployment.
  */
-const hostDown: TestedAlertRule = {
+const hostDown: AlertRuleWithTestCases = {
   name: 'HostDown',
   expr: 'up{job="node",host!=""} == 0',
   for: '2m',
@@ -95,7 +96,7 @@ const hostDown: TestedAlertRule = {
   holds: { [`up${hostSelectorStart('a')}}`]: '1', 'up{instance="localhost:9100",job="node"}': '0' },
 }
 
-const targetDown: TestedAlertRule = {
+const targetDown: AlertRuleWithTestCases = {
   name: 'TargetDown',
   expr: 'up{job!="node"} == 0',
   for: '2m',
@@ -112,7 +113,7 @@ const targetDown: TestedAlertRule = {
 /** Read-only images, which are always full, and in-memory file systems. */
 const ignoredFilesystems = 'tmpfs|ramfs|squashfs|iso9660|fuse.*'
 
-function diskFull(percent: number): TestedAlertRule {
+function diskFull(percent: number): AlertRuleWithTestCases {
   const disk = (name: string) =>
     `node_filesystem_${name}_bytes${hostSelectorStart('a')},fstype="ext4",mountpoint="/srv"}`
   const image = (name: string) =>
@@ -137,10 +138,10 @@ function diskFull(percent: number): TestedAlertRule {
   }
 }
 
-const factsModifiedTime = `node_textfile_mtime_seconds{file="${factMetricsPath}"}`
+const factsModifiedTime = `node_textfile_mtime_seconds{file="${metricsCollectorOutputPath}"}`
 
 /** Without this alert, the last values written by a failed script would be trusted forever. */
-const factsStale: TestedAlertRule = {
+const factsStale: AlertRuleWithTestCases = {
   name: 'FactsStale',
   expr: `(time() - max by (host) (${factsModifiedTime}) > 300) or (max by (host) (up{job="node"} == 1) unless on (host) ${factsModifiedTime})`,
   for: '5m',
@@ -153,12 +154,12 @@ const factsStale: TestedAlertRule = {
   },
   holds: {
     [`up${hostSelectorStart('a')}}`]: '1',
-    [`node_textfile_mtime_seconds${hostSelectorStart('a')},file="${factMetricsPath}"}`]: '0+60',
+    [`node_textfile_mtime_seconds${hostSelectorStart('a')},file="${metricsCollectorOutputPath}"}`]: '0+60',
   },
 }
 
 /** If a daemon cannot load its new configuration, it only logs the error and keeps the old one. */
-const reloadFailed: TestedAlertRule = {
+const reloadFailed: AlertRuleWithTestCases = {
   name: 'ReloadFailed',
   expr: '{__name__=~"(prometheus|alertmanager)_config_last_reload_successful"} == 0',
   for: '5m',
@@ -172,7 +173,7 @@ const reloadFailed: TestedAlertRule = {
   holds: { 'prometheus_config_last_reload_successful{host="a",job="prometheus"}': '1' },
 }
 
-function quorumAlerts(hosts: readonly string[]): readonly TestedAlertRule[] {
+function quorumAlerts(hosts: readonly string[]): readonly AlertRuleWithTestCases[] {
   if (hosts.length === 0) return []
   const quorate = '(count(quorate_quorum == 1) or vector(0))'
   const [first = '', ...others] = hosts
@@ -208,7 +209,7 @@ function quorumAlerts(hosts: readonly string[]): readonly TestedAlertRule[] {
 const vipSeries = (host: string, network = 'net') =>
   `quorate_virtual_address${hostSelectorStart(host)},network="${network}",address="10.0.0.1"}`
 
-const duplicateVip: TestedAlertRule = {
+const duplicateVip: AlertRuleWithTestCases = {
   name: 'VirtualAddressTwice',
   expr: 'sum by (network, address) (quorate_virtual_address) > 1',
   for: '1m',
@@ -222,7 +223,7 @@ const duplicateVip: TestedAlertRule = {
   holds: { [vipSeries('a')]: '1', [vipSeries('b')]: '0' },
 }
 
-function missingVipAlerts({ owners }: AlertScope): readonly TestedAlertRule[] {
+function missingVipAlerts({ owners }: BuiltinAlertParameters): readonly AlertRuleWithTestCases[] {
   const networks = owners.filter(({ all }) => all).map(({ network }) => network)
   const [network] = networks
   if (network === undefined) return []
@@ -246,7 +247,7 @@ function missingVipAlerts({ owners }: AlertScope): readonly TestedAlertRule[] {
 const peerSeries = `quorate_peer_reachable${hostSelectorStart('a')},network="net",peer="b"}`
 
 /** Excludes peers that are down, so that a failed host is reported once and not by each of its peers. */
-const vpnPairDown: TestedAlertRule = {
+const vpnPairDown: AlertRuleWithTestCases = {
   name: 'VpnPairDown',
   expr: 'quorate_peer_reachable == 0 unless on (peer) label_replace(up{job="node"} == 0, "peer", "$1", "host", "(.+)")',
   for: '2m',
@@ -260,7 +261,7 @@ const vpnPairDown: TestedAlertRule = {
   holds: { [peerSeries]: '0', [`up${hostSelectorStart('b')}}`]: '0' },
 }
 
-const deployedHalfway: TestedAlertRule = {
+const deployedHalfway: AlertRuleWithTestCases = {
   name: 'DeployedHalfway',
   expr: 'quorate_deployed_whole == 0',
   for: '1h',
@@ -274,7 +275,7 @@ const deployedHalfway: TestedAlertRule = {
   holds: { [`quorate_deployed_whole${hostSelectorStart('a')}}`]: '1' },
 }
 
-const managedFilesChanged: TestedAlertRule = {
+const managedFilesChanged: AlertRuleWithTestCases = {
   name: 'ManagedFilesChanged',
   expr: 'quorate_managed_files_changed > 0',
   for: '15m',
@@ -291,7 +292,7 @@ const managedFilesChanged: TestedAlertRule = {
 /**
  * Covers everything that a node's own health check reports, such as stale replicas, missing backups and failing disks.
  */
-const guestsAtRisk: TestedAlertRule = {
+const guestsAtRisk: AlertRuleWithTestCases = {
   name: 'QuorateGuestsAtRisk',
   expr: 'quorate_trouble > 0',
   for: '10m',
@@ -305,7 +306,7 @@ const guestsAtRisk: TestedAlertRule = {
   holds: { [`up${hostSelectorStart('a')}}`]: '1' },
 }
 
-const healthStale: TestedAlertRule = {
+const healthStale: AlertRuleWithTestCases = {
   name: 'QuorateHealthStale',
   expr: 'changes(quorate_health_time_seconds[20m]) == 0',
   for: '15m',
@@ -319,7 +320,7 @@ const healthStale: TestedAlertRule = {
   holds: { [`quorate_health_time_seconds${hostSelectorStart('a')}}`]: '0+60' },
 }
 
-const upkeepDue: TestedAlertRule = {
+const upkeepDue: AlertRuleWithTestCases = {
   name: 'QuorateUpkeepDue',
   expr: 'quorate_days_since_updates > 45 or quorate_restart_pending == 1 or quorate_update_unfinished == 1',
   for: '1h',

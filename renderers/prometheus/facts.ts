@@ -1,13 +1,13 @@
 /**
- * Something that a host checks about itself because node exporter does not cover it. Each fact is one line in the file
- * that facts.sh reads.
+ * A metric ("fact") that a host checks about itself because node exporter does not cover it. Each is one line in the
+ * file that facts.sh reads.
  */
 import type { Host, Lab } from '../renderer.ts'
 import { isHostSelected, listNodes as allNodes } from '../renderer.ts'
 import type { PrometheusService } from './schema.ts'
-import { firstHostAddress } from '../shared/network/host-address.ts'
+import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 
-export type MonitoredFact =
+export type HostSelfCheckMetric =
   /** Whether the host is in a quorate cluster. */
   | { readonly kind: 'quorum' }
   /** Whether the host currently has a virtual IP. */
@@ -16,17 +16,21 @@ export type MonitoredFact =
   | { readonly kind: 'peer'; readonly network: string; readonly host: string; readonly address: string }
 
 /** Returns one host's facts in file order. */
-export function monitoredFacts(lab: Lab, service: PrometheusService, host: Host): readonly MonitoredFact[] {
-  const quorum: readonly MonitoredFact[] = isHostSelected(host, service.quorum ?? []) ? [{ kind: 'quorum' }] : []
+export function listHostSelfCheckMetrics(
+  lab: Lab,
+  service: PrometheusService,
+  host: Host,
+): readonly HostSelfCheckMetric[] {
+  const quorum: readonly HostSelfCheckMetric[] = isHostSelected(host, service.quorum ?? []) ? [{ kind: 'quorum' }] : []
   if (host.kind !== 'node') return quorum
   const networks = Object.values(lab.networks).filter(({ name }) => host.addresses[name] !== undefined)
   const addresses = networks.flatMap(({ name, router }) =>
-    router.map((address): MonitoredFact => ({ kind: 'address', network: name, address })),
+    router.map((address): HostSelfCheckMetric => ({ kind: 'address', network: name, address })),
   )
   const peers = networks
     .filter(({ carrier }) => carrier !== 'physical')
     .flatMap(({ name }) =>
-      nodesAttachedToNetwork(lab, name).flatMap((other): readonly MonitoredFact[] => {
+      nodesAttachedToNetwork(lab, name).flatMap((other): readonly HostSelfCheckMetric[] => {
         const address = peerAddress(host, other, name)
         if (other.name === host.name || address === null) return []
         return [{ kind: 'peer', network: name, host: other.name, address }]
@@ -38,8 +42,11 @@ export function monitoredFacts(lab: Lab, service: PrometheusService, host: Host)
 /** Returns the other host's address in a family that both hosts have. */
 function peerAddress(host: Host, other: Host, network: string): string | null {
   for (const family of [4, 6] as const) {
-    if (firstHostAddress(host, network, family) !== null && firstHostAddress(other, network, family) !== null) {
-      return firstHostAddress(other, network, family)
+    if (
+      firstHostAddressInNetwork(host, network, family) !== null &&
+      firstHostAddressInNetwork(other, network, family) !== null
+    ) {
+      return firstHostAddressInNetwork(other, network, family)
     }
   }
   return null
@@ -51,7 +58,7 @@ export function nodesAttachedToNetwork(lab: Lab, network: string): readonly Host
 }
 
 /** Returns the fields of the fact's line in the file that facts.sh reads. */
-export function monitoredFactFields(fact: MonitoredFact): readonly string[] {
+export function selfCheckMetricConfigFields(fact: HostSelfCheckMetric): readonly string[] {
   switch (fact.kind) {
     case 'quorum':
       return ['quorum']

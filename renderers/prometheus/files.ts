@@ -5,13 +5,13 @@
 import type { HostEffect, ManagedFile, LabPath, SecretPlaceholder, Template } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import alertmanagerYml from './alertmanager.yml.njk'
-import { builtinAlerts, type AlertRule } from './alerts.ts'
+import { builtinPrometheusAlerts, type PrometheusAlertRule } from './alerts.ts'
 import argumentsFile from './arguments.njk'
 import asked from './asked.njk'
 import factsService from './facts.service.njk'
 import script from './facts.sh'
 import factsTimer from './facts.timer.njk'
-import { monitoredFactFields, type MonitoredFact } from './facts.ts'
+import { selfCheckMetricConfigFields, type HostSelfCheckMetric } from './facts.ts'
 import * as paths from './paths.ts'
 import prometheusYml from './prometheus.yml.njk'
 import ruleTests from './rule-tests.njk'
@@ -20,7 +20,7 @@ import type { AlertRuleDefinition } from './service.ts'
 import type { AlertmanagerSettings, ScrapeJob, PrometheusServerSettings } from './settings.ts'
 
 /** Renders a world-readable file from a template. */
-export function templatedFile(
+export function renderWorldReadableFile(
   path: string,
   source: Template,
   values: object,
@@ -31,24 +31,24 @@ export function templatedFile(
 }
 
 /** Renders the file in /etc/default from which a Debian daemon reads its arguments at startup. */
-export function daemonArgumentsFile(
+export function renderEtcDefaultArgsFile(
   unit: string,
   args: readonly string[],
   from: readonly LabPath[],
   onChange: HostEffect,
 ): ManagedFile {
-  return templatedFile(`/etc/default/${unit}`, argumentsFile, { arguments: args }, from, onChange)
+  return renderWorldReadableFile(`/etc/default/${unit}`, argumentsFile, { arguments: args }, from, onChange)
 }
 
 /** Renders prometheus.yml, the alert rules and their tests. */
-export function prometheusServerFiles(
+export function renderPrometheusServerFiles(
   server: PrometheusServerSettings,
   from: readonly LabPath[],
   reload: HostEffect,
   noEffect: HostEffect,
 ): readonly ManagedFile[] {
   const { lab, interval, alertmanagers } = server
-  const alerts = builtinAlerts(server)
+  const alerts = builtinPrometheusAlerts(server)
   const allAlerts = [...alerts, ...Object.entries(server.rules).map(([name, rule]) => userAlert(name, rule))]
   const tests = alerts.flatMap(({ name, for: duration, severity, fires, holds }) => [
     {
@@ -78,9 +78,15 @@ export function prometheusServerFiles(
     jobs: server.jobs.map(jobValues),
   }
   return [
-    templatedFile(paths.prometheusConfigPath, prometheusYml, config, from, reload),
-    templatedFile(paths.alertRulesPath, rules, { group: quote(lab), alerts: allAlerts.map(alertValues) }, from, reload),
-    templatedFile(
+    renderWorldReadableFile(paths.prometheusConfigPath, prometheusYml, config, from, reload),
+    renderWorldReadableFile(
+      paths.alertRulesPath,
+      rules,
+      { group: quote(lab), alerts: allAlerts.map(alertValues) },
+      from,
+      reload,
+    ),
+    renderWorldReadableFile(
       paths.alertRuleTestsPath,
       ruleTests,
       { rulesFile: quote(paths.alertRulesPath), tests },
@@ -91,7 +97,7 @@ export function prometheusServerFiles(
 }
 
 /** Readable only by root and the daemon's group, because it may contain a secret. */
-export function alertmanagerConfigFile(
+export function renderAlertmanagerConfig(
   { receiver }: AlertmanagerSettings,
   from: readonly LabPath[],
   reload: HostEffect,
@@ -112,23 +118,23 @@ export function alertmanagerConfigFile(
                 : { user: quote(receiver.login.user), password: secretPlaceholder(receiver.login.password) },
           },
         }
-  const configFile = templatedFile(paths.alertmanagerConfigPath, alertmanagerYml, values, from, reload)
+  const configFile = renderWorldReadableFile(paths.alertmanagerConfigPath, alertmanagerYml, values, from, reload)
   return { ...configFile, mode: '0640', owner: 'root:prometheus' }
 }
 
 /** Renders facts.sh, its list of facts, and the systemd service and timer that run it. */
-export function factCollectorFiles(
-  facts: readonly MonitoredFact[],
+export function renderMetricsCollectorFiles(
+  facts: readonly HostSelfCheckMetric[],
   from: readonly LabPath[],
   restart: HostEffect,
   noEffect: HostEffect,
 ): readonly ManagedFile[] {
-  const lines = facts.map((fact) => monitoredFactFields(fact).join(' '))
-  const { factsScriptPath } = paths
+  const lines = facts.map((fact) => selfCheckMetricConfigFields(fact).join(' '))
+  const { metricsCollectorScriptPath } = paths
   const units = '/etc/systemd/system/quorate-facts'
   return [
     {
-      path: factsScriptPath,
+      path: metricsCollectorScriptPath,
       mode: '0755',
       owner: 'root:root',
       store: 'disk',
@@ -136,9 +142,15 @@ export function factCollectorFiles(
       from,
       onChange: noEffect,
     },
-    templatedFile(paths.factListPath, asked, { lines }, from, noEffect),
-    templatedFile(`${units}.service`, factsService, { scriptFile: factsScriptPath }, from, restart),
-    templatedFile(`${units}.timer`, factsTimer, {}, from, restart),
+    renderWorldReadableFile(paths.metricsCollectorConfigPath, asked, { lines }, from, noEffect),
+    renderWorldReadableFile(
+      `${units}.service`,
+      factsService,
+      { scriptFile: metricsCollectorScriptPath },
+      from,
+      restart,
+    ),
+    renderWorldReadableFile(`${units}.timer`, factsTimer, {}, from, restart),
   ]
 }
 
@@ -163,12 +175,12 @@ function jobValues({ name, scheme, path, targets }: ScrapeJob) {
   }
 }
 
-function userAlert(name: string, rule: AlertRuleDefinition): AlertRule {
+function userAlert(name: string, rule: AlertRuleDefinition): PrometheusAlertRule {
   const { expr, summary, severity = 'warning' } = rule
   return { name, expr, for: rule.for ?? null, severity, summary }
 }
 
-function alertValues(alert: AlertRule) {
+function alertValues(alert: PrometheusAlertRule) {
   return {
     name: quote(alert.name),
     expr: quote(alert.expr),

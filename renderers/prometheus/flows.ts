@@ -4,10 +4,10 @@ import { prometheusPorts } from './settings.ts'
 import type { PrometheusService } from './schema.ts'
 
 /**
- * The servers scrape their targets and coordinate with each other which one sends notifications. Access for users must
- * be added as a flow in the lab.
+ * Allows the servers to scrape their targets, and to agree on which server sends notifications. Access for users must
+ * be added as a firewall flow in the lab.
  */
-export function prometheusFlows(lab: Lab): readonly Flow[] {
+export function prometheusNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<PrometheusService>(lab, 'prometheus')
   if (service === null) return []
   const { network } = service

@@ -1,9 +1,9 @@
 import { networkAttachmentId, type Group, type ClientFacingService, type PerHost, type Probe } from '../renderer.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { formatHostAndPort, prometheusPorts, type PrometheusSettings } from './settings.ts'
 
-export type PrometheusDaemon = 'server' | 'alertmanager'
-type Role = PrometheusDaemon | 'node-exporter'
+export type PrometheusDaemonKind = 'server' | 'alertmanager'
+type Role = PrometheusDaemonKind | 'node-exporter'
 
 const units = { server: 'prometheus.service', alertmanager: 'prometheus-alertmanager.service' } as const
 
@@ -11,7 +11,7 @@ const units = { server: 'prometheus.service', alertmanager: 'prometheus-alertman
  * Returns one pool of Prometheus servers and one of Alertmanagers. A single instance may be down during a change,
  * because no service depends on it.
  */
-export function prometheusGroups(byHost: PerHost<PrometheusSettings>): readonly Group[] {
+export function prometheusAvailabilityGroups(byHost: PerHost<PrometheusSettings>): readonly Group[] {
   const daemons = (['alertmanager', 'server'] as const).flatMap((daemon): readonly Group[] => {
     const hosts = Object.entries(byHost).filter(([, settings]) => settings[daemon] !== null)
     if (hosts.length === 0) return []
@@ -22,12 +22,12 @@ export function prometheusGroups(byHost: PerHost<PrometheusSettings>): readonly 
         minimum: Math.min(1, hosts.length - 1),
         soakSeconds: 2,
         members: hosts.map(([host, settings]) => ({
-          id: prometheusMemberId(daemon, host),
+          id: prometheusGroupMemberId(daemon, host),
           host,
           votes: 1,
           needs: [[networkAttachmentId(settings.network, host)]],
           provides: [],
-          up: [unitActiveProbe(units[daemon], 10), prometheusReadyProbe(daemon, host, settings)],
+          up: [systemdUnitActiveProbe(units[daemon], 10), prometheusReadyProbe(daemon, host, settings)],
         })),
         agree: [],
         offers: hosts.map(([host, settings]) => portOffer(daemon, host, settings)),
@@ -38,14 +38,14 @@ export function prometheusGroups(byHost: PerHost<PrometheusSettings>): readonly 
 }
 
 /**
- * Each exporter depends on the network that it listens in, so it is deployed after that network's carrier. Any number
- * may be down and none is probed, because a gap in monitoring is no reason to stop a rollout.
+ * Each exporter depends on the network that it listens in, so it is deployed after the service that provides that
+ * network. Exporters are not probed and may all be down, because a gap in monitoring is no reason to stop a rollout.
  */
 function exporterGroups(byHost: PerHost<PrometheusSettings>): readonly Group[] {
   const members = Object.entries(byHost)
     .filter(([, { facts }]) => facts !== null)
     .map(([host, { network }]) => ({
-      id: prometheusMemberId('node-exporter', host),
+      id: prometheusGroupMemberId('node-exporter', host),
       host,
       votes: 1,
       needs: [[networkAttachmentId(network, host)]],
@@ -57,7 +57,7 @@ function exporterGroups(byHost: PerHost<PrometheusSettings>): readonly Group[] {
 }
 
 /** The group member ID of a daemon on a host. */
-export function prometheusMemberId(daemon: Role, host: string): string {
+export function prometheusGroupMemberId(daemon: Role, host: string): string {
   return `prometheus.${daemon}@${host}`
 }
 
@@ -65,7 +65,11 @@ export function prometheusMemberId(daemon: Role, host: string): string {
  * Checks that the daemon responds. Prometheus does not respond until it has loaded its stored data, or if its
  * configuration is invalid.
  */
-export function prometheusReadyProbe(daemon: PrometheusDaemon, host: string, { address }: PrometheusSettings): Probe {
+export function prometheusReadyProbe(
+  daemon: PrometheusDaemonKind,
+  host: string,
+  { address }: PrometheusSettings,
+): Probe {
   const url = `http://${formatHostAndPort(address, prometheusPorts[daemon])}`
   return {
     title: `${daemon === 'server' ? 'Prometheus' : 'Alertmanager'}@${host} answers at ${url}`,
@@ -80,7 +84,7 @@ export function prometheusReadyProbe(daemon: PrometheusDaemon, host: string, { a
 }
 
 function portOffer(
-  daemon: PrometheusDaemon,
+  daemon: PrometheusDaemonKind,
   host: string,
   { network, address }: PrometheusSettings,
 ): ClientFacingService {

@@ -2,7 +2,7 @@
  * Renderer for Prometheus: node exporters on the hosts, servers with alerts derived from the lab, and Alertmanager for
  * notifications.
  */
-import { reportOnlyReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import {
   hostLabPath,
   noEffect,
@@ -15,35 +15,40 @@ import {
   type Probe,
   type Renderer,
 } from '../renderer.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { daemonReload, renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
-import { alertmanagerConfigFile, daemonArgumentsFile, factCollectorFiles, prometheusServerFiles } from './files.ts'
-import { prometheusFlows } from './flows.ts'
-import { prometheusReadyProbe, prometheusGroups, prometheusMemberId } from './groups.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import {
+  renderAlertmanagerConfig,
+  renderEtcDefaultArgsFile,
+  renderMetricsCollectorFiles,
+  renderPrometheusServerFiles,
+} from './files.ts'
+import { prometheusNetworkFlows } from './flows.ts'
+import { prometheusReadyProbe, prometheusAvailabilityGroups, prometheusGroupMemberId } from './groups.ts'
 import * as paths from './paths.ts'
-import { prometheusProblems } from './problems.ts'
-import { prometheusRollback } from './rollback.ts'
+import { validatePrometheusService } from './problems.ts'
+import { prometheusRollbackScope } from './rollback.ts'
 import schema from './schema.json' with { type: 'json' }
-import { formatHostAndPort, prometheusPorts, prometheusSettings, type PrometheusSettings } from './settings.ts'
+import { formatHostAndPort, prometheusPorts, prometheusSettingsByHost, type PrometheusSettings } from './settings.ts'
 import { tcpListenProbe } from '../shared/network/listen-probe.ts'
 
 export const prometheus: Renderer<PrometheusSettings> = {
   service: 'prometheus',
   version: 1,
   schema,
-  problems: prometheusProblems,
-  flows: prometheusFlows,
-  settings: prometheusSettings,
+  problems: validatePrometheusService,
+  flows: prometheusNetworkFlows,
+  settings: prometheusSettingsByHost,
   parts,
-  groups: prometheusGroups,
+  groups: prometheusAvailabilityGroups,
   // Order does not matter, because servers and exporters reconnect at the next scrape.
   transition: () => ({ kind: 'rolling' }),
-  rollback: prometheusRollback,
-  reader: reportOnlyReader('/etc/prometheus/*.yml'),
+  rollback: prometheusRollbackScope,
+  reader: createReportOnlyImportReader('/etc/prometheus/*.yml'),
 }
 
-const daemonReloadEffect: HostEffect = { acts: [daemonReload], interrupts: [], maxSeconds: 0 }
+const daemonReloadEffect: HostEffect = { acts: [systemdDaemonReloadAction], interrupts: [], maxSeconds: 0 }
 
 function parts(host: string, settings: PrometheusSettings): readonly Part[] {
   const from = [
@@ -71,11 +76,20 @@ function serverPart(host: string, settings: PrometheusSettings, from: readonly L
       layer: 1,
       reach: 'host',
       files: [
-        daemonArgumentsFile('prometheus', args, from, restartEffect(unit, [prometheusMemberId('server', host)], 60)),
-        ...prometheusServerFiles(server, from, reloadEffect(unit), noEffect),
+        renderEtcDefaultArgsFile(
+          'prometheus',
+          args,
+          from,
+          restartEffect(unit, [prometheusGroupMemberId('server', host)], 60),
+        ),
+        ...renderPrometheusServerFiles(server, from, reloadEffect(unit), noEffect),
         waitForInterfaceDropIn(unit, settings, from),
       ],
-      onRemove: { acts: stopAndDisableUnit(unit), interrupts: [prometheusMemberId('server', host)], maxSeconds: 20 },
+      onRemove: {
+        acts: stopAndDisableUnitActions(unit),
+        interrupts: [prometheusGroupMemberId('server', host)],
+        maxSeconds: 20,
+      },
       needs: { packages: { prometheus: '/usr/bin/prometheus' }, directories: ['/etc/prometheus'] },
       check: [
         configCheck(`promtool accepts ${paths.prometheusConfigPath}`, [
@@ -99,7 +113,7 @@ function serverPart(host: string, settings: PrometheusSettings, from: readonly L
           paths.alertRuleTestsPath,
         ]),
       ],
-      probe: [unitActiveProbe(unit, 10), prometheusReadyProbe('server', host, settings)],
+      probe: [systemdUnitActiveProbe(unit, 10), prometheusReadyProbe('server', host, settings)],
     },
   ]
 }
@@ -120,18 +134,18 @@ function alertmanagerPart(host: string, settings: PrometheusSettings, from: read
       layer: 1,
       reach: 'host',
       files: [
-        daemonArgumentsFile(
+        renderEtcDefaultArgsFile(
           'prometheus-alertmanager',
           args,
           from,
-          restartEffect(unit, [prometheusMemberId('alertmanager', host)], 20),
+          restartEffect(unit, [prometheusGroupMemberId('alertmanager', host)], 20),
         ),
-        alertmanagerConfigFile(alertmanager, from, reloadEffect(unit)),
+        renderAlertmanagerConfig(alertmanager, from, reloadEffect(unit)),
         waitForInterfaceDropIn(unit, settings, from),
       ],
       onRemove: {
-        acts: stopAndDisableUnit(unit),
-        interrupts: [prometheusMemberId('alertmanager', host)],
+        acts: stopAndDisableUnitActions(unit),
+        interrupts: [prometheusGroupMemberId('alertmanager', host)],
         maxSeconds: 20,
       },
       needs: {
@@ -145,7 +159,7 @@ function alertmanagerPart(host: string, settings: PrometheusSettings, from: read
           paths.alertmanagerConfigPath,
         ]),
       ],
-      probe: [unitActiveProbe(unit, 10), prometheusReadyProbe('alertmanager', host, settings)],
+      probe: [systemdUnitActiveProbe(unit, 10), prometheusReadyProbe('alertmanager', host, settings)],
     },
   ]
 }
@@ -155,7 +169,7 @@ function exporterPart(host: string, settings: PrometheusSettings, from: readonly
   if (facts === null) return []
   const unit = 'prometheus-node-exporter.service'
   const timer = 'quorate-facts.timer'
-  const id = prometheusMemberId('node-exporter', host)
+  const id = prometheusGroupMemberId('node-exporter', host)
   const args = [
     `--web.listen-address=${formatHostAndPort(address, prometheusPorts.exporter)}`,
     `--collector.textfile.directory=${paths.textfileCollectorDirectory}`,
@@ -166,11 +180,15 @@ function exporterPart(host: string, settings: PrometheusSettings, from: readonly
       layer: 1,
       reach: 'host',
       files: [
-        daemonArgumentsFile('prometheus-node-exporter', args, from, restartEffect(unit, [id], 5)),
+        renderEtcDefaultArgsFile('prometheus-node-exporter', args, from, restartEffect(unit, [id], 5)),
         waitForInterfaceDropIn(unit, settings, from),
-        ...factCollectorFiles(facts, from, restartEffect(timer, [], 0), noEffect),
+        ...renderMetricsCollectorFiles(facts, from, restartEffect(timer, [], 0), noEffect),
       ],
-      onRemove: { acts: [...stopAndDisableUnit(unit), ...stopAndDisableUnit(timer)], interrupts: [id], maxSeconds: 5 },
+      onRemove: {
+        acts: [...stopAndDisableUnitActions(unit), ...stopAndDisableUnitActions(timer)],
+        interrupts: [id],
+        maxSeconds: 5,
+      },
       needs: {
         packages: {
           'prometheus-node-exporter': '/usr/bin/prometheus-node-exporter',
@@ -180,7 +198,12 @@ function exporterPart(host: string, settings: PrometheusSettings, from: readonly
       },
       // node exporter cannot check its arguments in advance. It exits on an invalid one, which the probe detects.
       check: [],
-      probe: [unitActiveProbe(unit, 10), exporterListenProbe(address), unitActiveProbe(timer, 10), factsFreshProbe],
+      probe: [
+        systemdUnitActiveProbe(unit, 10),
+        exporterListenProbe(address),
+        systemdUnitActiveProbe(timer, 10),
+        factsFreshProbe,
+      ],
     },
   ]
 }
@@ -188,7 +211,7 @@ function exporterPart(host: string, settings: PrometheusSettings, from: readonly
 /** Makes the unit wait for its interface at boot, because it would fail without its address. */
 function waitForInterfaceDropIn(unit: string, settings: PrometheusSettings, from: readonly LabPath[]): ManagedFile {
   const interfaces = settings.interface === null ? [] : [settings.interface]
-  return renderUnitDropIn(
+  return renderSystemdDropIn(
     { unit, after: ['networking.service'], interfaces, startPost: null, stopPost: null },
     from,
     daemonReloadEffect,
@@ -197,7 +220,7 @@ function waitForInterfaceDropIn(unit: string, settings: PrometheusSettings, from
 
 /** A restart is needed because arguments are read only at startup. */
 function restartEffect(unit: string, interrupts: readonly string[], maxSeconds: number): HostEffect {
-  return { acts: [daemonReload, { unit, do: 'enable' }, { unit, do: 'restart' }], interrupts, maxSeconds }
+  return { acts: [systemdDaemonReloadAction, { unit, do: 'enable' }, { unit, do: 'restart' }], interrupts, maxSeconds }
 }
 
 /** Sends SIGHUP. An invalid file would leave the old configuration active, but the check has already validated it. */
@@ -207,7 +230,7 @@ function reloadEffect(unit: string): HostEffect {
     { unit, do: 'start' },
     { unit, do: 'reload' },
   ]
-  return { acts: [daemonReload, ...acts], interrupts: [], maxSeconds: 1 }
+  return { acts: [systemdDaemonReloadAction, ...acts], interrupts: [], maxSeconds: 1 }
 }
 
 function configCheck(title: string, run: readonly string[]): Probe {
@@ -220,7 +243,7 @@ function exporterListenProbe(address: string): Probe {
 }
 
 const factsFreshProbe: Probe = {
-  title: `${paths.factMetricsPath} is written every half minute`,
+  title: `${paths.metricsCollectorOutputPath} is written every half minute`,
   run: ['find', paths.textfileCollectorDirectory, '-name', 'quorate.prom', '-newermt', '2 minutes ago'],
   exit: [0],
   stdout: String.raw`quorate\.prom$`,

@@ -6,11 +6,11 @@ export const alertRulesPath = '/etc/prometheus/quorate.rules.yml'
 export const alertRuleTestsPath = '/etc/prometheus/quorate.rules.test.yml'
 export const alertmanagerConfigPath = '/etc/prometheus/alertmanager.yml'
 /**
- * The list of facts to collect, and the script that collects them. Both are under /etc, where checks can see staged
- * files.
+ * The list of metrics to collect, and the script that collects them. Both are under /etc, so that pre-deployment checks
+ * can see their staged versions.
  */
-export const factListPath = '/etc/quorate/facts'
-export const factsScriptPath = '/etc/quorate/facts.sh'
+export const metricsCollectorConfigPath = '/etc/quorate/facts'
+export const metricsCollectorScriptPath = '/etc/quorate/facts.sh'
 /** The script writes its results here. Debian's node exporter reads every *.prom file in this directory. */
 export const textfileCollectorDirectory = '/var/lib/prometheus/node-exporter'
-export const factMetricsPath = `${textfileCollectorDirectory}/quorate.prom`
+export const metricsCollectorOutputPath = `${textfileCollectorDirectory}/quorate.prom`

@@ -11,19 +11,19 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { isIpAddress } from '../shared/network/subnet.ts'
-import { unknownHostListErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
 import { reservedAlertNames } from './alerts.ts'
 import { findPromqlError } from './promql-check.ts'
-import { monitoringAddress, hostsWithMonitoringAddress, type ScrapeJobDefinition } from './service.ts'
-import { prometheusSettings } from './settings.ts'
+import { hostIpInMonitoringNetwork, hostsWithMonitoringAddress, type ScrapeJobDefinition } from './service.ts'
+import { prometheusSettingsByHost } from './settings.ts'
 import type { PrometheusService } from './schema.ts'
-import { firstHostAddress } from '../shared/network/host-address.ts'
+import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 
 /** Finds errors that promtool misses or would find only on a server, and reports each at its line in the lab. */
-export function prometheusProblems(lab: Lab): readonly Finding[] {
+export function validatePrometheusService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<PrometheusService>(lab, 'prometheus')
   if (service === null) return []
-  const unknown = hostLists(service).flatMap(({ list, at }) => unknownHostListErrors(lab, list, labPath(...at)))
+  const unknown = hostLists(service).flatMap(({ list, at }) => errorsForUnknownHostsInList(lab, list, labPath(...at)))
   if (lab.networks[service.network] === undefined) {
     return [unknownNetworkError(lab, service.network, labPath('network')), ...unknown]
   }
@@ -48,7 +48,7 @@ interface HostList {
   readonly role: string
 }
 
-/** Returns every list of hosts and groups that must be reachable in the network, with their role for error messages. */
+/** Returns each list of hosts that must be reachable in the monitoring network, with a role name for error messages. */
 function hostLists({ servers, exporters, quorum = [], targets = {} }: PrometheusService): readonly HostList[] {
   return [
     { list: servers, at: ['servers'], role: 'runs Prometheus' },
@@ -67,7 +67,7 @@ function checkAddresses(lab: Lab, service: PrometheusService): readonly Finding[
   const seen = new Set<string>()
   return hostLists(service).flatMap(({ list, role }) =>
     selectHosts(lab, list).flatMap((host) => {
-      if (monitoringAddress(lab, service, host) !== null || seen.has(host.name)) return []
+      if (hostIpInMonitoringNetwork(lab, service, host) !== null || seen.has(host.name)) return []
       seen.add(host.name)
       if (host.addresses[service.network] !== undefined) return [addressFamilyError(lab, service, host)]
       return [
@@ -82,10 +82,14 @@ function checkAddresses(lab: Lab, service: PrometheusService): readonly Finding[
   )
 }
 
-/** A host in the network lacks a usable address only if another host without IPv4 has forced IPv6 on all of them. */
+/**
+ * All hosts use one address family. A host can therefore lack a usable address if another, IPv6-only host forces the
+ * choice of IPv6.
+ */
 function addressFamilyError(lab: Lab, { network }: PrometheusService, host: Host): Finding {
   const other = Object.values(lab.hosts).find(
-    (candidate) => candidate.addresses[network] !== undefined && firstHostAddress(candidate, network, 4) === null,
+    (candidate) =>
+      candidate.addresses[network] !== undefined && firstHostAddressInNetwork(candidate, network, 4) === null,
   )
   return errorFinding(
     'no-common-family',
@@ -158,7 +162,7 @@ function isEndpoint(text: string): boolean {
 
 /** Scraping one target under two job names duplicates its samples and makes every sum over them wrong. */
 function checkDuplicateTargets(lab: Lab, service: PrometheusService): readonly Finding[] {
-  const server = Object.values(prometheusSettings(lab)).find((candidate) => candidate.server !== null)?.server
+  const server = Object.values(prometheusSettingsByHost(lab)).find((candidate) => candidate.server !== null)?.server
   const seen = new Map<string, string>()
   return (server?.jobs ?? []).flatMap(({ name, path, targets }) =>
     targets.flatMap(({ address }) => {
@@ -196,7 +200,8 @@ function checkReceiver({ alertmanager }: PrometheusService): readonly Finding[] 
   }
   const url = alertmanager.webhook?.url ?? ''
   if (!/^https?:\/\/[^/?#]*@/.test(url)) return []
-  // Reported at the key, because the value would be printed in logs and on GitHub.
+  // The error points at the YAML key, because the value contains credentials and would be printed in logs and on
+  // GitHub.
   return [
     keyErrorFinding(
       'secret-in-url',

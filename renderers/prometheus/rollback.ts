@@ -4,7 +4,7 @@ import type { PrometheusSettings } from './settings.ts'
 
 const hoursPerUnit: Readonly<Record<string, number>> = { h: 1, d: 24, w: 168, y: 8760 }
 
-export function prometheusRollback({ before, after, acts }: PartActivation<PrometheusSettings>): RollbackScope {
+export function prometheusRollbackScope({ before, after, acts }: PartActivation<PrometheusSettings>): RollbackScope {
   const [old, next] = [before?.server?.retention, after?.server?.retention]
   if (old === undefined || next === undefined || toHours(next) >= toHours(old)) return {}
   const restarts = acts.some((act) => 'unit' in act && act.unit === 'prometheus.service' && act.do === 'restart')

@@ -1,6 +1,6 @@
 import { selectHosts, type Host, type Lab } from '../renderer.ts'
 import type { PrometheusService } from './schema.ts'
-import { firstHostAddress } from '../shared/network/host-address.ts'
+import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 
 export type ScrapeJobDefinition = NonNullable<PrometheusService['targets']>[string]
 
@@ -17,12 +17,12 @@ export function hostsWithMonitoringAddress(
   service: PrometheusService,
   names: readonly string[],
 ): readonly Host[] {
-  return selectHosts(lab, names).filter((host) => monitoringAddress(lab, service, host) !== null)
+  return selectHosts(lab, names).filter((host) => hostIpInMonitoringNetwork(lab, service, host) !== null)
 }
 
 /** Returns the host's address in the monitoring network, in the family that all hosts share, or null if it has none. */
-export function monitoringAddress(lab: Lab, service: PrometheusService, host: Host): string | null {
-  return firstHostAddress(host, service.network, cachedFamily(lab, service))
+export function hostIpInMonitoringNetwork(lab: Lab, service: PrometheusService, host: Host): string | null {
+  return firstHostAddressInNetwork(host, service.network, cachedFamily(lab, service))
 }
 
 const familyCache = new WeakMap<PrometheusService, { readonly hosts: Lab['hosts']; readonly family: 4 | 6 }>()
@@ -42,5 +42,5 @@ function commonFamily(lab: Lab, { network, servers, exporters, targets = {} }: P
   const attached = selectHosts(lab, [...servers, ...exporters, ...scraped]).filter(
     (host) => host.addresses[network] !== undefined,
   )
-  return attached.some((host) => firstHostAddress(host, network, 4) === null) ? 6 : 4
+  return attached.some((host) => firstHostAddressInNetwork(host, network, 4) === null) ? 6 : 4
 }

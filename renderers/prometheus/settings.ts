@@ -1,15 +1,15 @@
-import { nodeInterfaceName } from '../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { monitoredFacts, type MonitoredFact } from './facts.ts'
+import { listHostSelfCheckMetrics, type HostSelfCheckMetric } from './facts.ts'
 import {
-  monitoringAddress,
+  hostIpInMonitoringNetwork,
   hostsWithMonitoringAddress,
   type ScrapeJobDefinition,
   type EmailReceiverDefinition,
   type AlertRuleDefinition,
   type WebhookReceiverDefinition,
 } from './service.ts'
-import { buildAlertScope, type AlertScope } from './alert-scope.ts'
+import { deriveBuiltinAlertParameters, type BuiltinAlertParameters } from './alert-scope.ts'
 import type { PrometheusService } from './schema.ts'
 
 export type PrometheusSettings = {
@@ -17,12 +17,12 @@ export type PrometheusSettings = {
   readonly network: string
   /** The host's address in the monitoring network. The daemons listen only on this address. */
   readonly address: string
-  /** The interface with that address. Null on a guest. */
+  /** The host's interface in the monitoring network. Null on a guest. */
   readonly interface: string | null
   readonly server: PrometheusServerSettings | null
   readonly alertmanager: AlertmanagerSettings | null
   /** The facts that the host collects in addition to node exporter's metrics. Null if it runs no exporter. */
-  readonly facts: readonly MonitoredFact[] | null
+  readonly facts: readonly HostSelfCheckMetric[] | null
 }
 
 export type PrometheusServerSettings = {
@@ -34,7 +34,7 @@ export type PrometheusServerSettings = {
   readonly jobs: readonly ScrapeJob[]
   /** ADDRESS:PORT, sorted. */
   readonly alertmanagers: readonly string[]
-  readonly watched: AlertScope
+  readonly watched: BuiltinAlertParameters
   readonly rules: Readonly<Record<string, AlertRuleDefinition>>
 }
 
@@ -71,7 +71,7 @@ export type AlertReceiver =
 export const prometheusPorts = { server: 9090, alertmanager: 9093, mesh: 9094, exporter: 9100 } as const
 
 /** Returns the settings of each host that runs a server or an exporter. */
-export function prometheusSettings(lab: Lab): PerHost<PrometheusSettings> {
+export function prometheusSettingsByHost(lab: Lab): PerHost<PrometheusSettings> {
   const service = serviceDefinition<PrometheusService>(lab, 'prometheus')
   if (service === null) return {}
   const servers = hostsWithMonitoringAddress(lab, service, service.servers)
@@ -85,11 +85,11 @@ export function prometheusSettings(lab: Lab): PerHost<PrometheusSettings> {
       const hostSettings: PrometheusSettings = {
         kind: host.kind,
         network: service.network,
-        address: monitoringAddress(lab, service, host) ?? '',
-        interface: nodeInterfaceName(lab, host, service.network),
+        address: hostIpInMonitoringNetwork(lab, service, host) ?? '',
+        interface: nodeInterfaceNameForNetwork(lab, host, service.network),
         server: isServer ? server : null,
         alertmanager: isServer ? alertmanagerSettings(lab, service, servers, host) : null,
-        facts: exporterHosts.has(host) ? monitoredFacts(lab, service, host) : null,
+        facts: exporterHosts.has(host) ? listHostSelfCheckMetrics(lab, service, host) : null,
       }
       return [host.name, hostSettings]
     }),
@@ -121,7 +121,7 @@ function serverSettings(lab: Lab, service: PrometheusService): PrometheusServerS
       ...userJobs.map(([name, job]): ScrapeJob => buildJob(lab, service, name, job)),
     ],
     alertmanagers: alertmanagers.map(({ address }) => address),
-    watched: buildAlertScope(lab, service),
+    watched: deriveBuiltinAlertParameters(lab, service),
     rules: service.rules ?? {},
   }
 }
@@ -134,7 +134,7 @@ function hostTargets(
 ): readonly ScrapeTarget[] {
   const portNumber = typeof port === 'number' ? port : prometheusPorts[port]
   return hostsWithMonitoringAddress(lab, service, names).map((host) => ({
-    address: formatHostAndPort(monitoringAddress(lab, service, host) ?? '', portNumber),
+    address: formatHostAndPort(hostIpInMonitoringNetwork(lab, service, host) ?? '', portNumber),
     host: host.name,
   }))
 }
@@ -154,7 +154,9 @@ function alertmanagerSettings(
   if (service.alertmanager === undefined) return null
   const others = servers.filter(({ name }) => name !== host.name)
   return {
-    peers: others.map((other) => formatHostAndPort(monitoringAddress(lab, service, other) ?? '', prometheusPorts.mesh)),
+    peers: others.map((other) =>
+      formatHostAndPort(hostIpInMonitoringNetwork(lab, service, other) ?? '', prometheusPorts.mesh),
+    ),
     receiver: buildReceiver(service.alertmanager),
   }
 }

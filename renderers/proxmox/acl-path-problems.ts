@@ -1,6 +1,6 @@
 import { errorFinding, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
-import { suggestValidName } from '../shared/did-you-mean.ts'
-import { selectGuests } from './guests/select-guests.ts'
+import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { selectGuestsByNameOrTag } from './guests/select-guests.ts'
 import type { ProxmoxService } from './schema.ts'
 
 /**
@@ -12,7 +12,7 @@ const validAclPath =
   /^\/(?:access(?:\/(?:groups|realm)(?:\/[^/]+)?)?|(?:nodes|storage)(?:\/[^/]+)?|pool(?:\/[^/]+){0,3}|mapping(?:\/[^/]+){0,2}|sdn(?:\/.+)?|vms(?:\/[1-9]\d{2,})?)?$/
 
 /** Reports roles that are assigned on a path that does not exist. */
-export function aclPathProblems(lab: Lab, { access = [] }: ProxmoxService): readonly Finding[] {
+export function validatePveAclPaths(lab: Lab, { access = [] }: ProxmoxService): readonly Finding[] {
   return access.flatMap(({ path }, index) => {
     if (validAclPath.test(path)) return []
     const at = serviceLabPath('proxmox', 'access', index, 'path')
@@ -35,10 +35,10 @@ export function aclPathProblems(lab: Lab, { access = [] }: ProxmoxService): read
 }
 
 function suggestVmidPath(lab: Lab, name: string): string {
-  const vmidPaths = selectGuests(lab, [name]).map(({ guest }) => `/vms/${guest.vmid}`)
+  const vmidPaths = selectGuestsByNameOrTag(lab, [name]).map(({ guest }) => `/vms/${guest.vmid}`)
   if (vmidPaths.length === 1) return `write ${vmidPaths.join('')}`
   if (vmidPaths.length > 1)
     return `write an entry for each of ${vmidPaths.join(', ')}, or add the guests to a pool and write /pool/NAME`
   const guests = Object.values(lab.hosts).flatMap((host) => (host.guest === null ? [] : [host.name]))
-  return `write the VMID, for example /vms/106; ${suggestValidName(name, guests, 'guest')}`
+  return `write the VMID, for example /vms/106; ${formatDidYouMeanHelp(name, guests, 'guest')}`
 }

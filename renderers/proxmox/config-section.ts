@@ -8,7 +8,7 @@ export type PveConfigSection = {
 }
 
 /** Omits properties whose value is null. */
-export function createPveSection(
+export function createPveConfigSection(
   type: string,
   id: string,
   properties: Readonly<Record<string, string | number | null>>,
@@ -20,6 +20,6 @@ export function createPveSection(
 /**
  * Converts a boolean to 0 or 1. A flag that the lab does not set is not written, so it keeps its value on the nodes.
  */
-export function toPveFlag(value: boolean | undefined): number | null {
+export function booleanToPveFlag(value: boolean | undefined): number | null {
   return value === undefined ? null : Number(value)
 }

@@ -12,7 +12,7 @@ const languages = 'ar ca da de en es eu fa fr he hr it ja ka kr nb nl nn pl pt_B
   ' ',
 )
 
-export function datacenterProblems(lab: Lab, service: ProxmoxService): readonly Finding[] {
+export function validatePveDatacenterOptions(lab: Lab, service: ProxmoxService): readonly Finding[] {
   const { keyboard, language } = service.datacenter ?? {}
   return [
     ...unknownCodeProblems('keyboard', keyboard, keyboards),

@@ -1,17 +1,17 @@
 import type { ProxmoxService } from './schema.ts'
 
-export type DatacenterOptions = NonNullable<ProxmoxService['datacenter']>
+export type PveDatacenterOptions = NonNullable<ProxmoxService['datacenter']>
 
-export type StorageDefinition = NonNullable<ProxmoxService['storage']>[string]
+export type PveStorageDefinition = NonNullable<ProxmoxService['storage']>[string]
 
-export type RealmDefinition = NonNullable<ProxmoxService['realms']>[string]
+export type PveRealmDefinition = NonNullable<ProxmoxService['realms']>[string]
 
-export type AclEntry = NonNullable<ProxmoxService['access']>[number]
+export type PveAclEntry = NonNullable<ProxmoxService['access']>[number]
 
-export type HaDefinition = NonNullable<ProxmoxService['ha']>
+export type PveHaDefinition = NonNullable<ProxmoxService['ha']>
 
-export type HaResource = HaDefinition['resources'][string]
+export type PveHaResource = PveHaDefinition['resources'][string]
 
-export type HaPlacement = NonNullable<HaDefinition['placement']>[string]
+export type HaNodePlacementRule = NonNullable<PveHaDefinition['placement']>[string]
 
-export type GuestOptions = NonNullable<ProxmoxService['guests']>[string]
+export type PveGuestOptionsDefinition = NonNullable<ProxmoxService['guests']>[string]

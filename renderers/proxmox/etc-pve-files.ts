@@ -3,8 +3,8 @@
  * without a reload.
  */
 import { noEffect, serviceLabPath, template, type ManagedFile, type EntryOwnership } from '../renderer.ts'
-import { guestRestartEffect } from './guests/guest-restart.ts'
-import { guestLabPaths, type GuestSettings } from './guests/guest-settings.ts'
+import { planGuestRestartForChanges } from './guests/guest-restart.ts'
+import { guestConfigYamlLocations, type ManagedPveGuestConfig } from './guests/guest-settings.ts'
 import lines from './lines.njk'
 import type { PveConfigSection } from './config-section.ts'
 import sections from './sections.njk'
@@ -27,7 +27,7 @@ const userRecords: EntryOwnership = {
 }
 
 /** Renders the datacenter options, realms, backup jobs, storage, permissions and the secrets that they need. */
-export function renderClusterFiles(settings: ProxmoxSettings): readonly ManagedFile[] {
+export function renderClusterWidePveFiles(settings: ProxmoxSettings): readonly ManagedFile[] {
   const { datacenter, storage, realms, passwords, locked, encrypted = [], credentials = [], backups, users } = settings
   return [
     ...lineFile('datacenter.cfg', { by: 'keys' }, datacenter, ['datacenter']),
@@ -46,7 +46,7 @@ export function renderClusterFiles(settings: ProxmoxSettings): readonly ManagedF
   ]
 }
 
-export function renderHaFiles({ ha }: ProxmoxSettings): readonly ManagedFile[] {
+export function renderPveHaConfigFiles({ ha }: ProxmoxSettings): readonly ManagedFile[] {
   if (ha === null) return []
   const placement =
     ha.version === 8
@@ -59,25 +59,29 @@ export function renderHaFiles({ ha }: ProxmoxSettings): readonly ManagedFile[] {
 }
 
 /**
- * Proxmox VE 9 converts each HA group of version 8 to a rule "ha-group-NAME", and ignores both rules if two of them
- * place the same guest (pve-ha-manager 5.2.0, Groups.pm migrate_groups_to_rules and Rules/NodeAffinity.pm).
+ * Replaces migrated HA groups with quorate's own rules. Proxmox VE 9 converts each HA group of version 8 to a rule
+ * "ha-group-NAME". If two rules place the same guest, both are ignored (pve-ha-manager 5.2.0, Groups.pm
+ * migrate_groups_to_rules and Rules/NodeAffinity.pm).
  */
 function replaceMigratedGroups(placement: readonly PveConfigSection[]): EntryOwnership {
   return { by: 'sections', replaces: Object.fromEntries(placement.map(({ id }) => [`ha-group-${id}`, 'resources'])) }
 }
 
-/** Only Proxmox VE creates a guest's configuration file, so these keys are written once the guest exists. */
-export function renderGuestFile(guest: GuestSettings): ManagedFile {
+/**
+ * Renders the keys that quorate manages in a guest's configuration file. They are written once the guest exists,
+ * because only Proxmox VE creates that file.
+ */
+export function renderPveGuestConfigFile(guest: ManagedPveGuestConfig): ManagedFile {
   const isCreated = guest.made !== undefined
   // Mount points are excluded, because their backup flag does not affect the running guest.
   const keys = guest.lines.map((line) => line.slice(0, line.indexOf(':'))).filter((key) => !key.startsWith('mount/'))
   return {
     ...pveFile(guest.path.replace('/etc/pve/', ''), ['guests']),
-    from: guestLabPaths(guest),
+    from: guestConfigYamlLocations(guest),
     // NICs, tags and replicas are removed from the guest when they are removed from the lab.
     own: { by: 'keys', waits: true, ...(isCreated ? { goes: ['card/', 'copies', 'tags'] } : {}) },
     text: template(lines, { lines: guest.lines }),
-    onChange: isCreated ? guestRestartEffect(guest, keys) : noEffect,
+    onChange: isCreated ? planGuestRestartForChanges(guest, keys) : noEffect,
   }
 }
 
@@ -120,7 +124,8 @@ function pveFile(name: string, from: readonly string[]): Omit<ManagedFile, 'text
     store: 'pmxcfs',
     from: labPaths,
     onChange: noEffect,
-    // Users need these files to log in, and guests need them to find their disks at startup.
+    // The files stay if the whole service is removed, because users need them to log in, and guests need them to find
+    // their disks at startup.
     stays: 'unless-taken-out',
   }
 }

@@ -2,7 +2,7 @@
 import { serviceDefinition, type RequirementCheck, type Lab, type RequirementVerdict } from '../renderer.ts'
 import type { ProxmoxService } from './schema.ts'
 
-export const externalUsersCheck: RequirementCheck = {
+export const externalUserDirectoryRequirement: RequirementCheck = {
   schema: {
     title: 'Users',
     description: 'external: Proxmox VE authenticates users against an LDAP server (realms in services/proxmox.yaml).',

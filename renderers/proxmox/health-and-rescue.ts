@@ -3,15 +3,15 @@
  * unreplicated data when a failed node returns.
  */
 import { noEffect, serviceLabPath, type HostAction, type ManagedFile, type Lab, type Part } from '../renderer.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
-import { selectGuests } from './guests/select-guests.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { selectGuestsByNameOrTag } from './guests/select-guests.ts'
 import health from './health.py'
 import rescue from './rescue.sh'
 import type { ProxmoxService } from './schema.ts'
-import { replicationJobs, haGuests } from './ha/replication-jobs-and-ha-guests.ts'
+import { formatGuestReplicationJobs, listHaGuests } from './ha/replication-jobs-and-ha-guests.ts'
 
 /** The targets that health.py checks the node against. */
-export type GuestProtectionTargets = {
+export type BackupAndReplicationTargets = {
   /** The storage that backups go to. */
   readonly backups: string | null
   readonly guests: readonly {
@@ -28,10 +28,13 @@ export type GuestProtectionTargets = {
 const maxBackupAgeHours = { daily: 36, weekly: 180 }
 
 /** Returns null if the nodes have nothing to monitor. */
-export function guestProtectionTargets(lab: Lab, { backups, watch }: ProxmoxService): GuestProtectionTargets | null {
-  const replicated = haGuests(lab).filter((haGuest) => replicationJobs(haGuest) !== null)
+export function listBackupAndReplicationTargets(
+  lab: Lab,
+  { backups, watch }: ProxmoxService,
+): BackupAndReplicationTargets | null {
+  const replicated = listHaGuests(lab).filter((haGuest) => formatGuestReplicationJobs(haGuest) !== null)
   const replicaNodes = new Map(replicated.map(({ host, nodes }) => [host.name, nodes]))
-  const guests = selectGuests(lab, Object.keys(lab.hosts))
+  const guests = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))
     .filter(({ guest }) => guest.lossMinutes !== undefined || guest.backup !== undefined)
     .map(({ name, guest: { vmid, lossMinutes = null, backup } }) => ({
       name,
@@ -43,12 +46,12 @@ export function guestProtectionTargets(lab: Lab, { backups, watch }: ProxmoxServ
   return (watch ?? guests.length > 0) ? { backups: backups?.storage ?? null, guests } : null
 }
 
-export function healthAndRescueParts(node: string, targets: GuestProtectionTargets): readonly Part[] {
+export function renderHealthCheckAndRescueUnits(node: string, targets: BackupAndReplicationTargets): readonly Part[] {
   const hasReplicas = targets.guests.some(({ copies }) => copies.includes(node))
   return [healthPart(node, targets), ...(hasReplicas ? [rescuePart] : [])]
 }
 
-function healthPart(node: string, targets: GuestProtectionTargets): Part {
+function healthPart(node: string, targets: BackupAndReplicationTargets): Part {
   const timer = 'quorate-health.timer'
   const acts: readonly HostAction[] = [
     { unit: timer, do: 'enable' },
@@ -60,11 +63,11 @@ function healthPart(node: string, targets: GuestProtectionTargets): Part {
     unitFile('quorate-health.service', healthService, []),
     unitFile(timer, healthTimer, acts),
   ]
-  // Otherwise Prometheus would keep reporting the last metrics forever.
+  // Deletes the metrics file, because Prometheus would otherwise keep reporting its last values forever.
   const removeMetrics = {
     run: ['sh', '-c', 'rm -f "${QUORATE_ROOT-}/var/lib/prometheus/node-exporter/quorate-health.prom"'],
   }
-  return hostPart('proxmox.health', files, [...stopAndDisableUnit(timer), removeMetrics])
+  return hostPart('proxmox.health', files, [...stopAndDisableUnitActions(timer), removeMetrics])
 }
 
 const healthService = `[Unit]
@@ -90,7 +93,7 @@ OnUnitActiveSec=5min
 WantedBy=timers.target
 `
 
-/** corosync is only ordered after this unit, so the node joins its cluster even if the unit fails. */
+/** corosync starts after this unit but does not require it, so the node joins its cluster even if the unit fails. */
 const holdService = `[Unit]
 Description=Hold guests' disks as they are, before the cluster can overwrite them
 After=zfs.target pve-cluster.service

@@ -11,64 +11,69 @@ import {
   type PerHost,
   type Renderer,
 } from '../renderer.ts'
-import { proxmoxEffects } from './effects/effects.ts'
-import { backupAdvice, backupKeyProblems, backupProblems } from './ha/backup-problems.ts'
+import { describeProxmoxChangeImpact } from './effects/effects.ts'
+import {
+  suggestGuestBackupImprovements,
+  validateBackupEncryptionKeys,
+  validateGuestBackupSettings,
+} from './ha/backup-problems.ts'
 import { haFailoverPolicy } from './ha/failover.ts'
-import { renderGuestFile, renderHaFiles, renderClusterFiles } from './etc-pve-files.ts'
-import { guestHomeNode, guestPartId } from './guests/guest-part.ts'
-import { guestRollback } from './guests/guest-rollback.ts'
-import { guestTransition } from './guests/guest-transition.ts'
+import { renderPveGuestConfigFile, renderPveHaConfigFiles, renderClusterWidePveFiles } from './etc-pve-files.ts'
+import { guestHomeNode, guestConfigServicePartId } from './guests/guest-part.ts'
+import { guestConfigRollbackScope } from './guests/guest-rollback.ts'
+import { guestConfigRolloutStrategy } from './guests/guest-transition.ts'
 import { planGuestCreation } from './guests/create-commands.ts'
-import { guestCreationProblems } from './guests/creation-problems.ts'
+import { validateGuestCreateOptions } from './guests/creation-problems.ts'
 import { proxmoxNodes } from './nodes.ts'
-import { proxmoxProblems } from './problems.ts'
+import { validateProxmoxService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import type { ProxmoxService } from './schema.ts'
-import { proxmoxSettings, type ProxmoxSettings } from './settings.ts'
-import { haGuestProblems } from './ha/ha-guest-problems.ts'
-import { storageTransition } from './storage-transition.ts'
-import { externalUsersCheck } from './external-users-check.ts'
-import { healthAndRescueParts } from './health-and-rescue.ts'
+import { proxmoxSettingsByHost, type ProxmoxSettings } from './settings.ts'
+import { validateGuestsCanFailOver } from './ha/ha-guest-problems.ts'
+import { refuseUnsafePveStorageChange } from './storage-transition.ts'
+import { externalUserDirectoryRequirement } from './external-users-check.ts'
+import { renderHealthCheckAndRescueUnits } from './health-and-rescue.ts'
 import { haWatchdogRisk } from './ha/watchdog-risk.ts'
 
 export const proxmox: Renderer<ProxmoxSettings> = {
   service: 'proxmox',
   version: 1,
   schema,
-  problems: (lab) => [...proxmoxProblems(lab), ...guestFileProblems(lab)],
-  advice: backupAdvice,
+  problems: (lab) => [...validateProxmoxService(lab), ...guestFileProblems(lab)],
+  advice: suggestGuestBackupImprovements,
   missed: guestFileProblems,
   // New labs use Debian 13, and therefore Proxmox VE 9.
   hosting: (platform, repository) =>
     platform === 'proxmox' ? { version: 9, ...(repository === undefined ? {} : { repository }) } : null,
   making: planGuestCreation,
   repositories,
-  settings: proxmoxSettings,
+  settings: proxmoxSettingsByHost,
   parts: (host, hostSettings) => [
-    ...optionalPart('proxmox', 'cluster', renderClusterFiles(hostSettings)),
+    ...optionalPart('proxmox', 'cluster', renderClusterWidePveFiles(hostSettings)),
     ...hostSettings.guests.flatMap((guest) =>
       guest.made !== undefined && guestHomeNode(guest) === host
-        ? optionalPart(guestPartId(guest), 'host', [renderGuestFile(guest)])
+        ? optionalPart(guestConfigServicePartId(guest), 'host', [renderPveGuestConfigFile(guest)])
         : [],
     ),
     ...optionalPart(
       'proxmox.guests',
       'cluster',
-      hostSettings.guests.filter(({ made }) => made === undefined).map(renderGuestFile),
+      hostSettings.guests.filter(({ made }) => made === undefined).map(renderPveGuestConfigFile),
     ),
-    ...optionalPart('proxmox.ha', 'cluster', renderHaFiles(hostSettings)).map((ha) =>
+    ...optionalPart('proxmox.ha', 'cluster', renderPveHaConfigFiles(hostSettings)).map((ha) =>
       hostSettings.survivors === true ? { ...ha, risk: haWatchdogRisk } : ha,
     ),
-    ...(hostSettings.promises === undefined ? [] : healthAndRescueParts(host, hostSettings.promises)),
+    ...(hostSettings.promises === undefined ? [] : renderHealthCheckAndRescueUnits(host, hostSettings.promises)),
   ],
   groups,
-  transition: (before, after) => storageTransition(before, after) ?? guestTransition(before, after),
-  rollback: guestRollback,
-  effects: proxmoxEffects,
-  secretProblems: backupKeyProblems,
+  transition: (before, after) =>
+    refuseUnsafePveStorageChange(before, after) ?? guestConfigRolloutStrategy(before, after),
+  rollback: guestConfigRollbackScope,
+  effects: describeProxmoxChangeImpact,
+  secretProblems: validateBackupEncryptionKeys,
   failover: haFailoverPolicy,
-  checks: { users: externalUsersCheck },
-  reader: async () => (await import('./read/read.ts')).proxmoxReader,
+  checks: { users: externalUserDirectoryRequirement },
+  reader: async () => (await import('./read/read.ts')).proxmoxImportReader,
 }
 
 function repositories(lab: Lab): PerHost<string> {
@@ -76,9 +81,9 @@ function repositories(lab: Lab): PerHost<string> {
   return repository === undefined ? {} : Object.fromEntries(proxmoxNodes(lab).map(({ name }) => [name, repository]))
 }
 
-/** Validates the keys in the guests' own files that depend on Proxmox VE. */
+/** Validates the keys in each guest's lab file that only work on Proxmox VE. */
 function guestFileProblems(lab: Lab): readonly Finding[] {
-  return [...guestCreationProblems(lab), ...haGuestProblems(lab), ...backupProblems(lab)]
+  return [...validateGuestCreateOptions(lab), ...validateGuestsCanFailOver(lab), ...validateGuestBackupSettings(lab)]
 }
 
 function optionalPart(id: string, reach: Part['reach'], files: readonly ManagedFile[]): readonly Part[] {

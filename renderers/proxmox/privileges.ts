@@ -16,7 +16,7 @@ const version9Privileges = `
   VM.GuestAgent.Audit VM.GuestAgent.FileRead VM.GuestAgent.FileSystemMgmt VM.GuestAgent.FileWrite VM.GuestAgent.Unrestricted VM.Replicate`
 
 /** Keyed by the major version of Proxmox VE. */
-export const privilegesByVersion: Readonly<Record<ProxmoxService['version'], readonly string[]>> = {
+export const pvePrivilegesByVersion: Readonly<Record<ProxmoxService['version'], readonly string[]>> = {
   8: `${commonPrivileges} VM.Monitor`.trim().split(/\s+/),
   9: `${commonPrivileges} ${version9Privileges}`.trim().split(/\s+/),
 }

@@ -1,15 +1,15 @@
 import { errorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
-import { datacenterProblems } from './datacenter-problems.ts'
-import { guestOptionProblems } from './guests/guest-problems.ts'
-import { haProblems } from './ha/ha-problems.ts'
-import { aclPathProblems } from './acl-path-problems.ts'
+import { validatePveDatacenterOptions } from './datacenter-problems.ts'
+import { validatePveGuestOptions } from './guests/guest-problems.ts'
+import { validatePveHaDefinition } from './ha/ha-problems.ts'
+import { validatePveAclPaths } from './acl-path-problems.ts'
 import { proxmoxNodes } from './nodes.ts'
-import { storageProblems } from './storage-problems.ts'
-import { userProblems } from './user-problems.ts'
+import { validatePveStorages } from './storage-problems.ts'
+import { validatePveAccessControl } from './user-problems.ts'
 import type { ProxmoxService } from './schema.ts'
 
 /** Reports settings that Proxmox VE would ignore with at most a log message. */
-export function proxmoxProblems(lab: Lab): readonly Finding[] {
+export function validateProxmoxService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
   if (service === null) return []
   if (proxmoxNodes(lab).length === 0) {
@@ -17,11 +17,11 @@ export function proxmoxProblems(lab: Lab): readonly Finding[] {
     return [errorFinding('no-proxmox-node', serviceLabPath('proxmox'), 'no node in the lab runs Proxmox VE', help)]
   }
   return [
-    ...datacenterProblems(lab, service),
-    ...storageProblems(lab, service),
-    ...userProblems(lab, service),
-    ...aclPathProblems(lab, service),
-    ...haProblems(lab, service),
-    ...guestOptionProblems(lab, service),
+    ...validatePveDatacenterOptions(lab, service),
+    ...validatePveStorages(lab, service),
+    ...validatePveAccessControl(lab, service),
+    ...validatePveAclPaths(lab, service),
+    ...validatePveHaDefinition(lab, service),
+    ...validatePveGuestOptions(lab, service),
   ]
 }

@@ -1,15 +1,15 @@
 import { serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
-import { backupJobs } from './ha/backup-jobs.ts'
-import type { AclEntry, DatacenterOptions, RealmDefinition, StorageDefinition } from './definition-types.ts'
-import { guestSettings, type GuestSettings } from './guests/guest-settings.ts'
-import { selectGuests } from './guests/select-guests.ts'
-import { haSettings, type HaSettings } from './ha/ha-settings.ts'
+import { renderVzdumpJobs } from './ha/backup-jobs.ts'
+import type { PveAclEntry, PveDatacenterOptions, PveRealmDefinition, PveStorageDefinition } from './definition-types.ts'
+import { buildManagedPveGuestConfigs, type ManagedPveGuestConfig } from './guests/guest-settings.ts'
+import { selectGuestsByNameOrTag } from './guests/select-guests.ts'
+import { buildPveHaConfigSections, type PveHaConfigSections } from './ha/ha-settings.ts'
 import { proxmoxNodes } from './nodes.ts'
-import { toPveFlag, createPveSection, type PveConfigSection } from './config-section.ts'
-import { storageSection } from './storage.ts'
+import { booleanToPveFlag, createPveConfigSection, type PveConfigSection } from './config-section.ts'
+import { renderStorageCfgSection } from './storage.ts'
 import type { ProxmoxService } from './schema.ts'
-import { haGuests, withHaGuests } from './ha/replication-jobs-and-ha-guests.ts'
-import { guestProtectionTargets, type GuestProtectionTargets } from './health-and-rescue.ts'
+import { listHaGuests, addHaGuestsToPveDefinition } from './ha/replication-jobs-and-ha-guests.ts'
+import { listBackupAndReplicationTargets, type BackupAndReplicationTargets } from './health-and-rescue.ts'
 
 /** The cluster-wide configuration, in the format of its files. Identical on every node. */
 export type ProxmoxSettings = {
@@ -24,8 +24,8 @@ export type ProxmoxSettings = {
   readonly backups: readonly PveConfigSection[]
   /** The colon-separated lines of user.cfg: groups, pools, roles and ACLs. */
   readonly users: readonly string[]
-  readonly ha: HaSettings | null
-  readonly guests: readonly GuestSettings[]
+  readonly ha: PveHaConfigSections | null
+  readonly guests: readonly ManagedPveGuestConfig[]
   /** Storages with encrypted backups. Absent if there are none. */
   readonly encrypted?: readonly string[]
   /** CIFS shares that are mounted with a password. Absent if there are none. */
@@ -34,42 +34,42 @@ export type ProxmoxSettings = {
   readonly existing?: readonly string[]
   /** Set if at least one guest enables HA with `survives` in its own file. */
   readonly survivors?: true
-  readonly promises?: GuestProtectionTargets
+  readonly promises?: BackupAndReplicationTargets
 }
 
-export function proxmoxSettings(lab: Lab): PerHost<ProxmoxSettings> {
+export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
   const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
   if (service === null) return {}
-  const { ha } = withHaGuests(lab, service)
+  const { ha } = addHaGuestsToPveDefinition(lab, service)
   const realms = Object.entries(service.realms ?? {})
-  const promises = guestProtectionTargets(lab, service)
+  const promises = listBackupAndReplicationTargets(lab, service)
   const storages = Object.entries(service.storage ?? {})
-  const storageIds = (matches: (storage: StorageDefinition) => boolean) =>
+  const storageIds = (matches: (storage: PveStorageDefinition) => boolean) =>
     storages.flatMap(([id, storage]) => (matches(storage) ? [id] : []))
   const encrypted = storageIds(({ pbs }) => pbs?.encrypted === true)
   const credentials = storageIds(({ cifs }) => cifs?.username !== undefined)
   const existing = storageIds((storage) => storage.existing !== undefined)
   const shared: ProxmoxSettings = {
     datacenter: service.datacenter === undefined ? [] : datacenterLines(lab, service.datacenter),
-    storage: storages.flatMap(([id, storage]) => storageSection(lab, id, storage) ?? []),
+    storage: storages.flatMap(([id, storage]) => renderStorageCfgSection(lab, id, storage) ?? []),
     realms: realms.map(([name, realm]) => realmSection(name, realm)),
     passwords: realms.filter(([, { bindDn }]) => bindDn !== undefined).map(([name]) => name),
     locked: storageIds(({ pbs }) => pbs !== undefined),
-    backups: backupJobs(lab, service),
+    backups: renderVzdumpJobs(lab, service),
     users: userLines(lab, service),
-    ha: ha === undefined ? null : haSettings(lab, ha, service.version),
-    guests: guestSettings(lab, service),
+    ha: ha === undefined ? null : buildPveHaConfigSections(lab, ha, service.version),
+    guests: buildManagedPveGuestConfigs(lab, service),
     ...(encrypted.length === 0 ? {} : { encrypted }),
     ...(credentials.length === 0 ? {} : { credentials }),
     ...(existing.length === 0 ? {} : { existing }),
-    ...(haGuests(lab).length === 0 ? {} : { survivors: true }),
+    ...(listHaGuests(lab).length === 0 ? {} : { survivors: true }),
     ...(promises === null ? {} : { promises }),
   }
   return Object.fromEntries(proxmoxNodes(lab).map(({ name }) => [name, shared]))
 }
 
 /** Formats the options as pve-cluster writes them (DataCenterConfig.pm). */
-function datacenterLines(lab: Lab, { migration, ...all }: DatacenterOptions): readonly string[] {
+function datacenterLines(lab: Lab, { migration, ...all }: PveDatacenterOptions): readonly string[] {
   const subnet = migration === undefined ? undefined : lab.networks[migration.network]?.subnets[0]
   const values = {
     bwlimit: all.bandwidth === undefined ? undefined : `default=${all.bandwidth * 1024}`,
@@ -85,21 +85,21 @@ function datacenterLines(lab: Lab, { migration, ...all }: DatacenterOptions): re
   return Object.entries(values).flatMap(([key, value]) => (value === undefined ? [] : [`${key}: ${value}`]))
 }
 
-function realmSection(name: string, realm: RealmDefinition): PveConfigSection {
+function realmSection(name: string, realm: PveRealmDefinition): PveConfigSection {
   const { servers, mode = 'ldaps', verify = true } = realm
-  return createPveSection('ldap', name, {
+  return createPveConfigSection('ldap', name, {
     comment: realm.comment ?? null,
     base_dn: realm.baseDn,
     server1: servers[0] ?? '',
     user_attr: realm.userAttribute,
     bind_dn: realm.bindDn ?? null,
-    default: toPveFlag(realm.default),
+    default: booleanToPveFlag(realm.default),
     filter: realm.filter ?? null,
     group_dn: realm.groupDn ?? null,
     mode,
     port: realm.port ?? null,
     server2: servers[1] ?? null,
-    verify: toPveFlag(verify),
+    verify: booleanToPveFlag(verify),
   })
 }
 
@@ -113,7 +113,7 @@ function userLines(lab: Lab, { groups = {}, pools = {}, roles = {}, access = [] 
       ([name, { members = [], comment = '' }]) => `group:${name}:${members.join(',')}:${comment}:`,
     ),
     ...Object.entries(pools).map(([name, { comment = '', guests = [], storage = [] }]) => {
-      const storageIds = selectGuests(lab, guests).map(({ guest }) => guest.vmid)
+      const storageIds = selectGuestsByNameOrTag(lab, guests).map(({ guest }) => guest.vmid)
       return `pool:${name}:${comment}:${storageIds.join(',')}:${storage.join(',')}:`
     }),
     ...Object.entries(roles).map(([name, privileges]) => `role:${name}:${privileges.toSorted().join(',')}:`),
@@ -121,7 +121,7 @@ function userLines(lab: Lab, { groups = {}, pools = {}, roles = {}, access = [] 
   ]
 }
 
-function accessLine({ path, groups = [], users = [], roles, propagate = true }: AclEntry): string {
+function accessLine({ path, groups = [], users = [], roles, propagate = true }: PveAclEntry): string {
   const principals = [...groups.map((name) => `@${name}`), ...users]
   return `acl:${propagate ? 1 : 0}:${path}:${principals.join(',')}:${roles.join(',')}:`
 }

@@ -1,10 +1,10 @@
 import { warningFinding, errorFinding, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
-import { suggestValidName } from '../shared/did-you-mean.ts'
+import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import { unknownNetworkError } from '../shared/unknown-name.ts'
-import type { StorageDefinition } from './definition-types.ts'
+import type { PveStorageDefinition } from './definition-types.ts'
 import { proxmoxNodes } from './nodes.ts'
-import { nfsServerAddresses, storageKinds as kinds } from './storage.ts'
+import { nfsServerAddresses, pveStorageTypeKeys as kinds } from './storage.ts'
 import type { ProxmoxService } from './schema.ts'
 
 /**
@@ -13,7 +13,7 @@ import type { ProxmoxService } from './schema.ts'
  */
 const diskContentTypes = ['images', 'rootdir']
 
-export function storageProblems(lab: Lab, { storage = {} }: ProxmoxService): readonly Finding[] {
+export function validatePveStorages(lab: Lab, { storage = {} }: ProxmoxService): readonly Finding[] {
   const all = Object.entries(storage)
   return [
     ...all.flatMap(([id, definition]) => [
@@ -28,7 +28,7 @@ export function storageProblems(lab: Lab, { storage = {} }: ProxmoxService): rea
   ]
 }
 
-function kindProblems(id: string, storage: StorageDefinition): readonly Finding[] {
+function kindProblems(id: string, storage: PveStorageDefinition): readonly Finding[] {
   const given = kinds.filter((kind) => storage[kind] !== undefined)
   const at = serviceLabPath('proxmox', 'storage', id)
   if (given.length !== 1) {
@@ -56,7 +56,7 @@ function kindProblems(id: string, storage: StorageDefinition): readonly Finding[
 /** Proxmox VE ignores content types that the storage type does not support (Plugin.pm decode_value). */
 function contentProblems(
   id: string,
-  { dir, btrfs, nfs, cifs, existing, pbs, content }: StorageDefinition,
+  { dir, btrfs, nfs, cifs, existing, pbs, content }: PveStorageDefinition,
 ): readonly Finding[] {
   if ((dir ?? btrfs ?? nfs ?? cifs ?? existing) !== undefined) return []
   if (pbs !== undefined) {
@@ -76,7 +76,7 @@ function contentProblems(
   })
 }
 
-function nodeProblems(lab: Lab, id: string, { nodes = [] }: StorageDefinition): readonly Finding[] {
+function nodeProblems(lab: Lab, id: string, { nodes = [] }: PveStorageDefinition): readonly Finding[] {
   const nodeNames = proxmoxNodes(lab).map(({ name }) => name)
   return nodes.flatMap((name, index) => {
     if (nodeNames.includes(name)) return []
@@ -86,13 +86,13 @@ function nodeProblems(lab: Lab, id: string, { nodes = [] }: StorageDefinition): 
         'unknown-node',
         at,
         `there is no Proxmox VE node "${name}"`,
-        suggestValidName(name, nodeNames, 'node'),
+        formatDidYouMeanHelp(name, nodeNames, 'node'),
       ),
     ]
   })
 }
 
-function nfsNetworkProblems(lab: Lab, id: string, { nfs, nodes }: StorageDefinition): readonly Finding[] {
+function nfsNetworkProblems(lab: Lab, id: string, { nfs, nodes }: PveStorageDefinition): readonly Finding[] {
   if (nfs?.network === undefined) return []
   const { network: name } = nfs
   const nfsPath = (key: string) => serviceLabPath('proxmox', 'storage', id, 'nfs', key)
@@ -103,7 +103,7 @@ function nfsNetworkProblems(lab: Lab, id: string, { nfs, nodes }: StorageDefinit
     (isIpAddress(nfs.server) && findContainingSubnet(nfs.server, network.subnets) !== null)
   if (!isServerInNetwork) {
     const message = `"${nfs.server}" is neither a host in the network "${name}" nor an address in its subnets`
-    const help = suggestValidName(
+    const help = formatDidYouMeanHelp(
       nfs.server,
       Object.values(lab.hosts)
         .filter(({ addresses }) => addresses[name] !== undefined)
@@ -129,7 +129,7 @@ function nfsNetworkProblems(lab: Lab, id: string, { nfs, nodes }: StorageDefinit
 const dnsName = /^(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)*[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/i
 
 /** Proxmox VE skips a storage whose server is neither an address nor a DNS name (pve-storage, Plugin.pm verify_server). */
-function serverProblems(lab: Lab, id: string, storage: StorageDefinition): readonly Finding[] {
+function serverProblems(lab: Lab, id: string, storage: PveStorageDefinition): readonly Finding[] {
   return (['nfs', 'cifs', 'pbs'] as const).flatMap((kind) => {
     const server = storage[kind]?.server
     if (server === undefined || isIpAddress(server) || storage.nfs?.network !== undefined) return []
@@ -148,7 +148,7 @@ function serverProblems(lab: Lab, id: string, storage: StorageDefinition): reado
 /**
  * Proxmox VE overrides any other definition of "local" when it reads the file (pve-storage, Plugin.pm parse_config).
  */
-function localStorageProblems(id: string, { dir, existing, nodes }: StorageDefinition): readonly Finding[] {
+function localStorageProblems(id: string, { dir, existing, nodes }: PveStorageDefinition): readonly Finding[] {
   if (id !== 'local' || ((dir === '/var/lib/vz' || existing === 'dir') && nodes === undefined)) return []
   const message = 'Proxmox VE always defines "local" as the directory /var/lib/vz on all nodes, regardless of the lab'
   return [
@@ -162,7 +162,7 @@ function localStorageProblems(id: string, { dir, existing, nodes }: StorageDefin
 }
 
 /** Two storages at the same location see each other's disks, and can delete them. */
-function duplicateStorageProblems(all: readonly (readonly [string, StorageDefinition])[]): readonly Finding[] {
+function duplicateStorageProblems(all: readonly (readonly [string, PveStorageDefinition])[]): readonly Finding[] {
   const idsByLocation = new Map<string, string>()
   return all.flatMap(([id, { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, nodes = ['all nodes'] }]) => {
     const share = nfs === undefined ? undefined : `${nfs.server}:${nfs.export}`

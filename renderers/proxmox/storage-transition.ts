@@ -2,10 +2,10 @@ import type { PerHost, RolloutTransition } from '../renderer.ts'
 import type { ProxmoxSettings } from './settings.ts'
 
 /**
- * Refuses to turn a storage that the lab writes into an `existing` one, because its entry would be removed. Returns
- * null if there is no such change.
+ * Refuses to change a storage from managed to `existing` (only referenced), because its entry in storage.cfg would be
+ * removed. Returns null if there is no such change.
  */
-export function storageTransition(
+export function refuseUnsafePveStorageChange(
   before: PerHost<ProxmoxSettings>,
   after: PerHost<ProxmoxSettings>,
 ): RolloutTransition | null {

@@ -1,42 +1,52 @@
 /** Renders the sections of storage.cfg. */
 import type { Lab } from '../renderer.ts'
-import type { StorageDefinition } from './definition-types.ts'
-import { toPveFlag, createPveSection, type PveConfigSection } from './config-section.ts'
+import type { PveStorageDefinition } from './definition-types.ts'
+import { booleanToPveFlag, createPveConfigSection, type PveConfigSection } from './config-section.ts'
 
 /** The keys that select a storage's type and location. Each storage has exactly one. */
-export const storageKinds = ['dir', 'btrfs', 'lvm', 'lvmthin', 'zfspool', 'nfs', 'cifs', 'pbs', 'existing'] as const
+export const pveStorageTypeKeys = [
+  'dir',
+  'btrfs',
+  'lvm',
+  'lvmthin',
+  'zfspool',
+  'nfs',
+  'cifs',
+  'pbs',
+  'existing',
+] as const
 
 /** Types that Proxmox VE always treats as shared (pve-storage 9.1.7, Plugin.pm). */
 const sharedTypes = ['iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'iscsidirect', 'zfs', 'drbd', 'pbs']
 
 /** Returns the storage's type as written in storage.cfg. */
-export function storageType(storage: StorageDefinition): string {
-  return storage.existing ?? storageKinds.find((kind) => storage[kind] !== undefined) ?? ''
+export function pveStorageType(storage: PveStorageDefinition): string {
+  return storage.existing ?? pveStorageTypeKeys.find((kind) => storage[kind] !== undefined) ?? ''
 }
 
-export function isSharedStorage(storage: StorageDefinition): boolean {
-  return storage.shared === true || sharedTypes.includes(storageType(storage))
+export function isSharedStorage(storage: PveStorageDefinition): boolean {
+  return storage.shared === true || sharedTypes.includes(pveStorageType(storage))
 }
 
 /** Null for a storage that the lab only refers to. The mount point of a share is written because Proxmox VE would add it (pve-storage, Plugin.pm). */
-export function storageSection(lab: Lab, id: string, storage: StorageDefinition): PveConfigSection | null {
+export function renderStorageCfgSection(lab: Lab, id: string, storage: PveStorageDefinition): PveConfigSection | null {
   const { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, existing, content, nodes } = storage
   const common = { content: content.join(','), nodes: nodes?.join(',') ?? null }
-  const shared = toPveFlag(storage.shared)
+  const shared = booleanToPveFlag(storage.shared)
   const path = `/mnt/pve/${id}`
   if (existing !== undefined) return null
   if (nfs !== undefined) {
     const server = nfsServerAddresses(lab, nfs)[0] ?? nfs.server
-    return createPveSection('nfs', id, { export: nfs.export, path, server, ...common })
+    return createPveConfigSection('nfs', id, { export: nfs.export, path, server, ...common })
   }
   if (cifs !== undefined) {
     const { server, share, subdir = null, domain = null, username = null } = cifs
-    return createPveSection('cifs', id, { path, server, share, ...common, domain, subdir, username })
+    return createPveConfigSection('cifs', id, { path, server, share, ...common, domain, subdir, username })
   }
   if (pbs !== undefined) {
     const { datastore, server, username, namespace = null, fingerprint = null } = pbs
     const key = pbs.encrypted === true ? 1 : null
-    return createPveSection('pbs', id, {
+    return createPveConfigSection('pbs', id, {
       datastore,
       server,
       'encryption-key': key,
@@ -48,19 +58,19 @@ export function storageSection(lab: Lab, id: string, storage: StorageDefinition)
   }
   if (lvmthin !== undefined) {
     const [group = '', pool = ''] = lvmthin.split('/')
-    return createPveSection('lvmthin', id, { thinpool: pool, vgname: group, ...common })
+    return createPveConfigSection('lvmthin', id, { thinpool: pool, vgname: group, ...common })
   }
-  if (lvm !== undefined) return createPveSection('lvm', id, { vgname: lvm, ...common, shared })
-  if (btrfs !== undefined) return createPveSection('btrfs', id, { path: btrfs, ...common })
+  if (lvm !== undefined) return createPveConfigSection('lvm', id, { vgname: lvm, ...common, shared })
+  if (btrfs !== undefined) return createPveConfigSection('btrfs', id, { path: btrfs, ...common })
   if (zfspool !== undefined)
-    return createPveSection('zfspool', id, { pool: zfspool, ...common, sparse: toPveFlag(storage.sparse) })
-  return createPveSection('dir', id, { path: dir ?? '', ...common, shared })
+    return createPveConfigSection('zfspool', id, { pool: zfspool, ...common, sparse: booleanToPveFlag(storage.sparse) })
+  return createPveConfigSection('dir', id, { path: dir ?? '', ...common, shared })
 }
 
 /** Returns the addresses of an NFS server in the share's network. Empty unless the server is a lab host. */
 export function nfsServerAddresses(
   lab: Lab,
-  { network, server }: NonNullable<StorageDefinition['nfs']>,
+  { network, server }: NonNullable<PveStorageDefinition['nfs']>,
 ): readonly string[] {
   return network === undefined ? [] : (lab.hosts[server]?.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])
 }

@@ -7,9 +7,9 @@ import {
   type Lab,
   type LabPath,
 } from '../renderer.ts'
-import { suggestValidName } from '../shared/did-you-mean.ts'
-import { selectGuests } from './guests/select-guests.ts'
-import { privilegesByVersion } from './privileges.ts'
+import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { selectGuestsByNameOrTag } from './guests/select-guests.ts'
+import { pvePrivilegesByVersion } from './privileges.ts'
 import type { ProxmoxService } from './schema.ts'
 
 /**
@@ -28,7 +28,7 @@ const builtinRoles = [
 ]
 const builtinRealms = ['pve', 'pam']
 
-export function userProblems(lab: Lab, service: ProxmoxService): readonly Finding[] {
+export function validatePveAccessControl(lab: Lab, service: ProxmoxService): readonly Finding[] {
   return [
     ...realmProblems(service),
     ...roleProblems(service),
@@ -84,10 +84,12 @@ function roleProblems({ roles: all = {}, version }: ProxmoxService): readonly Fi
     )
   const unknownPrivileges = Object.entries(all).flatMap(([name, rolePrivileges]) =>
     rolePrivileges.flatMap((privilege, index) => {
-      if (privilegesByVersion[version].includes(privilege)) return []
+      if (pvePrivilegesByVersion[version].includes(privilege)) return []
       const at = serviceLabPath('proxmox', 'roles', name, index)
       const message = `Proxmox VE ${version} has no privilege "${privilege}", and would ignore it`
-      return [errorFinding('unknown-privilege', at, message, suggestPrivilege(privilege, privilegesByVersion[version]))]
+      return [
+        errorFinding('unknown-privilege', at, message, suggestPrivilege(privilege, pvePrivilegesByVersion[version])),
+      ]
     }),
   )
   return [...reservedNames, ...unknownPrivileges]
@@ -95,7 +97,7 @@ function roleProblems({ roles: all = {}, version }: ProxmoxService): readonly Fi
 
 /** Proxmox VE 9.0 replaced VM.Monitor with separate privileges (pve-access-control, debian/changelog). */
 function suggestPrivilege(privilege: string, known: readonly string[]): string {
-  if (privilege !== 'VM.Monitor') return suggestValidName(privilege, known, 'privilege')
+  if (privilege !== 'VM.Monitor') return formatDidYouMeanHelp(privilege, known, 'privilege')
   return 'remove it; for the guest agent, use VM.GuestAgent.Audit, .FileRead, .FileWrite, .FileSystemMgmt or .Unrestricted'
 }
 
@@ -124,15 +126,15 @@ function unknownRealmProblems(
         'unknown-realm',
         at(index),
         `the realm of ${user} does not exist`,
-        suggestValidName(realm, known, 'realm'),
+        formatDidYouMeanHelp(realm, known, 'realm'),
       ),
     ]
   })
 }
 
 /**
- * Only a warning, because the parser still accepts such a name and a deployed pool keeps working (pve-manager 9,
- * API2/Pool.pm).
+ * An invalid pool name is only a warning, because the parser still accepts it and a deployed pool keeps working
+ * (pve-manager 9, API2/Pool.pm).
  */
 function poolNameProblems({ pools: all = {} }: ProxmoxService): readonly Finding[] {
   return Object.keys(all)
@@ -149,7 +151,7 @@ function poolProblems(lab: Lab, { pools: all = {} }: ProxmoxService): readonly F
   return Object.entries(all).flatMap(([pool, { guests = [] }]) =>
     guests.flatMap((name, index) => {
       const at = serviceLabPath('proxmox', 'pools', pool, 'guests', index)
-      const selected = selectGuests(lab, [name])
+      const selected = selectGuestsByNameOrTag(lab, [name])
       if (selected.length === 0) {
         const known = Object.values(lab.hosts).flatMap((host) => (host.guest === null ? [] : [host.name, ...host.tags]))
         return [
@@ -157,7 +159,7 @@ function poolProblems(lab: Lab, { pools: all = {} }: ProxmoxService): readonly F
             'unknown-guest',
             at,
             `there is no guest or guest tag "${name}"`,
-            suggestValidName(name, known, 'guest'),
+            formatDidYouMeanHelp(name, known, 'guest'),
           ),
         ]
       }
@@ -200,7 +202,7 @@ function aclProblems({
                 'unknown-role',
                 at('roles', position),
                 `there is no role "${role}", and Proxmox VE would ignore it`,
-                suggestValidName(role, known, 'role'),
+                formatDidYouMeanHelp(role, known, 'role'),
               ),
             ],
       ),
@@ -212,7 +214,7 @@ function aclProblems({
                 'unknown-group',
                 at('groups', position),
                 `the lab has no group "${group}"`,
-                suggestValidName(group, Object.keys(labGroups), 'group'),
+                formatDidYouMeanHelp(group, Object.keys(labGroups), 'group'),
               ),
             ],
       ),

@@ -1,6 +1,6 @@
 /** Renders /etc/resolv.conf. */
-import { reportOnlyReader } from '../shared/report-only-reader.ts'
-import { pveIgnoreFile } from '../shared/lxc-on-proxmox.ts'
+import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
+import { renderPveIgnoreMarkerFile } from '../shared/lxc-on-proxmox.ts'
 import {
   filesAndUnitsRollback,
   hostLabPath,
@@ -12,25 +12,25 @@ import {
   type Renderer,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { resolverProblems } from './problems.ts'
+import { validateResolverService } from './problems.ts'
 import file from './resolv.conf.njk'
 import schema from './schema.json' with { type: 'json' }
-import { resolverSettings, type ResolverSettings } from './settings.ts'
+import { resolvConfSettingsByHost, type ResolvConfSettings } from './settings.ts'
 
-export const resolver: Renderer<ResolverSettings> = {
+export const resolver: Renderer<ResolvConfSettings> = {
   service: 'resolver',
   version: 1,
   schema,
-  problems: resolverProblems,
-  settings: resolverSettings,
+  problems: validateResolverService,
+  settings: resolvConfSettingsByHost,
   parts: (host, hostSettings) => [resolverPart(host, hostSettings)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
-  reader: reportOnlyReader('/etc/resolv.conf'),
+  reader: createReportOnlyImportReader('/etc/resolv.conf'),
 }
 
-function resolverPart(host: string, { kind, isContainerOfProxmox, domain, servers, byDhcp }: ResolverSettings): Part {
+function resolverPart(host: string, { kind, isContainerOfProxmox, domain, servers, byDhcp }: ResolvConfSettings): Part {
   const from = [serviceLabPath('resolver'), hostLabPath({ name: host, kind })]
   return {
     id: 'resolver',
@@ -50,13 +50,14 @@ function resolverPart(host: string, { kind, isContainerOfProxmox, domain, server
         onChange: noEffect,
         stays: true,
       },
-      ...(isContainerOfProxmox ? [pveIgnoreFile('resolv.conf', from)] : []),
+      ...(isContainerOfProxmox ? [renderPveIgnoreMarkerFile('resolv.conf', from)] : []),
       ...(byDhcp === true ? [dhclientHookFile(from)] : []),
     ],
     onRemove: noEffect,
     needs: { packages: {}, directories: [] },
     check: [],
-    // No DNS probe, because in a new lab its own resolvers do not exist yet and others may be unreachable.
+    // There is no DNS probe, because a new lab's own resolvers do not exist yet, and external resolvers may be
+    // unreachable.
     probe: [],
   }
 }

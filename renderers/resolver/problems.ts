@@ -1,10 +1,10 @@
 import { selectHosts, errorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
-import { unknownHostListErrors } from '../shared/unknown-name.ts'
+import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import type { ResolverService } from './schema.ts'
 
 /** Reports invalid server addresses, and nodes that cannot resolve names while the lab's own resolvers are down. */
-export function resolverProblems(lab: Lab): readonly Finding[] {
+export function validateResolverService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<ResolverService>(lab, 'resolver')
   if (service === null) return []
   const { hosts, servers } = service
@@ -14,15 +14,15 @@ export function resolverProblems(lab: Lab): readonly Finding[] {
     return [errorFinding('not-an-address', at, `"${ip}" is not an IP address`, 'use the IP address of the DNS server')]
   })
   return [
-    ...unknownHostListErrors(lab, hosts, serviceLabPath('resolver', 'hosts')),
+    ...errorsForUnknownHostsInList(lab, hosts, serviceLabPath('resolver', 'hosts')),
     ...invalidServers,
     ...(invalidServers.length > 0 ? [] : circularDependencyProblems(lab, service)),
   ]
 }
 
 /**
- * A node needs DNS for packages, certificates and VPNs before any guest runs, because the lab is repaired from the
- * nodes (DOMAIN §5).
+ * Reports nodes whose DNS depends on the lab itself. The lab is repaired from the nodes, so they need DNS for packages,
+ * certificates and VPNs before any guest runs (DOMAIN §5).
  */
 function circularDependencyProblems(lab: Lab, { hosts, servers }: ResolverService): readonly Finding[] {
   const node = selectHosts(lab, hosts).find(({ kind }) => kind === 'node')

@@ -2,7 +2,7 @@ import { isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
 import { selectHosts, serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
 import type { ResolverService } from './schema.ts'
 
-export type ResolverSettings = {
+export type ResolvConfSettings = {
   readonly kind: 'node' | 'guest'
   readonly isContainerOfProxmox: boolean
   readonly domain: string | null
@@ -11,7 +11,7 @@ export type ResolverSettings = {
   readonly byDhcp?: true
 }
 
-export function resolverSettings(lab: Lab): PerHost<ResolverSettings> {
+export function resolvConfSettingsByHost(lab: Lab): PerHost<ResolvConfSettings> {
   const service = serviceDefinition<ResolverService>(lab, 'resolver')
   if (service === null) return {}
   const { servers } = service

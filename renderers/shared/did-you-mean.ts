@@ -1,7 +1,7 @@
 /** Suggests corrections for misspelled names. */
 
 /** Returns the closest candidate within `limit` edits, or null. Ties go to the first candidate in code-unit order. */
-export function closestMatch(
+export function closestNameByEditDistance(
   word: string,
   candidates: readonly string[],
   limit = defaultEditLimit(word),
@@ -13,7 +13,7 @@ export function closestMatch(
  * Returns a help text for an unknown name, with the closest matches or else the valid names. `kind` is the expected
  * kind of name, such as "network".
  */
-export function suggestValidName(word: string, candidates: readonly string[], kind: string): string {
+export function formatDidYouMeanHelp(word: string, candidates: readonly string[], kind: string): string {
   const matches = closestMatches(word, candidates)
   if (matches.length > 0 && matches.length <= 3) return `did you mean ${formatAlternatives(matches)}?`
   if (candidates.length === 0) return `there is no ${kind} yet: add it, or remove "${truncate(word)}" here`

@@ -9,7 +9,7 @@ export function isProxmoxContainer(lab: Lab, { guest }: Host): boolean {
  * Returns the marker file that stops Proxmox VE from rewriting a file in a container's /etc at the next start (pct(1),
  * "Guest Operating System Configuration").
  */
-export function pveIgnoreFile(name: 'hosts' | 'resolv.conf', from: readonly LabPath[]): ManagedFile {
+export function renderPveIgnoreMarkerFile(name: 'hosts' | 'resolv.conf', from: readonly LabPath[]): ManagedFile {
   return {
     path: `/etc/.pve-ignore.${name}`,
     mode: '0644',

@@ -1,6 +1,6 @@
 /** Proxmox VE nodes log in to each other as root on port 22, for migration, replication and the API (pve-cluster 9.1.6, SSHInfo.pm). */
 import { listNodes, serviceDefinition, type Host, type Lab } from '../renderer.ts'
-import { allSshdDirectives, parseListenAddress, type SshdDirective } from './formats/parse-sshd-config.ts'
+import { sshdDirectivesWithKeyword, parseSshdListenAddress, type SshdDirective } from './formats/parse-sshd-config.ts'
 import type { SshdLockout } from './sshd-lockouts.ts'
 
 /** Returns the networks in which other nodes connect to a node, each with the setting that selects it. */
@@ -21,13 +21,17 @@ function nodeToNodeNetworks(lab: Lab): readonly (readonly [network: string, why:
 }
 
 /** `lines` is the host's sshd configuration. The result is empty unless the host is one of several Proxmox VE nodes. */
-export function findNodeToNodeLockouts(lab: Lab, host: Host, lines: readonly SshdDirective[]): readonly SshdLockout[] {
+export function findNodeToNodeSshLockouts(
+  lab: Lab,
+  host: Host,
+  lines: readonly SshdDirective[],
+): readonly SshdLockout[] {
   const nodes = listNodes(lab).filter(({ platform }) => platform === 'proxmox')
-  const [listens, ports] = [allSshdDirectives(lines, 'listenaddress'), allSshdDirectives(lines, 'port')]
+  const [listens, ports] = [sshdDirectivesWithKeyword(lines, 'listenaddress'), sshdDirectivesWithKeyword(lines, 'port')]
   const first = listens[0] ?? ports[0]
   if (first === undefined || nodes.length < 2 || !nodes.includes(host)) return []
   const hasPort22 = ports.length === 0 || ports.some(({ words }) => words[0] === '22')
-  const bound = listens.map(({ words: [argument = ''] }) => parseListenAddress(argument))
+  const bound = listens.map(({ words: [argument = ''] }) => parseSshdListenAddress(argument))
   const port22Addresses = bound
     .filter(({ port }) => (port === null ? hasPort22 : port === 22))
     .map(({ address }) => address)

@@ -1,13 +1,13 @@
 /** Detects sshd settings that lock out the deployer or the other cluster nodes. */
 import type { Host, Lab } from '../renderer.ts'
 import {
-  allSshdDirectives,
+  sshdDirectivesWithKeyword,
   firstSshdDirective,
-  parseListenAddress,
-  matchesUserPattern,
+  parseSshdListenAddress,
+  matchesSshdUserPattern,
   type SshdDirective,
 } from './formats/parse-sshd-config.ts'
-import { findNodeToNodeLockouts } from './node-to-node-ssh.ts'
+import { findNodeToNodeSshLockouts } from './node-to-node-ssh.ts'
 
 export interface SshdLockout {
   readonly rule: string
@@ -29,21 +29,21 @@ export function findSshdLockouts(lab: Lab, host: Host, lines: readonly SshdDirec
     ...addressLockouts(lab, host, lines),
     ...userLockouts(lab, lines),
   ]
-  return deployerLockouts.length > 0 ? deployerLockouts : findNodeToNodeLockouts(lab, host, lines)
+  return deployerLockouts.length > 0 ? deployerLockouts : findNodeToNodeSshLockouts(lab, host, lines)
 }
 
 /**
- * Port applies to each ListenAddress that has no port of its own. If no port is set, an unmanaged file or the default
- * of 22 decides.
+ * The Port directive applies to each ListenAddress without its own port. If the lab's files set no port, sshd uses the
+ * port from an unmanaged file, or else 22.
  */
 function portLockouts({ management }: Lab, lines: readonly SshdDirective[]): readonly SshdLockout[] {
-  const configuredPorts = allSshdDirectives(lines, 'port').map(({ words: [argument = ''] }) => Number(argument))
-  const listens = allSshdDirectives(lines, 'listenaddress').map(
-    ({ words: [argument = ''] }) => parseListenAddress(argument).port,
+  const configuredPorts = sshdDirectivesWithKeyword(lines, 'port').map(({ words: [argument = ''] }) => Number(argument))
+  const listens = sshdDirectivesWithKeyword(lines, 'listenaddress').map(
+    ({ words: [argument = ''] }) => parseSshdListenAddress(argument).port,
   )
   const numbers = listens.length === 0 ? configuredPorts : listens.flatMap((port) => port ?? configuredPorts)
   if (configuredPorts.length === 0 && listens.some((port) => port === null)) return []
-  const directives = [...allSshdDirectives(lines, 'port'), ...allSshdDirectives(lines, 'listenaddress')]
+  const directives = [...sshdDirectivesWithKeyword(lines, 'port'), ...sshdDirectivesWithKeyword(lines, 'listenaddress')]
   const first = directives[0]
   const missingPorts = [management.port, ...(management.otherPorts ?? [])].filter((port) => !numbers.includes(port))
   if (first === undefined || numbers.length === 0 || missingPorts.length === 0) return []
@@ -53,10 +53,10 @@ function portLockouts({ management }: Lab, lines: readonly SshdDirective[]): rea
 }
 
 function addressLockouts(lab: Lab, host: Host, lines: readonly SshdDirective[]): readonly SshdLockout[] {
-  const directives = allSshdDirectives(lines, 'listenaddress')
+  const directives = sshdDirectivesWithKeyword(lines, 'listenaddress')
   const first = directives[0]
   const reachable = managementAddresses(lab, host)
-  const listens = directives.map(({ words: [argument = ''] }) => parseListenAddress(argument).address)
+  const listens = directives.map(({ words: [argument = ''] }) => parseSshdListenAddress(argument).address)
   if (first === undefined || reachable.length === 0) return []
   const isReachable = (address: string) =>
     reachable.includes(address) || address === '0.0.0.0' || address === '::' || address === '*'
@@ -77,12 +77,12 @@ function managementAddresses(lab: Lab, { guest, addresses: attachments }: Host):
 function userLockouts({ management: { user } }: Lab, lines: readonly SshdDirective[]): readonly SshdLockout[] {
   const root = firstSshdDirective(lines, 'permitrootlogin')
   const keys = firstSshdDirective(lines, 'pubkeyauthentication')
-  const allowed = allSshdDirectives(lines, 'allowusers')
-  const denied = allSshdDirectives(lines, 'denyusers').find(({ words }) =>
-    words.some((argument) => !argument.includes('@') && matchesUserPattern(argument, user)),
+  const allowed = sshdDirectivesWithKeyword(lines, 'allowusers')
+  const denied = sshdDirectivesWithKeyword(lines, 'denyusers').find(({ words }) =>
+    words.some((argument) => !argument.includes('@') && matchesSshdUserPattern(argument, user)),
   )
   const isNotAllowed =
-    allowed.length > 0 && !allowed.some(({ words }) => words.some((argument) => matchesUserPattern(argument, user)))
+    allowed.length > 0 && !allowed.some(({ words }) => words.some((argument) => matchesSshdUserPattern(argument, user)))
   const refusalMessage = `does not let ${user} log in, but quorate connects as that user`
   return [
     ...(user === 'root' && root !== null && ['no', 'forced-commands-only'].includes(root.words[0] ?? '')

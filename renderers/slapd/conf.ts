@@ -12,8 +12,8 @@ export const slapdPidFile = '/run/slapd/slapd.pid'
 const modules = ['back_mdb', 'back_null', 'dynlist', 'refint', 'ppolicy', 'syncprov', 'argon2']
 
 /**
- * Uses a single file instead of Debian's cn=config database, which anyone can change at runtime. A file can be
- * compared, checked before it takes effect, and rolled back.
+ * Renders slapd's configuration as a single file. Debian's cn=config database is not used, because it can be changed at
+ * runtime. A file can be compared, checked before it takes effect, and rolled back.
  */
 export function renderSlapdConf(host: string, { base, readers, main, source }: SlapdSettings): FileContent {
   const replicationAccounts = source === null ? [] : [account(`ou=copies,${base}`, 'slapd.copies.password')]

@@ -6,7 +6,7 @@ import type { SlapdService } from './schema.ts'
 export const ldapsPort = 636
 
 /** The whole network may connect, because queries require a password. */
-export function slapdFlows(lab: Lab): readonly Flow[] {
+export function slapdNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<SlapdService>(lab, 'slapd')
   if (service === null) return []
   const { network } = service

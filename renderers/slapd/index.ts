@@ -2,32 +2,33 @@
  * Renderer for slapd, an LDAP directory in which other services look up users. The lab manages the servers but not the
  * user entries.
  */
-import { reportOnlyReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import { filesAndUnitsRollback, networkAttachmentId, type Group, type PerHost, type Renderer } from '../renderer.ts'
-import { slapdFlows, ldapsPort } from './flows.ts'
-import { slapdBaseEntryProbe, slapdMemberId, slapdPart, slapdNamingContextProbe } from './part.ts'
-import { slapdProblems } from './problems.ts'
+import { slapdNetworkFlows, ldapsPort } from './flows.ts'
+import { slapdBaseEntryProbe, slapdPoolMemberId, renderSlapdServicePart, slapdNamingContextProbe } from './part.ts'
+import { validateSlapdService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { slapdSettings, type SlapdSettings } from './settings.ts'
-import { slapdTransition } from './transition.ts'
+import { slapdSettingsByHost, type SlapdSettings } from './settings.ts'
+import { slapdRolloutStrategy } from './transition.ts'
 
 export const slapd: Renderer<SlapdSettings> = {
   service: 'slapd',
   version: 2,
   schema,
-  problems: slapdProblems,
-  flows: slapdFlows,
-  settings: slapdSettings,
-  parts: (host, settings) => [slapdPart(host, settings)],
+  problems: validateSlapdService,
+  flows: slapdNetworkFlows,
+  settings: slapdSettingsByHost,
+  parts: (host, settings) => [renderSlapdServicePart(host, settings)],
   groups,
-  transition: slapdTransition,
+  transition: slapdRolloutStrategy,
   rollback: filesAndUnitsRollback,
-  reader: reportOnlyReader('/etc/ldap/slapd.conf'),
+  reader: createReportOnlyImportReader('/etc/ldap/slapd.conf'),
 }
 
 /**
- * The servers form a pool, because clients can fall back to another server. The primary is changed last. If the primary
- * role moves, the old primary is a replica by then, so no user is added to a server that is about to lose the entry.
+ * The servers form a pool, because clients can fall back to another server. The primary server is changed last. If the
+ * primary role moves to another server, the old primary therefore becomes a replica first. This prevents a user from
+ * being added to the old primary and then lost.
  */
 function groups(byHost: PerHost<SlapdSettings>): readonly Group[] {
   const servers = Object.entries(byHost).toSorted(([a, { main }], [b]) => Number(a === main) - Number(b === main))
@@ -39,7 +40,7 @@ function groups(byHost: PerHost<SlapdSettings>): readonly Group[] {
       minimum: Math.min(1, servers.length - 1),
       soakSeconds: 0,
       members: servers.map(([host, settings]) => ({
-        id: slapdMemberId(host),
+        id: slapdPoolMemberId(host),
         host,
         votes: 1,
         needs: [[networkAttachmentId(settings.network, host)]],

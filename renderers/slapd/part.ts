@@ -9,9 +9,9 @@ import {
   type FileContent,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { slapdCertificatePath, renderSlapdConf, slapdPidFile } from './conf.ts'
 import defaults from './default.njk'
 import { ldapsPort } from './flows.ts'
@@ -25,24 +25,24 @@ const unit = 'slapd.service'
 /** Authenticates as root through the local socket. */
 const rootAuthArgs = ['-Q', '-Y', 'EXTERNAL', '-H', 'ldapi:///']
 
-export function slapdMemberId(host: string): string {
+export function slapdPoolMemberId(host: string): string {
   return `slapd@${host}`
 }
 
-export function slapdPart(host: string, settings: SlapdSettings): Part {
+export function renderSlapdServicePart(host: string, settings: SlapdSettings): Part {
   const restart: HostEffect = {
     acts: [{ run: ['systemctl', 'daemon-reload'] }, { unit, do: 'enable' }, { unit, do: 'restart' }],
-    interrupts: [slapdMemberId(host)],
+    interrupts: [slapdPoolMemberId(host)],
     maxSeconds: 20,
   }
   return {
     id: 'slapd',
-    // Like other services that guests provide, slapd fails if its VPN (layer 4) fails.
+    // slapd is in layer 3, like other services that guests provide, because it depends on the VPN in layer 4.
     layer: 3,
     reach: 'host',
     files: renderFiles(host, settings, restart),
-    // The database is kept.
-    onRemove: { acts: stopAndDisableUnit(unit), interrupts: [slapdMemberId(host)], maxSeconds: 10 },
+    // Removing the service stops slapd but keeps its database.
+    onRemove: { acts: stopAndDisableUnitActions(unit), interrupts: [slapdPoolMemberId(host)], maxSeconds: 10 },
     afterwards: 'nobody can log in through it any more; the people that it knows stay in /var/lib/ldap',
     needs: {
       packages: { slapd: '/usr/sbin/slapd', 'ldap-utils': '/usr/bin/ldapsearch' },
@@ -59,7 +59,11 @@ export function slapdPart(host: string, settings: SlapdSettings): Part {
         withinSeconds: 0,
       },
     ],
-    probe: [unitActiveProbe(unit, 10), slapdNamingContextProbe(settings), ...settings.addresses.map(listenProbe)],
+    probe: [
+      systemdUnitActiveProbe(unit, 10),
+      slapdNamingContextProbe(settings),
+      ...settings.addresses.map(listenProbe),
+    ],
   }
 }
 
@@ -92,7 +96,7 @@ function renderFiles(host: string, settings: SlapdSettings, onChange: HostEffect
       ? [file(baseEntriesPath, template(frame, { base, name: names[0] ?? '', domain: names.join('.') }))]
       : []),
     file('/etc/default/slapd', template(defaults, { path: configPath, pidFile: slapdPidFile, urls })),
-    renderUnitDropIn(dropIn, from, onChange),
+    renderSystemdDropIn(dropIn, from, onChange),
   ]
 }
 
@@ -112,8 +116,8 @@ export function slapdNamingContextProbe({ base }: SlapdSettings): Probe {
 }
 
 /**
- * Checks that the base entry exists. A replica is empty until it has reached the primary once, and keeps working
- * without it afterwards.
+ * Checks that the directory's base entry exists. A replica is empty until it has reached the primary once. After that,
+ * the replica keeps working even if the primary is down.
  */
 export function slapdBaseEntryProbe(host: string, { base, main }: SlapdSettings): Probe {
   return {

@@ -1,11 +1,11 @@
 import { hostLabPath, keyErrorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
-import { unknownHostListErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
 import { slapdServerHosts } from './settings.ts'
 import type { SlapdService } from './schema.ts'
-import { firstHostAddress } from '../shared/network/host-address.ts'
+import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 
 /** Finds servers that have no address or could not replicate from each other. */
-export function slapdProblems(lab: Lab): readonly Finding[] {
+export function validateSlapdService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<SlapdService>(lab, 'slapd')
   if (service === null) return []
   const { hosts, network } = service
@@ -16,10 +16,10 @@ export function slapdProblems(lab: Lab): readonly Finding[] {
   // server rejects (tested with 2.5.13).
   const kind = servers.length > 1 ? 'IPv4 address' : 'address'
   const missing = servers.filter((host) =>
-    servers.length > 1 ? firstHostAddress(host, network) === null : host.addresses[network] === undefined,
+    servers.length > 1 ? firstHostAddressInNetwork(host, network) === null : host.addresses[network] === undefined,
   )
   return [
-    ...unknownHostListErrors(lab, hosts, serviceLabPath('slapd', 'hosts')),
+    ...errorsForUnknownHostsInList(lab, hosts, serviceLabPath('slapd', 'hosts')),
     ...missing.map((host) => {
       const message = `${host.name} runs slapd for "${network}" but has no ${kind} in that network`
       const help = `give ${host.name} an ${kind} in "${network}", or choose another network`

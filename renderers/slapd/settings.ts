@@ -1,14 +1,14 @@
-import { nodeInterfaceName } from '../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { selectHosts, serviceDefinition, type Host, type Id, type Lab, type PerHost } from '../renderer.ts'
 import type { SlapdService } from './schema.ts'
-import { firstHostAddress } from '../shared/network/host-address.ts'
+import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 
 export type SlapdSettings = {
   readonly kind: 'node' | 'guest'
   readonly network: string
-  /** The host's interface in that network. Null on a guest. */
+  /** The host's interface in the network that slapd serves. Null on a guest. */
   readonly interface: string | null
-  /** The host's addresses in that network. */
+  /** The host's addresses in the network that slapd serves. */
   readonly addresses: readonly string[]
   /** The base DN, for example "dc=example,dc=lab". */
   readonly base: string
@@ -21,7 +21,7 @@ export type SlapdSettings = {
 }
 
 /** Returns the settings of each slapd server. */
-export function slapdSettings(lab: Lab): PerHost<SlapdSettings> {
+export function slapdSettingsByHost(lab: Lab): PerHost<SlapdSettings> {
   const service = serviceDefinition<SlapdService>(lab, 'slapd')
   if (service === null) return {}
   const { network, base, readers = {} } = service
@@ -35,12 +35,15 @@ export function slapdSettings(lab: Lab): PerHost<SlapdSettings> {
       .toSorted()
       .map((name) => ({ name, secret: readers[name] ?? '' })),
     main: main.name,
-    source: servers.length > 1 ? firstHostAddress(main, network) : null,
+    source: servers.length > 1 ? firstHostAddressInNetwork(main, network) : null,
   }
   return Object.fromEntries(
     servers.map((host) => {
       const addresses = host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
-      return [host.name, { ...common, kind: host.kind, interface: nodeInterfaceName(lab, host, network), addresses }]
+      return [
+        host.name,
+        { ...common, kind: host.kind, interface: nodeInterfaceNameForNetwork(lab, host, network), addresses },
+      ]
     }),
   )
 }

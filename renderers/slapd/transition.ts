@@ -2,10 +2,11 @@ import type { PerHost, RolloutTransition } from '../renderer.ts'
 import type { SlapdSettings } from './settings.ts'
 
 /**
- * Changes are rolling, but are refused if the primary would start with an empty directory. Clients would trust that
- * empty result, for example a Proxmox VE realm that removes vanished users. An existing replica can become the primary.
+ * Changes are rolled out one server at a time. A change is refused if the primary would start with an empty directory,
+ * because clients would trust the empty result. For example, a Proxmox VE realm may remove all users that have
+ * vanished. An existing replica is allowed to become the primary.
  */
-export function slapdTransition(before: PerHost<SlapdSettings>, after: PerHost<SlapdSettings>): RolloutTransition {
+export function slapdRolloutStrategy(before: PerHost<SlapdSettings>, after: PerHost<SlapdSettings>): RolloutTransition {
   const [previous, next] = [Object.values(before)[0], Object.values(after)[0]]
   if (
     previous === undefined ||

@@ -6,7 +6,7 @@ const granted = defineEffect('access-granted', 'info', 'Grants SSH access to', '
 const revoked = defineEffect('access-revoked', 'notice', 'Revokes SSH access for', 'account')
 const passwords = defineEffect('passwords-allowed', 'unprotected', 'Allows SSH password login on', 'host')
 
-export function sshdEffects(before: Lab, after: Lab): readonly LabEffect[] {
+export function describeSshAccessChanges(before: Lab, after: Lab): readonly LabEffect[] {
   const [old, next] = [before, after].map((lab) => serviceDefinition<SshdService>(lab, 'sshd') ?? undefined)
   const hosts = old?.passwords !== true && next?.passwords === true ? selectHosts(after, next.hosts) : []
   return [

@@ -1,5 +1,5 @@
 /** Configures which users can log in over SSH, and on which addresses and ports sshd listens. */
-import { reportOnlyReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import {
   filesAndUnitsRollback,
   hostLabPath,
@@ -12,27 +12,27 @@ import {
   type Renderer,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
 import authorizedKeys from './authorized_keys.njk'
 import { sshdDropInPath, renderSshdConfig, authorizedKeysFolder } from './render-config.ts'
-import { sshdEffects } from './effects.ts'
-import { sshdProblems } from './problems.ts'
+import { describeSshAccessChanges } from './effects.ts'
+import { validateSshdService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { sshdSettings, type SshdSettings } from './settings.ts'
+import { sshdSettingsByHost, type SshdSettings } from './settings.ts'
 
 export const sshd: Renderer<SshdSettings> = {
   service: 'sshd',
-  effects: sshdEffects,
+  effects: describeSshAccessChanges,
   version: 1,
   schema,
-  problems: sshdProblems,
-  settings: sshdSettings,
+  problems: validateSshdService,
+  settings: sshdSettingsByHost,
   parts: (host, hostSettings) => [sshdPart(host, hostSettings)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
-  reader: reportOnlyReader('/etc/ssh/sshd_config'),
+  reader: createReportOnlyImportReader('/etc/ssh/sshd_config'),
 }
 
 const unit = 'ssh.service'
@@ -74,7 +74,7 @@ function sshdPart(host: string, hostSettings: SshdSettings): Part {
     check: [
       {
         title: 'sshd accepts its files',
-        // Runs without -f, as the unit does, so that the main file decides what is included.
+        // Runs without -f, as the systemd unit does, so that the main sshd_config decides which files are included.
         run: ['sshd', '-t'],
         exit: [0],
         stderrNot: 'error|bad |unsupported|deprecated|unknown|no argument',
@@ -82,7 +82,7 @@ function sshdPart(host: string, hostSettings: SshdSettings): Part {
       },
     ],
     probe: [
-      unitActiveProbe(unit, 10),
+      systemdUnitActiveProbe(unit, 10),
       {
         title: `no other file of sshd's comes before ${sshdDropInPath}`,
         run: ['sshd', '-T'],
@@ -102,10 +102,11 @@ function effectiveConfigPattern({ rootLogin, passwords }: SshdSettings): string 
 }
 
 /**
- * Makes sshd cope with listen addresses that appear late in the boot. If none exists yet, sshd exits with 255 and
- * Debian's unit gives up permanently. If only some exist, sshd ignores the rest (9.2, measured). The drop-in therefore
- * restarts sshd until it runs, and reloads it whenever another address becomes usable. sshd cannot simply wait for a
- * VPN daemon, because the public address would be unreachable meanwhile.
+ * Makes sshd cope with listen addresses that appear late in the boot (measured with 9.2):
+ * - If no address exists yet, sshd exits with 255 and Debian's unit gives up permanently. The drop-in restarts sshd
+ * until it runs.
+ * - If only some exist, sshd ignores the rest. The drop-in reloads sshd whenever another address becomes usable.
+ * sshd cannot simply wait for a VPN daemon, because the public address would be unreachable meanwhile.
  */
 function lateAddressDropIn(listen: readonly string[], from: readonly LabPath[]): ManagedFile {
   const count = 'for at; do ip -o addr show to "$at" | grep -v tentative | head -n 1; done | wc -l'
@@ -123,7 +124,7 @@ function lateAddressDropIn(listen: readonly string[], from: readonly LabPath[]):
   } as const
   const daemonReload: HostEffect = { acts: [{ run: ['systemctl', 'daemon-reload'] }], interrupts: [], maxSeconds: 0 }
   return {
-    ...renderUnitDropIn({ ...dropInOptions, service: ['RestartPreventExitStatus='] }, from, daemonReload),
+    ...renderSystemdDropIn({ ...dropInOptions, service: ['RestartPreventExitStatus='] }, from, daemonReload),
     stays: true,
   }
 }

@@ -10,13 +10,13 @@ import {
 } from '../renderer.ts'
 import { parseSshdConfig } from '../shared/formats/parse-sshd-config.ts'
 import { findSshdLockouts, type SshdLockout } from '../shared/sshd-lockouts.ts'
-import { unknownHostListErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
 import { sshdDropInPath, renderSshdConfig } from './render-config.ts'
-import { isProxmoxNode, sshdHostSettings } from './settings.ts'
+import { isProxmoxNode, buildSshdSettingsForHost } from './settings.ts'
 import type { SshdService } from './schema.ts'
 
 /** Reports settings that `sshd -t` accepts but that would prevent logins. */
-export function sshdProblems(lab: Lab): readonly Finding[] {
+export function validateSshdService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<SshdService>(lab, 'sshd')
   if (service === null) return []
   const unknown = (service.listen ?? []).flatMap((network, index) =>
@@ -29,7 +29,7 @@ export function sshdProblems(lab: Lab): readonly Finding[] {
     ...rootBetweenNodesProblems(lab, service, host),
   ])
   return [
-    ...unknownHostListErrors(lab, service.hosts, serviceLabPath('sshd', 'hosts')),
+    ...errorsForUnknownHostsInList(lab, service.hosts, serviceLabPath('sshd', 'hosts')),
     ...unknown,
     ...(unknown.length > 0 ? [] : deduplicate(hostFindings)),
     ...disallowedKeyUserProblems(service),
@@ -44,7 +44,7 @@ function deduplicate(findings: readonly Finding[]): readonly Finding[] {
 }
 
 function lockoutProblems(lab: Lab, service: SshdService, host: Host): readonly Finding[] {
-  const settings = sshdHostSettings(lab, service, host)
+  const settings = buildSshdSettingsForHost(lab, service, host)
   if (service.listen !== undefined && settings.listen.length === 0) {
     const message = `${host.name} has no address in any of these networks, so sshd would listen on all addresses`
     return [
@@ -91,7 +91,10 @@ function locateLockout(
   }
 }
 
-/** Skipped if the deployer logs in as root, because the lockout is already reported then. */
+/**
+ * Reports settings that stop Proxmox VE nodes from logging in to each other as root. Skipped if quorate itself logs in
+ * as root, because the same settings are then already reported as a lockout.
+ */
 function rootBetweenNodesProblems(lab: Lab, service: SshdService, host: Host): readonly Finding[] {
   if (!isProxmoxNode(host) || lab.management.user === 'root') return []
   const isRootExcluded = service.users !== undefined && !service.users.includes('root')

@@ -13,15 +13,15 @@ export type SshdSettings = {
   readonly keys: Readonly<Record<string, readonly string[]>>
 }
 
-export function sshdSettings(lab: Lab): PerHost<SshdSettings> {
+export function sshdSettingsByHost(lab: Lab): PerHost<SshdSettings> {
   const service = serviceDefinition<SshdService>(lab, 'sshd')
   if (service === null) return {}
   return Object.fromEntries(
-    selectHosts(lab, service.hosts).map((host) => [host.name, sshdHostSettings(lab, service, host)]),
+    selectHosts(lab, service.hosts).map((host) => [host.name, buildSshdSettingsForHost(lab, service, host)]),
   )
 }
 
-export function sshdHostSettings(lab: Lab, service: SshdService, host: Host): SshdSettings {
+export function buildSshdSettingsForHost(lab: Lab, service: SshdService, host: Host): SshdSettings {
   const { port, otherPorts = [] } = lab.management
   return {
     kind: host.kind,

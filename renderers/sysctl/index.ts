@@ -10,17 +10,17 @@ import {
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { findIrreversibleSysctls } from '../shared/units/irreversible-sysctls.ts'
-import { sysctlProblems } from './problems.ts'
+import { validateSysctlService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { sysctlSettings, type SysctlSettings } from './settings.ts'
+import { sysctlSettingsByHost, type SysctlSettings } from './settings.ts'
 import conf from './sysctl.conf.njk'
 
 export const sysctl: Renderer<SysctlSettings> = {
   service: 'sysctl',
   version: 1,
   schema,
-  problems: sysctlProblems,
-  settings: sysctlSettings,
+  problems: validateSysctlService,
+  settings: sysctlSettingsByHost,
   parts: (host, hostSettings) => [sysctlPart(host, hostSettings)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
@@ -28,7 +28,7 @@ export const sysctl: Renderer<SysctlSettings> = {
   routing: () => ({ service: { forwarding: ['nodes'] } }),
 }
 
-/** disable_ipv6 also removes addresses and routes. */
+/** A rollback must account for disable_ipv6, because setting that variable also removes addresses and routes. */
 function rollback({ files }: PartActivation): RollbackScope {
   return { state: ['network', 'sysctl'], irreversible: findIrreversibleSysctls(files) }
 }
@@ -52,12 +52,12 @@ function sysctlPart(host: string, { kind, variables }: SysctlSettings): Part {
         text: template(conf, { variables }),
         from: [serviceLabPath('sysctl'), hostLabPath({ name: host, kind })],
         onChange: applyVariables(keys),
-        // Other hosts may be reached through a forwarding host, which would stop forwarding at its next boot without
-        // this file.
+        // A host that forwards packets may be the only route to other hosts. Without this file, it would stop
+        // forwarding at its next boot.
         stays: 'unless-taken-out',
       },
     ],
-    // The kernel keeps the values until the next boot, unless another file sets them.
+    // After the file is removed, the kernel keeps the values until the next boot, unless another file sets them.
     onRemove: applyVariables(keys),
     needs: { packages: { procps: '/usr/sbin/sysctl' }, directories: ['/etc/sysctl.d'] },
     check: [
@@ -80,9 +80,10 @@ function sysctlPart(host: string, { kind, variables }: SysctlSettings): Part {
 }
 
 /**
- * Reloads only these variables, from all files as at boot, which also works after the file is removed. Restarting
- * systemd-sysctl.service would also reset variables that others have set since, such as the Proxmox firewall. The
- * pattern is matched against the lines of the files (procps 4.0.2, measured).
+ * Reloads only the given variables. They are read from all sysctl files, as at boot, so this also works after quorate's
+ * file is removed. systemd-sysctl.service is not restarted, because that would also reset variables that other
+ * programs, such as the Proxmox firewall, have set since boot. sysctl matches the pattern against the lines of the
+ * files (procps 4.0.2, measured).
  */
 function applyVariables(keys: readonly string[]): HostEffect {
   const run = ['sysctl', `--pattern=^(${keys.join('|')})[ =]`, '--system']

@@ -8,16 +8,16 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { unknownHostError, unknownHostListErrors } from '../shared/unknown-name.ts'
+import { unknownHostError, errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import type { SysctlService } from './schema.ts'
 
 /** Reports variables that quorate cannot set on the selected hosts. */
-export function sysctlProblems(lab: Lab): readonly Finding[] {
+export function validateSysctlService(lab: Lab): readonly Finding[] {
   const { forwarding = [], values = {} } = serviceDefinition<SysctlService>(lab, 'sysctl') ?? {}
   const hosts = Object.values(lab.hosts)
   const validNames = [...builtinHostGroups, ...hosts.map(({ name }) => name), ...hosts.flatMap(({ tags }) => tags)]
   return [
-    ...unknownHostListErrors(lab, forwarding, serviceLabPath('sysctl', 'forwarding')),
+    ...errorsForUnknownHostsInList(lab, forwarding, serviceLabPath('sysctl', 'forwarding')),
     ...unknownHostNames(lab, Object.keys(values)).map((name) =>
       unknownHostError(validNames, name, serviceLabPath('sysctl', 'values', name)),
     ),

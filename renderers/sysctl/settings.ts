@@ -19,7 +19,7 @@ const forwardingVariables = {
 } as const
 
 /** Returns settings only for hosts that have at least one variable. */
-export function sysctlSettings(lab: Lab): PerHost<SysctlSettings> {
+export function sysctlSettingsByHost(lab: Lab): PerHost<SysctlSettings> {
   const service = serviceDefinition<SysctlService>(lab, 'sysctl') ?? {}
   const groups = Object.keys(service.values ?? {})
   const hosts = selectHosts(lab, [...groups, ...(service.forwarding ?? [])])

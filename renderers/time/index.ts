@@ -2,7 +2,7 @@
  * Synchronizes the hosts' clocks with chrony. It is used instead of Debian's systemd-timesyncd because Proxmox VE
  * installs it, the two packages conflict, and chrony can validate its configuration and list its servers.
  */
-import { reportOnlyReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import {
   filesAndUnitsRollback,
   hostLabPath,
@@ -15,20 +15,20 @@ import {
   type Renderer,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { timeProblems } from './problems.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { validateTimeSyncService } from './problems.ts'
 import sources from './quorate.sources.njk'
 import schema from './schema.json' with { type: 'json' }
 import type { TimeService } from './schema.ts'
 
-export type TimeSettings = { readonly kind: 'node' | 'guest'; readonly servers: readonly string[] }
+export type TimeSyncSettings = { readonly kind: 'node' | 'guest'; readonly servers: readonly string[] }
 
-export const time: Renderer<TimeSettings> = {
+export const time: Renderer<TimeSyncSettings> = {
   service: 'time',
   version: 1,
   schema,
-  problems: timeProblems,
-  settings(lab): PerHost<TimeSettings> {
+  problems: validateTimeSyncService,
+  settings(lab): PerHost<TimeSyncSettings> {
     const service = serviceDefinition<TimeService>(lab, 'time')
     if (service === null) return {}
     const hosts = selectHosts(lab, service.hosts).filter(({ guest }) => guest?.type !== 'lxc')
@@ -38,7 +38,7 @@ export const time: Renderer<TimeSettings> = {
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
-  reader: reportOnlyReader('/etc/chrony/chrony.conf', '/etc/chrony/sources.d/*'),
+  reader: createReportOnlyImportReader('/etc/chrony/chrony.conf', '/etc/chrony/sources.d/*'),
 }
 
 const unit = 'chrony.service'
@@ -49,7 +49,7 @@ const path = '/etc/chrony/sources.d/quorate.sources'
  */
 const restart: HostAction = { unit, do: 'restart' }
 
-function chronyPart(host: string, { kind, servers }: TimeSettings): Part {
+function chronyPart(host: string, { kind, servers }: TimeSyncSettings): Part {
   return {
     id: 'time',
     layer: 1,
@@ -69,12 +69,12 @@ function chronyPart(host: string, { kind, servers }: TimeSettings): Part {
         },
       },
     ],
-    // chrony keeps synchronizing the clock with the servers in Debian's default file.
+    // After this file is removed, chrony keeps synchronizing the clock with the servers in Debian's default file.
     onRemove: { acts: [restart], interrupts: [], maxSeconds: 0 },
     needs: {
       packages: { chrony: '/usr/sbin/chronyd' },
       directories: ['/etc/chrony/sources.d'],
-      // Debian allows only one of the two, because both provide and conflict with time-daemon.
+      // Debian allows only one of chrony and systemd-timesyncd, because both provide and conflict with time-daemon.
       replaces: ['systemd-timesyncd'],
     },
     check: [
@@ -89,7 +89,7 @@ function chronyPart(host: string, { kind, servers }: TimeSettings): Part {
       },
     ],
     probe: [
-      unitActiveProbe(unit, 10),
+      systemdUnitActiveProbe(unit, 10),
       ...servers.map((server) => ({
         // Does not check that the server responds, because a lab without internet access must still be deployable.
         title: `chronyd on ${host} asks ${server} for the time`,

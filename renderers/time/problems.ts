@@ -1,13 +1,13 @@
 import { selectHosts, errorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
-import { unknownHostListErrors } from '../shared/unknown-name.ts'
+import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import type { TimeService } from './schema.ts'
 
-/** Reports unknown hosts, and containers that are listed by name. */
-export function timeProblems(lab: Lab): readonly Finding[] {
+/** Reports unknown hosts in the time service's host list, and containers that the list names explicitly. */
+export function validateTimeSyncService(lab: Lab): readonly Finding[] {
   const hosts = serviceDefinition<TimeService>(lab, 'time')?.hosts ?? []
   const at = (name: string) => serviceLabPath('time', 'hosts', hosts.indexOf(name))
   return [
-    ...unknownHostListErrors(lab, hosts, serviceLabPath('time', 'hosts')),
+    ...errorsForUnknownHostsInList(lab, hosts, serviceLabPath('time', 'hosts')),
     ...selectHosts(lab, hosts)
       .filter(({ name, guest }) => guest?.type === 'lxc' && hosts.includes(name))
       .map(({ name }) => {

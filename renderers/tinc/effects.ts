@@ -1,17 +1,17 @@
 import type { HostEffect } from '../renderer.ts'
-import { vpnInterruptionIds } from '../shared/network/vpn.ts'
-import type { TincVpn } from './settings.ts'
-import { daemonReload } from '../shared/units/unit-drop-in.ts'
+import { idsDownDuringVpnDisconnect } from '../shared/network/vpn.ts'
+import type { TincVpnConfigForOneHost } from './settings.ts'
+import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 
 /**
  * A restart recreates the tap interface and all of the host's sessions. Measured ping loss is 0.3 s if both sides
  * connect, plus the pause between stop and start.
  */
-export function tincRestartEffect(host: string, vpn: TincVpn): HostEffect {
-  const unit = tincUnit(vpn)
+export function tincRestartActions(host: string, vpn: TincVpnConfigForOneHost): HostEffect {
+  const unit = tincSystemdUnitName(vpn)
   return {
-    acts: [daemonReload, { unit, do: 'enable' }, { unit, do: 'restart' }],
-    interrupts: tincInterruptedIds(host, vpn),
+    acts: [systemdDaemonReloadAction, { unit, do: 'enable' }, { unit, do: 'restart' }],
+    interrupts: idsDownDuringTincDisconnect(host, vpn),
     maxSeconds: 5,
   }
 }
@@ -20,21 +20,28 @@ export function tincRestartEffect(host: string, vpn: TincVpn): HostEffect {
  * A reload closes and reopens the sessions with peers whose file changed (measured: 0.16 s). It counts as an
  * interruption, because the daemon exits if tinc.conf is invalid.
  */
-export function tincReloadEffect(host: string, vpn: TincVpn): HostEffect {
-  return { acts: [{ unit: tincUnit(vpn), do: 'reload' }], interrupts: tincInterruptedIds(host, vpn), maxSeconds: 1 }
+export function tincReloadActions(host: string, vpn: TincVpnConfigForOneHost): HostEffect {
+  return {
+    acts: [{ unit: tincSystemdUnitName(vpn), do: 'reload' }],
+    interrupts: idsDownDuringTincDisconnect(host, vpn),
+    maxSeconds: 1,
+  }
 }
 
 /** A reload that only adds a peer and closes no session. */
-export function tincAddPeerEffect(host: string, vpn: TincVpn): HostEffect {
-  return { ...tincReloadEffect(host, vpn), interrupts: [], maxSeconds: 0 }
+export function tincAddPeerActions(host: string, vpn: TincVpnConfigForOneHost): HostEffect {
+  return { ...tincReloadActions(host, vpn), interrupts: [], maxSeconds: 0 }
 }
 
-/** Never "tinc.service", because that umbrella unit restarts all VPNs on the host at once. */
-export function tincUnit(vpn: TincVpn): string {
+/**
+ * Returns the unit of a single VPN. The umbrella unit "tinc.service" is never used, because it restarts all VPNs on the
+ * host at once.
+ */
+export function tincSystemdUnitName(vpn: TincVpnConfigForOneHost): string {
   return `tinc@${vpn.network}.service`
 }
 
 /** Returns the IDs that are down while the host is out of the VPN: its group member and its network attachment. */
-export function tincInterruptedIds(host: string, vpn: TincVpn): readonly string[] {
-  return vpnInterruptionIds('tinc', vpn.network, host)
+export function idsDownDuringTincDisconnect(host: string, vpn: TincVpnConfigForOneHost): readonly string[] {
+  return idsDownDuringVpnDisconnect('tinc', vpn.network, host)
 }

@@ -8,17 +8,17 @@ import {
   type Template,
   type FileContent,
 } from '../renderer.ts'
-import { daemonReload, renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
-import { tincReloadEffect, tincRestartEffect, tincUnit } from './effects.ts'
+import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { tincReloadActions, tincRestartActions, tincSystemdUnitName } from './effects.ts'
 import { tincKeySecretId } from './key-change.ts'
 import hostFile from './host.njk'
 import keyFile from './rsa_key.priv.njk'
-import type { TincPeer, TincVpn } from './settings.ts'
+import type { TincPeer, TincVpnConfigForOneHost } from './settings.ts'
 import conf from './tinc.conf.njk'
 import down from './tinc-down.njk'
 import up from './tinc-up.njk'
 
-function waitForInterfaceCommand(vpn: TincVpn): string {
+function waitForInterfaceCommand(vpn: TincVpnConfigForOneHost): string {
   return `until test -s /run/tinc.%i.pid && test -e /sys/class/net/${vpn.interface}; do kill -0 $MAINPID || exit 1; sleep 0.1; done`
 }
 
@@ -26,28 +26,30 @@ function waitForInterfaceCommand(vpn: TincVpn): string {
  * tinc-up runs once and continues if the bridge is missing. This command adds the tap to a bridge that appears later,
  * and has no effect if the tap is already in it.
  */
-function joinLateBridgeCommand({ interface: tap, bridge }: TincVpn): string {
+function joinLateBridgeCommand({ interface: tap, bridge }: TincVpnConfigForOneHost): string {
   if (bridge === null) return ''
   return `{ until test -e /sys/class/net/${bridge}; do sleep 1; done; ip link set dev ${tap} master ${bridge}; } & `
 }
 
 /**
- * If a link has just failed, the peer behind it misses the disconnect and keeps announcing the host for up to 5 s, so
- * the other peers would keep the old session keys. A daemon whose disconnect is unacknowledged therefore stays down
- * until that peer has timed it out.
+ * Keeps a stopped daemon down until its peers have noticed the disconnect. A peer behind a link that has just failed
+ * misses the disconnect, and keeps announcing this host for up to 5 s. If the daemon returned during that time, the
+ * other peers would keep its old session keys. So if a peer has not acknowledged the disconnect, the command waits for
+ * that peer's timeout.
  */
-function waitForPeerTimeoutCommand({ port }: TincVpn): string {
+function waitForPeerTimeoutCommand({ port }: TincVpnConfigForOneHost): string {
   const unanswered = `ss -Hti state fin-wait-1 "( sport = ${port} or dport = ${port} )"`
   return `while ${unanswered} | grep -qE "lastack:[0-4]?[0-9]{1,3} "; do sleep 0.1; done`
 }
 
 /**
- * If a host loses power and returns before its peers time out their connections (65 s), the peers never see it as
- * unreachable. They keep its old session keys, and it cannot read their packets until the keys expire (1.0.36, graph.c;
- * seen in 4 of 9 power cuts of 5 s with three daemons). At boot, the host therefore disconnects and reconnects once
- * after its first connection. On a reload, tincd closes every connection whose hosts file is newer than the connection,
- * and reopens its outgoing ones at once. The host is offline for 0.1 to 0.3 s. With this, 0 of 12 power cuts failed,
- * compared with 5 of 27 if only outgoing connections were closed. The command runs in the background.
+ * Makes the host disconnect and reconnect once at boot, after its first connection. The command runs in the background.
+ * Why: if a host loses power and returns before its peers time out their connections (65 s), the peers keep its old
+ * session keys. The host then cannot read their packets until the keys expire (1.0.36, graph.c; seen in 4 of 9 power
+ * cuts of 5 s with three daemons).
+ * How: on a reload, tincd closes every connection whose hosts file is newer than the connection, and reopens its
+ * outgoing connections at once. The host is offline for 0.1 to 0.3 s.
+ * Result: 0 of 12 power cuts failed, compared with 5 of 27 if only outgoing connections were closed.
  */
 const reconnectAtBootCommand =
   'systemctl is-system-running | grep -qxe initializing -e starting && { sleep 1.5; touch hosts/*; kill -HUP $MAINPID; } &'
@@ -70,10 +72,14 @@ const scriptSyntax: FileSyntax = { comments: '#', indents: true, between: ' ', o
  * Renders everything under /etc/tinc/<network>, and the unit's drop-in. `from` lists the lab locations that the files
  * derive from.
  */
-export function renderTincFiles(host: string, vpn: TincVpn, from: readonly LabPath[]): readonly ManagedFile[] {
+export function renderTincFiles(
+  host: string,
+  vpn: TincVpnConfigForOneHost,
+  from: readonly LabPath[],
+): readonly ManagedFile[] {
   const directory = `/etc/tinc/${vpn.network}`
-  const restartEffect = tincRestartEffect(host, vpn)
-  const reloadEffect = tincReloadEffect(host, vpn)
+  const restartEffect = tincRestartActions(host, vpn)
+  const reloadEffect = tincReloadActions(host, vpn)
   const textFile = (path: string, mode: string, text: FileContent, onChange: HostEffect): ManagedFile => ({
     path: `${directory}/${path}`,
     mode,
@@ -91,22 +97,23 @@ export function renderTincFiles(host: string, vpn: TincVpn, from: readonly LabPa
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, value]) => ({ name, value }))
   const dropIn = {
-    unit: tincUnit(vpn),
+    unit: tincSystemdUnitName(vpn),
     after: ['networking.service'],
     interfaces: [],
-    // The unit is Type=simple, so without startPost it counts as started before the tap exists, and an immediate reload
-    // finds no process to signal. stopPost adds a pause, because a peer that sees the daemon return before it has
-    // noticed the stop keeps the old session key. Its packets are then dropped until that key expires an hour later
-    // (1.0.36, graph.c). With a peer frozen for 0.3 s, this happened in 3 of 8 restarts without the pause and in 0 of 8
-    // with it.
+    // startPost is needed because the unit is Type=simple. Without it, the unit counts as started before the tap device
+    // exists, and an immediate reload finds no process to signal.
+    // stopPost adds a pause so that the peers notice the stop. A peer that misses it keeps the old session key, and its
+    // packets are dropped until that key expires an hour later (1.0.36, graph.c). With a peer frozen for 0.3 s, this
+    // happened in 3 of 8 restarts without the pause and in 0 of 8 with it.
     stopPost: vpn.detours === true ? `/bin/sh -c '${waitForPeerTimeoutCommand(vpn)}; sleep 0.5'` : '/bin/sleep 0.5',
     startPost: `/bin/sh -c '${waitForInterfaceCommand(vpn)}; ${joinLateBridgeCommand(vpn)}${reconnectAtBootCommand}'`,
   }
   return [
-    // The template sets "Broadcast = direct". Otherwise broadcasts (ARP, or a router announcing that it has taken over
-    // an address) are relayed through one host, and if that host fails they are lost until tinc times out its
-    // connections (1.0.36, net_packet.c, graph.c). By default that takes minutes. If the timeout is only seconds, "mst"
-    // is better, because direct broadcasts do not reach hosts behind a broken link.
+    // The template sets "Broadcast = direct". Otherwise one host relays all broadcasts, such as ARP or a router's
+    // announcement of an address takeover. If that host fails, broadcasts are lost until tinc times out its
+    // connections, which takes minutes by default (1.0.36, net_packet.c, graph.c).
+    // With a timeout of only seconds, "Broadcast = mst" is better, because direct broadcasts do not reach hosts behind
+    // a broken link.
     {
       ...file(
         'tinc.conf',
@@ -135,14 +142,14 @@ export function renderTincFiles(host: string, vpn: TincVpn, from: readonly LabPa
         syntax: confSyntax,
       }),
     ),
-    renderUnitDropIn(dropIn, from, { acts: [daemonReload], interrupts: [], maxSeconds: 0 }),
+    renderSystemdDropIn(dropIn, from, { acts: [systemdDaemonReloadAction], interrupts: [], maxSeconds: 0 }),
   ].toSorted((a, b) => (a.path < b.path ? -1 : 1))
 }
 
 const hostFileCache = new WeakMap<TincPeer, Map<string, FileContent>>()
 
 /** A hosts file is identical on every host of the VPN, so it is rendered once and cached. */
-function hostFileText(vpn: TincVpn, peer: TincPeer): FileContent {
+function hostFileText(vpn: TincVpnConfigForOneHost, peer: TincPeer): FileContent {
   const cached = hostFileCache.get(peer) ?? new Map<string, FileContent>()
   // If the user sets Port in tinc.conf, the user must also set it in the hosts file.
   const port = vpn.own === true && vpn.options['Port'] !== undefined ? null : vpn.port
@@ -154,7 +161,7 @@ function hostFileText(vpn: TincVpn, peer: TincPeer): FileContent {
   return text
 }
 
-function keyPlaceholder(vpn: TincVpn, peer: TincPeer, half: 'private' | 'public'): Placeholder {
+function keyPlaceholder(vpn: TincVpnConfigForOneHost, peer: TincPeer, half: 'private' | 'public'): Placeholder {
   const placeholder = { secret: tincKeySecretId(vpn.network, peer.host), kind: 'rsa-key-pair', half } as const
   return peer.key === undefined ? placeholder : { ...placeholder, madeOn: peer.host }
 }

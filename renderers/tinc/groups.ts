@@ -1,19 +1,22 @@
 import type { Group, PerHost, Probe } from '../renderer.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { vpnGroups } from '../shared/network/vpn.ts'
-import { tincUnit } from './effects.ts'
-import type { TincSettings, TincVpn } from './settings.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { buildVpnAvailabilityGroups } from '../shared/network/vpn.ts'
+import { tincSystemdUnitName } from './effects.ts'
+import type { TincSettings, TincVpnConfigForOneHost } from './settings.ts'
 
-export function tincGroups(all: PerHost<TincSettings>): readonly Group[] {
-  return vpnGroups('tinc', all, (vpn) => [unitActiveProbe(tincUnit(vpn), 10), ...bridgeProbes(vpn)])
+export function tincAvailabilityGroups(all: PerHost<TincSettings>): readonly Group[] {
+  return buildVpnAvailabilityGroups('tinc', all, (vpn) => [
+    systemdUnitActiveProbe(tincSystemdUnitName(vpn), 10),
+    ...bridgeProbes(vpn),
+  ])
 }
 
-function bridgeProbes(vpn: TincVpn): readonly Probe[] {
-  return vpn.bridge === null ? [] : [bridgePortProbe(vpn.interface, vpn.bridge)]
+function bridgeProbes(vpn: TincVpnConfigForOneHost): readonly Probe[] {
+  return vpn.bridge === null ? [] : [interfaceInBridgeProbe(vpn.interface, vpn.bridge)]
 }
 
 /** Checks that the interface is a port of the bridge. ifreload removes ports that it is not configured to tolerate. */
-export function bridgePortProbe(interfaceName: string, bridge: string): Probe {
+export function interfaceInBridgeProbe(interfaceName: string, bridge: string): Probe {
   return {
     title: `${interfaceName} is a port of ${bridge}`,
     run: ['bridge', 'link', 'show', 'dev', interfaceName],

@@ -1,30 +1,30 @@
 /** Renderer for tinc 1.0 VPNs (in switch mode by default), with one part, one unit and one group per VPN. */
 import { hostLabPath, networkLabPath, serviceLabPath, type Part, type Renderer } from '../renderer.ts'
 import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
-import { tincReroutingSupport } from './rerouting.ts'
-import { tincRestartEffect } from './effects.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { listTincVpnReroutingSupport } from './rerouting.ts'
+import { tincRestartActions } from './effects.ts'
 import { renderTincFiles } from './files.ts'
-import { tincFlows } from './flows.ts'
-import { tincGroups, bridgePortProbe } from './groups.ts'
-import { tincProblems } from './problems.ts'
+import { tincNetworkFlows } from './flows.ts'
+import { tincAvailabilityGroups, interfaceInBridgeProbe } from './groups.ts'
+import { validateTincService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { tincSettings, type TincSettings, type TincVpn } from './settings.ts'
-import { tincTransition } from './transition.ts'
+import { tincSettingsByHost, type TincSettings, type TincVpnConfigForOneHost } from './settings.ts'
+import { tincRolloutStrategy } from './transition.ts'
 
 export const tinc: Renderer<TincSettings> = {
   service: 'tinc',
   version: 1,
   schema,
-  problems: tincProblems,
-  flows: tincFlows,
-  settings: tincSettings,
+  problems: validateTincService,
+  flows: tincNetworkFlows,
+  settings: tincSettingsByHost,
   parts: (host, { vpns }) => Object.values(vpns).map((vpn) => vpnPart(host, vpn)),
-  groups: tincGroups,
-  transition: tincTransition,
+  groups: tincAvailabilityGroups,
+  transition: tincRolloutStrategy,
   rollback: () => ({ state: ['network'] }),
-  carried: tincReroutingSupport,
+  carried: listTincVpnReroutingSupport,
   carrying: (network, over, more = [], detours = false) => ({
     over,
     networks: Object.fromEntries(
@@ -34,10 +34,10 @@ export const tinc: Renderer<TincSettings> = {
       ]),
     ),
   }),
-  reader: async () => (await import('./read.ts')).tincReader,
+  reader: async () => (await import('./read.ts')).tincImportReader,
 }
 
-function vpnPart(host: string, vpn: TincVpn): Part {
+function vpnPart(host: string, vpn: TincVpnConfigForOneHost): Part {
   const unit = `tinc@${vpn.network}.service`
   const from = [
     serviceLabPath('tinc', 'networks', vpn.network),
@@ -51,8 +51,8 @@ function vpnPart(host: string, vpn: TincVpn): Part {
     reach: 'host',
     files: renderTincFiles(host, vpn, from),
     onRemove: {
-      ...tincRestartEffect(host, vpn),
-      acts: stopAndDisableUnit(unit),
+      ...tincRestartActions(host, vpn),
+      acts: stopAndDisableUnitActions(unit),
     },
     needs: {
       packages: {
@@ -62,14 +62,14 @@ function vpnPart(host: string, vpn: TincVpn): Part {
       },
       directories: ['/etc/tinc'],
     },
-    // tinc 1.0 cannot check its files without joining the VPN under its own name, and two daemons with the same name
-    // cause an edge storm.
+    // There is no config check, because tinc 1.0 can only check its files by joining the VPN. That would start a second
+    // daemon with the same name, which floods the VPN with conflicting edge updates.
     check: [],
     probe: [
-      unitActiveProbe(unit, 10),
+      systemdUnitActiveProbe(unit, 10),
       ...(vpn.bridge === null
         ? vpn.self.addresses.map((address) => interfaceAddressProbe(address.ip, vpn.interface, 10))
-        : [bridgePortProbe(vpn.interface, vpn.bridge)]),
+        : [interfaceInBridgeProbe(vpn.interface, vpn.bridge)]),
     ],
   }
 }

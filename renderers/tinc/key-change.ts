@@ -8,8 +8,8 @@ import {
   type PerHost,
   type RolloutTransition,
 } from '../renderer.ts'
-import { tincAddPeerEffect, tincRestartEffect } from './effects.ts'
-import type { TincPeer, TincSettings, TincVpn } from './settings.ts'
+import { tincAddPeerActions, tincRestartActions } from './effects.ts'
+import type { TincPeer, TincSettings, TincVpnConfigForOneHost } from './settings.ts'
 
 /** The ID of a host's key pair in the lab's secrets. */
 export function tincKeySecretId(network: string, host: string): Id {
@@ -17,13 +17,15 @@ export function tincKeySecretId(network: string, host: string): Id {
 }
 
 /**
- * Returns null if no key changes. `secrets` contains the IDs of secrets whose value changed. tinc reads its own key at
- * startup, and a peer's key on each new connection (1.0.36, net_setup.c and protocol_auth.c). The peers therefore get
- * the new public key first, without a reload, and their sessions with the host continue. The host then gets the private
- * key and restarts, with no more downtime than any other restart. Until then, and after a rollback, any new connection
- * is rejected.
+ * Plans the change of a host's key, or returns null if no key changes. `secrets` contains the IDs of secrets whose
+ * value changed.
+ * tinc reads its own key at startup, and a peer's key on each new connection (1.0.36, net_setup.c and protocol_auth.c).
+ * The order is therefore:
+ * 1. The peers get the new public key, without a reload. Their sessions with the host continue.
+ * 2. The host gets the private key and restarts, with no more downtime than any other restart.
+ * Between these two stages, and after a rollback, new connections with the host are rejected.
  */
-export function tincKeyChangeTransition(
+export function tincKeyChangeRolloutStrategy(
   before: PerHost<TincSettings>,
   after: PerHost<TincSettings>,
   secrets: ReadonlySet<Id>,
@@ -47,17 +49,20 @@ export function tincKeyChangeTransition(
     const [previous, next] = [before[peer]?.vpns[network], after[peer]?.vpns[network]]
     return previous === undefined || next === undefined || hasSameEndpoints(first.host, previous, next)
       ? noEffect
-      : tincAddPeerEffect(peer, next)
+      : tincAddPeerActions(peer, next)
   }
   return { kind: 'lockstep', moves: changed.map(({ host, vpn }) => keyChangeMove(host, vpn, peerEffect)) }
 }
 
-function hasSameEndpoints(host: string, previous: TincVpn, next: TincVpn): boolean {
-  const hostEndpoints = ({ peers }: TincVpn) => peers.find((peer) => peer.host === host)?.endpoints
+function hasSameEndpoints(host: string, previous: TincVpnConfigForOneHost, next: TincVpnConfigForOneHost): boolean {
+  const hostEndpoints = ({ peers }: TincVpnConfigForOneHost) => peers.find((peer) => peer.host === host)?.endpoints
   return isDeepStrictEqual(hostEndpoints(previous), hostEndpoints(next))
 }
 
-/** Omits the origin of keys, which is not a daemon setting. Also omits `excludedHost` from all peer lists. */
+/**
+ * Returns the settings without the option that says where keys are generated, because it does not affect the daemon.
+ * Also omits `excludedHost` from all peer lists.
+ */
 function withoutKeys(all: PerHost<TincSettings>, excludedHost: string | null): readonly unknown[] {
   const withoutKey = ({ host, name, endpoints, addresses }: TincPeer) => ({ host, name, endpoints, addresses })
   return Object.entries(all).map(([host, { vpns }]) => [
@@ -73,7 +78,7 @@ function withoutKeys(all: PerHost<TincSettings>, excludedHost: string | null): r
 /** `peerEffect` returns the effect on a peer's daemon, given the peer and the VPN. */
 function keyChangeMove(
   host: string,
-  vpn: TincVpn,
+  vpn: TincVpnConfigForOneHost,
   peerEffect: (peer: string, network: string) => HostEffect,
 ): LockstepMove {
   const peers = vpn.peers.map((peer) => [peer.host, peerEffect(peer.host, vpn.network)] as const)
@@ -83,13 +88,13 @@ function keyChangeMove(
     inCharge: host,
     isLast: true,
     stop: {},
-    effects: { ...Object.fromEntries(peers), [host]: tincRestartEffect(host, vpn) },
+    effects: { ...Object.fromEntries(peers), [host]: tincRestartActions(host, vpn) },
     // Established sessions continue whatever the files contain, and a rejected host retries after five seconds.
     apartSeconds: 5,
   }
 }
 
-function describeHosts(changed: readonly { readonly host: string; readonly vpn: TincVpn }[]): string {
+function describeHosts(changed: readonly { readonly host: string; readonly vpn: TincVpnConfigForOneHost }[]): string {
   return changed.map(({ host, vpn }) => `${host} (VPN "${vpn.network}")`).join(' and ')
 }
 

@@ -1,5 +1,5 @@
 import type { HostEffect, LockstepMove, PerHost } from '../renderer.ts'
-import { tincInterruptedIds, tincReloadEffect, tincRestartEffect } from './effects.ts'
+import { idsDownDuringTincDisconnect, tincReloadActions, tincRestartActions } from './effects.ts'
 import type { TincSettings } from './settings.ts'
 
 /**
@@ -7,7 +7,7 @@ import type { TincSettings } from './settings.ts'
  * step. The peers change first, which ends their sessions with the renamed hosts, and then those hosts restart. All
  * other hosts stay connected. Returns null if no name changes.
  */
-export function tincNodeRenameMove(
+export function planTincNodeRename(
   before: PerHost<TincSettings>,
   after: PerHost<TincSettings>,
   network: string,
@@ -21,13 +21,13 @@ export function tincNodeRenameMove(
   const renamedHosts = hosts.filter(({ isRenamed }) => isRenamed)
   const [first] = renamedHosts
   if (first === undefined || hosts.length === 1) return null
-  const interrupts = renamedHosts.flatMap(({ host, now: next }) => tincInterruptedIds(host, next))
+  const interrupts = renamedHosts.flatMap(({ host, now: next }) => idsDownDuringTincDisconnect(host, next))
   const effects = hosts.map(({ host, now: next, isRenamed }): readonly [string, HostEffect] => [
     host,
     // After reconnecting, hosts may be unable to read each other's packets until the keys expire after 15 s (see
     // settings.ts).
     {
-      ...(isRenamed ? tincRestartEffect(host, next) : { ...tincReloadEffect(host, next), interrupts }),
+      ...(isRenamed ? tincRestartActions(host, next) : { ...tincReloadActions(host, next), interrupts }),
       maxSeconds: 20,
     },
   ])

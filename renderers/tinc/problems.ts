@@ -8,27 +8,31 @@ import {
   type Lab,
   type LabPath,
 } from '../renderer.ts'
-import { suggestValidName } from '../shared/did-you-mean.ts'
+import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { unknownHostError } from '../shared/unknown-name.ts'
-import { vpnNetworkProblems, unconfiguredVpnProblems, vpnUnderlayProblems } from '../shared/network/vpn-problems.ts'
-import { manualReroutingOptionsText, tincVpnNodes, type TincNetworkDefinition } from './settings.ts'
 import {
-  tincHostFileVariables,
-  tincCustomOnlyVariables,
+  validateVpnNetwork,
+  findUnconfiguredVpnNetworks,
+  validateVpnUnderlayNetwork,
+} from '../shared/network/vpn-problems.ts'
+import { tincReroutingOptionsHelpText, listNodesInTincVpn, type TincNetworkDefinition } from './settings.ts'
+import {
+  allowedTincHostFileVariables,
+  extraHandWrittenTincVariables,
   reservedTincVariables,
-  tincConfVariables,
+  allowedTincConfVariables,
 } from './variables.ts'
 import type { TincService } from './schema.ts'
 
 /** Finds unknown networks, networks that no VPN carries, duplicate ports and unknown tinc options. */
-export function tincProblems(lab: Lab): readonly Finding[] {
+export function validateTincService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<TincService>(lab, 'tinc')
-  if (service === null) return unconfiguredVpnProblems(lab, 'tinc', [])
+  if (service === null) return findUnconfiguredVpnNetworks(lab, 'tinc', [])
   const networks = Object.entries(service.networks)
   return [
     ...checkUnderlays(lab, service),
     ...networks.flatMap(([name, network]) => [
-      ...vpnNetworkProblems(lab, 'tinc', name, network.over ?? service.over),
+      ...validateVpnNetwork(lab, 'tinc', name, network.over ?? service.over),
       ...checkPortConflict(service, name),
       ...checkOptions(lab, name, network),
       ...checkNodes(lab, name, network),
@@ -36,7 +40,7 @@ export function tincProblems(lab: Lab): readonly Finding[] {
       ...checkDetours(lab, name, network),
       ...checkKeyHosts(lab, name, network),
     ]),
-    ...unconfiguredVpnProblems(lab, 'tinc', Object.keys(service.networks)),
+    ...findUnconfiguredVpnNetworks(lab, 'tinc', Object.keys(service.networks)),
   ]
 }
 
@@ -47,7 +51,7 @@ function checkUnderlays(lab: Lab, service: TincService): readonly Finding[] {
     at: serviceLabPath('tinc', 'networks', name, 'over'),
   }))
   return [{ over: service.over, at: serviceLabPath('tinc', 'over') }, ...perVpn].flatMap(({ over, at }) =>
-    over === undefined ? [] : vpnUnderlayProblems(lab, 'tinc', over, at),
+    over === undefined ? [] : validateVpnUnderlayNetwork(lab, 'tinc', over, at),
   )
 }
 
@@ -72,7 +76,7 @@ function checkPortInHostFiles(
   { port, options: vpnOptions = {}, nodes = {} }: TincNetworkDefinition,
 ): readonly Finding[] {
   if (port === 655 || vpnOptions['Port'] === undefined) return []
-  return tincVpnNodes(lab, name)
+  return listNodesInTincVpn(lab, name)
     .filter((node) => !nodes[node.name]?.options?.includes(`Port = ${port}`))
     .map((node) => {
       const message = `${node.name} listens on port ${port} in the VPN "${name}", but its file in hosts/ does not list that port, so peers cannot connect to it`
@@ -86,7 +90,7 @@ function checkPortInHostFiles(
  * VPN.
  */
 function checkNodes(lab: Lab, name: string, { mode, nodes = {} }: TincNetworkDefinition): readonly Finding[] {
-  const nodeNames = tincVpnNodes(lab, name).map((node) => node.name)
+  const nodeNames = listNodesInTincVpn(lab, name).map((node) => node.name)
   const bridge = lab.networks[name]?.bridge
   const isBridged = mode === 'router' && bridge !== undefined && bridge !== null
   const message = `the VPN "${name}" is in router mode, so traffic on the bridge ${bridge} would not reach it`
@@ -101,7 +105,7 @@ function checkNodes(lab: Lab, name: string, { mode, nodes = {} }: TincNetworkDef
       if (!nodeNames.includes(node)) return [unknownHostError(nodeNames, node, at)]
       return lines.flatMap((line, index) => {
         const [variable = ''] = line.split(' ')
-        if (tincHostFileVariables.includes(variable)) return []
+        if (allowedTincHostFileVariables.includes(variable)) return []
         const location = { ...at, path: [...at.path, 'options', index] }
         const description = `"${variable}" is not a variable that you can set for a file in hosts/`
         return [
@@ -109,7 +113,7 @@ function checkNodes(lab: Lab, name: string, { mode, nodes = {} }: TincNetworkDef
             'unknown-tinc-option',
             location,
             description,
-            suggestValidName(variable, tincHostFileVariables, 'variable'),
+            formatDidYouMeanHelp(variable, allowedTincHostFileVariables, 'variable'),
           ),
         ]
       })
@@ -117,7 +121,10 @@ function checkNodes(lab: Lab, name: string, { mode, nodes = {} }: TincNetworkDef
   ]
 }
 
-/** Warns if "detours" is set but there is no third node, or if quorate would not write the settings to tinc.conf. */
+/**
+ * Warns if rerouting ("detours") is enabled but cannot work, because there is no third node or because quorate would
+ * not write the required settings to tinc.conf.
+ */
 function checkDetours(
   lab: Lab,
   name: string,
@@ -127,10 +134,10 @@ function checkDetours(
   const at = serviceLabPath('tinc', 'networks', name, 'detours')
   if (!additions) {
     const message = `"detours" has no effect in the VPN "${name}", because with "additions: false" tinc.conf gets only the settings under "options"`
-    const help = `remove "detours", and set  ${manualReroutingOptionsText}  under "options"`
+    const help = `remove "detours", and set  ${tincReroutingOptionsHelpText}  under "options"`
     return [warningFinding('detours-unsaid', at, message, help)]
   }
-  if (tincVpnNodes(lab, name).length > 2) return []
+  if (listNodesInTincVpn(lab, name).length > 2) return []
   const message = `the VPN "${name}" has no third node to reroute through if a link fails`
   return [
     warningFinding(
@@ -149,13 +156,17 @@ function checkOptions(lab: Lab, name: string, network: TincNetworkDefinition): r
   }
   return Object.entries(network.options ?? {}).flatMap(([option, value]) => {
     const at = serviceLabPath('tinc', 'networks', name, 'options', option)
-    const isCustomOnly = network.additions === false && tincCustomOnlyVariables.includes(option)
+    const isCustomOnly = network.additions === false && extraHandWrittenTincVariables.includes(option)
     if (isCustomOnly && (requiredValues[option] ?? String(value)) === String(value)) return []
     const reason = Object.hasOwn(reservedTincVariables, option) ? reservedTincVariables[option] : undefined
     if (reason !== undefined)
       return [keyErrorFinding('tinc-option-reserved', at, `"${option}" cannot be set, because ${reason}`, 'remove it')]
-    if (tincConfVariables.includes(option)) return []
-    const help = suggestValidName(option, [...tincConfVariables, ...Object.keys(reservedTincVariables)], 'variable')
+    if (allowedTincConfVariables.includes(option)) return []
+    const help = formatDidYouMeanHelp(
+      option,
+      [...allowedTincConfVariables, ...Object.keys(reservedTincVariables)],
+      'variable',
+    )
     return [
       keyErrorFinding(
         'unknown-tinc-option',
@@ -169,19 +180,21 @@ function checkOptions(lab: Lab, name: string, network: TincNetworkDefinition): r
 
 /** Rejects on-host keys for nodes that are not in the VPN. */
 function checkKeyHosts(lab: Lab, name: string, { keys: keyHosts = {} }: TincNetworkDefinition): readonly Finding[] {
-  const nodeNames = tincVpnNodes(lab, name).map((node) => node.name)
+  const nodeNames = listNodesInTincVpn(lab, name).map((node) => node.name)
   const named = keyHosts === 'on-host' ? [] : Object.keys(keyHosts)
   return named
     .filter((host) => !nodeNames.includes(host))
     .map((host) => {
       const at = serviceLabPath('tinc', 'networks', name, 'keys', host)
       if (lab.hosts[host]?.kind === 'guest') return vpnOnGuestError(name, host, at)
-      const help = suggestValidName(host, nodeNames, `node in "${name}"`)
+      const help = formatDidYouMeanHelp(host, nodeNames, `node in "${name}"`)
       return keyErrorFinding('key-of-nobody', at, `"${host}" is not a node with an address in the VPN "${name}"`, help)
     })
 }
 
-/** This error also ensures that no key has to be generated on a guest that the deployment has yet to create. */
+/**
+ * Rejects tinc on a guest. As a result, a deployment never has to generate a key on a guest that does not exist yet.
+ */
 function vpnOnGuestError(name: string, guest: string, at: LabPath): Finding {
   const message = `${guest} is a guest, and tinc runs on nodes only`
   const help = `remove ${guest} here, and give it an address in "${name}" in guests/${guest}.yaml; it then reaches the VPN through its node's bridge`

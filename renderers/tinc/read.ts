@@ -17,15 +17,20 @@ import {
   extractTincPublicKey,
   tincVariableValues,
   parseTincVariables,
-  type TincVariable,
+  type TincConfigVariable,
 } from '../shared/formats/parse-tinc-conf.ts'
 import { tincKeySecretId } from './key-change.ts'
-import { isHandWrittenTincVpn, customTincNetwork, readTincOptions } from './read-custom-conf.ts'
-import { readTincVpns, importableTincVpns, tincVpnSkipReason, type RunningTincVpn } from './running-vpns.ts'
-import { parseTincUp } from '../shared/formats/parse-tinc-up.ts'
-import { tincCustomOnlyVariables, tincConfVariables } from './variables.ts'
+import { isHandWrittenTincVpn, importHandWrittenTincNetwork, extractTincConfOptions } from './read-custom-conf.ts'
+import {
+  readTincVpnsFromHost,
+  importableTincVpns,
+  tincVpnImportSkipReason,
+  type TincVpnFoundOnHost,
+} from './running-vpns.ts'
+import { parseTincUpScript } from '../shared/formats/parse-tinc-up.ts'
+import { extraHandWrittenTincVariables, allowedTincConfVariables } from './variables.ts'
 
-export const tincReader: ImportReader = {
+export const tincImportReader: ImportReader = {
   paths: ['tinc.conf', 'tinc-up', 'tinc-down', 'host-up', 'host-down', 'rsa_key.priv', 'hosts/*'].map(
     (path) => `/etc/tinc/*/${path}`,
   ),
@@ -33,16 +38,16 @@ export const tincReader: ImportReader = {
   service: readService,
 }
 
-function attachmentFact(host: RunningHost, vpn: RunningTincVpn): ImportFact {
+function attachmentFact(host: RunningHost, vpn: TincVpnFoundOnHost): ImportFact {
   const name = tincVariableValues(vpn.conf, 'Interface')[0] ?? vpn.network
-  const { addresses, bridge, mtu } = parseTincUp(host.files[vpn.location('tinc-up', 0).path]?.text ?? '', name)
+  const { addresses, bridge, mtu } = parseTincUpScript(host.files[vpn.location('tinc-up', 0).path]?.text ?? '', name)
   const at = vpn.location('tinc-up', 0)
   return { at, kind: 'carried', network: vpn.network, carrier: 'tinc', interface: name, bridge, addresses, mtu }
 }
 
 function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   const disagreements: ImportConflict[] = []
-  const isMember = ({ host, network }: RunningTincVpn) => lab.hosts[host]?.addresses[network] !== undefined
+  const isMember = ({ host, network }: TincVpnFoundOnHost) => lab.hosts[host]?.addresses[network] !== undefined
   const vpns = hosts.flatMap(importableTincVpns).filter(isMember)
   const names = [...new Set(vpns.map(({ network }) => network))].toSorted()
   const networks = names.map((name) => {
@@ -67,7 +72,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   }
 }
 
-function readNetwork(name: string, vpns: readonly RunningTincVpn[], lab: Lab, disagreements: ImportConflict[]) {
+function readNetwork(name: string, vpns: readonly TincVpnFoundOnHost[], lab: Lab, disagreements: ImportConflict[]) {
   const ports = vpns.flatMap((vpn): readonly ObservedValue<number>[] => {
     const hostFileVariables = parseTincVariables(vpn.peers[vpn.name] ?? '')
     const port = Number(
@@ -78,11 +83,11 @@ function readNetwork(name: string, vpns: readonly RunningTincVpn[], lab: Lab, di
       : []
   })
   const isHandWritten = isHandWrittenTincVpn(vpns)
-  const options = [...tincConfVariables, ...(isHandWritten ? tincCustomOnlyVariables : [])].flatMap(
+  const options = [...allowedTincConfVariables, ...(isHandWritten ? extraHandWrittenTincVariables : [])].flatMap(
     (option): readonly (readonly [string, string])[] => {
       const claims = vpns.map((vpn) => ({
         at: vpn.location('tinc.conf', variableLine(vpn.conf, option)),
-        value: readTincOptions(name, vpn)[option] ?? null,
+        value: extractTincConfOptions(name, vpn)[option] ?? null,
       }))
       const value = reconcileObservedValues(`${option} of the VPN "${name}"`, claims, disagreements) ?? null
       return value === null || (!isHandWritten && generatedOptions[option] === value) ? [] : [[option, value]]
@@ -94,7 +99,7 @@ function readNetwork(name: string, vpns: readonly RunningTincVpn[], lab: Lab, di
   return {
     port: reconcileObservedValues(`the port of the VPN "${name}"`, ports, disagreements) ?? 655,
     over,
-    own: isHandWritten ? customTincNetwork(vpns, over, lab) : {},
+    own: isHandWritten ? importHandWrittenTincNetwork(vpns, over, lab) : {},
     options: Object.fromEntries(options),
   }
 }
@@ -106,7 +111,7 @@ const generatedOptions: Readonly<Record<string, string>> = { MaxTimeout: '10', K
 function compareHostFiles(
   network: string,
   peer: string,
-  vpns: readonly RunningTincVpn[],
+  vpns: readonly TincVpnFoundOnHost[],
   disagreements: ImportConflict[],
 ): void {
   const withHostFile = vpns
@@ -125,7 +130,7 @@ function keyFingerprint(text: string): string | null {
 }
 
 /** Returns the network whose addresses the nodes use to reach each other. */
-function findUnderlay(vpns: readonly RunningTincVpn[], lab: Lab): string {
+function findUnderlay(vpns: readonly TincVpnFoundOnHost[], lab: Lab): string {
   const peerAddresses = new Set(
     vpns.flatMap(({ peers }) =>
       Object.values(peers).flatMap((text) => tincVariableValues(parseTincVariables(text), 'Address')),
@@ -138,22 +143,22 @@ function findUnderlay(vpns: readonly RunningTincVpn[], lab: Lab): string {
   return found?.network ?? lab.management.network
 }
 
-function readPrivateKey(hosts: readonly RunningHost[], vpn: RunningTincVpn): readonly ImportedSecret[] {
+function readPrivateKey(hosts: readonly RunningHost[], vpn: TincVpnFoundOnHost): readonly ImportedSecret[] {
   const at = vpn.location('rsa_key.priv', 1)
   const value = hosts.find(({ name }) => name === vpn.host)?.files[at.path]?.text
   return value === undefined ? [] : [{ id: tincKeySecretId(vpn.network, vpn.host), value, at }]
 }
 
 function skippedVpnRemarks(host: RunningHost): readonly ImportRemark[] {
-  return readTincVpns(host).flatMap((vpn) => {
-    const message = tincVpnSkipReason(host, vpn)
+  return readTincVpnsFromHost(host).flatMap((vpn) => {
+    const message = tincVpnImportSkipReason(host, vpn)
     return message === null ? [] : [{ at: vpn.location('tinc.conf', variableLine(vpn.conf, 'Mode')), message }]
   })
 }
 
-function unsupportedSettingRemarks(hosts: readonly RunningHost[], vpn: RunningTincVpn): readonly ImportRemark[] {
+function unsupportedSettingRemarks(hosts: readonly RunningHost[], vpn: TincVpnFoundOnHost): readonly ImportRemark[] {
   const text = hosts.find(({ name }) => name === vpn.host)?.files[vpn.location('tinc-up', 0).path]?.text ?? ''
-  const up = parseTincUp(text, tincVariableValues(vpn.conf, 'Interface')[0] ?? vpn.network)
+  const up = parseTincUpScript(text, tincVariableValues(vpn.conf, 'Interface')[0] ?? vpn.network)
   return [
     ...vpn.conf.filter(isUnsupportedVariable).map(({ name, line }) => {
       const message = `quorate does not support "${name}" in the VPN "${vpn.network}", or not with this value`
@@ -166,19 +171,19 @@ function unsupportedSettingRemarks(hosts: readonly RunningHost[], vpn: RunningTi
   ]
 }
 
-function isUnsupportedVariable({ name, value }: TincVariable): boolean {
+function isUnsupportedVariable({ name, value }: TincConfigVariable): boolean {
   const generated: Readonly<Record<string, RegExp>> = {
     connectto: /./,
     mode: /^(?:switch|router)$/i,
     name: /./,
     port: /^\d+$/,
   }
-  const isOption = [...tincConfVariables, ...tincCustomOnlyVariables].some(
+  const isOption = [...allowedTincConfVariables, ...extraHandWrittenTincVariables].some(
     (option) => option.toLowerCase() === name.toLowerCase(),
   )
   return !isOption && generated[name.toLowerCase()]?.test(value) !== true
 }
 
-function variableLine(all: readonly TincVariable[], name: string): number {
+function variableLine(all: readonly TincConfigVariable[], name: string): number {
   return all.find((variable) => variable.name.toLowerCase() === name.toLowerCase())?.line ?? 0
 }

@@ -1,14 +1,14 @@
 /** Reads the tinc VPNs that are configured on running hosts. */
 import type { RunningHost, HostFileLocation } from '../renderer.ts'
-import { tincVariableValues, parseTincVariables, type TincVariable } from '../shared/formats/parse-tinc-conf.ts'
+import { tincVariableValues, parseTincVariables, type TincConfigVariable } from '../shared/formats/parse-tinc-conf.ts'
 
-export interface RunningTincVpn {
+export interface TincVpnFoundOnHost {
   readonly host: string
   readonly network: string
   /** The host's tinc name in this VPN. */
   readonly name: string
   /** The variables in tinc.conf. */
-  readonly conf: readonly TincVariable[]
+  readonly conf: readonly TincConfigVariable[]
   /** The contents of the files in hosts/, by file name. */
   readonly peers: Readonly<Record<string, string>>
   /** Returns a location in one of the VPN's files, for example location('tinc.conf', 3). */
@@ -16,17 +16,17 @@ export interface RunningTincVpn {
 }
 
 /**
- * Returns the VPNs that a lab can represent. They need a valid network name and must start at boot, if the host reports
- * its enabled units.
+ * Returns the VPNs that can be imported into a lab. A VPN needs a valid network name. If the host reports its enabled
+ * units, the VPN must also be enabled at boot.
  */
-export function importableTincVpns(host: RunningHost): readonly RunningTincVpn[] {
-  return readTincVpns(host).filter((vpn) => tincVpnSkipReason(host, vpn) === null)
+export function importableTincVpns(host: RunningHost): readonly TincVpnFoundOnHost[] {
+  return readTincVpnsFromHost(host).filter((vpn) => tincVpnImportSkipReason(host, vpn) === null)
 }
 
 /** Returns why a VPN cannot be imported, or null if it can. */
-export function tincVpnSkipReason(
+export function tincVpnImportSkipReason(
   { enabled }: RunningHost,
-  { network, conf }: Pick<RunningTincVpn, 'network' | 'conf'>,
+  { network, conf }: Pick<TincVpnFoundOnHost, 'network' | 'conf'>,
 ): string | null {
   if (!/^[a-z][a-z0-9_-]{0,31}$/.test(network))
     return `the VPN "${network}" was not imported, because its name is not a valid network name`
@@ -38,7 +38,7 @@ export function tincVpnSkipReason(
   return `the VPN "${network}" was not imported, because tinc@${network}.service does not start at boot`
 }
 
-export function readTincVpns({ name: host, files }: RunningHost): readonly RunningTincVpn[] {
+export function readTincVpnsFromHost({ name: host, files }: RunningHost): readonly TincVpnFoundOnHost[] {
   return Object.entries(files).flatMap(([path, { text }]) => {
     const [, directory = '', network = ''] = /^(\/etc\/tinc\/([^/]+)\/)tinc\.conf$/.exec(path) ?? []
     if (network === '') return []

@@ -1,12 +1,12 @@
 import { listNodes, serviceDefinition, type InterfaceAddress, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { hostsBehindNat, groupVpnsByHost, vpnEndpoints, type VpnPeer } from '../shared/network/vpn.ts'
-import { tincNodeName } from './name.ts'
+import { findHostsBehindNat, groupVpnsByHost, nodeVpnEndpointAddresses, type VpnPeer } from '../shared/network/vpn.ts'
+import { hostNameToTincName } from './name.ts'
 import type { TincService } from './schema.ts'
 
-export type TincSettings = { readonly vpns: Readonly<Record<string, TincVpn>> }
+export type TincSettings = { readonly vpns: Readonly<Record<string, TincVpnConfigForOneHost>> }
 
 /** One VPN from the perspective of one host. */
-export type TincVpn = {
+export type TincVpnConfigForOneHost = {
   readonly network: string
   readonly interface: string
   readonly bridge: string | null
@@ -40,7 +40,7 @@ export type TincPeer = VpnPeer & {
 export type TincNetworkDefinition = TincService['networks'][string]
 
 /** Returns the VPNs of each host. */
-export function tincSettings(lab: Lab): PerHost<TincSettings> {
+export function tincSettingsByHost(lab: Lab): PerHost<TincSettings> {
   const service = serviceDefinition<TincService>(lab, 'tinc')
   if (service === null) return {}
   const names = Object.keys(service.networks).toSorted()
@@ -51,19 +51,20 @@ export function tincSettings(lab: Lab): PerHost<TincSettings> {
 }
 
 /** Returns the nodes in a VPN, sorted by name. Guests connect through the VPN's bridge instead. */
-export function tincVpnNodes(lab: Lab, network: string): readonly Host[] {
+export function listNodesInTincVpn(lab: Lab, network: string): readonly Host[] {
   return listNodes(lab, network)
 }
 
 /** Returns the VPN from the perspective of each of its nodes. The peer objects are shared between the results. */
-function vpnPerNode(lab: Lab, service: TincService, name: string): readonly TincVpn[] {
+function vpnPerNode(lab: Lab, service: TincService, name: string): readonly TincVpnConfigForOneHost[] {
   const definition = service.networks[name] as TincNetworkDefinition
   const network = lab.networks[name]
   const over = definition.over ?? service.over
   const detours = definition.detours === true && definition.additions !== false
-  const peers = tincVpnNodes(lab, name).map((node): TincPeer => {
+  const peers = listNodesInTincVpn(lab, name).map((node): TincPeer => {
     const addresses = node.addresses[name]?.addresses ?? []
-    const { name: nodeName = tincNodeName(node.name), options: customLines = [] } = definition.nodes?.[node.name] ?? {}
+    const { name: nodeName = hostNameToTincName(node.name), options: customLines = [] } =
+      definition.nodes?.[node.name] ?? {}
     const lines = [
       ...(definition.mode === 'router' && !customLines.some(isSubnetLine) ? addresses.map(hostSubnetLine) : []),
       ...customLines,
@@ -71,14 +72,14 @@ function vpnPerNode(lab: Lab, service: TincService, name: string): readonly Tinc
     return {
       host: node.name,
       name: nodeName,
-      endpoints: customLines.some((line) => line.startsWith('Address ')) ? [] : vpnEndpoints(node, over),
+      endpoints: customLines.some((line) => line.startsWith('Address ')) ? [] : nodeVpnEndpointAddresses(node, over),
       addresses,
       ...(hasOnHostKey(definition, node.name) ? { key: 'on-host' } : {}),
       ...(lines.length === 0 ? {} : { lines }),
     }
   })
   const hosts = peers.map(({ host }) => host)
-  const natHosts = hostsBehindNat(peers)
+  const natHosts = findHostsBehindNat(peers)
   return peers.map((self) => ({
     network: name,
     interface: network?.interface ?? name,
@@ -87,7 +88,7 @@ function vpnPerNode(lab: Lab, service: TincService, name: string): readonly Tinc
     port: definition.port,
     over,
     // Reconnect back-off grows up to MaxTimeout, so with tinc's default of 900 a node stays offline for 15 minutes
-    // after a long outage. Two hosts with mismatched session keys (see tincConnectTargets, and reconnectAtBootCommand
+    // after a long outage. Two hosts with mismatched session keys (see chooseTincConnectToPeers, and reconnectAtBootCommand
     // in files.ts) cannot communicate until the keys expire, after an hour by default. This can still happen if a third
     // host joins two that have not connected yet, as in the first deployment to bare hosts (seen twice in about sixty).
     // The cost of a short KeyExpire is that a packet in flight is lost at each renewal, which corosync tolerates if it
@@ -101,7 +102,7 @@ function vpnPerNode(lab: Lab, service: TincService, name: string): readonly Tinc
     peers: peers.filter((peer) => peer !== self),
     connectTo:
       definition.nodes?.[self.host]?.connect ??
-      tincConnectTargets(hosts, self.host, natHosts).flatMap(
+      chooseTincConnectToPeers(hosts, self.host, natHosts).flatMap(
         (host) => peers.find((peer) => peer.host === host)?.name ?? [],
       ),
     ...(definition.mode === 'router' ? { mode: definition.mode } : {}),
@@ -111,19 +112,21 @@ function vpnPerNode(lab: Lab, service: TincService, name: string): readonly Tinc
 }
 
 /**
- * A broken link is detected after PingInterval plus PingTimeout (1.0.36, net.c), which is about 5 s here and minutes
- * with tinc's defaults of 60 and 5. PingTimeout also limits the login, and cannot exceed the interval. With a 0.1 s
- * round trip, 3 % packet loss and a busy CPU, 8 of 20 logins needed a retry at 1 s, and 0 of 12 at 2 s.
- * IndirectData makes packets follow the same path as the sessions. Without it, the packet path has its own probe, which
- * pauses during path MTU discovery (up to 30 s after a start) and while tinc waits for a key requested over the broken
- * link (net_packet.c). Packets are then lost for 15 to 33 s.
- * MaxTimeout is low because a restarting host whose outgoing link is the broken one stays offline until another host
- * connects to it.
+ * The options that make tinc reroute quickly around a broken link:
+ * - PingInterval plus PingTimeout is the time to detect a broken link (1.0.36, net.c): about 5 s here, and minutes with
+ * tinc's defaults of 60 and 5.
+ * - PingTimeout also limits the login, and cannot exceed the interval. With a 0.1 s round trip, 3 % packet loss and a
+ * busy CPU, 8 of 20 logins needed a retry at 1 s, and 0 of 12 at 2 s.
+ * - IndirectData makes packets follow the same path as the sessions. Without it, packets are lost for 15 to 33 s,
+ * because tinc probes their path separately. That probe pauses during path MTU discovery (up to 30 s after a start) and
+ * while tinc waits for a key requested over the broken link (net_packet.c).
+ * - MaxTimeout is low because a restarting host whose outgoing link is broken stays offline until another host connects
+ * to it.
  */
 const reroutingOptions = { IndirectData: 'yes', MaxTimeout: '1', PingInterval: '2', PingTimeout: '2' }
 
-/** The same options as help text, for a VPN with "additions: false". */
-export const manualReroutingOptionsText = Object.entries({ Broadcast: 'mst', ...reroutingOptions })
+/** The rerouting options as help text, for users who must set them by hand because their VPN has "additions: false". */
+export const tincReroutingOptionsHelpText = Object.entries({ Broadcast: 'mst', ...reroutingOptions })
   .map((option) => option.join(': '))
   .join(', ')
 
@@ -141,16 +144,18 @@ function hasOnHostKey({ keys = {} }: TincNetworkDefinition, host: string): boole
 }
 
 /**
- * Returns the hosts that `host` connects to, given all hosts of the VPN in order. Exactly one host of each pair
- * connects, and every host connects to at least one other, so a returning host rejoins at once, indirectly if
- * necessary. If both hosts of a pair connect, two connections come up at the same time and the older one is dropped.
- * With a third host, the route then flaps between these connections and the indirect path. Each key sent is a new one,
- * so an outdated key may arrive last over a different path (1.0.36, protocol_key.c), and the pair cannot communicate
- * until the keys expire. With three daemons on a busy machine, this happened in 3 of 12 restarts, and in 0 of 52 if
- * only one host of each pair connects. A VPN of two hosts has no indirect path, so both connect. Otherwise the
- * connecting host could take up to ten seconds to notice the other's return.
+ * Returns the peers that `host` opens connections to, given all hosts of the VPN in order. Exactly one host of each
+ * pair connects. Every host connects to at least one other, so a returning host rejoins at once, indirectly if
+ * necessary.
+ * If both hosts of a pair connected, two connections would come up and the older one would be dropped. With a third
+ * host, the route then flaps between these connections and the indirect path. tinc sends a new key each time, so an
+ * outdated key may arrive last (1.0.36, protocol_key.c). The pair then cannot communicate until the keys expire. With
+ * three daemons on a busy machine, this happened in 3 of 12 restarts, and in 0 of 52 if only one host of each pair
+ * connects.
+ * A VPN of two hosts has no indirect path, so both hosts connect. Otherwise the connecting host could take up to ten
+ * seconds to notice the other's return.
  */
-export function tincConnectTargets(
+export function chooseTincConnectToPeers(
   hosts: readonly string[],
   host: string,
   natHosts: ReadonlySet<string> = new Set(),

@@ -1,17 +1,17 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { HostEffect, Id, PerHost, RolloutTransition } from '../renderer.ts'
 import { refuseVpnBridgeChange } from '../shared/network/refuse-vpn-bridge-change.ts'
-import { tincInterruptedIds, tincAddPeerEffect, tincReloadEffect, tincRestartEffect } from './effects.ts'
-import { tincKeyChangeTransition } from './key-change.ts'
-import { tincTransportChangeMove } from './transport-change.ts'
-import { tincNodeRenameMove } from './node-rename.ts'
-import type { TincPeer, TincSettings, TincVpn } from './settings.ts'
+import { idsDownDuringTincDisconnect, tincAddPeerActions, tincReloadActions, tincRestartActions } from './effects.ts'
+import { tincKeyChangeRolloutStrategy } from './key-change.ts'
+import { planTincPortOrUnderlayChange } from './transport-change.ts'
+import { planTincNodeRename } from './node-rename.ts'
+import type { TincPeer, TincSettings, TincVpnConfigForOneHost } from './settings.ts'
 
 /**
  * Changes are rolling, except for settings that must match on all hosts of a VPN. Its port, underlying network and host
  * names change in lockstep.
  */
-export function tincTransition(
+export function tincRolloutStrategy(
   before: PerHost<TincSettings>,
   after: PerHost<TincSettings>,
   secrets: ReadonlySet<Id> = new Set(),
@@ -22,10 +22,11 @@ export function tincTransition(
     const bridge = removedBridge(before, after, network)
     if (bridge !== null) return refuseVpnBridgeChange(network, bridge)
   }
-  const keyTransition = tincKeyChangeTransition(before, after, secrets)
+  const keyTransition = tincKeyChangeRolloutStrategy(before, after, secrets)
   if (keyTransition !== null) return keyTransition
   const moves = vpnNames(after).flatMap(
-    (network) => tincTransportChangeMove(before, after, network) ?? tincNodeRenameMove(before, after, network) ?? [],
+    (network) =>
+      planTincPortOrUnderlayChange(before, after, network) ?? planTincNodeRename(before, after, network) ?? [],
   )
   if (moves.length > 0) return { kind: 'lockstep', moves }
   const effects = Object.entries(after).map(([host, { vpns }]) => {
@@ -33,9 +34,13 @@ export function tincTransition(
       const previous = before[host]?.vpns[vpn.network]
       const effect = changeEffect(host, previous, vpn)
       if (effect === null) return []
-      // This step disconnects removed peers, so anything that they take part in must be finished first.
+      // This step also disconnects the peers that were removed from the VPN. They count as interrupted, so any work
+      // that involves them must finish first.
       const removedPeers = (previous?.peers ?? []).filter((peer) => !after[peer.host]?.vpns[vpn.network])
-      const interrupts = [...effect.interrupts, ...removedPeers.flatMap((peer) => tincInterruptedIds(peer.host, vpn))]
+      const interrupts = [
+        ...effect.interrupts,
+        ...removedPeers.flatMap((peer) => idsDownDuringTincDisconnect(peer.host, vpn)),
+      ]
       return [[`tinc.${vpn.network}`, { ...effect, interrupts }]]
     })
     return [host, Object.fromEntries(partEffects)] as const
@@ -47,17 +52,21 @@ export function tincTransition(
 }
 
 /**
- * Returns how the host's daemon must be reloaded or restarted. Returns null if its settings are unchanged or the old
- * ones are unknown, in which case the changed files decide. For a hand-made VPN with equivalent settings, only the
- * drop-in may be new, which needs no restart.
+ * Returns how the host's daemon must be reloaded or restarted. Returns null if the settings are unchanged or the old
+ * settings are unknown. The changed files then determine the action. For example, a hand-made VPN with equivalent
+ * settings may only get a new drop-in, which needs no restart.
  */
-function changeEffect(host: string, before: TincVpn | undefined, after: TincVpn): HostEffect | null {
+function changeEffect(
+  host: string,
+  before: TincVpnConfigForOneHost | undefined,
+  after: TincVpnConfigForOneHost,
+): HostEffect | null {
   if (before === undefined || isDeepStrictEqual(before, after)) return null
   // A reload rereads ConnectTo and keeps existing connections (measured: 0 of 200 pings lost on every path).
-  const withoutPeers = (vpn: TincVpn) => ({ ...vpn, peers: [], connectTo: [] })
-  if (!isDeepStrictEqual(withoutPeers(before), withoutPeers(after))) return tincRestartEffect(host, after)
+  const withoutPeers = (vpn: TincVpnConfigForOneHost) => ({ ...vpn, peers: [], connectTo: [] })
+  if (!isDeepStrictEqual(withoutPeers(before), withoutPeers(after))) return tincRestartActions(host, after)
   const isUnchanged = (previous: TincPeer) => after.peers.some((peer) => isDeepStrictEqual(previous, peer))
-  return before.peers.every(isUnchanged) ? tincAddPeerEffect(host, after) : tincReloadEffect(host, after)
+  return before.peers.every(isUnchanged) ? tincAddPeerActions(host, after) : tincReloadActions(host, after)
 }
 
 /** Returns the existing hosts whose address changes within the same underlying network. */
@@ -75,8 +84,8 @@ function readdressedHosts(
 }
 
 /**
- * Returns the old bridge if the VPN's interface takes over the address from it. Switching to another bridge is handled
- * by the renderer that creates bridges.
+ * Returns the VPN's old bridge if the address moves from that bridge to the VPN's own interface. A switch to another
+ * bridge is handled by the renderer that creates bridges.
  */
 function removedBridge(before: PerHost<TincSettings>, after: PerHost<TincSettings>, network: string): string | null {
   const unbridgedHosts = Object.keys(after).filter((host) => after[host]?.vpns[network]?.bridge === null)

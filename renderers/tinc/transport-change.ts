@@ -1,12 +1,12 @@
 import type { HostEffect, LockstepMove, PerHost } from '../renderer.ts'
-import { tincReloadEffect, tincRestartEffect } from './effects.ts'
-import type { TincSettings, TincVpn } from './settings.ts'
+import { tincReloadActions, tincRestartActions } from './effects.ts'
+import type { TincSettings, TincVpnConfigForOneHost } from './settings.ts'
 
 /**
  * Handles a change of a VPN's port, underlying network or mode. Hosts with old and new files could not connect to each
  * other, so all hosts change in one step and the VPN is down meanwhile. Returns null if none of these changes.
  */
-export function tincTransportChangeMove(
+export function planTincPortOrUnderlayChange(
   before: PerHost<TincSettings>,
   after: PerHost<TincSettings>,
   network: string,
@@ -28,17 +28,17 @@ export function tincTransportChangeMove(
         moveEffect(host, next, hasTransportChanged(previous, next)),
       ]),
     ),
-    // Old and new hosts do not interfere with each other. They only fail to connect.
+    // Hosts with the old settings do not disturb hosts with the new settings. They only fail to connect to each other.
     apartSeconds: 10,
   }
 }
 
-function hasTransportChanged(previous: TincVpn, next: TincVpn): boolean {
+function hasTransportChanged(previous: TincVpnConfigForOneHost, next: TincVpnConfigForOneHost): boolean {
   return previous.port !== next.port || previous.over !== next.over || hasModeChanged(previous, next)
 }
 
 /** Hosts in different modes cannot communicate, and mixed broadcast methods cause packet loops. */
-function hasModeChanged(previous: TincVpn, next: TincVpn): boolean {
+function hasModeChanged(previous: TincVpnConfigForOneHost, next: TincVpnConfigForOneHost): boolean {
   return (
     previous.mode !== next.mode ||
     previous.own !== next.own ||
@@ -51,11 +51,11 @@ function hasModeChanged(previous: TincVpn, next: TincVpn): boolean {
  * After reconnecting, hosts may be unable to read each other's packets until the keys expire after 15 s (see
  * settings.ts).
  */
-function moveEffect(host: string, vpn: TincVpn, needsRestart: boolean): HostEffect {
-  return { ...(needsRestart ? tincRestartEffect(host, vpn) : tincReloadEffect(host, vpn)), maxSeconds: 20 }
+function moveEffect(host: string, vpn: TincVpnConfigForOneHost, needsRestart: boolean): HostEffect {
+  return { ...(needsRestart ? tincRestartActions(host, vpn) : tincReloadActions(host, vpn)), maxSeconds: 20 }
 }
 
-function describeChange(previous: TincVpn, next: TincVpn): string {
+function describeChange(previous: TincVpnConfigForOneHost, next: TincVpnConfigForOneHost): string {
   if (hasModeChanged(previous, next)) return `the packet forwarding settings of the VPN "${next.network}" change`
   return previous.port === next.port
     ? `the VPN "${next.network}" moves from network "${previous.over}" to "${next.over}"`

@@ -1,5 +1,5 @@
 /** The tinc.conf variables that users may set (tinc.conf(5), 1.0.36). tinc silently ignores unknown variables. */
-export const tincConfVariables: readonly string[] = [
+export const allowedTincConfVariables: readonly string[] = [
   'AddressFamily',
   'BindToAddress',
   'BindToInterface',
@@ -23,7 +23,7 @@ export const tincConfVariables: readonly string[] = [
 ]
 
 /** Further variables that users may set with "additions: false". */
-export const tincCustomOnlyVariables: readonly string[] = [
+export const extraHandWrittenTincVariables: readonly string[] = [
   'Broadcast',
   'Device',
   'DeviceType',
@@ -35,7 +35,7 @@ export const tincCustomOnlyVariables: readonly string[] = [
 ]
 
 /** The variables that users may set in a file in hosts/. */
-export const tincHostFileVariables: readonly string[] = [
+export const allowedTincHostFileVariables: readonly string[] = [
   'Address',
   'Cipher',
   'ClampMSS',

@@ -3,10 +3,10 @@
  * follow the same rules as sync.sh.
  */
 import type { Probe } from '../renderer.ts'
-import type { WireguardPeer, WireguardVpn } from './settings.ts'
+import type { WireguardPeer, WireguardVpnConfigForOneHost } from './settings.ts'
 
 /** The name of the interface that reroutes traffic through one peer. */
-export function detourInterfaceName(main: string, { id }: Pick<WireguardPeer, 'id'>): string {
+export function wireguardRerouteInterfaceName(main: string, { id }: Pick<WireguardPeer, 'id'>): string {
   return `${main}-${id}`
 }
 
@@ -23,22 +23,22 @@ function defineIsDetour(main: string): string {
 }
 
 /**
- * Removes the tunnel and its detour interfaces. "wg-quick down" is not used, because it needs the configuration file,
- * which may already be deleted. If the unit failed to start, wg-quick has already removed what it created, so an
- * interface with the tunnel's name is not quorate's.
+ * Removes the tunnel and its detour (rerouting) interfaces. "wg-quick down" is not used, because it needs the
+ * configuration file, which may already be deleted. If the unit failed to start, wg-quick has already removed its own
+ * interface. Any remaining interface with the tunnel's name then does not belong to quorate.
  */
-export function removeTunnelCommand({ interface: main }: WireguardVpn): string {
+export function removeWireguardTunnelCommand({ interface: main }: WireguardVpnConfigForOneHost): string {
   const remove = 'ip link del dev $name'
   const detours = `${main}-[0-9] | ${main}-[0-9][0-9]) ! is_detour $name || ${remove}`
   const tunnel = `${main}) [ "$SERVICE_RESULT" = exit-code ] || ${remove}`
   const forEach = (branch: string) => `for name in $(wg show interfaces); do case $name in ${branch};; esac; done`
-  // The tunnel is removed last, because unmarked detour interfaces are recognized by its key.
+  // The tunnel is removed last, because its key is needed to recognize detour interfaces that carry no marker.
   return [defineIsDetour(main), forEach(detours), forEach(tunnel)].join('; ')
 }
 
 /** Checks that no other interface on the host has a name that the detour interfaces need. */
-export function detourNamesFreeProbe({ interface: main, peers }: WireguardVpn): Probe {
-  const names = peers.map((peer) => detourInterfaceName(main, peer))
+export function rerouteInterfaceNamesUnusedProbe({ interface: main, peers }: WireguardVpnConfigForOneHost): Probe {
+  const names = peers.map((peer) => wireguardRerouteInterfaceName(main, peer))
   const fail = 'echo "quorate did not create $name: rename that interface, or remove \\"detours\\"" >&2; exit 1'
   const checkName = `! ip link show dev $name >/dev/null 2>&1 || is_detour $name || { ${fail}; }`
   return {

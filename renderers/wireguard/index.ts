@@ -8,43 +8,43 @@ import {
   type Lab,
   type Renderer,
 } from '../renderer.ts'
-import { vpnFlow, vpnGroups } from '../shared/network/vpn.ts'
-import { wireguardAddressProbes, wireguardParts } from './parts.ts'
-import { detourInterfaceName } from './detour-interfaces.ts'
-import { wireguardProblems } from './problems.ts'
+import { buildVpnPeerFirewallFlow, buildVpnAvailabilityGroups } from '../shared/network/vpn.ts'
+import { wireguardAddressProbes, renderWireguardServiceParts } from './parts.ts'
+import { wireguardRerouteInterfaceName } from './detour-interfaces.ts'
+import { validateWireguardService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import type { WireguardService } from './schema.ts'
-import { maxDetourNodeId, wireguardSettings, type WireguardSettings } from './settings.ts'
-import { wireguardTransition } from './transition.ts'
+import { maxNodeIdForWireguardRerouting, wireguardSettingsByHost, type WireguardSettings } from './settings.ts'
+import { wireguardRolloutStrategy } from './transition.ts'
 
 export const wireguard: Renderer<WireguardSettings> = {
   service: 'wireguard',
   version: 1,
   schema,
-  problems: wireguardProblems,
+  problems: validateWireguardService,
   flows,
-  settings: wireguardSettings,
-  parts: (_host, { vpns }) => Object.values(vpns).flatMap(wireguardParts),
-  groups: (byHost) => vpnGroups('wireguard', byHost, (vpn) => wireguardAddressProbes(vpn)),
-  transition: wireguardTransition,
+  settings: wireguardSettingsByHost,
+  parts: (_host, { vpns }) => Object.values(vpns).flatMap(renderWireguardServiceParts),
+  groups: (byHost) => buildVpnAvailabilityGroups('wireguard', byHost, (vpn) => wireguardAddressProbes(vpn)),
+  transition: wireguardRolloutStrategy,
   rollback: () => ({ state: ['network', 'wireguard'] }),
   carried: reroutingSupport,
   carrying: (network, over, _more, detours = false) => ({
     over,
     networks: { [network]: { port: 51820, ...(detours ? { detours } : {}) } },
   }),
-  reader: async () => (await import('./read.ts')).wireguardReader,
+  reader: async () => (await import('./read.ts')).wireguardImportReader,
 }
 
 function flows(lab: Lab): readonly Flow[] {
   const { over = '', networks = {} } = serviceDefinition<WireguardService>(lab, 'wireguard') ?? {}
   return Object.entries(networks).flatMap(([network, { port, detours = false }]): readonly Flow[] => {
-    const underlayFlow = vpnFlow(lab, 'wireguard', network, over, [
-      { protocol: 'udp', ports: [detours ? [port, port + maxDetourNodeId] : port] },
+    const underlayFlow = buildVpnPeerFirewallFlow(lab, 'wireguard', network, over, [
+      { protocol: 'udp', ports: [detours ? [port, port + maxNodeIdForWireguardRerouting] : port] },
     ])
     if (!detours) return [underlayFlow]
     const main = lab.networks[network]?.interface ?? network
-    const alsoBy = underlayFlow.to.map((node) => detourInterfaceName(main, { id: lab.hosts[node]?.id ?? 0 }))
+    const alsoBy = underlayFlow.to.map((node) => wireguardRerouteInterfaceName(main, { id: lab.hosts[node]?.id ?? 0 }))
     return [
       underlayFlow,
       {

@@ -10,9 +10,9 @@ import {
   type Lab,
   type LabPath,
 } from '../renderer.ts'
-import { detourInterfaceName } from './detour-interfaces.ts'
+import { wireguardRerouteInterfaceName } from './detour-interfaces.ts'
 import type { WireguardService } from './schema.ts'
-import { maxDetourNodeId } from './settings.ts'
+import { maxNodeIdForWireguardRerouting } from './settings.ts'
 
 interface NamedInterface {
   readonly name: string
@@ -23,7 +23,7 @@ interface NamedInterface {
 }
 
 /** Returns one finding per name that collides with the tunnel of `network` on a node that has both. */
-export function wireguardInterfaceNameProblems(
+export function findWireguardInterfaceNameClashes(
   lab: Lab,
   service: WireguardService,
   network: string,
@@ -65,7 +65,7 @@ function checkNameCollision(
   const subject = `the interface ${other.name} of "${other.network}"`
   const help = `choose a name other than ${main}-NUMBER, for example ${main}${suffix}; if "${other.network}" is a VPN that is already deployed, remove it and deploy first`
   const peer = listNodes(lab, network).find(
-    ({ name, id }) => name !== other.node.name && detourInterfaceName(main, { id: id ?? 0 }) === other.name,
+    ({ name, id }) => name !== other.node.name && wireguardRerouteInterfaceName(main, { id: id ?? 0 }) === other.name,
   )
   if (detours && peer !== undefined)
     return errorFinding(
@@ -76,12 +76,13 @@ function checkNameCollision(
     )
   if (other.isTunnel) {
     const message = `${subject} has a name that is reserved for the rerouting interfaces of "${network}", and hosts deployed by an older version of quorate delete it whenever ${main} is reloaded`
-    // Imported tunnels have "keys: secrets". They run from their own files, which delete nothing.
+    // For an imported tunnel ("keys: secrets"), the clash is only a warning. Such a tunnel runs from its original
+    // files, which delete no interface.
     return keys === 'secrets'
       ? warningFinding('name-of-a-detour', other.at, message, help)
       : errorFinding('name-of-a-detour', other.at, message, help)
   }
-  if (!detours || suffix.startsWith('0') || Number(suffix) > maxDetourNodeId) return null
+  if (!detours || suffix.startsWith('0') || Number(suffix) > maxNodeIdForWireguardRerouting) return null
   return warningFinding(
     'name-of-a-detour',
     other.at,

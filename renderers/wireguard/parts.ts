@@ -1,7 +1,8 @@
 /**
- * The main interface has the node's addresses and all peers. WireGuard assigns each address to only one peer, so
- * rerouting needs an extra interface per peer that allows the whole subnet. babeld's routes over these interfaces are
- * more specific. Without babeld, packets use the main interface.
+ * Renders a VPN's main interface and its rerouting interfaces. The main interface has the node's addresses and all
+ * peers. WireGuard assigns each address to only one peer, so rerouting needs an extra interface per peer that allows
+ * the whole subnet. babeld adds more specific routes over the extra interfaces. Without babeld, packets use the main
+ * interface.
  */
 import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
 import {
@@ -17,19 +18,33 @@ import {
   type SecretPlaceholder,
   type FileContent,
 } from '../renderer.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import babeldConf from './babeld.conf.njk'
 import babeldService from './babeld.service.njk'
-import { wireguardInterruptedIds, wireguardReloadEffect, dropInChangeEffect, wgQuickUnit } from './effects.ts'
-import { detourInterfaceName, detourNamesFreeProbe, removeTunnelCommand } from './detour-interfaces.ts'
-import { peerEndpointIp, maxDetourNodeId, type WireguardPeer, type WireguardVpn } from './settings.ts'
+import {
+  idsDownDuringWireguardDisconnect,
+  wireguardReloadActions,
+  systemdDropInChangeActions,
+  wgQuickSystemdUnitName,
+} from './effects.ts'
+import {
+  wireguardRerouteInterfaceName,
+  rerouteInterfaceNamesUnusedProbe,
+  removeWireguardTunnelCommand,
+} from './detour-interfaces.ts'
+import {
+  wireguardPeerEndpointIp,
+  maxNodeIdForWireguardRerouting,
+  type WireguardPeer,
+  type WireguardVpnConfigForOneHost,
+} from './settings.ts'
 import sync from './sync.sh'
 import dropIn from './unit.njk'
 import conf from './wg.conf.njk'
-import { daemonReload } from '../shared/units/unit-drop-in.ts'
+import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 
-export function wireguardParts(vpn: WireguardVpn): readonly Part[] {
+export function renderWireguardServiceParts(vpn: WireguardVpnConfigForOneHost): readonly Part[] {
   return [tunnelPart(vpn), ...(vpn.detours ? [babeldPart(vpn)] : [])]
 }
 
@@ -37,13 +52,13 @@ export function wireguardParts(vpn: WireguardVpn): readonly Part[] {
  * Checks the addresses instead of the unit, because the unit stays active without the interface and an imported tunnel
  * may have no unit.
  */
-export function wireguardAddressProbes(vpn: WireguardVpn): readonly Probe[] {
+export function wireguardAddressProbes(vpn: WireguardVpnConfigForOneHost): readonly Probe[] {
   return vpn.self.addresses.map(({ ip }) => interfaceAddressProbe(ip, vpn.interface, 10))
 }
 
-function tunnelPart(vpn: WireguardVpn): Part {
+function tunnelPart(vpn: WireguardVpnConfigForOneHost): Part {
   const { self, peers, port, mtu, interface: name } = vpn
-  const [folder, unit, effect] = [`/etc/wireguard/${name}.d`, wgQuickUnit(vpn), wireguardReloadEffect(vpn)]
+  const [folder, unit, effect] = [`/etc/wireguard/${name}.d`, wgQuickSystemdUnitName(vpn), wireguardReloadActions(vpn)]
   const script = `${folder}/sync.sh`
   const file = fileFactory(vpn, effect)
   const addresses = self.addresses.map(({ ip, prefix }) => `${ip}/${prefix}`)
@@ -56,16 +71,16 @@ function tunnelPart(vpn: WireguardVpn): Part {
       script: null,
       peers: [peerEntry],
     }
-    return file(`${folder}/${detourInterfaceName(name, peer)}.conf`, template(conf, values))
+    return file(`${folder}/${wireguardRerouteInterfaceName(name, peer)}.conf`, template(conf, values))
   })
   return {
     id: `wireguard.${vpn.network}`,
     layer: 4,
     reach: 'host',
     files: [
-      fileFactory(vpn, dropInChangeEffect)(
+      fileFactory(vpn, systemdDropInChangeActions)(
         `/etc/systemd/system/${unit}.d/quorate.conf`,
-        template(dropIn, { script, down: removeTunnelCommand(vpn) }),
+        template(dropIn, { script, down: removeWireguardTunnelCommand(vpn) }),
       ),
       file(
         `/etc/wireguard/${name}.conf`,
@@ -84,8 +99,8 @@ function tunnelPart(vpn: WireguardVpn): Part {
     onRemove: {
       ...effect,
       acts: [
-        ...stopAndDisableUnit(unit),
-        { run: ['sh', '-c', `systemctl reset-failed ${unit}; ${removeTunnelCommand(vpn)}`] },
+        ...stopAndDisableUnitActions(unit),
+        { run: ['sh', '-c', `systemctl reset-failed ${unit}; ${removeWireguardTunnelCommand(vpn)}`] },
       ],
     },
     needs: {
@@ -97,23 +112,23 @@ function tunnelPart(vpn: WireguardVpn): Part {
     check: [
       sdnFabricConflictCheck(vpn),
       ifupdownConflictCheck(vpn),
-      ...(vpn.detours ? [detourNamesFreeProbe(vpn)] : []),
+      ...(vpn.detours ? [rerouteInterfaceNamesUnusedProbe(vpn)] : []),
     ],
     probe: wireguardAddressProbes(vpn),
   }
 }
 
-function babeldPart(vpn: WireguardVpn): Part {
+function babeldPart(vpn: WireguardVpnConfigForOneHost): Part {
   const [unit, path] = ['quorate-babeld.service', `/etc/wireguard/${vpn.interface}.d/babeld`]
   // During the restart, packets go directly to their peer, even if that link is broken.
   const effect: HostEffect = {
-    acts: [daemonReload, { unit, do: 'restart' }],
-    interrupts: wireguardInterruptedIds(vpn),
+    acts: [systemdDaemonReloadAction, { unit, do: 'restart' }],
+    interrupts: idsDownDuringWireguardDisconnect(vpn),
     maxSeconds: 60,
   }
   const file = fileFactory(vpn, effect)
-  const interfaces = Array.from({ length: maxDetourNodeId }, (_, index) =>
-    detourInterfaceName(vpn.interface, { id: index + 1 }),
+  const interfaces = Array.from({ length: maxNodeIdForWireguardRerouting }, (_, index) =>
+    wireguardRerouteInterfaceName(vpn.interface, { id: index + 1 }),
   )
   const { subnets } = vpn
   return {
@@ -121,19 +136,22 @@ function babeldPart(vpn: WireguardVpn): Part {
     layer: 4,
     reach: 'host',
     files: [
-      file(`/etc/systemd/system/${unit}`, template(babeldService, { unit: wgQuickUnit(vpn), conf: path, subnets })),
-      file(`/etc/systemd/system/${wgQuickUnit(vpn)}.d/quorate-detours.conf`, [`[Unit]\nWants=${unit}\n`]),
+      file(
+        `/etc/systemd/system/${unit}`,
+        template(babeldService, { unit: wgQuickSystemdUnitName(vpn), conf: path, subnets }),
+      ),
+      file(`/etc/systemd/system/${wgQuickSystemdUnitName(vpn)}.d/quorate-detours.conf`, [`[Unit]\nWants=${unit}\n`]),
       file(path, template(babeldConf, { subnets, interfaces })),
     ],
-    onRemove: { ...effect, acts: [{ unit, do: 'stop' }, daemonReload] },
+    onRemove: { ...effect, acts: [{ unit, do: 'stop' }, systemdDaemonReloadAction] },
     needs: { packages: { babeld: '/usr/sbin/babeld' }, directories: [] },
     check: [],
-    probe: [unitActiveProbe(unit, 10)],
+    probe: [systemdUnitActiveProbe(unit, 10)],
   }
 }
 
 function fileFactory(
-  { network, self }: WireguardVpn,
+  { network, self }: WireguardVpnConfigForOneHost,
   onChange: HostEffect,
 ): (path: string, text: FileContent) => ManagedFile {
   const from = [
@@ -152,8 +170,8 @@ function fileFactory(
   })
 }
 
-function peerSection(vpn: WireguardVpn, peer: WireguardPeer, port: number, allowed: readonly string[]) {
-  const ip = peerEndpointIp(vpn.self, peer)
+function peerSection(vpn: WireguardVpnConfigForOneHost, peer: WireguardPeer, port: number, allowed: readonly string[]) {
+  const ip = wireguardPeerEndpointIp(vpn.self, peer)
   const endpoint = ip === null ? null : `${ip.includes(':') ? `[${ip}]` : ip}:${port}`
   return { host: peer.host, key: keyPlaceholder(vpn, peer, 'public'), endpoint, allowed }
 }
@@ -163,7 +181,7 @@ function hostPrefixes({ addresses }: WireguardPeer): readonly string[] {
 }
 
 function keyPlaceholder(
-  { network }: WireguardVpn,
+  { network }: WireguardVpnConfigForOneHost,
   { host, key }: WireguardPeer,
   half: 'private' | 'public',
 ): SecretPlaceholder {
@@ -179,7 +197,7 @@ function keyPlaceholder(
  * If ifupdown manages the interface, wg-quick would fail and the rollback would remove an interface that quorate did
  * not create.
  */
-function ifupdownConflictCheck({ interface: name }: WireguardVpn): Probe {
+function ifupdownConflictCheck({ interface: name }: WireguardVpnConfigForOneHost): Probe {
   const run = [
     'grep',
     '-qrsE',
@@ -190,7 +208,7 @@ function ifupdownConflictCheck({ interface: name }: WireguardVpn): Probe {
   return { title: `ifupdown does not bring ${name} up`, run, exit: [1, 2], withinSeconds: 0 }
 }
 
-function sdnFabricConflictCheck({ interface: name, port }: WireguardVpn): Probe {
+function sdnFabricConflictCheck({ interface: name, port }: WireguardVpnConfigForOneHost): Probe {
   return {
     title: `no SDN fabric of Proxmox VE has the interface ${name} or the port ${port}`,
     run: ['grep', '-sE', `(name=${escapeDots(name)}|listen.port=${port})(,|$)`, '/etc/pve/sdn/fabrics.cfg'],

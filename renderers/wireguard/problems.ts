@@ -8,22 +8,26 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { vpnNetworkProblems, unconfiguredVpnProblems, vpnUnderlayProblems } from '../shared/network/vpn-problems.ts'
-import { wireguardInterfaceNameProblems } from './name-problems.ts'
+import {
+  validateVpnNetwork,
+  findUnconfiguredVpnNetworks,
+  validateVpnUnderlayNetwork,
+} from '../shared/network/vpn-problems.ts'
+import { findWireguardInterfaceNameClashes } from './name-problems.ts'
 import type { WireguardService } from './schema.ts'
-import { peerEndpointIp, maxDetourNodeId, wireguardSettings } from './settings.ts'
+import { wireguardPeerEndpointIp, maxNodeIdForWireguardRerouting, wireguardSettingsByHost } from './settings.ts'
 
 /** The combined size of the IPv4, UDP and WireGuard headers. */
 const headerBytes = 60
 
-export function wireguardProblems(lab: Lab): readonly Finding[] {
+export function validateWireguardService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<WireguardService>(lab, 'wireguard')
-  if (service === null) return unconfiguredVpnProblems(lab, 'wireguard', [])
+  if (service === null) return findUnconfiguredVpnNetworks(lab, 'wireguard', [])
   const names = Object.keys(service.networks)
   const findings = [
-    ...vpnUnderlayProblems(lab, 'wireguard', service.over, serviceLabPath('wireguard', 'over')),
-    ...names.flatMap((name) => vpnNetworkProblems(lab, 'wireguard', name, service.over, headerBytes)),
-    ...unconfiguredVpnProblems(lab, 'wireguard', names),
+    ...validateVpnUnderlayNetwork(lab, 'wireguard', service.over, serviceLabPath('wireguard', 'over')),
+    ...names.flatMap((name) => validateVpnNetwork(lab, 'wireguard', name, service.over, headerBytes)),
+    ...findUnconfiguredVpnNetworks(lab, 'wireguard', names),
   ]
   if (findings.some(({ severity }) => severity === 'error')) return findings
   return [
@@ -32,7 +36,7 @@ export function wireguardProblems(lab: Lab): readonly Finding[] {
       ...checkRoutedOnly(lab, name),
       ...checkPortConflict(service, name),
       ...checkDetourRequirements(lab, service, name),
-      ...wireguardInterfaceNameProblems(lab, service, name),
+      ...findWireguardInterfaceNameClashes(lab, service, name),
     ]),
     ...checkCommonAddressFamily(lab),
   ]
@@ -53,10 +57,10 @@ function checkPortConflict({ networks }: WireguardService, name: string): readon
   const other = Object.entries(networks).find(([otherName, otherVpn]) =>
     otherVpn.port === port
       ? otherName < name
-      : otherVpn.detours === true && port > otherVpn.port && port <= otherVpn.port + maxDetourNodeId,
+      : otherVpn.detours === true && port > otherVpn.port && port <= otherVpn.port + maxNodeIdForWireguardRerouting,
   )
   if (other === undefined) return []
-  const help = `use a port that differs from all other WireGuard ports by more than ${maxDetourNodeId}`
+  const help = `use a port that differs from all other WireGuard ports by more than ${maxNodeIdForWireguardRerouting}`
   return [
     errorFinding(
       'port-taken',
@@ -73,7 +77,10 @@ function checkDetourRequirements(lab: Lab, { networks }: WireguardService, name:
   const first = Object.keys(networks).find((otherName) => networks[otherName]?.detours === true)
   const requirements = [
     [first === name, `exclusive use of babeld, which "${first}" already uses`],
-    [listNodes(lab, name).every(({ id }) => (id ?? 0) <= maxDetourNodeId), `node IDs of ${maxDetourNodeId} or less`],
+    [
+      listNodes(lab, name).every(({ id }) => (id ?? 0) <= maxNodeIdForWireguardRerouting),
+      `node IDs of ${maxNodeIdForWireguardRerouting} or less`,
+    ],
     [(interfaceName ?? name).length <= 12, 'an interface name of at most 12 characters'],
     [(mtu ?? 1280) >= 1280, 'an MTU of 1280 or more'],
     [subnets.length > 0, 'a subnet'],
@@ -94,11 +101,13 @@ function checkDetourRequirements(lab: Lab, { networks }: WireguardService, name:
 }
 
 function checkCommonAddressFamily(lab: Lab): readonly Finding[] {
-  return Object.values(wireguardSettings(lab))
+  return Object.values(wireguardSettingsByHost(lab))
     .flatMap(({ vpns }) => Object.values(vpns))
     .flatMap(({ self, peers, over }) => {
       const other = peers.find(
-        (peer) => peer.host < self.host && (peerEndpointIp(self, peer) ?? peerEndpointIp(peer, self)) === null,
+        (peer) =>
+          peer.host < self.host &&
+          (wireguardPeerEndpointIp(self, peer) ?? wireguardPeerEndpointIp(peer, self)) === null,
       )
       if (other === undefined) return []
       const message = `${self.host} and ${other.host} cannot reach each other in "${over}", because one has only IPv4 and the other only IPv6`

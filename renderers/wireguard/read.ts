@@ -16,7 +16,7 @@ interface Tunnel {
   readonly peers: readonly Section[]
 }
 
-export const wireguardReader: ImportReader = {
+export const wireguardImportReader: ImportReader = {
   paths: [
     '/etc/wireguard/*.conf',
     '/etc/wireguard/proxmox/*.conf',

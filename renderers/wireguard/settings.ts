@@ -1,11 +1,11 @@
 import { listNodes, serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
-import { hostsBehindNat, groupVpnsByHost, vpnEndpoints, type VpnPeer } from '../shared/network/vpn.ts'
+import { findHostsBehindNat, groupVpnsByHost, nodeVpnEndpointAddresses, type VpnPeer } from '../shared/network/vpn.ts'
 import type { WireguardService } from './schema.ts'
 
-export type WireguardSettings = { readonly vpns: Readonly<Record<string, WireguardVpn>> }
+export type WireguardSettings = { readonly vpns: Readonly<Record<string, WireguardVpnConfigForOneHost>> }
 
 /** One VPN from the perspective of one host. */
-export type WireguardVpn = {
+export type WireguardVpnConfigForOneHost = {
   readonly network: string
   readonly interface: string
   readonly subnets: readonly string[]
@@ -19,26 +19,32 @@ export type WireguardVpn = {
 
 export type WireguardPeer = VpnPeer & { readonly id: number; readonly isHidden: boolean }
 
-/** With detours, a node's ID determines an interface name and a port. */
-export const maxDetourNodeId = 32
+/**
+ * With rerouting ("detours") enabled, node IDs are limited, because each ID determines an interface name and a port.
+ */
+export const maxNodeIdForWireguardRerouting = 32
 /** Fits into a 1500-byte link over both IPv4 and IPv6. */
 const defaultMtu = 1420
 
-export function wireguardSettings(lab: Lab): PerHost<WireguardSettings> {
+export function wireguardSettingsByHost(lab: Lab): PerHost<WireguardSettings> {
   const { over = '', networks = {} } = serviceDefinition<WireguardService>(lab, 'wireguard') ?? {}
   const vpns = Object.entries(networks).flatMap(([network, { port, keys, detours = false }]) => {
     const nodes = listNodes(lab, network).map((node) => ({
       host: node.name,
       id: node.id ?? 0,
-      endpoints: vpnEndpoints(node, over),
+      endpoints: nodeVpnEndpointAddresses(node, over),
       addresses: node.addresses[network]?.addresses ?? [],
       ...(keys === 'secrets' ? {} : { key: 'on-host' as const }),
     }))
-    const natHosts = hostsBehindNat(nodes)
+    const natHosts = findHostsBehindNat(nodes)
     const allPeers = nodes.map((peer): WireguardPeer => ({ ...peer, isHidden: natHosts.has(peer.host) }))
     const { interface: name, mtu, subnets = [] } = lab.networks[network] ?? {}
     const common = { network, interface: name ?? network, subnets, mtu: mtu ?? defaultMtu, port, over, detours }
-    return allPeers.map((self): WireguardVpn => ({ ...common, self, peers: allPeers.filter((peer) => peer !== self) }))
+    return allPeers.map((self): WireguardVpnConfigForOneHost => ({
+      ...common,
+      self,
+      peers: allPeers.filter((peer) => peer !== self),
+    }))
   })
   return groupVpnsByHost(lab, vpns)
 }
@@ -47,7 +53,7 @@ export function wireguardSettings(lab: Lab): PerHost<WireguardSettings> {
  * A peer can have only one endpoint, so this returns its first address in a family that both hosts have. Returns null
  * if the peer is behind NAT and must connect first, or if there is no common family.
  */
-export function peerEndpointIp(self: WireguardPeer, peer: WireguardPeer): string | null {
+export function wireguardPeerEndpointIp(self: WireguardPeer, peer: WireguardPeer): string | null {
   if (peer.isHidden && !self.isHidden) return null
   return peer.endpoints.find((ip) => self.endpoints.some((selfIp) => selfIp.includes(':') === ip.includes(':'))) ?? null
 }

@@ -1,19 +1,23 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { HostEffect, Id, LockstepMove, PerHost, RolloutTransition } from '../renderer.ts'
-import { wireguardInterruptedIds, wireguardPeerUpdateEffect, wireguardReloadEffect } from './effects.ts'
-import { maxDetourNodeId, type WireguardVpn, type WireguardSettings } from './settings.ts'
+import { idsDownDuringWireguardDisconnect, wireguardPeerUpdateActions, wireguardReloadActions } from './effects.ts'
+import {
+  maxNodeIdForWireguardRerouting,
+  type WireguardVpnConfigForOneHost,
+  type WireguardSettings,
+} from './settings.ts'
 
 interface VpnChange {
   /** Undefined if the host is joining the VPN. */
-  readonly previous: WireguardVpn | undefined
-  readonly next: WireguardVpn
+  readonly previous: WireguardVpnConfigForOneHost | undefined
+  readonly next: WireguardVpnConfigForOneHost
 }
 
 /**
- * Changes are rolling, except for a host's key and addresses. These appear in its peers' files, so the peers change in
- * the same step and keep their other sessions.
+ * Changes are rolled out one host at a time, except for a host's key and addresses. The peers' files also contain that
+ * key and those addresses, so the peers change in the same step. The peers keep their other sessions.
  */
-export function wireguardTransition(
+export function wireguardRolloutStrategy(
   before: PerHost<WireguardSettings>,
   after: PerHost<WireguardSettings>,
   secrets: ReadonlySet<Id> = new Set(),
@@ -42,18 +46,21 @@ export function wireguardTransition(
 
 function changeEffect({ previous, next }: VpnChange): HostEffect {
   const effect = isDeepStrictEqual({ ...previous, peers: [] }, { ...next, peers: [] })
-    ? wireguardPeerUpdateEffect(next)
-    : wireguardReloadEffect(next)
+    ? wireguardPeerUpdateActions(next)
+    : wireguardReloadActions(next)
   // This step disconnects removed peers.
   const removedPeers = (previous?.peers ?? []).filter(({ host }) => !next.peers.some((peer) => peer.host === host))
   return {
     ...effect,
-    interrupts: [...effect.interrupts, ...removedPeers.flatMap(({ host }) => wireguardInterruptedIds(next, host))],
+    interrupts: [
+      ...effect.interrupts,
+      ...removedPeers.flatMap(({ host }) => idsDownDuringWireguardDisconnect(next, host)),
+    ],
   }
 }
 
 function identityChangeMoves(hosts: readonly VpnChange[], secrets: ReadonlySet<Id>): readonly LockstepMove[] {
-  const peerIdentity = ({ self, detours }: WireguardVpn) => [
+  const peerIdentity = ({ self, detours }: WireguardVpnConfigForOneHost) => [
     self.addresses.map(({ ip }) => ip).toSorted(),
     detours ? self.id : null,
   ]
@@ -75,7 +82,7 @@ function identityChangeMoves(hosts: readonly VpnChange[], secrets: ReadonlySet<I
       effects: Object.fromEntries(
         hosts.map((entry) => [
           entry.next.self.host,
-          changed.includes(entry) ? wireguardReloadEffect(entry.next) : changeEffect(entry),
+          changed.includes(entry) ? wireguardReloadActions(entry.next) : changeEffect(entry),
         ]),
       ),
       apartSeconds: 10,
@@ -93,8 +100,12 @@ function refuseUnsafeChange({ previous, next }: VpnChange): RolloutTransition | 
       manual,
     }
   }
-  if (!previous.detours || previous.port === next.port || Math.abs(previous.port - next.port) > maxDetourNodeId)
+  if (
+    !previous.detours ||
+    previous.port === next.port ||
+    Math.abs(previous.port - next.port) > maxNodeIdForWireguardRerouting
+  )
     return null
-  const manual = `Use a port that differs from ${previous.port} by more than ${maxDetourNodeId}, and run quorate deploy.`
+  const manual = `Use a port that differs from ${previous.port} by more than ${maxNodeIdForWireguardRerouting}, and run quorate deploy.`
   return { kind: 'refuse', why: `the new port range of the VPN "${next.network}" overlaps its current one`, manual }
 }

@@ -3,8 +3,8 @@ import type { ZerotierService } from './schema.ts'
 
 export type ZerotierAccessRule = NonNullable<ZerotierService['access']>[string]
 
-/** Returns the addresses at which visitors reach the service. */
-export function accessTargetAddresses(
+/** Returns the addresses at which ZeroTier users reach the service that an access rule opens. */
+export function zerotierRuleTargetAddresses(
   lab: Lab,
   { network, hosts = [], address }: ZerotierAccessRule,
 ): readonly string[] {
@@ -15,12 +15,15 @@ export function accessTargetAddresses(
 }
 
 /** Returns the hosts that run the service or could take over its virtual IP. */
-export function accessTargetHosts(lab: Lab, { network, hosts = [], address }: ZerotierAccessRule): readonly Host[] {
+export function zerotierRuleTargetHosts(
+  lab: Lab,
+  { network, hosts = [], address }: ZerotierAccessRule,
+): readonly Host[] {
   if (address === undefined) return selectHosts(lab, hosts)
   return Object.values(lab.hosts).filter((host) => host.addresses[network] !== undefined)
 }
 
-export function accessRuleTraffic({ tcp, udp }: ZerotierAccessRule): readonly Traffic[] {
+export function zerotierRuleAllowedPorts({ tcp, udp }: ZerotierAccessRule): readonly Traffic[] {
   return [
     ...(tcp === undefined ? [] : [{ protocol: 'tcp', ports: tcp } as const]),
     ...(udp === undefined ? [] : [{ protocol: 'udp', ports: udp } as const]),

@@ -1,15 +1,15 @@
 import { selectHosts, serviceDefinition, type Flow, type Lab } from '../renderer.ts'
-import { accessTargetHosts, accessRuleTraffic } from './definition.ts'
+import { zerotierRuleTargetHosts, zerotierRuleAllowedPorts } from './definition.ts'
 import type { ZerotierService } from './schema.ts'
 
 /** ZeroTier's default port. */
 const port = 9993
 
 /**
- * ZeroTier members may connect from anywhere. Visitors reach services from their own ZeroTier addresses, and the
- * gateway has already checked which of them are allowed.
+ * ZeroTier's own port is open to any source. External users reach the lab's services from their ZeroTier addresses,
+ * after the gateway has checked that they are allowed to.
  */
-export function zerotierFlows(lab: Lab): readonly Flow[] {
+export function zerotierNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<ZerotierService>(lab, 'zerotier')
   if (service === null) return []
   const { hosts, subnets, access = {} } = service
@@ -19,8 +19,10 @@ export function zerotierFlows(lab: Lab): readonly Flow[] {
     .flatMap((name): readonly Flow[] => {
       const rule = access[name]
       if (rule === undefined) return []
-      const to = accessTargetHosts(lab, rule).map((host) => host.name)
-      return [{ title: `visitors of ${name}`, from: subnets, network: null, to, traffic: accessRuleTraffic(rule) }]
+      const to = zerotierRuleTargetHosts(lab, rule).map((host) => host.name)
+      return [
+        { title: `visitors of ${name}`, from: subnets, network: null, to, traffic: zerotierRuleAllowedPorts(rule) },
+      ]
     })
   return [
     { title: 'zerotier', from: null, network: null, to: gateways, traffic: [{ protocol: 'udp', ports: [port] }] },

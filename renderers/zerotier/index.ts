@@ -2,7 +2,7 @@
  * Renderer for ZeroTier, which gives external users access to selected services in the lab. Debian does not package
  * ZeroTier, so an administrator installs it.
  */
-import { reportOnlyReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import {
   networkAttachmentId,
   type PartActivation,
@@ -12,53 +12,56 @@ import {
   type RollbackScope,
   type RolloutTransition,
 } from '../renderer.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { zerotierFlows } from './flows.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { zerotierNetworkFlows } from './flows.ts'
 import {
   zerotierJoinedProbe,
-  zerotierMemberId,
-  zerotierMembershipPath,
-  zerotierPart,
-  zerotierRestartEffect,
-  zerotierUnit,
+  zerotierGatewayPoolMemberId,
+  zerotierNetworkStateFilePath,
+  renderZerotierServicePart,
+  zerotierRestartActions,
+  zerotierSystemdUnitName,
 } from './part.ts'
-import { zerotierProblems } from './problems.ts'
+import { validateZerotierService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { zerotierSettings, type ZerotierSettings } from './settings.ts'
+import { zerotierSettingsByHost, type ZerotierSettings } from './settings.ts'
 
 export const zerotier: Renderer<ZerotierSettings> = {
   service: 'zerotier',
   version: 1,
   schema,
-  problems: zerotierProblems,
-  flows: zerotierFlows,
-  settings: zerotierSettings,
-  parts: (host, settings) => [zerotierPart(host, settings)],
+  problems: validateZerotierService,
+  flows: zerotierNetworkFlows,
+  settings: zerotierSettingsByHost,
+  parts: (host, settings) => [renderZerotierServicePart(host, settings)],
   groups,
   transition,
   rollback,
-  reader: reportOnlyReader('/var/lib/zerotier-one/local.conf'),
+  reader: createReportOnlyImportReader('/var/lib/zerotier-one/local.conf'),
 }
 
-/** The daemon stays in every network whose membership file exists, also without the table that filters its visitors. */
+/**
+ * A rollback must also remove a newly created membership file. Otherwise the daemon would stay in that network, without
+ * the nftables table that filters its users.
+ */
 function rollback({ after }: PartActivation<ZerotierSettings>): RollbackScope {
   return {
     state: ['nftables'],
-    created: after === null ? [] : [{ path: zerotierMembershipPath(after.id), unit: zerotierUnit }],
+    created: after === null ? [] : [{ path: zerotierNetworkStateFilePath(after.id), unit: zerotierSystemdUnitName }],
   }
 }
 
-/** Visitors need only one gateway to be up. */
+/** External users need only one ZeroTier gateway to be up. */
 function groups(byHost: PerHost<ZerotierSettings>): readonly Group[] {
   const hosts = Object.entries(byHost)
   if (hosts.length === 0) return []
   const members = hosts.map(([host, { id, over }]) => ({
-    id: zerotierMemberId(host),
+    id: zerotierGatewayPoolMemberId(host),
     host,
     votes: 1,
     needs: over.length > 0 ? [over.map((network) => networkAttachmentId(network, host))] : [],
     provides: [],
-    up: [unitActiveProbe(zerotierUnit, 30), zerotierJoinedProbe(id)],
+    up: [systemdUnitActiveProbe(zerotierSystemdUnitName, 30), zerotierJoinedProbe(id)],
   }))
   return [{ id: 'zerotier', kind: 'pool', minimum: Math.min(1, hosts.length - 1), soakSeconds: 5, members, agree: [] }]
 }
@@ -74,7 +77,7 @@ function transition(before: PerHost<ZerotierSettings>, after: PerHost<ZerotierSe
     return [
       [
         host,
-        { zerotier: zerotierRestartEffect(host, [{ run: ['rm', '-f', zerotierMembershipPath(previousId)] }]) },
+        { zerotier: zerotierRestartActions(host, [{ run: ['rm', '-f', zerotierNetworkStateFilePath(previousId)] }]) },
       ] as const,
     ]
   })

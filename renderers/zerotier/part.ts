@@ -11,26 +11,31 @@ import {
 } from '../renderer.ts'
 import flushed from '../shared/network/flushed.njk'
 import { template } from '../shared/templates/template.ts'
-import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { zerotierInterfaceName } from './naming.ts'
 import type { ZerotierSettings } from './settings.ts'
 import unitFile from './unit.njk'
 import visitors from './visitors.njk'
-import { daemonReload } from '../shared/units/unit-drop-in.ts'
+import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 
-export const zerotierUnit = 'zerotier-one.service'
+export const zerotierSystemdUnitName = 'zerotier-one.service'
 const homeDirectory = '/var/lib/zerotier-one'
 const rulesPath = '/etc/quorate/visitors.nft'
-const enableUnit: HostAction = { unit: zerotierUnit, do: 'enable' }
+const enableUnit: HostAction = { unit: zerotierSystemdUnitName, do: 'enable' }
 /** A reload disconnects only visitors who have lost access. */
 const reloadRules: HostEffect = {
-  acts: [daemonReload, enableUnit, { unit: zerotierUnit, do: 'start' }, { unit: zerotierUnit, do: 'reload' }],
+  acts: [
+    systemdDaemonReloadAction,
+    enableUnit,
+    { unit: zerotierSystemdUnitName, do: 'start' },
+    { unit: zerotierSystemdUnitName, do: 'reload' },
+  ],
   interrupts: [],
   maxSeconds: 0,
 }
 
-export function zerotierPart(host: string, settings: ZerotierSettings): Part {
+export function renderZerotierServicePart(host: string, settings: ZerotierSettings): Part {
   const { id, accepts } = settings
   const fingerprint = createHash('sha256').update(accepts.join('\n')).digest('hex').slice(0, 16)
   return {
@@ -38,7 +43,11 @@ export function zerotierPart(host: string, settings: ZerotierSettings): Part {
     layer: 5,
     reach: 'host',
     files: renderFiles(host, settings, fingerprint),
-    onRemove: { acts: stopAndDisableUnit(zerotierUnit), interrupts: [zerotierMemberId(host)], maxSeconds: 30 },
+    onRemove: {
+      acts: stopAndDisableUnitActions(zerotierSystemdUnitName),
+      interrupts: [zerotierGatewayPoolMemberId(host)],
+      maxSeconds: 30,
+    },
     needs: {
       packages: { nftables: '/usr/sbin/nft' },
       directories: [],
@@ -53,7 +62,7 @@ export function zerotierPart(host: string, settings: ZerotierSettings): Part {
       { title: `nftables accepts ${rulesPath}`, run: ['nft', '-c', '-f', rulesPath], exit: [0], withinSeconds: 0 },
     ],
     probe: [
-      unitActiveProbe(zerotierUnit, 30),
+      systemdUnitActiveProbe(zerotierSystemdUnitName, 30),
       {
         title: `the table that is loaded lets in ${fingerprint}`,
         run: ['nft', 'list', 'table', 'inet', 'quorate_visitors'],
@@ -75,7 +84,7 @@ function renderFiles(host: string, settings: ZerotierSettings, fingerprint: stri
     owner: 'root:root',
     store: 'disk',
     from,
-    onChange: zerotierRestartEffect(host, []),
+    onChange: zerotierRestartActions(host, []),
   } as const
   // The daemon changes the owner of everything in its directory to its own user.
   const daemonOwned = { ...fileDefaults, owner: 'zerotier-one:zerotier-one' } as const
@@ -84,21 +93,21 @@ function renderFiles(host: string, settings: ZerotierSettings, fingerprint: stri
     { ...fileDefaults, path: rulesPath, text: template(visitors, values), onChange: reloadRules },
     {
       ...fileDefaults,
-      path: `/etc/systemd/system/${zerotierUnit}.d/quorate.conf`,
-      text: template(unitFile, { rules: rulesPath, membership: zerotierMembershipPath(id) }),
+      path: `/etc/systemd/system/${zerotierSystemdUnitName}.d/quorate.conf`,
+      text: template(unitFile, { rules: rulesPath, membership: zerotierNetworkStateFilePath(id) }),
     },
     {
       ...fileDefaults,
       path: '/etc/systemd/system/nftables.service.d/quorate-visitors.conf',
       text: template(flushed, { rules: rulesPath }),
-      onChange: { acts: [daemonReload], interrupts: [], maxSeconds: 0 },
+      onChange: { acts: [systemdDaemonReloadAction], interrupts: [], maxSeconds: 0 },
     },
     { ...daemonOwned, path: `${homeDirectory}/local.conf`, text: [localConf(avoided)] },
     {
       ...daemonOwned,
       path: `${homeDirectory}/networks.d/${id}.local.conf`,
-      // This file does not support comments. Routes to the lab's networks are not accepted. Visitors need them, but
-      // they would divert this host's own traffic to those networks.
+      // allowManaged makes this host ignore ZeroTier's routes to the lab's networks. External users need those routes,
+      // but here they would divert the host's own traffic. The file format does not support comments.
       text: [`allowManaged=${subnets.join(',')}\nallowGlobal=0\nallowDefault=0\nallowDNS=0\n`],
     },
   ]
@@ -122,7 +131,7 @@ function spoofedSourceMatches(subnets: readonly string[]): readonly string[] {
 /**
  * The file in which the daemon stores a network's state. The daemon is a member of every network that has such a file.
  */
-export function zerotierMembershipPath(id: string): string {
+export function zerotierNetworkStateFilePath(id: string): string {
   return `${homeDirectory}/networks.d/${id}.conf`
 }
 
@@ -140,17 +149,17 @@ export function zerotierJoinedProbe(id: string): Probe {
   }
 }
 
-export function zerotierMemberId(host: string): string {
+export function zerotierGatewayPoolMemberId(host: string): string {
   return `zerotier@${host}`
 }
 
 /** The `whileStopped` actions run between stopping and starting the daemon. */
-export function zerotierRestartEffect(host: string, whileStopped: readonly HostAction[]): HostEffect {
+export function zerotierRestartActions(host: string, whileStopped: readonly HostAction[]): HostEffect {
   const stopped: readonly HostAction[] =
-    whileStopped.length > 0 ? [{ unit: zerotierUnit, do: 'stop' }, ...whileStopped] : []
+    whileStopped.length > 0 ? [{ unit: zerotierSystemdUnitName, do: 'stop' }, ...whileStopped] : []
   return {
-    acts: [daemonReload, ...stopped, enableUnit, { unit: zerotierUnit, do: 'restart' }],
-    interrupts: [zerotierMemberId(host)],
+    acts: [systemdDaemonReloadAction, ...stopped, enableUnit, { unit: zerotierSystemdUnitName, do: 'restart' }],
+    interrupts: [zerotierGatewayPoolMemberId(host)],
     maxSeconds: 30,
   }
 }

@@ -1,4 +1,4 @@
-import { suggestValidName } from '../shared/did-you-mean.ts'
+import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import {
   hostLabPath,
   selectHosts,
@@ -10,18 +10,18 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { isAddressOrSubnet, subnetsOverlap } from '../shared/network/subnet.ts'
-import { unknownHostListErrors, unknownNetworkError } from '../shared/unknown-name.ts'
-import { accessRuleTraffic, type ZerotierAccessRule } from './definition.ts'
+import { isIpAddressOrCidr, subnetsOverlap } from '../shared/network/subnet.ts'
+import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { zerotierRuleAllowedPorts, type ZerotierAccessRule } from './definition.ts'
 import type { ZerotierService } from './schema.ts'
 
 /** Finds access rules that would lead to nothing or to the wrong target. */
-export function zerotierProblems(lab: Lab): readonly Finding[] {
+export function validateZerotierService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<ZerotierService>(lab, 'zerotier')
   if (service === null) return []
   const { hosts, users = {}, access = {} } = service
   return [
-    ...unknownHostListErrors(lab, hosts, serviceLabPath('zerotier', 'hosts')),
+    ...errorsForUnknownHostsInList(lab, hosts, serviceLabPath('zerotier', 'hosts')),
     ...checkSubnets(lab, service),
     ...checkSharedMembers(users),
     ...Object.entries(access).flatMap(([name, entry]) => checkAccessRule(lab, users, name, entry)),
@@ -35,7 +35,7 @@ function checkSubnets(lab: Lab, service: ZerotierService): readonly Finding[] {
   )
   return service.subnets.flatMap((subnet, index) => {
     const at = serviceLabPath('zerotier', 'subnets', index)
-    if (!isAddressOrSubnet(subnet)) {
+    if (!isIpAddressOrCidr(subnet)) {
       return [
         errorFinding(
           'not-a-subnet',
@@ -53,7 +53,10 @@ function checkSubnets(lab: Lab, service: ZerotierService): readonly Finding[] {
   })
 }
 
-/** A member may belong to only one user, because one user's machine would otherwise get the other user's access. */
+/**
+ * A ZeroTier member (a machine) may belong to only one user. Otherwise one user's machine would get the other user's
+ * access.
+ */
 function checkSharedMembers(users: NonNullable<ZerotierService['users']>): readonly Finding[] {
   const memberships = Object.entries(users).flatMap(([user, members]) =>
     members.map((member, index) => ({ user, member, index })),
@@ -83,11 +86,12 @@ function checkAccessRule(lab: Lab, users: object, name: string, rule: ZerotierAc
             'unknown-user',
             at('users', index),
             `there is no user "${user}"`,
-            suggestValidName(user, Object.keys(users), 'user'),
+            formatDidYouMeanHelp(user, Object.keys(users), 'user'),
           ),
         ],
   )
-  const isIncomplete = accessRuleTraffic(rule).length === 0 || (rule.hosts === undefined && rule.address === undefined)
+  const isIncomplete =
+    zerotierRuleAllowedPorts(rule).length === 0 || (rule.hosts === undefined && rule.address === undefined)
   return [
     ...unknownUsers,
     ...(isIncomplete
@@ -115,7 +119,7 @@ function checkAccessTargets(
   const unattached = selectHosts(lab, hosts).filter((host) => host.addresses[network] === undefined)
   const labNetwork = lab.networks[network]
   return [
-    ...unknownHostListErrors(lab, hosts, at('hosts')),
+    ...errorsForUnknownHostsInList(lab, hosts, at('hosts')),
     ...unattached.map((host) => {
       const message = `the access rule "${name}" allows access to ${host.name} in "${network}", but ${host.name} has no address in that network`
       return keyErrorFinding(
@@ -132,7 +136,7 @@ function checkAccessTargets(
             'unknown-virtual-address',
             at('address'),
             `network "${network}" has no virtual IP "${address}"`,
-            suggestValidName(address, ['router', ...Object.keys(labNetwork?.virtual ?? {})], 'virtual IP'),
+            formatDidYouMeanHelp(address, ['router', ...Object.keys(labNetwork?.virtual ?? {})], 'virtual IP'),
           ),
         ]),
   ]

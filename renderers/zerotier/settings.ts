@@ -1,7 +1,7 @@
-import { nftAddressMatches, nftTrafficMatch } from '../shared/formats/nft-match.ts'
+import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
 import { selectHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
-import { accessTargetAddresses, accessRuleTraffic } from './definition.ts'
+import { zerotierRuleTargetAddresses, zerotierRuleAllowedPorts } from './definition.ts'
 import { zerotierMacAddress } from './naming.ts'
 import type { ZerotierService } from './schema.ts'
 
@@ -21,7 +21,7 @@ export type ZerotierSettings = {
 }
 
 /** Returns the settings of each ZeroTier gateway. */
-export function zerotierSettings(lab: Lab): PerHost<ZerotierSettings> {
+export function zerotierSettingsByHost(lab: Lab): PerHost<ZerotierSettings> {
   const service = serviceDefinition<ZerotierService>(lab, 'zerotier')
   if (service === null) return {}
   const accepts = visitorAcceptStatements(lab, service)
@@ -52,9 +52,9 @@ function uplinkNetworks({ addresses }: Host): readonly string[] {
 }
 
 /**
- * ZeroTier would use a VPN like any other link, and that VPN might in turn run over ZeroTier. A blacklisted network is
- * unusable for any purpose, so the host's own uplink is never listed (DOMAIN §11). A guest behind a VPN connects
- * through that VPN's router.
+ * Lists the lab's VPNs that ZeroTier must not use as a transport, because such a VPN might itself run over ZeroTier.
+ * The host's own uplink is never listed, because ZeroTier cannot use a blacklisted network at all (DOMAIN §11). For a
+ * guest behind a VPN, that uplink is the VPN and its router.
  */
 function vpnBlacklist(lab: Lab, host: Host, over: readonly string[]): ZerotierSettings['avoided'] {
   const vpnNetworks = Object.values(lab.networks).filter(
@@ -80,9 +80,9 @@ function visitorAcceptStatements(lab: Lab, { id, users = {}, access = {} }: Zero
       const members = rule.users.flatMap((user) => users[user] ?? []).map((member) => zerotierMacAddress(id, member))
       if (members.length === 0) return []
       const macMatch = `ether saddr { ${[...new Set(members)].toSorted().join(', ')} }`
-      return nftAddressMatches('daddr', accessTargetAddresses(lab, rule)).flatMap(({ text }) =>
-        accessRuleTraffic(rule).map(
-          (traffic) => `${macMatch} ${text} ${nftTrafficMatch(traffic)} accept comment "${name}"`,
+      return buildNftAddressMatches('daddr', zerotierRuleTargetAddresses(lab, rule)).flatMap(({ text }) =>
+        zerotierRuleAllowedPorts(rule).map(
+          (traffic) => `${macMatch} ${text} ${buildNftProtocolAndPortMatch(traffic)} accept comment "${name}"`,
         ),
       )
     })

@@ -1,5 +1,5 @@
 /** The schema of a lab that uses only the built-in services. build.js imports this file by its path. */
 import { renderers } from '../../renderers/index.ts'
-import { assembleSchema } from '../lib/definition/schema/schema.ts'
+import { assembleLabJsonSchema } from '../lib/definition/schema/schema.ts'
 
-export const builtInSchema = assembleSchema(renderers)
+export const builtInSchema = assembleLabJsonSchema(renderers)

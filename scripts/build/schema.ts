@@ -6,16 +6,16 @@ import { renderers } from '../../renderers/index.ts'
 import { buildSchemaDocs } from '../lib/definition/schema/key-docs.ts'
 import { generateSchemaTypeModule } from '../lib/definition/schema/schema-to-typescript.ts'
 import { serviceReferenceMarkdown } from '../lib/review/markdown/reference-markdown.ts'
-import { packageRoot } from '../lib/roots.ts'
+import { quoratePackageRoot } from '../lib/roots.ts'
 import { builtInSchema } from './built-in-schema.ts'
 
 await writeFormatted('lab.schema.json', JSON.stringify(builtInSchema, null, 2))
-writeFileSync(join(packageRoot, 'docs/services.md'), serviceReferenceMarkdown(buildSchemaDocs(builtInSchema)))
+writeFileSync(join(quoratePackageRoot, 'docs/services.md'), serviceReferenceMarkdown(buildSchemaDocs(builtInSchema)))
 for (const { service, schema } of renderers) {
   await writeFormatted(`renderers/${service}/schema.ts`, generateSchemaTypeModule(service, schema))
 }
 
 async function writeFormatted(path: string, text: string): Promise<void> {
-  const file = join(packageRoot, path)
+  const file = join(quoratePackageRoot, path)
   writeFileSync(file, await format(text, { ...(await resolveConfig(file)), filepath: file }))
 }

@@ -2,40 +2,40 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Command, CommanderError } from 'commander'
-import type { RunOutput } from '../lib/deployment/secrets/leaks.ts'
+import type { OutputToScanForSecrets } from '../lib/deployment/secrets/leaks.ts'
 import type { ExitCode } from '../lib/failure.ts'
-import { packageRoot } from '../lib/roots.ts'
+import { quoratePackageRoot } from '../lib/roots.ts'
 import { findCommandHint } from './command-hints.ts'
 import { assignHelpGroups, formatExample, helpColumns, helpFooter, helpLayout } from './commands/help-layout.ts'
-import type { Terminal } from './terminal.ts'
-import type { AddCommand } from './commands/add-command.ts'
-import { addGettingStartedCommands } from './commands/getting-started.ts'
-import { addGitHubCommands } from './commands/github.ts'
-import { addHostCommands } from './commands/hosts.ts'
-import { addCompletionCommand, addSubprocessCommands } from './commands/internal.ts'
-import { addReviewCommands } from './commands/review.ts'
-import { addSecretsCommands } from './commands/secrets.ts'
+import type { TerminalOutput } from './terminal.ts'
+import type { RegisterCliCommand } from './commands/add-command.ts'
+import { registerGettingStartedCliCommands } from './commands/getting-started.ts'
+import { registerGitHubCliCommands } from './commands/github.ts'
+import { registerHostCliCommands } from './commands/hosts.ts'
+import { registerShellCompletionCommand, registerSubprocessCliCommands } from './commands/internal.ts'
+import { registerReviewCliCommands } from './commands/review.ts'
+import { registerSecretsCliCommands } from './commands/secrets.ts'
 
 /** What the CLI needs from the process that it runs in. */
-export interface ProcessContext {
+export interface CliProcessEnvironment {
   /** Registers a callback for Ctrl-C. */
   readonly onInterrupt: (warn: () => void) => void
   /** True in GitHub Actions, where standard output is parsed for workflow commands. */
   readonly isWorkflow: boolean
   /** Returns everything that the process has written so far. */
-  readonly written: () => Promise<readonly RunOutput[]>
+  readonly written: () => Promise<readonly OutputToScanForSecrets[]>
   /** Called if the output contains a secret. */
   readonly onLeak: () => void
 }
 
 /** Returns a function that runs a command line. Usage errors are printed to standard error and give exit code 2. */
 export function createCliRunner(
-  terminal: Terminal,
-  { onInterrupt, isWorkflow }: ProcessContext,
+  terminal: TerminalOutput,
+  { onInterrupt, isWorkflow }: CliProcessEnvironment,
 ): (args: readonly string[]) => Promise<ExitCode> {
   let exit: ExitCode = 0
   const program = createProgram(terminal)
-  const add: AddCommand = (name, summary, example, load) =>
+  const add: RegisterCliCommand = (name, summary, example, load) =>
     parentCommand(program, name)
       .command(name.split(' ').at(-1)!)
       .description(summary)
@@ -47,17 +47,17 @@ export function createCliRunner(
         const options = { ...(actionArgs.at(-2) as object), words } as Parameters<Awaited<ReturnType<typeof load>>>[0]
         exit = await (await load())(options, terminal)
       })
-  addReviewCommands(add, isWorkflow)
-  addGitHubCommands(add)
-  addGettingStartedCommands(add)
-  addSecretsCommands(add)
-  addHostCommands(add, () => onInterrupt(() => terminal.note(interruptWarning)))
-  addCompletionCommand(add, program)
-  addSubprocessCommands(program, async (parent, part, lab) => {
+  registerReviewCliCommands(add, isWorkflow)
+  registerGitHubCliCommands(add)
+  registerGettingStartedCliCommands(add)
+  registerSecretsCliCommands(add)
+  registerHostCliCommands(add, () => onInterrupt(() => terminal.note(interruptWarning)))
+  registerShellCompletionCommand(add, program)
+  registerSubprocessCliCommands(program, async (parent, part, lab) => {
     const run =
       parent === 'bench'
-        ? (await import('../bench-part.ts')).benchPart
-        : (await import('../rehearse-part.ts')).rehearsePart
+        ? (await import('../bench-part.ts')).runBenchmarkSubprocess
+        : (await import('../rehearse-part.ts')).runRehearsalSubprocess
     exit = await run({ part, lab }, terminal)
   })
   assignHelpGroups(program)
@@ -93,8 +93,8 @@ Ctrl-C: the deployment continues, so that no host is left in the middle of a ste
   and the next deployment finishes or rolls back the rest.
 `
 
-function createProgram(terminal: Terminal): Command {
-  const { version } = JSON.parse(readFileSync(join(packageRoot, 'package.json'), 'utf8')) as { version: string }
+function createProgram(terminal: TerminalOutput): Command {
+  const { version } = JSON.parse(readFileSync(join(quoratePackageRoot, 'package.json'), 'utf8')) as { version: string }
   return new Command('quorate')
     .description('GitOps for small clusters that must never lose quorum')
     .version(version, '-V, --version', 'print the version')

@@ -3,33 +3,36 @@ import type { LabEffect, Lab } from '../../renderers/renderer.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import type { DeployEvent } from '../lib/deployment/event.ts'
 import type { DeployOutcome } from '../lib/deployment/outcome.ts'
-import type { DeploymentRefs } from '../lib/deployment/run/git-refs.ts'
-import { createProgressFormatter, formatDeploymentOutcome } from '../lib/review/text/deployment-text.ts'
+import type { DeploymentGitRefs } from '../lib/deployment/run/git-refs.ts'
+import { createDeployProgressFormatter, formatDeploymentOutcome } from '../lib/review/text/deployment-text.ts'
 import { formatRolloutPlan } from '../lib/review/text/rollout-text.ts'
 import { readableColumns } from '../lib/review/text/wrap-lines.ts'
-import { listEffects } from '../lib/analysis/effects.ts'
-import type { DeployTarget } from '../lib/bundle/revisions/deploy-target.ts'
+import { listLabChangeEffects } from '../lib/analysis/effects.ts'
+import type { RenderedRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
 import { readLabAtRevision } from '../lib/bundle/revisions/base-lab.ts'
 import type { Rollout } from '../lib/rollout/rollout.ts'
-import type { Terminal } from './terminal.ts'
+import type { TerminalOutput } from './terminal.ts'
 
 interface OutputOptions {
   readonly json: boolean
   readonly apply: boolean
 }
 
-export interface DeployPrinter {
+export interface DeployProgressPrinter {
   readonly report: (event: DeployEvent) => void
   finish(outcome: DeployOutcome): void
 }
 
 /** The plan and its effects are only printed in a preview. */
-export async function createDeployPrinter(
-  { target, deployed }: DeploymentRefs,
+export async function createDeployProgressPrinter(
+  { target, deployed }: DeploymentGitRefs,
   options: OutputOptions,
-  terminal: Terminal,
-): Promise<DeployPrinter> {
-  const progress = createProgressFormatter({ now: () => Date.now(), groups: process.env['GITHUB_ACTIONS'] === 'true' })
+  terminal: TerminalOutput,
+): Promise<DeployProgressPrinter> {
+  const progress = createDeployProgressFormatter({
+    now: () => Date.now(),
+    groups: process.env['GITHUB_ACTIONS'] === 'true',
+  })
   const effectLister = options.apply ? null : await createEffectLister(target, deployed)
   let effects: readonly LabEffect[] = []
   return {
@@ -50,12 +53,16 @@ export async function createDeployPrinter(
     },
     finish(outcome) {
       terminal.note(progress.close())
-      printOutcome(effects.length === 0 ? outcome : { ...outcome, effects }, options, terminal)
+      printDeployOutcome(effects.length === 0 ? outcome : { ...outcome, effects }, options, terminal)
     },
   }
 }
 
-export function printOutcome(outcome: DeployOutcome, { json, apply }: OutputOptions, terminal: Terminal): void {
+export function printDeployOutcome(
+  outcome: DeployOutcome,
+  { json, apply }: OutputOptions,
+  terminal: TerminalOutput,
+): void {
   if (json) terminal.out(`${JSON.stringify(sortKeysDeep(outcome), null, 2)}\n`)
   else if (outcome.failure === null) terminal.out(formatDeploymentOutcome(outcome, apply))
   else terminal.note(formatDeploymentOutcome(outcome, apply))
@@ -66,12 +73,12 @@ export function printOutcome(outcome: DeployOutcome, { json, apply }: OutputOpti
  * null, the effects come from the rollout alone.
  */
 async function createEffectLister(
-  { lab, commit, uncommitted, revisionRequest, renderers }: DeployTarget,
+  { lab, commit, uncommitted, revisionRequest, renderers }: RenderedRevisionToDeploy,
   deployed: string | null,
 ): Promise<(rollout: Rollout) => readonly LabEffect[]> {
   const read = (revision: string | null): Promise<Lab | null> =>
     revision === null ? Promise.resolve(null) : readLabAtRevision({ ...revisionRequest, revision }, renderers)
   const after = lab ?? (await read(commit))
   const before = deployed === commit && !uncommitted ? null : await read(deployed)
-  return (rollout) => (after === null ? [] : listEffects({ before, after, rollout, renderers }))
+  return (rollout) => (after === null ? [] : listLabChangeEffects({ before, after, rollout, renderers }))
 }

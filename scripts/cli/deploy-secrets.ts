@@ -1,12 +1,12 @@
 import { fstatSync } from 'node:fs'
-import type { Rendering } from '../lib/bundle/rendering.ts'
-import { secretEncodings } from '../lib/deployment/secrets/secret-encodings.ts'
-import { loadSopsSecrets, type SopsSecrets } from '../lib/deployment/secrets/sources.ts'
+import type { LabRendering } from '../lib/bundle/rendering.ts'
+import { listEncodedFormsOfSecret } from '../lib/deployment/secrets/secret-encodings.ts'
+import { loadSopsSecrets, type DecryptedSopsSecrets } from '../lib/deployment/secrets/sources.ts'
 import { FailureError } from '../lib/failure.ts'
 import { maskInWorkflowLog } from '../lib/review/github/workflow-commands.ts'
 import { TamperedSecretsError } from '../lib/secrets/errors.ts'
 import type { RedactingTerminal } from './redacting-terminal.ts'
-import type { Terminal } from './terminal.ts'
+import type { TerminalOutput } from './terminal.ts'
 
 interface SecretOptions {
   readonly lab: string
@@ -15,31 +15,35 @@ interface SecretOptions {
   readonly artifacts: readonly string[]
 }
 
-/** Decrypts the lab's secrets and hides them from the output. A preview gets null if they cannot be decrypted, and relies on the hosts' records instead. */
+/**
+ * Decrypts the lab's secrets and hides them from the output. In a preview, returns null if they cannot be decrypted.
+ * The preview then relies on what the hosts recorded at their last deployment.
+ */
 export async function loadDeploySecrets(
-  rendering: Rendering,
+  rendering: LabRendering,
   options: SecretOptions,
   terminal: RedactingTerminal,
-): Promise<SopsSecrets | null> {
+): Promise<DecryptedSopsSecrets | null> {
   const secrets = await tryDecrypt(options.lab, rendering, options.apply, terminal)
   if (secrets !== null) await hideSecrets(secrets, options, terminal)
   return secrets
 }
 
-/** Masks the secrets in all later output, and has the artifacts searched for them. */
+/** Masks the secrets in all later output, and registers the artifacts to be scanned for leaks after the run. */
 async function hideSecrets(
-  { known }: SopsSecrets,
+  { known }: DecryptedSopsSecrets,
   { artifacts, json }: SecretOptions,
   terminal: RedactingTerminal,
 ): Promise<void> {
   terminal.hide(known)
   terminal.search(artifacts)
-  // The runner reads the values from standard output. If that is redirected to a file, as with --json, they would be stored there.
+  // GitHub Actions learns which values to mask by reading them from standard output. Skip this if the output is
+  // redirected to a file, as with --json, because the secrets would end up in that file.
   if (json || process.env['GITHUB_ACTIONS'] !== 'true' || fstatSync(1).isFile()) return
-  await maskInWorkflowLog(known.flatMap(({ value }) => secretEncodings(value).map((form) => form.text)))
+  await maskInWorkflowLog(known.flatMap(({ value }) => listEncodedFormsOfSecret(value).map((form) => form.text)))
 }
 
-async function tryDecrypt(lab: string, rendering: Rendering, apply: boolean, terminal: Terminal) {
+async function tryDecrypt(lab: string, rendering: LabRendering, apply: boolean, terminal: TerminalOutput) {
   try {
     return await loadSopsSecrets(lab, rendering.secrets)
   } catch (error) {

@@ -1,16 +1,21 @@
 /** Records everything that any code in the process writes to its output streams. */
-import type { RunOutput } from '../lib/deployment/secrets/leaks.ts'
+import type { OutputToScanForSecrets } from '../lib/deployment/secrets/leaks.ts'
 
 /** The subset of process.stdout that the recorder needs. */
-export interface RecordableStream {
+export interface RecordableOutputStream {
   write(chunk: string | Uint8Array, ...rest: unknown[]): boolean
 }
 
-/** These commands pass a secret to the Actions runner, which removes them from the log. */
+/**
+ * Matches the "::add-mask::" commands that register a secret with the GitHub Actions runner. The runner removes these
+ * lines from the log.
+ */
 const addMaskCommand = /^::add-mask::.*$/gm
 
 /** Starts recording the streams, which are keyed by display name. Returns a function that gives the output so far. */
-export function recordOutput(streams: Readonly<Record<string, RecordableStream>>): () => readonly RunOutput[] {
+export function startRecordingProcessOutput(
+  streams: Readonly<Record<string, RecordableOutputStream>>,
+): () => readonly OutputToScanForSecrets[] {
   const recordings = Object.entries(streams).map(([name, stream]) => {
     const chunks: Uint8Array[] = []
     const write = stream.write.bind(stream)

@@ -1,16 +1,16 @@
 /** Interactive prompts. */
 import { createInterface } from 'node:readline'
-import type { Terminal } from './terminal.ts'
+import type { TerminalOutput } from './terminal.ts'
 
 /** The subset of process.stdin that prompts need. */
-export interface KeyboardInput extends NodeJS.ReadableStream {
+export interface PromptInputStream extends NodeJS.ReadableStream {
   readonly isTTY?: boolean
   setRawMode?(on: boolean): unknown
 }
 
 const [enter, lineFeed, endOfText, interrupt, erase, backspace] = ['\r', '\n', '\u0004', '\u0003', '\u007f', '\b']
 
-export interface Prompter {
+export interface TerminalPrompter {
   /** Returns the line that the user enters, or null at the end of input. */
   ask(question: string): Promise<string | null>
   /** Releases the input stream so that the process can exit. */
@@ -18,7 +18,7 @@ export interface Prompter {
 }
 
 /** Asks questions one at a time. The terminal itself echoes the input. */
-export function createPrompter(keyboard: NodeJS.ReadableStream, terminal: Terminal): Prompter {
+export function createTerminalPrompter(keyboard: NodeJS.ReadableStream, terminal: TerminalOutput): TerminalPrompter {
   const reader = createInterface({ input: keyboard, terminal: false })
   const lines = reader[Symbol.asyncIterator]()
   return {
@@ -32,7 +32,11 @@ export function createPrompter(keyboard: NodeJS.ReadableStream, terminal: Termin
 }
 
 /** Reads one line without echoing it. Returns an empty string on Ctrl-C or Ctrl-D. */
-export async function promptHidden(question: string, keyboard: KeyboardInput, terminal: Terminal): Promise<string> {
+export async function promptWithoutEcho(
+  question: string,
+  keyboard: PromptInputStream,
+  terminal: TerminalOutput,
+): Promise<string> {
   terminal.note(question)
   keyboard.setRawMode?.(true)
   keyboard.setEncoding('utf8')

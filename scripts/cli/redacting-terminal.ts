@@ -1,22 +1,22 @@
 /** A terminal that masks registered secrets in its output. */
-import { createSecretMatcher, type KnownSecret } from '../lib/deployment/secrets/mask.ts'
-import type { Terminal } from './terminal.ts'
+import { createSecretMasker, type SecretValueToMask } from '../lib/deployment/secrets/mask.ts'
+import type { TerminalOutput } from './terminal.ts'
 
-export interface RedactingTerminal extends Terminal {
+export interface RedactingTerminal extends TerminalOutput {
   /** Masks these secrets, in all their encodings, in any further output. */
-  hide(secrets: readonly KnownSecret[]): void
+  hide(secrets: readonly SecretValueToMask[]): void
   /** Registers files and folders to be scanned for secrets after the run. */
   search(paths: readonly string[]): void
-  readonly hidden: readonly KnownSecret[]
+  readonly hidden: readonly SecretValueToMask[]
   readonly searched: readonly string[]
 }
 
 /** Returns the terminal unchanged if it already redacts, so that all its users share one list of secrets. */
-export function createRedactingTerminal(terminal: Terminal): RedactingTerminal {
+export function createRedactingTerminal(terminal: TerminalOutput): RedactingTerminal {
   if ('hide' in terminal) return terminal as RedactingTerminal
-  const hidden: KnownSecret[] = []
+  const hidden: SecretValueToMask[] = []
   const searched: string[] = []
-  let matcher = createSecretMatcher(hidden)
+  let matcher = createSecretMasker(hidden)
   return {
     colour: terminal.colour,
     columns: terminal.columns,
@@ -25,7 +25,7 @@ export function createRedactingTerminal(terminal: Terminal): RedactingTerminal {
     note: (text) => terminal.note(matcher.mask(text)),
     hide(secrets) {
       hidden.push(...secrets)
-      matcher = createSecretMatcher(hidden)
+      matcher = createSecretMasker(hidden)
     },
     search: (paths) => void searched.push(...paths),
     hidden,

@@ -3,13 +3,13 @@ import type { Problem } from '../lib/definition/problem.ts'
 import { escapeWorkflowCommands } from './escape-workflow-commands.ts'
 
 /** The output of a command. Its result goes to `out`, and everything else to `note`. */
-export interface Terminal {
+export interface TerminalOutput {
   /** Writes to standard output. Adds no newline. */
   out(text: string): void
   /** Writes to standard error. Adds no newline. */
   note(text: string): void
   readonly colour: boolean
-  /** Defaults to 120 if unknown, because logs are wide. */
+  /** The terminal's width. Defaults to 120 if unknown, because CI logs are wide. */
   readonly columns: number
   /** True if standard error is an interactive terminal and not a CI log. */
   readonly live: boolean
@@ -18,7 +18,7 @@ export interface Terminal {
 }
 
 /** The subset of process.stdout and process.stderr that a terminal needs. */
-export interface OutputStream {
+export interface TerminalOutputStream {
   readonly isTTY?: boolean
   readonly columns?: number
   readonly fd?: number
@@ -31,9 +31,13 @@ export interface OutputStream {
  * Otherwise colour is used on a TTY. A closed pipe (`| head`) stops the output but not the command, because it must not
  * abort a deployment.
  */
-export function openTerminal(out: OutputStream, note: OutputStream, environment: NodeJS.ProcessEnv): Terminal {
+export function createTerminalOutput(
+  out: TerminalOutputStream,
+  note: TerminalOutputStream,
+  environment: NodeJS.ProcessEnv,
+): TerminalOutput {
   const isWorkflow = environment['GITHUB_ACTIONS'] === 'true'
-  const isInteractive = (stream: OutputStream) => stream.isTTY === true && environment['TERM'] !== 'dumb'
+  const isInteractive = (stream: TerminalOutputStream) => stream.isTTY === true && environment['TERM'] !== 'dumb'
   return {
     out: createWriter(out, isWorkflow),
     note: createWriter(note, isWorkflow),
@@ -57,7 +61,7 @@ function isSet(value: string | undefined): boolean {
  * With `isWorkflow`, escapes workflow commands, because the Actions runner parses the stream unless it is redirected to
  * a file.
  */
-function createWriter(stream: OutputStream, isWorkflow: boolean): (text: string) => void {
+function createWriter(stream: TerminalOutputStream, isWorkflow: boolean): (text: string) => void {
   const escape = isWorkflow && !isFile(stream) ? escapeWorkflowCommands : (text: string) => text
   let isOpen = true
   stream.on('error', (error) => {
@@ -69,6 +73,6 @@ function createWriter(stream: OutputStream, isWorkflow: boolean): (text: string)
   }
 }
 
-function isFile({ fd }: OutputStream): boolean {
+function isFile({ fd }: TerminalOutputStream): boolean {
   return fd !== undefined && fstatSync(fd).isFile()
 }

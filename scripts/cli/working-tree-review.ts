@@ -2,23 +2,23 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { check } from '../check.ts'
-import { diff } from '../diff.ts'
-import { readReviewFolder } from '../lib/review/github/review-folder.ts'
-import { plan } from '../plan.ts'
-import type { Terminal } from './terminal.ts'
+import { runCheckCommand } from '../check.ts'
+import { runDiffCommand } from '../diff.ts'
+import { readPullRequestReviewJsonFiles } from '../lib/review/github/review-folder.ts'
+import { runPlanCommand } from '../plan.ts'
+import type { TerminalOutput } from './terminal.ts'
 
-type CommandRun = (terminal: Terminal) => Promise<unknown>
+type CommandRun = (terminal: TerminalOutput) => Promise<unknown>
 
 /**
- * Runs check, diff and plan and collects their output. Their errors propagate, except for errors in the lab, which
- * become part of the review.
+ * Runs check, diff and plan and collects their output. Errors in the lab definition become part of the review. All
+ * other errors are thrown.
  */
-export async function reviewWorkingTree(
+export async function buildWorkingTreeReview(
   lab: string,
   base: string | undefined,
-  terminal: Terminal,
-): ReturnType<typeof readReviewFolder> {
+  terminal: TerminalOutput,
+): ReturnType<typeof readPullRequestReviewJsonFiles> {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-review-'))
   const capture = async (name: string, command: CommandRun) => {
     const chunks: string[] = []
@@ -30,11 +30,11 @@ export async function reviewWorkingTree(
   }
   const options = { lab, format: 'json', json: true, ...(base === undefined ? {} : { base }) } as const
   try {
-    if ((await capture('problems', async (capturing) => await check({ lab, json: true }, capturing))) === 0) {
-      await capture('changes', async (capturing) => await diff(options, capturing))
-      await capture('rollout', async (capturing) => await plan(options, capturing))
+    if ((await capture('problems', async (capturing) => await runCheckCommand({ lab, json: true }, capturing))) === 0) {
+      await capture('changes', async (capturing) => await runDiffCommand(options, capturing))
+      await capture('rollout', async (capturing) => await runPlanCommand(options, capturing))
     }
-    return await readReviewFolder(folder)
+    return await readPullRequestReviewJsonFiles(folder)
   } finally {
     await rm(folder, { recursive: true })
   }

@@ -2,18 +2,19 @@
  * The shell function shared by bash and zsh. It prints the completions for the arguments typed so far, or nothing if a
  * file name may follow.
  */
-import type { CompletionSpec } from './completion-specs.ts'
+import type { ShellCompletionSpec } from './completion-specs.ts'
 
 /**
- * Prints the hosts of the lab in the folder "lab", one per line, in any shell. Only valid host names pass, because bash
- * expands completions and a file could be named "$(anything).yaml".
+ * A shell command that prints the hosts of the lab in the folder "lab", one per line. It works in any shell. It prints
+ * only valid host names, because bash expands completions and would run the command in a file name such as
+ * "$(anything).yaml".
  */
 export const listHostsShellCommand = String.raw`ls lab/nodes lab/guests 2>/dev/null | sed -n 's/^\([a-z0-9-]*\)\.yaml$/\1/p'`
 
 /**
  * Returns the function's source in POSIX shell. Only the CLI's own command names, options and choices are interpolated.
  */
-export function shellCandidatesFunction(specs: readonly CompletionSpec[]): string {
+export function generateShellCompletionFunction(specs: readonly ShellCompletionSpec[]): string {
   const commands = specs.filter(({ verb }) => verb !== '')
   return `_quorate_candidates() {
   local verb='' before='' word
@@ -30,7 +31,7 @@ ${specs.map((spec) => `    '${spec.verb}') echo '${[...Object.keys(spec.words), 
 `
 }
 
-function optionValueCases({ verb, options }: CompletionSpec): readonly string[] {
+function optionValueCases({ verb, options }: ShellCompletionSpec): readonly string[] {
   return options.flatMap(({ name, value }) => {
     if (value === null) return []
     return [`    '${verb} ${name}') ${printValuesCommand(value)}return ;;\n`]

@@ -1,10 +1,10 @@
 /** Derives the completable commands, options and values from the CLI's own definition. */
 
 /** A command or a command group, as commander describes it. */
-export interface CommandTreeNode {
+export interface CliCommandTreeNode {
   name(): string
   description(): string
-  readonly commands: readonly CommandTreeNode[]
+  readonly commands: readonly CliCommandTreeNode[]
   readonly options: readonly {
     readonly long?: string | undefined
     readonly description: string
@@ -14,7 +14,7 @@ export interface CommandTreeNode {
   readonly registeredArguments: readonly { readonly argChoices?: readonly string[] | undefined }[]
 }
 
-export interface CompletionSpec {
+export interface ShellCompletionSpec {
   /** The command's path: "" for the program itself, "secrets" for a group, "secrets set" for a command in it. */
   readonly verb: string
   readonly summary: string
@@ -35,7 +35,7 @@ export interface CompletionSpec {
 const hostOptions = ['--host', '--only', '--without']
 
 /** Lists the command and all its subcommands in the order of the help text. `verb` is the command's full name. */
-export function buildCompletionSpecs(command: CommandTreeNode, verb = ''): readonly CompletionSpec[] {
+export function buildShellCompletionSpecs(command: CliCommandTreeNode, verb = ''): readonly ShellCompletionSpec[] {
   // Skip hidden commands, which only quorate itself starts.
   const subcommands = command.commands.filter((subcommand) => subcommand.description() !== '')
   const choices = command.registeredArguments.flatMap(({ argChoices = [] }) => argChoices)
@@ -43,7 +43,7 @@ export function buildCompletionSpecs(command: CommandTreeNode, verb = ''): reado
     ...subcommands.map((subcommand) => [subcommand.name(), subcommand.description()]),
     ...choices.map((choice) => [choice, '']),
   ]
-  const spec: CompletionSpec = {
+  const spec: ShellCompletionSpec = {
     verb,
     summary: command.description(),
     words: Object.fromEntries(words) as Record<string, string>,
@@ -55,6 +55,8 @@ export function buildCompletionSpecs(command: CommandTreeNode, verb = ''): reado
   }
   return [
     spec,
-    ...subcommands.flatMap((subcommand) => buildCompletionSpecs(subcommand, `${verb} ${subcommand.name()}`.trim())),
+    ...subcommands.flatMap((subcommand) =>
+      buildShellCompletionSpecs(subcommand, `${verb} ${subcommand.name()}`.trim()),
+    ),
   ]
 }

@@ -1,16 +1,16 @@
 /** Generates the completion scripts that shells load at startup. */
-import { shellCandidatesFunction, listHostsShellCommand } from './candidates.ts'
-import type { CompletionSpec } from './completion-specs.ts'
+import { generateShellCompletionFunction, listHostsShellCommand } from './candidates.ts'
+import type { ShellCompletionSpec } from './completion-specs.ts'
 
 /** Keyed by shell name. */
 export const completionScriptGenerators = { bash, zsh, fish } satisfies Record<
   string,
-  (specs: readonly CompletionSpec[]) => string
+  (specs: readonly ShellCompletionSpec[]) => string
 >
 
-function bash(specs: readonly CompletionSpec[]): string {
+function bash(specs: readonly ShellCompletionSpec[]): string {
   return `# In ~/.bashrc: source <(quorate completion bash)
-${shellCandidatesFunction(specs)}
+${generateShellCompletionFunction(specs)}
 _quorate() {
   local word=\${COMP_WORDS[COMP_CWORD]}
   mapfile -t COMPREPLY < <(compgen -W "$(_quorate_candidates "\${COMP_WORDS[@]:1:COMP_CWORD-1}")" -- "$word")
@@ -19,9 +19,9 @@ complete -o default -F _quorate quorate
 `
 }
 
-function zsh(specs: readonly CompletionSpec[]): string {
+function zsh(specs: readonly ShellCompletionSpec[]): string {
   return `# In ~/.zshrc, after compinit: source <(quorate completion zsh)
-${shellCandidatesFunction(specs)}
+${generateShellCompletionFunction(specs)}
 _quorate() {
   compadd -- \${=$(_quorate_candidates "\${(@)words[2,CURRENT-1]}")} || _files
 }
@@ -30,11 +30,11 @@ compdef _quorate quorate
 }
 
 /** fish uses its own format, with one line and a description per completion. */
-function fish(specs: readonly CompletionSpec[]): string {
+function fish(specs: readonly ShellCompletionSpec[]): string {
   return `# In ~/.config/fish/config.fish: quorate completion fish | source\n${specs.flatMap(fishLines).join('')}`
 }
 
-function fishLines({ verb, words, options }: CompletionSpec): readonly string[] {
+function fishLines({ verb, words, options }: ShellCompletionSpec): readonly string[] {
   const names = verb.split(' ').filter((name) => name !== '')
   const condition = names.map((name) => `__fish_seen_subcommand_from ${name}`).join('; and ')
   const when = condition === '' ? '__fish_use_subcommand' : condition
@@ -45,7 +45,7 @@ function fishLines({ verb, words, options }: CompletionSpec): readonly string[] 
   ]
 }
 
-function fishValue(value: CompletionSpec['options'][number]['value']): string {
+function fishValue(value: ShellCompletionSpec['options'][number]['value']): string {
   if (value === null) return ''
   if (value === 'other') return ' -r'
   return ` -x -a ${fishQuote(value === 'host' ? `(${listHostsShellCommand})` : value.join(' '))}`

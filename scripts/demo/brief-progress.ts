@@ -6,10 +6,10 @@ import { formatHostList } from '../lib/review/rollout-rows.ts'
 import {
   formatDeploymentOutcome,
   formatNothingToDeploy,
-  summarizeHostOutcomes,
-  type ProgressFormatter,
+  formatHostDeployResultCounts,
+  type DeployProgressFormatter,
 } from '../lib/review/text/deployment-text.ts'
-import { formatRolloutCounts } from '../lib/review/text/rollout-text.ts'
+import { formatRolloutSizeSummary } from '../lib/review/text/rollout-text.ts'
 import type { Step } from '../lib/rollout/rollout.ts'
 
 /** A rollout with more steps than this prints a running count instead of one line per step. */
@@ -18,7 +18,7 @@ const maxProgressLines = 6
 type PhaseEvent = Extract<DeployEvent, { readonly kind: 'phase' }>
 
 /** `full` formats the details. A step's details are held back, and printed only if the step fails. */
-export function createBriefProgress(full: ProgressFormatter): ProgressFormatter {
+export function createBriefProgress(full: DeployProgressFormatter): DeployProgressFormatter {
   const heldBack = new Map<number, string>()
   const confirmed = new Set<number>()
   let steps: readonly Step[] = []
@@ -44,7 +44,7 @@ export function createBriefProgress(full: ProgressFormatter): ProgressFormatter 
         steps = event.rollout.waves.flat()
         confirmed.clear()
         heldBack.clear()
-        return `rollout: ${formatRolloutCounts(event.rollout)}\n`
+        return `rollout: ${formatRolloutSizeSummary(event.rollout)}\n`
       }
       if (event.kind !== 'phase') return ''
       heldBack.set(event.step, `${heldBack.get(event.step) ?? ''}${details}`)
@@ -59,7 +59,7 @@ export function formatBriefOutcome(outcome: DeployOutcome): string {
   if (outcome.failure === null)
     return outcome.steps.length === 0
       ? `${formatNothingToDeploy(outcome.hosts)}\n`
-      : `hosts: ${summarizeHostOutcomes(outcome)}\n`
+      : `hosts: ${formatHostDeployResultCounts(outcome)}\n`
   const hosts = Object.fromEntries(Object.entries(outcome.hosts).filter(([, host]) => host.outcome !== 'unchanged'))
   return formatDeploymentOutcome({ ...outcome, hosts, adopted: [], left: [] }, true)
 }

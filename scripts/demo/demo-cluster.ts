@@ -1,26 +1,29 @@
 /** The demo's simulated hosts, and a deployer that connects to them. */
 import type { Renderer } from '../../renderers/renderer.ts'
-import type { Rendering } from '../lib/bundle/rendering.ts'
-import { stripUnsimulatedChecks } from './unsimulated-services.ts'
+import type { LabRendering } from '../lib/bundle/rendering.ts'
+import { stripChecksDemoCannotSimulate } from './unsimulated-services.ts'
 import type { Clock } from '../lib/deployment/clock.ts'
 import { runDeployment } from '../lib/deployment/deploy.ts'
 import type { DeployEvent } from '../lib/deployment/event.ts'
 import { parseKnownHosts } from '../lib/deployment/ssh/known-hosts.ts'
 import type { DeployOutcome } from '../lib/deployment/outcome.ts'
-import { listRisks } from '../lib/bundle/risks.ts'
+import { listServicePartRisks } from '../lib/bundle/risks.ts'
 import { defaultDeployOptions } from '../lib/deployment/request.ts'
 import { pregenerateFakeSecrets } from '../lib/deployment/secrets/sources.ts'
 import { listJumpHosts } from '../lib/rollout/planner-options.ts'
 import { startSimulatedLab } from '../lib/twin/simulated/lab.ts'
 import { createSshConnector } from '../lib/deployment/ssh/connector.ts'
 
-/** Simulated time runs this many times faster. Soaks and deadlines keep the same nominal length as on real hosts. */
-export const demoSpeedFactor = 24
+/**
+ * Simulated time runs this many times faster than real time. Measured in simulated time, soak periods and deadlines are
+ * as long as on real hosts.
+ */
+export const demoClockSpeedFactor = 24
 
 export interface DemoCluster {
   readonly clock: Clock
   /** Deploys the rendering to the simulated hosts, and calls `report` for each event. */
-  deploy(target: Rendering, report: (event: DeployEvent) => void): Promise<DeployOutcome>
+  deploy(target: LabRendering, report: (event: DeployEvent) => void): Promise<DeployOutcome>
   close(): Promise<void>
 }
 
@@ -29,7 +32,7 @@ export interface DemoCluster {
  * files, as if configured by hand. With 'bare', they have only the operating system.
  */
 export async function startDemoCluster(
-  rendering: Rendering,
+  rendering: LabRendering,
   renderers: readonly Renderer[],
   folder: string,
   hosts: 'set up' | 'bare',
@@ -39,7 +42,7 @@ export async function startDemoCluster(
   const lab = await startSimulatedLab({
     rendering,
     folder,
-    pace: demoSpeedFactor,
+    pace: demoClockSpeedFactor,
     ...(hosts === 'bare' ? {} : { configured: secrets }),
   })
   const ways = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
@@ -48,8 +51,8 @@ export async function startDemoCluster(
     knownHosts: parseKnownHosts(lab.knownHosts),
     identity: { privateKey: lab.privateKey },
     dial: lab.dial,
-    // Generous, because both ends are in this process and a slow login only means a busy machine. An unreachable host
-    // fails in simulated time instead.
+    // The timeout is generous, because both ends of the connection are in this process and a slow login only means a
+    // busy machine. An unreachable host is detected in simulated time instead.
     connectMs: 120_000,
   })
   let runs = 0
@@ -57,13 +60,13 @@ export async function startDemoCluster(
     clock: lab.clock,
     deploy: (target, report) =>
       runDeployment({
-        target: stripUnsimulatedChecks(target),
+        target: stripChecksDemoCannotSimulate(target),
         renderers,
         secrets,
         commit: null,
         apply: true,
         ...defaultDeployOptions,
-        acceptOutage: listRisks(target).map(({ id }) => id),
+        acceptOutage: listServicePartRisks(target).map(({ id }) => id),
         last: listJumpHosts(target),
         connect,
         clock: lab.clock,

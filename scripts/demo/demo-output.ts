@@ -3,16 +3,16 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Renderer } from '../../renderers/renderer.ts'
 import { canonicalJson } from '../lib/bundle/canonical.ts'
-import { compareRenderings } from '../lib/bundle/compare.ts'
-import { diffChanges, type FileDiff } from '../lib/bundle/diff.ts'
-import type { Rendering } from '../lib/bundle/rendering.ts'
+import { listRenderedFileChanges } from '../lib/bundle/compare.ts'
+import { buildLineDiffsForFileChanges, type FileDiff } from '../lib/bundle/diff.ts'
+import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import type { DeployOutcome } from '../lib/deployment/outcome.ts'
-import { summarizeChanges, summarizeFileDiff } from '../lib/review/changes-summary.ts'
+import { summarizeFileChangeCounts, summarizeFileDiff } from '../lib/review/changes-summary.ts'
 import { formatHostList } from '../lib/review/rollout-rows.ts'
 import { formatFileDiffs } from '../lib/review/text/changes-text.ts'
-import { createProgressFormatter, formatDeploymentOutcome } from '../lib/review/text/deployment-text.ts'
-import { buildPlanDocument } from '../lib/review/rollout-document.ts'
+import { createDeployProgressFormatter, formatDeploymentOutcome } from '../lib/review/text/deployment-text.ts'
+import { buildPlanJsonOutput } from '../lib/review/rollout-document.ts'
 import { formatRolloutPlan } from '../lib/review/text/rollout-text.ts'
 import { listJumpHosts } from '../lib/rollout/planner-options.ts'
 import { planRollout } from '../lib/rollout/plan.ts'
@@ -31,16 +31,19 @@ export interface DemoContext {
 export async function printDemoReview(
   scene: DemoContext,
   renderers: readonly Renderer[],
-  before: Rendering,
-  after: Rendering,
+  before: LabRendering,
+  after: LabRendering,
 ) {
-  const changes = compareRenderings(before, after)
-  const diffs = diffChanges(before, after, changes)
+  const changes = listRenderedFileChanges(before, after)
+  const diffs = buildLineDiffsForFileChanges(before, after, changes)
   const files = scene.verbose ? formatFileDiffs(diffs, { colour: false }) : listChangedFiles(diffs)
   scene.print(`\n${indentDemoText(files)}\n`)
   const result = planRollout(before, after, changes, renderers, { last: listJumpHosts(after) })
   await mkdir(scene.folder, { recursive: true })
-  await writeFile(join(scene.folder, 'plan.json'), `${canonicalJson(buildPlanDocument(result, before.hosts, after))}\n`)
+  await writeFile(
+    join(scene.folder, 'plan.json'),
+    `${canonicalJson(buildPlanJsonOutput(result, before.hosts, after))}\n`,
+  )
   if (!scene.verbose && result.kind !== 'refused') return
   const options = { columns: scene.columns - 3, from: null, to: null, lines: () => null }
   scene.print(`${indentDemoText(formatRolloutPlan(result, options))}\n`)
@@ -52,15 +55,15 @@ function listChangedFiles(diffs: readonly FileDiff[]): string {
   const lines = diffs
     .slice(0, maxListedFiles)
     .map((diff) => `${sanitizeForDisplay(diff.path)}  ${summarizeFileDiff(diff)}  on ${formatHostList(diff.hosts)}\n`)
-  return `${lines.join('')}${diffs.length > maxListedFiles ? `… in all, ${summarizeChanges(diffs)}\n` : ''}`
+  return `${lines.join('')}${diffs.length > maxListedFiles ? `… in all, ${summarizeFileChangeCounts(diffs)}\n` : ''}`
 }
 
-export async function deployWithProgress(
+export async function deployDemoWithProgress(
   scene: DemoContext,
   cluster: DemoCluster,
-  target: Rendering,
+  target: LabRendering,
 ): Promise<DeployOutcome> {
-  const full = createProgressFormatter({ now: () => cluster.clock.now(), groups: false })
+  const full = createDeployProgressFormatter({ now: () => cluster.clock.now(), groups: false })
   const progress = scene.verbose ? full : createBriefProgress(full)
   const print = (text: string) => scene.print(indentDemoText(scene.verbose ? text : wrapLines(text, scene.columns - 3)))
   const outcome = await cluster.deploy(target, (event) => print(progress.lines(event)))

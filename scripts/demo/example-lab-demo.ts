@@ -2,19 +2,19 @@
 import { join } from 'node:path'
 import type { Renderer } from '../../renderers/renderer.ts'
 import { renderLabFolder } from '../lib/bundle/load-lab.ts'
-import type { Rendering } from '../lib/bundle/rendering.ts'
-import { writeBundles } from '../lib/bundle/write-bundles.ts'
-import { loadRenderers } from '../lib/definition/load-renderers.ts'
+import type { LabRendering } from '../lib/bundle/rendering.ts'
+import { writeHostBundlesToFolder } from '../lib/bundle/write-bundles.ts'
+import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import type { DeployOutcome } from '../lib/deployment/outcome.ts'
 import { labAsciiDiagram } from '../lib/review/markdown/lab-ascii-diagram.ts'
-import { packageRoot } from '../lib/roots.ts'
+import { quoratePackageRoot } from '../lib/roots.ts'
 import { applyDemoEdits, type DemoLabEdit } from './demo-folder.ts'
-import { startDemoCluster, demoSpeedFactor, type DemoCluster } from './demo-cluster.ts'
+import { startDemoCluster, demoClockSpeedFactor, type DemoCluster } from './demo-cluster.ts'
 import {
   printDemoHeading,
   indentDemoText,
   printDemoReview,
-  deployWithProgress,
+  deployDemoWithProgress,
   type DemoContext,
 } from './demo-output.ts'
 
@@ -40,7 +40,7 @@ const badChange: readonly DemoLabEdit[] = [{ file: 'nodes/pve2.yaml', from: 'por
 
 /** Runs the demo. Throws only on errors that a simulated host cannot cause. */
 export async function runExampleDemo(scene: DemoContext): Promise<ExampleDemoOutcomes> {
-  const renderers = await loadRenderers(packageRoot)
+  const renderers = await loadServiceRenderers(quoratePackageRoot)
   const base = await showIntroduction(scene, renderers)
   const cluster = await startDemoCluster(base, renderers, join(scene.folder, 'hosts'), 'set up')
   try {
@@ -50,12 +50,12 @@ export async function runExampleDemo(scene: DemoContext): Promise<ExampleDemoOut
   }
 }
 
-async function showIntroduction(scene: DemoContext, renderers: readonly Renderer[]): Promise<Rendering> {
+async function showIntroduction(scene: DemoContext, renderers: readonly Renderer[]): Promise<LabRendering> {
   const { definition, rendering } = await renderLabFolder(scene.lab, scene.folder, renderers)
   if (definition.lab === null || rendering === null) throw new Error('the example lab has problems: see quorate check')
   scene.print(`${labAsciiDiagram(definition.lab).join('\n')}\n${introduction}`)
   printDemoHeading(scene, 1, 'Adopt a cluster that was set up by hand')
-  const files = await writeBundles(rendering, join(scene.folder, 'bundles'))
+  const files = await writeHostBundlesToFolder(rendering, join(scene.folder, 'bundles'))
   scene.print(
     `   no problems in ${definition.files} files; ${files} files rendered for ${Object.keys(rendering.hosts).length} hosts\n`,
   )
@@ -66,24 +66,24 @@ async function runDeployments(
   scene: DemoContext,
   renderers: readonly Renderer[],
   cluster: DemoCluster,
-  base: Rendering,
+  base: LabRendering,
 ): Promise<ExampleDemoOutcomes> {
   const first = await cluster.deploy(base, () => undefined)
   const takenOver = 'the hosts already have these files, so nothing was changed or restarted'
   scene.print(`   ${first.failure?.what ?? takenOver}\n`)
-  scene.print(`   (simulated hosts with real SSH, SFTP and sh; time runs ${demoSpeedFactor} times faster)\n`)
+  scene.print(`   (simulated hosts with real SSH, SFTP and sh; time runs ${demoClockSpeedFactor} times faster)\n`)
 
   printDemoHeading(scene, 2, 'A good change: a lower MTU on the cluster VPN, and a new DHCP reservation')
   const changed = await editAndRender(scene, renderers, goodChange)
   await printDemoReview(scene, renderers, base, changed)
-  const change = await deployWithProgress(scene, cluster, changed)
+  const change = await deployDemoWithProgress(scene, cluster, changed)
 
   printDemoHeading(scene, 3, 'Deploy again: there is nothing to do')
-  const again = await deployWithProgress(scene, cluster, changed)
+  const again = await deployDemoWithProgress(scene, cluster, changed)
 
   printDemoHeading(scene, 4, 'A bad change that passes every check: pve2 switches to an unplugged NIC')
   const bad = await editAndRender(scene, renderers, badChange)
-  const last = await deployWithProgress(scene, cluster, bad)
+  const last = await deployDemoWithProgress(scene, cluster, bad)
   const asTold =
     first.exit === 0 && first.steps.length === 0 && change.exit === 0 && again.steps.length === 0 && last.exit === 3
   scene.print(asTold ? conclusion : '\n   The demo did not run as expected. See the first error above.\n')
@@ -94,7 +94,7 @@ async function editAndRender(
   scene: DemoContext,
   renderers: readonly Renderer[],
   edits: readonly DemoLabEdit[],
-): Promise<Rendering> {
+): Promise<LabRendering> {
   scene.print(indentDemoText(await applyDemoEdits(scene.lab, edits)))
   const { rendering } = await renderLabFolder(scene.lab, scene.folder, renderers)
   if (rendering === null) throw new Error("the demo's edit of the example lab has problems: see quorate check")

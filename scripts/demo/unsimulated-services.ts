@@ -1,21 +1,21 @@
 /** Adapts a rendering so that it can be deployed to simulated hosts. */
-import type { Bundle, Rendering } from '../lib/bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering } from '../lib/bundle/rendering.ts'
 
 /** Daemons that have no test double. Their checks and health probes are skipped. */
 const unsimulatedServices = ['haproxy', 'prometheus', 'k3s']
 
 /** Returns the unsimulated services that the lab's hosts run. */
-export function findUnsimulatedServices({ hosts }: Rendering): readonly string[] {
+export function findServicesDemoCannotSimulate({ hosts }: LabRendering): readonly string[] {
   return unsimulatedServices.filter((service) =>
     Object.values(hosts).some(({ services }) => services[service] !== undefined),
   )
 }
 
-export function stripUnsimulatedChecks(rendering: Rendering): Rendering {
+export function stripChecksDemoCannotSimulate(rendering: LabRendering): LabRendering {
   return { ...rendering, hosts: Object.fromEntries(Object.entries(rendering.hosts).map(stripBundleChecks)) }
 }
 
-function stripBundleChecks([host, bundle]: readonly [string, Bundle]): readonly [string, Bundle] {
+function stripBundleChecks([host, bundle]: readonly [string, HostConfigBundle]): readonly [string, HostConfigBundle] {
   const parts = bundle.parts.map((part) =>
     unsimulatedServices.includes(part.service) ? { ...part, check: [], probe: [] } : part,
   )

@@ -1,7 +1,7 @@
 /** The stable IDs of failures. Callers, tests and users' scripts match on these, never on messages. Do not rename a released code. */
 
 /** The meaning of each code. */
-export const failureCodes = {
+export const failureCodeDescriptions = {
   // Command line and local files
   usage: 'An option or argument is missing, invalid or in conflict with another.',
   'unknown-host': 'The lab has no host of that name.',
@@ -183,4 +183,4 @@ export const failureCodes = {
   'node-image-invalid': 'The node image cannot be used.',
 } as const
 
-export type FailureCode = keyof typeof failureCodes
+export type FailureCode = keyof typeof failureCodeDescriptions

@@ -2,8 +2,13 @@
 import type { FailureCode } from './failure-codes.ts'
 
 /**
- * 0: everything applied or unchanged, 1: problems in the definition, 2: wrong usage, 3: failed and rolled back, 4:
- * needs manual intervention, 5: another run holds the lease.
+ * The exit codes of the CLI:
+ * - 0: everything applied or unchanged
+ * - 1: problems in the lab definition
+ * - 2: wrong usage
+ * - 3: failed and rolled back
+ * - 4: needs manual intervention
+ * - 5: another run holds the lease (the deployment lock)
  */
 export type ExitCode = 0 | 1 | 2 | 3 | 4 | 5
 
@@ -25,7 +30,7 @@ export class FailureError extends Error {
   override readonly name = 'FailureError'
   readonly failure: Failure
   readonly exit: ExitCode
-  /** Set if this host itself is the cause, so that no other address or route to it would help. */
+  /** Set if the host itself causes the failure. Trying another address or route to that host would then not help. */
   readonly host: string | undefined
 
   constructor(failure: Failure, exit: ExitCode, options?: ErrorOptions & { readonly host?: string }) {
@@ -36,22 +41,22 @@ export class FailureError extends Error {
   }
 }
 
-/** The `now` of a failure before the first change. */
-export const nothingChanged = 'nothing was changed on any host'
+/** The text for `Failure.now` if the run fails before it changes anything. */
+export const nothingChangedMessage = 'nothing was changed on any host'
 
 /** Creates the error for a run that is refused before its first step. */
-export function runRefusedError(
+export function createRunRefusedError(
   code: FailureCode,
   what: string,
   where: string,
   next: string,
   exit: ExitCode = 4,
 ): FailureError {
-  return new FailureError({ code, what, where, now: nothingChanged, next }, exit)
+  return new FailureError({ code, what, where, now: nothingChangedMessage, next }, exit)
 }
 
 /** Creates the error for invalid arguments to a command that would have contacted hosts. */
-export function usageError(
+export function createCliUsageError(
   code: FailureCode,
   what: string,
   where: string,

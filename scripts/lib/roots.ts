@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 /** The folder with quorate's own package.json. It contains the host script, the schema and the launcher. */
-export const packageRoot = findAncestor(dirname(fileURLToPath(import.meta.url)), isQuoratePackage)
+export const quoratePackageRoot = findAncestor(dirname(fileURLToPath(import.meta.url)), isQuoratePackage)
 
 /**
  * Returns the absolute path of the nearest folder above the lab that has a .git or a package.json. Falls back to the

@@ -3,25 +3,27 @@
  * no key.
  */
 import { resolve } from 'node:path'
-import { formatProblems } from '../lib/definition/format-problems.ts'
+import { formatLabProblemsForTerminal } from '../lib/definition/format-problems.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
-import type { Terminal } from '../cli/terminal.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
 import { pluralize } from '../lib/plural.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 
 export type SecretsCommandOptions = LabCommandOptions
 
 /** Prints names, never values. Returns 1 if there is an error. */
-export async function checkSecrets(options: SecretsCommandOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runSecretsCheckCommand(
+  options: SecretsCommandOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
   const secrets = await inspectLabSecrets(resolve(options.lab))
-  const document = secretsCheckDocument(secrets)
+  const document = buildSecretsCheckJsonOutput(secrets)
   terminal.out(options.json ? `${JSON.stringify(document, null, 2)}\n` : formatText(secrets, terminal.colour))
   return secrets.problems.some(({ severity }) => severity === 'error') ? 1 : 0
 }
 
-/** Builds the --json output. */
-export function secretsCheckDocument({ lab, declared, held, rule, problems }: LabSecretsReport) {
+export function buildSecretsCheckJsonOutput({ lab, declared, held, rule, problems }: LabSecretsReport) {
   const ids = [...new Set([...Object.keys(declared), ...Object.keys(held.fingerprints)])].toSorted()
   const secrets = ids.map((id) => {
     const { kind = null, madeOn } = Object.hasOwn(declared, id) ? declared[id]! : {}
@@ -32,13 +34,13 @@ export function secretsCheckDocument({ lab, declared, held, rule, problems }: La
 }
 
 function formatText(found: LabSecretsReport, colour: boolean): string {
-  const { secrets } = secretsCheckDocument(found)
+  const { secrets } = buildSecretsCheckJsonOutput(found)
   const widest = Math.max(0, ...secrets.map(({ id }) => id.length))
   const lines = secrets.map(({ id, kind, set, madeOn }) => {
     const use = madeOn === undefined ? (kind ?? 'unused') : `${kind}, generated on ${madeOn}`
     return `${set ? 'set  ' : madeOn === undefined ? 'unset' : 'host '}  ${id.padEnd(widest)}  ${use}\n`
   })
-  const report = formatProblems({ problems: found.problems, files: 1 }, { colour })
+  const report = formatLabProblemsForTerminal({ problems: found.problems, files: 1 }, { colour })
   return `${lines.join('')}${report === '' ? `${summary(found)}\n` : `\n${report}`}`
 }
 

@@ -2,25 +2,28 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { dirname, relative, resolve } from 'node:path'
-import { sopsFailure } from '../lib/deployment/secrets/set-secret.ts'
+import { createSopsFailureError } from '../lib/deployment/secrets/set-secret.ts'
 import { runSops } from '../lib/deployment/secrets/sops-program.ts'
-import { formatProblems } from '../lib/definition/format-problems.ts'
+import { formatLabProblemsForTerminal } from '../lib/definition/format-problems.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets } from '../lib/secrets/lab-secrets.ts'
-import type { Terminal } from '../cli/terminal.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
 import type { SecretsCommandOptions } from './check.ts'
 
 /** The exit code of sops if the editor changed nothing (getsops.io, cmd/sops/codes). */
 const sopsUnchangedExit = 200
 
 /** Returns 1 if the edited secrets have errors. They are saved anyway. */
-export async function edit(options: SecretsCommandOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runSecretsEditCommand(
+  options: SecretsCommandOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
   const folder = resolve(options.lab)
   const { file, repoRoot } = await inspectLabSecrets(folder)
   const before = await readIfExists(file)
   const { code } = await runSops(['edit', file], { folder: dirname(file) })
   if (code !== 0 && code !== sopsUnchangedExit) {
-    throw sopsFailure(
+    throw createSopsFailureError(
       'save the edited secrets',
       file,
       'see its output above',
@@ -29,7 +32,7 @@ export async function edit(options: SecretsCommandOptions, terminal: Terminal): 
   }
   const changed = (await readIfExists(file)) !== before
   const { problems } = await inspectLabSecrets(folder)
-  terminal.note(formatProblems({ problems, files: 1 }, { colour: terminal.colour }))
+  terminal.note(formatLabProblemsForTerminal({ problems, files: 1 }, { colour: terminal.colour }))
   const displayPath = relative(repoRoot, file)
   if (options.json) terminal.out(`${JSON.stringify({ format: 1, file: displayPath, changed }, null, 2)}\n`)
   else terminal.out(changed ? `${displayPath} was changed; commit it\n` : 'nothing was changed\n')

@@ -1,15 +1,18 @@
 /** `quorate secrets rotate`: generates a new data key, encrypted for exactly the recipients in .sops.yaml. */
 import { copyFile, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { sopsFailure } from '../lib/deployment/secrets/set-secret.ts'
+import { createSopsFailureError } from '../lib/deployment/secrets/set-secret.ts'
 import { runSops } from '../lib/deployment/secrets/sops-program.ts'
 import { FailureError, type ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
-import type { Terminal } from '../cli/terminal.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
 import type { SecretsCommandOptions } from './check.ts'
 import { pluralize } from '../lib/plural.ts'
 
-export async function rotate(options: SecretsCommandOptions, terminal: Terminal): Promise<ExitCode> {
+export async function runSecretsRotateCommand(
+  options: SecretsCommandOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
   const lab = await inspectLabSecrets(resolve(options.lab))
   const { file, rule } = lab
   const displayPath = relative(lab.repoRoot, file)
@@ -38,7 +41,7 @@ export async function rotate(options: SecretsCommandOptions, terminal: Terminal)
 async function runSopsOrThrow(args: readonly string[], action: string, { file }: LabSecretsReport): Promise<void> {
   const { code, words } = await runSops(args, { folder: dirname(file), input: '' })
   const next = 'make sure that sops can find your age identity (SOPS_AGE_KEY_FILE), then try again'
-  if (code !== 0) throw sopsFailure(action, file, words, next)
+  if (code !== 0) throw createSopsFailureError(action, file, words, next)
 }
 
 function formatSuccess(file: string, recipientCount: number | null): string {

@@ -5,11 +5,11 @@
 import { relative, resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { createRedactingTerminal } from '../cli/redacting-terminal.ts'
-import { requireDeclaredSecret, setSecret } from '../lib/deployment/secrets/set-secret.ts'
+import { requireDeclaredSecret, setSecretInSopsFile } from '../lib/deployment/secrets/set-secret.ts'
 import { FailureError, type ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets } from '../lib/secrets/lab-secrets.ts'
-import { promptHidden, type KeyboardInput } from '../cli/prompts.ts'
-import type { Terminal } from '../cli/terminal.ts'
+import { promptWithoutEcho, type PromptInputStream } from '../cli/prompts.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
 import type { SecretsCommandOptions } from './check.ts'
 
 export interface SetSecretOptions extends SecretsCommandOptions {
@@ -17,10 +17,10 @@ export interface SetSecretOptions extends SecretsCommandOptions {
   readonly words: readonly string[]
 }
 
-export async function set(
+export async function runSecretsSetCommand(
   options: SetSecretOptions,
-  terminal: Terminal,
-  keyboard: KeyboardInput = process.stdin,
+  terminal: TerminalOutput,
+  keyboard: PromptInputStream = process.stdin,
 ): Promise<ExitCode> {
   const redacted = createRedactingTerminal(terminal)
   const lab = await inspectLabSecrets(resolve(options.lab))
@@ -28,11 +28,11 @@ export async function set(
   requireDeclaredSecret(id, lab.declared)
   const isInteractive = keyboard.isTTY === true
   const value = isInteractive
-    ? await promptHidden(`value of ${id} (input is hidden): `, keyboard, redacted)
+    ? await promptWithoutEcho(`value of ${id} (input is hidden): `, keyboard, redacted)
     : await text(keyboard)
   if (value.trim() === '') throw missingValueError(id)
   redacted.hide([{ id, value }])
-  await setSecret(lab, id, stripTrailingNewline(value))
+  await setSecretInSopsFile(lab, id, stripTrailingNewline(value))
   const file = relative(lab.repoRoot, lab.file)
   if (options.json) redacted.out(`${JSON.stringify({ format: 1, file, changed: true }, null, 2)}\n`)
   else
@@ -42,7 +42,7 @@ export async function set(
   return 0
 }
 
-/** `echo` and files add a trailing newline. A multi-line value, such as a key, keeps it. */
+/** Removes the trailing newline that `echo` and files add. A multi-line value, such as a key, keeps its newline. */
 function stripTrailingNewline(value: string): string {
   const line = value.replace(/\r?\n$/, '')
   return line.includes('\n') ? value : line

@@ -3,22 +3,22 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab, Network } from '../../renderers/renderer.ts'
-import { subnetAddressPlan, type AddressUse } from '../../scripts/lib/analysis/address-plan.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { listSubnetAddressUsage, type IpAddressUsage } from '../../scripts/lib/analysis/address-plan.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 
-const { lab } = buildLabDefinition(readLabSources(join(packageRoot, 'scripts/demo/lab')), 'lab', renderers)
+const { lab } = parseAndValidateLab(readLabSourceFiles(join(quoratePackageRoot, 'scripts/demo/lab')), 'lab', renderers)
 if (lab === null) throw new Error('the example lab has an error')
 
 function told(name: string, change: Partial<Network> = {}, of: Lab = lab as Lab): readonly string[] {
   const network = { ...of.networks[name]!, ...change }
-  return subnetAddressPlan(of, network, network.subnets[0]!).map(
+  return listSubnetAddressUsage(of, network, network.subnets[0]!).map(
     ({ first, last, count, use }) => `${first === last ? first : `${first}-${last} (${count})`} ${whose(use)}`,
   )
 }
 
-function whose(use: AddressUse): string {
+function whose(use: IpAddressUsage): string {
   if (use.kind === 'host') return use.host
   if (use.kind === 'named') return [use.by.service, ...use.by.path].join('.')
   return use.kind === 'moving' ? use.name : use.kind

@@ -1,12 +1,12 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailures, type FailureImpact } from '../../scripts/lib/analysis/failure-impact.ts'
+import { analyzeFailureScenarios, type FailureImpact } from '../../scripts/lib/analysis/failure-impact.ts'
 import { type VariantEdits, renderVariant } from './variant.ts'
 
 async function all(edits: VariantEdits = {}, name?: string): Promise<readonly FailureImpact[]> {
   const { lab, rendering } = await renderVariant(edits, name)
-  return analyzeFailures(lab, rendering, renderers)
+  return analyzeFailureScenarios(lab, rendering, renderers)
 }
 
 function of(failures: readonly FailureImpact[], name: string): FailureImpact {
@@ -38,7 +38,7 @@ test('a carrier takes what it carries, and the host itself goes on', async () =>
 
 test('a network that all share takes what has no other, and is named once with all of that', async () => {
   const { lab, rendering, definition } = await renderVariant()
-  const failures = analyzeFailures(lab, rendering, renderers, ['network'])
+  const failures = analyzeFailureScenarios(lab, rendering, renderers, ['network'])
   const [services, cluster] = ['services', 'cluster'].map((name) => failures.find(({ network }) => network === name))
   assert.equal([services?.outcome, cluster?.outcome, failures.length], ['outage', 'outage', 2])
   assert.equal(
@@ -113,7 +113,7 @@ const points: Readonly<Record<string, Point>> = {
 for (const [title, { edits, lab: name, fails, place, message }] of Object.entries(points)) {
   test(`a single point of failure is named with the line that would fix it: ${title}`, async () => {
     const { lab, rendering, definition } = await renderVariant(edits, name)
-    const { outcome, fixes } = of(analyzeFailures(lab, rendering, renderers), fails)
+    const { outcome, fixes } = of(analyzeFailureScenarios(lab, rendering, renderers), fails)
     const found = fixes.map(definition.locate).map((one) => [`${one.file}:${one.line}`, one.message])
     assert.equal([outcome, found], ['outage', [[place, message]]])
   })

@@ -1,14 +1,17 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { failures } from '../../scripts/failures.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { runFailureAnalysisCommand } from '../../scripts/failures.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { assertContract } from '../contracts/contract.ts'
 
 async function run(lab: string, json: boolean): Promise<string> {
   let out = ''
   const terminal = { note: () => {}, colour: false, columns: 100, live: false }
-  const exit = await failures({ lab: join(packageRoot, lab), json }, { ...terminal, out: (text) => void (out += text) })
+  const exit = await runFailureAnalysisCommand(
+    { lab: join(quoratePackageRoot, lab), json },
+    { ...terminal, out: (text) => void (out += text) },
+  )
   assert.is(exit, 0)
   return out
 }

@@ -1,8 +1,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailures, type FailureImpact } from '../../scripts/lib/analysis/failure-impact.ts'
-import { collectFailureFixes } from '../../scripts/lib/analysis/failure-fixes.ts'
+import { analyzeFailureScenarios, type FailureImpact } from '../../scripts/lib/analysis/failure-impact.ts'
+import { collectFaultToleranceSuggestions } from '../../scripts/lib/analysis/failure-fixes.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
 import { renderVariant, type VariantEdits } from './variant.ts'
 
@@ -39,7 +39,7 @@ async function labWith({
     'services/proxmox.yaml': `version: 9\nstorage:\n  shared: { ${storage}, content: [images] }\nha: { ${ha} }\n`,
   }
   const { lab, rendering, definition } = await renderVariant(edits)
-  return { all: analyzeFailures(lab, rendering, renderers), located: definition.locate }
+  return { all: analyzeFailureScenarios(lab, rendering, renderers), located: definition.locate }
 }
 
 function of(all: readonly FailureImpact[], name: string): FailureImpact {
@@ -65,11 +65,11 @@ test('a guest whose disks are copied goes on with what they had, and it is said 
   assert.equal(restarts, [{ guest: 'web1', from: 'pve1', to: 'pve2', lossMinutes: 15, runs: 'yes', fix: null }])
   assert.is(outcome, 'pause')
   assert.match(
-    formatFailureAnalysis(all, collectFailureFixes(all, located), 200),
+    formatFailureAnalysis(all, collectFaultToleranceSuggestions(all, located), 200),
     'web1 to pve2 in 3 min, losing up to 15 min',
   )
   assert.match(
-    formatFailureAnalysis(all, collectFailureFixes(all, located), 200),
+    formatFailureAnalysis(all, collectFaultToleranceSuggestions(all, located), 200),
     /If pve1 fails, .* 3 min, .* up to 15 min of data/,
   )
 })
@@ -125,9 +125,9 @@ for (const [title, { runs, place, message, ...facts }] of Object.entries(hindran
     const { all, located } = await labWith(facts)
     const { outcome, restarts } = of(all, 'pve1')
     assert.equal([outcome, restarts.map((restart) => restart.runs)], ['outage', [runs]])
-    const { failoverProblems } = collectFailureFixes(all, located)
+    const { failoverProblems } = collectFaultToleranceSuggestions(all, located)
     assert.equal([...new Set(failoverProblems.map((one) => `${one.file}: ${one.message}`))], [`${place}: ${message}`])
-    assert.match(formatFailureAnalysis(all, collectFailureFixes(all, located), 200), message)
+    assert.match(formatFailureAnalysis(all, collectFaultToleranceSuggestions(all, located), 200), message)
   })
 }
 

@@ -2,22 +2,22 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailures } from '../../scripts/lib/analysis/failure-impact.ts'
-import { collectFailureFixes } from '../../scripts/lib/analysis/failure-fixes.ts'
+import { analyzeFailureScenarios } from '../../scripts/lib/analysis/failure-impact.ts'
+import { collectFaultToleranceSuggestions } from '../../scripts/lib/analysis/failure-fixes.ts'
 import { renderVariant, type VariantEdits } from './variant.ts'
 
 const port = /port: 655/
 
 async function lines(edits: VariantEdits = {}) {
   const { lab, rendering, definition } = await renderVariant(edits)
-  const all = analyzeFailures(lab, rendering, renderers, ['line'])
+  const all = analyzeFailureScenarios(lab, rendering, renderers, ['line'])
   const found = all.map(({ hosts, groups }) => [
     hosts.join('-'),
     ...groups.map(({ group, left }) => `${group} ${left}`),
   ])
   return {
     found,
-    fixes: collectFailureFixes(all, definition.locate).linkProblems.map(
+    fixes: collectFaultToleranceSuggestions(all, definition.locate).linkProblems.map(
       ({ file, line, help }) => `${file}:${line} ${help}`,
     ),
   }

@@ -3,58 +3,59 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import {
-  nextFreeAddresses,
+  nextFreeIpPerSubnet,
   nextFreePort,
-  nextFreeRouterId,
+  nextFreeVrrpRouterId,
   nextFreeVmid,
 } from '../../scripts/lib/analysis/next-free.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import type { DraftLab } from '../../scripts/lib/definition/resolve/draft.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
-import { next } from '../../scripts/next.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import type { PartiallyResolvedLab } from '../../scripts/lib/definition/resolve/draft.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
+import { runNextFreeValueCommand } from '../../scripts/next.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { brokenLabSources } from '../definition/broken-lab.ts'
 import { type VariantEdits, renderVariant } from './variant.ts'
 import { recordingTerminal } from '../tools/paper.ts'
 
-const draftOf = async (edits: VariantEdits = {}): Promise<DraftLab> => (await renderVariant(edits)).definition.draft
+const draftOf = async (edits: VariantEdits = {}): Promise<PartiallyResolvedLab> =>
+  (await renderVariant(edits)).definition.draft
 
 test('the next address is behind all that the lab speaks of, and one for each family', async () => {
-  assert.equal(nextFreeAddresses(await draftOf(), 'cluster'), ['10.0.0.14'])
-  assert.equal(nextFreeAddresses(await draftOf(), 'services'), ['10.0.1.200'], 'behind the DHCP ranges')
+  assert.equal(nextFreeIpPerSubnet(await draftOf(), 'cluster'), ['10.0.0.14'])
+  assert.equal(nextFreeIpPerSubnet(await draftOf(), 'services'), ['10.0.1.200'], 'behind the DHCP ranges')
   const both = await draftOf({ 'networks.yaml': [['[10.0.0.0/24]', "[10.0.0.0/24, 'fd00:1::/64']"]] })
-  assert.equal(nextFreeAddresses(both, 'cluster'), ['10.0.0.14', 'fd00:1::1'])
+  assert.equal(nextFreeIpPerSubnet(both, 'cluster'), ['10.0.0.14', 'fd00:1::1'])
 })
 
 test('where the end of a subnet is taken, the next address is in a gap, and in no DHCP range', async () => {
   const full = { 'services/dnsmasq.yaml': [['10.0.1.150-10.0.1.199', '10.0.1.150-10.0.1.254']] } as const
-  const [free = ''] = nextFreeAddresses(await draftOf(full), 'services')
+  const [free = ''] = nextFreeIpPerSubnet(await draftOf(full), 'services')
   const last = Number(free.split('.')[3])
   assert.ok(last > 1 && last < 100 && ![11, 12, 13, 21, 53, 54].includes(last), free)
 })
 
 test('numbers are the next behind the highest, of guests, routers and a service', async () => {
   const draft = await draftOf()
-  assert.equal([nextFreeVmid(draft), nextFreeRouterId(draft), nextFreePort(draft, 'tinc')], [103, 11, 657])
+  assert.equal([nextFreeVmid(draft), nextFreeVrrpRouterId(draft), nextFreePort(draft, 'tinc')], [103, 11, 657])
   const last = await draftOf({ 'services/keepalived.yaml': [['id: 10', 'id: 255']] })
-  assert.is(nextFreeRouterId(last), 1, 'there are 255 of them: the lowest that is free')
+  assert.is(nextFreeVrrpRouterId(last), 1, 'there are 255 of them: the lowest that is free')
   const ssh = await draftOf({ 'lab.yaml': [['port: 22', 'port: 657']] })
   assert.is(nextFreePort(ssh, 'tinc'), 658, 'nor is it that of sshd')
 })
 
 test('a lab with a mistake is told what would fix it', async () => {
-  const { draft, lab, problems } = buildLabDefinition(brokenLabSources('address-taken'), 'lab', renderers)
+  const { draft, lab, problems } = parseAndValidateLab(brokenLabSources('address-taken'), 'lab', renderers)
   assert.is(lab, null)
-  const [free] = nextFreeAddresses(draft, 'cluster')
+  const [free] = nextFreeIpPerSubnet(draft, 'cluster')
   assert.ok(
     problems.some(({ help }) => help === `use a free address, for example ${free} (quorate next address cluster)`),
   )
 })
 
-const refused: readonly (readonly [ask: (draft: DraftLab) => unknown, what: RegExp])[] = [
-  [(draft) => nextFreeAddresses(draft, 'servces'), /no network "servces".*did you mean "services"/],
-  [(draft) => nextFreeAddresses(draft, undefined), /no network was specified.* cluster, services/],
-  [(draft) => nextFreeAddresses(draft, 'public'), /"public" has no subnets.*provider/],
+const refused: readonly (readonly [ask: (draft: PartiallyResolvedLab) => unknown, what: RegExp])[] = [
+  [(draft) => nextFreeIpPerSubnet(draft, 'servces'), /no network "servces".*did you mean "services"/],
+  [(draft) => nextFreeIpPerSubnet(draft, undefined), /no network was specified.* cluster, services/],
+  [(draft) => nextFreeIpPerSubnet(draft, 'public'), /"public" has no subnets.*provider/],
   [(draft) => nextFreePort(draft, 'corosync'), /no port for "corosync".*"tinc"/],
 ]
 
@@ -62,10 +63,10 @@ test('where none is free or nobody knows of what, it says what to do', async () 
   const draft = await draftOf()
   for (const [ask, what] of refused) assert.throws(() => ask(draft), what)
   const small = await draftOf({ 'networks.yaml': [['10.0.0.0/24', '10.0.0.8/29']] })
-  assert.equal(nextFreeAddresses(small, 'cluster'), ['10.0.0.14'])
+  assert.equal(nextFreeIpPerSubnet(small, 'cluster'), ['10.0.0.14'])
   const full = { ...small, mentioned: new Set([...small.mentioned, '10.0.0.9', '10.0.0.10', '10.0.0.14']) }
   assert.throws(
-    () => nextFreeAddresses(full, 'cluster'),
+    () => nextFreeIpPerSubnet(full, 'cluster'),
     /"cluster" has no free address \(10\.0\.0\.8\/29\).*add a subnet/,
   )
 })
@@ -73,10 +74,10 @@ test('where none is free or nobody knows of what, it says what to do', async () 
 test('each free one is printed on a line, or in a document that keeps its contract', async () => {
   const printed: string[] = []
   const { terminal } = recordingTerminal({ out: (text) => void printed.push(text) })
-  const lab = join(packageRoot, 'scripts/demo/lab')
+  const lab = join(quoratePackageRoot, 'scripts/demo/lab')
   for (const json of [false, true]) {
-    await next({ lab, json, words: ['address', 'cluster'] }, terminal)
-    await next({ lab, json, words: ['vmid'] }, terminal)
+    await runNextFreeValueCommand({ lab, json, words: ['address', 'cluster'] }, terminal)
+    await runNextFreeValueCommand({ lab, json, words: ['vmid'] }, terminal)
   }
   assert.equal(printed.slice(0, 2), ['10.0.0.14\n', '103\n'])
   for (const text of printed.slice(2)) assertContract('next', JSON.parse(text))

@@ -1,26 +1,29 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailures, type FailureImpact } from '../../scripts/lib/analysis/failure-impact.ts'
-import { maxNodesForAllPairs, selectNodePairs } from '../../scripts/lib/analysis/node-pairs.ts'
-import { benchCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
+import { analyzeFailureScenarios, type FailureImpact } from '../../scripts/lib/analysis/failure-impact.ts'
+import {
+  maxNodesForFullPairFailureAnalysis,
+  selectNodePairsForFailureAnalysis,
+} from '../../scripts/lib/analysis/node-pairs.ts'
+import { benchmarkQuorumCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
 import { generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
 import { renderVariant } from './variant.ts'
 
-const registry = [...renderers, benchCellsRenderer]
+const registry = [...renderers, benchmarkQuorumCellsRenderer]
 
 function ofCells(hosts: number, shape: 'cells' | 'one-vpn'): readonly FailureImpact[] {
-  const { lab } = buildLabDefinition(generateSyntheticLab({ hosts, shape, edition: 0 }), 'lab', registry)
+  const { lab } = parseAndValidateLab(generateSyntheticLab({ hosts, shape, edition: 0 }), 'lab', registry)
   if (lab === null) throw new Error('the lab is not sound')
-  return analyzeFailures(lab, renderLab(lab, registry, {}).rendering, registry)
+  return analyzeFailureScenarios(lab, renderLab(lab, registry, {}).rendering, registry)
 }
 
 async function ofLab(name: string): Promise<readonly FailureImpact[]> {
   const { lab, rendering } = await renderVariant({}, name)
-  return analyzeFailures(lab, rendering, renderers)
+  return analyzeFailureScenarios(lab, rendering, renderers)
 }
 
 /** A guest that HA looks after, on two nodes of three. */
@@ -30,7 +33,7 @@ async function withHa(): Promise<readonly FailureImpact[]> {
     'services/proxmox.yaml':
       'version: 9\nstorage:\n  shared: { dir: /mnt/shared, shared: true, content: [images], nodes: [pve1, pve2] }\nha: { resources: { web1: { storage: shared } } }\n',
   })
-  return analyzeFailures(lab, rendering, renderers)
+  return analyzeFailureScenarios(lab, rendering, renderers)
 }
 
 const labs: Readonly<Record<string, () => Promise<readonly FailureImpact[]>>> = {
@@ -46,7 +49,7 @@ for (const [title, load] of Object.entries(labs)) {
     const all = await load()
     const alone = all.filter(({ kind }) => kind === 'node')
     const nodes = alone.flatMap(({ hosts }) => hosts).toSorted()
-    const chosen = new Set(selectNodePairs(nodes, alone, 0).map((pair) => pair.join(' ')))
+    const chosen = new Set(selectNodePairsForFailureAnalysis(nodes, alone, 0).map((pair) => pair.join(' ')))
     const fallen = (failure: FailureImpact | undefined) =>
       (failure?.groups ?? []).filter(({ margin }) => margin < 0).map(({ group }) => group)
     const ofOne = new Map(alone.map((failure) => [failure.hosts[0], fallen(failure)]))
@@ -64,9 +67,12 @@ for (const [title, load] of Object.entries(labs)) {
 
 test('beyond a limit, which is said, the pairs grow with the nodes', () => {
   const pairsOf = (all: readonly FailureImpact[]) => all.filter(({ kind }) => kind === 'two-nodes').length
-  const [most, more] = [ofCells(maxNodesForAllPairs, 'one-vpn'), ofCells(2 * maxNodesForAllPairs, 'one-vpn')]
-  assert.is(pairsOf(most), (maxNodesForAllPairs * (maxNodesForAllPairs - 1)) / 2)
-  assert.ok(pairsOf(more) < 2 * maxNodesForAllPairs, String(pairsOf(more)))
+  const [most, more] = [
+    ofCells(maxNodesForFullPairFailureAnalysis, 'one-vpn'),
+    ofCells(2 * maxNodesForFullPairFailureAnalysis, 'one-vpn'),
+  ]
+  assert.is(pairsOf(most), (maxNodesForFullPairFailureAnalysis * (maxNodesForFullPairFailureAnalysis - 1)) / 2)
+  assert.ok(pairsOf(more) < 2 * maxNodesForFullPairFailureAnalysis, String(pairsOf(more)))
   const said = 'more than 64 nodes'
   const textOf = (all: readonly FailureImpact[]) =>
     formatFailureAnalysis(all, { fixes: [], failoverProblems: [], linkProblems: [] }, 100)

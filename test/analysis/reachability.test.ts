@@ -2,22 +2,22 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Lab } from '../../renderers/renderer.ts'
 import { renderers } from '../../renderers/index.ts'
-import { diffReachability } from '../../scripts/lib/analysis/reachability.ts'
+import { diffAllowedTraffic } from '../../scripts/lib/analysis/reachability.ts'
 import { describeRenamedHosts } from '../../scripts/lib/analysis/renamed-hosts.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { formatReachabilityChange } from '../../scripts/lib/review/text/reachability-text.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { formatNetworkReachabilityDiff } from '../../scripts/lib/review/text/reachability-text.ts'
 import { exampleSources } from '../definition/broken-lab.ts'
 
 /** The example lab with these files. */
 function labWith(files: Readonly<Record<string, string>>): Lab {
   const texts = { ...Object.fromEntries(exampleSources().map(({ path, text }) => [path, text])), ...files }
   const sources = Object.entries(texts).map(([path, text]) => ({ path, text }))
-  const { lab, problems } = buildLabDefinition(sources, 'lab', renderers)
+  const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
   assert.ok(lab !== null, JSON.stringify(problems))
   return lab
 }
 
-const said = (before: Lab, after: Lab) => formatReachabilityChange(diffReachability(before, after, renderers))
+const said = (before: Lab, after: Lab) => formatNetworkReachabilityDiff(diffAllowedTraffic(before, after, renderers))
 const dns = exampleSources().find(({ path }) => path === 'services/dnsmasq.yaml')?.text ?? ''
 const filter = (flows: string) => ({ 'services/firewall.yaml': `hosts: [nodes]\nflows:\n${flows}` })
 const web = '  web: { from: [anywhere], to: [nodes], tcp: [8006] }\n'

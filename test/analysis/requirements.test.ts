@@ -3,17 +3,17 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { builtinRequirementChecks } from '../../scripts/lib/analysis/requirement-checks.ts'
 import {
-  evaluateRequirements,
-  type EvaluatedRequirement,
-  requirementFindings,
+  evaluateLabRequirements,
+  type EvaluatedLabRequirement,
+  unmetRequirementFindings,
 } from '../../scripts/lib/analysis/evaluate-requirements.ts'
-import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
+import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { type VariantEdits, renderVariant } from './variant.ts'
 
 async function held(edits: VariantEdits = {}) {
   const { lab, rendering, definition } = await renderVariant(edits)
-  const evaluated = evaluateRequirements(definition.requirements, lab, rendering, renderers)
-  const problems = requirementFindings(evaluated).map(definition.locate)
+  const evaluated = evaluateLabRequirements(definition.requirements, lab, rendering, renderers)
+  const problems = unmetRequirementFindings(evaluated).map(definition.locate)
   return { evaluated, said: problems.map((one) => `${one.line} ${one.severity} ${one.rule}: ${one.message}`) }
 }
 
@@ -98,9 +98,9 @@ realms:
 const attachment = (octet: number) => [[/ {2}services: .*\n/, `$&  storage: 10.0.2.${octet}\n`]] as const
 
 test('what could be holds once it is there, and is only listed while it is not', async () => {
-  const of = async (check: (one: EvaluatedRequirement) => boolean, edits: VariantEdits) =>
+  const of = async (check: (one: EvaluatedLabRequirement) => boolean, edits: VariantEdits) =>
     (await held(edits)).evaluated.find(check)?.kept
-  const isStorage = ({ text }: EvaluatedRequirement) => text.includes('storage')
+  const isStorage = ({ text }: EvaluatedLabRequirement) => text.includes('storage')
   const shared: VariantEdits = {
     'networks.yaml': [[/$/, storage]],
     'services/tinc.yaml': [[/$/, '  storage:\n    port: 657\n']],
@@ -148,7 +148,7 @@ for (const [check, found, edits] of asked) {
 }
 
 test('every check that the schema offers is there, and none besides', () => {
-  const { $defs } = assembleSchema(renderers) as { $defs: { 'base.check': { properties: object } } }
+  const { $defs } = assembleLabJsonSchema(renderers) as { $defs: { 'base.check': { properties: object } } }
   const brought = renderers.flatMap(({ checks: all = {} }) => Object.keys(all))
   assert.equal(
     Object.keys($defs['base.check'].properties).toSorted(),
@@ -158,7 +158,10 @@ test('every check that the schema offers is there, and none besides', () => {
 
 test('two checks of one name are a mistake of the registry', () => {
   const check = { schema: {}, verdict: () => ({ holds: true, found: '', help: '' }) }
-  assert.throws(() => assembleSchema([{ service: 'a', schema: {}, checks: { nodes: check } }]), /"nodes" already/)
+  assert.throws(
+    () => assembleLabJsonSchema([{ service: 'a', schema: {}, checks: { nodes: check } }]),
+    /"nodes" already/,
+  )
 })
 
 test.run()

@@ -2,11 +2,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { backupKeyProblems } from '../../renderers/proxmox/ha/backup-problems.ts'
-import { analyzeFailures } from '../../scripts/lib/analysis/failure-impact.ts'
-import { collectFailureFixes } from '../../scripts/lib/analysis/failure-fixes.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { readSecretsMetadata, fingerprintsAfterRotation } from '../../scripts/lib/definition/secrets-file.ts'
+import { validateBackupEncryptionKeys } from '../../renderers/proxmox/ha/backup-problems.ts'
+import { analyzeFailureScenarios } from '../../scripts/lib/analysis/failure-impact.ts'
+import { collectFaultToleranceSuggestions } from '../../scripts/lib/analysis/failure-fixes.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { readSecretsMetadata, fingerprintsAfterSopsKeyRotation } from '../../scripts/lib/definition/secrets-file.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
 import { findUnsetSecrets } from '../../scripts/lib/secrets/audit.ts'
 import { applyMergePatch, labValuesToSources, type LabValues } from '../keys/lab-files.ts'
@@ -15,7 +15,7 @@ import { docker, everydayLab, proxmox, wiki } from '../review/everyday-lab.ts'
 
 function problemsOf(edit: LabValues, texts: Readonly<Record<string, string>> = {}): string {
   const more = Object.entries(texts).map(([path, text]) => ({ path, text }))
-  const { problems } = buildLabDefinition(
+  const { problems } = parseAndValidateLab(
     [...labValuesToSources(applyMergePatch(everydayLab, edit)), ...more],
     'lab',
     renderers,
@@ -88,7 +88,7 @@ test('a passphrase is not taken for the key of the backups', () => {
   const { lab } = requireValidLabState(
     applyMergePatch(everydayLab, { [proxmox]: { storage: { safe: { pbs, content: ['backup'] } } } }),
   )
-  const count = (size: number) => backupKeyProblems(lab, { 'proxmox.storage.safe.key': size }).length
+  const count = (size: number) => validateBackupEncryptionKeys(lab, { 'proxmox.storage.safe.key': size }).length
   assert.equal([count(32), count(255)], [1, 0])
 })
 
@@ -97,16 +97,16 @@ test('after a rotation only a value of another size counts as changed', () => {
   const values = { same: encrypted('BBBB', 'AC'), longer: encrypted('BBBBBBBB', 'AD') }
   const after = secrets('new', values)
   const expected = { longer: before.fingerprints['longer'], same: after.fingerprints['same'] }
-  assert.equal(fingerprintsAfterRotation(before, after), expected)
-  assert.is(fingerprintsAfterRotation(before, secrets('old', values)), null)
+  assert.equal(fingerprintsAfterSopsKeyRotation(before, after), expected)
+  assert.is(fingerprintsAfterSopsKeyRotation(before, secrets('old', values)), null)
 })
 
 function failuresOf(files: LabValues): string {
   const { lab, rendering } = requireValidLabState(files)
-  const all = analyzeFailures(lab, rendering, renderers)
+  const all = analyzeFailureScenarios(lab, rendering, renderers)
   return formatFailureAnalysis(
     all,
-    collectFailureFixes(all, buildLabDefinition(labValuesToSources(files), 'lab', renderers).locate),
+    collectFaultToleranceSuggestions(all, parseAndValidateLab(labValuesToSources(files), 'lab', renderers).locate),
     120,
   )
 }

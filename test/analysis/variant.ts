@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import type { Lab } from '../../renderers/shared/model/lab.ts'
 import { renderers } from '../../renderers/index.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition, type LabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab, type LabDefinitionWithProblems } from '../../scripts/lib/definition/definition.ts'
+import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 
 /** By path: the file's new text, null to delete the file, or a list of replacements. */
 export type VariantEdits = Readonly<
@@ -15,8 +15,8 @@ export type VariantEdits = Readonly<
 
 export interface LabVariant {
   readonly lab: Lab
-  readonly rendering: Rendering
-  readonly definition: LabDefinition
+  readonly rendering: LabRendering
+  readonly definition: LabDefinitionWithProblems
 }
 
 /**
@@ -24,13 +24,13 @@ export interface LabVariant {
  * has errors or a replacement does not match.
  */
 export async function renderVariant(edits: VariantEdits = {}, name = 'scripts/demo/lab'): Promise<LabVariant> {
-  const sources = readLabSources(join(packageRoot, name))
+  const sources = readLabSourceFiles(join(quoratePackageRoot, name))
   const unchanged = sources.filter(({ path }) => !Object.hasOwn(edits, path))
-  const editedSources = Object.entries(edits).flatMap(([path, edit]): readonly LabSource[] => {
+  const editedSources = Object.entries(edits).flatMap(([path, edit]): readonly LabSourceFile[] => {
     const before = sources.find((source) => source.path === path)?.text ?? ''
     return edit === null ? [] : [{ path, text: typeof edit === 'string' ? edit : applyReplacements(before, edit) }]
   })
-  const definition = buildLabDefinition([...unchanged, ...editedSources], 'lab', renderers)
+  const definition = parseAndValidateLab([...unchanged, ...editedSources], 'lab', renderers)
   if (definition.lab === null) throw new Error(definition.problems.map(({ message }) => message).join('; '))
   const { rendering } = renderLab(definition.lab, renderers, {})
   return { lab: definition.lab, rendering, definition }

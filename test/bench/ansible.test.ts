@@ -1,12 +1,15 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { measureAnsibleSeconds, ansibleVersion } from '../../scripts/lib/bench/ansible.ts'
-import { sampleWorkloads, type HostWorkload } from '../../scripts/lib/bench/workloads.ts'
+import { measureAnsibleRolloutSeconds, ansibleVersion } from '../../scripts/lib/bench/ansible.ts'
+import {
+  pickRepresentativeBenchmarkHosts,
+  type HostFileWritesAndUnitActions,
+} from '../../scripts/lib/bench/workloads.ts'
 import { planBenchmarkRollouts } from '../../scripts/lib/bench/rollout-estimates.ts'
 import { openSshSkipReason } from '../deployment/openssh-skip.ts'
 
 const file = (path: string) => ({ path, mode: '0644', text: 'a = 1\n' })
-const host = (name: string, files: number): HostWorkload => ({
+const host = (name: string, files: number): HostFileWritesAndUnitActions => ({
   host: name,
   files: Array.from({ length: files }, (_, index) => file(`/etc/agent/${index}.conf`)),
   units: [{ unit: 'agent.service', action: 'restart' }],
@@ -26,7 +29,13 @@ test('a host gets each file of its steps once, and each unit is told once', asyn
 })
 
 test('hosts with about as much to do count by one of them, and the others by how much they have to do', () => {
-  const samples = sampleWorkloads([host('a', 1), host('b', 19), host('c', 1), host('d', 21), host('e', 1)])
+  const samples = pickRepresentativeBenchmarkHosts([
+    host('a', 1),
+    host('b', 19),
+    host('c', 1),
+    host('d', 21),
+    host('e', 1),
+  ])
   assert.equal(
     samples.map(({ workload, weight }) => [workload.host, weight]),
     [
@@ -40,7 +49,9 @@ test('hosts with about as much to do count by one of them, and the others by how
 if (openSshSkipReason === null && (await ansibleVersion()) !== null) {
   test('Ansible brings the files to real servers, and tells their units on simulated systemd', async () => {
     const told = new Map<string, readonly string[]>()
-    const seconds = await measureAnsibleSeconds([host('a', 1), host('b', 5)], (one, words) => told.set(one, words))
+    const seconds = await measureAnsibleRolloutSeconds([host('a', 1), host('b', 5)], (one, words) =>
+      told.set(one, words),
+    )
     assert.ok(seconds > 0)
     assert.equal(
       [...told],

@@ -2,8 +2,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { benchmarkDeployments } from '../../scripts/lib/bench/deploy-times.ts'
 import type { BenchReport } from '../../scripts/lib/bench/report.ts'
-import { timeInterleaved, summarizeTimings } from '../../scripts/lib/bench/timing.ts'
-import { formatBenchReport } from '../../scripts/lib/review/text/bench-text.ts'
+import { timeTasksRoundRobin, summarizeTimings } from '../../scripts/lib/bench/timing.ts'
+import { formatBenchmarkReport } from '../../scripts/lib/review/text/bench-text.ts'
 import { runCli } from '../../scripts/quorate.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { openSshSkipReason } from '../deployment/openssh-skip.ts'
@@ -41,13 +41,13 @@ test('the median of times, and how far they are apart', () => {
 test('what is compared runs in turn, and the first round does not count', async () => {
   const order: string[] = []
   const work = (name: string) => () => Promise.resolve(void order.push(name))
-  const times = await timeInterleaved({ a: work('a'), b: work('b') }, 2)
+  const times = await timeTasksRoundRobin({ a: work('a'), b: work('b') }, 2)
   assert.equal(order, ['a', 'b', 'a', 'b', 'a', 'b'])
   assert.equal(Object.keys(times), ['a', 'b'])
 })
 
 test('a report reads as ratios, with the soak and what was not measured apart', () => {
-  const text = formatBenchReport(report, 120)
+  const text = formatBenchmarkReport(report, 120)
   assert.match(text, /no changes vs\. ssh true +200 ms \(100–300\) +100 ms \(100–100\) +2\.00 ×/)
   assert.match(text, /quorate --help vs\. node -e 0 +100 ms \(100–100\) +50 ms \(50–50\) +2\.00 ×/)
   assert.match(text, /300 hosts in one VPN +1 +2 +3 +4 +5 +15/)
@@ -61,7 +61,7 @@ test('a report reads as ratios, with the soak and what was not measured apart', 
 
 test('without an OpenSSH server the rest is still told', () => {
   const without = { ...report, hostsReached: null, footprint: { ...report.footprint, size: null } }
-  const text = formatBenchReport(without, 120)
+  const text = formatBenchmarkReport(without, 120)
   assert.not.match(text, 'no changes')
   assert.match(text, 'Installed size: not reported by npm')
   assertContract('bench', without)

@@ -4,18 +4,18 @@
  */
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailures } from '../../scripts/lib/analysis/failure-impact.ts'
-import { collectFailureFixes } from '../../scripts/lib/analysis/failure-fixes.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import { createChangedLineCounter, diffChanges } from '../../scripts/lib/bundle/diff.ts'
+import { analyzeFailureScenarios } from '../../scripts/lib/analysis/failure-impact.ts'
+import { collectFaultToleranceSuggestions } from '../../scripts/lib/analysis/failure-fixes.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import { createChangedLineCounter, buildLineDiffsForFileChanges } from '../../scripts/lib/bundle/diff.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { buildLabDefinition, type LabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { formatProblems } from '../../scripts/lib/definition/format-problems.ts'
+import { parseAndValidateLab, type LabDefinitionWithProblems } from '../../scripts/lib/definition/definition.ts'
+import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
 import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
 import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
-import { generateSitePages } from '../../scripts/lib/site/generate-pages.ts'
+import { generateDocsSitePages } from '../../scripts/lib/site/generate-pages.ts'
 import { largeLabSources, type LargeLabAdditions } from './large-lab.ts'
 import { startWorkCounter } from './work.ts'
 import { isExhaustiveRun, sampleCases } from '../tools/cases.ts'
@@ -39,30 +39,30 @@ function countCommandWork(additions: LargeLabAdditions, count: () => number): Re
     return result
   }
   const sources = largeLabSources(additions)
-  const definition = countWorkUnder('check', () => buildLabDefinition(sources, 'lab', renderers))
-  countWorkUnder('check', () => formatProblems(definition, { colour: false }))
+  const definition = countWorkUnder('check', () => parseAndValidateLab(sources, 'lab', renderers))
+  countWorkUnder('check', () => formatLabProblemsForTerminal(definition, { colour: false }))
   if (definition.lab === null) return done
   const { lab } = definition
   const before = countWorkUnder('render', () => renderLab(lab, renderers, definition.secrets.fingerprints).rendering)
-  const next = buildLabDefinition(largeLabSources({ ...additions, edition: 1 }), 'lab', renderers)
+  const next = parseAndValidateLab(largeLabSources({ ...additions, edition: 1 }), 'lab', renderers)
   const after = renderLab(next.lab!, renderers, next.secrets.fingerprints).rendering
-  const changes = countWorkUnder('diff', () => compareRenderings(before, after))
-  countWorkUnder('diff', () => diffChanges(before, after, changes))
+  const changes = countWorkUnder('diff', () => listRenderedFileChanges(before, after))
+  countWorkUnder('diff', () => buildLineDiffsForFileChanges(before, after, changes))
   countWorkUnder('plan', () => {
     const result = planRollout(before, after, changes, renderers, { last: listJumpHosts(after) })
     assert.is(result.kind, 'rollout')
     formatRolloutPlan(result, { columns: 120, from: null, to: null, lines: createChangedLineCounter(before, after) })
   })
   const failures = countWorkUnder('failures', () => {
-    const all = analyzeFailures(lab, before, renderers)
-    formatFailureAnalysis(all, collectFailureFixes(all, definition.locate), 120)
+    const all = analyzeFailureScenarios(lab, before, renderers)
+    formatFailureAnalysis(all, collectFaultToleranceSuggestions(all, definition.locate), 120)
     return all
   })
-  countWorkUnder('site', () => generateSitePages({ ...siteInputs(definition), lab, rendering: before, failures }))
+  countWorkUnder('site', () => generateDocsSitePages({ ...siteInputs(definition), lab, rendering: before, failures }))
   return done
 }
 
-function siteInputs({ title, problems, locate }: LabDefinition) {
+function siteInputs({ title, problems, locate }: LabDefinitionWithProblems) {
   const emptyInputs = { revision: null, requirements: [], live: null, plan: null, rehearsal: null }
   return { ...emptyInputs, title, problems, located: locate, renderers }
 }

@@ -6,9 +6,9 @@ import { tinc } from '../../renderers/tinc/index.ts'
 import type { TincSettings } from '../../renderers/tinc/settings.ts'
 import { generateSyntheticLab, type SyntheticLabOptions } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { inspectFiles } from '../../scripts/lib/deployment/state/inspect.ts'
-import { stageGeneration, type StagedFile } from '../../scripts/lib/deployment/host/client/stage.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { inspectFilesOnHost } from '../../scripts/lib/deployment/state/inspect.ts'
+import { uploadAndStageHostFiles, type StagedFile } from '../../scripts/lib/deployment/host/client/stage.ts'
 import { createLocalHost, minimalManifest } from '../deployment/local-host.ts'
 import { runCountingProgram } from './apart.ts'
 import type { PreviewWorkCounts } from './counted-previews.ts'
@@ -40,7 +40,7 @@ function perDoubling(before: number, after: number): number {
 }
 
 function rendered(hosts: number, shape: SyntheticLabOptions['shape']) {
-  const { lab } = buildLabDefinition(generateSyntheticLab({ hosts, shape, edition: 0 }), 'lab', previewRenderers)
+  const { lab } = parseAndValidateLab(generateSyntheticLab({ hosts, shape, edition: 0 }), 'lab', previewRenderers)
   if (lab === null) throw new Error('the lab is not sound')
   return { lab, rendering: renderLab(lab, previewRenderers, {}).rendering }
 }
@@ -98,9 +98,9 @@ async function stepTimes(files: number): Promise<Map<string, number>> {
     ['g2', 'revert'],
   ] as const) {
     const expect = generation === 'g1' ? 'absent' : sha('g1\n')
-    await timed('look', () => inspectFiles('host', host.session, paths))
+    await timed('look', () => inspectFilesOnHost('host', host.session, paths))
     await timed('stage', () =>
-      stageGeneration(host.session, {
+      uploadAndStageHostFiles(host.session, {
         ...told,
         generation,
         files: paths.map((path) => put(path, `${generation}\n`, expect)),

@@ -1,5 +1,5 @@
 /** The example lab with thousands of added items of one kind. */
-import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
+import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 
 /** The number of items to add, by kind. */
 export interface LargeLabAdditions {
@@ -21,10 +21,10 @@ export interface LargeLabAdditions {
   readonly edition?: 0 | 1
 }
 
-const example = readLabSources('lab')
+const example = readLabSourceFiles('lab')
 
 /** Returns the files of the lab's folder. The result is deterministic. */
-export function largeLabSources({ edition = 0, ...more }: LargeLabAdditions): readonly LabSource[] {
+export function largeLabSources({ edition = 0, ...more }: LargeLabAdditions): readonly LabSourceFile[] {
   const texts = new Map(example.map(({ path, text }) => [path, text]))
   const edit = (path: string, change: (text: string) => string) => texts.set(path, change(texts.get(path)!))
   const add = (path: string, count: number | undefined, line: (index: number) => string) =>

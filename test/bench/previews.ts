@@ -1,11 +1,11 @@
 /** The labs whose previews are compared, by counted work and by time. */
 import { renderers } from '../../renderers/index.ts'
-import { benchCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
+import { benchmarkQuorumCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
 import { generateSyntheticLab, type SyntheticLabOptions } from '../../scripts/lib/bench/synthetic-labs.ts'
-import { timePreviewStages, type PreviewStageTimes } from '../../scripts/lib/bench/preview-stages.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { measureDeployPreviewStages, type DeployPreviewStageDurations } from '../../scripts/lib/bench/preview-stages.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 
-export const previewRenderers = [...renderers, benchCellsRenderer]
+export const previewRenderers = [...renderers, benchmarkQuorumCellsRenderer]
 export const [smallHostCount, largeHostCount] = [75, 300]
 /** A description of each change, and the edition of the lab that contains it. */
 export const previewChanges = [
@@ -15,12 +15,16 @@ export const previewChanges = [
 
 type PreviewScenario = Pick<SyntheticLabOptions, 'shape'> & { readonly to: 1 | 2 }
 
-export function measurePreviews(hosts: number, { shape, to }: PreviewScenario, now: () => number): PreviewStageTimes {
+export function measurePreviews(
+  hosts: number,
+  { shape, to }: PreviewScenario,
+  now: () => number,
+): DeployPreviewStageDurations {
   // Clears the cache, which would otherwise still have the files shared with the previous lab.
-  buildLabDefinition([], 'lab', previewRenderers)
+  parseAndValidateLab([], 'lab', previewRenderers)
   const sides = [
     generateSyntheticLab({ hosts, shape, edition: 0 }),
     generateSyntheticLab({ hosts, shape, edition: to }),
   ] as const
-  return timePreviewStages(sides, previewRenderers, now)
+  return measureDeployPreviewStages(sides, previewRenderers, now)
 }

@@ -4,14 +4,14 @@ import { userInfo } from 'node:os'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { generateSingleServiceLab } from '../../scripts/lib/bench/synthetic-labs.ts'
-import { startOpenSshServers, type OpenSshServers } from '../../scripts/lib/bench/openssh-servers.ts'
+import { generateSingleServiceBenchmarkLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { startBenchmarkSshServers, type BenchmarkSshServers } from '../../scripts/lib/bench/openssh-servers.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { runDeployment } from '../../scripts/lib/deployment/deploy.ts'
 import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
-import type { HostConnector } from '../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../../scripts/lib/deployment/ssh/remote.ts'
 import { defaultDeployOptions } from '../../scripts/lib/deployment/request.ts'
 import { cachedFakeSecrets } from '../quick-secrets.ts'
 import { openSshSkipReason } from '../deployment/openssh-skip.ts'
@@ -19,23 +19,23 @@ import { createSshConnector } from '../../scripts/lib/deployment/ssh/connector.t
 import { testUnlessSkipped } from '../tools/unless.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
 
-const test = suite<{ lab: OpenSshServers }>('how often a host is asked')
+const test = suite<{ lab: BenchmarkSshServers }>('how often a host is asked')
 const real = testUnlessSkipped(openSshSkipReason, test)
 
 const addresses = { n1: '192.0.2.11', n2: '192.0.2.12' }
 
 if (openSshSkipReason === null) {
   test.before(async (context) => {
-    context.lab = await startOpenSshServers(addresses, ['etc/agent'])
+    context.lab = await startBenchmarkSshServers(addresses, ['etc/agent'])
   })
   test.after(async ({ lab }) => {
     await lab.close()
   })
 }
 
-function rendered(edition: 0 | 1): Rendering {
-  const { lab } = buildLabDefinition(
-    generateSingleServiceLab(addresses, userInfo().username, edition),
+function rendered(edition: 0 | 1): LabRendering {
+  const { lab } = parseAndValidateLab(
+    generateSingleServiceBenchmarkLab(addresses, userInfo().username, edition),
     'lab',
     renderers,
   )
@@ -44,7 +44,7 @@ function rendered(edition: 0 | 1): Rendering {
 }
 
 /** Deploys; what was asked of n2: a call's first word of its last line, "connect" and "put". */
-async function askedOf(lab: OpenSshServers, target: Rendering, token: string): Promise<readonly string[]> {
+async function askedOf(lab: BenchmarkSshServers, target: LabRendering, token: string): Promise<readonly string[]> {
   const asked: string[] = []
   const ways = Object.fromEntries(Object.values(target.hosts).map(({ host, way }) => [host, way]))
   const connect = createSshConnector({
@@ -53,7 +53,7 @@ async function askedOf(lab: OpenSshServers, target: Rendering, token: string): P
     identity: { privateKey: readFileSync(lab.identity, 'utf8') },
     dial: lab.dial,
   })
-  const counting: HostConnector = async (host, way) => {
+  const counting: SshHostConnector = async (host, way) => {
     const note = (what: string) => void (host === 'n2' && asked.push(what))
     note('connect')
     const remote = await connect(host, way)
@@ -92,7 +92,7 @@ async function askedOf(lab: OpenSshServers, target: Rendering, token: string): P
 
 real(
   'a step asks its host at most twelve times, and where nothing has to be done one question is all',
-  async ({ lab }: { lab: OpenSshServers }) => {
+  async ({ lab }: { lab: BenchmarkSshServers }) => {
     await askedOf(lab, rendered(0), '1')
     const all = await askedOf(lab, rendered(1), '2')
     const [begin, end] = [all.indexOf('open'), all.indexOf('confirm') + 1]

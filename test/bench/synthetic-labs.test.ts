@@ -1,19 +1,19 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { benchCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
-import { splitIntoBenchCells, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
+import { benchmarkQuorumCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
+import { splitHostsIntoBenchmarkClusters, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { computeHostCells } from '../../scripts/lib/rollout/ordering/cells.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { computeIndependentHostCells } from '../../scripts/lib/rollout/ordering/cells.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
-import { buildPlannerModel } from '../../scripts/lib/rollout/planner-model.ts'
+import { buildRolloutPlannerModel } from '../../scripts/lib/rollout/planner-model.ts'
 
-const registry = [...renderers, benchCellsRenderer]
+const registry = [...renderers, benchmarkQuorumCellsRenderer]
 
 function rendered(hosts: number, shape: 'cells' | 'one-vpn', edition: 0 | 1) {
-  const { lab, problems } = buildLabDefinition(generateSyntheticLab({ hosts, shape, edition }), 'lab', registry)
+  const { lab, problems } = parseAndValidateLab(generateSyntheticLab({ hosts, shape, edition }), 'lab', registry)
   assert.equal(problems, [])
   if (lab === null) throw new Error('there is no lab')
   const { rendering, findings } = renderLab(lab, registry, {})
@@ -23,7 +23,7 @@ function rendered(hosts: number, shape: 'cells' | 'one-vpn', edition: 0 | 1) {
 
 test('any number of hosts from three on stands in cells of 3 to 9', () => {
   for (let hosts = 3; hosts <= 400; hosts += 1) {
-    const made = splitIntoBenchCells(hosts)
+    const made = splitHostsIntoBenchmarkClusters(hosts)
     assert.is(new Set(made.flatMap((cell) => cell.hosts)).size, hosts)
     assert.ok(
       made.every((cell) => cell.hosts.length >= 3 && cell.hosts.length <= 9),
@@ -39,14 +39,14 @@ test('the same question gives the same files', () => {
 
 test('what the planner takes for a cell is one of the lab; all hosts of one VPN are one', () => {
   const apart = rendered(30, 'cells', 0)
-  const found = computeHostCells(buildPlannerModel(apart, apart))
-  const expected = splitIntoBenchCells(30).flatMap(({ hosts }) => hosts.map((host) => [host, hosts[0]]))
+  const found = computeIndependentHostCells(buildRolloutPlannerModel(apart, apart))
+  const expected = splitHostsIntoBenchmarkClusters(30).flatMap(({ hosts }) => hosts.map((host) => [host, hosts[0]]))
   assert.equal(
     expected.map(([host = '']) => [host, found.findCell(host)]),
     expected,
   )
   const together = rendered(30, 'one-vpn', 0)
-  const one = computeHostCells(buildPlannerModel(together, together))
+  const one = computeIndependentHostCells(buildRolloutPlannerModel(together, together))
   assert.is(new Set(Object.keys(together.hosts).map((host) => one.findCell(host))).size, 1)
 })
 
@@ -56,14 +56,14 @@ test('every cell keeps a quorum of its own in either shape', () => {
     const quorums = new Map(groups.filter(({ kind }) => kind === 'quorum').map((group) => [group.id, group]))
     assert.equal(
       [...quorums.values()].map(({ members }) => members.map(({ host }) => host)),
-      splitIntoBenchCells(30).map(({ hosts }) => hosts),
+      splitHostsIntoBenchmarkClusters(30).map(({ hosts }) => hosts),
     )
   }
 })
 
 test('the other edition changes 12 files on every host, in one step each that touches no group', () => {
   const [before, after] = [rendered(9, 'cells', 0), rendered(9, 'cells', 1)]
-  const changes = compareRenderings(before, after)
+  const changes = listRenderedFileChanges(before, after)
   assert.is(changes.length, 9 * 12)
   const result = planRollout(before, after, changes, registry, { last: [] })
   if (result.kind !== 'rollout') throw new Error('it was refused')

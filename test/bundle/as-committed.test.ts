@@ -2,9 +2,9 @@
 import { chmod, rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { doSourcesMatchCommit } from '../../scripts/lib/bundle/revisions/matches-commit.ts'
-import { openGit } from '../../scripts/lib/bundle/revisions/git.ts'
-import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
+import { doLabFilesMatchCommit } from '../../scripts/lib/bundle/revisions/matches-commit.ts'
+import { openGitRepository } from '../../scripts/lib/bundle/revisions/git.ts'
+import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { suiteWithRepository, type TemporaryRepository } from './temporary-repository.ts'
 
 const test = suiteWithRepository('as committed')
@@ -17,9 +17,9 @@ const files = {
 }
 
 async function isSame({ folder }: TemporaryRepository, commit: string, lab = 'lab'): Promise<boolean> {
-  const git = await openGit(folder)
+  const git = await openGitRepository(folder)
   if (git === null) throw new Error('no repository')
-  return doSourcesMatchCommit(git, commit, lab, readLabSources(join(folder, lab)))
+  return doLabFilesMatchCommit(git, commit, lab, readLabSourceFiles(join(folder, lab)))
 }
 
 test('a lab whose files are the commit’s says the same, whatever lies beside them', async ({ repository }) => {

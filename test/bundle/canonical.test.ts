@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { canonicalSha256, canonicalJson, sha256, sortKeysDeep } from '../../scripts/lib/bundle/canonical.ts'
+import { sha256OfCanonicalJson, canonicalJson, sha256, sortKeysDeep } from '../../scripts/lib/bundle/canonical.ts'
 
 /** The same value, its maps built in the opposite order. */
 function reversed(value: unknown): unknown {
@@ -28,7 +28,7 @@ test('a digest that is made piece by piece is that of the whole text', () => {
   const members = fc.dictionary(fc.string(), fc.option(fc.array(fc.jsonValue()), { nil: undefined }))
   fc.assert(
     fc.property(fc.oneof(members, fc.dictionary(fc.string(), fc.jsonValue())), (value) => {
-      assert.is(canonicalSha256(value), sha256(canonicalJson(value)))
+      assert.is(sha256OfCanonicalJson(value), sha256(canonicalJson(value)))
     }),
     { seed: 1 },
   )

@@ -3,15 +3,15 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Part, FileContent } from '../../renderers/renderer.ts'
 import { canonicalJson } from '../../scripts/lib/bundle/canonical.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import { emptyRendering, renderLab } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import { emptyLabDesiredState, renderLab } from '../../scripts/lib/bundle/render.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
 
 type Contents = Readonly<Record<string, Readonly<Record<string, string>>>>
 
 /** By host and path, the text. */
-function rendering(contents: Contents): Rendering {
+function rendering(contents: Contents): LabRendering {
   const parts = (name: string) => [
     samplePart(
       'toy',
@@ -21,7 +21,7 @@ function rendering(contents: Contents): Rendering {
   return renderLab(sampleLab(Object.keys(contents).map((name) => sampleHost(name))), [toyRenderer(parts)], {}).rendering
 }
 
-function one(parts: readonly Part[], fingerprints: Record<string, string> = {}): Rendering {
+function one(parts: readonly Part[], fingerprints: Record<string, string> = {}): LabRendering {
   return renderLab(sampleLab([sampleHost('n1')]), [toyRenderer(() => parts)], fingerprints).rendering
 }
 
@@ -34,8 +34,8 @@ test('a rendering does not differ from itself, also when it was read from JSON',
   fc.assert(
     fc.property(anyContents, (contents) => {
       const some = rendering(contents)
-      assert.equal(compareRenderings(some, some), [])
-      assert.equal(compareRenderings(some, JSON.parse(JSON.stringify(some)) as Rendering), [])
+      assert.equal(listRenderedFileChanges(some, some), [])
+      assert.equal(listRenderedFileChanges(some, JSON.parse(JSON.stringify(some)) as LabRendering), [])
     }),
   )
 })
@@ -45,7 +45,7 @@ test('the changes, applied to the one, make the other: nothing is left out and n
     fc.property(anyContents, anyContents, (left, right) => {
       const files = textsOf(rendering(left))
       const after = rendering(right)
-      for (const change of compareRenderings(rendering(left), after)) {
+      for (const change of listRenderedFileChanges(rendering(left), after)) {
         const key = `${change.host} ${change.path}`
         assert.is(Object.hasOwn(files, key), change.kind !== 'new')
         if (change.contentAfter === null) delete files[key]
@@ -61,8 +61,8 @@ test('what a host may need stays where the host or the service leaves; one entry
   const needed = samplePart('toy.way', [sampleFile('/needed', ['1'], always), sampleFile('/key', ['1'], always)])
   const key = samplePart('toy.anna', [sampleFile('/anna', ['1'], unless)])
   const all = one([needed, key])
-  const staying = (after: Rendering) =>
-    Object.fromEntries(compareRenderings(all, after).map(({ path, stays = false }) => [path, stays]))
+  const staying = (after: LabRendering) =>
+    Object.fromEntries(listRenderedFileChanges(all, after).map(({ path, stays = false }) => [path, stays]))
   const n1 = all.hosts['n1']
   assert.ok(n1)
   assert.equal(staying(one([samplePart('toy.way', [sampleFile('/needed', ['1'], always)]), key])), { '/key': false })
@@ -71,12 +71,12 @@ test('what a host may need stays where the host or the service leaves; one entry
   const without = { ...n1, services: {}, parts: [] }
   assert.equal(staying({ ...all, hosts: { n1: without } }), { '/anna': true, '/key': true, '/needed': true })
   const others = { n1: { ...without, leaves: true as const }, n2: { ...n1, host: 'n2' } }
-  const ofFirst = compareRenderings(all, { ...all, hosts: others }).filter(({ host: name }) => name === 'n1')
+  const ofFirst = listRenderedFileChanges(all, { ...all, hosts: others }).filter(({ host: name }) => name === 'n1')
   assert.ok(ofFirst.length === 3 && ofFirst.every(({ stays }) => stays === true))
 })
 
 /** By host and path. */
-function textsOf(some: Rendering): Record<string, FileContent> {
+function textsOf(some: LabRendering): Record<string, FileContent> {
   const bundles = Object.values(some.hosts)
   const files = bundles.flatMap((bundle) =>
     bundle.parts.flatMap(({ files: own }) => own.map((each) => [bundle.host, each] as const)),
@@ -85,8 +85,8 @@ function textsOf(some: Rendering): Record<string, FileContent> {
 }
 
 test('changes are sorted by host and path, in code-unit order', () => {
-  const changes = compareRenderings(
-    emptyRendering('sample'),
+  const changes = listRenderedFileChanges(
+    emptyLabDesiredState('sample'),
     rendering({ n2: { '/etc/b': '1\n', '/etc/B': '1\n' }, n10: { '/etc/a': '1\n' } }),
   )
   assert.equal(
@@ -96,7 +96,10 @@ test('changes are sorted by host and path, in code-unit order', () => {
 })
 
 test('a host that left the lab gives up its files', () => {
-  const [change, ...more] = compareRenderings(rendering({ n1: {}, n2: { '/etc/a': '1\n' } }), rendering({ n1: {} }))
+  const [change, ...more] = listRenderedFileChanges(
+    rendering({ n1: {}, n2: { '/etc/a': '1\n' } }),
+    rendering({ n1: {} }),
+  )
   assert.equal(more, [])
   assert.is(change?.kind, 'removed')
   assert.is(change?.after, null)
@@ -105,19 +108,19 @@ test('a host that left the lab gives up its files', () => {
 
 test('a mode, or the ciphertext of a secret, is a change though the content is the same', () => {
   const hole = { secret: 'toy', kind: 'text', half: 'whole' } as const
-  const [mode] = compareRenderings(
+  const [mode] = listRenderedFileChanges(
     one([samplePart('toy', [sampleFile('/a')])]),
     one([samplePart('toy', [sampleFile('/a', ['text\n'], { mode: '0600' })])]),
   )
   assert.is(mode?.kind, 'changed')
   assert.is(mode?.contentBefore, mode?.contentAfter)
   const secret = [samplePart('toy', [sampleFile('/a', [hole, '\n'])])]
-  assert.is(compareRenderings(one(secret, { toy: 'a' }), one(secret, { toy: 'b' })).length, 1)
-  assert.is(compareRenderings(one(secret, { toy: 'a' }), one(secret, { toy: 'a', unused: 'b' })).length, 0)
+  assert.is(listRenderedFileChanges(one(secret, { toy: 'a' }), one(secret, { toy: 'b' })).length, 1)
+  assert.is(listRenderedFileChanges(one(secret, { toy: 'a' }), one(secret, { toy: 'a', unused: 'b' })).length, 0)
 })
 
 test('a file that passes to another part is changed, in the part that has it now, also with the same bytes', () => {
-  const changes = compareRenderings(
+  const changes = listRenderedFileChanges(
     one([samplePart('toy.old', [sampleFile('/a')])]),
     one([samplePart('toy.new', [sampleFile('/a')])]),
   )
@@ -130,7 +133,7 @@ test('a file that passes to another part is changed, in the part that has it now
 
 test('settings, probes or effects that differ without a file make no change', () => {
   assert.equal(
-    compareRenderings(
+    listRenderedFileChanges(
       one([samplePart('toy', [sampleFile('/a')])]),
       one([samplePart('toy', [sampleFile('/a')], { layer: 2 })]),
     ),

@@ -3,11 +3,11 @@ import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { ManagedFile, FileContent } from '../../renderers/renderer.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import { createChangedLineCounter, diffChanges, type FileDiff } from '../../scripts/lib/bundle/diff.ts'
-import { emptyRendering, renderLab } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { textWithPlaceholders } from '../../scripts/lib/bundle/text.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import { createChangedLineCounter, buildLineDiffsForFileChanges, type FileDiff } from '../../scripts/lib/bundle/diff.ts'
+import { emptyLabDesiredState, renderLab } from '../../scripts/lib/bundle/render.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { formatTextWithPlaceholderNames } from '../../scripts/lib/bundle/text.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { renderMeshLab } from '../deployment/labs/mesh-lab.ts'
 import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
@@ -19,7 +19,7 @@ function rendering(
   fileOf: (host: string) => ManagedFile,
   fingerprints: Record<string, string> = {},
   id = 'toy',
-): Rendering {
+): LabRendering {
   return renderLab(
     sampleLab(hosts.map((name) => sampleHost(name))),
     [toyRenderer((name) => [samplePart(id, [fileOf(name)])])],
@@ -27,8 +27,8 @@ function rendering(
   ).rendering
 }
 
-function between(before: Rendering, after: Rendering): readonly FileDiff[] {
-  return diffChanges(before, after, compareRenderings(before, after))
+function between(before: LabRendering, after: LabRendering): readonly FileDiff[] {
+  return buildLineDiffsForFileChanges(before, after, listRenderedFileChanges(before, after))
 }
 
 function single(before: FileContent, after: FileContent): FileDiff {
@@ -60,7 +60,7 @@ test('a plan counts the lines that are added or those that are removed, whicheve
   const texts: Readonly<Record<string, string>> = { n1: 'a\nx\nc\n', n2: 'x\ny\nz\nb\nc\n', n3: 'x\n', n4: 'a\nx\nc\n' }
   const before = rendering(Object.keys(texts), () => sampleFile('/a', ['a\nb\nc\n']))
   const after = rendering(Object.keys(texts), (name) => sampleFile('/a', [texts[name] ?? '']))
-  assert.equal(compareRenderings(before, after).map(createChangedLineCounter(before, after)), [1, 3, 3, 1])
+  assert.equal(listRenderedFileChanges(before, after).map(createChangedLineCounter(before, after)), [1, 3, 3, 1])
 })
 
 test('the same difference on several hosts is told once, with the hosts in order', () => {
@@ -93,9 +93,9 @@ test('where only the lines around the change differ, the hosts share the change 
 
 test('a new and a removed file show all their lines, however many', () => {
   const long = rendering(['n1'], () => sampleFile('/a', ['line\n'.repeat(10_000)]))
-  const [young] = between(emptyRendering('sample'), long)
+  const [young] = between(emptyLabDesiredState('sample'), long)
   assert.equal([young?.kind, young?.added, young?.removed], ['new', 10_000, 0])
-  const [old] = between(long, emptyRendering('sample'))
+  const [old] = between(long, emptyLabDesiredState('sample'))
   assert.equal([old?.kind, old?.added, old?.removed], ['removed', 0, 10_000])
 })
 
@@ -136,7 +136,7 @@ test('what differs besides the text is noted', () => {
 test('of a file that others write too it is said that no more than our entries is meant', () => {
   const shared = sampleFile('/etc/pve/a', ['dir: a\n\n'], { store: 'pmxcfs', own: { by: 'sections' } })
   const [diff] = between(
-    emptyRendering('toy'),
+    emptyLabDesiredState('toy'),
     rendering(['n1'], () => shared),
   )
   assert.equal(diff?.notes, ['shared file: quorate manages only these entries'])
@@ -144,7 +144,7 @@ test('of a file that others write too it is said that no more than our entries i
 
 test('of a file that its host may need it is said that it stays', () => {
   const before = rendering(['n1'], () => sampleFile('/etc/hosts', ['x\n'], { stays: true }))
-  const [diff] = between(before, emptyRendering('toy'))
+  const [diff] = between(before, emptyLabDesiredState('toy'))
   assert.equal([diff?.kind, diff?.notes], ['removed', ['the file stays on the host, which may still need it']])
 })
 
@@ -164,8 +164,8 @@ test('a content that is not known here, as on a host that only reports digests, 
 test('the document keeps its contract', () => {
   const before = rendering(['n1', 'n2'], () => sampleFile('/a', ['1\n']))
   const after = rendering(['n1'], () => sampleFile('/a', ['2\n']))
-  const changes = compareRenderings(before, after)
-  const diffs = diffChanges(before, after, changes)
+  const changes = listRenderedFileChanges(before, after)
+  const diffs = buildLineDiffsForFileChanges(before, after, changes)
   const document = {
     format: 1,
     lab: 'sample',
@@ -180,13 +180,15 @@ test('the document keeps its contract', () => {
 })
 
 test('the shown text has every hole', () =>
-  assert.is(textWithPlaceholders([hole, '\n']), '<secret toy.key (private)>\n'))
+  assert.is(formatTextWithPlaceholderNames([hole, '\n']), '<secret toy.key (private)>\n'))
 
 test('a key that its host makes from now on shows as such, and as another one', () => {
   const before = renderMeshLab(['n1', 'n2'], { 'tinc.mesh.n1': 'x', 'tinc.mesh.n2': 'x' })
   const after = renderMeshLab(['n1', 'n2'], { 'tinc.mesh.n2': 'x' }, { keys: { n1: 'on-host' } })
-  const shown = (from: Rendering, to: Rendering) => {
-    const [own] = diffChanges(from, to, compareRenderings(from, to)).filter(({ path }) => path.endsWith('rsa_key.priv'))
+  const shown = (from: LabRendering, to: LabRendering) => {
+    const [own] = buildLineDiffsForFileChanges(from, to, listRenderedFileChanges(from, to)).filter(({ path }) =>
+      path.endsWith('rsa_key.priv'),
+    )
     return [own?.hunks, own?.notes]
   }
   assert.equal(shown(before, after), [

@@ -3,8 +3,8 @@ import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { EntryOwnership } from '../../renderers/renderer.ts'
-import { parseConfigEntries, sharedFileFormat } from '../../scripts/lib/bundle/entries/format.ts'
-import { mergeSharedFile } from '../../scripts/lib/bundle/entries/merge-file.ts'
+import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../../scripts/lib/bundle/entries/format.ts'
+import { mergeIntoSharedConfigFile } from '../../scripts/lib/bundle/entries/merge-file.ts'
 
 const users: EntryOwnership = {
   by: 'records',
@@ -19,8 +19,8 @@ const all: readonly EntryOwnership[] = [{ by: 'sections' }, { by: 'keys' }, user
 
 /** Puts `ours` into the text; `names`: what was ours before. */
 function put(own: EntryOwnership, text: string, ours: string, names: readonly string[] = []): string {
-  const format = sharedFileFormat(own)
-  return mergeSharedFile(format, text, new Set(names), parseConfigEntries(format, ours))
+  const format = selectSharedConfigFileFormat(own)
+  return mergeIntoSharedConfigFile(format, text, new Set(names), parseSharedConfigFileEntries(format, ours))
 }
 
 /** Lines as they stand in such files, and as nobody would write them. */
@@ -52,7 +52,7 @@ const anyText = fc
 test('whatever a file holds, its pieces are the file again, and nothing of ours in it changes nothing', () => {
   fc.assert(
     fc.property(anyText, fc.constantFrom(...all), (text, own) => {
-      const format = sharedFileFormat(own)
+      const format = selectSharedConfigFileFormat(own)
       assert.is(
         format
           .split(text)
@@ -60,7 +60,7 @@ test('whatever a file holds, its pieces are the file again, and nothing of ours 
           .join(''),
         text,
       )
-      assert.is(mergeSharedFile(format, text, new Set(['never there']), new Map()), text)
+      assert.is(mergeIntoSharedConfigFile(format, text, new Set(['never there']), new Map()), text)
     }),
     { numRuns: 400 },
   )
@@ -75,17 +75,17 @@ const ours = {
 test('every entry and every line of others survives, in its order, while ours come, change and go', () => {
   fc.assert(
     fc.property(anyText, fc.constantFrom(...all), (text, own) => {
-      const format = sharedFileFormat(own)
-      const mine = parseConfigEntries(format, ours[own.by])
+      const format = selectSharedConfigFileFormat(own)
+      const mine = parseSharedConfigFileEntries(format, ours[own.by])
       const names = new Set(mine.keys())
       const foreign = (whole: string) =>
         format.split(whole).filter(({ raw, entries }) => raw !== '\n' && !entries.some(([name]) => names.has(name)))
       const raws = (whole: string) => foreign(whole).map(({ raw }) => raw.replace(/\n*$/, ''))
-      const there = mergeSharedFile(format, text, new Set(), mine)
+      const there = mergeIntoSharedConfigFile(format, text, new Set(), mine)
       assert.equal(raws(there), raws(text))
-      for (const [name, is] of mine) assert.is(parseConfigEntries(format, there).get(name), is)
-      assert.is(mergeSharedFile(format, there, names, mine), there, 'twice is once')
-      assert.is(mergeSharedFile(format, there, names, new Map()).replace(/\n$/, ''), text.replace(/\n$/, ''))
+      for (const [name, is] of mine) assert.is(parseSharedConfigFileEntries(format, there).get(name), is)
+      assert.is(mergeIntoSharedConfigFile(format, there, names, mine), there, 'twice is once')
+      assert.is(mergeIntoSharedConfigFile(format, there, names, new Map()).replace(/\n$/, ''), text.replace(/\n$/, ''))
     }),
     { numRuns: 400 },
   )
@@ -93,7 +93,10 @@ test('every entry and every line of others survives, in its order, while ours co
 
 test('a section ends at an empty line only, as for Proxmox VE: a header without one is lost in the section above', () => {
   const text = 'dir: local\n\tpath /x\nnfs: lost\n \nnfs: lost2\n\tserver y\n\ndir: next\n\tpath /z'
-  assert.equal([...parseConfigEntries(sharedFileFormat({ by: 'sections' }), text).keys()], ['local', 'next'])
+  assert.equal(
+    [...parseSharedConfigFileEntries(selectSharedConfigFileFormat({ by: 'sections' }), text).keys()],
+    ['local', 'next'],
+  )
 })
 
 test('what only says the same in another way stays as it is', () => {

@@ -1,7 +1,10 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { SecretPlaceholder, SecretKind, FileContent } from '../../renderers/renderer.ts'
-import { fillPlaceholders, type SecretSource } from '../../scripts/lib/bundle/fill-placeholders.ts'
+import {
+  fillSecretAndSerialPlaceholders,
+  type SecretValueProvider,
+} from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { generateFakeCertificate } from '../../scripts/lib/deployment/secrets/fake-certificate.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 
@@ -9,7 +12,7 @@ const body = 'MIIBCgKCAQEA'.repeat(5)
 const publicPem = `-----BEGIN RSA PUBLIC KEY-----\n${body}\n-----END RSA PUBLIC KEY-----\n`
 const privatePem = publicPem.replaceAll('PUBLIC', 'PRIVATE')
 
-function secrets(value: string): SecretSource {
+function secrets(value: string): SecretValueProvider {
   return { value: () => value, usedValues: () => [] }
 }
 
@@ -18,7 +21,7 @@ function hole(kind: SecretKind, half: SecretPlaceholder['half'] = 'whole'): Secr
 }
 
 function filled(value: string, kind: SecretKind, half?: SecretPlaceholder['half']): string {
-  return fillPlaceholders(['<', hole(kind, half), '>'], secrets(value), {})
+  return fillSecretAndSerialPlaceholders(['<', hole(kind, half), '>'], secrets(value), {})
 }
 
 /** What it is refused with; the value never is in it. */
@@ -36,7 +39,7 @@ function refusal(value: string, kind: SecretKind, half?: SecretPlaceholder['half
 
 test('holes are filled in their places, and what stands around them stays', () => {
   const text: FileContent = ['a ', hole('text'), ' b ', { serial: 'corosync' }, '\n']
-  assert.is(fillPlaceholders(text, secrets('value'), { corosync: 8 }), 'a value b 8\n')
+  assert.is(fillSecretAndSerialPlaceholders(text, secrets('value'), { corosync: 8 }), 'a value b 8\n')
 })
 
 test('the form of a replacement means nothing: $& and the like are text', () => {
@@ -45,8 +48,14 @@ test('the form of a replacement means nothing: $& and the like are text', () => 
 
 for (const serials of [{}, { corosync: 0 }, { corosync: 1.5 }, { corosync: NaN }]) {
   test(`a serial is a whole number above 0, not ${JSON.stringify(serials)}`, () => {
-    assert.throws(() => fillPlaceholders([{ serial: 'corosync' }], secrets(''), serials), /number of "corosync"/)
-    assert.throws(() => fillPlaceholders([{ serial: 'constructor' }], secrets(''), serials), /number of "constructor"/)
+    assert.throws(
+      () => fillSecretAndSerialPlaceholders([{ serial: 'corosync' }], secrets(''), serials),
+      /number of "corosync"/,
+    )
+    assert.throws(
+      () => fillSecretAndSerialPlaceholders([{ serial: 'constructor' }], secrets(''), serials),
+      /number of "constructor"/,
+    )
   })
 }
 
@@ -59,9 +68,12 @@ for (const value of ['a\nb', 'a\rb', 'a\u0000', 'a\u2028b', 'a\u0085b', '', '\n'
 
 test('a text with a character that its file cannot hold is refused', () => {
   const text: FileContent = ['"', { ...hole('text'), without: String.raw`"\{` }, '"']
-  assert.is(fillPlaceholders(text, secrets("it's #1"), {}), `"it's #1"`)
+  assert.is(fillSecretAndSerialPlaceholders(text, secrets("it's #1"), {}), `"it's #1"`)
   for (const value of ['a"b"c', String.raw`a\b`, '{SSHA}'])
-    assert.throws(() => fillPlaceholders(text, secrets(value), {}), /not allowed in its file: " \\ \{ \(/)
+    assert.throws(
+      () => fillSecretAndSerialPlaceholders(text, secrets(value), {}),
+      /not allowed in its file: " \\ \{ \(/,
+    )
 })
 
 test('a VRRP password has 1 to 8 printable characters that keepalived reads as they are', () => {
@@ -73,13 +85,13 @@ test('a VRRP password has 1 to 8 printable characters that keepalived reads as t
 
 test('a key ends with exactly one newline, whatever was stored and whatever the template puts after it', () => {
   for (const stored of [publicPem, publicPem.trim(), `\n${publicPem}\n\n`, publicPem.replaceAll('\n', '\r\n')]) {
-    assert.is(fillPlaceholders([hole('rsa-key-pair', 'public')], secrets(stored), {}), publicPem)
+    assert.is(fillSecretAndSerialPlaceholders([hole('rsa-key-pair', 'public')], secrets(stored), {}), publicPem)
     assert.is(
-      fillPlaceholders([hole('rsa-key-pair', 'public'), '\nPort = 655\n'], secrets(stored), {}),
+      fillSecretAndSerialPlaceholders([hole('rsa-key-pair', 'public'), '\nPort = 655\n'], secrets(stored), {}),
       `${publicPem}Port = 655\n`,
     )
     assert.is(
-      fillPlaceholders([hole('rsa-key-pair', 'public'), 'Port = 655\n'], secrets(stored), {}),
+      fillSecretAndSerialPlaceholders([hole('rsa-key-pair', 'public'), 'Port = 655\n'], secrets(stored), {}),
       `${publicPem}Port = 655\n`,
     )
   }

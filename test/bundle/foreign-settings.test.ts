@@ -2,18 +2,18 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { parseConfigEntries, sharedFileFormat } from '../../scripts/lib/bundle/entries/format.ts'
-import { mergeSharedFile, revertSharedFile } from '../../scripts/lib/bundle/entries/merge-file.ts'
-import { sectionFormat } from '../../scripts/lib/bundle/entries/section-format.ts'
-import { keyValueFormat } from '../../scripts/lib/bundle/entries/key-value-format.ts'
-import { hasSameEntries, isSharedFile } from '../../scripts/lib/deployment/state/shared-entries.ts'
+import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../../scripts/lib/bundle/entries/format.ts'
+import { mergeIntoSharedConfigFile, revertSharedConfigFileChange } from '../../scripts/lib/bundle/entries/merge-file.ts'
+import { pveSectionConfigFormat } from '../../scripts/lib/bundle/entries/section-format.ts'
+import { pveKeyValueConfigFormat } from '../../scripts/lib/bundle/entries/key-value-format.ts'
+import { haveSameConfigFileEntries, isCoManagedFile } from '../../scripts/lib/deployment/state/shared-entries.ts'
 import { buildSettingCase, locateAllSettings } from '../keys/courses.ts'
 import type { LabValues } from '../keys/lab-files.ts'
 import { renderLabValues } from '../keys/state.ts'
 
 const sharedFilesOf = (lab: LabValues) =>
   Object.values(renderLabValues(lab).hosts).flatMap(({ parts }) =>
-    parts.flatMap(({ files }) => files.filter(isSharedFile)),
+    parts.flatMap(({ files }) => files.filter(isCoManagedFile)),
   )
 
 /** Each entry before and after each change of a key of Proxmox VE or of a guest. */
@@ -55,7 +55,7 @@ test('foreign keys, options and items are found again after every change of ever
   const kinds = new Set<string>()
   for (const json of new Set(changes)) {
     const { own, name, old, wanted } = JSON.parse(json)
-    const format = sharedFileFormat(own)
+    const format = selectSharedConfigFileFormat(own)
     const fitting = byFormat[own.by as keyof typeof byFormat].filter(([where]) => where.test(old) && where.test(wanted))
     // An entry of another type is another entry.
     if (fitting.length === 0 || old.split(':')[0] !== wanted.split(':')[0]) continue
@@ -69,12 +69,12 @@ test('foreign keys, options and items are found again after every change of ever
           old,
         )
         const ours = (text: string) => new Map([[name, [text]]])
-        assert.ok(hasSameEntries(own, edited, old, [name], ours(old)), `drift in ${edited}`)
-        const result = mergeSharedFile(format, edited, new Set([name]), new Map([[name, wanted]]), ours(old))
+        assert.ok(haveSameConfigFileEntries(own, edited, old, [name], ours(old)), `drift in ${edited}`)
+        const result = mergeIntoSharedConfigFile(format, edited, new Set([name]), new Map([[name, wanted]]), ours(old))
         for (const at of chosen.keys()) assert.ok(result.includes(`${word}${at}`), `${edited} became ${result}`)
         const rest = result.replaceAll(new RegExp(`\t${word}\\d 1\n|[,;]?${word}\\d(=\\d)?`, 'g'), '')
         const meaning = (text: string) =>
-          format.normalize(parseConfigEntries(format, text).get(name) ?? '').replace('\nstate started', '')
+          format.normalize(parseSharedConfigFileEntries(format, text).get(name) ?? '').replace('\nstate started', '')
         // A flag that is off, and "state started", mean the same as no line.
         assert.is(meaning(rest).replaceAll(/\n\w+ 0$/gm, ''), meaning(wanted).replaceAll(/\n\w+ 0$/gm, ''))
       },
@@ -89,16 +89,22 @@ test('foreign keys, options and items are found again after every change of ever
   )
 })
 
-const merge = (format: typeof keyValueFormat, current: string, old: string, wanted: string) => {
-  const previous = parseConfigEntries(format, old)
+const merge = (format: typeof pveKeyValueConfigFormat, current: string, old: string, wanted: string) => {
+  const previous = parseSharedConfigFileEntries(format, old)
   const versions = new Map([...previous].map(([name, text]) => [name, [text]]))
-  return mergeSharedFile(format, current, new Set(previous.keys()), parseConfigEntries(format, wanted), versions)
+  return mergeIntoSharedConfigFile(
+    format,
+    current,
+    new Set(previous.keys()),
+    parseSharedConfigFileEntries(format, wanted),
+    versions,
+  )
 }
 
 test('a storage that is no longer restricted is on all nodes, not only on one that somebody added', () => {
   assert.is(
     merge(
-      sectionFormat,
+      pveSectionConfigFormat,
       'dir: a\n\tpath /a\n\tnodes n1,n2\n',
       'dir: a\n\tpath /a\n\tnodes n1\n',
       'dir: a\n\tpath /a\n',
@@ -109,35 +115,41 @@ test('a storage that is no longer restricted is on all nodes, not only on one th
 
 test('a backup job that leaves the lab stays for a guest that somebody added', () => {
   const job = (vmids: string) => `vzdump: j\n\tschedule 02:30\n\tvmid ${vmids}\n\n`
-  assert.is(merge(sectionFormat, job('110,300'), job('110'), ''), job('300'))
-  assert.is(merge(sectionFormat, job('110'), job('110'), ''), '')
+  assert.is(merge(pveSectionConfigFormat, job('110,300'), job('110'), ''), job('300'))
+  assert.is(merge(pveSectionConfigFormat, job('110'), job('110'), ''), '')
 })
 
 test('the mount point of another pool, and the options of another type, do not stay', () => {
   const zfs = (pool: string, more = '') => `zfspool: a\n\tpool ${pool}\n${more}\n`
   assert.is(
-    merge(sectionFormat, zfs('old', '\tmountpoint /old\n\tsparse\n'), zfs('old'), zfs('new')),
+    merge(pveSectionConfigFormat, zfs('old', '\tmountpoint /old\n\tsparse\n'), zfs('old'), zfs('new')),
     zfs('new', '\tsparse\n'),
   )
-  assert.is(merge(sectionFormat, zfs('old', '\tsparse\n'), zfs('old'), 'dir: a\n\tpath /a\n'), 'dir: a\n\tpath /a\n\n')
+  assert.is(
+    merge(pveSectionConfigFormat, zfs('old', '\tsparse\n'), zfs('old'), 'dir: a\n\tpath /a\n'),
+    'dir: a\n\tpath /a\n\n',
+  )
 })
 
 test('an option that leaves the lab leaves the other options of its line', () => {
-  assert.is(merge(keyValueFormat, 'bwlimit: default=5,restore=9\n', 'bwlimit: default=5\n', ''), 'bwlimit: restore=9\n')
-  assert.is(merge(keyValueFormat, 'startup: 2,up=30\n', '', 'startup: order=5\n'), 'startup: order=5,up=30\n')
+  assert.is(
+    merge(pveKeyValueConfigFormat, 'bwlimit: default=5,restore=9\n', 'bwlimit: default=5\n', ''),
+    'bwlimit: restore=9\n',
+  )
+  assert.is(merge(pveKeyValueConfigFormat, 'startup: 2,up=30\n', '', 'startup: order=5\n'), 'startup: order=5,up=30\n')
 })
 
 test('a state that an earlier release wrote by default is neither removed nor enforced', () => {
   for (const state of ['started', 'stopped'])
     assert.is(
-      merge(sectionFormat, `ct: 110\n\tstate ${state}\n`, 'ct: 110\n\tstate started\n', 'ct: 110\n'),
+      merge(pveSectionConfigFormat, `ct: 110\n\tstate ${state}\n`, 'ct: 110\n\tstate started\n', 'ct: 110\n'),
       `ct: 110\n\tstate ${state}\n`,
     )
 })
 
 test('a rollback restores a removed storage with its foreign keys, and keeps what was added since', () => {
   const [old, fresh, later] = ['zfspool: a\n\tpool a\n\tsparse\n\n', 'dir: b\n\tpath /b\n\n', 'dir: c\n\tpath /c\n\n']
-  assert.is(revertSharedFile(sectionFormat, fresh + later, old, fresh), old + later)
+  assert.is(revertSharedConfigFileChange(pveSectionConfigFormat, fresh + later, old, fresh), old + later)
 })
 
 test.run()

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { chmod, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { openGit, type GitRepository } from '../../scripts/lib/bundle/revisions/git.ts'
+import { openGitRepository, type GitRepository } from '../../scripts/lib/bundle/revisions/git.ts'
 import { suiteWithRepository } from './temporary-repository.ts'
 import { expectFailureMessage } from '../tools/failure-of.ts'
 import { assertRefused } from '../tools/assert-refused.ts'
@@ -10,20 +10,20 @@ import { assertRefused } from '../tools/assert-refused.ts'
 const test = suiteWithRepository('git')
 
 async function open(folder: string): Promise<GitRepository> {
-  const git = await openGit(folder)
+  const git = await openGitRepository(folder)
   if (git === null) throw new Error('no repository')
   return git
 }
 
 test('a folder outside of any repository has no history', async ({ repository }) => {
   await rm(join(repository.folder, '.git'), { recursive: true })
-  assert.is(await openGit(repository.folder), null)
+  assert.is(await openGitRepository(repository.folder), null)
 })
 
 test('a repository that git refuses is not taken for none', async ({ repository }) => {
   await rm(join(repository.folder, '.git'), { recursive: true })
   await repository.write({ '.git': 'no pointer\n' })
-  await assertRefused(openGit(repository.folder), 'git-failed', ['invalid gitfile format'], 2)
+  await assertRefused(openGitRepository(repository.folder), 'git-failed', ['invalid gitfile format'], 2)
 })
 
 test('before the first commit there is none, and nothing to compare with', async ({ repository }) => {

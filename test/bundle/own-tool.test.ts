@@ -1,7 +1,7 @@
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { renderWithOwnVersion } from '../../scripts/lib/bundle/revisions/render-with-own-version.ts'
+import { renderWorktreeWithItsQuorateVersion } from '../../scripts/lib/bundle/revisions/render-with-own-version.ts'
 import { suiteWithRepository, type TemporaryRepository } from './temporary-repository.ts'
 
 const test = suiteWithRepository("a revision's own quorate")
@@ -30,7 +30,12 @@ async function seenByNpm(
   process.env['PATH'] = `${bin}${delimiter}${PATH}`
   try {
     const lab = join(root, 'lab')
-    const rendering = await renderWithOwnVersion({ repoRoot: repository.folder, root, lab, commit: 'a'.repeat(40) })
+    const rendering = await renderWorktreeWithItsQuorateVersion({
+      repoRoot: repository.folder,
+      root,
+      lab,
+      commit: 'a'.repeat(40),
+    })
     assert.is(rendering?.lab, 'old')
   } finally {
     process.env['PATH'] = PATH

@@ -10,7 +10,7 @@ import {
 } from '../../renderers/renderer.ts'
 import { TemplateError } from '../../renderers/shared/templates/template.ts'
 import { canonicalJson, sortKeysDeep } from '../../scripts/lib/bundle/canonical.ts'
-import { emptyRendering, renderLab } from '../../scripts/lib/bundle/render.ts'
+import { emptyLabDesiredState, renderLab } from '../../scripts/lib/bundle/render.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { sampleFile, sampleAttachment, sampleGuest, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
 
@@ -53,7 +53,7 @@ test('a rendering keeps its contract', () => {
   assert.equal(findings, [])
   assertContract('rendering', rendering)
   for (const bundle of Object.values(rendering.hosts)) assertContract('manifest', bundle)
-  assertContract('rendering', emptyRendering('none'))
+  assertContract('rendering', emptyLabDesiredState('none'))
   assert.throws(() => assertContract('rendering', { ...rendering, more: 1 }))
 })
 

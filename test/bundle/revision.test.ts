@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, realpath, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { emptyRendering } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import { emptyLabDesiredState } from '../../scripts/lib/bundle/render.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import {
-  renderRevision,
-  type RevisionRendering,
+  renderLabAtGitRevision,
+  type LabRenderingAtGitRevision,
   type RevisionRenderRequest,
 } from '../../scripts/lib/bundle/revisions/render-revision.ts'
 import { expectFailureMessage } from '../tools/failure-of.ts'
@@ -32,14 +32,14 @@ const ownTool = (format: number | string = 1) => ({
 async function atRevision(
   repository: TemporaryRepository,
   over: Partial<RevisionRenderRequest> = {},
-): Promise<RevisionRendering> {
-  return renderRevision({
+): Promise<LabRenderingAtGitRevision> {
+  return renderLabAtGitRevision({
     repoRoot: repository.folder,
     labPath: 'lab',
     packageRoot: repository.folder,
     lab: 'now',
     // The lab's name is what is in its file, so a test sees which one was read.
-    render: async (folder) => emptyRendering(`in process: ${await readFile(join(folder, 'lab.yaml'), 'utf8')}`),
+    render: async (folder) => emptyLabDesiredState(`in process: ${await readFile(join(folder, 'lab.yaml'), 'utf8')}`),
     ...over,
   })
 }
@@ -55,7 +55,7 @@ test('the lab of the revision is rendered, not the one in the working tree, and 
 }) => {
   const commit = await repository.commit({ ...ignore, 'lab/lab.yaml': 'old' })
   await repository.write({ 'lab/lab.yaml': 'new' })
-  assert.equal(await atRevision(repository), { rendering: emptyRendering('in process: old'), commit, note: null })
+  assert.equal(await atRevision(repository), { rendering: emptyLabDesiredState('in process: old'), commit, note: null })
   assert.equal(await leftovers(repository), [])
   assert.is(repository.git('status', '--porcelain').trim(), 'M lab/lab.yaml')
 })
@@ -121,14 +121,14 @@ test('a base without the lab, or without quorate, is compared with nothing, and 
   const commit = await repository.commit({ ...ignore, 'README.md': '' })
   await repository.write({ 'lab/lab.yaml': 'new' })
   assert.equal(await atRevision(repository), {
-    rendering: emptyRendering('now'),
+    rendering: emptyLabDesiredState('now'),
     commit,
     note: `${commit.slice(0, 7)} has no lab/, so an empty lab is used for comparison`,
   })
   await repository.commit({})
   await repository.write({ 'package.json': '{"devDependencies":{"quorate":"1"}}' })
   const { rendering, note } = await atRevision(repository)
-  assert.equal(rendering, emptyRendering('now'))
+  assert.equal(rendering, emptyLabDesiredState('now'))
   assert.match(note ?? '', /does not depend on quorate/)
 })
 
@@ -145,7 +145,7 @@ test('a base whose definition is broken ends the comparison with its own words, 
   await repository.commit({ ...ignore, ...ownTool(), 'lab/lab.yaml': 'broken' })
   await repository.write({ 'scripts/more.ts': '', 'lab/lab.yaml': 'fine' })
   assert.match(await expectFailureMessage(atRevision(repository)), /lab\.yaml:1:1 broken.*--base REV/s)
-  const fails = async (): Promise<Rendering> => Promise.reject(new Error('in process'))
+  const fails = async (): Promise<LabRendering> => Promise.reject(new Error('in process'))
   repository.git('checkout', '-q', '.')
   repository.git('clean', '-qfd')
   assert.match(await atRevision(repository, { render: fails }).then(() => 'it was rendered', String), /in process/)

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { refuseUnknownHosts } from '../../scripts/lib/bundle/unknown-hosts.ts'
+import { refuseUnknownHostNames } from '../../scripts/lib/bundle/unknown-hosts.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { renderSmallLab } from '../deployment/labs/small-lab.ts'
 
@@ -8,7 +8,7 @@ const lab = renderSmallLab({ body: 'one' }, {}, ['alpha', 'beta', 'gamma'])
 
 function refusalOf(...names: readonly string[]) {
   try {
-    refuseUnknownHosts(lab, names, '--only')
+    refuseUnknownHostNames(lab, names, '--only')
     return null
   } catch (error) {
     if (!(error instanceof FailureError)) throw error

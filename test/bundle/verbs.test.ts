@@ -5,11 +5,11 @@ import { fileURLToPath } from 'node:url'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseDocument, YAMLMap, visit } from 'yaml'
-import { diff, type DiffOptions } from '../../scripts/diff.ts'
-import { isCodeFile } from '../../scripts/lib/bundle/revisions/code-changes.ts'
-import { plan } from '../../scripts/plan.ts'
-import { render } from '../../scripts/render.ts'
-import type { Terminal } from '../../scripts/cli/terminal.ts'
+import { runDiffCommand, type DiffCommandOptions } from '../../scripts/diff.ts'
+import { isCodeOrBuildFilePath } from '../../scripts/lib/bundle/revisions/code-changes.ts'
+import { runPlanCommand } from '../../scripts/plan.ts'
+import { runRenderCommand } from '../../scripts/render.ts'
+import type { TerminalOutput } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { createTemporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
 import { expectFailure } from '../tools/failure-of.ts'
@@ -26,7 +26,7 @@ test.before.each(async (context) => {
 })
 test.after.each(async ({ repository }) => repository.remove())
 
-interface Printed extends Terminal {
+interface Printed extends TerminalOutput {
   readonly outs: string[]
   readonly notes: string[]
 }
@@ -47,14 +47,14 @@ function paper(): Printed {
 
 async function rendered(lab: string, host: readonly string[] = []): Promise<string> {
   const terminal = paper()
-  assert.is(await render({ lab, host, json: true }, terminal), 0)
+  assert.is(await runRenderCommand({ lab, host, json: true }, terminal), 0)
   assert.is(terminal.outs.length, 1)
   return terminal.outs.join('')
 }
 
-async function differs(lab: string, over: Partial<DiffOptions> = {}): Promise<string> {
+async function differs(lab: string, over: Partial<DiffCommandOptions> = {}): Promise<string> {
   const terminal = paper()
-  assert.is(await diff({ lab, format: 'text', json: false, ...over }, terminal), 0)
+  assert.is(await runDiffCommand({ lab, format: 'text', json: false, ...over }, terminal), 0)
   return terminal.outs.join('')
 }
 
@@ -114,19 +114,19 @@ test('some hosts may be chosen; one that is none is refused', async ({ lab }) =>
 test('bundles are written where --out says; without it nothing is rendered', async ({ lab, repository }) => {
   const terminal = paper()
   const out = join(repository.folder, 'out')
-  await render({ lab, out, host: [], json: false }, terminal)
+  await runRenderCommand({ lab, out, host: [], json: false }, terminal)
   assert.match(terminal.notes.join(''), /wrote \d+ files for 5 hosts/)
   assert.equal(
     (await readdir(out)).filter((name) => !name.startsWith('.')),
     ['dns1', 'dns2', 'pve1', 'pve2', 'pve3'],
   )
-  assert.is((await expectFailure(render({ lab, host: [], json: false }, paper()))).exit, 2)
+  assert.is((await expectFailure(runRenderCommand({ lab, host: [], json: false }, paper()))).exit, 2)
 })
 
 test('a lab with an error is not rendered: the problems are printed and the exit code is 1', async ({ lab }) => {
   await change(lab, 'nodes/pve1.yaml', 'id: 1', 'id: 2')
   const terminal = paper()
-  const { exit, message } = await expectFailure(render({ lab, host: [], json: true }, terminal))
+  const { exit, message } = await expectFailure(runRenderCommand({ lab, host: [], json: true }, terminal))
   assert.is(exit, 1)
   assert.match(message, /the lab has \d+ errors?/)
   assert.match(terminal.notes.join(''), /pve[12]\.yaml/)
@@ -156,8 +156,8 @@ test('what was merged and is not deployed is told, where nobody names a base', a
   await repository.commit({})
   const notes = async (base?: string) => {
     const terminal = paper()
-    await diff({ lab, format: 'text', json: false, ...(base === undefined ? {} : { base }) }, terminal)
-    await plan({ lab, format: 'text', json: false, ...(base === undefined ? {} : { base }) }, terminal)
+    await runDiffCommand({ lab, format: 'text', json: false, ...(base === undefined ? {} : { base }) }, terminal)
+    await runPlanCommand({ lab, format: 'text', json: false, ...(base === undefined ? {} : { base }) }, terminal)
     return terminal.notes.join('')
   }
   assert.not.match(await notes(), 'deployed')
@@ -196,7 +196,7 @@ test('what decides how a change is reviewed and deployed is code; the lab and wh
     'lab/files/nodes/etc/motd.njk',
     '.github/actions/setup/action.yml',
   ]
-  for (const path of [...paths, ...deeper]) assert.ok(isCodeFile(path), path)
+  for (const path of [...paths, ...deeper]) assert.ok(isCodeOrBuildFilePath(path), path)
   for (const path of [
     'lab/lab.yaml',
     'README.md',
@@ -205,7 +205,7 @@ test('what decides how a change is reviewed and deployed is code; the lab and wh
     'renderers',
     'my-package.json',
   ]) {
-    assert.not.ok(isCodeFile(path), path)
+    assert.not.ok(isCodeOrBuildFilePath(path), path)
   }
 })
 
@@ -214,7 +214,7 @@ test('errors in the base are told as such', async ({ lab, repository }) => {
   await repository.commit({})
   await change(lab, 'nodes/pve1.yaml', 'id: 2', 'id: 1')
   const terminal = paper()
-  assert.is((await expectFailure(diff({ lab, format: 'text', json: false }, terminal))).exit, 1)
+  assert.is((await expectFailure(runDiffCommand({ lab, format: 'text', json: false }, terminal))).exit, 1)
   assert.match(terminal.notes.join(''), /^in the base revision:/)
 })
 
@@ -233,7 +233,7 @@ test('a new ciphertext shows as a changed secret on the hosts that use it, and n
   assert.match(text, /^pve1 pve2 pve3 .*content unchanged/m)
   assert.match(text, new RegExp(`secret ${id} changed or was re-encrypted \\(value not shown\\)`))
   const out = join(repository.folder, 'out')
-  await render({ lab, out, host: [], json: false }, paper())
+  await runRenderCommand({ lab, out, host: [], json: false }, paper())
   const all = [
     text,
     await differs(lab, { format: 'markdown' }),
@@ -247,7 +247,7 @@ test('a new ciphertext shows as a changed secret on the hosts that use it, and n
 test('a secret in clear is refused, and not shown', async ({ lab, repository }) => {
   await repository.write({ 'lab/secrets.yaml': 'keepalived:\n  services: poison12\n' })
   const terminal = paper()
-  const { message, exit } = await expectFailure(render({ lab, host: [], json: true }, terminal))
+  const { message, exit } = await expectFailure(runRenderCommand({ lab, host: [], json: true }, terminal))
   assert.is(exit, 1)
   assert.match(terminal.notes.join(''), /^lab\/secrets\.yaml:2:3 .*secret-in-clear/)
   assert.not.match(message + terminal.notes.join(''), /poison12/)

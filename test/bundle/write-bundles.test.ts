@@ -2,8 +2,8 @@ import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promis
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { writeBundles } from '../../scripts/lib/bundle/write-bundles.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { writeHostBundlesToFolder } from '../../scripts/lib/bundle/write-bundles.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
 import { expectFailureMessage } from '../tools/failure-of.ts'
@@ -12,7 +12,7 @@ import { assertRefused } from '../tools/assert-refused.ts'
 
 const test = suiteWithFolder('writing bundles')
 
-function rendering(hosts: readonly string[], path = '/etc/toy/a'): Rendering {
+function rendering(hosts: readonly string[], path = '/etc/toy/a'): LabRendering {
   const text = ['password ', { secret: 'toy', kind: 'text', half: 'whole' } as const, '\n']
   return renderLab(
     sampleLab(hosts.map((name) => sampleHost(name))),
@@ -23,27 +23,27 @@ function rendering(hosts: readonly string[], path = '/etc/toy/a'): Rendering {
 
 test('every host gets a folder with its files and its manifest, with placeholders for secrets', async ({ folder }) => {
   const out = join(folder, 'deep', 'out')
-  assert.is(await writeBundles(rendering(['n1', 'n2']), out), 2)
+  assert.is(await writeHostBundlesToFolder(rendering(['n1', 'n2']), out), 2)
   assert.is(await readFile(join(out, 'n2', 'etc/toy/a'), 'utf8'), 'password <secret toy>\n')
   assertContract('manifest', JSON.parse(await readFile(join(out, 'n1', 'manifest.json'), 'utf8')))
 })
 
 test('written again, what is no longer there is gone and the rest is the same', async ({ folder }) => {
   const out = join(folder, 'out')
-  await writeBundles(rendering(['n1', 'n2'], '/etc/old'), out)
-  await writeBundles(rendering(['n1']), out)
+  await writeHostBundlesToFolder(rendering(['n1', 'n2'], '/etc/old'), out)
+  await writeHostBundlesToFolder(rendering(['n1']), out)
   assert.equal((await readdir(out)).toSorted(), ['.quorate-bundles.json', 'n1'])
   assert.equal(await readdir(join(out, 'n1', 'etc')), ['toy'])
 })
 
 test('a folder with anything that was not written here is left as it is', async ({ folder }) => {
   await writeFile(join(folder, 'letter.txt'), 'mine')
-  assert.match(await expectFailureMessage(writeBundles(rendering(['n1']), folder)), /letter\.txt/)
+  assert.match(await expectFailureMessage(writeHostBundlesToFolder(rendering(['n1']), folder)), /letter\.txt/)
   assert.equal(await readdir(folder), ['letter.txt'])
   const out = join(folder, 'out')
-  await writeBundles(rendering(['n1']), out)
+  await writeHostBundlesToFolder(rendering(['n1']), out)
   await mkdir(join(out, 'n3'))
-  assert.match(await expectFailureMessage(writeBundles(rendering(['n1']), out)), /"n3"/)
+  assert.match(await expectFailureMessage(writeHostBundlesToFolder(rendering(['n1']), out)), /"n3"/)
   assert.ok((await readdir(out)).includes('n1'))
 })
 
@@ -52,7 +52,7 @@ test('a marker that somebody forged cannot have anything outside removed', async
   await mkdir(out)
   await writeFile(join(folder, 'keep'), 'mine')
   await writeFile(join(out, '.quorate-bundles.json'), JSON.stringify({ hosts: ['../keep', '..', '.', '', 3] }))
-  await writeBundles(rendering(['n1']), out)
+  await writeHostBundlesToFolder(rendering(['n1']), out)
   assert.is(await readFile(join(folder, 'keep'), 'utf8'), 'mine')
 })
 
@@ -62,13 +62,13 @@ test('a link where a host folder, or the marker, should be is removed or refused
   const out = join(folder, 'out')
   const outside = join(folder, 'outside')
   await mkdir(outside)
-  await writeBundles(rendering(['n1']), out)
+  await writeHostBundlesToFolder(rendering(['n1']), out)
   await rm(join(out, 'n1'), { recursive: true })
   await symlink(outside, join(out, 'n1'))
-  await writeBundles(rendering(['n1']), out)
+  await writeHostBundlesToFolder(rendering(['n1']), out)
   assert.equal(await readdir(outside), [])
   await symlink(outside, join(out, 'n2'))
-  await expectFailureMessage(writeBundles(rendering(['n1', 'n2']), out))
+  await expectFailureMessage(writeHostBundlesToFolder(rendering(['n1', 'n2']), out))
   assert.equal(await readdir(outside), [])
 })
 
@@ -77,15 +77,17 @@ for (const path of ['/../outside', '/etc/../../outside', 'etc/a', '/etc//a', '/m
     folder,
   }) => {
     const legal = rendering(['n1'])
-    const hostile = JSON.parse(JSON.stringify(legal).replace('"/etc/toy/a"', () => JSON.stringify(path))) as Rendering
-    await expectFailureMessage(writeBundles(hostile, join(folder, 'out')))
+    const hostile = JSON.parse(
+      JSON.stringify(legal).replace('"/etc/toy/a"', () => JSON.stringify(path)),
+    ) as LabRendering
+    await expectFailureMessage(writeHostBundlesToFolder(hostile, join(folder, 'out')))
     assert.equal(await readdir(folder), [])
   })
 }
 
 test('a rendering from elsewhere with a host that is a path is refused', async ({ folder }) => {
-  const hostile = JSON.parse(JSON.stringify(rendering(['n1'])).replaceAll('"n1"', '"../n1"')) as Rendering
-  await assertRefused(writeBundles(hostile, join(folder, 'out')), 'unsafe-path', ['"../n1"'], 2)
+  const hostile = JSON.parse(JSON.stringify(rendering(['n1'])).replaceAll('"n1"', '"../n1"')) as LabRendering
+  await assertRefused(writeHostBundlesToFolder(hostile, join(folder, 'out')), 'unsafe-path', ['"../n1"'], 2)
 })
 
 test.run()

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runCli } from '../../scripts/quorate.ts'
-import type { Terminal } from '../../scripts/cli/terminal.ts'
+import type { TerminalOutput } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { plainCliHooks } from '../tools/paper.ts'
 
@@ -24,7 +24,7 @@ test.after(() => rmSync(folder, { recursive: true, force: true }))
 async function printed(...args: readonly string[]): Promise<string> {
   let text = ''
   const out = (more: string) => void (text += more)
-  const terminal: Terminal = { out, note: out, colour: false, columns: 80, live: false }
+  const terminal: TerminalOutput = { out, note: out, colour: false, columns: 80, live: false }
   assert.is(await runCli(['completion', ...args], terminal, plainCliHooks), 0, text)
   return text
 }

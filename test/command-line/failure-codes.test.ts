@@ -2,9 +2,9 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { failureCodes } from '../../scripts/lib/failure-codes.ts'
+import { failureCodeDescriptions } from '../../scripts/lib/failure-codes.ts'
 
-const codes = Object.keys(failureCodes)
+const codes = Object.keys(failureCodeDescriptions)
 
 test('every declared failure code is used in the source', () => {
   const scripts = join(import.meta.dirname, '../../scripts')

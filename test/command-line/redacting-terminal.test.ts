@@ -4,10 +4,10 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { createRedactingTerminal } from '../../scripts/cli/redacting-terminal.ts'
-import { findSecretLeak, readOutputFiles } from '../../scripts/lib/deployment/secrets/leaks.ts'
-import { runWithErrorHandling } from '../../scripts/quorate.ts'
-import { recordOutput } from '../../scripts/cli/output-recorder.ts'
-import { workflowStepFiles, setLeakOutput } from '../../scripts/cli/workflow-step.ts'
+import { findSecretLeak, readFilesToScanForSecrets } from '../../scripts/lib/deployment/secrets/leaks.ts'
+import { runCliCommandWithErrorHandling } from '../../scripts/quorate.ts'
+import { startRecordingProcessOutput } from '../../scripts/cli/output-recorder.ts'
+import { githubStepOutputFilePaths, setSecretLeakStepOutput } from '../../scripts/cli/workflow-step.ts'
 import { repositoryRoot } from '../house/source-tree.ts'
 import { recordingTerminal } from '../tools/paper.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
@@ -37,7 +37,7 @@ test('a leak makes a run that went well fail, and one that failed fail for the l
       written: async () => [{ name: 'standard output', text: 'x\nhunter2secret' }],
       onLeak: () => void (leaks += 1),
     }
-    const exit = await runWithErrorHandling(
+    const exit = await runCliCommandWithErrorHandling(
       async (quiet) => {
         quiet.hide(known)
         return await verb()
@@ -57,12 +57,12 @@ test('a leak makes a run that went well fail, and one that failed fail for the l
 
 test('a run that knows no secret is not searched', async () => {
   const around = { written: () => assert.unreachable() as never, onLeak: () => {} }
-  assert.is(await runWithErrorHandling(async () => 1, recordingTerminal().terminal, around, false), 1)
+  assert.is(await runCliCommandWithErrorHandling(async () => 1, recordingTerminal().terminal, around, false), 1)
 })
 
 test('files and folders are searched, whatever is in them; what is not there was not written', async ({ folder }) => {
   await writeFile(join(folder, 'binary'), Buffer.concat([Buffer.from([0xff, 0, 0xc3]), Buffer.from('\nhunter2secret')]))
-  const written = await readOutputFiles([folder, join(folder, 'missing')])
+  const written = await readFilesToScanForSecrets([folder, join(folder, 'missing')])
   assert.match(findSecretLeak(written, known)?.failure.where ?? '', `${join(folder, 'binary')}:2 ("a.b")`)
 })
 
@@ -76,7 +76,7 @@ test('of many places the first ones are named, and the others counted', () => {
 test('what goes to a stream is remembered, by whomever, in pieces or as bytes; what is given to the runner is none', () => {
   const seen: unknown[] = []
   const stream = { write: (chunk: string | Uint8Array) => seen.push(chunk) > 0 }
-  const written = recordOutput({ 'standard output': stream })
+  const written = startRecordingProcessOutput({ 'standard output': stream })
   const [first, second] = [Buffer.from('hunter2é').subarray(0, 8), Buffer.from('é').subarray(1)]
   for (const chunk of [first, second, 'secret\n', '::add-mask::hunter2secret\n', 'end']) stream.write(chunk)
   assert.is(seen.length, 5)
@@ -98,10 +98,10 @@ test('a step of a workflow has its summary and outputs searched, and tells the n
   const outputs = join(folder, 'outputs')
   await writeFile(outputs, 'commit=1\n')
   const variables = { GITHUB_STEP_SUMMARY: join(folder, 'summary'), GITHUB_OUTPUT: outputs, GITHUB_ENV: '' }
-  assert.equal(workflowStepFiles(variables), [join(folder, 'summary'), outputs])
-  setLeakOutput(variables)
+  assert.equal(githubStepOutputFilePaths(variables), [join(folder, 'summary'), outputs])
+  setSecretLeakStepOutput(variables)
   assert.is(await readFile(outputs, 'utf8'), 'commit=1\nleak=true\n')
-  setLeakOutput({})
+  setSecretLeakStepOutput({})
 })
 
 test.run()

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { openTerminal } from '../../scripts/cli/terminal.ts'
+import { createTerminalOutput } from '../../scripts/cli/terminal.ts'
 
 /** A stream that keeps what is written. */
 class Page extends EventEmitter {
@@ -31,19 +31,19 @@ const colours: readonly (readonly [isTTY: boolean, environment: NodeJS.ProcessEn
 
 for (const [isTTY, environment, colour] of colours) {
   test(`${isTTY ? 'a terminal' : 'a pipe'} with ${JSON.stringify(environment)} ${colour ? 'has' : 'has no'} colour`, () => {
-    assert.is(openTerminal(new Page(isTTY), new Page(isTTY), environment).colour, colour)
+    assert.is(createTerminalOutput(new Page(isTTY), new Page(isTTY), environment).colour, colour)
   })
 }
 
 test('a CI log is not watched live, and neither is a pipe', () => {
-  assert.is(openTerminal(new Page(true), new Page(true), {}).live, true)
-  assert.is(openTerminal(new Page(true), new Page(true), { CI: 'true' }).live, false)
-  assert.is(openTerminal(new Page(true), new Page(false), {}).live, false)
+  assert.is(createTerminalOutput(new Page(true), new Page(true), {}).live, true)
+  assert.is(createTerminalOutput(new Page(true), new Page(true), { CI: 'true' }).live, false)
+  assert.is(createTerminalOutput(new Page(true), new Page(false), {}).live, false)
 })
 
 test('a reader that goes away ends the printing, not the work', () => {
   const out = new Page(false)
-  const terminal = openTerminal(out, new Page(false), {})
+  const terminal = createTerminalOutput(out, new Page(false), {})
   terminal.out('one\n')
   out.emit('error', Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }))
   terminal.out('two\n')
@@ -52,14 +52,14 @@ test('a reader that goes away ends the printing, not the work', () => {
 
 test('any other error of a stream is not hidden', () => {
   const out = new Page(false)
-  openTerminal(out, new Page(false), {})
+  createTerminalOutput(out, new Page(false), {})
   assert.throws(() => out.emit('error', Object.assign(new Error('no space'), { code: 'ENOSPC' })), /no space/)
 })
 
 test('what others wrote is no command to the runner whose log it goes into', () => {
   const written = (environment: NodeJS.ProcessEnv, text: string) => {
     const page = new Page(false)
-    openTerminal(page, new Page(false), environment).out(text)
+    createTerminalOutput(page, new Page(false), environment).out(text)
     return page.text
   }
   const log = { GITHUB_ACTIONS: 'true' }

@@ -4,10 +4,10 @@
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 
-const folder = join(packageRoot, 'test', 'errors')
+const folder = join(quoratePackageRoot, 'test', 'errors')
 
 /** Sorted by name. */
 export const brokenLabNames: readonly string[] = readdirSync(folder).toSorted()
@@ -16,13 +16,13 @@ export function expectedReportPath(name: string): string {
   return join(folder, name, 'expected.txt')
 }
 
-export function exampleSources(): readonly LabSource[] {
-  return readLabSources(join(packageRoot, 'scripts/demo/lab'))
+export function exampleSources(): readonly LabSourceFile[] {
+  return readLabSourceFiles(join(quoratePackageRoot, 'scripts/demo/lab'))
 }
 
-export function brokenLabSources(name: string): readonly LabSource[] {
+export function brokenLabSources(name: string): readonly LabSourceFile[] {
   const changed = join(folder, name, 'lab')
-  const overrides = existsSync(changed) ? readLabSources(changed) : []
+  const overrides = existsSync(changed) ? readLabSourceFiles(changed) : []
   const removedFile = join(folder, name, 'removed.txt')
   const removed = existsSync(removedFile) ? readFileSync(removedFile, 'utf8').trim().split('\n') : []
   const kept = exampleSources().filter(

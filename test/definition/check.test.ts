@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { check } from '../../scripts/check.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { runCheckCommand } from '../../scripts/check.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { recordingTerminal } from '../tools/paper.ts'
 
@@ -13,14 +13,14 @@ const test = suite<{ base: string; lab: string }>('check')
 test.before.each((context) => {
   context.base = mkdtempSync(join(tmpdir(), 'quorate-check-'))
   context.lab = join(context.base, 'lab')
-  cpSync(join(packageRoot, 'scripts/demo/lab'), context.lab, { recursive: true })
+  cpSync(join(quoratePackageRoot, 'scripts/demo/lab'), context.lab, { recursive: true })
 })
 
 test.after.each(({ base }) => rmSync(base, { recursive: true }))
 
 async function run(lab: string, json: boolean) {
   const { printed, terminal } = recordingTerminal()
-  const exit = await check({ lab, json }, terminal)
+  const exit = await runCheckCommand({ lab, json }, terminal)
   return { exit, ...printed }
 }
 

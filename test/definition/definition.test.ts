@@ -6,23 +6,23 @@ import * as assert from 'uvu/assert'
 import { parseDocument } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
 import { warningFinding, errorFinding } from '../../renderers/shared/model/findings.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { brokenLabNames, brokenLabSources, exampleSources } from './broken-lab.ts'
 import { propertyRuns } from '../tools/cases.ts'
 
 test('the example lab has no problems', async () => {
-  const definition = buildLabDefinition(exampleSources(), 'lab', renderers)
+  const definition = parseAndValidateLab(exampleSources(), 'lab', renderers)
   assert.equal(definition.problems, [])
   assert.is(definition.lab?.name, 'example')
   assert.is(definition.files, 16)
 })
 
 test('the labs that tests share have no errors', async () => {
-  const folder = join(packageRoot, 'test', 'labs')
+  const folder = join(quoratePackageRoot, 'test', 'labs')
   for (const name of readdirSync(folder)) {
-    const { problems } = buildLabDefinition(readLabSources(join(folder, name)), `test/labs/${name}`, renderers)
+    const { problems } = parseAndValidateLab(readLabSourceFiles(join(folder, name)), `test/labs/${name}`, renderers)
     assert.equal(
       problems.filter(({ severity }) => severity === 'error'),
       [],
@@ -31,7 +31,7 @@ test('the labs that tests share have no errors', async () => {
 })
 
 test('what it says is resolved: spelling, prefixes, interfaces, defaults', async () => {
-  const lab = buildLabDefinition(exampleSources(), 'lab', renderers).lab!
+  const lab = parseAndValidateLab(exampleSources(), 'lab', renderers).lab!
   assert.equal(lab.hosts['pve1']?.addresses['public'], {
     network: 'public',
     addresses: [
@@ -54,7 +54,7 @@ test('what a line is like is in milliseconds and percent, and what is not said o
       path,
       text: path === 'nodes/pve1.yaml' ? text.replace('    port: eno1', `    port: eno1\n    line: ${line}`) : text,
     }))
-    const { lab, problems } = buildLabDefinition(sources, 'lab', renderers)
+    const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
     return lab?.hosts['pve1']?.addresses['public']?.line ?? problems.map(({ rule }) => rule)
   }
   assert.equal(await lineOf('{ latency: 12.5, loss: 0.5 }'), { latencyMs: 12.5, lossPercent: 0.5 })
@@ -65,7 +65,7 @@ test('what a line is like is in milliseconds and percent, and what is not said o
 
 test('every list of names is sorted, so that the order of files and keys means nothing', async () => {
   const sources = exampleSources()
-  const { lab } = buildLabDefinition(sources, 'lab', renderers)
+  const { lab } = parseAndValidateLab(sources, 'lab', renderers)
   const turned = sources
     .toReversed()
     .map(({ path, text }) => ({ path, text: path.startsWith('files/') ? text : keysTurned(text) }))
@@ -73,7 +73,7 @@ test('every list of names is sorted, so that the order of files and keys means n
     turned.find(({ path }) => path === 'lab.yaml')?.text,
     sources.find(({ path }) => path === 'lab.yaml')?.text,
   )
-  assert.is(JSON.stringify(buildLabDefinition(turned, 'lab', renderers).lab), JSON.stringify(lab))
+  assert.is(JSON.stringify(parseAndValidateLab(turned, 'lab', renderers).lab), JSON.stringify(lab))
 })
 
 function keysTurned(text: string): string {
@@ -91,13 +91,13 @@ function keysTurned(text: string): string {
 
 test('files are named from the root of the repository', async () => {
   const sources = exampleSources().filter(({ path }) => path !== 'lab.yaml')
-  const fileIn = (labPath: string) => buildLabDefinition(sources, labPath, renderers).problems[0]?.file
+  const fileIn = (labPath: string) => parseAndValidateLab(sources, labPath, renderers).problems[0]?.file
   assert.is(fileIn('labs/two'), 'labs/two/lab.yaml')
   assert.is(fileIn(''), 'lab.yaml')
 })
 
 test('a finding of a later stage gets its place, too', async () => {
-  const definition = buildLabDefinition(exampleSources(), 'lab', renderers)
+  const definition = parseAndValidateLab(exampleSources(), 'lab', renderers)
   const finding = { rule: 'x', severity: 'error', message: 'm', help: 'h' } as const
   const place = (file: string, path: (string | number)[], onKey = false) => {
     const { problems } = definition.withFindings([{ ...finding, at: { file, path }, onKey }])
@@ -110,7 +110,7 @@ test('a finding of a later stage gets its place, too', async () => {
 })
 
 test('a finding of a later stage stands among the others, and an error takes the lab back', async () => {
-  const definition = buildLabDefinition(brokenLabSources('unexpected-file'), 'lab', renderers)
+  const definition = parseAndValidateLab(brokenLabSources('unexpected-file'), 'lab', renderers)
   const at = { file: 'lab.yaml', path: ['name'] }
   const files = definition.withFindings([errorFinding('x', at, 'm', 'h')]).problems.map(({ file }) => file)
   assert.equal(files, files.toSorted())
@@ -121,7 +121,7 @@ test('a finding of a later stage stands among the others, and an error takes the
 
 test('a secret in clear is found in a lab with other mistakes', async () => {
   const sources = [...brokenLabSources('address-taken'), { path: 'secrets.yaml', text: 'a: { b: hunter2 }\n' }]
-  const { problems } = buildLabDefinition(sources, 'lab', renderers)
+  const { problems } = parseAndValidateLab(sources, 'lab', renderers)
   assert.equal(
     problems.map(({ rule }) => rule),
     ['address-taken', 'secret-in-clear'],
@@ -138,7 +138,7 @@ test('columns count characters, also behind those that take two units', async ()
         }
       : source,
   )
-  const [face, port] = buildLabDefinition(sources, 'lab', renderers).problems
+  const [face, port] = parseAndValidateLab(sources, 'lab', renderers).problems
   assert.equal([face?.line, face?.column, face?.length], [3, 32, 3])
   assert.equal([port?.line, port?.column, port?.length, port?.excerpt.endsWith('}')], [3, 46, 1, true])
 })
@@ -154,13 +154,13 @@ test('a service that finds nothing wrong is asked nothing else about a lab with 
     groups: () => [],
   }
   const sources = [...brokenLabSources('address-taken'), { path: 'services/toy.yaml', text: '{}' }]
-  buildLabDefinition(sources, 'lab', [...renderers, toy])
+  parseAndValidateLab(sources, 'lab', [...renderers, toy])
   assert.equal(asked, ['problems'])
 })
 
 test('the lab is handed out if and only if there is no error', async () => {
   for (const name of brokenLabNames) {
-    const { lab, problems } = buildLabDefinition(brokenLabSources(name), 'lab', renderers)
+    const { lab, problems } = parseAndValidateLab(brokenLabSources(name), 'lab', renderers)
     assert.is(
       lab === null,
       problems.some(({ severity }) => severity === 'error'),
@@ -175,7 +175,7 @@ test('a key with a character that nobody sees, where the addresses should be, do
       ? { ...source, text: source.text.replace('  services:', '\0  services:') }
       : source,
   )
-  const { lab, problems } = buildLabDefinition(sources, 'lab', renderers)
+  const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
   assert.is(lab, null)
   assert.is(problems[0]?.file, 'lab/guests/dns1.yaml')
 })
@@ -213,12 +213,12 @@ test('no YAML makes it throw, and whatever it says has a place and a remedy', as
   })
   fc.assert(
     fc.property(fc.array(edit, { minLength: 1, maxLength: 6 }), (edits) => {
-      const sources = edits.reduce<readonly LabSource[]>(
+      const sources = edits.reduce<readonly LabSourceFile[]>(
         (all, { file, ...change }) =>
           all.map((source, index) => (index === file ? { ...source, text: edited(source.text, change) } : source)),
         example,
       )
-      for (const { line, column, length, message, help, excerpt } of buildLabDefinition(sources, 'lab', renderers)
+      for (const { line, column, length, message, help, excerpt } of parseAndValidateLab(sources, 'lab', renderers)
         .problems) {
         assert.ok(line > 0 && column > 0 && length > 0 && message !== '' && help !== '')
         assert.ok(Array.from(excerpt).length <= 120 && !/[\p{Cc}\p{Cf}]/u.test(excerpt + message + help), message)

@@ -2,8 +2,8 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { classifyLabFile } from '../../scripts/lib/definition/file-kind.ts'
-import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { openYamlEditor } from './editor.ts'
 
 const editor = openYamlEditor()
@@ -11,7 +11,7 @@ const modeline = (folder: string, def: string) =>
   `# yaml-language-server: $schema=${folder}lab.schema.json#/$defs/${def}\n`
 
 test('every file of the example lab names its schema, and the editor underlines nothing', async () => {
-  const definitions = readLabSources(join(packageRoot, 'lab')).filter(
+  const definitions = readLabSourceFiles(join(quoratePackageRoot, 'lab')).filter(
     ({ path }) => classifyLabFile(path).kind === 'definition',
   )
   assert.ok(definitions.length > 8)
@@ -26,7 +26,7 @@ test('every file of the example lab names its schema, and the editor underlines 
 })
 
 test('a typo is underlined in a file of every kind', async () => {
-  const definitions = readLabSources(join(packageRoot, 'lab')).filter(
+  const definitions = readLabSourceFiles(join(quoratePackageRoot, 'lab')).filter(
     ({ path }) => classifyLabFile(path).kind === 'definition',
   )
   for (const { path, text } of definitions) {

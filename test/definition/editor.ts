@@ -7,7 +7,7 @@ import { createRequire } from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { join } from 'node:path'
 import { getLanguageService, type LanguageService } from 'yaml-language-server'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 
 export interface YamlEditor {
   /** Returns the diagnostics for `text` as if it were the content of `file`, a path in the repository. */
@@ -66,5 +66,5 @@ let version = 0
 
 /** Uses a new version each time, because the server caches its results by document version. */
 function createDocument(file: string, text: string): TextDocument {
-  return textDocuments.create(pathToFileURL(join(packageRoot, file)).href, 'yaml', ++version, text)
+  return textDocuments.create(pathToFileURL(join(quoratePackageRoot, file)).href, 'yaml', ++version, text)
 }

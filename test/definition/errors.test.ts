@@ -4,9 +4,9 @@ import { createTwoFilesPatch } from 'diff'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { formatProblems } from '../../scripts/lib/definition/format-problems.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { brokenLabNames, brokenLabSources, expectedReportPath } from './broken-lab.ts'
 
 const update = process.env['QUORATE_UPDATE_GOLDENS'] === '1'
@@ -15,7 +15,8 @@ const reports = new Map<string, string>()
 
 function reportOf(name: string): string {
   const report =
-    reports.get(name) ?? formatProblems(buildLabDefinition(brokenLabSources(name), 'lab', renderers), { colour: false })
+    reports.get(name) ??
+    formatLabProblemsForTerminal(parseAndValidateLab(brokenLabSources(name), 'lab', renderers), { colour: false })
   reports.set(name, report)
   return report
 }
@@ -42,7 +43,7 @@ test('every rule of the definition has a broken lab that breaks it', () => {
 })
 
 function rulesInCode(): readonly string[] {
-  const folder = join(packageRoot, 'scripts', 'lib', 'definition')
+  const folder = join(quoratePackageRoot, 'scripts', 'lib', 'definition')
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'))
   const code = files.map((file) => readFileSync(join(folder, file), 'utf8')).join('\n')
   const named = code.matchAll(/(?:errorFinding|keyErrorFinding|report)\(\s*'([a-z-]+)'|\brule: '([a-z-]+)'/g)

@@ -7,9 +7,9 @@ import labSchema from '../../lab.schema.json' with { type: 'json' }
 import { isRecord } from '../../scripts/lib/definition/is-record.ts'
 import { findExampleValue, valuesUnderKey } from '../../scripts/lib/definition/schema/example-value.ts'
 import { schemaErrorToFinding } from '../../scripts/lib/definition/schema/schema-error-messages.ts'
-import type { JsonSchemaNode, SchemaDefs } from '../../scripts/lib/definition/schema/schema-keys.ts'
+import type { JsonSchemaNode, JsonSchemaDefinitions } from '../../scripts/lib/definition/schema/schema-keys.ts'
 
-const defs = labSchema.$defs as SchemaDefs
+const defs = labSchema.$defs as JsonSchemaDefinitions
 const ajv = new Ajv2020({ strict: false, validateSchema: false, code: { optimize: false } }).addSchema(labSchema, 'lab')
 
 /** A place for a value in one kind of file. */

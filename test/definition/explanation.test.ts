@@ -5,24 +5,24 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { explain } from '../../scripts/explain.ts'
+import { runExplainCommand } from '../../scripts/explain.ts'
 import { buildSchemaDocs, type SchemaKeyDoc } from '../../scripts/lib/definition/schema/key-docs.ts'
-import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
+import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { serviceReferenceMarkdown } from '../../scripts/lib/review/markdown/reference-markdown.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { recordingTerminal } from '../tools/paper.ts'
 
-const all = buildSchemaDocs(assembleSchema(renderers))
+const all = buildSchemaDocs(assembleLabJsonSchema(renderers))
 
-async function printed(words: readonly string[], json = false, lab = join(packageRoot, 'lab')): Promise<string> {
+async function printed(words: readonly string[], json = false, lab = join(quoratePackageRoot, 'lab')): Promise<string> {
   const { printed: said, terminal } = recordingTerminal({ columns: 100 })
-  assert.is(await explain({ lab, json, words }, terminal), 0)
+  assert.is(await runExplainCommand({ lab, json, words }, terminal), 0)
   return said.out
 }
 
 test('docs/services.md is what the schema makes of it (npm run schema)', () => {
-  assert.is(readFileSync(join(packageRoot, 'docs/services.md'), 'utf8'), serviceReferenceMarkdown(all))
+  assert.is(readFileSync(join(quoratePackageRoot, 'docs/services.md'), 'utf8'), serviceReferenceMarkdown(all))
 })
 
 test('without a word everything is listed, and with one its example and its keys are shown', async () => {

@@ -3,14 +3,14 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { isMap } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import {
-  migrateLabFiles,
-  currentLabFormat,
-  formatMismatchError,
-  type FormatMigration,
+  migrateLabFilesToCurrentFormat,
+  currentLabFormatVersion,
+  checkLabFormatVersion,
+  type LabFormatMigration,
 } from '../../scripts/lib/definition/format-migrations.ts'
-import { formatProblems } from '../../scripts/lib/definition/format-problems.ts'
+import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
 
 const lab = `# The lab of the office.
 name: office # short, on purpose
@@ -31,7 +31,7 @@ const sources = [
   { path: 'services/sysctl.yaml', text: 'forwarding:   [nodes]\n' },
 ]
 
-const moved: FormatMigration = {
+const moved: LabFormatMigration = {
   what: 'what is built into a node stands under "hardware"',
   change(document, def) {
     if (def !== 'node' || !isMap(document.contents)) return
@@ -42,7 +42,7 @@ const moved: FormatMigration = {
     document.addIn(['hardware'], pair)
   },
 }
-const renamed: FormatMigration = {
+const renamed: LabFormatMigration = {
   what: 'a platform is an operating system',
   change(document, def) {
     if (def !== 'lab') return
@@ -52,7 +52,7 @@ const renamed: FormatMigration = {
 }
 
 test('files in an older format are written anew by every migration since, and comments stay', () => {
-  const { from, to, changes, sources: changed } = migrateLabFiles(sources, [moved, renamed])
+  const { from, to, changes, sources: changed } = migrateLabFilesToCurrentFormat(sources, [moved, renamed])
   assert.equal([from, to, changes], [1, 3, [moved.what, renamed.what]])
   assert.equal(
     changed.map(({ path }) => path),
@@ -82,16 +82,16 @@ hardware:
 
 test('only what came after the format of the files is done to them, and once', () => {
   const second = [{ path: 'lab.yaml', text: `${lab}format: 2\n` }, ...sources.slice(1)]
-  const once = migrateLabFiles(second, [moved, renamed])
+  const once = migrateLabFilesToCurrentFormat(second, [moved, renamed])
   assert.equal([once.from, once.changes, once.sources.map(({ path }) => path)], [2, [renamed.what], ['lab.yaml']])
-  const again = migrateLabFiles([...once.sources, ...second.slice(1)], [moved, renamed])
+  const again = migrateLabFilesToCurrentFormat([...once.sources, ...second.slice(1)], [moved, renamed])
   assert.equal(again, { from: 3, to: 3, changes: [], sources: [], unread: [] })
 })
 
 test('while one file is no YAML none changes: it would be left behind in the old format', () => {
   for (const path of ['nodes/one.yaml', 'lab.yaml']) {
     const broken = sources.map((source) => (source.path === path ? { path, text: 'memory: [\n' } : source))
-    const found = migrateLabFiles(broken, [moved])
+    const found = migrateLabFilesToCurrentFormat(broken, [moved])
     assert.equal([found.sources, found.unread], [[], [path]])
   }
 })
@@ -100,20 +100,20 @@ test('a lab in a later format is not read by guesswork: that is the one thing th
   const later = sources.map((source) =>
     source.path === 'lab.yaml' ? { ...source, text: `${lab}format: 7\nnews: true\n` } : source,
   )
-  const definition = buildLabDefinition(later, 'lab', renderers)
+  const definition = parseAndValidateLab(later, 'lab', renderers)
   assert.is(definition.lab, null)
   assert.is(definition.problems.length, 1)
-  const report = formatProblems(definition, { colour: false })
+  const report = formatLabProblemsForTerminal(definition, { colour: false })
   assert.match(report, /lab\/lab\.yaml:5:9/)
-  assert.match(report, `in format 7, but this version of quorate reads format ${currentLabFormat}`)
+  assert.match(report, `in format 7, but this version of quorate reads format ${currentLabFormatVersion}`)
   assert.match(report, 'npm ci')
 })
 
 test('a lab in an earlier format is upgraded by a person', () => {
-  assert.match(formatMismatchError({ name: 'office' }, 2)?.help ?? '', 'npx quorate upgrade')
-  assert.is(formatMismatchError({ name: 'office' }, 1), null)
+  assert.match(checkLabFormatVersion({ name: 'office' }, 2)?.help ?? '', 'npx quorate upgrade')
+  assert.is(checkLabFormatVersion({ name: 'office' }, 1), null)
   // What could be no format is the schema's to refuse.
-  assert.is(formatMismatchError({ format: 'two' }, 1), null)
+  assert.is(checkLabFormatVersion({ format: 'two' }, 1), null)
 })
 
 test.run()

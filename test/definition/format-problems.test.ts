@@ -2,8 +2,8 @@ import { stripVTControlCharacters } from 'node:util'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
-import { lineExcerpt } from '../../scripts/lib/definition/excerpt.ts'
-import { formatProblems } from '../../scripts/lib/definition/format-problems.ts'
+import { sourceLineExcerpt } from '../../scripts/lib/definition/excerpt.ts'
+import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
 
 const line = '  cluster: 10.0.2.12'
 const problem: Problem = {
@@ -20,7 +20,7 @@ const problem: Problem = {
 
 test('a problem shows its line, what is wrong and what to do', () => {
   assert.is(
-    formatProblems({ problems: [problem], files: 14 }, { colour: false }),
+    formatLabProblemsForTerminal({ problems: [problem], files: 14 }, { colour: false }),
     [
       'lab/nodes/pve2.yaml:7:12  error  address-outside-network',
       '  7 │   cluster: 10.0.2.12',
@@ -37,27 +37,30 @@ test('a problem shows its line, what is wrong and what to do', () => {
 test('it ends with what there is of each kind', () => {
   const warning: Problem = { ...problem, severity: 'warning' }
   const last = (problems: readonly Problem[], files: number) =>
-    formatProblems({ problems, files }, { colour: false }).trimEnd().split('\n').at(-1)
+    formatLabProblemsForTerminal({ problems, files }, { colour: false }).trimEnd().split('\n').at(-1)
   assert.is(last([problem, problem, warning], 14), '2 errors, 1 warning in 14 files')
   assert.is(last([warning, warning], 1), '2 warnings in 1 file')
 })
 
 test('nothing is said where there is nothing to say', () => {
-  assert.is(formatProblems({ problems: [], files: 14 }, { colour: true }), '')
+  assert.is(formatLabProblemsForTerminal({ problems: [], files: 14 }, { colour: true }), '')
 })
 
 test('colour changes nothing but the colour', () => {
-  const coloured = formatProblems({ problems: [problem], files: 1 }, { colour: true })
+  const coloured = formatLabProblemsForTerminal({ problems: [problem], files: 1 }, { colour: true })
   assert.match(coloured, '\u001b[31merror')
-  assert.is(stripVTControlCharacters(coloured), formatProblems({ problems: [problem], files: 1 }, { colour: false }))
+  assert.is(
+    stripVTControlCharacters(coloured),
+    formatLabProblemsForTerminal({ problems: [problem], files: 1 }, { colour: false }),
+  )
 })
 
 test('carets stand below the value, however long its line is', () => {
   for (const before of [0, 1, 79, 80, 81, 200, 5000]) {
     const long = `${'x'.repeat(before)}VALUE${'y'.repeat(300)}`
     const column = before + 1
-    const report = formatProblems(
-      { problems: [{ ...problem, column, length: 5, excerpt: lineExcerpt(long, column - 1) }], files: 1 },
+    const report = formatLabProblemsForTerminal(
+      { problems: [{ ...problem, column, length: 5, excerpt: sourceLineExcerpt(long, column - 1) }], files: 1 },
       { colour: false },
     )
     const [, shown = '', carets = ''] = report.split('\n')
@@ -67,7 +70,7 @@ test('carets stand below the value, however long its line is', () => {
 })
 
 test('a line that moves the cursor or turns the direction does neither', () => {
-  const excerpt = lineExcerpt('a\u001b[2J\u202eb\u2028c\td', 0)
+  const excerpt = sourceLineExcerpt('a\u001b[2J\u202eb\u2028c\td', 0)
   assert.is(excerpt, 'a\uFFFD[2J\uFFFDb\uFFFDc d')
 })
 

@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { exampleSources } from './broken-lab.ts'
 
 /** The problems of the example lab whose first node has these public addresses and gateways. */
@@ -12,7 +12,7 @@ function problemsWith(address: string, gateway: string): readonly string[] {
     const changed = text.replace(/address: \[.*\]/, `address: ${address}`).replace(/gateway: .*/, `gateway: ${gateway}`)
     return { path, text: changed }
   })
-  return buildLabDefinition(sources, 'lab', renderers).problems.map(({ rule }) => rule)
+  return parseAndValidateLab(sources, 'lab', renderers).problems.map(({ rule }) => rule)
 }
 
 test('an address that is a subnet by itself has its gateway outside of it', () => {

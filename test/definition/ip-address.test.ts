@@ -2,12 +2,12 @@ import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import {
-  nextFreeAddress,
+  nextFreeIpInSubnet,
   isIpInSubnet,
   doSubnetsOverlap,
   parseIpAddress,
-  containingSubnet,
-  unusableAddressReason,
+  subnetOfInterfaceAddress,
+  unassignableIpReason,
   parseIpRange,
 } from '../../scripts/lib/definition/ip-address.ts'
 
@@ -36,7 +36,7 @@ function text({ version, value }: { version: 4 | 6; value: bigint }): string {
 
 const cidr = (net: { version: 4 | 6; value: bigint; prefix: number }) => parseIpAddress(`${text(net)}/${net.prefix}`)!
 const canonical = (net: { version: 4 | 6; value: bigint; prefix: number }) =>
-  containingSubnet({ ip: cidr(net).ip, prefix: net.prefix })
+  subnetOfInterfaceAddress({ ip: cidr(net).ip, prefix: net.prefix })
 
 test('an address is the same however it is spelled', () => {
   fc.assert(
@@ -94,7 +94,7 @@ test('a free address is inside, usable by a host and not taken; where none is le
       const taken = new Set(
         hosts.map((host) => parseIpAddress(text({ ...net, value: net.value + BigInt(host % size) }))!.ip),
       )
-      const free = nextFreeAddress(canonical(net), taken)
+      const free = nextFreeIpInSubnet(canonical(net), taken)
       const all = Array.from(
         { length: size - 2 },
         (_, index) => parseIpAddress(text({ ...net, value: net.value + BigInt(index + 1) }))!.ip,
@@ -112,9 +112,9 @@ test('a free address is inside, usable by a host and not taken; where none is le
 test('between the ends of a range nothing is free, whoever writes it', () => {
   const range = parseIpRange('10.0.0.3-10.0.0.10')
   assert.ok(range)
-  assert.is(nextFreeAddress('10.0.0.0/28', new Set(['10.0.0.2', '10.0.0.14']), [range]), '10.0.0.11')
+  assert.is(nextFreeIpInSubnet('10.0.0.0/28', new Set(['10.0.0.2', '10.0.0.14']), [range]), '10.0.0.11')
   assert.is(
-    nextFreeAddress('10.0.0.0/28', new Set(['10.0.0.2', '10.0.0.14'])),
+    nextFreeIpInSubnet('10.0.0.0/28', new Set(['10.0.0.2', '10.0.0.14'])),
     '10.0.0.3',
     'as it is without the range',
   )
@@ -167,7 +167,7 @@ test('addresses that no host can have are told apart from those that one can', (
   ]
   for (const [written, usable] of cases) {
     const { ip, prefix, family: version } = parseIpAddress(written)!
-    assert.is(unusableAddressReason({ ip, prefix: prefix!, family: version }) === null, usable, written)
+    assert.is(unassignableIpReason({ ip, prefix: prefix!, family: version }) === null, usable, written)
   }
 })
 

@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { maxLabFiles, maxLabHosts, labTooLargeError } from '../../scripts/lib/definition/lab-size.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { maxLabFiles, maxLabHosts, checkLabSizeLimits } from '../../scripts/lib/definition/lab-size.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 
 const lab = { path: 'lab.yaml', text: 'name: home\nformat: 1\n' }
 
@@ -15,15 +15,15 @@ function named(folder: string, count: number, ending: string) {
 
 test('a lab may be as large as is said, and no larger', () => {
   const paths = (count: number) => named('guests', count, '.yaml').map(({ path }) => path)
-  assert.is(labTooLargeError(paths(maxLabHosts)), null)
-  assert.is(labTooLargeError(paths(maxLabHosts + 1))?.rule, 'too-many-hosts')
+  assert.is(checkLabSizeLimits(paths(maxLabHosts)), null)
+  assert.is(checkLabSizeLimits(paths(maxLabHosts + 1))?.rule, 'too-many-hosts')
   const files = (count: number) => named('files/all/etc', count, '').map(({ path }) => path)
-  assert.is(labTooLargeError(files(maxLabFiles)), null)
-  assert.is(labTooLargeError(files(maxLabFiles + 1))?.rule, 'too-many-files')
+  assert.is(checkLabSizeLimits(files(maxLabFiles)), null)
+  assert.is(checkLabSizeLimits(files(maxLabFiles + 1))?.rule, 'too-many-files')
 })
 
 test('the documentation says how large', () => {
-  const page = readFileSync(join(packageRoot, 'docs', 'figures.md'), 'utf8')
+  const page = readFileSync(join(quoratePackageRoot, 'docs', 'figures.md'), 'utf8')
   for (const most of [maxLabHosts, maxLabFiles]) assert.match(page, new RegExp(`\\| ${most.toLocaleString('en')} +\\|`))
 })
 
@@ -34,7 +34,7 @@ test('of one that is larger nothing else is said, and no other file is looked in
       throw new Error(`${path} was read`)
     },
   }))
-  const { problems, files } = buildLabDefinition([lab, ...unread], 'lab', renderers)
+  const { problems, files } = parseAndValidateLab([lab, ...unread], 'lab', renderers)
   assert.equal(
     problems.map(({ file, message }) => [file, message]),
     [['lab/lab.yaml', 'the lab has 5,001 nodes and guests, but the maximum is 5,000']],

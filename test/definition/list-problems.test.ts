@@ -1,21 +1,21 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { formatProblems } from '../../scripts/lib/definition/format-problems.ts'
-import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
+import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 
 /** The example lab, where the addresses of a guest are so many numbers, one a line. */
 function mistaken(count: number) {
   const addresses = Array.from({ length: count }, () => '    - 7\n').join('')
-  const sources = readLabSources('lab').map((source) =>
+  const sources = readLabSourceFiles('lab').map((source) =>
     source.path === 'guests/front1.yaml'
       ? { ...source, text: `title: A guest\ntype: lxc\nvmid: 103\nnode: pve1\naddresses:\n  services:\n${addresses}` }
       : source,
   )
-  const definition = buildLabDefinition(sources, 'lab', renderers)
+  const definition = parseAndValidateLab(sources, 'lab', renderers)
   const problems = definition.problems.filter(({ file }) => file === 'lab/guests/front1.yaml')
-  return { problems, report: formatProblems(definition, { colour: false }), errors: definition.errors }
+  return { problems, report: formatLabProblemsForTerminal(definition, { colour: false }), errors: definition.errors }
 }
 
 test('up to a hundred problems of a file are listed, each on its line', () => {

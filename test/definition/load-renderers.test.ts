@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers as own } from '../../renderers/index.ts'
-import { loadRenderers } from '../../scripts/lib/definition/load-renderers.ts'
+import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderers.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { freshBuild } from '../../scripts/build/build.js'
 import type { runCli } from '../../scripts/quorate.ts'
 import { plainCliHooks, recordingTerminal } from '../tools/paper.ts'
@@ -17,7 +17,7 @@ test.after(() => rmSync(root, { recursive: true, force: true }))
 /** A repository with this registry, or none. */
 function repository(registry: string | null): string {
   const folder = mkdtempSync(join(root, 'repository-'))
-  symlinkSync(join(packageRoot, 'node_modules'), join(folder, 'node_modules'))
+  symlinkSync(join(quoratePackageRoot, 'node_modules'), join(folder, 'node_modules'))
   if (registry === null) return folder
   rmSync(join(folder, 'node_modules'))
   mkdirSync(join(folder, 'node_modules'))
@@ -32,8 +32,8 @@ import file from './motd.njk'
 export const renderers = [{ service: 'motd', effect: quiet, file }]`
 
 test("quorate's own repository and one without a registry are rendered with quorate's own services", async () => {
-  assert.is(await loadRenderers(packageRoot), own)
-  assert.is(await loadRenderers(repository(null)), own)
+  assert.is(await loadServiceRenderers(quoratePackageRoot), own)
+  assert.is(await loadServiceRenderers(repository(null)), own)
 })
 
 /** What a build loads for a repository. Only a build has the modules that a registry imports. */
@@ -59,9 +59,9 @@ test("quorate's own list in it is the very same list", async () => {
 
 test('a changed registry is built again, an unchanged one is kept, and nothing half-written is left', async () => {
   const folder = repository(`export const renderers = [{ service: 'one' }]`)
-  await Promise.all([loadRenderers(folder), loadRenderers(folder)])
+  await Promise.all([loadServiceRenderers(folder), loadServiceRenderers(folder)])
   writeFileSync(join(folder, 'renderers/index.ts'), `export const renderers = [{ service: 'two' }]`)
-  const [two] = await loadRenderers(folder)
+  const [two] = await loadServiceRenderers(folder)
   assert.is(two?.service, 'two')
   const kept = readdirSync(join(folder, 'node_modules/.cache/quorate'))
   assert.is(kept.length, 2)
@@ -79,7 +79,7 @@ for (const [what, registry, says] of unusable) {
   test(`a registry that ${what} is refused with its place and the reason`, async () => {
     const folder = repository(registry)
     try {
-      await loadRenderers(folder)
+      await loadServiceRenderers(folder)
       assert.unreachable('it was accepted')
     } catch (error) {
       assert.instance(error, FailureError)

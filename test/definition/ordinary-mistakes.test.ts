@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { formatProblems } from '../../scripts/lib/definition/format-problems.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
 import { quorate } from '../support/typing.ts'
 import { exampleSources } from './broken-lab.ts'
 
@@ -128,7 +128,7 @@ const named: Readonly<Record<string, readonly [file: string, wrong: string, said
 /** Without the lines that show the place again. */
 function reportOf(files: ReadonlyMap<string, string>): string {
   const sources = [...files].map(([path, text]) => ({ path, text }))
-  const report = formatProblems(buildLabDefinition(sources, 'lab', renderers), { colour: false })
+  const report = formatLabProblemsForTerminal(parseAndValidateLab(sources, 'lab', renderers), { colour: false })
   return report.replaceAll(/^ +(?:\d+ │.*|\^+)\n/gm, '')
 }
 

@@ -6,7 +6,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { freshBuild } from '../../scripts/build/build.js'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import type { runCli } from '../../scripts/quorate.ts'
 import { brokenLabNames, brokenLabSources } from './broken-lab.ts'
@@ -28,7 +28,7 @@ test('a build finds the same mistakes, word by word', async () => {
       const { printed, terminal } = recordingTerminal()
       await built.runCli(['check', '--json', '--lab', lab], terminal, plainCliHooks)
       const { problems } = JSON.parse(printed.out) as { readonly problems: readonly Problem[] }
-      const expected = buildLabDefinition(sources, 'lab', renderers).problems
+      const expected = parseAndValidateLab(sources, 'lab', renderers).problems
       // Whether the lab is what it has to be is asked later.
       const errors = (all: readonly Problem[]) =>
         all.filter(({ severity, rule }) => severity === 'error' && rule !== 'must-fails')

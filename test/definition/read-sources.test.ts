@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 
 const test = suite<{ base: string; lab: string }>('source')
@@ -24,14 +24,14 @@ function put(lab: string, path: string, content: string | Uint8Array): void {
 }
 
 async function ruleOf(lab: string, path: string): Promise<string | undefined> {
-  return readLabSources(lab).find((source) => source.path === path)?.fault?.rule
+  return readLabSourceFiles(lab).find((source) => source.path === path)?.fault?.rule
 }
 
 test('files come sorted by path, with "/" and without their byte order mark', async ({ lab }) => {
   put(lab, 'nodes/b.yaml', '\uFEFFid: 1\n')
   put(lab, 'lab.yaml', 'name: a\n')
   put(lab, 'nodes/a.yaml', '')
-  assert.equal(readLabSources(lab), [
+  assert.equal(readLabSourceFiles(lab), [
     { path: 'lab.yaml', text: 'name: a\n' },
     { path: 'nodes/a.yaml', text: '' },
     { path: 'nodes/b.yaml', text: 'id: 1\n' },
@@ -43,7 +43,7 @@ test('hidden files are left alone, except below files/, where they are rolled ou
   put(lab, 'nodes/.pve1.yaml.swp', new Uint8Array([0xff]))
   put(lab, 'files/all/root/.bashrc', 'true\n')
   assert.equal(
-    readLabSources(lab).map(({ path }) => path),
+    readLabSourceFiles(lab).map(({ path }) => path),
     ['files/all/root/.bashrc'],
   )
 })
@@ -71,7 +71,7 @@ test('a link may point at a file of the lab, and nowhere else', async ({ base, l
   symlinkSync('../../lab-other/secret', join(lab, 'nodes', 'beside.yaml'))
   symlinkSync('nothing', join(lab, 'nodes', 'dangling.yaml'))
   symlinkSync('.', join(lab, 'nodes', 'loop.yaml'))
-  const sources = readLabSources(lab)
+  const sources = readLabSourceFiles(lab)
   assert.is(sources.find(({ path }) => path === 'nodes/inside.yaml')?.text, 'id: 1\n')
   assert.equal(
     sources.flatMap(({ path, fault }) => (fault === undefined ? [] : [`${path} ${fault.rule}`])),
@@ -92,15 +92,15 @@ test('a pipe is not waited for', async ({ lab }) => {
 
 test('a name that could do harm where it is printed is a problem, and is printed harmlessly', async ({ lab }) => {
   put(lab, 'nodes/a\u001b[31m\nb.yaml', 'id: 1\n')
-  const [source] = readLabSources(lab)
+  const [source] = readLabSourceFiles(lab)
   assert.is(source?.fault?.rule, 'file-name')
-  const { problems } = buildLabDefinition([source!], 'lab', [])
+  const { problems } = parseAndValidateLab([source!], 'lab', [])
   assert.not.match(problems.map(({ file, message }) => file + message).join(''), /[\u0000-\u001f]/)
 })
 
 test('faults of files are problems of the definition', async ({ lab }) => {
   put(lab, 'nodes/pve1.yaml', new Uint8Array([0xff]))
-  const { problems, lab: defined } = buildLabDefinition(readLabSources(lab), 'lab', [])
+  const { problems, lab: defined } = parseAndValidateLab(readLabSourceFiles(lab), 'lab', [])
   assert.ok(problems.some(({ rule, file }) => rule === 'file-text' && file === 'lab/nodes/pve1.yaml'))
   assert.is(defined, null)
 })
@@ -109,7 +109,7 @@ test('where there is no lab, the run ends with exit 2', async ({ base }) => {
   put(base, 'file', '')
   for (const folder of ['nowhere', 'file']) {
     try {
-      readLabSources(join(base, folder))
+      readLabSourceFiles(join(base, folder))
       assert.unreachable()
     } catch (error) {
       assert.instance(error, FailureError)

@@ -1,9 +1,9 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
-import type { LabSource } from '../../scripts/lib/definition/read-sources.ts'
+import type { LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { brokenLabNames, brokenLabSources } from './broken-lab.ts'
 
 /** The remedies that name no word to write: what a person does with them. */
@@ -13,7 +13,7 @@ const byHand: Readonly<Record<string, string>> = {
 }
 
 /** Does what the help says to the line that the problem names. */
-function remedied(sources: readonly LabSource[], problem: Problem): readonly LabSource[] {
+function remedied(sources: readonly LabSourceFile[], problem: Problem): readonly LabSourceFile[] {
   const path = problem.file.replace('lab/', '')
   return sources.map((source) => (source.path === path ? { path, text: fixed(source.text, problem) } : source))
 }
@@ -28,7 +28,7 @@ function fixed(text: string, { line, column, length, help, rule }: Problem): str
   return lines.with(line - 1, old.slice(0, column - 1) + wanted + old.slice(column - 1 + length)).join('\n')
 }
 
-const problemsOf = (sources: readonly LabSource[]) => buildLabDefinition(sources, 'lab', renderers).problems
+const problemsOf = (sources: readonly LabSourceFile[]) => parseAndValidateLab(sources, 'lab', renderers).problems
 
 test('ten mistakes in ten files are ten problems at once, one per file', async () => {
   const problems = problemsOf(brokenLabSources('ten-mistakes'))
@@ -51,7 +51,7 @@ test('each remedy of the ten takes its problem away and brings no other', async 
 test('all ten remedies together leave a lab without problems', async () => {
   const sources = brokenLabSources('ten-mistakes')
   const whole = problemsOf(sources).reduce(remedied, sources)
-  const definition = buildLabDefinition(whole, 'lab', renderers)
+  const definition = parseAndValidateLab(whole, 'lab', renderers)
   assert.equal(definition.problems, [])
   assert.is(definition.lab?.hosts['pve1']?.id, 1)
 })

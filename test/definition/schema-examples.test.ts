@@ -5,17 +5,17 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { check } from '../../scripts/check.ts'
+import { runCheckCommand } from '../../scripts/check.ts'
 import { buildSchemaDocs } from '../../scripts/lib/definition/schema/key-docs.ts'
-import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { withWireguard } from '../renderers/services/wireguard-lab.ts'
 import { applyLabEdit } from '../twin/edited-lab.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-examples-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
 
-const topics = buildSchemaDocs(assembleSchema(renderers))
+const topics = buildSchemaDocs(assembleLabJsonSchema(renderers))
 /** Of the files that there may be many of, the one that the example is of. */
 const names: Readonly<Record<string, string>> = { nodes: 'pve1', guests: 'dns1' }
 /** What an example speaks of besides the lab's YAML. */
@@ -26,7 +26,7 @@ const beside: Readonly<Record<string, string>> = {
 /** What `check` says of the example lab with this text in this file: exit code and messages. */
 async function checked(topic: string, file: string, text: string) {
   const lab = join(folder, topic, 'lab')
-  cpSync(join(packageRoot, 'lab'), lab, { recursive: true })
+  cpSync(join(quoratePackageRoot, 'lab'), lab, { recursive: true })
   // The lab's own are of use to what the example stands in for.
   if (topic === 'custom') rmSync(join(lab, 'files'), { recursive: true })
   if (topic === 'wireguard') for (const one of withWireguard) applyLabEdit(lab, one)
@@ -38,7 +38,7 @@ async function checked(topic: string, file: string, text: string) {
   let out = ''
   const print = (more: string) => void (out += more)
   const terminal = { out: print, note: () => {}, colour: false, columns: 120, live: false }
-  const exit = await check({ lab, json: true }, terminal)
+  const exit = await runCheckCommand({ lab, json: true }, terminal)
   const { problems } = JSON.parse(out) as { problems: readonly { severity: string; message: string }[] }
   return { exit, problems: problems.map(({ severity, message }) => `${severity}: ${message}`) }
 }

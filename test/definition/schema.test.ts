@@ -7,19 +7,19 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { getSchemaValidator } from '../../scripts/lib/definition/schema/schema-validator.ts'
 import { generateSchemaTypeModule } from '../../scripts/lib/definition/schema/schema-to-typescript.ts'
-import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 
 const kinds = ['lab', 'networks', 'requirements', 'node', 'guest']
 
 test('lab.schema.json is what the base kinds and the services make of it (npm run schema)', () => {
-  const kept = JSON.parse(readFileSync(join(packageRoot, 'lab.schema.json'), 'utf8')) as object
-  assert.is(JSON.stringify(kept), JSON.stringify(assembleSchema(renderers)))
+  const kept = JSON.parse(readFileSync(join(quoratePackageRoot, 'lab.schema.json'), 'utf8')) as object
+  assert.is(JSON.stringify(kept), JSON.stringify(assembleLabJsonSchema(renderers)))
 })
 
 test('each renderer reads what its schema lets through (npm run schema)', async () => {
   for (const { service, schema } of renderers) {
-    const file = join(packageRoot, 'renderers', service, 'schema.ts')
+    const file = join(quoratePackageRoot, 'renderers', service, 'schema.ts')
     const text = generateSchemaTypeModule(service, schema)
     assert.is(readFileSync(file, 'utf8'), await format(text, { ...(await resolveConfig(file)), filepath: file }))
   }
@@ -38,13 +38,13 @@ for (const [service, type] of [
 
 test('it is a valid schema, and every part of it can be compiled strictly', () => {
   const ajv = new Ajv2020({ strict: true, allowUnionTypes: true })
-  assert.ok(ajv.validateSchema(assembleSchema(renderers)), ajv.errorsText())
+  assert.ok(ajv.validateSchema(assembleLabJsonSchema(renderers)), ajv.errorsText())
   const check = getSchemaValidator(renderers)
   for (const def of [...kinds, ...renderers.map(({ service }) => service)]) check(def, 'file', {})
 })
 
 test('every kind of file and every key of the base kinds says what it is', () => {
-  const { $defs } = assembleSchema(renderers) as { $defs: Record<string, unknown> }
+  const { $defs } = assembleLabJsonSchema(renderers) as { $defs: Record<string, unknown> }
   for (const def of [...kinds, ...renderers.map(({ service }) => service)]) {
     const { title, description } = $defs[def] as { title?: string; description?: string }
     assert.ok(title && description, `${def} has no title or description`)
@@ -74,7 +74,7 @@ function speechless(def: unknown, name: string, defs: Readonly<Record<string, un
 }
 
 test('every value and every name that can be wrong says what is right: check prints it as the remedy', () => {
-  const { $defs } = assembleSchema(renderers) as { $defs: Record<string, unknown> }
+  const { $defs } = assembleLabJsonSchema(renderers) as { $defs: Record<string, unknown> }
   const silent = Object.entries($defs).flatMap(([name, def]) => withoutHelp(def, name))
   assert.equal(silent, [])
   const named = { title: 'A map', description: 'By name.', type: 'object', propertyNames: { pattern: '^a$' } }
@@ -120,7 +120,7 @@ test('definitions inside two services do not clash, and references follow them',
     { service: 'beta', schema: part('string') },
     { service: 'alpha', schema: part('integer') },
   ]
-  const { $defs } = assembleSchema(two) as { $defs: Record<string, unknown> }
+  const { $defs } = assembleLabJsonSchema(two) as { $defs: Record<string, unknown> }
   assert.equal($defs['alpha.size'], { type: 'integer' })
   assert.equal($defs['beta'], {
     type: 'object',
@@ -132,7 +132,7 @@ test('definitions inside two services do not clash, and references follow them',
 })
 
 test('a service may not take the name of a kind of file', () => {
-  assert.throws(() => assembleSchema([{ service: 'node', schema: {} }]), /"node"/)
+  assert.throws(() => assembleLabJsonSchema([{ service: 'node', schema: {} }]), /"node"/)
 })
 
 test('of several forms, the one that was meant is explained', () => {

@@ -3,14 +3,14 @@ import * as assert from 'uvu/assert'
 import {
   readSecretsMetadata,
   vrrpPasswordLengthErrors,
-  type SecretsMetadata,
+  type SecretsFileMetadata,
 } from '../../scripts/lib/definition/secrets-file.ts'
 import { parseYaml } from '../../scripts/lib/definition/yaml/parse-yaml.ts'
 
 const sealed = (data: string) => `ENC[AES256_GCM,data:${data},iv:aXY=,tag:dGFn,type:str]`
 const metadata = 'sops:\n  age:\n    - recipient: age1x\n      enc: in clear\n  version: 3.9.0\n'
 
-function read(text: string): SecretsMetadata {
+function read(text: string): SecretsFileMetadata {
   return readSecretsMetadata(parseYaml(text).value)
 }
 

@@ -1,12 +1,12 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { createBriefProgress } from '../../scripts/demo/brief-progress.ts'
-import type { DeployEvent, StepPhase } from '../../scripts/lib/deployment/event.ts'
-import { createProgressFormatter } from '../../scripts/lib/review/text/deployment-text.ts'
+import type { DeployEvent, RolloutStepPhase } from '../../scripts/lib/deployment/event.ts'
+import { createDeployProgressFormatter } from '../../scripts/lib/review/text/deployment-text.ts'
 
 const steps = 200
 const position = (step: number) => ({ step, steps, hosts: [`host${step}`] })
-const phase = (step: number, name: StepPhase): DeployEvent => ({
+const phase = (step: number, name: RolloutStepPhase): DeployEvent => ({
   kind: 'phase',
   ...position(step),
   phase: name,
@@ -17,7 +17,7 @@ const confirmedSteps = (count: number) =>
   Array.from({ length: count }, (_, index) => [phase(index + 1, 'armed'), phase(index + 1, 'confirmed')]).flat()
 
 function format(events: readonly DeployEvent[]): string {
-  const progress = createBriefProgress(createProgressFormatter({ now: () => 0, groups: false }))
+  const progress = createBriefProgress(createDeployProgressFormatter({ now: () => 0, groups: false }))
   return `${events.map((event) => progress.lines(event)).join('')}${progress.close()}`
 }
 

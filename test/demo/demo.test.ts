@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite, test as single } from 'uvu'
 import * as assert from 'uvu/assert'
-import { demo } from '../../scripts/demo.ts'
+import { runDemoCommand } from '../../scripts/demo.ts'
 import { FailureError, type Failure } from '../../scripts/lib/failure.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
@@ -75,7 +75,7 @@ single('a folder that holds anything else is refused, and nothing in it is touch
   const folder = newFolder()
   writeFileSync(join(folder, 'thesis.txt'), 'years of work\n')
   try {
-    await demo({ folder, json: false }, recordingTerminal().terminal)
+    await runDemoCommand({ folder, json: false }, recordingTerminal().terminal)
     assert.unreachable('it was emptied')
   } catch (error) {
     assert.instance(error, FailureError)

@@ -3,13 +3,13 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { HostAction, Renderer } from '../../renderers/renderer.ts'
-import type { SecretSource } from '../../scripts/lib/bundle/fill-placeholders.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import type { SecretValueProvider } from '../../scripts/lib/bundle/fill-placeholders.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { runDeployment } from '../../scripts/lib/deployment/deploy.ts'
 import type { DeployEvent } from '../../scripts/lib/deployment/event.ts'
 import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
 import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
-import type { HostConnector, ConnectOptions } from '../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector, SshConnectOptions } from '../../scripts/lib/deployment/ssh/remote.ts'
 import { defaultDeployOptions, type DeployRequest } from '../../scripts/lib/deployment/request.ts'
 import { cachedFakeSecrets } from '../quick-secrets.ts'
 import { startSimulatedLab, type SimulatedLab, type SimulatedLabOptions } from '../../scripts/lib/twin/simulated/lab.ts'
@@ -20,13 +20,13 @@ import { createSshConnector } from '../../scripts/lib/deployment/ssh/connector.t
 
 export interface TestBench {
   readonly lab: SimulatedLab
-  readonly secrets: SecretSource
-  readonly connect: HostConnector
+  readonly secrets: SecretValueProvider
+  readonly connect: SshHostConnector
   /** Connects with a shorter timeout, in milliseconds. */
-  connectWithin(ms: number): HostConnector
+  connectWithin(ms: number): SshHostConnector
   readonly events: DeployEvent[]
   /** Throws if a run exits with 0 but leaves work undone (see second-run.ts). */
-  deploy(target: Rendering, more?: Partial<DeployRequest>): Promise<DeployOutcome>
+  deploy(target: LabRendering, more?: Partial<DeployRequest>): Promise<DeployOutcome>
   close(): Promise<void>
 }
 
@@ -57,7 +57,7 @@ let runs = 0
  * Starts unconfigured hosts for the rendering. `pace` is how much faster than real time the hosts and the deployer run.
  */
 export async function startTestBench(
-  rendering: Rendering,
+  rendering: LabRendering,
   pace: number,
   registry: readonly Renderer[],
   {
@@ -67,7 +67,7 @@ export async function startTestBench(
     proxmox,
     unmade,
     ...timeouts
-  }: Pick<ConnectOptions, 'connectMs' | 'keepaliveMs'> & TestBenchOptions = {},
+  }: Pick<SshConnectOptions, 'connectMs' | 'keepaliveMs'> & TestBenchOptions = {},
 ): Promise<TestBench> {
   const folder = createMemoryFolder('quorate-deployment-')
   if (like !== undefined) execFileSync('cp', ['-a', `${like}/.`, folder])
@@ -84,7 +84,7 @@ export async function startTestBench(
   const ways = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
   const identity = { privateKey: lab.privateKey }
   const knownHosts = parseKnownHosts(lab.knownHosts)
-  const createConnect = (more: Pick<ConnectOptions, 'connectMs'>) =>
+  const createConnect = (more: Pick<SshConnectOptions, 'connectMs'>) =>
     createSshConnector({ routes: ways, knownHosts, identity, dial: lab.dial, ...timeouts, ...more })
   const connect = createConnect({})
   const events: DeployEvent[] = []
@@ -133,10 +133,10 @@ const deployedFolders = new Map<string, Promise<string>>()
  * deployed instead if the test deploys `rendering` later.
  */
 export async function startDeployedBench(
-  rendering: Rendering,
+  rendering: LabRendering,
   pace: number,
   registry: readonly Renderer[],
-  { first = rendering, ...more }: Pick<TestBenchOptions, 'proxmox'> & { readonly first?: Rendering } = {},
+  { first = rendering, ...more }: Pick<TestBenchOptions, 'proxmox'> & { readonly first?: LabRendering } = {},
 ): Promise<TestBench> {
   const cacheKey = JSON.stringify([rendering, first, more])
   const cached = deployedFolders.get(cacheKey) ?? deployOnce(rendering, registry, first, more)
@@ -145,9 +145,9 @@ export async function startDeployedBench(
 }
 
 async function deployOnce(
-  rendering: Rendering,
+  rendering: LabRendering,
   registry: readonly Renderer[],
-  first: Rendering,
+  first: LabRendering,
   more: Pick<TestBenchOptions, 'proxmox'>,
 ): Promise<string> {
   // Uses a lower pace than most tests, because many tests depend on this deployment.

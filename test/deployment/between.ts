@@ -1,5 +1,5 @@
 /** Intercepts each message between a deployer and the hosts. */
-import type { HostConnector, RemoteHost } from '../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector, RemoteHostConnection } from '../../scripts/lib/deployment/ssh/remote.ts'
 
 /** A call of the host script, or an upload. */
 export interface HostMessage {
@@ -13,10 +13,14 @@ export interface HostMessage {
 }
 
 /** `send` delivers the message. The deployer receives whatever the interceptor returns or throws. */
-export type MessageInterceptor = <T>(message: HostMessage, send: () => Promise<T>, remote: RemoteHost) => Promise<T>
+export type MessageInterceptor = <T>(
+  message: HostMessage,
+  send: () => Promise<T>,
+  remote: RemoteHostConnection,
+) => Promise<T>
 
 /** Wraps the connections of one deployer so that every message passes through `interceptor`. */
-export function interceptMessages(connect: HostConnector, interceptor: MessageInterceptor): HostConnector {
+export function interceptMessages(connect: SshHostConnector, interceptor: MessageInterceptor): SshHostConnector {
   const sent = new Map<string, number>()
   const message = (host: string, call: string): HostMessage => {
     const [first = '', second = ''] = call.split(' ')

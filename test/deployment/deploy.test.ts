@@ -2,7 +2,7 @@ import { existsSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { DeployEvent } from '../../scripts/lib/deployment/event.ts'
 import { formatDeploymentOutcome } from '../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../contracts/contract.ts'
@@ -246,7 +246,7 @@ test('without the key a run that only looks says the same, by what the hosts rep
   bench,
 }) => {
   const secret = renderSmallLab({ body: 'one', more: true })
-  const look = (target: Rendering) => bench.deploy(target, { apply: false, secrets: null })
+  const look = (target: LabRendering) => bench.deploy(target, { apply: false, secrets: null })
   assert.is((await look(secret)).steps.length, 3)
   await bench.deploy(secret)
   const same = await expectSuccess(look(secret))

@@ -7,8 +7,8 @@ import { createHash } from 'node:crypto'
 import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync, existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
-import type { RemoteHost } from '../../scripts/lib/deployment/ssh/remote.ts'
-import { openSession, type Session } from '../../scripts/lib/deployment/host/session.ts'
+import type { RemoteHostConnection } from '../../scripts/lib/deployment/ssh/remote.ts'
+import { openMultiHostSshSession, type Session } from '../../scripts/lib/deployment/host/session.ts'
 import { wallClock } from '../../scripts/lib/deployment/wall-clock.ts'
 import { createMemoryFolder } from '../memory-folder.ts'
 import { rawQuery, rawWrite } from './raw-calls.ts'
@@ -52,7 +52,7 @@ export async function createLocalHost(original?: LocalHost): Promise<LocalHost> 
   for (const folder of [root, bin, join(root, 'etc/web'), join(root, 'run'), join(root, 'etc/systemd/system')])
     mkdirSync(folder, { recursive: true })
   for (const name of fakedPrograms) writeExecutable(join(bin, name), tripwireScript(base, name))
-  const session = openSession(
+  const session = openMultiHostSshSession(
     () => Promise.resolve(localRemote(root, bin)),
     { host: { addresses: ['192.0.2.1'], port: 22, user: 'root', via: [] } },
     'token',
@@ -89,7 +89,7 @@ export async function createLocalHost(original?: LocalHost): Promise<LocalHost> 
   }
 }
 
-function localRemote(root: string, bin: string): RemoteHost {
+function localRemote(root: string, bin: string): RemoteHostConnection {
   return {
     entry: { address: 'here', port: 22, user: 'root' },
     exec: (command, stdin, _ms, parts = []) =>

@@ -2,21 +2,27 @@
  * Calls that bypass the typed client, for tests of the host script itself and for sessions whose replies a test
  * supplies.
  */
-import { hostRefusal } from '../../scripts/lib/deployment/host/host-refusal.ts'
-import type { LineFields, HostScriptResponse } from '../../scripts/lib/deployment/host/script-call.ts'
-import { sendRawCall } from '../../scripts/lib/deployment/host/protocol/raw-call.ts'
-import { decodeReply } from '../../scripts/lib/deployment/host/protocol/records.ts'
-import { hostVerbs } from '../../scripts/lib/deployment/host/protocol/verbs.ts'
+import { createHostRefusedCallError } from '../../scripts/lib/deployment/host/host-refusal.ts'
+import type { TabSeparatedFields, HostScriptResponse } from '../../scripts/lib/deployment/host/script-call.ts'
+import { sendRawHostScriptCall } from '../../scripts/lib/deployment/host/protocol/raw-call.ts'
+import { decodeHostScriptReply } from '../../scripts/lib/deployment/host/protocol/records.ts'
+import { hostScriptVerbs } from '../../scripts/lib/deployment/host/protocol/verbs.ts'
 import type { Session } from '../../scripts/lib/deployment/host/session.ts'
 
-type CallArguments = [host: string, verb: string, args: LineFields, input: readonly LineFields[], timeoutMs: number]
+type CallArguments = [
+  host: string,
+  verb: string,
+  args: TabSeparatedFields,
+  input: readonly TabSeparatedFields[],
+  timeoutMs: number,
+]
 
 /** Calls a verb without the fence. A refusal is returned, not thrown. */
 export function rawQuery(
   session: Session,
   ...[host, verb, args, input, timeoutMs]: CallArguments
 ): Promise<HostScriptResponse> {
-  return session[sendRawCall](host, { verb, args, input, timeoutMs, isFenced: false })
+  return session[sendRawHostScriptCall](host, { verb, args, input, timeoutMs, isFenced: false })
 }
 
 /** Calls a verb with the fence. A refusal is thrown. */
@@ -24,25 +30,25 @@ export async function rawWrite(
   session: Session,
   ...[host, verb, args, input, timeoutMs]: CallArguments
 ): Promise<HostScriptResponse> {
-  const response = await session[sendRawCall](host, { verb, args, input, timeoutMs, isFenced: true })
-  if (response.refused !== null) throw hostRefusal(host, verb, response.refused)
+  const response = await session[sendRawHostScriptCall](host, { verb, args, input, timeoutMs, isFenced: true })
+  if (response.refused !== null) throw createHostRefusedCallError(host, verb, response.refused)
   return response
 }
 
 /** Returns a test double that supports only calls. */
 export function fakeSession(reply: (...call: CallArguments) => Promise<HostScriptResponse>): Session {
-  const send: Session[typeof sendRawCall] = (host, { verb, args, input, timeoutMs }) =>
+  const send: Session[typeof sendRawHostScriptCall] = (host, { verb, args, input, timeoutMs }) =>
     reply(host, verb, args, input, timeoutMs)
-  return { [sendRawCall]: send } as Session
+  return { [sendRawHostScriptCall]: send } as Session
 }
 
 /** Decodes the report of an unfinished rollback from a reply to "revert" or from the output of a timer. */
-export function decodeStuckRollback(records: readonly LineFields[]) {
-  const { stuck } = decodeReply('host', { stuck: hostVerbs.revert.reply.stuck }, records)
+export function decodeStuckRollback(records: readonly TabSeparatedFields[]) {
+  const { stuck } = decodeHostScriptReply('host', { stuck: hostScriptVerbs.revert.reply.stuck }, records)
   return stuck === undefined ? null : { ...stuck, problem: stuck.problem.trim() }
 }
 
-const sampleRecords: Readonly<Record<string, readonly LineFields[]>> = {
+const sampleRecords: Readonly<Record<string, readonly TabSeparatedFields[]>> = {
   inspect: [
     ['root', '/'],
     ['clock', '0', 'boot'],
@@ -65,8 +71,11 @@ const sampleRecords: Readonly<Record<string, readonly LineFields[]>> = {
 }
 
 /** Adds the records that a successful reply to this verb needs, unless `records` has them. */
-export function completeReply(verb: string, records: readonly LineFields[] = []): readonly LineFields[] {
-  const layouts = Object.entries(hostVerbs[verb as keyof typeof hostVerbs].reply)
+export function completeReply(
+  verb: string,
+  records: readonly TabSeparatedFields[] = [],
+): readonly TabSeparatedFields[] {
+  const layouts = Object.entries(hostScriptVerbs[verb as keyof typeof hostScriptVerbs].reply)
   const flags = layouts.filter(([, { count, fields }]) => count === 'one' && Object.keys(fields).length === 0)
   const needed = [...flags.map(([kind]) => [kind]), ...(sampleRecords[verb] ?? [])]
   return [...records, ...needed.filter(([kind]) => !records.some((record) => record[0] === kind))]

@@ -2,16 +2,16 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { requireRendering } from '../../scripts/lib/bundle/load-lab.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { loadRenderers } from '../../scripts/lib/definition/load-renderers.ts'
-import { withDepartingNodes } from '../../scripts/lib/deployment/state/departing.ts'
-import { queryLabStatus } from '../../scripts/lib/deployment/drift.ts'
-import { releaseHosts, type ReleaseRequest } from '../../scripts/lib/deployment/release.ts'
+import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderers.ts'
+import { addEmptyBundlesForRemovedNodes } from '../../scripts/lib/deployment/state/departing.ts'
+import { queryLabDriftStatus } from '../../scripts/lib/deployment/drift.ts'
+import { releaseHostsFromManagement, type UnmanageHostsRequest } from '../../scripts/lib/deployment/release.ts'
 import { formatLabStatus } from '../../scripts/lib/review/text/lab-state-text.ts'
-import { formatReleasedHosts } from '../../scripts/lib/review/text/release-text.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
-import { releaseDocument } from '../../scripts/release.ts'
+import { formatHostsReleasedFromManagement } from '../../scripts/lib/review/text/release-text.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
+import { buildHostReleaseJsonOutput } from '../../scripts/release.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { startTestBench, type TestBench } from './bench.ts'
 import { differingPaths, fullInventory, type FileInventory } from './remains.ts'
@@ -40,10 +40,10 @@ let runs = 0
 const released = (
   bench: TestBench,
   names: readonly string[],
-  more: Partial<ReleaseRequest> = {},
-  rendering: Rendering = one,
+  more: Partial<UnmanageHostsRequest> = {},
+  rendering: LabRendering = one,
 ) =>
-  releaseHosts({
+  releaseHostsFromManagement({
     rendering,
     hosts: names,
     apply: true,
@@ -82,13 +82,13 @@ test('a released host keeps every file and unit, and the next deployment adopts 
     assert.equal(unitsOf(bench, host), before[index]?.units, host)
   }
   assert.match(
-    formatLabStatus(await queryLabStatus(one, [], bench.connect), Date.now()),
+    formatLabStatus(await queryLabDriftStatus(one, [], bench.connect), Date.now()),
     'n1  nothing deployed yet · no drift',
   )
   const again = await expectSuccess(bench.deploy(one))
   assert.equal(again.steps, [])
   assert.equal(unitsOf(bench, 'n1'), before[0]?.units)
-  assert.match(formatLabStatus(await queryLabStatus(one, [], bench.connect), Date.now()), 'n1  aaaaaaa, ')
+  assert.match(formatLabStatus(await queryLabDriftStatus(one, [], bench.connect), Date.now()), 'n1  aaaaaaa, ')
 })
 
 test('without --apply nothing is written', async ({ bench }) => {
@@ -126,9 +126,9 @@ test('what became of each host is said, and what stays there', () => {
   ]
   const done = { outcome: 'released', files: ['/etc/motd'], kept } as const
   const outcome = { hosts: { pve1: done, dns1: { ...done, kept: [] } }, failure: null, exit: 0 } as const
-  assertContract('release', releaseDocument('small', outcome))
+  assertContract('release', buildHostReleaseJsonOutput('small', outcome))
   assert.is(
-    formatReleasedHosts(outcome, ['pve1']),
+    formatHostsReleasedFromManagement(outcome, ['pve1']),
     `pve1  released: 1 deployed file remains in place, and nothing is restarted
   kept: /var/lib/quorate/adopted/g1-0 (was /etc/motd)
   kept: /var/lib/quorate/keys/vpn.pve1.pem (a key generated on the host)
@@ -141,7 +141,7 @@ the next deployment will manage pve1, dns1 again; to prevent that, remove them f
 test('nothing happens any more to a released node that left the lab', async ({ bench }) => {
   await released(bench, ['n1'])
   const { n1, ...rest } = one.hosts
-  const target = withDepartingNodes({ ...one, hosts: rest }, n1 === undefined ? {} : { n1 })
+  const target = addEmptyBundlesForRemovedNodes({ ...one, hosts: rest }, n1 === undefined ? {} : { n1 })
   await expectSuccess(bench.deploy(target, { without: ['n1'] }))
   assert.equal(stateLeft(bench, 'n1'), [])
   assert.is(readFileSync(join(bench.lab.folder('n1'), 'etc/web/web.conf'), 'utf8'), 'one\n')
@@ -172,9 +172,9 @@ test('two of three nodes are not released: the last one alone would know which r
 })
 
 test('a whole lab is let go and taken over again without a single act', async () => {
-  const renderers = await loadRenderers(packageRoot)
+  const renderers = await loadServiceRenderers(quoratePackageRoot)
   const quiet = { note: () => {}, colour: false, warnings: false }
-  const lab = await requireRendering(join(packageRoot, 'scripts/demo/lab'), packageRoot, renderers, quiet)
+  const lab = await renderLabOrThrow(join(quoratePackageRoot, 'scripts/demo/lab'), quoratePackageRoot, renderers, quiet)
   await useAndClose(startTestBench(lab, 20, renderers, { configured: true }), async (bench) => {
     const names = Object.keys(lab.hosts)
     const first = await bench.deploy(lab)

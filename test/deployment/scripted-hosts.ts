@@ -1,35 +1,41 @@
 /** Hosts whose replies the test supplies, for refusals that working hosts never cause. No host script runs. */
-import type { LineFields } from '../../scripts/lib/deployment/host/script-call.ts'
+import type { TabSeparatedFields } from '../../scripts/lib/deployment/host/script-call.ts'
 import type { CommandResult } from '../../scripts/lib/deployment/host/probe-failure.ts'
-import { openSession } from '../../scripts/lib/deployment/host/session.ts'
-import type { HostConnector } from '../../scripts/lib/deployment/ssh/remote.ts'
+import { openMultiHostSshSession } from '../../scripts/lib/deployment/host/session.ts'
+import type { SshHostConnector } from '../../scripts/lib/deployment/ssh/remote.ts'
 import { instantClock } from './labs/stand-in-cluster.ts'
 import { completeReply } from './raw-calls.ts'
 
 export interface ScriptedCall {
   readonly host: string
-  readonly words: LineFields
-  readonly input: readonly LineFields[]
+  readonly words: TabSeparatedFields
+  readonly input: readonly TabSeparatedFields[]
 }
 
 /** The records of the reply, by verb. Records that a successful reply needs are added. */
 export type ReplyScript = Readonly<
-  Record<string, readonly LineFields[] | ((call: ScriptedCall) => readonly LineFields[])>
+  Record<string, readonly TabSeparatedFields[] | ((call: ScriptedCall) => readonly TabSeparatedFields[])>
 >
 
 export const encodeBase64Text = (text: string) => Buffer.from(text).toString('base64')
 
-export const refusalReply = (text: string): readonly LineFields[] => [['refused', 'state', encodeBase64Text(text)]]
+export const refusalReply = (text: string): readonly TabSeparatedFields[] => [
+  ['refused', 'state', encodeBase64Text(text)],
+]
 
 /** A reply to `probe` in which every command has the same result. */
 export const probeReply =
   ({ exit = 0, stdout = '', stderr = '' }: Partial<CommandResult>) =>
-  ({ input }: ScriptedCall): readonly LineFields[] => [
+  ({ input }: ScriptedCall): readonly TabSeparatedFields[] => [
     ...input.map((_, index) => ['ran', index, exit, stdout.length, stderr.length].map(String)),
     ['said', encodeBase64Text((stdout + stderr).repeat(input.length))],
   ]
 
-export const askReply = ({ exit = 0, stdout = '', stderr = '' }: Partial<CommandResult>): readonly LineFields[] => [
+export const askReply = ({
+  exit = 0,
+  stdout = '',
+  stderr = '',
+}: Partial<CommandResult>): readonly TabSeparatedFields[] => [
   ['ended', String(exit), encodeBase64Text(stdout), encodeBase64Text(stderr)],
 ]
 
@@ -46,7 +52,7 @@ export function createScriptedHosts(script: ReplyScript, hosts: readonly string[
     const records = typeof scripted === 'function' ? scripted({ host, words, input }) : scripted
     return [...completeReply(verb, records), ['end']].map((record) => `${record.join('\t')}\n`).join('')
   }
-  const connect: HostConnector = (host) =>
+  const connect: SshHostConnector = (host) =>
     Promise.resolve({
       entry: { address: host, port: 22, user: 'root' },
       exec: (_command, stdin) => Promise.resolve().then(() => ({ exit: 0, stdout: respond(host, stdin), stderr: '' })),
@@ -56,6 +62,6 @@ export function createScriptedHosts(script: ReplyScript, hosts: readonly string[
     })
   const clock = instantClock(30_000)
   const routes = Object.fromEntries(hosts.map((host) => [host, { addresses: [host], port: 22, user: 'root', via: [] }]))
-  const session = openSession(connect, routes, 'token', clock)
+  const session = openMultiHostSshSession(connect, routes, 'token', clock)
   return { connect, session, clock, verbs, report: () => {}, keepLease: () => Promise.resolve() }
 }

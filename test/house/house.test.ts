@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
+import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { renderers } from '../../renderers/index.ts'
 import { readSourceTree, repositoryRoot } from './source-tree.ts'
 
@@ -16,7 +16,7 @@ const folders = readdirSync(join(repositoryRoot, 'renderers'), { withFileTypes: 
 
 test('a service has the same name in the registry, in the schema and as a folder', () => {
   assert.equal(services, folders)
-  const { $defs } = assembleSchema(renderers) as { $defs: Record<string, unknown> }
+  const { $defs } = assembleLabJsonSchema(renderers) as { $defs: Record<string, unknown> }
   assert.equal(
     services.filter((service) => $defs[service] === undefined),
     [],

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { hostScript } from '../../scripts/lib/deployment/host-script/host-script.ts'
+import { fullHostShellScript } from '../../scripts/lib/deployment/host-script/host-script.ts'
 import { withoutComments } from '../../scripts/build/text-files.js'
 import { readSourceTree, repositoryRoot } from './source-tree.ts'
 import { isExhaustiveRun } from '../tools/cases.ts'
@@ -21,7 +21,7 @@ const scripts = [
   ...readSourceTree('.ci'),
 ]
 const isPlayed = (path: string) => path.startsWith('scripts/lib/twin/simulated/bin/')
-const placeOf = ({ text }: { readonly text: string }) => hostScript.indexOf(withoutComments(text))
+const placeOf = ({ text }: { readonly text: string }) => fullHostShellScript.indexOf(withoutComments(text))
 const parts = ends.filter(isPart).toSorted((a, b) => placeOf(a) - placeOf(b))
 const folder = mkdtempSync(join(tmpdir(), 'quorate-shell-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))

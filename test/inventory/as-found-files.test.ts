@@ -2,10 +2,10 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { SecretPlaceholder } from '../../renderers/renderer.ts'
-import { fillPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
+import { fillSecretAndSerialPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { collectAsFoundFiles } from '../../scripts/lib/inventory/as-found-files.ts'
-import { importedSecretValues } from '../../scripts/lib/inventory/secrets/secret-values.ts'
+import { collectFilesToImportVerbatim } from '../../scripts/lib/inventory/as-found-files.ts'
+import { secretSourceFromImportedSecrets } from '../../scripts/lib/inventory/secrets/secret-values.ts'
 import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from '../bundle/sample.ts'
 
 const hole = (secret: string): SecretPlaceholder => ({ secret, kind: 'text', half: 'whole' })
@@ -30,7 +30,10 @@ function found(text: string, one: string, other: string) {
     },
   ]
   const compared = { ...at, service: 'toy', same: 'other', notes: [], changes: null } as const
-  return { secrets, asFound: collectAsFoundFiles(rendering, hosts, [compared], secrets, secrets, () => true).texts }
+  return {
+    secrets,
+    asFound: collectFilesToImportVerbatim(rendering, hosts, [compared], secrets, secrets, () => true).texts,
+  }
 }
 
 for (const [one, other] of [
@@ -44,7 +47,14 @@ for (const [one, other] of [
     assert.equal(asFound, { 'a/etc/toy': '# mine\nfirst <secret toy.one>\nsecond <secret toy.password>\n' })
     const { rendering } = renderLab(sampleLab([sampleHost('a')], { asFound }), [renderer], {})
     const [own] = rendering.hosts['a']?.parts[0]?.files ?? []
-    assert.is(fillPlaceholders(rendering.contents[own?.content ?? ''] ?? [], importedSecretValues(secrets), {}), text)
+    assert.is(
+      fillSecretAndSerialPlaceholders(
+        rendering.contents[own?.content ?? ''] ?? [],
+        secretSourceFromImportedSecrets(secrets),
+        {},
+      ),
+      text,
+    )
   })
 }
 

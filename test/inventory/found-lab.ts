@@ -4,12 +4,12 @@
  */
 import { renderers } from '../../renderers/index.ts'
 import type { Lab, RunningHostFile } from '../../renderers/renderer.ts'
-import { fillPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
+import { fillSecretAndSerialPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../../scripts/lib/bundle/meaning/equivalent-config.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { cachedFakeSecrets } from '../quick-secrets.ts'
-import { importedSecretValues } from '../../scripts/lib/inventory/secrets/secret-values.ts'
-import { buildImportResult, type ImportResult } from '../../scripts/lib/inventory/inventory.ts'
+import { secretSourceFromImportedSecrets } from '../../scripts/lib/inventory/secrets/secret-values.ts'
+import { buildLabFromScannedHosts, type LabImportResult } from '../../scripts/lib/inventory/inventory.ts'
 import { matchesPathGlob } from '../../scripts/lib/inventory/path-glob.ts'
 import { loadImportReaders } from '../../scripts/lib/inventory/readers.ts'
 import type { ScannedHost } from '../../scripts/lib/inventory/scan-host.ts'
@@ -32,7 +32,7 @@ export function deployedLabFiles(lab: Lab): FilesByHost {
     const files = parts
       .flatMap((part) => part.files)
       .flatMap(({ path, mode, owner, content, copy }) => {
-        const text = fillPlaceholders(rendering.contents[content] ?? [], secrets, { corosync: 5 })
+        const text = fillSecretAndSerialPlaceholders(rendering.contents[content] ?? [], secrets, { corosync: 5 })
         const file = { mode, owner, text }
         return copy === undefined
           ? [[path, file] as const]
@@ -68,7 +68,7 @@ export function importFromFiles(
   reached: Readonly<Record<string, string>> = {},
   missing: readonly string[] = [],
   standing: Readonly<Record<string, ScannedHost['standing']>> = {},
-): ImportResult {
+): LabImportResult {
   const hosts = Object.entries(files).map(([name, all]): ScannedHost => {
     const matching = Object.entries(all).filter(([path]) => patterns.some((pattern) => matchesPathGlob(pattern, path)))
     const readFiles = Object.fromEntries(matching)
@@ -79,7 +79,7 @@ export function importFromFiles(
   const routes = Object.fromEntries(
     Object.keys(files).map((host) => [host, { addresses: hostAddresses(host), port: 22, user: 'root', via: [] }]),
   )
-  return buildImportResult(hosts, renderers, readers, routes, { labPath: 'lab', schema: '../lab.schema.json' })
+  return buildLabFromScannedHosts(hosts, renderers, readers, routes, { labPath: 'lab', schema: '../lab.schema.json' })
 }
 
 /**
@@ -87,17 +87,17 @@ export function importFromFiles(
  * require.
  */
 export function firstDeploymentChanges(
-  { definition, rendering, secrets: found }: ImportResult,
+  { definition, rendering, secrets: found }: LabImportResult,
   files: FilesByHost,
 ): readonly string[] {
   if (definition.lab === null) return definition.problems.map(({ message }) => message)
-  const values = importedSecretValues(found)
+  const values = secretSourceFromImportedSecrets(found)
   return Object.values(rendering.hosts).flatMap(({ host, parts }) =>
     parts.flatMap((part) => [
       ...part.files.flatMap(({ path, mode, owner, content, syntax }) => {
         const existing = files[host]?.[path]
         if (existing === undefined) return [`${host}${path} is new`]
-        const text = fillPlaceholders(rendering.contents[content] ?? [], values, { corosync: 5 })
+        const text = fillSecretAndSerialPlaceholders(rendering.contents[content] ?? [], values, { corosync: 5 })
         const isUnchanged =
           existing.mode === mode && existing.owner === owner && isEquivalentConfig(syntax, existing.text, text)
         return isUnchanged ? [] : [`${host}${path} changes`]

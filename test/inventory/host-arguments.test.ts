@@ -1,19 +1,19 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { parseImportHosts } from '../../scripts/lib/inventory/host-arguments.ts'
+import { parseImportHostArguments } from '../../scripts/lib/inventory/host-arguments.ts'
 
 test('a host is named with its address, or by a name that is looked up', () => {
-  assert.equal(parseImportHosts(['pve1=198.51.100.11', 'pve2.example.net'], 'root', 22), {
+  assert.equal(parseImportHostArguments(['pve1=198.51.100.11', 'pve2.example.net'], 'root', 22), {
     pve1: { addresses: ['198.51.100.11'], port: 22, user: 'root', via: [] },
     pve2: { addresses: ['pve2.example.net'], port: 22, user: 'root', via: [] },
   })
 })
 
 test('what has a private address is reached through those that have none, where there are any', () => {
-  const { dns1 } = parseImportHosts(['pve1=198.51.100.11', 'dns1=10.0.1.53'], 'root', 22)
+  const { dns1 } = parseImportHostArguments(['pve1=198.51.100.11', 'dns1=10.0.1.53'], 'root', 22)
   assert.equal(dns1?.via, ['pve1'])
-  const { pve1 } = parseImportHosts(['pve1=10.0.0.1', 'dns1=10.0.1.53'], 'root', 22)
+  const { pve1 } = parseImportHostArguments(['pve1=10.0.0.1', 'dns1=10.0.1.53'], 'root', 22)
   assert.equal(pve1?.via, [])
 })
 
@@ -27,7 +27,7 @@ for (const words of [
 ]) {
   test(`no host is asked for ${JSON.stringify(words)}`, () => {
     assert.throws(
-      () => parseImportHosts(words, 'root', 22),
+      () => parseImportHostArguments(words, 'root', 22),
       (error: unknown) => error instanceof FailureError && error.exit === 2,
     )
   })

@@ -7,11 +7,11 @@ import { Decrypter, generateIdentity, identityToRecipient } from 'age-encryption
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { requireRendering } from '../../scripts/lib/bundle/load-lab.ts'
+import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { collectInitAnswers } from '../../scripts/lib/repository/collect-answers.ts'
-import { generateLabFiles } from '../../scripts/lib/repository/lab-files.ts'
-import { keep, type KeepOptions } from '../../scripts/keep.ts'
+import { collectInitWizardAnswers } from '../../scripts/lib/repository/collect-answers.ts'
+import { generateNewLabYamlFiles } from '../../scripts/lib/repository/lab-files.ts'
+import { runNodeBackupCommand, type NodeBackupCommandOptions } from '../../scripts/keep.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { startTestBench } from '../deployment/bench.ts'
 import { recordingTerminal } from '../tools/paper.ts'
@@ -24,7 +24,10 @@ test.after(() => rmSync(folder, { recursive: true, force: true }))
 /** What `quorate init` writes, as far as it matters here. */
 async function writeLab(recipient: string): Promise<string> {
   const node = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24']
-  const files = generateLabFiles(await collectInitAnswers({ node, guests: 'none' }, 'lab', renderers, null), renderers)
+  const files = generateNewLabYamlFiles(
+    await collectInitWizardAnswers({ node, guests: 'none' }, 'lab', renderers, null),
+    renderers,
+  )
   const write = (path: string, text: string) => {
     mkdirSync(dirname(join(folder, path)), { recursive: true })
     writeFileSync(join(folder, path), text)
@@ -38,14 +41,14 @@ test('each node has a copy that a person of the lab opens, and is copied again w
   const identity = await generateIdentity()
   const lab = await writeLab(await identityToRecipient(identity))
   const quiet = { note: () => {}, colour: false, warnings: false }
-  const rendering = await requireRendering(lab, folder, renderers, quiet)
+  const rendering = await renderLabOrThrow(lab, folder, renderers, quiet)
   await useAndClose(startTestBench(rendering, 20, renderers), async (bench) => {
     const printed: string[] = []
     const { terminal } = recordingTerminal({ out: (text) => void printed.push(text) })
-    const options: KeepOptions = { lab, to: join(folder, 'kept'), now: false, json: true }
+    const options: NodeBackupCommandOptions = { lab, to: join(folder, 'kept'), now: false, json: true }
     let ahead = 0
     const clock = { ...bench.lab.clock, now: () => bench.lab.clock.now() + ahead }
-    const kept = () => keep(options, terminal, { connect: () => Promise.resolve(bench.connect), clock })
+    const kept = () => runNodeBackupCommand(options, terminal, { connect: () => Promise.resolve(bench.connect), clock })
     writeFileSync(join(bench.lab.folder('pve1'), 'etc/pve/storage.cfg'), 'dir: local\n\tpath /var/lib/vz\n')
     assert.is(await kept(), 0)
     assertContract('keep', JSON.parse(printed[0] ?? ''))
@@ -79,9 +82,11 @@ test('without anybody to encrypt for no host is asked', async () => {
   const lab = await writeLab('ssh-ed25519-of-somebody')
   const { terminal } = recordingTerminal()
   const reach = { connect: () => Promise.reject(new Error('a host is asked')), clock: { now: () => 0 } as never }
-  const error = await keep({ lab, to: join(folder, 'none'), now: true, json: false }, terminal, reach).catch(
-    (thrown: unknown) => thrown,
-  )
+  const error = await runNodeBackupCommand(
+    { lab, to: join(folder, 'none'), now: true, json: false },
+    terminal,
+    reach,
+  ).catch((thrown: unknown) => thrown)
   assertFailure((error as FailureError).failure, 'recipients-unusable', ['ssh-ed25519-of-somebody'])
   assert.not.ok(existsSync(join(folder, 'none')))
 })

@@ -1,19 +1,19 @@
 import * as assert from 'uvu/assert'
-import type { ImportResult } from '../../scripts/lib/inventory/inventory.ts'
-import { buildImportDocument } from '../../scripts/lib/review/import-document.ts'
-import { formatImportReport } from '../../scripts/lib/review/text/import-text.ts'
+import type { LabImportResult } from '../../scripts/lib/inventory/inventory.ts'
+import { buildImportJsonOutput } from '../../scripts/lib/review/import-document.ts'
+import { formatLabImportReport } from '../../scripts/lib/review/text/import-text.ts'
 import { assertContract } from '../contracts/contract.ts'
 
 /**
  * Returns the report that the user sees. Asserts that the output contains no secrets, because only SOPS may receive
  * them.
  */
-export function checkedInventoryText(inventory: ImportResult): string {
+export function checkedInventoryText(inventory: LabImportResult): string {
   const unset = inventory.secrets.slice(0, 2).map((secret) => ({ secret, why: 'the program "sops" is not installed' }))
-  const document = buildImportDocument('lab', inventory, { kept: [], unset })
+  const document = buildImportJsonOutput('lab', inventory, { kept: [], unset })
   assertContract('inventory', document)
   const printed = JSON.stringify(document) + JSON.stringify(inventory.sources)
   for (const { value } of inventory.hidden) assert.not.match(printed, value.split('\n')[1] ?? value)
   assert.not.match(printed, 'hunter22')
-  return formatImportReport(document, false)
+  return formatLabImportReport(document, false)
 }

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { check } from '../../scripts/check.ts'
-import { importHosts, type ImportOptions } from '../../scripts/import.ts'
+import { runCheckCommand } from '../../scripts/check.ts'
+import { runImportCommand, type ImportCommandOptions } from '../../scripts/import.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { assertContract } from '../contracts/contract.ts'
@@ -36,7 +36,7 @@ test('a host over SSH becomes a folder that check accepts, with its pinned key, 
     writeFileSync(join(folder, 'pins'), `${other}[127.0.0.1]:${port} ${pin}\n`)
     writeFileSync(join(folder, 'key'), bench.lab.privateKey)
     const out = join(folder, 'lab')
-    const options: ImportOptions = {
+    const options: ImportCommandOptions = {
       words: ['pve1=127.0.0.1'],
       out,
       user: 'root',
@@ -47,7 +47,7 @@ test('a host over SSH becomes a folder that check accepts, with its pinned key, 
     }
     process.env['PATH'] = '/usr/bin:/bin'
     const { printed, terminal } = recordingTerminal()
-    assert.is(await importHosts(options, terminal), 0)
+    assert.is(await runImportCommand(options, terminal), 0)
     const document = JSON.parse(printed.out) as {
       lab: string | null
       written: string[]
@@ -60,7 +60,7 @@ test('a host over SSH becomes a folder that check accepts, with its pinned key, 
       ['keepalived.services.password', 'tinc.cluster.pve1', 'tinc.services.pve1'],
     )
     assert.is(readFileSync(join(out, 'known_hosts'), 'utf8'), `[127.0.0.1]:${port} ${pin}\n`)
-    assert.is(await check({ lab: out, json: false }, recordingTerminal().terminal), 0)
+    assert.is(await runCheckCommand({ lab: out, json: false }, recordingTerminal().terminal), 0)
     for (const path of ['etc/keepalived/keepalived.conf', 'etc/tinc/cluster/hosts/pve1'])
       assert.is(
         readFileSync(join(out, 'as-found/pve1', path), 'utf8'),
@@ -73,7 +73,7 @@ test('a host over SSH becomes a folder that check accepts, with its pinned key, 
     const conf = readFileSync(join(bench.lab.folder('pve1'), 'etc/keepalived/keepalived.conf'), 'utf8')
     assert.not.match(texts + printed.out, /auth_pass (\S+)/.exec(conf)?.[1] ?? 'no password')
     assert.equal(readdirSync(folder).toSorted(), ['key', 'lab', 'pins'])
-    const again = await importHosts(options, terminal).catch((error: unknown) => error)
+    const again = await runImportCommand(options, terminal).catch((error: unknown) => error)
     assert.ok(again instanceof FailureError && again.exit === 2)
     assert.match(again.failure.what, 'it contains "')
   })
@@ -83,7 +83,7 @@ test('a folder that holds anything is refused before a host is asked', async ({ 
   mkdirSync(join(folder, 'lab'))
   writeFileSync(join(folder, 'lab/notes.txt'), 'mine\n')
   const options = { words: ['pve1=192.0.2.1'], out: join(folder, 'lab'), user: 'root', port: '22', json: false }
-  const refused = await importHosts(options, recordingTerminal().terminal).catch((error: unknown) => error)
+  const refused = await runImportCommand(options, recordingTerminal().terminal).catch((error: unknown) => error)
   assert.ok(refused instanceof FailureError)
   assert.match(refused.failure.what, 'it contains "notes.txt"')
   assert.ok(existsSync(join(folder, 'lab/notes.txt')))

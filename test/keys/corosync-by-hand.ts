@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { sha256 } from '../../scripts/lib/bundle/canonical.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { DeployRequest } from '../../scripts/lib/deployment/request.ts'
 import type { LabValues } from './lab-files.ts'
 import type { SettingsTestLab } from './simulated-lab.ts'
@@ -88,7 +88,7 @@ export function labNodeNames(files: LabValues): readonly [string, ...string[]] {
 }
 
 /** Returns shell code for the manual edit, which writes the new commit's file with the next config_version. */
-function editCorosyncConfCommand({ hosts, contents }: Rendering): string {
+function editCorosyncConfCommand({ hosts, contents }: LabRendering): string {
   const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
   const content = files.find(({ path }) => path === '/etc/pve/corosync.conf')?.content ?? ''
   const text = (contents[content] ?? []).map((part) => (typeof part === 'string' ? part : '$next')).join('')

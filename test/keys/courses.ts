@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { Json } from '../../renderers/shared/model/lab.ts'
 import { renderers } from '../../renderers/index.ts'
-import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
+import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { listAllSchemaKeys, type SchemaKey } from './every-key.ts'
 import {
   readLabValues,
@@ -57,7 +57,7 @@ export interface LocatedSetting {
 
 /** Locates every key of every schema. If no lab has a key, throws an error that says what to add. */
 export function locateAllSettings(): readonly LocatedSetting[] {
-  return listAllSchemaKeys(assembleSchema(renderers)).map(locateSetting)
+  return listAllSchemaKeys(assembleLabJsonSchema(renderers)).map(locateSetting)
 }
 
 function locateSetting(asked: SchemaKey): LocatedSetting {

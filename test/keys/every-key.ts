@@ -2,11 +2,14 @@
 import {
   listSchemaKeys,
   resolveSchemaRef,
-  type SchemaDefs,
+  type JsonSchemaDefinitions,
   type JsonSchemaNode,
 } from '../../scripts/lib/definition/schema/schema-keys.ts'
-import type { LabSchema } from '../../scripts/lib/definition/schema/schema.ts'
-import { resolveExplainTopic, explainTopicNames } from '../../scripts/lib/definition/schema/explain-topics.ts'
+import type { LabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
+import {
+  resolveExplainCommandTopic,
+  listExplainCommandTopics,
+} from '../../scripts/lib/definition/schema/explain-topics.ts'
 
 export interface SchemaKey {
   /** For example "haproxy.backends.NAME.port", where NAME is any name that the user chooses. */
@@ -16,10 +19,10 @@ export interface SchemaKey {
   readonly schema: JsonSchemaNode
 }
 
-export function listAllSchemaKeys(schema: LabSchema): readonly SchemaKey[] {
-  const defs = schema.$defs as SchemaDefs
-  return explainTopicNames(schema).flatMap((topic) => {
-    const { def, file } = resolveExplainTopic(topic)
+export function listAllSchemaKeys(schema: LabJsonSchema): readonly SchemaKey[] {
+  const defs = schema.$defs as JsonSchemaDefinitions
+  return listExplainCommandTopics(schema).flatMap((topic) => {
+    const { def, file } = resolveExplainCommandTopic(topic)
     return nestedKeys(resolveSchemaRef(defs[def] ?? {}, defs), topic, file, defs, [])
   })
 }
@@ -29,7 +32,7 @@ function nestedKeys(
   schema: JsonSchemaNode,
   key: string,
   file: string,
-  defs: SchemaDefs,
+  defs: JsonSchemaDefinitions,
   ancestors: readonly JsonSchemaNode['properties'][],
 ): readonly SchemaKey[] {
   if (schema.properties !== undefined && ancestors.includes(schema.properties)) return []

@@ -4,8 +4,8 @@
  */
 import { renderers } from '../../renderers/index.ts'
 import type { Id } from '../../renderers/shared/model/lab.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import { withDepartingNodes } from '../../scripts/lib/deployment/state/departing.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import { addEmptyBundlesForRemovedNodes } from '../../scripts/lib/deployment/state/departing.ts'
 import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import type { LabValues } from './lab-files.ts'
@@ -32,9 +32,9 @@ export function planCommitJourney(from: LabValues, to: LabValues, maxDepth = 3):
   const accepted = new Set<Id>()
   for (let refused = 0; ; refused++) {
     const [before, after] = [renderLabValues(from), renderLabValues(to)]
-    const target = withDepartingNodes(after, before.hosts)
+    const target = addEmptyBundlesForRemovedNodes(after, before.hosts)
     const order = { last: listJumpHosts(after), acceptOutage: [...accepted] }
-    const planned = planRollout(before, target, compareRenderings(before, target), renderers, order)
+    const planned = planRollout(before, target, listRenderedFileChanges(before, target), renderers, order)
     if (planned.kind === 'rollout') {
       const byHand = planned.rollout.byHand?.map(({ manual }) => manual).join('\n') ?? null
       return { legs: [{ to, acceptOutage: [...accepted], byHand }], refused }

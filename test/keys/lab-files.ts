@@ -1,7 +1,7 @@
 /** A lab as plain values by file, with functions to set, change and remove values. */
 import { readFileSync } from 'node:fs'
 import type { Json } from '../../renderers/shared/model/lab.ts'
-import type { LabSource } from '../../scripts/lib/definition/read-sources.ts'
+import type { LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { parseYaml } from '../../scripts/lib/definition/yaml/parse-yaml.ts'
 import { isRecord } from '../../scripts/lib/definition/is-record.ts'
 
@@ -18,7 +18,7 @@ export function readLabValues(name: string): LabValues {
 }
 
 /** Writes the values as JSON, which is valid YAML. */
-export function labValuesToSources(files: LabValues): readonly LabSource[] {
+export function labValuesToSources(files: LabValues): readonly LabSourceFile[] {
   return Object.entries(files).map(([path, value]) => ({
     path,
     text: typeof value === 'string' ? value : JSON.stringify(value, null, 1),

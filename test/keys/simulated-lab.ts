@@ -3,18 +3,21 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { renderers } from '../../renderers/index.ts'
 import type { Json, PerHost } from '../../renderers/renderer.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import { routeEndpoints } from '../../scripts/lib/bundle/ssh-endpoint.ts'
-import type { Bundle, PartManifest, Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { hostsWithFiles, withDepartingNodes } from '../../scripts/lib/deployment/state/departing.ts'
-import { releaseHosts, type ReleaseOutcome } from '../../scripts/lib/deployment/release.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import { listSshRouteEndpoints } from '../../scripts/lib/bundle/ssh-endpoint.ts'
+import type { HostConfigBundle, ServicePartManifest, LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import {
+  listHostsWithManagedFiles,
+  addEmptyBundlesForRemovedNodes,
+} from '../../scripts/lib/deployment/state/departing.ts'
+import { releaseHostsFromManagement, type UnmanageHostsOutcome } from '../../scripts/lib/deployment/release.ts'
 import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
 import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { DeployRequest } from '../../scripts/lib/deployment/request.ts'
-import { mergeSshRoutes } from '../../scripts/lib/deployment/ssh/routes.ts'
+import { mergeOldAndNewSshRoutes } from '../../scripts/lib/deployment/ssh/routes.ts'
 import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { startTestBench, type TestBench } from '../deployment/bench.ts'
-import { stripUnsimulatedChecks } from '../../scripts/demo/unsimulated-services.ts'
+import { stripChecksDemoCannotSimulate } from '../../scripts/demo/unsimulated-services.ts'
 import { simulateHa, type SimulatedHa } from '../deployment/labs/ha-lab.ts'
 import { runShellAsRoot } from '../deployment/typed-on.ts'
 import { getLabValue, type LabValues } from './lab-files.ts'
@@ -30,7 +33,7 @@ export interface SettingsTestLab {
   /** Runs a shell command as root on a host. */
   type(host: string, line: string): Promise<void>
   /** Runs `quorate release --apply`. */
-  release(hosts: readonly string[], lab: LabValues): Promise<ReleaseOutcome>
+  release(hosts: readonly string[], lab: LabValues): Promise<UnmanageHostsOutcome>
 }
 
 /**
@@ -38,13 +41,16 @@ export interface SettingsTestLab {
  * the other labs need.
  */
 export async function startSettingsTestLab(first: LabValues, others: readonly LabValues[]): Promise<SettingsTestLab> {
-  const start = stripUnsimulatedChecks(renderLabValues(first))
+  const start = stripChecksDemoCannotSimulate(renderLabValues(first))
   const rest = others.map((files) => renderLabValues(files).hosts)
   const hosts = Object.entries(start.hosts).map(
     ([host, bundle]) => [host, withExtraRequirements(bundle, rest)] as const,
   )
   const besides = Object.fromEntries(
-    hosts.map(([host]) => [host, rest.flatMap(({ [host]: bundle }) => (bundle ? routeEndpoints(bundle.way) : []))]),
+    hosts.map(([host]) => [
+      host,
+      rest.flatMap(({ [host]: bundle }) => (bundle ? listSshRouteEndpoints(bundle.way) : [])),
+    ]),
   )
   const bench = await startTestBench({ ...start, hosts: Object.fromEntries(hosts) }, 10, renderers, {
     configured: true,
@@ -59,7 +65,7 @@ export async function startSettingsTestLab(first: LabValues, others: readonly La
     identity: { privateKey: lab.privateKey },
     dial: lab.dial,
   }
-  let before: PerHost<Bundle> = start.hosts
+  let before: PerHost<HostConfigBundle> = start.hosts
   let knownNames: readonly string[] = []
   /** The first line for a name wins. Earlier lines are kept, because a running corosync may still use them. */
   const updateEtcHosts = (to: LabValues) => {
@@ -76,13 +82,13 @@ export async function startSettingsTestLab(first: LabValues, others: readonly La
       // Armed HA would put a time limit on every step, which has its own tests.
       ha?.set('disarmed')
       updateEtcHosts(to)
-      const target = withDepartingNodes(stripUnsimulatedChecks(renderLabValues(to)), before)
+      const target = addEmptyBundlesForRemovedNodes(stripChecksDemoCannotSimulate(renderLabValues(to)), before)
       const formerWays = Object.fromEntries(Object.values(before).map(({ host, way }) => [host, way]))
-      const connect = createSshConnector({ ...connectOptions, routes: mergeSshRoutes(target, formerWays) })
-      const previous = { formerWays, holding: hostsWithFiles(before) }
+      const connect = createSshConnector({ ...connectOptions, routes: mergeOldAndNewSshRoutes(target, formerWays) })
+      const previous = { formerWays, holding: listHostsWithManagedFiles(before) }
       const outcome = await bench.deploy(target, { ...previous, connect, last: listJumpHosts(target), ...more })
       if (outcome.exit === 0) {
-        for (const { host, path, stays } of compareRenderings({ hosts: before }, target))
+        for (const { host, path, stays } of listRenderedFileChanges({ hosts: before }, target))
           if (stays) left.add(`${host}:${path}`)
         before = renderLabValues(to).hosts
       }
@@ -95,8 +101,8 @@ export async function startSettingsTestLab(first: LabValues, others: readonly La
     },
     release(names, files) {
       const rendering = renderLabValues(files)
-      const connect = createSshConnector({ ...connectOptions, routes: mergeSshRoutes(rendering, {}) })
-      return releaseHosts({
+      const connect = createSshConnector({ ...connectOptions, routes: mergeOldAndNewSshRoutes(rendering, {}) })
+      return releaseHostsFromManagement({
         rendering,
         hosts: names,
         apply: true,
@@ -189,12 +195,12 @@ interface Network {
 }
 
 /** Adds the packages, folders and units that the host needs in the other labs, but none of their files. */
-function withExtraRequirements(bundle: Bundle, others: readonly Rendering['hosts'][]): Bundle {
+function withExtraRequirements(bundle: HostConfigBundle, others: readonly LabRendering['hosts'][]): HostConfigBundle {
   const more = others.flatMap(({ [bundle.host]: other }) => other?.parts ?? []).map(requirementsOnly)
   return { ...bundle, parts: [...bundle.parts, ...more] }
 }
 
-function requirementsOnly(part: PartManifest): PartManifest {
+function requirementsOnly(part: ServicePartManifest): ServicePartManifest {
   const fileNames = new Set(part.files.map(({ path }) => path.split('/').at(-1)))
   const acts = part.files.flatMap(({ onChange }) => onChange.acts)
   const externalUnitActs = acts.filter((act) => 'unit' in act && !fileNames.has(act.unit))

@@ -2,12 +2,17 @@
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { labValuesToSources, type LabValues } from './lab-files.ts'
 
 export type LabCheckState =
-  | { readonly kind: 'sound'; readonly lab: Lab; readonly rendering: Rendering; readonly warnings: readonly string[] }
+  | {
+      readonly kind: 'sound'
+      readonly lab: Lab
+      readonly rendering: LabRendering
+      readonly warnings: readonly string[]
+    }
   /** `mistakes` has each error with its help text. */
   | { readonly kind: 'broken'; readonly mistakes: readonly string[] }
 
@@ -23,7 +28,7 @@ export function isValidLab(files: LabValues): boolean {
   return checkLabValues(files).kind === 'sound'
 }
 
-export function renderLabValues(files: LabValues): Rendering {
+export function renderLabValues(files: LabValues): LabRendering {
   return requireValidLabState(files).rendering
 }
 
@@ -34,7 +39,7 @@ export function requireValidLabState(files: LabValues): Extract<LabCheckState, {
 }
 
 function checkAndRender(files: LabValues): LabCheckState {
-  const { lab, problems } = buildLabDefinition(labValuesToSources(files), 'lab', renderers)
+  const { lab, problems } = parseAndValidateLab(labValuesToSources(files), 'lab', renderers)
   const messageWithHelp = ({ message, help }: { readonly message: string; readonly help: string }) =>
     `${message}: ${help}`
   if (lab === null) {

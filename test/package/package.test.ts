@@ -23,7 +23,7 @@ import { fileURLToPath } from 'node:url'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { freshBuild } from '../../scripts/build/build.js'
-import { generateSingleServiceLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { generateSingleServiceBenchmarkLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { generateSshKeyPair } from '../../scripts/lib/twin/simulated/ssh-server.ts'
 import { repositoryRoot } from '../house/source-tree.ts'
 
@@ -252,7 +252,8 @@ test('without its library for SSH it says so, and takes no host for away', async
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
   const key = generateSshKeyPair()
-  for (const { path, text } of generateSingleServiceLab({ n1: '192.0.2.1' }, 'root', 0)) write(`one/lab/${path}`, text)
+  for (const { path, text } of generateSingleServiceBenchmarkLab({ n1: '192.0.2.1' }, 'root', 0))
+    write(`one/lab/${path}`, text)
   write('one/key', key.privateKey)
   // This is "deploy" with the host's address on loopback, which no lab may name.
   const words = ['bench-part', 'preview', '--lab', 'one/lab']

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { chromium, type Browser } from 'playwright-core'
 import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { runCli } from '../../scripts/quorate.ts'
 import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
 import { applyMergePatch } from '../keys/lab-files.ts'
@@ -17,7 +17,7 @@ import { docker, everydayLab, reviewEdit } from '../review/everyday-lab.ts'
 import { commentPage, terminalPage } from './frames.ts'
 import { plainCliHooks } from '../tools/paper.ts'
 
-const out = join(packageRoot, 'docs', 'pictures')
+const out = join(quoratePackageRoot, 'docs', 'pictures')
 const columns = 118
 /** In pixels, wide enough for `columns`. */
 const width = 1010
@@ -56,7 +56,7 @@ async function planHtml(): Promise<string> {
   const repository = await createTemporaryRepository()
   try {
     const lab = join(repository.folder, 'lab')
-    cpSync(join(packageRoot, 'lab'), lab, { recursive: true })
+    cpSync(join(quoratePackageRoot, 'lab'), lab, { recursive: true })
     await repository.commit({})
     const networks = readFileSync(join(lab, 'networks.yaml'), 'utf8')
     await repository.commit({ 'lab/networks.yaml': networks.replace('mtu: 1400', 'mtu: 1380') })
@@ -101,7 +101,7 @@ const browser = await chromium.launch({ executablePath: '/usr/bin/chromium', arg
 try {
   await draw(browser, 'comment.png', commentHtml())
   await draw(browser, 'plan.png', await planHtml())
-  await captureOutput('site', '--lab', join(packageRoot, 'lab'), '--out', join(folder, 'site'))
+  await captureOutput('site', '--lab', join(quoratePackageRoot, 'lab'), '--out', join(folder, 'site'))
   const page = await browser.newPage({ viewport: { width: 1280, height: 720 }, colorScheme: 'light' })
   await page.goto(pathToFileURL(join(folder, 'site', 'index.html')).href)
   await save('site.png', async (path) => await page.screenshot({ path }))

@@ -10,20 +10,20 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import {
-  removeTwinSandbox,
-  createTwinSandbox,
-  runInTwinSandbox,
-  checkTwinPrerequisites,
+  removeRehearsalSandbox,
+  createRehearsalSandbox,
+  runInRehearsalSandbox,
+  checkRehearsalPrerequisites,
 } from '../../scripts/lib/twin/machines/sandbox.ts'
-import { imagePackages } from '../../scripts/lib/twin/machines/image.ts'
+import { rehearsalImageAptPackages } from '../../scripts/lib/twin/machines/image.ts'
 import { raiseInotifyLimit } from '../../scripts/lib/twin/machines/inotify.ts'
-import { readNodeImage } from '../../scripts/lib/twin/node-image/read-node-image.ts'
-import { buildContainerTemplate } from '../../scripts/lib/twin/node-image/container-template.ts'
+import { inspectPveNodeRootfsImage } from '../../scripts/lib/twin/node-image/read-node-image.ts'
+import { buildLxcTemplateArchive } from '../../scripts/lib/twin/node-image/container-template.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 import { settingsVariable, type TestBedSettings } from './harness/settings.ts'
 
 const nodePackages = ['corosync', 'haproxy', 'ifupdown2', 'keepalived', 'nftables', 'python3', 'rsync', 'tinc']
-const containerPackages = [...imagePackages([]), 'busybox', 'dnsmasq', 'iputils-ping']
+const containerPackages = [...rehearsalImageAptPackages([]), 'busybox', 'dnsmasq', 'iputils-ping']
 
 function fail(what: string, next: string): never {
   process.stdout.write(`${what}\nnext: ${next}\n0 passed, 1 failed, 0 skipped\n`)
@@ -35,13 +35,13 @@ async function prepare(): Promise<Pick<TestBedSettings, 'image' | 'template'>> {
   if (root === '')
     fail('QUORATE_PVE_ROOT is not set', 'set it to a root file system with Proxmox VE installed; see CONTRIBUTING.md')
   const isInstalled = (program: string) => spawnSync('/bin/sh', ['-c', 'command -v "$1"', 'sh', program]).status === 0
-  const reason = await checkTwinPrerequisites((program) => Promise.resolve(isInstalled(program)))
+  const reason = await checkRehearsalPrerequisites((program) => Promise.resolve(isInstalled(program)))
   if (reason !== null) fail(reason.what, reason.next)
-  const image = await readNodeImage(root, nodePackages)
+  const image = await inspectPveNodeRootfsImage(root, nodePackages)
   if (image.missing.length > 0) fail(`${root} has no ${image.missing.join(', ')}`, 'install all of Proxmox VE there')
   await raiseInotifyLimit()
   const making = () => process.stdout.write('building a container template\n')
-  const template = await buildContainerTemplate(containerPackages, 13, { folder: '/var/cache/quorate/images', making })
+  const template = await buildLxcTemplateArchive(containerPackages, 13, { folder: '/var/cache/quorate/images', making })
   return { image: { ...image, packages: nodePackages }, template }
 }
 
@@ -60,7 +60,7 @@ async function runFile(
   file: string,
   prepared: Pick<TestBedSettings, 'image' | 'template'>,
 ): Promise<readonly number[]> {
-  const enclosure = await createTwinSandbox(import.meta.dirname)
+  const enclosure = await createRehearsalSandbox(import.meta.dirname)
   const settings: TestBedSettings = {
     ...prepared,
     folder: join(enclosure.folder, 'machines'),
@@ -86,9 +86,9 @@ async function runFile(
   const running =
     file === 'rehearsal.test.ts'
       ? runOutside(argv, print)
-      : runInTwinSandbox(enclosure, argv, '', print, interrupted.signal)
+      : runInRehearsalSandbox(enclosure, argv, '', print, interrupted.signal)
   const exit = await running.catch(() => null)
-  await removeTwinSandbox(enclosure)
+  await removeRehearsalSandbox(enclosure)
   process.off('SIGINT', interrupt).off('SIGTERM', interrupt)
   if (interrupted.signal.aborted) fail('interrupted', 'run it again')
   return exit === 0 ? counts : counts.with(1, Math.max(1, counts[1] ?? 0))

@@ -3,7 +3,10 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { generateFakeCertificate } from '../../scripts/lib/deployment/secrets/fake-certificate.ts'
 import { createFakeSecrets } from '../../scripts/lib/deployment/secrets/sources.ts'
-import { fillPlaceholders, type SecretSource } from '../../scripts/lib/bundle/fill-placeholders.ts'
+import {
+  fillSecretAndSerialPlaceholders,
+  type SecretValueProvider,
+} from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import { withTempFolder } from '../tools/folders.ts'
@@ -20,7 +23,7 @@ export async function withFilledFiles(lab: Lab, use: (folder: string) => Promise
         for (const file of renderer.parts(host, settings).flatMap((part) => part.files)) {
           const path = join(folder, host, file.path)
           await mkdir(dirname(path), { recursive: true })
-          await writeFile(path, fillPlaceholders(file.text, secrets, { corosync: 5 }), {
+          await writeFile(path, fillSecretAndSerialPlaceholders(file.text, secrets, { corosync: 5 }), {
             mode: Number.parseInt(file.mode, 8),
           })
         }
@@ -36,7 +39,7 @@ const pairs = new Map<string, { publicKey: string; privateKey: string }>()
 const fakeValues = createFakeSecrets()
 
 /** Generates keys and passwords. The same id always gets the same value. */
-function createTestSecrets(): SecretSource {
+function createTestSecrets(): SecretValueProvider {
   return {
     usedValues: () => [],
     value(id, kind, half) {

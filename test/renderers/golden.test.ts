@@ -5,7 +5,7 @@ import { dirname, join, relative } from 'node:path'
 import { createTwoFilesPatch } from 'diff'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { textWithPlaceholders } from '../../scripts/lib/bundle/text.ts'
+import { formatTextWithPlaceholderNames } from '../../scripts/lib/bundle/text.ts'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab, Renderer } from '../../renderers/renderer.ts'
 import { labFolders, loadTestLab } from './lab-folder.ts'
@@ -56,7 +56,9 @@ function filesOf(renderer: Renderer, lab: Lab) {
   return Object.entries(renderer.settings(lab)).flatMap(([host, settings]) =>
     renderer
       .parts(host, settings)
-      .flatMap((part) => part.files.map((file) => ({ ...file, host, shown: textWithPlaceholders(file.text) }))),
+      .flatMap((part) =>
+        part.files.map((file) => ({ ...file, host, shown: formatTextWithPlaceholderNames(file.text) })),
+      ),
   )
 }
 

@@ -1,5 +1,5 @@
-import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 
@@ -21,7 +21,7 @@ export const labFolders = {
 /** Loads a lab from this repository. Throws with the lab's problems if it has an error. */
 export async function loadTestLab(name: keyof typeof labFolders): Promise<Lab> {
   const folder = new URL(`../../${labFolders[name]}`, import.meta.url).pathname
-  const { lab, problems } = buildLabDefinition(readLabSources(folder), labFolders[name], renderers)
+  const { lab, problems } = parseAndValidateLab(readLabSourceFiles(folder), labFolders[name], renderers)
   if (lab === null) throw new Error(JSON.stringify(problems, null, 2))
   return lab
 }

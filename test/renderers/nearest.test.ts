@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { closestMatch, suggestValidName } from '../../renderers/shared/did-you-mean.ts'
+import { closestNameByEditDistance, formatDidYouMeanHelp } from '../../renderers/shared/did-you-mean.ts'
 
 const cases: readonly (readonly [string, readonly string[], string | null])[] = [
   ['clster', ['cluster', 'services'], 'cluster'],
@@ -17,27 +17,33 @@ const cases: readonly (readonly [string, readonly string[], string | null])[] = 
 
 for (const [word, candidates, meant] of cases) {
   test(`of ${candidates.join(', ') || 'nothing'}, "${word}" means ${meant ?? 'none'}`, () => {
-    assert.is(closestMatch(word, candidates), meant)
+    assert.is(closestNameByEditDistance(word, candidates), meant)
   })
 }
 
 test('a name a megabyte long is compared in no time', () => {
-  assert.is(closestMatch('x'.repeat(1_000_000), ['cluster']), null)
+  assert.is(closestNameByEditDistance('x'.repeat(1_000_000), ['cluster']), null)
 })
 
 test('of a few that are equally near, all are named; of many, all there are', () => {
-  assert.is(suggestValidName('pve', ['pve2', 'pve1'], 'node'), 'did you mean "pve1" or "pve2"?')
-  assert.is(suggestValidName('pve', ['b12', 'pve3', 'pve2', 'pve1'], 'node'), 'did you mean "pve1", "pve2" or "pve3"?')
-  assert.is(suggestValidName('pve', ['pve1', 'pve1'], 'node'), 'did you mean "pve1"?')
-  assert.is(suggestValidName('pve', ['pve4', 'pve3', 'pve2', 'pve1'], 'node'), 'choose one of pve1, pve2, pve3, pve4')
+  assert.is(formatDidYouMeanHelp('pve', ['pve2', 'pve1'], 'node'), 'did you mean "pve1" or "pve2"?')
+  assert.is(
+    formatDidYouMeanHelp('pve', ['b12', 'pve3', 'pve2', 'pve1'], 'node'),
+    'did you mean "pve1", "pve2" or "pve3"?',
+  )
+  assert.is(formatDidYouMeanHelp('pve', ['pve1', 'pve1'], 'node'), 'did you mean "pve1"?')
+  assert.is(
+    formatDidYouMeanHelp('pve', ['pve4', 'pve3', 'pve2', 'pve1'], 'node'),
+    'choose one of pve1, pve2, pve3, pve4',
+  )
 })
 
 test('where none is near, all there are is listed, a dozen at most', () => {
-  assert.is(suggestValidName('zzz', ['b', 'a'], 'network'), 'choose one of a, b')
-  assert.is(suggestValidName('zzz', ['a', 'a'], 'network'), 'the only valid value is "a"')
-  assert.is(suggestValidName('zzz', [], 'network'), 'there is no network yet: add it, or remove "zzz" here')
+  assert.is(formatDidYouMeanHelp('zzz', ['b', 'a'], 'network'), 'choose one of a, b')
+  assert.is(formatDidYouMeanHelp('zzz', ['a', 'a'], 'network'), 'the only valid value is "a"')
+  assert.is(formatDidYouMeanHelp('zzz', [], 'network'), 'there is no network yet: add it, or remove "zzz" here')
   assert.match(
-    suggestValidName(
+    formatDidYouMeanHelp(
       'zzz',
       Array.from({ length: 40 }, (_, i) => `n${i + 10}`),
       'network',

@@ -3,8 +3,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Probe } from '../../renderers/renderer.ts'
-import { runningConfigProbe } from '../../renderers/corosync/running-config-probe.ts'
-import { corosyncSettings } from '../../renderers/corosync/settings.ts'
+import { corosyncRuntimeConfigProbe } from '../../renderers/corosync/running-config-probe.ts'
+import { corosyncSettingsByHost } from '../../renderers/corosync/settings.ts'
 import { describeProbeFailure } from '../../scripts/lib/deployment/host/probe-failure.ts'
 import { labFolders, loadTestLab } from './lab-folder.ts'
 
@@ -16,7 +16,10 @@ async function probesOf(name: keyof typeof labFolders): Promise<readonly Probe[]
     const members = renderer.groups(all).flatMap((group) => group.members)
     return [...parts.flatMap(({ check, probe }) => [...check, ...probe]), ...members.flatMap(({ up }) => up)]
   })
-  return [...ofServices, ...Object.values(corosyncSettings(lab)).map(({ cluster }) => runningConfigProbe(cluster))]
+  return [
+    ...ofServices,
+    ...Object.values(corosyncSettingsByHost(lab)).map(({ cluster }) => corosyncRuntimeConfigProbe(cluster)),
+  ]
 }
 
 const names = Object.keys(labFolders) as (keyof typeof labFolders)[]

@@ -6,8 +6,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Finding, Json, Lab } from '../../renderers/renderer.ts'
-import { tincNodeName } from '../../renderers/tinc/name.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { hostNameToTincName } from '../../renderers/tinc/name.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { requireValidLabState } from '../keys/state.ts'
 import { everydayLab } from '../review/everyday-lab.ts'
 import { withLabValue } from './changed.ts'
@@ -1172,7 +1172,7 @@ for (const [rule, service, lab, path, value, message] of planted) {
 
 test('no two legal names of hosts become one to tinc', () => {
   const name = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,6}[a-z0-9])?$/)
-  fc.assert(fc.property(name, name, (a, b) => a === b || tincNodeName(a) !== tincNodeName(b)))
+  fc.assert(fc.property(name, name, (a, b) => a === b || hostNameToTincName(a) !== hostNameToTincName(b)))
 })
 
 test('a network that tinc names wrongly is one mistake, where it is named', () => {
@@ -1193,7 +1193,7 @@ test('a way for VPNs that is not there is one mistake, however many use it', () 
 })
 
 test('every rule of the renderers has a mistake planted for it', () => {
-  const folder = join(packageRoot, 'renderers')
+  const folder = join(quoratePackageRoot, 'renderers')
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'))
   const code = files.map((file) => readFileSync(join(folder, file), 'utf8')).join('\n')
   const rules = [...code.matchAll(/\b(?:errorFinding|keyErrorFinding|warningFinding)\(\s*'([a-z-]+)'/g)].map(

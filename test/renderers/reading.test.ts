@@ -3,9 +3,9 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseBracedConfig, type BracedConfigStatement } from '../../renderers/shared/formats/parse-braced-config.ts'
-import { parseInterfacesFile } from '../../renderers/shared/formats/parse-interfaces.ts'
+import { parseNetworkInterfacesFile } from '../../renderers/shared/formats/parse-interfaces.ts'
 import { parseTincVariables } from '../../renderers/shared/formats/parse-tinc-conf.ts'
-import { parseTincUp } from '../../renderers/shared/formats/parse-tinc-up.ts'
+import { parseTincUpScript } from '../../renderers/shared/formats/parse-tinc-up.ts'
 
 const word = fc.stringMatching(/^[a-z0-9./:_-]{1,8}$/)
 const line = fc
@@ -28,7 +28,7 @@ test('every word between braces is kept, in its order, however the braces stand'
 test('every word of a file of interfaces is kept', () => {
   fc.assert(
     fc.property(text, (some) => {
-      const words = parseInterfacesFile(some).flatMap(({ kind, words: own, options }) => [
+      const words = parseNetworkInterfacesFile(some).flatMap(({ kind, words: own, options }) => [
         kind,
         ...own,
         ...options.flatMap(({ key, value }) => [key, ...value.split(' ')]),
@@ -54,14 +54,14 @@ test('tinc-up is understood as people write it, and every other line is named', 
     'ip route add 10.9.0.0/16 via 10.0.0.1',
   ]
   const found = { addresses: ['10.0.0.11/24', 'fd00::1/64'], bridge: 'vmbr1', mtu: 1400, isUp: true, others: [5] }
-  assert.equal(parseTincUp(lines.join('\n')), found)
-  assert.equal(parseTincUp('ifconfig $INTERFACE 0.0.0.0 up\nbrctl addif vmbr1 $INTERFACE').others, [])
+  assert.equal(parseTincUpScript(lines.join('\n')), found)
+  assert.equal(parseTincUpScript('ifconfig $INTERFACE 0.0.0.0 up\nbrctl addif vmbr1 $INTERFACE').others, [])
 })
 
 test('whatever is in a file, nothing throws', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary', maxLength: 200 }), (some) => {
-      for (const read of [parseInterfacesFile, parseTincVariables, parseTincUp]) read(some)
+      for (const read of [parseNetworkInterfacesFile, parseTincVariables, parseTincUpScript]) read(some)
       parseBracedConfig(some, /[#!]/)
     }),
   )

@@ -5,8 +5,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { canonicalJson } from '../../scripts/lib/bundle/canonical.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { renderers } from '../../renderers/index.ts'
 import { noEffect, serviceDefinition, template, type Lab, type Renderer } from '../../renderers/renderer.ts'
 import { withLabValue } from './changed.ts'
@@ -26,9 +26,9 @@ for (const { service, schema } of renderers) {
 }
 
 test('a new service is one folder and one line: nothing else has to know it', async () => {
-  const sources = readLabSources(new URL('lab', top).pathname)
+  const sources = readLabSourceFiles(new URL('lab', top).pathname)
   const more = [...sources, { path: 'services/toy.yaml', text: 'greeting: hello\n' }]
-  const { lab, problems } = buildLabDefinition(more, 'lab', [...renderers, toy])
+  const { lab, problems } = parseAndValidateLab(more, 'lab', [...renderers, toy])
   assert.equal(problems, [])
   assert.ok(lab)
   const { rendering } = renderLab(lab, [...renderers, toy], {})

@@ -1,10 +1,10 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { configNormalizers } from '../../renderers/shared/formats/normalizers.ts'
+import { configFileNormalizers } from '../../renderers/shared/formats/normalizers.ts'
 
-const same = (form: keyof typeof configNormalizers, one: string, other: string) => {
-  const said = configNormalizers[form](one)
-  return said !== null && said === configNormalizers[form](other)
+const same = (form: keyof typeof configFileNormalizers, one: string, other: string) => {
+  const said = configFileNormalizers[form](one)
+  return said !== null && said === configFileNormalizers[form](other)
 }
 const conf = 'Name = one\nMode = switch\nConnectTo = two\nConnectTo = three\n'
 const host = 'Address = 192.0.2.1\nPort = 655\n-----BEGIN RSA PUBLIC KEY-----\nabc=\n-----END RSA PUBLIC KEY-----\n'

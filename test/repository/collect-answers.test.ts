@@ -2,22 +2,22 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { collectInitAnswers, type InitOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
+import { collectInitWizardAnswers, type InitCommandOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
 import { defaultLabName } from '../../scripts/lib/repository/lab-name.ts'
 
 const trio = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/24']
-const fromOptions = async (given: Partial<InitOptionValues>) =>
-  await collectInitAnswers({ node: trio, ...given }, 'lab', renderers, null)
+const fromOptions = async (given: Partial<InitCommandOptionValues>) =>
+  await collectInitWizardAnswers({ node: trio, ...given }, 'lab', renderers, null)
 
 /** Has a person type these lines; what was asked, reasons included, and what became of it. */
-async function fromPerson(lines: readonly string[], given: Partial<InitOptionValues> = {}) {
+async function fromPerson(lines: readonly string[], given: Partial<InitCommandOptionValues> = {}) {
   const asked: string[] = []
   const typed = [...lines]
   const ask = async (question: string) => {
     asked.push(question)
     return typed.shift() ?? null
   }
-  return { answers: await collectInitAnswers({ node: [], ...given }, 'lab', renderers, ask), asked, left: typed }
+  return { answers: await collectInitWizardAnswers({ node: [], ...given }, 'lab', renderers, ask), asked, left: typed }
 }
 
 test('with nothing but nodes, all else is as usual; a gateway is the first address of its subnet', async () => {
@@ -55,7 +55,7 @@ test('a VPN is usual between two nodes or more, in a subnet that they do not sta
   assert.equal(near.nodes[1]?.gateways, ['10.1.0.254'])
 })
 
-const refused: readonly (readonly [Partial<InitOptionValues>, RegExp])[] = [
+const refused: readonly (readonly [Partial<InitCommandOptionValues>, RegExp])[] = [
   [{ name: 'My Lab' }, /"My Lab" is not valid here.*--name.*Lower-case letters/],
   [{ name: 'lab\nplatform: x' }, /line break.*--name/],
   [{ domain: 'my lab' }, /"my lab" is not valid here.*--domain/],
@@ -170,7 +170,10 @@ test('a person is not asked for what an option says, and for nothing where nodes
 })
 
 test('where nobody can be asked, or a person leaves, it says which option is missing', async () => {
-  for (const attempt of [() => collectInitAnswers({ node: [] }, 'lab', renderers, null), () => fromPerson(['', ''])]) {
+  for (const attempt of [
+    () => collectInitWizardAnswers({ node: [] }, 'lab', renderers, null),
+    () => fromPerson(['', '']),
+  ]) {
     try {
       await attempt()
     } catch (error) {

@@ -3,21 +3,21 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import * as assert from 'uvu/assert'
-import { init, type InitOptions } from '../../scripts/init.ts'
-import type { KeyboardInput } from '../../scripts/cli/prompts.ts'
+import { runInitCommand, type InitCommandOptions } from '../../scripts/init.ts'
+import type { PromptInputStream } from '../../scripts/cli/prompts.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 
 const test = suiteWithFolder('init')
 
-async function ran(options: Partial<InitOptions> & { readonly words: readonly string[] }, typed: string | null) {
+async function ran(options: Partial<InitCommandOptions> & { readonly words: readonly string[] }, typed: string | null) {
   const printed = { out: '', note: '' }
   const out = (text: string) => void (printed.out += text)
   const note = (text: string) => void (printed.note += text)
-  const keyboard: KeyboardInput = Object.assign(new PassThrough(), { isTTY: typed !== null })
+  const keyboard: PromptInputStream = Object.assign(new PassThrough(), { isTTY: typed !== null })
   ;(keyboard as PassThrough).end(typed ?? '')
   const terminal = { colour: false, columns: 100, live: false, out, note }
-  await init({ node: [], json: false, ...options }, terminal, keyboard)
+  await runInitCommand({ node: [], json: false, ...options }, terminal, keyboard)
   return printed
 }
 

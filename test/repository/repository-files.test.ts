@@ -5,12 +5,15 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailures } from '../../scripts/lib/analysis/failure-impact.ts'
-import { collectFailureFixes } from '../../scripts/lib/analysis/failure-fixes.ts'
+import { analyzeFailureScenarios } from '../../scripts/lib/analysis/failure-impact.ts'
+import { collectFaultToleranceSuggestions } from '../../scripts/lib/analysis/failure-fixes.ts'
 import { renderLabFolder } from '../../scripts/lib/bundle/load-lab.ts'
-import { collectInitAnswers, type InitOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
-import { generateRepositoryFiles, shippedWorkflowPaths } from '../../scripts/lib/repository/repository-files.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { collectInitWizardAnswers, type InitCommandOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
+import {
+  generateNewLabRepositoryFiles,
+  bundledGitHubWorkflowPaths,
+} from '../../scripts/lib/repository/repository-files.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { parseSopsCreationRule } from '../../scripts/lib/secrets/creation-rule.ts'
 import { openYamlEditor } from '../definition/editor.ts'
 import { readSourceTree } from '../house/source-tree.ts'
@@ -18,9 +21,9 @@ import { withTempFolder } from '../tools/folders.ts'
 
 const trio = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24,2001:db8:2::12/64', 'pve3=192.0.2.13/24,192.0.2.254']
 
-async function filesFor(given: Partial<InitOptionValues> = {}) {
-  return await generateRepositoryFiles(
-    await collectInitAnswers({ node: trio, ...given }, 'lab', renderers, null),
+async function filesFor(given: Partial<InitCommandOptionValues> = {}) {
+  return await generateNewLabRepositoryFiles(
+    await collectInitWizardAnswers({ node: trio, ...given }, 'lab', renderers, null),
     renderers,
   )
 }
@@ -38,7 +41,7 @@ async function written<Result>(
   })
 }
 
-const every: readonly Partial<InitOptionValues>[] = ['proxmox', 'debian'].flatMap((platform) =>
+const every: readonly Partial<InitCommandOptionValues>[] = ['proxmox', 'debian'].flatMap((platform) =>
   [1, 2, 3].flatMap((count) => [{}, { vpn: 'none' }].map((vpn) => ({ platform, node: trio.slice(0, count), ...vpn }))),
 )
 
@@ -53,7 +56,7 @@ test('whatever is answered, the lab has no problem, and every host is rendered',
 })
 
 test('three nodes, or two with a witness, make a cluster; their VPN comes first, and beneath it what does not fail with it', async () => {
-  const clusterIn = async (given: Partial<InitOptionValues>) =>
+  const clusterIn = async (given: Partial<InitCommandOptionValues>) =>
     parse((await filesFor(given))['lab/services/corosync.yaml'] ?? 'null') as unknown
   const links = [
     { network: 'cluster', priority: 20 },
@@ -86,9 +89,9 @@ test('the line between any two of three nodes may break; two have no way round i
     assert.is(services === null ? !/detours|missed/.test(texts) : services.test(texts), true, texts)
     await written(files, async (folder) => {
       const { definition, rendering } = await renderLabFolder(join(folder, 'lab'), folder, renderers)
-      const lines = analyzeFailures(definition.lab!, rendering!, renderers, ['line'])
+      const lines = analyzeFailureScenarios(definition.lab!, rendering!, renderers, ['line'])
       assert.is(lines.length, services === null ? 1 : 3)
-      assert.equal(collectFailureFixes(lines, definition.locate).linkProblems, [])
+      assert.equal(collectFaultToleranceSuggestions(lines, definition.locate).linkProblems, [])
       if (services !== null) assert.ok(lines.every(({ groups }) => groups.length === 0))
     })
   }
@@ -108,9 +111,9 @@ test('an editor finds the schema of every file where the package is installed, a
   assert.ok(definitions.length > 5)
   await written(files, async (folder) => {
     await mkdir(join(folder, 'node_modules/quorate'), { recursive: true })
-    await cp(join(packageRoot, 'lab.schema.json'), join(folder, 'node_modules/quorate/lab.schema.json'))
+    await cp(join(quoratePackageRoot, 'lab.schema.json'), join(folder, 'node_modules/quorate/lab.schema.json'))
     for (const [path, text] of definitions) {
-      const file = relative(packageRoot, join(folder, path))
+      const file = relative(quoratePackageRoot, join(folder, path))
       assert.equal(await editor.underlined(file, text), [], path)
       assert.ok((await editor.underlined(file, `${text}nope: 1\n`)).length > 0, path)
     }
@@ -122,22 +125,24 @@ test("the workflows are quorate's own, and all of them but those of its own test
   const own = readSourceTree('.github').filter(({ path }) => !/\/(?:ci|nightly)\.yml$/.test(path))
   assert.equal(
     own.map(({ path }) => path),
-    shippedWorkflowPaths,
+    bundledGitHubWorkflowPaths,
   )
   for (const { path, text } of own) assert.is(files[path], text, path)
 })
 
 test('every one of them is in the package', async () => {
-  const { files } = JSON.parse(await readFile(join(packageRoot, 'package.json'), 'utf8')) as { files: string[] }
+  const { files } = JSON.parse(await readFile(join(quoratePackageRoot, 'package.json'), 'utf8')) as { files: string[] }
   const isPacked = (path: string) => files.some((entry) => path === entry || path.startsWith(`${entry}/`))
   assert.equal(
-    shippedWorkflowPaths.filter((path) => !isPacked(path)),
+    bundledGitHubWorkflowPaths.filter((path) => !isPacked(path)),
     [],
   )
 })
 
 test('quorate is pinned to the exact version that wrote it', async () => {
-  const { version } = JSON.parse(await readFile(join(packageRoot, 'package.json'), 'utf8')) as { version: string }
+  const { version } = JSON.parse(await readFile(join(quoratePackageRoot, 'package.json'), 'utf8')) as {
+    version: string
+  }
   const { dependencies } = JSON.parse((await filesFor())['package.json'] ?? '') as { dependencies: object }
   assert.equal(dependencies, { quorate: `file:quorate-${version}.tgz` })
 })

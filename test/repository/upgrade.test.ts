@@ -6,13 +6,13 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import type { FormatMigration } from '../../scripts/lib/definition/format-migrations.ts'
+import type { LabFormatMigration } from '../../scripts/lib/definition/format-migrations.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { collectInitAnswers } from '../../scripts/lib/repository/collect-answers.ts'
-import { generateRepositoryFiles } from '../../scripts/lib/repository/repository-files.ts'
-import { upgradeRepository } from '../../scripts/lib/repository/upgrade-repository.ts'
-import { writeRepository } from '../../scripts/lib/repository/write-repository.ts'
-import { upgrade, formatUpgradeResult } from '../../scripts/upgrade.ts'
+import { collectInitWizardAnswers } from '../../scripts/lib/repository/collect-answers.ts'
+import { generateNewLabRepositoryFiles } from '../../scripts/lib/repository/repository-files.ts'
+import { upgradeLabRepoToInstalledVersion } from '../../scripts/lib/repository/upgrade-repository.ts'
+import { writeNewLabRepository } from '../../scripts/lib/repository/write-repository.ts'
+import { runRepositoryUpgradeCommand, formatRepositoryUpgradeResult } from '../../scripts/upgrade.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
 
@@ -23,8 +23,8 @@ const action = '.github/actions/deployed.sh'
 const test = suite<{ folder: string }>('upgrade')
 test.before.each(async (context) => {
   context.folder = join(await mkdtemp(join(tmpdir(), 'quorate-test-')), 'lab')
-  const answers = await collectInitAnswers({ node: ['pve1=198.51.100.11/24'] }, 'lab', renderers, null)
-  await writeRepository(context.folder, await generateRepositoryFiles(answers, renderers))
+  const answers = await collectInitWizardAnswers({ node: ['pve1=198.51.100.11/24'] }, 'lab', renderers, null)
+  await writeNewLabRepository(context.folder, await generateNewLabRepositoryFiles(answers, renderers))
   commit(context.folder)
 })
 test.after.each(async ({ folder }) => rm(join(folder, '..'), { recursive: true, force: true }))
@@ -38,7 +38,10 @@ function commit(folder: string): void {
 async function upgraded(folder: string, json = false): Promise<string> {
   let printed = ''
   const out = (text: string) => void (printed += text)
-  await upgrade({ lab: join(folder, 'lab'), json }, { colour: false, columns: 100, live: false, out, note: () => {} })
+  await runRepositoryUpgradeCommand(
+    { lab: join(folder, 'lab'), json },
+    { colour: false, columns: 100, live: false, out, note: () => {} },
+  )
   return printed
 }
 
@@ -100,7 +103,7 @@ test('files of the lab are written anew by migrations, once, and not while one o
   folder,
 }) => {
   const lab = join(folder, 'lab')
-  const titled: FormatMigration = {
+  const titled: LabFormatMigration = {
     what: 'every node has a title',
     change: (document, def) => void (def === 'node' && document.set('title', 'a node')),
   }
@@ -108,17 +111,17 @@ test('files of the lab are written anew by migrations, once, and not while one o
   const text = await readFile(node, 'utf8')
   await writeFile(node, 'id: [\n')
   commit(folder)
-  await upgradeRepository(folder, lab, [titled]).then(
+  await upgradeLabRepoToInstalledVersion(folder, lab, [titled]).then(
     () => assert.unreachable('half of it was written'),
     (error: FailureError) => assertFailure(error.failure, 'lab-invalid', ['nodes/pve1.yaml']),
   )
   assert.match(await readFile(join(lab, 'lab.yaml'), 'utf8'), 'format: 1')
   await writeFile(node, `${text}# mine\n`)
   commit(folder)
-  const first = await upgradeRepository(folder, lab, [titled])
+  const first = await upgradeLabRepoToInstalledVersion(folder, lab, [titled])
   assert.equal([first.from, first.to, first.files], [1, 2, ['lab/lab.yaml', 'lab/nodes/pve1.yaml']])
   assert.match(await readFile(node, 'utf8'), /title: a node\n[^]*# mine\n/)
-  assert.equal((await upgradeRepository(folder, lab, [titled])).files, [])
+  assert.equal((await upgradeLabRepoToInstalledVersion(folder, lab, [titled])).files, [])
 })
 
 test('a lab in a format that is not known yet is left alone', async ({ folder }) => {
@@ -134,7 +137,12 @@ test('a lab in a format that is not known yet is left alone', async ({ folder })
 })
 
 test('a person reads what is different, and what to do next', () => {
-  const text = formatUpgradeResult({ from: 1, to: 2, changes: ['a port has a name'], files: ['lab/lab.yaml'] })
+  const text = formatRepositoryUpgradeResult({
+    from: 1,
+    to: 2,
+    changes: ['a port has a name'],
+    files: ['lab/lab.yaml'],
+  })
   assert.is(
     text,
     `the lab's files were upgraded from format 1 to 2; 1 file updated:

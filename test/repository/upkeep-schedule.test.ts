@@ -4,27 +4,27 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import {
-  findScheduleProblems,
+  findUpkeepCronProblems,
   upkeepWorkflowPath,
-  insertUpkeepSchedule,
+  insertCronIntoUpkeepWorkflow,
 } from '../../scripts/lib/repository/upkeep-schedule.ts'
 
 const textOf = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8')
 const shipped = textOf(upkeepWorkflowPath)
 const cronsOf = (text: string) =>
   (parse(text) as { on: { schedule: { cron: string }[] } }).on.schedule.map(({ cron }) => cron)
-const rules = (window: string, workflow: string) => findScheduleProblems(window, workflow).map(({ rule }) => rule)
+const rules = (window: string, workflow: string) => findUpkeepCronProblems(window, workflow).map(({ rule }) => rule)
 
 test('the schedule has the weekly report, and at most two runs in the window', () => {
   const windows = [undefined, 'Sun 03:00-05:00', 'Sat 23:55-02:00', 'Mon 06:30-07:30']
   assert.equal(
-    windows.map((window) => cronsOf(insertUpkeepSchedule(shipped, window))),
+    windows.map((window) => cronsOf(insertCronIntoUpkeepWorkflow(shipped, window))),
     [[], ['7 3 * * 0', '7 4 * * 0'], ['2 0 * * 0', '2 1 * * 0'], ['38 6 * * 1']].map((own) => ['37 6 * * 1', ...own]),
   )
 })
 
 test('check warns of a window that is too short, or that the schedule misses', () => {
-  const sunday = insertUpkeepSchedule(shipped, 'Sun 03:00-05:00')
+  const sunday = insertCronIntoUpkeepWorkflow(shipped, 'Sun 03:00-05:00')
   assert.equal(rules('Sun 03:00-05:00', sunday), [])
   assert.equal(rules('Sun 03:15-04:00', sunday), ['window-too-short'])
   assert.equal(rules('Sat 03:00-05:00', sunday), ['window-not-scheduled'])

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { writeRepository } from '../../scripts/lib/repository/write-repository.ts'
+import { writeNewLabRepository } from '../../scripts/lib/repository/write-repository.ts'
 import { expectFailureMessage } from '../tools/failure-of.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 
@@ -12,14 +12,14 @@ const files = { 'a.txt': 'a', '.hidden/deep/b.txt': 'b' }
 const names = async (folder: string) => (await readdir(folder)).toSorted()
 
 function refusedFor(folder: string, wanted: Readonly<Record<string, string>> = files) {
-  return expectFailureMessage(writeRepository(folder, wanted))
+  return expectFailureMessage(writeNewLabRepository(folder, wanted))
 }
 
 test('a new folder is made with all files and a git repository on "main", and nothing beside it', async ({
   folder,
 }) => {
   const made = join(folder, 'deep', 'lab')
-  assert.is(await writeRepository(made, files), 'begun')
+  assert.is(await writeNewLabRepository(made, files), 'begun')
   assert.equal(await names(made), ['.git', '.hidden', 'a.txt'])
   assert.is(await readFile(join(made, '.hidden/deep/b.txt'), 'utf8'), 'b')
   assert.is(await readFile(join(made, '.git/HEAD'), 'utf8'), 'ref: refs/heads/main\n')
@@ -31,7 +31,7 @@ test('a folder that somebody stands in stays the same one, and a repository in i
 }) => {
   execFileSync('git', ['init', '--quiet', '--initial-branch=trunk', folder])
   const process = execFileSync('stat', ['--format=%i', folder], { encoding: 'utf8' })
-  assert.is(await writeRepository(folder, files), 'there')
+  assert.is(await writeNewLabRepository(folder, files), 'there')
   assert.equal(await names(folder), ['.git', '.hidden', 'a.txt'])
   assert.is(await readFile(join(folder, '.git/HEAD'), 'utf8'), 'ref: refs/heads/trunk\n')
   assert.is(execFileSync('stat', ['--format=%i', folder], { encoding: 'utf8' }), process)
@@ -39,7 +39,7 @@ test('a folder that somebody stands in stays the same one, and a repository in i
 
 test('inside of another repository none is begun', async ({ folder }) => {
   execFileSync('git', ['init', '--quiet', folder])
-  assert.is(await writeRepository(join(folder, 'lab'), files), 'there')
+  assert.is(await writeNewLabRepository(join(folder, 'lab'), files), 'there')
   assert.equal(await names(join(folder, 'lab')), ['.hidden', 'a.txt'])
 })
 

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { announce } from '../../scripts/announce.ts'
+import { runAnnounceCommand } from '../../scripts/announce.ts'
 import type { RevertBranchState } from '../../scripts/lib/review/github/revert-branch.ts'
 import { buildGitLabFiles, startGitLab, type GitLab } from '../deployment/labs/git-lab.ts'
 import { runDeployedScript } from '../workflows/deployed-script.ts'
@@ -85,9 +85,9 @@ async function run(context: Context, { by, breaksOff = false }: { by?: string; b
   return { exit, revert }
 }
 
-async function tell({ github }: Context, options: Omit<Parameters<typeof announce>[0], 'dryRun' | 'json'>) {
+async function tell({ github }: Context, options: Omit<Parameters<typeof runAnnounceCommand>[0], 'dryRun' | 'json'>) {
   const { terminal } = recordingTerminal()
-  await announce({ dryRun: false, json: false, ...options }, terminal, {
+  await runAnnounceCommand({ dryRun: false, json: false, ...options }, terminal, {
     GITHUB_API_URL: github.url,
     GITHUB_SERVER_URL: 'https://github.example',
     GITHUB_TOKEN: token,

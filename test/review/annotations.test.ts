@@ -53,7 +53,7 @@ test('ten are all shown', () => {
 test('text of others cannot give a workflow command of its own', () => {
   const hostile = { ...problem, message: 'x\n::set-output name=a::b', file: 'lab/a,line=1::b.yaml', rule: 'a:b' }
   const [annotation] = buildGitHubAnnotations([hostile])
-  const script = `import { createAnnotationPrinter } from './scripts/lib/review/github/workflow-commands.ts'\nconst annotate = await createAnnotationPrinter()\nannotate([${JSON.stringify(annotation)}])`
+  const script = `import { createGitHubAnnotationPrinter } from './scripts/lib/review/github/workflow-commands.ts'\nconst annotate = await createGitHubAnnotationPrinter()\nannotate([${JSON.stringify(annotation)}])`
   const words = nodeTypeScriptArgs('--eval', script)
   const { stdout, stderr } = spawnSync(process.execPath, words, { cwd: repositoryRoot, encoding: 'utf8' })
   assert.is(stdout.split('\n').length, 2, stderr)

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { announce, type AnnounceOptions } from '../../scripts/announce.ts'
+import { runAnnounceCommand, type AnnounceCommandOptions } from '../../scripts/announce.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import type { DriftDocument } from '../../scripts/lib/review/github/announce-drift.ts'
+import type { DriftJsonOutput } from '../../scripts/lib/review/github/announce-drift.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { commit, sampleEndings } from './endings.ts'
 import { startFakeGithub, type FakeGithub } from './github-stand-in.ts'
@@ -34,7 +34,7 @@ test.after.each(async ({ github, folder }) => {
 })
 
 /** Runs the verb; the token is in nothing that it prints or throws. */
-async function called({ github }: Context, options: Partial<AnnounceOptions>, over: NodeJS.ProcessEnv = {}) {
+async function called({ github }: Context, options: Partial<AnnounceCommandOptions>, over: NodeJS.ProcessEnv = {}) {
   const { printed, terminal } = recordingTerminal()
   const environment = {
     GITHUB_API_URL: github.url,
@@ -45,7 +45,7 @@ async function called({ github }: Context, options: Partial<AnnounceOptions>, ov
     ...over,
   }
   try {
-    const exit = await announce({ dryRun: false, json: false, ...options }, terminal, environment)
+    const exit = await runAnnounceCommand({ dryRun: false, json: false, ...options }, terminal, environment)
     assert.not.match(JSON.stringify(printed), token)
     return { exit, failure: null, ...printed }
   } catch (error) {
@@ -56,7 +56,7 @@ async function called({ github }: Context, options: Partial<AnnounceOptions>, ov
 }
 
 /** As the workflow calls it after a deployment. */
-async function ended(context: Context, name: string, options: Partial<AnnounceOptions> = {}) {
+async function ended(context: Context, name: string, options: Partial<AnnounceCommandOptions> = {}) {
   const { outcome, exit } = sampleEndings[name]!
   const file = join(context.folder, 'outcome.json')
   await writeFile(file, outcome === null ? '' : JSON.stringify(outcome))
@@ -224,7 +224,7 @@ const fine = { reachable: true, why: null, commit, drift: [] }
 const edited = { ...fine, drift: [{ path: '/etc/motd', kind: 'edited' as const }] }
 const away = { ...fine, reachable: false, why: 'no answer' }
 
-async function drifted(context: Context, hosts: DriftDocument['hosts']) {
+async function drifted(context: Context, hosts: DriftJsonOutput['hosts']) {
   const file = join(context.folder, 'drift.json')
   await writeFile(file, JSON.stringify({ format: 1, lab: 'example', hosts }))
   return called(context, { drift: file })
@@ -270,7 +270,7 @@ test('a drift document that is none is refused, and nothing is closed', async (c
 })
 
 test('wrong usage says what is missing', async (context) => {
-  const says = async (options: Partial<AnnounceOptions>, over: NodeJS.ProcessEnv = {}) => {
+  const says = async (options: Partial<AnnounceCommandOptions>, over: NodeJS.ProcessEnv = {}) => {
     const { exit, failure } = await called(context, options, over)
     return [exit, failure?.what]
   }

@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { stripVTControlCharacters } from 'node:util'
 import type { FileDiff } from '../../scripts/lib/bundle/diff.ts'
-import { changesMarkdown } from '../../scripts/lib/review/markdown/changes-markdown.ts'
+import { formatFileDiffsAsMarkdown } from '../../scripts/lib/review/markdown/changes-markdown.ts'
 import { formatFileDiffs } from '../../scripts/lib/review/text/changes-text.ts'
 import { escapeInvisibleChars } from '../../scripts/lib/review/escape-invisible.ts'
 
@@ -28,7 +28,7 @@ const colourless = { colour: false }
 
 test('no changes are no changes', () => {
   assert.is(formatFileDiffs([], colourless), 'no changes\n')
-  assert.is(changesMarkdown([]), 'no changes\n')
+  assert.is(formatFileDiffsAsMarkdown([]), 'no changes\n')
 })
 
 test('a terminal shows each difference once, under its hosts', () => {
@@ -62,7 +62,7 @@ test('colour adds nothing but colour', () => {
 test('a difference without lines says why', () => {
   const large = diff({ hunks: null, added: 20_000, removed: 1 })
   assert.match(formatFileDiffs([large], colourless), /1 line before, 20000 lines after/)
-  assert.match(changesMarkdown([large]), /1 line before, 20000 lines after/)
+  assert.match(formatFileDiffsAsMarkdown([large]), /1 line before, 20000 lines after/)
   assert.match(
     formatFileDiffs([diff({ hunks: '', added: 0, removed: 0, notes: ['owner a:a → b:b'] })], colourless),
     /content unchanged/,
@@ -71,10 +71,10 @@ test('a difference without lines says why', () => {
 
 test('Markdown shows the lines in a fence, long ones behind a click', () => {
   assert.is(
-    changesMarkdown([diff()]),
+    formatFileDiffsAsMarkdown([diff()]),
     '**`pve1`** · **`pve2`** &nbsp; `/etc/toy` +1 −1 (`toy.a`)\n\n```diff\n@@ -1,2 +1,2 @@\n same\n-old\n+new\n```\n\n2 files on 2 hosts: 2 changed\n',
   )
-  const long = changesMarkdown([diff({ hunks: `@@ -0,0 +1,50 @@\n${'+x\n'.repeat(50)}` })])
+  const long = formatFileDiffsAsMarkdown([diff({ hunks: `@@ -0,0 +1,50 @@\n${'+x\n'.repeat(50)}` })])
   assert.match(long, /<details><summary>51 lines<\/summary>\n\n```diff\n[^]*\n```\n\n<\/details>/)
 })
 
@@ -100,7 +100,9 @@ test('no line can leave its fence: between fence and fence there is what the dif
     .map((both) => both.join(''))
   fc.assert(
     fc.property(fc.array(anyLine, { minLength: 1 }), (lines) => {
-      const markdown = changesMarkdown([diff({ hunks: `@@ -1 +1 @@\n${lines.map((line) => `${line}\n`).join('')}` })])
+      const markdown = formatFileDiffsAsMarkdown([
+        diff({ hunks: `@@ -1 +1 @@\n${lines.map((line) => `${line}\n`).join('')}` }),
+      ])
       const [, ticks = '', inside = '', after = ''] =
         /\n\n(`{3,})diff\n([^]*?)\n {0,3}\1`*\n([^]*)$/.exec(markdown) ?? []
       assert.ok(ticks.length >= 3)
@@ -112,7 +114,7 @@ test('no line can leave its fence: between fence and fence there is what the dif
 
 test('a path, part, host or note stays in its code span', () => {
   for (const text of hostile) {
-    const markdown = changesMarkdown([
+    const markdown = formatFileDiffsAsMarkdown([
       diff({ path: `a${text}b`, part: text, hosts: [text], notes: [`${text} x ${text}`] }),
     ])
     const outside = markdown.replaceAll(/(?<!`)(`+)(?!`)[^]*?(?<!`)\1(?!`)/g, '')

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { comment, type CommentOptions } from '../../scripts/comment.ts'
+import { runPullRequestCommentCommand, type PullRequestCommentOptions } from '../../scripts/comment.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import type { PullRequestReview } from '../../scripts/lib/review/markdown/review-comment.ts'
+import type { PullRequestReviewCommentData } from '../../scripts/lib/review/markdown/review-comment.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { repositoryRoot } from '../house/source-tree.ts'
 import { startFakeGithub, type FakeGithub } from './github-stand-in.ts'
@@ -28,7 +28,7 @@ test.after.each(async ({ github, folder }) => {
 })
 
 interface Call {
-  readonly options?: Partial<CommentOptions>
+  readonly options?: Partial<PullRequestCommentOptions>
   readonly event?: object
   readonly environment?: NodeJS.ProcessEnv
 }
@@ -47,7 +47,7 @@ async function called({ github, folder }: { github: FakeGithub; folder: string }
   }
   const options = { review: join(folder, 'review'), dryRun: false, json: false, ...call.options }
   try {
-    const exit = await comment(options, terminal, environment)
+    const exit = await runPullRequestCommentCommand(options, terminal, environment)
     assert.not.match(JSON.stringify(printed), token)
     return { exit, failure: null, ...printed }
   } catch (error) {
@@ -78,7 +78,7 @@ function pull(number: number, sha: string, from = 'fork/r') {
 }
 
 /** Puts into the folder what check, diff, plan and rehearse would have printed. */
-async function leave(folder: string, name: string, over: Partial<PullRequestReview> = {}): Promise<void> {
+async function leave(folder: string, name: string, over: Partial<PullRequestReviewCommentData> = {}): Promise<void> {
   const { lab, problems, changes, code, plan, rehearsal } = { ...(await sampleReviews[name]!()), ...over }
   const documents = {
     problems: problems === null ? null : { format: 1, lab, files: 1, problems },

@@ -5,8 +5,8 @@ import { defineEffect } from '../../renderers/renderer.ts'
 import type { FileDiff } from '../../scripts/lib/bundle/diff.ts'
 import {
   reviewCommentBody,
-  maxCommentChars,
-  type PullRequestReview,
+  maxGitHubCommentChars,
+  type PullRequestReviewCommentData,
 } from '../../scripts/lib/review/markdown/review-comment.ts'
 import { sketchRendering } from '../rollout/sketch.ts'
 import { assertSafeMarkdown as assertMarkdown } from './markdown-rules.ts'
@@ -32,7 +32,7 @@ function undigested(text: string): string {
 
 /** Everything that has to hold of any body. */
 function assertWhole(body: string): void {
-  assertMarkdown(body, maxCommentChars)
+  assertMarkdown(body, maxGitHubCommentChars)
 }
 
 for (const [name, make] of Object.entries(sampleReviews)) {
@@ -70,7 +70,7 @@ const anyDiff: fc.Arbitrary<FileDiff> = fc.record({
   ),
 })
 
-const anyReview: fc.Arbitrary<PullRequestReview> = fc
+const anyReview: fc.Arbitrary<PullRequestReviewCommentData> = fc
   .record({
     lab: fc.option(anyText),
     code: fc.array(anyText, { maxLength: 60 }),
@@ -82,82 +82,99 @@ const anyReview: fc.Arbitrary<PullRequestReview> = fc
     isRefused: fc.boolean(),
     interrupts: fc.array(anyText, { maxLength: 30 }),
   })
-  .map(({ lab, code, problems, diffs, subjects, sentences, severity, isRefused, interrupts }): PullRequestReview => {
-    const ahead = subjects.map((subject) => ({ commit: subject, subject }))
-    const step = {
-      part: subjects[0] ?? 'p',
-      affects: [],
-      gate: [],
-      missing: [],
-      whole: [],
-      completes: [],
-      maxSeconds: 1,
-    }
-    const waves = diffs.map(({ hosts, path, kind }, index) => [
-      {
-        ...step,
-        id: index + 1,
-        service: 's',
-        layer: 3 as const,
-        interrupts,
-        ways: [],
-        because: sentences,
-        groups: interrupts.map((group) => ({
-          group,
-          kind: 'quorum' as const,
-          before: 3,
-          during: 2,
-          needs: 2,
-          margin: 0,
-        })),
-        writes: hosts.map((host) => ({
-          host,
-          changes: [
-            {
-              host,
-              path,
-              kind,
-              service: 's',
-              part: 'p',
-              before: null,
-              after: null,
-              contentBefore: null,
-              contentAfter: null,
-            },
-          ],
-          acts: [{ run: sentences }],
-        })),
-      },
-    ])
-    const effects = sentences.map((text, index) => {
-      return defineEffect(text, 'loss', subjects[index] ?? 'Stops', interrupts[index] ?? 'guest')(text, `Run: ${text}`)
-    })
-    const refusals = diffs.map(({ hosts, part }) => ({
-      group: null,
-      service: part,
-      part,
-      host: hosts[0] ?? '',
-      why: sentences.join(' '),
-      waysOut: sentences,
-    }))
-    return {
-      ...blankReview,
+  .map(
+    ({
       lab,
       code,
-      problems: problems.map((over) => sampleProblem({ severity, ...over })),
-      requirements: sentences.map((text) => sampleRequirement({ text, kept: isRefused })),
-      changes: {
-        base: subjects[0] ?? null,
-        changes: [],
-        diffs,
-        sinceDeployed: { deployed: 'd'.repeat(40), ahead, behind: [] },
-      },
-      plan: isRefused
-        ? { kind: 'refused', refusals }
-        : { kind: 'rollout', rollout: { format: 1, digest: 'f'.repeat(64), lab: 'x', waves }, effects },
-      rehearsal: { ...failedRehearsal, violations: sentences, notRehearsed: sentences },
-    }
-  })
+      problems,
+      diffs,
+      subjects,
+      sentences,
+      severity,
+      isRefused,
+      interrupts,
+    }): PullRequestReviewCommentData => {
+      const ahead = subjects.map((subject) => ({ commit: subject, subject }))
+      const step = {
+        part: subjects[0] ?? 'p',
+        affects: [],
+        gate: [],
+        missing: [],
+        whole: [],
+        completes: [],
+        maxSeconds: 1,
+      }
+      const waves = diffs.map(({ hosts, path, kind }, index) => [
+        {
+          ...step,
+          id: index + 1,
+          service: 's',
+          layer: 3 as const,
+          interrupts,
+          ways: [],
+          because: sentences,
+          groups: interrupts.map((group) => ({
+            group,
+            kind: 'quorum' as const,
+            before: 3,
+            during: 2,
+            needs: 2,
+            margin: 0,
+          })),
+          writes: hosts.map((host) => ({
+            host,
+            changes: [
+              {
+                host,
+                path,
+                kind,
+                service: 's',
+                part: 'p',
+                before: null,
+                after: null,
+                contentBefore: null,
+                contentAfter: null,
+              },
+            ],
+            acts: [{ run: sentences }],
+          })),
+        },
+      ])
+      const effects = sentences.map((text, index) => {
+        return defineEffect(
+          text,
+          'loss',
+          subjects[index] ?? 'Stops',
+          interrupts[index] ?? 'guest',
+        )(text, `Run: ${text}`)
+      })
+      const refusals = diffs.map(({ hosts, part }) => ({
+        group: null,
+        service: part,
+        part,
+        host: hosts[0] ?? '',
+        why: sentences.join(' '),
+        waysOut: sentences,
+      }))
+      return {
+        ...blankReview,
+        lab,
+        code,
+        problems: problems.map((over) => sampleProblem({ severity, ...over })),
+        requirements: sentences.map((text) => sampleRequirement({ text, kept: isRefused })),
+        changes: {
+          base: subjects[0] ?? null,
+          changes: [],
+          diffs,
+          sinceDeployed: { deployed: 'd'.repeat(40), ahead, behind: [] },
+        },
+        plan: isRefused
+          ? { kind: 'refused', refusals }
+          : { kind: 'rollout', rollout: { format: 1, digest: 'f'.repeat(64), lab: 'x', waves }, effects },
+        rehearsal: { ...failedRehearsal, violations: sentences, notRehearsed: sentences },
+      }
+    },
+  )
 
 test('whatever a review holds, the comment is short enough, its fences, tables and clicks are closed, and it calls nobody', () => {
   fc.assert(

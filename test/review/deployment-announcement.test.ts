@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
-import { maxCommentChars } from '../../scripts/lib/review/markdown/review-comment.ts'
+import { maxGitHubCommentChars } from '../../scripts/lib/review/markdown/review-comment.ts'
 import {
   deploymentIssueClosingComment,
   deploymentReportBody,
@@ -9,9 +9,9 @@ import {
   deploymentIssueTitle,
   commitStatusDescription,
 } from '../../scripts/lib/review/github/deployment-report.ts'
-import { classifyDeployment, isDeploymentSuccessful } from '../../scripts/lib/review/text/deployment-status.ts'
+import { classifyDeploymentResult, isDeploymentSuccessful } from '../../scripts/lib/review/text/deployment-status.ts'
 import { revertBranchStates } from '../../scripts/lib/review/github/revert-branch.ts'
-import { hostOutcomeLabel } from '../../scripts/lib/review/markdown/outcome-markdown.ts'
+import { hostDeployOutcomeLabel } from '../../scripts/lib/review/markdown/outcome-markdown.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { sampleSurroundings, commit, sampleEndings } from './endings.ts'
 import { assertSafeMarkdown } from './markdown-rules.ts'
@@ -20,10 +20,10 @@ import { assertGolden } from '../tools/golden.ts'
 for (const [name, ending] of Object.entries(sampleEndings)) {
   test(`what is told of a deployment: ${name}`, async () => {
     const summary = deploymentSummaryMarkdown(ending, sampleSurroundings)
-    assertSafeMarkdown(summary, maxCommentChars)
-    assertSafeMarkdown(deploymentReportBody(ending, sampleSurroundings, null), maxCommentChars)
+    assertSafeMarkdown(summary, maxGitHubCommentChars)
+    assertSafeMarkdown(deploymentReportBody(ending, sampleSurroundings, null), maxGitHubCommentChars)
     assert.not.match(deploymentIssueTitle(ending) + deploymentIssueClosingComment(ending), /evil|someone|\n./)
-    assert.ok(commitStatusDescription(classifyDeployment(ending)).length <= 140)
+    assert.ok(commitStatusDescription(classifyDeploymentResult(ending)).length <= 140)
     assertGolden(`review/golden/deployment-${name}.md.txt`, summary)
   })
 }
@@ -42,8 +42,8 @@ test('what is announced keeps the contract of what deploy prints', () => {
 test('only a deployment that says that all is well counts as well', () => {
   const kinds = Object.entries(sampleEndings).map(([name, ending]) => [
     name,
-    classifyDeployment(ending).kind,
-    isDeploymentSuccessful(classifyDeployment(ending)),
+    classifyDeploymentResult(ending).kind,
+    isDeploymentSuccessful(classifyDeploymentResult(ending)),
   ])
   assert.equal(kinds, [
     ['applied', 'deployed', true],
@@ -57,7 +57,7 @@ test('only a deployment that says that all is well counts as well', () => {
   ])
   for (const exit of ['0', '3', '4', '5', '130', '', null]) {
     assert.is(
-      classifyDeployment({ outcome: null, commit, exit }).kind,
+      classifyDeploymentResult({ outcome: null, commit, exit }).kind,
       'unknown',
       'an exit code alone says nothing of hosts',
     )
@@ -66,7 +66,7 @@ test('only a deployment that says that all is well counts as well', () => {
 
 test('each host is as before, updated, partly updated, up to date, or needs a person', () => {
   const begun = [{ id: 1, outcome: 'unknown', detail: '' }] as const
-  const says = (host: Parameters<typeof hostOutcomeLabel>[0]) => hostOutcomeLabel(host, begun)
+  const says = (host: Parameters<typeof hostDeployOutcomeLabel>[0]) => hostDeployOutcomeLabel(host, begun)
   assert.match(says({ outcome: 'applied', detail: '' }), /✅ updated/)
   assert.match(says({ outcome: 'applied', detail: '', notBegun: [2] }), 'partly updated')
   assert.match(says({ outcome: 'reverted', detail: '', notBegun: [2] }), 'rolled back')
@@ -75,7 +75,7 @@ test('each host is as before, updated, partly updated, up to date, or needs a pe
   assert.match(says({ outcome: 'unchanged', detail: '', behind: true }), 'not updated')
   assert.match(says({ outcome: 'applied', detail: '', behind: true }), 'partly updated')
   assert.match(says({ outcome: 'unknown', detail: '' }), 'check manually')
-  assert.match(hostOutcomeLabel({ outcome: 'unknown', detail: '' }, []), 'nothing was written')
+  assert.match(hostDeployOutcomeLabel({ outcome: 'unknown', detail: '' }, []), 'nothing was written')
 })
 
 test('with 2,000 hosts it stays within what GitHub takes, and those that need a person are on top', () => {
@@ -90,7 +90,7 @@ test('with 2,000 hosts it stays within what GitHub takes, and those that need a 
     sampleSurroundings,
     null,
   )
-  assert.ok(many.length < maxCommentChars)
+  assert.ok(many.length < maxGitHubCommentChars)
   assert.match(many, /\| --- \| --- \| --- \|\n\| `host1999` \| ❌/)
   assert.match(many, /… and 1,\d{3} more hosts: in the artifact/)
   assert.match(many, /… and 1,\d{3} more steps: in the artifact/)

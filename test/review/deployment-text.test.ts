@@ -2,7 +2,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { DeployEvent } from '../../scripts/lib/deployment/event.ts'
 import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
-import { createProgressFormatter, formatDeploymentOutcome } from '../../scripts/lib/review/text/deployment-text.ts'
+import {
+  createDeployProgressFormatter,
+  formatDeploymentOutcome,
+} from '../../scripts/lib/review/text/deployment-text.ts'
 
 const now = () => Date.UTC(2026, 0, 1, 21, 4, 11)
 const rollout = { format: 1, digest: '3f9c2ab1'.padEnd(64, '0'), lab: 'lab', waves: [] } as const
@@ -31,19 +34,19 @@ const expected = `21:04:11  inspect   3 hosts · no drift
 `
 
 test('a rollout reads as one line per step and turn, and what had happened before a failure is not lost', () => {
-  const text = createProgressFormatter({ now, groups: false })
+  const text = createDeployProgressFormatter({ now, groups: false })
   assert.is(events.map((event) => text.lines(event)).join('') + text.close(), expected)
 })
 
 test('on GitHub the rollout is a group that is closed', () => {
-  const text = createProgressFormatter({ now, groups: true })
+  const text = createDeployProgressFormatter({ now, groups: true })
   const printed = events.map((event) => text.lines(event)).join('') + text.close()
   assert.is(printed.split('::group::rollout 3f9c2ab1, 5 steps\n').length, 2)
   assert.ok(printed.endsWith('::endgroup::\n'))
 })
 
 test('what a host says cannot add a line, a colour or a workflow command', () => {
-  const text = createProgressFormatter({ now, groups: true })
+  const text = createDeployProgressFormatter({ now, groups: true })
   const printed = text.lines({ kind: 'failed', ...at, why: 'a\n::error::b\u001b[31m\u202e' })
   assert.is(printed.split('\n').length, 2)
   assert.not.match(printed, /\u001b|\u202e|\n::/)

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { announce } from '../../scripts/announce.ts'
-import { driftDocument } from '../../scripts/drift.ts'
-import { queryLabStatus } from '../../scripts/lib/deployment/drift.ts'
+import { runAnnounceCommand } from '../../scripts/announce.ts'
+import { buildDriftJsonOutput } from '../../scripts/drift.ts'
+import { queryLabDriftStatus } from '../../scripts/lib/deployment/drift.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { startTestBench } from '../deployment/bench.ts'
 import { renderSmallLab, webRenderer } from '../deployment/labs/small-lab.ts'
@@ -19,12 +19,12 @@ test('one issue is open from the first edit on a host until every file is as dep
   const github = await startFakeGithub('ghs_token')
   const folder = await mkdtemp(join(tmpdir(), 'quorate-drift-'))
   const look = async () => {
-    const document = driftDocument(await queryLabStatus(wanted, [], bench.connect))
+    const document = buildDriftJsonOutput(await queryLabDriftStatus(wanted, [], bench.connect))
     assertContract('drift', document)
     await writeFile(join(folder, 'drift.json'), JSON.stringify(document))
     const { terminal } = recordingTerminal()
     const environment = { GITHUB_API_URL: github.url, GITHUB_TOKEN: 'ghs_token', GITHUB_REPOSITORY: 'o/r' }
-    await announce({ drift: join(folder, 'drift.json'), dryRun: false, json: false }, terminal, environment)
+    await runAnnounceCommand({ drift: join(folder, 'drift.json'), dryRun: false, json: false }, terminal, environment)
     return github.afterMerge.issues.map(({ state, body }) => [state, body.match(/^\| `n.*$/gm) ?? []])
   }
   const file = join(bench.lab.folder('n1'), 'etc/web/web.conf')

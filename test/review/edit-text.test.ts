@@ -1,11 +1,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { unifiedDiff } from '../../scripts/lib/bundle/diff.ts'
-import type { ManualEdit } from '../../scripts/lib/deployment/state/manual-edits.ts'
-import { formatManualEdit } from '../../scripts/lib/review/text/manual-edit-text.ts'
+import type { ManualFileEditDiff } from '../../scripts/lib/deployment/state/manual-edits.ts'
+import { formatManualFileEditDiff } from '../../scripts/lib/review/text/manual-edit-text.ts'
 
-const shown = (from: ManualEdit['from'], hunks: string | null) =>
-  formatManualEdit({ host: 'n1', path: '/etc/a', kind: 'edited', from, hunks, why: null }).split('\n').slice(2)
+const shown = (from: ManualFileEditDiff['from'], hunks: string | null) =>
+  formatManualFileEditDiff({ host: 'n1', path: '/etc/a', kind: 'edited', from, hunks, why: null }).split('\n').slice(2)
 
 test('"-" is what is on the host and "+" what would be written, as in a plan', () => {
   const wanted = 'a\n-b\nc\nd\n'

@@ -1,6 +1,6 @@
 /** Sample results of finished deployments, as input for their announcements. */
-import { buildHeldOutcome } from '../../scripts/lib/deployment/run/after-failure/unfinished-deployment.ts'
-import type { HostOutcome, DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
+import { buildBlockedDeploymentOutcome } from '../../scripts/lib/deployment/run/after-failure/unfinished-deployment.ts'
+import type { HostDeployOutcome, DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { DeploymentReportContext } from '../../scripts/lib/review/github/deployment-report.ts'
 import type { DeploymentExitInfo } from '../../scripts/lib/review/text/deployment-status.ts'
 import { hostileTexts } from './reviews.ts'
@@ -16,7 +16,7 @@ export const sampleSurroundings: DeploymentReportContext = {
   isHeld: true,
 }
 
-const upToDate: HostOutcome = { outcome: 'unchanged', detail: 'up to date' }
+const upToDate: HostDeployOutcome = { outcome: 'unchanged', detail: 'up to date' }
 
 const applied: DeployOutcome = {
   format: 1,
@@ -145,7 +145,7 @@ export const sampleEndings: Readonly<Record<string, DeploymentExitInfo>> = {
   reverted: toEnding({ ...reverted, failedFiles: ['pve2:/etc/keepalived/keepalived.conf'] }),
   person: toEnding(needsOperator),
   held: toEnding(
-    buildHeldOutcome(
+    buildBlockedDeploymentOutcome(
       'example',
       later,
       { unfinished: commit, deployed: deployedCommit, carries },

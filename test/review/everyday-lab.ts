@@ -1,11 +1,11 @@
 /** A small Proxmox VE cluster with two guests, and functions that plan and review an edit to a lab. */
 import { renderers } from '../../renderers/index.ts'
-import { planWithEffects } from '../../scripts/lib/analysis/plan-with-effects.ts'
-import { diffReachability } from '../../scripts/lib/analysis/reachability.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import { diffChanges } from '../../scripts/lib/bundle/diff.ts'
+import { planRolloutAndListChangeEffects } from '../../scripts/lib/analysis/plan-with-effects.ts'
+import { diffAllowedTraffic } from '../../scripts/lib/analysis/reachability.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import { buildLineDiffsForFileChanges } from '../../scripts/lib/bundle/diff.ts'
 import { findGuestRenames, renameGuestsInRendering } from '../../scripts/lib/bundle/guest-renames.ts'
-import type { PullRequestReview } from '../../scripts/lib/review/markdown/review-comment.ts'
+import type { PullRequestReviewCommentData } from '../../scripts/lib/review/markdown/review-comment.ts'
 import type { LabValues } from '../keys/lab-files.ts'
 import { requireValidLabState } from '../keys/state.ts'
 import { sampleBaseCommit, blankReview } from './reviews.ts'
@@ -61,18 +61,18 @@ export function planEdit(from: LabValues, to: LabValues) {
   const sides = {
     before,
     after,
-    changes: compareRenderings(before, after),
+    changes: listRenderedFileChanges(before, after),
     ...labs,
     renames,
     renderers,
     isReencrypted: false,
   }
-  return { ...sides, ...planWithEffects(sides) }
+  return { ...sides, ...planRolloutAndListChangeEffects(sides) }
 }
 
-export function reviewEdit(from: LabValues, to: LabValues): PullRequestReview {
+export function reviewEdit(from: LabValues, to: LabValues): PullRequestReviewCommentData {
   const { before, after, changes, baseLab, result, effects } = planEdit(from, to)
-  const reach = diffReachability(baseLab, requireValidLabState(to).lab, renderers)
+  const reach = diffAllowedTraffic(baseLab, requireValidLabState(to).lab, renderers)
   return {
     ...blankReview,
     lab: after.lab,
@@ -80,7 +80,7 @@ export function reviewEdit(from: LabValues, to: LabValues): PullRequestReview {
     changes: {
       base: sampleBaseCommit,
       changes,
-      diffs: diffChanges(before, after, changes),
+      diffs: buildLineDiffsForFileChanges(before, after, changes),
       sinceDeployed: null,
       reach,
     },

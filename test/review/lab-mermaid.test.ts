@@ -1,22 +1,22 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import {
   diffTopology,
   type TopologyDiff,
-  type TopologyDiffHost,
+  type HostInTopologyDiff,
 } from '../../scripts/lib/review/markdown/topology-diff.ts'
 import { labMermaidDiagram } from '../../scripts/lib/review/markdown/lab-mermaid.ts'
 import { renderExample } from './labs.ts'
 
 const now = await renderExample((text) => text)
 
-function marksOf(before: Rendering, after: Rendering): TopologyDiff {
-  return diffTopology(before, after, compareRenderings(before, after))
+function marksOf(before: LabRendering, after: LabRendering): TopologyDiff {
+  return diffTopology(before, after, listRenderedFileChanges(before, after))
 }
 
-function without(host: string): Rendering {
+function without(host: string): LabRendering {
   const { [host]: _, ...hosts } = now.hosts
   return { ...now, hosts }
 }
@@ -39,7 +39,7 @@ test('what comes, goes and changes is marked, by a word and by a colour', async 
   assert.match(labMermaidDiagram(marksOf(now, without('dns1'))) ?? '', '["dns1<br/>removed"]')
 })
 
-function node(name: string, over: Partial<TopologyDiffHost> = {}): TopologyDiffHost {
+function node(name: string, over: Partial<HostInTopologyDiff> = {}): HostInTopologyDiff {
   return { name, on: null, networks: ['lan'], mark: null, parts: [], ...over }
 }
 

@@ -2,11 +2,11 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Host, Lab } from '../../renderers/shared/model/lab.ts'
 import { renderers } from '../../renderers/index.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { labAsciiDiagram } from '../../scripts/lib/review/markdown/lab-ascii-diagram.ts'
 
-const { lab } = buildLabDefinition(readLabSources('scripts/demo/lab'), 'lab', renderers)
+const { lab } = parseAndValidateLab(readLabSourceFiles('scripts/demo/lab'), 'lab', renderers)
 if (lab === null) throw new Error('the example lab has errors')
 const example: Lab = lab
 

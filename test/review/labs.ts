@@ -1,18 +1,18 @@
 /** Renders the example lab and variants of it. */
 import { renderers } from '../../renderers/index.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 
 /** Renders the example lab after applying `change` to the text of each file. */
-export async function renderExample(change: (text: string) => string): Promise<Rendering> {
-  const sources = readLabSources(new URL('../../scripts/demo/lab', import.meta.url).pathname)
+export async function renderExample(change: (text: string) => string): Promise<LabRendering> {
+  const sources = readLabSourceFiles(new URL('../../scripts/demo/lab', import.meta.url).pathname)
   return renderLabSources(sources.map((source) => ({ ...source, text: change(source.text) })))
 }
 
-export function renderLabSources(sources: readonly LabSource[]): Rendering {
-  const { lab, problems } = buildLabDefinition(sources, 'lab', renderers)
+export function renderLabSources(sources: readonly LabSourceFile[]): LabRendering {
+  const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
   if (lab === null) throw new Error(problems.map((problem) => problem.message).join('; '))
   return renderLab(lab, renderers, {}).rendering
 }
@@ -22,9 +22,9 @@ export async function renderWithFingerprint(
   fingerprint: string,
   change = (text: string) => text,
   secret = 'keepalived.services.password',
-): Promise<Rendering> {
-  const sources = readLabSources(new URL('../../scripts/demo/lab', import.meta.url).pathname)
-  const { lab } = buildLabDefinition(
+): Promise<LabRendering> {
+  const sources = readLabSourceFiles(new URL('../../scripts/demo/lab', import.meta.url).pathname)
+  const { lab } = parseAndValidateLab(
     sources.map((source) => ({ ...source, text: change(source.text) })),
     'lab',
     renderers,

@@ -4,8 +4,8 @@ import { fileURLToPath } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { openTerminal } from '../../scripts/cli/terminal.ts'
-import { plan } from '../../scripts/plan.ts'
+import { createTerminalOutput } from '../../scripts/cli/terminal.ts'
+import { runPlanCommand } from '../../scripts/plan.ts'
 import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
 
 const demoLab = fileURLToPath(new URL('../../scripts/demo/lab', import.meta.url))
@@ -28,7 +28,7 @@ async function runPlan(repository: TemporaryRepository, columns?: number, enviro
     on: () => {},
   }
   const options = { lab: join(repository.folder, 'lab'), format: 'text', json: false } as const
-  await plan(options, openTerminal(stream, stream, environment))
+  await runPlanCommand(options, createTerminalOutput(stream, stream, environment))
   return text
 }
 

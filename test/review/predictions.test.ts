@@ -1,17 +1,17 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailures } from '../../scripts/lib/analysis/failure-impact.ts'
-import { withFailurePredictions } from '../../scripts/lib/review/predictions.ts'
-import { collectGroups } from '../../scripts/lib/rollout/groups.ts'
-import type { MeasuredFault } from '../../scripts/lib/twin/report.ts'
+import { analyzeFailureScenarios } from '../../scripts/lib/analysis/failure-impact.ts'
+import { addPredictionsToRehearsalReport } from '../../scripts/lib/review/predictions.ts'
+import { collectAvailabilityGroups } from '../../scripts/lib/rollout/groups.ts'
+import type { MeasuredInjectedFaultImpact } from '../../scripts/lib/twin/report.ts'
 import { renderVariant } from '../analysis/variant.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { passedRehearsal } from './rehearsal-reports.ts'
 
 const { lab, rendering } = await renderVariant()
-const deaths = analyzeFailures(lab, rendering, renderers, ['node'])
-const killed: MeasuredFault = {
+const deaths = analyzeFailureScenarios(lab, rendering, renderers, ['node'])
+const killed: MeasuredInjectedFaultImpact = {
   name: 'node-killed',
   host: 'pve1',
   when: 'after the rollout',
@@ -23,8 +23,13 @@ const killed: MeasuredFault = {
     { group: 'dnsmasq', fewest: 1 },
   ],
 }
-const held = (fault: MeasuredFault, isStrict = true) =>
-  withFailurePredictions({ ...passedRehearsal, faults: [fault] }, deaths, collectGroups(rendering), isStrict)
+const held = (fault: MeasuredInjectedFaultImpact, isStrict = true) =>
+  addPredictionsToRehearsalReport(
+    { ...passedRehearsal, faults: [fault] },
+    deaths,
+    collectAvailabilityGroups(rendering),
+    isStrict,
+  )
 
 test('what the analysis says stands beside what was measured, and is kept', () => {
   const report = held(killed)

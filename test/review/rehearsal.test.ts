@@ -1,5 +1,5 @@
 import { test } from 'uvu'
-import { rehearsalMarkdown } from '../../scripts/lib/review/markdown/rehearsal-markdown.ts'
+import { rehearsalReportMarkdown } from '../../scripts/lib/review/markdown/rehearsal-markdown.ts'
 import { formatRehearsalReport } from '../../scripts/lib/review/text/rehearsal-text.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { failedRehearsal, passedRehearsal } from './rehearsal-reports.ts'
@@ -9,7 +9,7 @@ for (const [name, report] of Object.entries({ sound: passedRehearsal, broken: fa
   test(`a ${name} rehearsal, for a person and for a pull request`, async () => {
     assertContract('rehearsal', report)
     assertGolden(`review/golden/rehearsal-${name}.txt`, formatRehearsalReport(report, 100))
-    assertGolden(`review/golden/rehearsal-${name}.md.txt`, rehearsalMarkdown(report))
+    assertGolden(`review/golden/rehearsal-${name}.md.txt`, rehearsalReportMarkdown(report))
   })
 }
 

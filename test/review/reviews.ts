@@ -1,15 +1,15 @@
 /** Sample reviews of pull requests, as input for the review comment. */
 import { renderers } from '../../renderers/index.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import { diffChanges } from '../../scripts/lib/bundle/diff.ts'
-import { emptyRendering } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import { buildLineDiffsForFileChanges } from '../../scripts/lib/bundle/diff.ts'
+import { emptyLabDesiredState } from '../../scripts/lib/bundle/render.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
-import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
-import type { PullRequestReview } from '../../scripts/lib/review/markdown/review-comment.ts'
+import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
+import type { PullRequestReviewCommentData } from '../../scripts/lib/review/markdown/review-comment.ts'
 import { diffTopology } from '../../scripts/lib/review/markdown/topology-diff.ts'
-import type { RequirementReport } from '../../scripts/lib/review/text/requirements-text.ts'
-import type { PlannerResult } from '../../scripts/lib/rollout/plan.ts'
+import type { AvailabilityRequirementReport } from '../../scripts/lib/review/text/requirements-text.ts'
+import type { RolloutPlannerResult } from '../../scripts/lib/rollout/plan.ts'
 import type { RolloutPlan } from '../../scripts/lib/rollout/rollout.ts'
 import { planChange } from '../rollout/lab.ts'
 import { sketchRendering } from '../rollout/sketch.ts'
@@ -19,7 +19,7 @@ import { failedRehearsal, passedRehearsal } from './rehearsal-reports.ts'
 export const sampleHeadCommit = '9e8d7c6'.padEnd(40, '0')
 export const sampleBaseCommit = 'a1b2c3d'.padEnd(40, '0')
 
-export const blankReview: PullRequestReview = {
+export const blankReview: PullRequestReviewCommentData = {
   lab: null,
   problems: null,
   requirements: null,
@@ -33,11 +33,11 @@ export const blankReview: PullRequestReview = {
 
 /** Builds a review without problems for the change from `before` to `after`. */
 export function reviewRenderings(
-  before: Rendering,
-  after: Rendering,
-  overrides: Partial<PullRequestReview> = {},
-): PullRequestReview {
-  const changes = compareRenderings(before, after)
+  before: LabRendering,
+  after: LabRendering,
+  overrides: Partial<PullRequestReviewCommentData> = {},
+): PullRequestReviewCommentData {
+  const changes = listRenderedFileChanges(before, after)
   return {
     ...blankReview,
     lab: after.lab,
@@ -45,7 +45,7 @@ export function reviewRenderings(
     changes: {
       base: sampleBaseCommit,
       changes,
-      diffs: diffChanges(before, after, changes),
+      diffs: buildLineDiffsForFileChanges(before, after, changes),
       sinceDeployed: null,
       marks: diffTopology(before, after, changes),
     },
@@ -55,7 +55,7 @@ export function reviewRenderings(
 }
 
 /** Reduces a planning result to the form used in JSON documents. */
-function toDocumentPlan(result: PlannerResult): RolloutPlan {
+function toDocumentPlan(result: RolloutPlannerResult): RolloutPlan {
   return result.kind === 'refused' ? result : { kind: result.kind, rollout: result.rollout }
 }
 
@@ -74,17 +74,19 @@ export function sampleProblem(overrides: Partial<Problem> = {}): Problem {
   }
 }
 
-export function sampleRequirement(overrides: Partial<RequirementReport> = {}): RequirementReport {
+export function sampleRequirement(
+  overrides: Partial<AvailabilityRequirementReport> = {},
+): AvailabilityRequirementReport {
   const text = 'The cluster has three nodes.'
   const place = { file: 'lab/requirements.yaml', line: 5 }
   return { priority: 'must', text, check: 'nodes', kept: true, found: 'the lab has 3 nodes', ...place, ...overrides }
 }
 
-async function readTestLab(name: string): Promise<readonly LabSource[]> {
-  return readLabSources(new URL(`../labs/${name}`, import.meta.url).pathname)
+async function readTestLab(name: string): Promise<readonly LabSourceFile[]> {
+  return readLabSourceFiles(new URL(`../labs/${name}`, import.meta.url).pathname)
 }
 
-async function smallerPackets(): Promise<PullRequestReview> {
+async function smallerPackets(): Promise<PullRequestReviewCommentData> {
   const sides = [
     await renderExample((text) => text),
     await renderExample((text) => text.replace('mtu: 1400', 'mtu: 1380')),
@@ -96,20 +98,20 @@ async function smallerPackets(): Promise<PullRequestReview> {
   return { ...review, changes: review.changes === null ? null : { ...review.changes, sinceDeployed } }
 }
 
-async function password(): Promise<PullRequestReview> {
+async function password(): Promise<PullRequestReviewCommentData> {
   return reviewRenderings(await renderWithFingerprint('old'), await renderWithFingerprint('new'), {
     rehearsal: failedRehearsal,
   })
 }
 
-async function routerId(): Promise<PullRequestReview> {
+async function routerId(): Promise<PullRequestReviewCommentData> {
   return reviewRenderings(
     await renderExample((text) => text),
     await renderExample((text) => text.replace('id: 10', 'id: 11')),
   )
 }
 
-async function fourthNode(): Promise<readonly [Rendering, Rendering]> {
+async function fourthNode(): Promise<readonly [LabRendering, LabRendering]> {
   const three = await readTestLab('trio')
   const node = three.find(({ path }) => path === 'nodes/n3.yaml') ?? { path: '', text: '' }
   const text = node.text
@@ -119,21 +121,21 @@ async function fourthNode(): Promise<readonly [Rendering, Rendering]> {
   return [renderLabSources(three), renderLabSources([...three, { path: 'nodes/n4.yaml', text }])]
 }
 
-async function nodeRemoved(): Promise<PullRequestReview> {
+async function nodeRemoved(): Promise<PullRequestReviewCommentData> {
   const [three, four] = await fourthNode()
   return reviewRenderings(four, three, { problems: [sampleProblem({ severity: 'warning', rule: 'one-resolver' })] })
 }
 
-async function withoutDevice(): Promise<PullRequestReview> {
+async function withoutDevice(): Promise<PullRequestReviewCommentData> {
   const duo = await readTestLab('duo')
   const alone = duo.map((source) => ({ ...source, text: source.text.replace(/device:[^]*/, '') }))
   const code = ['.github/workflows/deploy.yml', 'package-lock.json', 'renderers/corosync/corosync.conf.njk']
   return reviewRenderings(renderLabSources(duo), renderLabSources(alone), { code })
 }
 
-async function newLab(): Promise<PullRequestReview> {
+async function newLab(): Promise<PullRequestReviewCommentData> {
   const pair = renderLabSources(await readTestLab('pair'))
-  return reviewRenderings(emptyRendering(pair.lab), pair)
+  return reviewRenderings(emptyLabDesiredState(pair.lab), pair)
 }
 
 export const hostileTexts = [
@@ -161,7 +163,7 @@ export const hostileTexts = [
   '𝒳',
 ]
 
-function mustFails(): PullRequestReview {
+function mustFails(): PullRequestReviewCommentData {
   const text = 'Any one node may die, and nothing is lost.'
   const requirements = [
     sampleRequirement(),
@@ -174,7 +176,7 @@ function mustFails(): PullRequestReview {
   return { ...blankReview, requirements, problems: [sampleProblem({ rule: 'must-fails', message, ...place })] }
 }
 
-function hostile(): PullRequestReview {
+function hostile(): PullRequestReviewCommentData {
   const path = `/etc/${hostileTexts.join(' ')}`
   const acts = [{ run: hostileTexts }]
   const side = (version: string) => {
@@ -226,7 +228,9 @@ function hostile(): PullRequestReview {
 }
 
 /** Keyed by scenario. */
-export const sampleReviews: Readonly<Record<string, () => PullRequestReview | Promise<PullRequestReview>>> = {
+export const sampleReviews: Readonly<
+  Record<string, () => PullRequestReviewCommentData | Promise<PullRequestReviewCommentData>>
+> = {
   'smaller-packets': smallerPackets,
   password,
   'router-id-refused': routerId,

@@ -1,13 +1,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import { diffChanges } from '../../scripts/lib/bundle/diff.ts'
-import { emptyRendering } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import { buildLineDiffsForFileChanges } from '../../scripts/lib/bundle/diff.ts'
+import { emptyLabDesiredState } from '../../scripts/lib/bundle/render.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { rolloutMermaidDiagram } from '../../scripts/lib/review/markdown/rollout-mermaid.ts'
-import type { LineCountLookup } from '../../scripts/lib/review/rollout-rows.ts'
+import type { ChangedLineCountLookup } from '../../scripts/lib/review/rollout-rows.ts'
 import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
 import { formatTextTable } from '../../scripts/lib/review/text/text-table.ts'
 import { planChange, expectRollout, threeNodeGroups, threeNodeRendering } from '../rollout/lab.ts'
@@ -101,8 +101,8 @@ test('a table wraps its widest column and parts long paths after a slash', () =>
   assert.is(table, ' a  b\n 1  /etc/some/where/\n    far/below\n')
 })
 
-function linesBetween(before: Rendering, after: Rendering): LineCountLookup {
-  const diffs = diffChanges(before, after, compareRenderings(before, after))
+function linesBetween(before: LabRendering, after: LabRendering): ChangedLineCountLookup {
+  const diffs = buildLineDiffsForFileChanges(before, after, listRenderedFileChanges(before, after))
   return (change) => {
     const diff = diffs.find((each) => each.path === change.path && each.hosts.includes(change.host))
     return diff === undefined ? null : Math.max(diff.added, diff.removed)
@@ -111,7 +111,7 @@ function linesBetween(before: Rendering, after: Rendering): LineCountLookup {
 
 test('the example lab from nothing', async () => {
   const after = await renderExample((text) => text)
-  const before = emptyRendering(after.lab)
+  const before = emptyLabDesiredState(after.lab)
   const plan = planChange(before, after, {}, renderers)
   golden('example-from-nothing.txt', undigested(formatRolloutPlan(plan, { ...options, from: null, columns: 140 })))
 })
@@ -142,7 +142,7 @@ test('a new port for the VPN under the quorum of the example lab', async () => {
 })
 
 test('the port of sshd moves on three Debian servers: the new one beside the old one, then without it, and never at once', async () => {
-  const trio = readLabSources(new URL('../labs/trio', import.meta.url).pathname)
+  const trio = readLabSourceFiles(new URL('../labs/trio', import.meta.url).pathname)
   const side = (port: string, listens: string) =>
     renderLabSources(
       trio.map(({ path, text }) => ({
@@ -195,8 +195,8 @@ test('another router id in the example lab: the address is away for seconds, so 
 })
 
 test('a link of corosync goes to other addresses: it becomes another number, in one version, while the other link stays', async () => {
-  const duo = readLabSources(new URL('../labs/duo', import.meta.url).pathname)
-  const edit = (file: string, from: string, to: string) => (source: LabSource) =>
+  const duo = readLabSourceFiles(new URL('../labs/duo', import.meta.url).pathname)
+  const edit = (file: string, from: string, to: string) => (source: LabSourceFile) =>
     source.path === file ? { ...source, text: source.text.replace(from, to) } : source
   const moved = duo
     .map(edit('nodes/left.yaml', 'address: 192.0.2.11/24', 'address: [192.0.2.111/24, 192.0.2.11/24]'))
@@ -214,11 +214,11 @@ test('a link of corosync goes to other addresses: it becomes another number, in 
 })
 
 test('two nodes and a quorum device: from nothing, an interface, and by the same way without the device', async () => {
-  const duo = readLabSources(new URL('../labs/duo', import.meta.url).pathname)
+  const duo = readLabSourceFiles(new URL('../labs/duo', import.meta.url).pathname)
   const after = renderLabSources(duo)
-  const first = planChange(emptyRendering(after.lab), after, {}, renderers)
+  const first = planChange(emptyLabDesiredState(after.lab), after, {}, renderers)
   golden('duo-from-nothing.txt', undigested(formatRolloutPlan(first, { ...options, from: null, columns: 140 })))
-  const mtu = (sources: readonly LabSource[]) =>
+  const mtu = (sources: readonly LabSourceFile[]) =>
     renderLabSources(
       sources.map((each) => ({
         ...each,
@@ -236,7 +236,7 @@ test('two nodes and a quorum device: from nothing, an interface, and by the same
 })
 
 test('a node joins a cluster on Proxmox VE once its VPN is there, and one that leaves goes before the VPN does', async () => {
-  const three = readLabSources(new URL('../../scripts/demo/lab', import.meta.url).pathname)
+  const three = readLabSourceFiles(new URL('../../scripts/demo/lab', import.meta.url).pathname)
   const node = three.find(({ path }) => path === 'nodes/pve3.yaml') ?? { path: '', text: '' }
   const fourth = node.text
     .replace('id: 3', 'id: 4')
@@ -252,7 +252,7 @@ test('a node joins a cluster on Proxmox VE once its VPN is there, and one that l
 })
 
 test('a fourth node comes to three Debian servers, and goes again', async () => {
-  const three = readLabSources(new URL('../labs/trio', import.meta.url).pathname)
+  const three = readLabSourceFiles(new URL('../labs/trio', import.meta.url).pathname)
   const node = three.find(({ path }) => path === 'nodes/n3.yaml') ?? { path: '', text: '' }
   const fourth = node.text
     .replace('Server 3', 'Server 4')

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import {
   formatDeployedCommit,
   formatNeverDeployedWarning,
-  formatDeploymentRange,
+  formatDeploymentCommitRange,
   formatUndeployedCommits,
   formatUnfinishedDeployment,
 } from '../../scripts/lib/review/text/deployed-commit-text.ts'
@@ -50,7 +50,7 @@ test('a base that the hosts are at is nothing to tell', () => {
 test('a deployment says from where to where it goes, what comes and what goes', () => {
   const one = commits(1)
   const says = (ahead: typeof one, behind: typeof one, deployed: string | null = a) =>
-    formatDeploymentRange({ deployed, ahead, behind }, b, false)
+    formatDeploymentCommitRange({ deployed, ahead, behind }, b, false)
   assert.is(says(one, []), 'updating from aaaaaaa to bbbbbbb; 1 commit changes the lab:\n  ccccccc subject 0\n')
   assert.is(says([], one), 'rolling back from aaaaaaa to bbbbbbb; this undoes 1 commit:\n  ccccccc subject 0\n')
   assert.match(
@@ -60,7 +60,7 @@ test('a deployment says from where to where it goes, what comes and what goes', 
   assert.is(says([], []), 'updating from aaaaaaa to bbbbbbb; no commit in between changes the lab\n')
   assert.match(says([], [], null), 'deploying bbbbbbb; the previous commit is unknown')
   assert.is(
-    formatDeploymentRange(null, null, false),
+    formatDeploymentCommitRange(null, null, false),
     'the hosts have files that were deployed without being committed\n',
   )
 })

@@ -1,19 +1,23 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { findSchemaViolation } from '../../scripts/lib/review/validate-document.ts'
+import { findJsonOutputSchemaViolation } from '../../scripts/lib/review/validate-document.ts'
 import { sampleEndings } from './endings.ts'
 
 const refusal = { group: null, service: 'web', part: 'web', host: 'n1', why: 'it would fall', waysOut: [] }
 const refused = { format: 1, kind: 'refused', refusals: [refusal] }
 
 test('what a newer quorate says besides is passed over, and all that the contract names is held against it', () => {
-  assert.is(findSchemaViolation('rollout', refused), null)
+  assert.is(findJsonOutputSchemaViolation('rollout', refused), null)
   assert.is(
-    findSchemaViolation('rollout', { ...refused, refusals: [{ ...refusal, later: 1 }], later: [{ any: 'thing' }] }),
+    findJsonOutputSchemaViolation('rollout', {
+      ...refused,
+      refusals: [{ ...refusal, later: 1 }],
+      later: [{ any: 'thing' }],
+    }),
     null,
   )
-  assert.type(findSchemaViolation('rollout', { ...refused, refusals: 'none' }), 'string')
-  assert.type(findSchemaViolation('rollout', { ...refused, kind: 'later' }), 'string')
+  assert.type(findJsonOutputSchemaViolation('rollout', { ...refused, refusals: 'none' }), 'string')
+  assert.type(findJsonOutputSchemaViolation('rollout', { ...refused, kind: 'later' }), 'string')
 })
 
 test('a failure without a code, as older releases write it, is accepted', () => {
@@ -21,7 +25,7 @@ test('a failure without a code, as older releases write it, is accepted', () => 
   assert.ok(outcomes.length > 0)
   for (const outcome of outcomes) {
     const older: unknown = JSON.parse(JSON.stringify({ ...outcome, failure: { ...outcome.failure, code: undefined } }))
-    assert.is(findSchemaViolation('outcome', older), null)
+    assert.is(findJsonOutputSchemaViolation('outcome', older), null)
   }
 })
 

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../renderers/renderer.ts'
-import { mergeUnitActions } from '../../scripts/lib/rollout/steps/merge-unit-actions.ts'
+import { mergeSystemdUnitActions } from '../../scripts/lib/rollout/steps/merge-unit-actions.ts'
 
 type Do = Extract<HostAction, { unit: string }>['do']
 
@@ -13,31 +13,35 @@ function unit(name: string, ...orders: readonly Do[]): readonly HostAction[] {
 const reloadUnits: HostAction = { run: ['systemctl', 'daemon-reload'] }
 
 test('every act is done once', () => {
-  assert.equal(mergeUnitActions([unit('a', 'reload'), unit('a', 'reload')]), unit('a', 'reload'))
-  assert.equal(mergeUnitActions([[reloadUnits], [reloadUnits]]), [reloadUnits])
+  assert.equal(mergeSystemdUnitActions([unit('a', 'reload'), unit('a', 'reload')]), unit('a', 'reload'))
+  assert.equal(mergeSystemdUnitActions([[reloadUnits], [reloadUnits]]), [reloadUnits])
 })
 
 test('a restart stands for the start and the reload of its unit, and of no other', () => {
-  const merged = mergeUnitActions([unit('a', 'enable', 'start', 'reload'), unit('a', 'restart'), unit('b', 'reload')])
+  const merged = mergeSystemdUnitActions([
+    unit('a', 'enable', 'start', 'reload'),
+    unit('a', 'restart'),
+    unit('b', 'reload'),
+  ])
   assert.equal(merged, [...unit('a', 'enable', 'restart'), ...unit('b', 'reload')])
 })
 
 test('a unit is enabled before it is started, and started before it is reloaded', () => {
   assert.equal(
-    mergeUnitActions([unit('a', 'reload'), unit('a', 'start', 'enable')]),
+    mergeSystemdUnitActions([unit('a', 'reload'), unit('a', 'start', 'enable')]),
     unit('a', 'enable', 'start', 'reload'),
   )
 })
 
 test('a command keeps its place before the unit that its own list tells, whichever list comes first', () => {
   const merged = [reloadUnits, ...unit('a', 'restart')]
-  assert.equal(mergeUnitActions([unit('a', 'restart'), [reloadUnits, ...unit('a', 'restart')]]), merged)
-  assert.equal(mergeUnitActions([[reloadUnits, ...unit('a', 'restart')], unit('a', 'restart')]), merged)
+  assert.equal(mergeSystemdUnitActions([unit('a', 'restart'), [reloadUnits, ...unit('a', 'restart')]]), merged)
+  assert.equal(mergeSystemdUnitActions([[reloadUnits, ...unit('a', 'restart')], unit('a', 'restart')]), merged)
 })
 
 test('several commands keep their order', () => {
   const commands: readonly HostAction[] = ['c', 'a', 'b'].map((name) => ({ run: [name] }))
-  assert.equal(mergeUnitActions([commands.slice(0, 2), commands.slice(1)]), commands)
+  assert.equal(mergeSystemdUnitActions([commands.slice(0, 2), commands.slice(1)]), commands)
 })
 
 test('whatever is merged, nothing is lost but what a restart stands for', () => {
@@ -47,7 +51,7 @@ test('whatever is merged, nothing is lost but what a restart stands for', () => 
   })
   fc.assert(
     fc.property(fc.array(fc.array(act)), (lists) => {
-      const merged = mergeUnitActions(lists).map((each) => JSON.stringify(each))
+      const merged = mergeSystemdUnitActions(lists).map((each) => JSON.stringify(each))
       assert.is(new Set(merged).size, merged.length)
       for (const each of lists.flat()) {
         const restart = JSON.stringify({ unit: each.unit, do: 'restart' })

@@ -2,12 +2,12 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostEffect, RolloutLayer } from '../../renderers/renderer.ts'
-import { benchCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
-import { splitIntoBenchCells, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { benchmarkQuorumCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
+import { splitHostsIntoBenchmarkClusters, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { partitionHostsIntoCells } from '../../scripts/lib/rollout/ordering/partition-hosts.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { partitionHostsForSeparateDeploys } from '../../scripts/lib/rollout/ordering/partition-hosts.ts'
 import { renderers } from '../../renderers/index.ts'
 import { planChange, threeNodeRendering } from './lab.ts'
 import { sketchRendering, type GroupSketch, type PartSketch } from './sketch.ts'
@@ -26,7 +26,7 @@ function lab(
   layer: RolloutLayer = 1,
   more: readonly GroupSketch[] = [],
   effect: Partial<HostEffect> = {},
-): Rendering {
+): LabRendering {
   const parts = hosts.flatMap((host): PartSketch[] => [
     { host, part: 'first', layer, files: text, effect },
     { host, part: 'second', layer: 2, files: text },
@@ -34,14 +34,14 @@ function lab(
   return sketchRendering(parts, [...quorums, ...more])
 }
 
-function rolloutFrom(before: Rendering, after: Rendering) {
+function rolloutFrom(before: LabRendering, after: LabRendering) {
   const result = planChange(before, after)
   if (result.kind === 'rollout') return result
   return assert.unreachable(JSON.stringify(result.refusals)) as never
 }
 
-function cellsFrom(before: Rendering, after: Rendering) {
-  return partitionHostsIntoCells(before.hosts, after, rolloutFrom(before, after).strands)
+function cellsFrom(before: LabRendering, after: LabRendering) {
+  return partitionHostsForSeparateDeploys(before.hosts, after, rolloutFrom(before, after).strands)
 }
 
 const own = { a1: ['a1', 'a2'], b1: ['b1', 'b2'], c1: ['c1'] }
@@ -82,12 +82,12 @@ test('every step is in one strand, in the order of the waves', () => {
 })
 
 test('three hundred hosts fall into the cells that they were made in', () => {
-  const registry = [...renderers, benchCellsRenderer]
+  const registry = [...renderers, benchmarkQuorumCellsRenderer]
   const sides = ([0, 1] as const).map((edition) => {
-    const defined = buildLabDefinition(generateSyntheticLab({ hosts: 300, shape: 'cells', edition }), 'lab', registry)
+    const defined = parseAndValidateLab(generateSyntheticLab({ hosts: 300, shape: 'cells', edition }), 'lab', registry)
     return renderLab(defined.lab!, registry, {}).rendering
-  }) as [Rendering, Rendering]
-  const cells = splitIntoBenchCells(300).map((cell) => cell.hosts)
+  }) as [LabRendering, LabRendering]
+  const cells = splitHostsIntoBenchmarkClusters(300).map((cell) => cell.hosts)
   assert.equal(Object.values(cellsFrom(...sides)), cells)
 })
 

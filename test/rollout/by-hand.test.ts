@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { RolloutTransition } from '../../renderers/renderer.ts'
-import { withholdServiceChanges } from '../../scripts/lib/rollout/steps/withhold-services.ts'
+import { keepServicesAtOldRevision } from '../../scripts/lib/rollout/steps/withhold-services.ts'
 import { assertContract } from '../contracts/contract.ts'
 import {
   planChange,
@@ -62,7 +62,7 @@ test('what does not change needs nobody', () => {
 
 test('a service that is held back is as before on every host, and is not on a host that did not have it', () => {
   const { pve3, ...two } = threeNodeRendering().hosts
-  const held = withholdServiceChanges({ ...after, hosts: two }, after, ['corosync'])
+  const held = keepServicesAtOldRevision({ ...after, hosts: two }, after, ['corosync'])
   const parts = (host: string) => held.hosts[host]?.parts.map(({ id }) => id)
   assert.ok(pve3)
   assert.ok(parts('pve1')?.includes('corosync'))

@@ -1,7 +1,10 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { GroupMember } from '../../renderers/renderer.ts'
-import { indexIdsByHost, createInterruptionModel } from '../../scripts/lib/rollout/safety/interruption.ts'
+import {
+  indexIdsLostWithEachHost,
+  createOutagePropagationModel,
+} from '../../scripts/lib/rollout/safety/interruption.ts'
 
 function member(id: string, needs: GroupMember['needs'], ...provides: readonly string[]): GroupMember {
   return { id, host: id.split('@')[1] ?? '', votes: 1, needs, provides, up: [] }
@@ -16,7 +19,7 @@ const carried = [
 ]
 
 function away(start: readonly string[], members = carried): readonly string[] {
-  return [...createInterruptionModel(members)(start)].toSorted()
+  return [...createOutagePropagationModel(members)(start)].toSorted()
 }
 
 test('restarting a carrier takes away all that it carries, on other hosts too', () => {
@@ -31,7 +34,7 @@ test('a member with two ways is away only when both are', () => {
 })
 
 test('read with doubt, one way lost is enough', () => {
-  assert.ok(createInterruptionModel(carried)(['net:other@a'], 'doubtful').has('quorum@a'))
+  assert.ok(createOutagePropagationModel(carried)(['net:other@a'], 'doubtful').has('quorum@a'))
 })
 
 test('what nobody provides is always there', () => {
@@ -52,7 +55,7 @@ test('whatever holds for one of two definitions of a member counts', () => {
 
 test('a dead host takes what stands on it, and ids of its own that no member provides', () => {
   const members = [...carried, member('far@b', [['net:bare@a']])]
-  assert.equal([...(indexIdsByHost(members).get('a') ?? [])].toSorted(), [
+  assert.equal([...(indexIdsLostWithEachHost(members).get('a') ?? [])].toSorted(), [
     'interfaces@a',
     'net:bare@a',
     'net:cluster@a',

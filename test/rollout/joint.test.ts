@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { estimateRolloutSeconds } from '../../scripts/lib/rollout/duration.ts'
-import { mergeWaveSteps, listMergedStepIds } from '../../scripts/lib/rollout/steps/merge-steps.ts'
+import { mergeSameHostStepsInWave, listMergedStepIds } from '../../scripts/lib/rollout/steps/merge-steps.ts'
 import { planChange, expectRollout, rolloutShape } from './lab.ts'
 import { type PartSketch, sketchRendering } from './sketch.ts'
 
@@ -28,7 +28,7 @@ test('steps on one host that interrupt the same are one, with the units told onc
     ['web@a', 'web.unit@a'],
   ])
   assert.equal(listMergedStepIds(rollout), [[3, 4]])
-  const [web, ...others] = mergeWaveSteps(rollout.waves[1] ?? [])
+  const [web, ...others] = mergeSameHostStepsInWave(rollout.waves[1] ?? [])
   assert.equal(others, [])
   assert.equal([web?.id, web?.ids, web?.parts], [3, [3, 4], ['web', 'web.unit']])
   assert.equal(web?.writes[0]?.acts, [unit('web', 'restart')])
@@ -42,14 +42,14 @@ test('steps on one host that interrupt the same are one, with the units told onc
 test('a step that goes alone is as it was', () => {
   const [wave = []] = expectRollout(side('old'), side('young')).waves
   const { service: _, part, ...step } = wave[0]!
-  assert.equal(mergeWaveSteps(wave)[0], { ...step, ids: [1], parts: [part] })
+  assert.equal(mergeSameHostStepsInWave(wave)[0], { ...step, ids: [1], parts: [part] })
 })
 
 test("what several hosts get in one step is never taken for one host's", () => {
   const [first, second] = expectRollout(side('old'), side('young')).waves[1] ?? []
   const wide = { ...first!, writes: [...first!.writes, { ...first!.writes[0]!, host: 'b' }] }
   assert.equal(
-    mergeWaveSteps([wide, second!]).map(({ writes }) => writes.map(({ host }) => host)),
+    mergeSameHostStepsInWave([wide, second!]).map(({ writes }) => writes.map(({ host }) => host)),
     [['a', 'b'], ['a']],
   )
 })

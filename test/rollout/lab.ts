@@ -1,11 +1,11 @@
 /** Helpers that plan small labs, and the three-node lab that most planner tests use. */
 import type { PerHost, Renderer, RolloutTransition } from '../../renderers/renderer.ts'
 import type { FileChange } from '../../scripts/lib/bundle/file-change.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import type { PlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
-import { planRollout, type PlannerResult } from '../../scripts/lib/rollout/plan.ts'
-import type { PlanRefusal, Rollout } from '../../scripts/lib/rollout/rollout.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import type { RolloutPlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
+import { planRollout, type RolloutPlannerResult } from '../../scripts/lib/rollout/plan.ts'
+import type { RolloutPlanRefusal, Rollout } from '../../scripts/lib/rollout/rollout.ts'
 import { type GroupSketch, type PartSketch, sketchRendering } from './sketch.ts'
 
 /** Returns a renderer that defines nothing but its transition. */
@@ -15,12 +15,12 @@ export function transitionOnlyRenderer(service: string, transition: RolloutTrans
 }
 
 export function planChange(
-  before: Rendering,
-  after: Rendering,
-  order: Partial<PlannerOptions> = {},
+  before: LabRendering,
+  after: LabRendering,
+  order: Partial<RolloutPlannerOptions> = {},
   renderers: readonly Renderer[] = [],
-  changes: readonly FileChange[] = compareRenderings(before, after),
-): PlannerResult {
+  changes: readonly FileChange[] = listRenderedFileChanges(before, after),
+): RolloutPlannerResult {
   return planRollout(before, after, changes, renderers, { last: [], ...order })
 }
 
@@ -30,7 +30,7 @@ export function expectRollout(...input: Parameters<typeof planChange>): Rollout 
   throw new Error(`refused: ${result.refusals.map((refusal) => refusal.why).join('; ')}`)
 }
 
-export function expectRefusals(...input: Parameters<typeof planChange>): readonly PlanRefusal[] {
+export function expectRefusals(...input: Parameters<typeof planChange>): readonly RolloutPlanRefusal[] {
   const result = planChange(...input)
   if (result.kind === 'refused') return result.refusals
   throw new Error('it was not refused')
@@ -44,7 +44,7 @@ export function rolloutShape(rollout: Rollout): readonly (readonly string[])[] {
 }
 
 /** Three nodes whose interfaces carry a VPN, which carries corosync. `text` has the file content for each service. */
-export function threeNodeRendering(text: PerHost<string> = {}): Rendering {
+export function threeNodeRendering(text: PerHost<string> = {}): LabRendering {
   const nodes = ['pve1', 'pve2', 'pve3']
   const parts = nodes.flatMap((host): PartSketch[] => [
     { host, part: 'interfaces', layer: 7, ...filesAndEffect('interfaces', host, text, 'ifreload') },

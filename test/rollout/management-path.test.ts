@@ -1,8 +1,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { formatEndpoints } from '../../scripts/lib/bundle/ssh-endpoint.ts'
-import type { Rendering, SshRoute } from '../../scripts/lib/bundle/rendering.ts'
-import { findDeployerHosts } from '../../scripts/lib/rollout/planner-options.ts'
+import { formatSshEndpoints } from '../../scripts/lib/bundle/ssh-endpoint.ts'
+import type { LabRendering, SshRoute } from '../../scripts/lib/bundle/rendering.ts'
+import { findHostsRunningThisProcess } from '../../scripts/lib/rollout/planner-options.ts'
 import type { Rollout, Step } from '../../scripts/lib/rollout/rollout.ts'
 import { expectRefusals, expectRollout, rolloutShape, threeNodeRendering } from './lab.ts'
 import { type PartSketch, sketchRendering } from './sketch.ts'
@@ -10,7 +10,7 @@ import { type PartSketch, sketchRendering } from './sketch.ts'
 const address = (host: string) => `192.0.2.${host.charCodeAt(host.length - 1)}`
 
 /** Every host is reached by one address over its public network, unless `ways` says otherwise. */
-function reached(side: Rendering, ways: Readonly<Record<string, Partial<SshRoute>>> = {}): Rendering {
+function reached(side: LabRendering, ways: Readonly<Record<string, Partial<SshRoute>>> = {}): LabRendering {
   const hosts = Object.entries(side.hosts).map(([host, bundle]) => {
     const carriers = [{ net: `net:public@${host}`, interface: 'vmbr0' }]
     return [host, { ...bundle, way: { ...bundle.way, addresses: [address(host)], carriers, ...ways[host] } }] as const
@@ -24,7 +24,11 @@ const wayOf = (step: Step | undefined) => {
   const [way] = step?.ways ?? []
   return way === undefined
     ? null
-    : { keeps: formatEndpoints(way.keeps), opens: formatEndpoints(way.opens), closes: formatEndpoints(way.closes) }
+    : {
+        keeps: formatSshEndpoints(way.keeps),
+        opens: formatSshEndpoints(way.opens),
+        closes: formatSshEndpoints(way.closes),
+      }
 }
 
 test('a step touches a way in where it takes its carrier away, by the interface above it too', () => {
@@ -133,7 +137,8 @@ test('the deployer is known by its name, short or whole, and by its addresses; a
   const lab = reached(access(['pve1', 'pve2', 'dns1'], 'x'), {
     dns1: { addresses: ['10.0.1.53'], via: ['pve2', 'pve1'] },
   })
-  const own = (hostname: string, ...addresses: readonly string[]) => findDeployerHosts(lab, { hostname, addresses })
+  const own = (hostname: string, ...addresses: readonly string[]) =>
+    findHostsRunningThisProcess(lab, { hostname, addresses })
   assert.equal(own('pve1'), ['pve1'])
   assert.equal(own('pve1.example.lab'), ['pve1'])
   assert.equal(own('runner', '127.0.0.1', address('pve2')), ['pve2'])

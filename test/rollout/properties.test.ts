@@ -6,10 +6,10 @@ import { build } from 'esbuild'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { FileChange } from '../../scripts/lib/bundle/file-change.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { plannerMutations } from './planted-faults.ts'
 import { replaceByShape } from './same-shape.ts'
 import { planAndSimulate } from './simulator/judged.ts'
@@ -23,7 +23,7 @@ const tried = 1000
 test('the order in which hosts and changes are listed makes no difference', () => {
   for (let seed = 0; seed < 100; seed += 1) {
     const lab = randomPlannerCase(seed)
-    const changes = compareRenderings(lab.before, lab.after)
+    const changes = listRenderedFileChanges(lab.before, lab.after)
     const turned = planRollout(
       shuffled(lab.before, seed),
       shuffled(lab.after, seed + 1),
@@ -35,7 +35,7 @@ test('the order in which hosts and changes are listed makes no difference', () =
   }
 })
 
-function shuffled(side: Rendering, turn: number): Rendering {
+function shuffled(side: LabRendering, turn: number): LabRendering {
   return { ...side, hosts: Object.fromEntries(rotated(Object.entries(side.hosts).toReversed(), turn)) }
 }
 
@@ -111,7 +111,7 @@ function deadMaster(): PlannerCase {
 
 /** With all that it imports, as one script. Its variables have other names there: no planted fault can hang on one. */
 async function plannerSource(): Promise<string> {
-  const entryPoints = [join(packageRoot, 'scripts/lib/rollout/plan.ts')]
+  const entryPoints = [join(quoratePackageRoot, 'scripts/lib/rollout/plan.ts')]
   const options = { write: false, bundle: true, format: 'cjs', platform: 'node', minifyIdentifiers: true } as const
   return (await build({ entryPoints, ...options })).outputFiles[0]?.text ?? ''
 }
@@ -124,13 +124,13 @@ function loaded(source: string): typeof planRollout {
 
 test('a rollout for three hundred hosts is planned without going through every pair', () => {
   const names = Array.from({ length: 300 }, (_, index) => `host${index}`)
-  const side = (text: string): Rendering => wide(names, text)
-  const changes: readonly FileChange[] = compareRenderings(side('old'), side('young'))
+  const side = (text: string): LabRendering => wide(names, text)
+  const changes: readonly FileChange[] = listRenderedFileChanges(side('old'), side('young'))
   const result = planRollout(side('old'), side('young'), changes, [], { last: [] })
   assert.is(result.kind === 'rollout' && result.rollout.waves.length, 1)
 })
 
-function wide(names: readonly string[], text: string): Rendering {
+function wide(names: readonly string[], text: string): LabRendering {
   return sketchRendering(names.map((host) => ({ host, part: 'motd', files: text })))
 }
 

@@ -2,9 +2,9 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import type { PlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import type { RolloutPlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
 import { renderGuestLab, guestLabYaml } from '../deployment/labs/guest-lab.ts'
@@ -23,8 +23,8 @@ const lab = (more: string, files: Readonly<Record<string, string | null>> = {}) 
   })
 const old = lab('cores: 1')
 
-function planned(before: Rendering, after: Rendering, order: Partial<PlannerOptions> = {}) {
-  const result = planRollout(before, after, compareRenderings(before, after), renderers, { last: [], ...order })
+function planned(before: LabRendering, after: LabRendering, order: Partial<RolloutPlannerOptions> = {}) {
+  const result = planRollout(before, after, listRenderedFileChanges(before, after), renderers, { last: [], ...order })
   if (result.kind === 'refused') throw new Error(result.refusals.map(({ why }) => why).join('; '))
   return result.rollout
 }
@@ -78,7 +78,7 @@ test('a guest has its restart before its services change: they may need what it 
 
 test('a guest that another node has from now on is no change to anybody', () => {
   const after = lab('cores: 1', { 'guests/dns1.yaml': dns(111, 'cores: 1').replace('pve1', 'pve2') })
-  const changes = compareRenderings(old, after).filter(({ kind }) => kind === 'removed')
+  const changes = listRenderedFileChanges(old, after).filter(({ kind }) => kind === 'removed')
   assert.equal(changes, [])
 })
 

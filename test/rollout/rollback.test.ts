@@ -2,16 +2,16 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { formatRolloutNotes } from '../../scripts/lib/review/text/rollout-text.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
 import { renderAllServicesLab, removableServiceFiles, type LabFileOverrides } from '../deployment/labs/every-service.ts'
 import { renderGuestLab } from '../deployment/labs/guest-lab.ts'
 
-function rolloutOf(before: Rendering, after: Rendering): Rollout {
-  const result = planRollout(before, after, compareRenderings(before, after), renderers, { last: [] })
+function rolloutOf(before: LabRendering, after: LabRendering): Rollout {
+  const result = planRollout(before, after, listRenderedFileChanges(before, after), renderers, { last: [] })
   if (result.kind === 'refused') throw new Error(JSON.stringify(result.refusals))
   return result.rollout
 }

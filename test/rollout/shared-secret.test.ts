@@ -2,29 +2,29 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Json } from '../../renderers/renderer.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { withLabValue } from '../renderers/changed.ts'
 
-const { lab } = buildLabDefinition(readLabSources('scripts/demo/lab'), 'lab', renderers)
+const { lab } = parseAndValidateLab(readLabSourceFiles('scripts/demo/lab'), 'lab', renderers)
 const all = [
   'keepalived.services.password',
   ...['pve1', 'pve2', 'pve3'].flatMap((node) => [`tinc.cluster.${node}`, `tinc.services.${node}`]),
 ]
 
 /** The example lab with every secret's ciphertext "old", but for these. */
-function withSecrets(young: Readonly<Record<string, string>>, from = lab): Rendering {
+function withSecrets(young: Readonly<Record<string, string>>, from = lab): LabRendering {
   if (from === null) throw new Error('the example lab has errors')
   const fingerprints = { ...Object.fromEntries(all.map((id) => [id, 'old'])), ...young }
   return renderLab(from, renderers, fingerprints).rendering
 }
 
-function planned(before: Rendering, after: Rendering) {
-  return planRollout(before, after, compareRenderings(before, after), renderers, { last: [] })
+function planned(before: LabRendering, after: LabRendering) {
+  return planRollout(before, after, listRenderedFileChanges(before, after), renderers, { last: [] })
 }
 
 test('the example lab has the secrets that this test changes', () => {
@@ -46,7 +46,7 @@ test('a shared secret whose service does not move all its hosts together is refu
     each.service === 'keepalived' ? { ...each, transition: () => ({ kind: 'rolling' }) as const } : each,
   )
   const [before, after] = [withSecrets({}), withSecrets(password)]
-  const result = planRollout(before, after, compareRenderings(before, after), without, { last: [] })
+  const result = planRollout(before, after, listRenderedFileChanges(before, after), without, { last: [] })
   if (result.kind !== 'refused') throw new Error('it was planned')
   assert.is(result.refusals.length, 1)
   assert.match(result.refusals[0]?.why ?? '', /keepalived\.services\.password.* pve1, pve2, pve3 /)
@@ -87,7 +87,10 @@ test('a key that its host makes from now on, or no more, is another key: one hos
   const whole = planned(withSecrets({}), made('on-host'))
   if (whole.kind !== 'refused') throw new Error('it was planned')
   assert.match(whole.refusals[0]?.waysOut.join(' ') ?? '', 'keys: { HOST: on-host }')
-  assert.equal(compareRenderings(made({ pve1: 'on-host', pve2: 'on-host', pve3: 'on-host' }), made('on-host')), [])
+  assert.equal(
+    listRenderedFileChanges(made({ pve1: 'on-host', pve2: 'on-host', pve3: 'on-host' }), made('on-host')),
+    [],
+  )
 })
 
 test('a host that was set up anew gets other keys in all its VPNs, one after the other', () => {
@@ -133,7 +136,7 @@ test('a server in the place of a dead one has other keys and another address, an
 })
 
 test('a certificate that hosts share is renewed on one after the other, and each is told to read it', async () => {
-  const front = buildLabDefinition(readLabSources('test/labs/front'), 'lab', renderers).lab
+  const front = parseAndValidateLab(readLabSourceFiles('test/labs/front'), 'lab', renderers).lab
   if (front === null) throw new Error('the lab "front" has errors')
   const sides = ['old', 'new'].map(
     (fingerprint) => renderLab(front, renderers, { 'haproxy.certificates.front': fingerprint }).rendering,
@@ -165,7 +168,7 @@ test('secrets that stay as they are refuse nothing', () => {
 })
 
 test('a first deployment refuses nothing: nobody has an old value', () => {
-  const nothing: Rendering = { format: 1, lab: 'example', hosts: {}, contents: {}, secrets: {} }
+  const nothing: LabRendering = { format: 1, lab: 'example', hosts: {}, contents: {}, secrets: {} }
   assert.is(planned(nothing, withSecrets({})).kind, 'rollout')
 })
 

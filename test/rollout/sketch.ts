@@ -1,6 +1,11 @@
 /** Builds small renderings from only the details that a test cares about. */
 import type { HostEffect, Group, Json, RolloutLayer, GroupMember } from '../../renderers/renderer.ts'
-import type { Bundle, FileManifest, PartManifest, Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import type {
+  HostConfigBundle,
+  ManagedFileMetadata,
+  ServicePartManifest,
+  LabRendering,
+} from '../../scripts/lib/bundle/rendering.ts'
 
 export interface PartSketch {
   readonly host: string
@@ -32,7 +37,7 @@ export interface GroupSketch {
 
 const quiet: HostEffect = { acts: [], interrupts: [], maxSeconds: 0 }
 
-export function sketchRendering(parts: readonly PartSketch[], groups: readonly GroupSketch[] = []): Rendering {
+export function sketchRendering(parts: readonly PartSketch[], groups: readonly GroupSketch[] = []): LabRendering {
   const fullGroups = groups.map(buildGroup)
   const hosts = new Set([
     ...parts.map(({ host }) => host),
@@ -58,7 +63,7 @@ function buildGroup(sketch: GroupSketch): Group {
   return { kind: 'pool', soakSeconds: 0, agree: [], ...sketch, members }
 }
 
-function sketchBundle(host: string, parts: readonly PartSketch[], groups: readonly Group[]): Bundle {
+function sketchBundle(host: string, parts: readonly PartSketch[], groups: readonly Group[]): HostConfigBundle {
   const hostParts = parts.filter((part) => part.host === host)
   const services = hostParts.map(({ part, version, settings }) => [
     part.split('.')[0],
@@ -71,13 +76,13 @@ function sketchBundle(host: string, parts: readonly PartSketch[], groups: readon
     kind: 'node',
     platform: 'debian',
     way: { addresses: [], port: 22, user: 'root', via: [] },
-    services: Object.fromEntries(services) as Bundle['services'],
+    services: Object.fromEntries(services) as HostConfigBundle['services'],
     parts: hostParts.map(buildPart),
     groups: groups.filter((group) => group.members.some((member) => member.host === host)),
   }
 }
 
-function buildPart(sketch: PartSketch): PartManifest {
+function buildPart(sketch: PartSketch): ServicePartManifest {
   const given = sketch.files ?? 'text'
   const files = typeof given === 'string' ? { [`/etc/${sketch.part}`]: given } : given
   return {
@@ -89,7 +94,7 @@ function buildPart(sketch: PartSketch): PartManifest {
     needs: { packages: {}, directories: [] },
     check: [],
     probe: [],
-    files: Object.entries(files).map(([path, text]): FileManifest => {
+    files: Object.entries(files).map(([path, text]): ManagedFileMetadata => {
       const store = sketch.store ?? 'disk'
       const onChange = { ...quiet, ...sketch.effect }
       return {

@@ -3,9 +3,9 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { buildPlannerModel } from '../../scripts/lib/rollout/planner-model.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { buildRolloutPlannerModel } from '../../scripts/lib/rollout/planner-model.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { withLabValue } from '../renderers/changed.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
@@ -36,7 +36,7 @@ test('with two_node one vote is enough while the other node is away for a moment
 })
 
 test('with two_node nothing takes the one away while the other is missing: alone it waits for it', () => {
-  const changes = compareRenderings(rendered(duo), slower(duo)).filter(({ host }) => host === 'left')
+  const changes = listRenderedFileChanges(rendered(duo), slower(duo)).filter(({ host }) => host === 'left')
   const plan = planChange(rendered(duo), slower(duo), { lost: ['right'] }, renderers, changes)
   assert.is(plan.kind, 'refused')
   const [refusal] = plan.kind === 'refused' ? plan.refusals : []
@@ -62,7 +62,7 @@ test('with a quorum device two of three votes stay: the way of the node that is 
 
 test('a node that stays and loses its way to the device costs the device’s vote, as rule 4 has it', () => {
   const step = (away: readonly string[]) => world.interruption(away)
-  const world = buildPlannerModel(rendered(witnessed), rendered(witnessed))
+  const world = buildRolloutPlannerModel(rendered(witnessed), rendered(witnessed))
   assert.ok(step(['net:lan@left']).has('qdevice@192.0.2.53'))
   assert.not.ok(step(['net:lan@left']).has('corosync@left'), 'the cable carries it')
   assert.not.ok(step(['net:lan@left', 'net:cable@left']).has('qdevice@192.0.2.53'), 'nobody asks it from there')
@@ -71,7 +71,8 @@ test('a node that stays and loses its way to the device costs the device’s vot
 
 test('with a node missing, the other one and the device are just enough, and nothing is taken from them', () => {
   const order = { lost: ['right'] }
-  const only = (after: Rendering) => compareRenderings(rendered(witnessed), after).filter(({ host }) => host === 'left')
+  const only = (after: LabRendering) =>
+    listRenderedFileChanges(rendered(witnessed), after).filter(({ host }) => host === 'left')
   const plan = planChange(rendered(witnessed), slower(witnessed), order, renderers, only(slower(witnessed)))
   assert.is(plan.kind, 'refused')
   const [refusal] = plan.kind === 'refused' ? plan.refusals : []

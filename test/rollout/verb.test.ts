@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { plan, type PlanOptions } from '../../scripts/plan.ts'
+import { runPlanCommand, type PlanCommandOptions } from '../../scripts/plan.ts'
 import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { recordingTerminal } from '../tools/paper.ts'
@@ -18,10 +18,10 @@ test.before.each(async (context) => {
 })
 test.after.each(async ({ repository }) => repository.remove())
 
-async function printed(repository: TemporaryRepository, options: Partial<PlanOptions> = {}) {
+async function printed(repository: TemporaryRepository, options: Partial<PlanCommandOptions> = {}) {
   const { printed: said, terminal } = recordingTerminal({ columns: 120 })
   const lab = join(repository.folder, 'lab')
-  const exit = await plan({ lab, format: 'text', json: false, ...options }, terminal)
+  const exit = await runPlanCommand({ lab, format: 'text', json: false, ...options }, terminal)
   return { exit, ...said }
 }
 

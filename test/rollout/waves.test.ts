@@ -1,30 +1,32 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { exclusiveClaimMode, type StepClaims } from '../../scripts/lib/rollout/safety/claims.ts'
+import { exclusiveStepLockMode, type StepResourceLocks } from '../../scripts/lib/rollout/safety/claims.ts'
 import type { Step } from '../../scripts/lib/rollout/rollout.ts'
-import { splitIntoIndependentStrands } from '../../scripts/lib/rollout/ordering/strands.ts'
-import { packIntoWaves } from '../../scripts/lib/rollout/ordering/pack-into-waves.ts'
+import { splitIntoIndependentStepSequences } from '../../scripts/lib/rollout/ordering/strands.ts'
+import { packStepsIntoParallelWaves } from '../../scripts/lib/rollout/ordering/pack-into-waves.ts'
 
 /** The definition, pair by pair; the planner keeps the latest wave per claim instead. */
-function clash(a: StepClaims, b: StepClaims): boolean {
+function clash(a: StepResourceLocks, b: StepResourceLocks): boolean {
   return [...a].some(([key, company]) => {
     const other = b.get(key)
-    return other !== undefined && (company === exclusiveClaimMode || other === exclusiveClaimMode || company !== other)
+    return (
+      other !== undefined && (company === exclusiveStepLockMode || other === exclusiveStepLockMode || company !== other)
+    )
   })
 }
 
 const claims = fc
   .dictionary(
     fc.constantFrom('host', 'group', 'cell', 'member'),
-    fc.constantFrom(exclusiveClaimMode, 'layer 1', 'layer 2'),
+    fc.constantFrom(exclusiveStepLockMode, 'layer 1', 'layer 2'),
   )
-  .map((each): StepClaims => new Map(Object.entries(each)))
+  .map((each): StepResourceLocks => new Map(Object.entries(each)))
 
 test('each step is in the first wave after every earlier step that it clashes with', () => {
   fc.assert(
     fc.property(fc.array(claims), (steps) => {
-      const numbers = packIntoWaves(steps)
+      const numbers = packStepsIntoParallelWaves(steps)
       for (const [index, step] of steps.entries()) {
         const clashing = numbers.slice(0, index).filter((_, other) => clash(steps[other] ?? new Map(), step))
         assert.is(numbers[index], Math.max(-1, ...clashing) + 1)
@@ -40,7 +42,7 @@ test('steps of different strands neither clash nor ask for the same group, and n
   const asked = fc.array(fc.record({ claims, group: fc.integer({ min: 0, max: 20 }) }), { minLength: 1, maxLength: 12 })
   fc.assert(
     fc.property(asked, (all) => {
-      const numbers = packIntoWaves(all.map((each) => each.claims))
+      const numbers = packStepsIntoParallelWaves(all.map((each) => each.claims))
       const inOrder = all.map((each, index) => ({
         ...each,
         wave: numbers[index] ?? 0,
@@ -49,7 +51,7 @@ test('steps of different strands neither clash nor ask for the same group, and n
       const byWave = [...new Set(numbers)]
         .toSorted((a, b) => a - b)
         .map((wave) => inOrder.filter((each) => each.wave === wave))
-      const strands = splitIntoIndependentStrands(
+      const strands = splitIntoIndependentStepSequences(
         byWave.map((wave) => wave.map((each) => each.step)),
         byWave.flat().map((each) => each.claims),
       )
@@ -69,14 +71,20 @@ test('steps of different strands neither clash nor ask for the same group, and n
 
 test('steps that claim nothing in common go together', () => {
   assert.equal(
-    packIntoWaves([new Map([['host a', exclusiveClaimMode]]), new Map([['host b', exclusiveClaimMode]])]),
+    packStepsIntoParallelWaves([
+      new Map([['host a', exclusiveStepLockMode]]),
+      new Map([['host b', exclusiveStepLockMode]]),
+    ]),
     [0, 0],
   )
 })
 
 test('the same company goes together, different company one after the other', () => {
   const step = (company: string) => new Map([['cell', company]])
-  assert.equal(packIntoWaves([step('layer 1'), step('layer 1'), step('layer 2'), step('layer 2')]), [0, 0, 1, 1])
+  assert.equal(
+    packStepsIntoParallelWaves([step('layer 1'), step('layer 1'), step('layer 2'), step('layer 2')]),
+    [0, 0, 1, 1],
+  )
 })
 
 test.run()

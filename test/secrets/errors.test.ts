@@ -45,10 +45,10 @@ const tampered: Readonly<Record<string, string>> = {
 const recipients = ['age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kdmyn4hjqnzv3cs', `age1pq1${'q'.repeat(1900)}`]
 const before: Readonly<Record<string, FailureError>> = {
   'no identity': refusals.missingAgeIdentityError('lab/secrets.yaml', ['SOPS_AGE_KEY', '~/keys.txt'], recipients),
-  "somebody else's identity": refusals.notARecipientError('lab/secrets.yaml', recipients.slice(0, 1), recipients),
+  "somebody else's identity": refusals.notAnAgeRecipientError('lab/secrets.yaml', recipients.slice(0, 1), recipients),
   'a malformed identity': refusals.malformedAgeIdentityError('SOPS_AGE_KEY'),
-  'a damaged data key': refusals.damagedDataKeyError('lab/secrets.yaml', recipients[0]!),
-  'a command that fails': refusals.ageKeyCommandError('it exited with 1'),
+  'a damaged data key': refusals.damagedSopsDataKeyError('lab/secrets.yaml', recipients[0]!),
+  'a command that fails': refusals.ageKeyCommandFailedError('it exited with 1'),
   'bytes that are no text': refusals.nonUtf8SecretError('lab/secrets.yaml:3', 'a.b'),
 }
 

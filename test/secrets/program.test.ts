@@ -13,10 +13,10 @@ import { loadSopsSecrets } from '../../scripts/lib/deployment/secrets/sources.ts
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { encryptImportedSecrets } from '../../scripts/lib/inventory/secrets/encrypt-secrets.ts'
 import { inspectLabSecrets } from '../../scripts/lib/secrets/lab-secrets.ts'
-import { checkSecrets } from '../../scripts/secrets/check.ts'
-import { edit } from '../../scripts/secrets/edit.ts'
-import { rotate } from '../../scripts/secrets/rotate.ts'
-import { set } from '../../scripts/secrets/set.ts'
+import { runSecretsCheckCommand } from '../../scripts/secrets/check.ts'
+import { runSecretsEditCommand } from '../../scripts/secrets/edit.ts'
+import { runSecretsRotateCommand } from '../../scripts/secrets/rotate.ts'
+import { runSecretsSetCommand } from '../../scripts/secrets/set.ts'
 import { sopsSkipReason } from './sops-skip.ts'
 
 const exampleLab = fileURLToPath(new URL('../../scripts/demo/lab', import.meta.url))
@@ -57,7 +57,10 @@ function paper() {
 }
 
 async function given(lab: string, id: string, value: string): Promise<void> {
-  assert.is(await set({ lab, json: false, words: [id] }, paper().terminal, PassThrough.from([`${value}\n`])), 0)
+  assert.is(
+    await runSecretsSetCommand({ lab, json: false, words: [id] }, paper().terminal, PassThrough.from([`${value}\n`])),
+    0,
+  )
 }
 
 /** As a deployment has them. */
@@ -92,7 +95,7 @@ test('a lab gets all its secrets one by one, and they are what was given', async
   for (const [id, key] of made) assert.is(await valueOf(lab, id), key)
   assert.is(await valueOf(lab, password), odd)
   const { terminal, text } = paper()
-  assert.is(await checkSecrets({ lab, json: false }, terminal), 0)
+  assert.is(await runSecretsCheckCommand({ lab, json: false }, terminal), 0)
   assert.match(text(), '7 secrets, all set, encrypted for 1 recipient; no problems')
 })
 
@@ -103,11 +106,11 @@ test('an editor changes one, and what it left as it was is no change', async ({ 
   process.env['EDITOR'] = 'true'
   const nothing = paper()
   // The keys are not set: saved or not, that is told.
-  assert.is(await edit({ lab, json: false }, nothing.terminal), 1)
+  assert.is(await runSecretsEditCommand({ lab, json: false }, nothing.terminal), 1)
   assert.match(nothing.text(), 'nothing was changed')
   assert.is(await readFile(file, 'utf8'), before)
   process.env['EDITOR'] = 'sed -i s/hunter2s/hunter3s/'
-  await edit({ lab, json: false }, paper().terminal)
+  await runSecretsEditCommand({ lab, json: false }, paper().terminal)
   assert.is(await valueOf(lab, password), 'hunter3s')
 })
 
@@ -117,12 +120,12 @@ test('rotating lets in whom .sops.yaml names now, and nobody else', async ({ fol
   const file = join(lab, 'secrets.yaml')
   const before = await readFile(file, 'utf8')
   assert.is(
-    await rotate({ lab, json: false }, paper().terminal).catch(reasonOf),
+    await runSecretsRotateCommand({ lab, json: false }, paper().terminal).catch(reasonOf),
     'sops failed to generate a new data key',
   )
   assert.is(await readFile(file, 'utf8'), before, 'who takes themselves out cannot make the new key')
   process.env['SOPS_AGE_KEY'] = `${mine}\n${others}`
-  assert.is(await rotate({ lab, json: false }, paper().terminal), 0)
+  assert.is(await runSecretsRotateCommand({ lab, json: false }, paper().terminal), 0)
   process.env['SOPS_AGE_KEY'] = others
   assert.is(await valueOf(lab, password), 'hunter2s')
   const seen = execFileSync('sops', ['decrypt', '--extract', '["keepalived"]["services"]["password"]', file])

@@ -9,11 +9,11 @@ import { fileURLToPath } from 'node:url'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { KeyboardInput } from '../../scripts/cli/prompts.ts'
-import { checkSecrets } from '../../scripts/secrets/check.ts'
-import { edit } from '../../scripts/secrets/edit.ts'
-import { rotate } from '../../scripts/secrets/rotate.ts'
-import { set } from '../../scripts/secrets/set.ts'
+import type { PromptInputStream } from '../../scripts/cli/prompts.ts'
+import { runSecretsCheckCommand } from '../../scripts/secrets/check.ts'
+import { runSecretsEditCommand } from '../../scripts/secrets/edit.ts'
+import { runSecretsRotateCommand } from '../../scripts/secrets/rotate.ts'
+import { runSecretsSetCommand } from '../../scripts/secrets/set.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { ageLines, writeSopsText, type SopsOptions, type SopsEntries } from './sops-writer.ts'
 import { installFakeSops } from './stand-in-sops.ts'
@@ -69,14 +69,14 @@ async function furnish(lab: string, text: string, recipients = `${mine}, ${other
 
 async function checked(lab: string) {
   const { printed, terminal } = recordingTerminal()
-  const exit = await checkSecrets({ lab, json: true }, terminal)
+  const exit = await runSecretsCheckCommand({ lab, json: true }, terminal)
   const document = JSON.parse(printed.out) as { secrets: { id: string; set: boolean }[]; problems: { rule: string }[] }
   assertContract('secrets', document)
   assert.not.match(printed.out, /hunter2/)
   return { exit, document, rules: document.problems.map(({ rule }) => rule) }
 }
 
-function piped(text: string): KeyboardInput {
+function piped(text: string): PromptInputStream {
   return PassThrough.from([text])
 }
 
@@ -86,7 +86,7 @@ test('check without a key: all is there, and encrypted for those whom .sops.yaml
   assert.equal({ exit, rules }, { exit: 0, rules: [] })
   assert.equal(document.secrets.length, 7)
   const { printed, terminal } = recordingTerminal()
-  await checkSecrets({ lab, json: false }, terminal)
+  await runSecretsCheckCommand({ lab, json: false }, terminal)
   assert.match(printed.out, `set    ${password}  vrrp-password`)
   assert.match(printed.out, '7 secrets, all set, encrypted for 2 recipients; no problems')
 })
@@ -135,11 +135,11 @@ test('a key that its host makes is not asked for, is told of where it is there a
   await furnish(lab, await textFor([mine, others], [first!, ['tinc', [['services', hosts]]]]))
   assert.equal((await checked(lab)).rules, [])
   const { printed, terminal } = recordingTerminal()
-  await checkSecrets({ lab, json: false }, terminal)
+  await runSecretsCheckCommand({ lab, json: false }, terminal)
   assert.match(printed.out, /^host   tinc\.cluster\.pve1 +rsa-key-pair, generated on pve1$/m)
   assert.match(printed.out, '4 secrets, all set')
   const no = await expectFailure(async () =>
-    set({ lab, json: false, words: ['tinc.cluster.pve1'] }, terminal, piped(pem)),
+    runSecretsSetCommand({ lab, json: false, words: ['tinc.cluster.pve1'] }, terminal, piped(pem)),
   )
   assertFailure(no.failure, 'usage', ['"tinc.cluster.pve1"', 'on pve1'])
 })
@@ -154,7 +154,7 @@ test('set gives the value to sops on standard input, never as an argument', asyn
   await furnish(lab, await textFor([mine, others]))
   const sops = await installFakeSops(folder)
   const { printed, terminal } = recordingTerminal()
-  assert.is(await set({ lab, json: true, words: [password] }, terminal, piped('hunter2s\n')), 0)
+  assert.is(await runSecretsSetCommand({ lab, json: true, words: [password] }, terminal, piped('hunter2s\n')), 0)
   assert.equal(await sops.calls(), [
     ['set', '--value-stdin', join(lab, 'secrets.yaml'), '["keepalived"]["services"]["password"]'],
   ])
@@ -170,9 +170,9 @@ test('set asks a person, shows nothing of what is typed, and takes back what the
   const keyboard = Object.assign(PassThrough.from(['hun', 'x\u007fter2', 's\rnever read']), {
     isTTY: true,
     setRawMode: (on: boolean) => raw.push(on),
-  }) as unknown as KeyboardInput
+  }) as unknown as PromptInputStream
   const { printed, terminal } = recordingTerminal()
-  assert.is(await set({ lab, json: false, words: [password] }, terminal, keyboard), 0)
+  assert.is(await runSecretsSetCommand({ lab, json: false, words: [password] }, terminal, keyboard), 0)
   assert.is(await sops.read(), '"hunter2s"')
   assert.equal(raw, [true, false])
   assert.is(printed.note, `value of ${password} (input is hidden): \n`)
@@ -183,7 +183,14 @@ test('set keeps the lines of a key', async ({ folder, lab }) => {
   const sops = await installFakeSops(folder)
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
-  assert.is(await set({ lab, json: false, words: ['tinc.cluster.pve1'] }, recordingTerminal().terminal, piped(key)), 0)
+  assert.is(
+    await runSecretsSetCommand(
+      { lab, json: false, words: ['tinc.cluster.pve1'] },
+      recordingTerminal().terminal,
+      piped(key),
+    ),
+    0,
+  )
   assert.is(JSON.parse(await sops.read()), key)
 })
 
@@ -192,20 +199,27 @@ test('the first secret makes the file, encrypted before it is written', async ({
   await rm(join(lab, 'secrets.yaml'))
   const made = await textFor([mine, others], [first!])
   const sops = await installFakeSops(folder, { prints: made })
-  assert.is(await set({ lab, json: false, words: [password] }, recordingTerminal().terminal, piped('hunter2s')), 0)
+  assert.is(
+    await runSecretsSetCommand(
+      { lab, json: false, words: [password] },
+      recordingTerminal().terminal,
+      piped('hunter2s'),
+    ),
+    0,
+  )
   assert.is(await readFile(join(lab, 'secrets.yaml'), 'utf8'), made)
   assert.equal(JSON.parse(await sops.read()), { keepalived: { services: { password: 'hunter2s' } } })
   assert.equal((await sops.calls())[0]?.slice(0, 2), ['encrypt', '--filename-override'])
   await rm(join(lab, 'secrets.yaml'))
   await installFakeSops(folder, { prints: made.replace(/ENC\[.*?\]/, 'hunter2s') })
   const clear = await expectFailure(async () =>
-    set({ lab, json: false, words: [password] }, recordingTerminal().terminal, piped('x')),
+    runSecretsSetCommand({ lab, json: false, words: [password] }, recordingTerminal().terminal, piped('x')),
   )
   assertFailure(clear.failure, 'secret-unencrypted', [password, 'plain text'])
   assert.not.ok(existsSync(join(lab, 'secrets.yaml')))
   await rm(join(folder, '.sops.yaml'))
   const unsaid = await expectFailure(async () =>
-    set({ lab, json: false, words: [password] }, recordingTerminal().terminal, piped('x')),
+    runSecretsSetCommand({ lab, json: false, words: [password] }, recordingTerminal().terminal, piped('x')),
   )
   assertFailure(unsaid.failure, 'recipients-unusable', ['.sops.yaml'])
 })
@@ -229,7 +243,7 @@ for (const [exit, says, id, value, metadata] of wrong) {
     await furnish(lab, await textFor([mine, others], all, { metadata }))
     const sops = await installFakeSops(folder)
     const failure = await expectFailure(async () =>
-      set({ lab, json: false, words: [id] }, recordingTerminal().terminal, piped(value)),
+      runSecretsSetCommand({ lab, json: false, words: [id] }, recordingTerminal().terminal, piped(value)),
     )
     assert.is(failure.exit, exit)
     assert.match(failure.message, says)
@@ -243,7 +257,7 @@ test('what sops says is passed on without the value', async ({ folder, lab }) =>
   await installFakeSops(folder, { says: 'cannot do this with', code: 128 })
   const words = [password]
   const failure = await expectFailure(async () =>
-    set({ lab, json: false, words }, recordingTerminal().terminal, piped('hunter2s')),
+    runSecretsSetCommand({ lab, json: false, words }, recordingTerminal().terminal, piped('hunter2s')),
   )
   assert.is(failure.exit, 4)
   assertFailure(failure.failure, 'sops-failed', ['cannot do this with "***"'])
@@ -252,9 +266,14 @@ test('what sops says is passed on without the value', async ({ folder, lab }) =>
 test('without sops it is said how to install it, exit 4', async ({ lab }) => {
   await furnish(lab, await textFor([mine, others]))
   for (const change of [
-    async () => await set({ lab, json: false, words: [password] }, recordingTerminal().terminal, piped('hunter2s')),
-    async () => await edit({ lab, json: false }, recordingTerminal().terminal),
-    async () => await rotate({ lab, json: false }, recordingTerminal().terminal),
+    async () =>
+      await runSecretsSetCommand(
+        { lab, json: false, words: [password] },
+        recordingTerminal().terminal,
+        piped('hunter2s'),
+      ),
+    async () => await runSecretsEditCommand({ lab, json: false }, recordingTerminal().terminal),
+    async () => await runSecretsRotateCommand({ lab, json: false }, recordingTerminal().terminal),
   ]) {
     const failure = await expectFailure(change)
     assert.is(failure.exit, 4)
@@ -267,17 +286,20 @@ test('edit looks at what came of it', async ({ folder, lab }) => {
   await furnish(lab, await textFor([mine, others]))
   const sops = await installFakeSops(folder, { writes: { path, text: await textFor([mine, others], [first!]) } })
   const { printed, terminal } = recordingTerminal()
-  assert.is(await edit({ lab, json: true }, terminal), 1)
+  assert.is(await runSecretsEditCommand({ lab, json: true }, terminal), 1)
   assert.equal(await sops.calls(), [['edit', path]])
   assert.match(printed.note, /the secret "tinc\.cluster\.pve1" has no value/)
   assertContract('secrets-change', JSON.parse(printed.out))
   await furnish(lab, await textFor([mine, others]))
   await installFakeSops(folder, { code: 200 })
   const second = recordingTerminal()
-  assert.is(await edit({ lab, json: false }, second.terminal), 0)
+  assert.is(await runSecretsEditCommand({ lab, json: false }, second.terminal), 0)
   assert.is(second.printed.out, 'nothing was changed\n')
   await installFakeSops(folder, { code: 128 })
-  assert.is((await expectFailure(async () => edit({ lab, json: false }, recordingTerminal().terminal))).exit, 4)
+  assert.is(
+    (await expectFailure(async () => runSecretsEditCommand({ lab, json: false }, recordingTerminal().terminal))).exit,
+    4,
+  )
 })
 
 test('rotate takes those out that are not named any more before it makes a new key', async ({ folder, lab }) => {
@@ -285,7 +307,7 @@ test('rotate takes those out that are not named any more before it makes a new k
   await furnish(lab, await textFor([mine, others]), mine)
   const sops = await installFakeSops(folder)
   const { printed, terminal } = recordingTerminal()
-  assert.is(await rotate({ lab, json: false }, terminal), 0)
+  assert.is(await runSecretsRotateCommand({ lab, json: false }, terminal), 0)
   assert.equal(await sops.calls(), [
     ['updatekeys', '--yes', path],
     ['rotate', '--in-place', path],
@@ -294,11 +316,15 @@ test('rotate takes those out that are not named any more before it makes a new k
   await rm(join(folder, '.sops.yaml'))
   await installFakeSops(folder, { code: 1, says: 'no key' })
   assert.match(
-    (await expectFailure(async () => rotate({ lab, json: false }, recordingTerminal().terminal))).message,
+    (await expectFailure(async () => runSecretsRotateCommand({ lab, json: false }, recordingTerminal().terminal)))
+      .message,
     /no key/,
   )
   await rm(path)
-  assert.is((await expectFailure(async () => rotate({ lab, json: false }, recordingTerminal().terminal))).exit, 1)
+  assert.is(
+    (await expectFailure(async () => runSecretsRotateCommand({ lab, json: false }, recordingTerminal().terminal))).exit,
+    1,
+  )
 })
 
 test.run()

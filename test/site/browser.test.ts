@@ -7,9 +7,9 @@ import axe from 'axe-core'
 import { chromium, type Browser, type BrowserContext, type Page } from 'playwright-core'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { emptyRendering } from '../../scripts/lib/bundle/render.ts'
-import { generateSitePages } from '../../scripts/lib/site/generate-pages.ts'
-import { writeSite } from '../../scripts/lib/site/write-site.ts'
+import { emptyLabDesiredState } from '../../scripts/lib/bundle/render.ts'
+import { generateDocsSitePages } from '../../scripts/lib/site/generate-pages.ts'
+import { writeDocsSiteAtomically } from '../../scripts/lib/site/write-site.ts'
 import { passedRehearsal } from '../review/rehearsal-reports.ts'
 import { mixedLiveState } from './live-states.ts'
 import { buildSiteInput, planBetween, sizedLab } from './sized-lab.ts'
@@ -33,11 +33,11 @@ test.before(async (context) => {
   context.folder = mkdtempSync(join(tmpdir(), 'quorate-site-'))
   const all = buildSiteInput(sizedLab(3, 7))
   const more = {
-    plan: planBetween(emptyRendering('example'), all.rendering),
+    plan: planBetween(emptyLabDesiredState('example'), all.rendering),
     rehearsal: passedRehearsal,
     live: mixedLiveState,
   }
-  await writeSite(generateSitePages({ ...all, ...more }), join(context.folder, 'site'))
+  await writeDocsSiteAtomically(generateDocsSitePages({ ...all, ...more }), join(context.folder, 'site'))
   // Chromium has no sandbox for root.
   const args = process.getuid?.() === 0 ? ['--no-sandbox'] : []
   context.browser = await chromium.launch({ executablePath: program, args })

@@ -1,22 +1,22 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { benchCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
+import { benchmarkQuorumCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
 import { generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
-import { emptyRendering } from '../../scripts/lib/bundle/render.ts'
-import type { LabSource } from '../../scripts/lib/definition/read-sources.ts'
-import { generateSitePages } from '../../scripts/lib/site/generate-pages.ts'
+import { emptyLabDesiredState } from '../../scripts/lib/bundle/render.ts'
+import type { LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
+import { generateDocsSitePages } from '../../scripts/lib/site/generate-pages.ts'
 import { passedRehearsal } from '../review/rehearsal-reports.ts'
 import { buildSiteInput, planBetween, sizedLab } from './sized-lab.ts'
 
 const example = sizedLab(3, 2)
 
-function pagesOf(sources: readonly LabSource[]): ReadonlyMap<string, string> {
-  return new Map(generateSitePages(buildSiteInput(sources)).map(({ file, text }) => [file, text]))
+function pagesOf(sources: readonly LabSourceFile[]): ReadonlyMap<string, string> {
+  return new Map(generateDocsSitePages(buildSiteInput(sources)).map(({ file, text }) => [file, text]))
 }
 
 /** The example lab with other texts in its files. */
-function changed(change: Readonly<Record<string, (text: string) => string>>): readonly LabSource[] {
+function changed(change: Readonly<Record<string, (text: string) => string>>): readonly LabSourceFile[] {
   return example.map((source) => ({ ...source, text: (change[source.path] ?? String)(source.text) }))
 }
 
@@ -66,9 +66,9 @@ test('where a secret belongs, its name stands', () => {
 
 test('a rollout is shown wave by wave, and why there is none', () => {
   const all = buildSiteInput(example)
-  const found = planBetween(emptyRendering('example'), all.rendering)
+  const found = planBetween(emptyLabDesiredState('example'), all.rendering)
   const page = (shown: typeof found) =>
-    generateSitePages({ ...all, plan: shown }).find(({ file }) => file === 'rollout.html')?.text ?? ''
+    generateDocsSitePages({ ...all, plan: shown }).find(({ file }) => file === 'rollout.html')?.text ?? ''
   assert.is(found.kind, 'rollout')
   assert.match(page(found), /<h2>tinc.cluster on .*pve1/)
   const why = 'too few votes <b>'
@@ -85,7 +85,7 @@ test('a rehearsal is drawn in time, and the table below says the same: what was 
     { id: 'dnsmasq@<b>', seconds: 1.5 },
   ]
   const report = { ...passedRehearsal, steps: [{ ...step, measured }] }
-  const pages = generateSitePages({ ...buildSiteInput(example), rehearsal: report })
+  const pages = generateDocsSitePages({ ...buildSiteInput(example), rehearsal: report })
   const text = (pages.find(({ file }) => file === 'rehearsal.html')?.text ?? '').replaceAll(/\s+/g, ' ')
   const [drawing = '', table = ''] = text.split('</svg>')
   assert.equal([drawing.split('class="lost"').length - 1, drawing.split('class="fault"').length - 1], [1, 2])
@@ -100,13 +100,16 @@ test('a rehearsal is drawn in time, and the table below says the same: what was 
 
 test('a lab of thirty nodes that nobody has seen before has a site, too: no service is known by name', () => {
   const sources = generateSyntheticLab({ hosts: 30, shape: 'one-vpn', edition: 0 })
-  const pages = generateSitePages(buildSiteInput(sources, [...renderers, benchCellsRenderer]))
+  const pages = generateDocsSitePages(buildSiteInput(sources, [...renderers, benchmarkQuorumCellsRenderer]))
   assert.match(pages.find(({ file }) => file === 'service-cells.html')?.text ?? '', 'needs 2 of 3 votes')
   assert.is(pages.filter(({ file }) => file.startsWith('host-')).length, 30)
 })
 
 test('the example lab takes less than 2 MB', () => {
-  const size = generateSitePages(buildSiteInput(example)).reduce((sum, { text }) => sum + Buffer.byteLength(text), 0)
+  const size = generateDocsSitePages(buildSiteInput(example)).reduce(
+    (sum, { text }) => sum + Buffer.byteLength(text),
+    0,
+  )
   assert.ok(size < 2_000_000, `${size} bytes`)
 })
 

@@ -1,14 +1,14 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { LiveLabState } from '../../scripts/lib/site/live-state.ts'
-import { generateSitePages } from '../../scripts/lib/site/generate-pages.ts'
+import { generateDocsSitePages } from '../../scripts/lib/site/generate-pages.ts'
 import { mixedLiveState, sampleLiveState, healthyHostState } from './live-states.ts'
 import { buildSiteInput, sizedLab } from './sized-lab.ts'
 
 const all = buildSiteInput(sizedLab(3, 3))
 
 function pages(live: LiveLabState | null): ReadonlyMap<string, string> {
-  return new Map(generateSitePages({ ...all, live }).map(({ file, text }) => [file, text.replaceAll(/\s+/g, ' ')]))
+  return new Map(generateDocsSitePages({ ...all, live }).map(({ file, text }) => [file, text.replaceAll(/\s+/g, ' ')]))
 }
 
 test('the front page says of every host what it is at, when it was asked, and those that want looking at first', () => {

@@ -2,27 +2,27 @@
 import { join } from 'node:path'
 import { renderers } from '../../renderers/index.ts'
 import type { Renderer } from '../../renderers/renderer.ts'
-import { analyzeFailures } from '../../scripts/lib/analysis/failure-impact.ts'
-import { evaluateRequirements } from '../../scripts/lib/analysis/evaluate-requirements.ts'
-import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
+import { analyzeFailureScenarios } from '../../scripts/lib/analysis/failure-impact.ts'
+import { evaluateLabRequirements } from '../../scripts/lib/analysis/evaluate-requirements.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
-import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
-import { buildRequirementReports } from '../../scripts/lib/review/text/requirements-text.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
+import { buildLabRequirementReports } from '../../scripts/lib/review/text/requirements-text.ts'
 import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import type { RolloutPlan } from '../../scripts/lib/rollout/rollout.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
-import type { SiteData } from '../../scripts/lib/site/site-data.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
+import type { DocsSiteInputData } from '../../scripts/lib/site/site-data.ts'
 
-const example = readLabSources(join(packageRoot, 'scripts/demo/lab'))
+const example = readLabSourceFiles(join(quoratePackageRoot, 'scripts/demo/lab'))
 
 /**
  * Returns the lab's files, extended to these numbers of nodes and guests. Added nodes start at pve4, and added guests
  * are spread over all nodes.
  */
-export function sizedLab(nodes: number, guests: number): readonly LabSource[] {
+export function sizedLab(nodes: number, guests: number): readonly LabSourceFile[] {
   const moreNodes = range(4, nodes).map((id) => ({
     path: `nodes/pve${id}.yaml`,
     text: `title: Rented server ${id}
@@ -47,12 +47,15 @@ addresses:
 }
 
 /** Builds all the data from which the lab's site is generated. */
-export function buildSiteInput(sources: readonly LabSource[], registry: readonly Renderer[] = renderers): SiteData {
-  const definition = buildLabDefinition(sources, 'lab', registry)
+export function buildSiteInput(
+  sources: readonly LabSourceFile[],
+  registry: readonly Renderer[] = renderers,
+): DocsSiteInputData {
+  const definition = parseAndValidateLab(sources, 'lab', registry)
   const { lab, title, problems, locate } = definition
   if (lab === null) throw new Error(problems.map(({ file, line, message }) => `${file}:${line} ${message}`).join('\n'))
   const { rendering } = renderLab(lab, registry, definition.secrets.fingerprints)
-  const evaluated = evaluateRequirements(definition.requirements, lab, rendering, registry)
+  const evaluated = evaluateLabRequirements(definition.requirements, lab, rendering, registry)
   return {
     lab,
     title,
@@ -60,8 +63,8 @@ export function buildSiteInput(sources: readonly LabSource[], registry: readonly
     rendering,
     renderers: registry,
     problems,
-    requirements: buildRequirementReports(evaluated, locate),
-    failures: analyzeFailures(lab, rendering, registry),
+    requirements: buildLabRequirementReports(evaluated, locate),
+    failures: analyzeFailureScenarios(lab, rendering, registry),
     located: locate,
     live: null,
     plan: null,
@@ -70,8 +73,8 @@ export function buildSiteInput(sources: readonly LabSource[], registry: readonly
 }
 
 /** Returns the rollout from `before` to `after`, or the reason why it is refused. */
-export function planBetween(before: Rendering, after: Rendering): RolloutPlan {
-  return planRollout(before, after, compareRenderings(before, after), renderers, { last: listJumpHosts(after) })
+export function planBetween(before: LabRendering, after: LabRendering): RolloutPlan {
+  return planRollout(before, after, listRenderedFileChanges(before, after), renderers, { last: listJumpHosts(after) })
 }
 
 function range(first: number, last: number): readonly number[] {

@@ -6,8 +6,8 @@ import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { packageRoot } from '../../scripts/lib/roots.ts'
-import { site, type SiteOptions } from '../../scripts/site.ts'
+import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
+import { runDocsSiteCommand, type DocsSiteCommandOptions } from '../../scripts/site.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { ageLines, writeSopsText } from '../secrets/sops-writer.ts'
 import { recordingTerminal } from '../tools/paper.ts'
@@ -16,17 +16,17 @@ const password = 'P0i%>~9z'
 const test = suite<{ folder: string }>('site')
 test.before.each(async (context) => {
   context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
-  await cp(join(packageRoot, 'lab'), join(context.folder, 'lab'), { recursive: true })
+  await cp(join(quoratePackageRoot, 'lab'), join(context.folder, 'lab'), { recursive: true })
 })
 test.after.each(async ({ folder }) => rm(folder, { recursive: true, force: true }))
 
-async function ran(folder: string, options: Partial<SiteOptions> = {}) {
+async function ran(folder: string, options: Partial<DocsSiteCommandOptions> = {}) {
   const printed = { out: '', note: '', error: '' }
   const terminal = { colour: false, columns: 100, live: false }
   const asked = { lab: join(folder, 'lab'), out: join(folder, 'site'), live: false, json: false, ...options }
   const out = (text: string) => void (printed.out += text)
   const note = (text: string) => void (printed.note += text)
-  await site(asked, { ...terminal, out, note }).catch((error: unknown) => {
+  await runDocsSiteCommand(asked, { ...terminal, out, note }).catch((error: unknown) => {
     assert.instance(error, FailureError)
     printed.error = (error as FailureError).message
   })
@@ -109,7 +109,7 @@ test('with --live and no way to the hosts it is not written, and says what is mi
 test('without --out nothing is written', async ({ folder }) => {
   const { out: _, ...nowhere } = { lab: join(folder, 'lab'), out: '', live: false, json: false }
   const { terminal } = recordingTerminal()
-  await site(nowhere, terminal).then(
+  await runDocsSiteCommand(nowhere, terminal).then(
     () => assert.unreachable(),
     (error: Error) => assert.match(error.message, '--out DIR'),
   )

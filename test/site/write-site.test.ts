@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { writeSite } from '../../scripts/lib/site/write-site.ts'
+import { writeDocsSiteAtomically } from '../../scripts/lib/site/write-site.ts'
 import { expectFailureMessage } from '../tools/failure-of.ts'
 
 const test = suite<{ folder: string; out: string }>('writing a site')
@@ -16,14 +16,14 @@ test.after.each(async ({ folder }) => rm(folder, { recursive: true, force: true 
 const index = { file: 'index.html', text: 'new' }
 
 test('written again, pages that are gone are gone, and nothing is left beside the folder', async ({ out }) => {
-  await writeSite(
+  await writeDocsSiteAtomically(
     [
       { file: 'index.html', text: 'old' },
       { file: 'host-a.html', text: 'old' },
     ],
     out,
   )
-  await writeSite([index], out)
+  await writeDocsSiteAtomically([index], out)
   assert.equal((await readdir(out)).toSorted(), ['.quorate-site.json', 'index.html'])
   assert.is(await readFile(join(out, 'index.html'), 'utf8'), 'new')
   assert.equal(await readdir(join(out, '..')), ['out'])
@@ -31,12 +31,12 @@ test('written again, pages that are gone are gone, and nothing is left beside th
 
 test('a folder with anything that was not written here is left as it is', async ({ folder, out }) => {
   await writeFile(join(folder, 'letter.txt'), 'mine')
-  assert.match(await expectFailureMessage(writeSite([index], folder)), /letter\.txt/)
-  assert.match(await expectFailureMessage(writeSite([index], join(folder, 'letter.txt'))), 'EEXIST')
+  assert.match(await expectFailureMessage(writeDocsSiteAtomically([index], folder)), /letter\.txt/)
+  assert.match(await expectFailureMessage(writeDocsSiteAtomically([index], join(folder, 'letter.txt'))), 'EEXIST')
   assert.equal(await readdir(folder), ['letter.txt'])
-  await writeSite([index], out)
+  await writeDocsSiteAtomically([index], out)
   await writeFile(join(out, 'CNAME'), 'lab.example.com')
-  assert.match(await expectFailureMessage(writeSite([{ ...index, text: 'newer' }], out)), /"CNAME"/)
+  assert.match(await expectFailureMessage(writeDocsSiteAtomically([{ ...index, text: 'newer' }], out)), /"CNAME"/)
   assert.is(await readFile(join(out, 'index.html'), 'utf8'), 'new')
 })
 
@@ -50,26 +50,29 @@ test('a marker that somebody forged has nothing removed but pages', async ({ out
     await mkdir(out, { recursive: true })
     await make(join(out, name))
     await writeFile(join(out, '.quorate-site.json'), JSON.stringify({ format: 1, files: [name, 3] }))
-    assert.match(await expectFailureMessage(writeSite([index], out)), name)
+    assert.match(await expectFailureMessage(writeDocsSiteAtomically([index], out)), name)
   }
   await rm(out, { recursive: true })
   await mkdir(out)
   await writeFile(join(out, '.quorate-site.json'), 'no JSON')
   await writeFile(join(out, 'index.html'), 'mine')
-  assert.match(await expectFailureMessage(writeSite([index], out)), 'index.html')
+  assert.match(await expectFailureMessage(writeDocsSiteAtomically([index], out)), 'index.html')
 })
 
 test('where writing fails the old site stays', async ({ out }) => {
-  await writeSite([index], out)
+  await writeDocsSiteAtomically([index], out)
   const tooLong = { file: `${'a'.repeat(300)}.html`, text: '' }
-  assert.match(await expectFailureMessage(writeSite([{ ...index, text: 'newer' }, tooLong], out)), 'ENAMETOOLONG')
+  assert.match(
+    await expectFailureMessage(writeDocsSiteAtomically([{ ...index, text: 'newer' }, tooLong], out)),
+    'ENAMETOOLONG',
+  )
   assert.is(await readFile(join(out, 'index.html'), 'utf8'), 'new')
   assert.equal(await readdir(join(out, '..')), ['out'])
 })
 
 test('a page cannot leave the folder', async ({ out }) => {
   for (const file of ['../index.html', '/etc/a.html', 'a/b.html', '.html', 'javascript:alert(1)']) {
-    await writeSite([{ file, text: '' }], out).then(
+    await writeDocsSiteAtomically([{ file, text: '' }], out).then(
       () => assert.unreachable(file),
       (error: Error) => assert.match(error.message, 'not a valid page name'),
     )

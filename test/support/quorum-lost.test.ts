@@ -7,9 +7,9 @@ import { dirname, join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { requireRendering } from '../../scripts/lib/bundle/load-lab.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { loadRenderers } from '../../scripts/lib/definition/load-renderers.ts'
+import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderers.ts'
 import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
 import { assertContract } from '../contracts/contract.ts'
@@ -26,7 +26,7 @@ const committer = { GIT_COMMITTER_NAME: 'you', GIT_COMMITTER_EMAIL: 'you@localho
 interface Desk {
   /** Everything is below it. */
   readonly folder: string
-  readonly rendering: Rendering
+  readonly rendering: LabRendering
   readonly lab: SimulatedLab
   /** Runs a line as root of a host; what it printed, and its exit code. */
   on(
@@ -73,12 +73,12 @@ import(${JSON.stringify(createRequire(import.meta.url).resolve('age-encryption')
 })
 `
 
-async function rendered(): Promise<Rendering> {
+async function rendered(): Promise<LabRendering> {
   const quiet = { note: () => {}, colour: false, warnings: false }
-  return await requireRendering('lab', '.', await loadRenderers(repositoryRoot), quiet)
+  return await renderLabOrThrow('lab', '.', await loadServiceRenderers(repositoryRoot), quiet)
 }
 
-async function startDesk(folder: string, rendering: Rendering): Promise<Desk & { close(): Promise<void> }> {
+async function startDesk(folder: string, rendering: LabRendering): Promise<Desk & { close(): Promise<void> }> {
   const lab = await startSimulatedLab({ rendering, folder: join(folder, 'hosts'), pace: 20 })
   const leave = enter(lab, rendering)
   const agent = await startAgent(folder, lab.privateKey)
@@ -114,7 +114,7 @@ async function startDesk(folder: string, rendering: Rendering): Promise<Desk & {
 }
 
 /** Three servers that were deployed to, with a guest on pve2, and a copy of each. */
-async function deployed(folder: string): Promise<Rendering> {
+async function deployed(folder: string): Promise<LabRendering> {
   const identity = await generateIdentity()
   const files = { 'bin/age': age, 'home/.config/sops/age/keys.txt': `${identity}\n` }
   for (const [path, text] of Object.entries(files)) {
@@ -156,7 +156,7 @@ const whole = async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-lost-'))
   const here = process.cwd()
   const open: { close(): Promise<void> }[] = []
-  const started = async (rendering: Rendering) => {
+  const started = async (rendering: LabRendering) => {
     const desk = await startDesk(folder, rendering)
     open.push(desk)
     return desk

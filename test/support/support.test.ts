@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { requireRendering } from '../../scripts/lib/bundle/load-lab.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { loadRenderers } from '../../scripts/lib/definition/load-renderers.ts'
+import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderers.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
 import { repositoryRoot } from '../house/source-tree.ts'
 import { readPage, testedElsewhere, typedPages } from './manual.ts'
@@ -17,14 +17,14 @@ import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
 const steps = typedPages.flatMap((page) => stepsOf(readPage(page)))
 
 /** Everything that the tasks speak of, the node that comes later too. */
-async function wholeLab(folder: string): Promise<Rendering> {
+async function wholeLab(folder: string): Promise<LabRendering> {
   const nodes = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/24', 'pve4=198.51.100.14/24']
   const whole = join(folder, 'whole')
   await quorate(['init', whole, '--name', 'my-lab', ...nodes.flatMap((node) => ['--node', node])])
   for (const { task, line } of steps)
     if (task !== 'Add a node' && line.startsWith('cat ')) execFileSync('bash', ['-euc', line], { cwd: whole })
   const quiet = { note: () => {}, colour: false, warnings: false }
-  return await requireRendering(join(whole, 'lab'), repositoryRoot, await loadRenderers(repositoryRoot), quiet)
+  return await renderLabOrThrow(join(whole, 'lab'), repositoryRoot, await loadServiceRenderers(repositoryRoot), quiet)
 }
 
 /** What is there before a task. */
@@ -61,7 +61,12 @@ function inShell(line: string, lab: SimulatedLab): void {
 }
 
 /** Runs the manual's "ssh -J" with OpenSSH. Every name resolves to loopback, except the guest, which the simulated node connects to. */
-async function logInThroughNode(line: string, folder: string, lab: SimulatedLab, { hosts }: Rendering): Promise<void> {
+async function logInThroughNode(
+  line: string,
+  folder: string,
+  lab: SimulatedLab,
+  { hosts }: LabRendering,
+): Promise<void> {
   const [, nodeAddress = '', guestAddress = ''] = /^ssh -J root@(\S+) root@(\S+)$/.exec(line) ?? []
   const node = Object.values(hosts).find(({ way }) => way.addresses.includes(nodeAddress))
   assert.ok(node, `no node has the address in: ${line}`)

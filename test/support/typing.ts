@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { createRequire, syncBuiltinESMExports } from 'node:module'
 import type * as Net from 'node:net'
 import { join } from 'node:path'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { sshKeyFingerprint } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
 import { wallClock } from '../../scripts/lib/deployment/wall-clock.ts'
 import type { SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
@@ -58,7 +58,7 @@ export async function quorate(words: readonly string[]): Promise<Said> {
 }
 
 /** Until it is called again, who connects to an address of the lab comes to the simulated host, and the time that a deployment waits is the lab's. */
-export function enter(lab: SimulatedLab, { hosts }: Rendering): () => void {
+export function enter(lab: SimulatedLab, { hosts }: LabRendering): () => void {
   const net = createRequire(import.meta.url)('node:net') as { connect: typeof Net.connect }
   const { connect } = net
   const time = { ...wallClock }
@@ -88,7 +88,7 @@ export async function startAgent(folder: string, privateKey: string) {
 }
 
 /** A line with the hosts' own keys in the place of "HOST=SHA256:…". */
-export function withKeys(line: string, { knownHosts }: SimulatedLab, { hosts }: Rendering): string {
+export function withKeys(line: string, { knownHosts }: SimulatedLab, { hosts }: LabRendering): string {
   return line.replaceAll(/(\w+)=SHA256:…/g, (_, host: string) => {
     const known = knownHosts.split('\n').find((each) => each.startsWith(`${hosts[host]?.way.addresses[0]} `))
     return `${host}=${sshKeyFingerprint(Buffer.from(known?.split(' ')[2] ?? '', 'base64'))}`

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { DeployEvent, StepPhase } from '../../scripts/lib/deployment/event.ts'
-import { createUnitStabilityMonitor } from '../../scripts/lib/twin/sampling/unit-monitor.ts'
+import type { DeployEvent, RolloutStepPhase } from '../../scripts/lib/deployment/event.ts'
+import { createSystemdUnitStabilityMonitor } from '../../scripts/lib/twin/sampling/unit-monitor.ts'
 
 const step = (id: number, host: string, unit: string) => ({
   id,
@@ -19,8 +19,8 @@ async function found(then: Readonly<Record<string, string>>): Promise<readonly s
     seen.add(unit)
     return Promise.resolve({ exit: 0, stdout, stderr: '' })
   }
-  const care = createUnitStabilityMonitor(() => ({ exec }))
-  const tell = (id: number, phase: StepPhase) =>
+  const care = createSystemdUnitStabilityMonitor(() => ({ exec }))
+  const tell = (id: number, phase: RolloutStepPhase) =>
     care.onEvent({ kind: 'phase', step: id, steps: 3, hosts: ['b'], phase, detail: '', takingBack: false })
   care.onEvent({ kind: 'planned', rollout, steps: 3 } as unknown as DeployEvent)
   for (const id of [2, 3]) for (const phase of ['activated', 'probed'] as const) tell(id, phase)

@@ -2,7 +2,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { RehearsalFault } from '../../scripts/lib/twin/faults/fault.ts'
-import { runRehearsalAttempts } from '../../scripts/lib/twin/attempts.ts'
+import { rehearseRolloutOncePerFault } from '../../scripts/lib/twin/attempts.ts'
 import type { RehearsalContext } from '../../scripts/lib/twin/rehearsal-context.ts'
 import { stubRehearsalContext } from './stage.ts'
 
@@ -27,7 +27,7 @@ function context(
 
 test('every fault has a rollout, and between two of them the hosts go back to the base', async () => {
   const deployed: string[] = []
-  const { attempts, stopReason } = await runRehearsalAttempts(
+  const { attempts, stopReason } = await rehearseRolloutOncePerFault(
     context(deployed, { exit: 0 }),
     [fault(1), fault(2)],
     false,
@@ -42,21 +42,26 @@ test('what goes wrong after the rollout needs no other one', async () => {
   const deployed: string[] = []
   // Where that did not end well nothing goes wrong any more, and nobody waits for it.
   const unwell = context(deployed, { exit: 0 }, { exit: 4 })
-  const { attempts } = await runRehearsalAttempts(unwell, [fault(0), fault(0), fault(1)], false, () => {})
+  const { attempts } = await rehearseRolloutOncePerFault(unwell, [fault(0), fault(0), fault(1)], false, () => {})
   assert.equal(deployed, ['change', 'change', 'base', 'change'])
   assert.is(attempts.length, 3)
 })
 
 test('without a fault there is one rollout', async () => {
   const deployed: string[] = []
-  await runRehearsalAttempts(context(deployed, { exit: 0 }), [], false, () => {})
+  await rehearseRolloutOncePerFault(context(deployed, { exit: 0 }), [], false, () => {})
   assert.equal(deployed, ['change'])
 })
 
 test('where the hosts cannot go back, the faults that had no turn are counted', async () => {
   const deployed: string[] = []
   const stuck = context(deployed, { exit: 4 })
-  const { attempts, stopReason } = await runRehearsalAttempts(stuck, [fault(1), fault(2), fault(3)], false, () => {})
+  const { attempts, stopReason } = await rehearseRolloutOncePerFault(
+    stuck,
+    [fault(1), fault(2), fault(3)],
+    false,
+    () => {},
+  )
   assert.equal(deployed, ['change', 'base'])
   assert.is(attempts.length, 1)
   assert.is(

@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import {
-  loadCachedBase,
-  saveCachedBase,
-  baseCachePath,
-  type CachedBaseMetadata,
+  loadCachedRehearsalBaseline,
+  saveRehearsalBaselineToCache,
+  rehearsalBaselineCachePath,
+  type RehearsalBaselineKeysAndSecrets,
 } from '../../scripts/lib/twin/base-cache.ts'
 import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
 import { renderEdited } from './edited-lab.ts'
@@ -14,7 +14,7 @@ import { suiteWithFolder } from '../tools/folders.ts'
 
 const test = suiteWithFolder('a kept base')
 
-const belongings: CachedBaseMetadata = {
+const belongings: RehearsalBaselineKeysAndSecrets = {
   client: { privateKey: 'made up', publicKey: 'made up' },
   knownHosts: '192.0.2.1 made up',
   made: { 'password router': 'made up' },
@@ -27,23 +27,23 @@ const copy = async (folder: string) => {
 
 test('a base is found as it was kept, and nobody but its owner can read it', async ({ folder }) => {
   const bases = join(folder, 'bases')
-  await saveCachedBase(join(bases, 'one'), copy)
+  await saveRehearsalBaselineToCache(join(bases, 'one'), copy)
   assert.is(statSync(bases).mode & 0o777, 0o700)
   assert.is(statSync(join(bases, 'one')).mode & 0o777, 0o700)
   if (process.getuid?.() !== 0) return
-  const found = await loadCachedBase(join(bases, 'one'))
+  const found = await loadCachedRehearsalBaseline(join(bases, 'one'))
   assert.equal(found, { folder: join(bases, 'one'), metadata: belongings })
-  assert.is(await loadCachedBase(join(bases, 'another')), null)
+  assert.is(await loadCachedRehearsalBaseline(join(bases, 'another')), null)
 })
 
 test('the last four that were used are kept, and nothing of one that was not finished', async ({ folder }) => {
   for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) {
-    await saveCachedBase(join(folder, name), copy)
+    await saveRehearsalBaselineToCache(join(folder, name), copy)
     await new Promise((resolve) => setTimeout(resolve, 10))
   }
   assert.equal(readdirSync(folder).toSorted(), ['c', 'd', 'e', 'f'])
   const full = () => Promise.reject(new Error('no space left on device'))
-  await saveCachedBase(join(folder, 'g'), full).then(
+  await saveRehearsalBaselineToCache(join(folder, 'g'), full).then(
     () => assert.unreachable(),
     (error: Error) => assert.is(error.message, 'no space left on device'),
   )
@@ -59,9 +59,9 @@ test('one that is damaged, or that others can write, is removed, and the rehears
   }
   for (const [name, damage] of Object.entries(damages)) {
     const place = join(folder, name)
-    await saveCachedBase(place, copy)
+    await saveRehearsalBaselineToCache(place, copy)
     damage(place)
-    await loadCachedBase(place).then(
+    await loadCachedRehearsalBaseline(place).then(
       () => assert.unreachable(),
       (error: unknown) => assert.is(error instanceof FailureError && error.failure.code, 'kept-base-unusable'),
     )
@@ -79,7 +79,8 @@ test('whatever decides what is on the disks, decides where a base is kept', asyn
   installed('Package: tinc\nVersion: 1.0.36-2\n')
   const images = { pve1: { folder: image, packages: ['tinc'] } }
   const request = { bases: folder, before: rendering, after: rendering, wiring: {}, images }
-  const place = (changes: object) => baseCachePath({ ...request, ...changes } as unknown as RehearsalRequest)
+  const place = (changes: object) =>
+    rehearsalBaselineCachePath({ ...request, ...changes } as unknown as RehearsalRequest)
   const first = await place({})
   assert.is(await place({ after: other.rendering }), first, 'the change itself does not matter')
   const others = [

@@ -4,14 +4,14 @@ import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { RehearsalFault } from '../../scripts/lib/twin/faults/fault.ts'
 import { buildRehearsalReport, type RehearsalObservations } from '../../scripts/lib/twin/build-report.ts'
 import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
-import type { TwinSamples } from '../../scripts/lib/twin/sampling/start-sampling.ts'
-import type { StateAfterFault } from '../../scripts/lib/twin/rollout-with-fault.ts'
+import type { RehearsalAvailabilitySamples } from '../../scripts/lib/twin/sampling/start-sampling.ts'
+import type { HostStateAfterInjectedFault } from '../../scripts/lib/twin/rollout-with-fault.ts'
 
 const rendering = { lab: 'x', hosts: {} }
 const wiring = { nodes: [], guests: [], visitors: [], segments: [] }
 
 /** The report of one rollout that a fault of a unit struck, and the run after it went through. */
-function found(name: RehearsalFault['name'], exit: number, left: StateAfterFault) {
+function found(name: RehearsalFault['name'], exit: number, left: HostStateAfterInjectedFault) {
   const fault: RehearsalFault = { name, host: 'a', step: 1, phase: 'gated' }
   const failure =
     exit === 0
@@ -65,7 +65,7 @@ const against: readonly (readonly [
   what: string,
   name: RehearsalFault['name'],
   exit: number,
-  left: StateAfterFault,
+  left: HostStateAfterInjectedFault,
   why: string,
 ])[] = [
   [
@@ -112,7 +112,7 @@ test('a group that fell below its minimum counts, unless that was accepted', () 
       sampled: {
         series: [{ id: 'web@a', kind: 'member', intervalMs: 1000, samples }],
         agreementHistories: [],
-      } as unknown as TwinSamples,
+      } as unknown as RehearsalAvailabilitySamples,
       groups: [group],
       linkShapingErrors: new Map(),
       busy: null,

@@ -3,15 +3,15 @@ import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import {
-  nodeNetworkCommands,
-  nodeTeardownCommands,
-  connectTestClientCommands,
-  disconnectTestClientCommands,
-  wanNamespace,
-  testClientNamespace,
+  nodeNetnsSetupIpCommands,
+  nodeNetnsTeardownIpCommands,
+  attachTestClientIpCommands,
+  detachTestClientIpCommands,
+  simulatedWanNetnsName,
+  testClientNetnsName,
   createNetnsCommands,
 } from '../../scripts/lib/twin/machines/network-commands.ts'
-import { buildTwinTopology } from '../../scripts/lib/twin/machines/topology.ts'
+import { buildRehearsalNetworkTopology } from '../../scripts/lib/twin/machines/topology.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
 
 /** Runs sh in mount, network and process namespaces that end with it. */
@@ -23,28 +23,28 @@ const title = 'a node and its visitor are plugged in again while somebody is sti
 if (status !== 0) test.skip(`${title} (no namespaces here: ${stderr.trim()})`, () => {})
 else
   test(title, async () => {
-    const { nodes, visitors } = buildTwinTopology([await loadTestLab('example')])
+    const { nodes, visitors } = buildRehearsalNetworkTopology([await loadTestLab('example')])
     const [visitor] = visitors
     const node = nodes.find(({ name }) => name === visitor?.node)
     if (visitor === undefined || node === undefined) throw new Error('nobody visits a node')
-    const segments = node.cables.map(({ segment }) => `-n ${wanNamespace} link add s${segment} type bridge`)
+    const segments = node.cables.map(({ segment }) => `-n ${simulatedWanNetnsName} link add s${segment} type bridge`)
     const on = [
-      ...nodeNetworkCommands(node),
+      ...nodeNetnsSetupIpCommands(node),
       `-n ${node.name} link add ${visitor.bridge} type bridge`,
-      ...connectTestClientCommands({ ...visitor, gateways: [] }, 0),
+      ...attachTestClientIpCommands({ ...visitor, gateways: [] }, 0),
     ]
     const ip = (lines: readonly string[]) => lines.map((line) => `ip ${line}`)
     const script = [
       'mount -t tmpfs tmpfs /run',
       ...ip([
-        `netns add ${wanNamespace}`,
+        `netns add ${simulatedWanNetnsName}`,
         ...segments,
-        ...createNetnsCommands(testClientNamespace(visitor.network)),
+        ...createNetnsCommands(testClientNetnsName(visitor.network)),
         ...on,
       ]),
       // Answers once it is inside, and stays.
       `ip netns exec ${node.name} sh -c 'echo in; exec sleep 60' >/run/held & until [ -s /run/held ]; do sleep 0.05; done`,
-      ...ip([...disconnectTestClientCommands(visitor), ...nodeTeardownCommands(node), ...on]),
+      ...ip([...detachTestClientIpCommands(visitor), ...nodeNetnsTeardownIpCommands(node), ...on]),
     ]
     const { status: ended, stderr: said } = enclosed(script.join('\n'))
     assert.is(said, '')

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import { renderLabFolder } from '../../scripts/lib/bundle/load-lab.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { repositoryRoot } from '../house/source-tree.ts'
 import { withTempFolder } from '../tools/folders.ts'
 
@@ -30,7 +30,7 @@ export function applyLabEdit(lab: string, [file, from, to]: LabEdit): void {
 export async function renderEdited(
   lab: string,
   edits: readonly LabEdit[],
-): Promise<{ readonly lab: Lab; readonly rendering: Rendering }> {
+): Promise<{ readonly lab: Lab; readonly rendering: LabRendering }> {
   return await withTempFolder(async (repository) => {
     const folder = join(repository, 'lab')
     cpSync(join(repositoryRoot, lab), folder, { recursive: true })

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group } from '../../renderers/renderer.ts'
-import { waitForTwinGroups } from '../../scripts/lib/twin/sampling/group-health.ts'
+import { waitForHealthyRehearsalGroups } from '../../scripts/lib/twin/sampling/group-health.ts'
 
 const groups = ['slow', 'other'].map((id): Group => {
   const up = [{ title: `${id} runs`, run: [id], exit: [0], withinSeconds: 0 }]
@@ -22,14 +22,14 @@ function machineWith(exits: Readonly<Record<string, number[]>>) {
 
 test('only a group that is waited for is asked again, and in the end all are healthy at the same look', async () => {
   const { asked, machine } = machineWith({ slow: [1, 1], other: [0, 1] })
-  assert.is(await waitForTwinGroups(groups, machine, Infinity), null)
+  assert.is(await waitForHealthyRehearsalGroups(groups, machine, Infinity), null)
   assert.is(asked.join(' '), 'slow other slow slow slow other other slow other')
 })
 
 test('when the time is over, all that is wrong is said', async () => {
   const { machine } = machineWith({ slow: [1], other: [3] })
   assert.is(
-    await waitForTwinGroups(groups, machine, -1),
+    await waitForHealthyRehearsalGroups(groups, machine, -1),
     'slow runs: slow exited with 1; other runs: other exited with 3',
   )
 })

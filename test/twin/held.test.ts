@@ -4,7 +4,10 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { buildDesiredFile } from '../../scripts/lib/deployment/state/desired-file.ts'
-import { classifyHostFiles, type RenderingWithSecrets } from '../../scripts/lib/twin/machines/file-states.ts'
+import {
+  classifyHostFilesAsOldOrNew,
+  type RenderedLabWithSecrets,
+} from '../../scripts/lib/twin/machines/file-states.ts'
 import { generateRehearsalSecrets } from '../../scripts/lib/twin/throwaway-secrets.ts'
 import { renderMeshLab } from '../deployment/labs/mesh-lab.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
@@ -14,7 +17,7 @@ const test = suiteWithFolder('what a machine holds')
 const lab = renderMeshLab(['n1', 'n2'], { 'tinc.mesh.n1': 'x', 'tinc.mesh.n2': 'x' })
 const made = renderMeshLab(['n1', 'n2'], { 'tinc.mesh.n2': 'x' }, { keys: { n1: 'on-host' } })
 
-function put(root: string, side: RenderingWithSecrets, host: string, own: string | null): void {
+function put(root: string, side: RenderedLabWithSecrets, host: string, own: string | null): void {
   for (const file of side.rendering.hosts[host]?.parts.flatMap(({ files }) => files) ?? []) {
     const isOwn = own !== null && file.path.endsWith('rsa_key.priv')
     mkdirSync(dirname(join(root, file.path)), { recursive: true })
@@ -29,7 +32,7 @@ test('a key that a machine made counts as the one of the side that lets it make 
   const sides = generateRehearsalSecrets(lab, made)
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
   const key = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
-  const held = () => classifyHostFiles({ machine: (host) => ({ root: join(root, host) }) as never }, sides)
+  const held = () => classifyHostFilesAsOldOrNew({ machine: (host) => ({ root: join(root, host) }) as never }, sides)
   for (const host of ['n1', 'n2']) put(join(root, host), sides.before, host, null)
   assert.equal(await held(), { n1: 'old', n2: 'old' })
   for (const host of ['n1', 'n2']) put(join(root, host), sides.after, host, host === 'n1' ? key : null)
@@ -54,7 +57,9 @@ test('a file that a machine was made with counts as the side whose file says the
   put(join(root, 'n1'), sides.before, 'n1', null)
   const held = async (lines: string) => {
     writeFileSync(join(root, 'n1', conf), lines)
-    return (await classifyHostFiles({ machine: (host) => ({ root: join(root, host) }) as never }, sides))['n1']
+    return (await classifyHostFilesAsOldOrNew({ machine: (host) => ({ root: join(root, host) }) as never }, sides))[
+      'n1'
+    ]
   }
   assert.is(await held('# by hand\nPort = 1\n'), 'old')
   assert.is(await held('# by hand\nPort = 2\n'), 'new')
@@ -73,7 +78,8 @@ test('a host that left is as it should be with the files that it keeps to be rea
     { ...lab, hosts: { ...lab.hosts, n2: { ...n2, parts } } },
     { ...lab, hosts: Object.fromEntries(Object.entries(lab.hosts).filter(([host]) => host !== 'n2')) },
   )
-  const held = () => classifyHostFiles({ machine: (host) => ({ root: join(root, host) }) as never }, { before, after })
+  const held = () =>
+    classifyHostFilesAsOldOrNew({ machine: (host) => ({ root: join(root, host) }) as never }, { before, after })
   for (const host of ['n1', 'n2']) put(join(root, host), before, host, null)
   assert.equal(await held(), { n1: 'unchanged', n2: 'old' })
   for (const file of parts.flatMap(({ files }) => files)) if (file.path !== kept) rmSync(join(root, 'n2', file.path))

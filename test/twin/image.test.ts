@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { ensureMachineImage, ensureHostImages } from '../../scripts/lib/twin/machines/image.ts'
+import { ensureRootfsImageWithPackages, ensureRootfsImageForEachHost } from '../../scripts/lib/twin/machines/image.ts'
 import { renderEdited } from './edited-lab.ts'
 
 const path = process.env['PATH'] ?? ''
@@ -42,10 +42,10 @@ const making = () => {}
 
 test('who wants an image that is being made waits for it, and one with other packages is left alone meanwhile', () =>
   withImages('', async (folder, made) => {
-    const first = ensureMachineImage({ packages: ['a'], debian: 12 }, { folder, making })
+    const first = ensureRootfsImageWithPackages({ packages: ['a'], debian: 12 }, { folder, making })
     while (made().length === 0) await sleep(10)
     const others = [['b'], ['a'], ['a']].map((packages) =>
-      ensureMachineImage({ packages, debian: 12 }, { folder, making }),
+      ensureRootfsImageWithPackages({ packages, debian: 12 }, { folder, making }),
     )
     const images = await Promise.all([first, ...others])
     assert.is(new Set(images).size, 2)
@@ -55,7 +55,7 @@ test('who wants an image that is being made waits for it, and one with other pac
       there.toSorted().map((name) => join(folder, name)),
       [...new Set(images)].toSorted(),
     )
-    await ensureMachineImage(
+    await ensureRootfsImageWithPackages(
       { packages: ['a'], debian: 12 },
       { folder, making: () => assert.unreachable('it is there') },
     )
@@ -69,7 +69,7 @@ test('each host starts from the release that it runs after the change, and hosts
       ['nodes/n3.yaml', 'id: 3', 'id: 3\ndebian: 12'],
     ])
     const suites: string[] = []
-    const images = await ensureHostImages([before.rendering, after.rendering], {
+    const images = await ensureRootfsImageForEachHost([before.rendering, after.rendering], {
       folder,
       making: (_, suite) => suites.push(suite),
     })
@@ -83,7 +83,7 @@ test('each host starts from the release that it runs after the change, and hosts
 test('an image that cannot be made is not there, nor half of it, and the next one tries again', () =>
   withImages('echo no room >&2; exit 7', async (folder, made) => {
     for (const _ of [1, 2]) {
-      const error = await ensureMachineImage({ packages: ['a'], debian: 12 }, { folder, making }).catch(
+      const error = await ensureRootfsImageWithPackages({ packages: ['a'], debian: 12 }, { folder, making }).catch(
         (caught: unknown) => caught,
       )
       assert.instance(error, FailureError)

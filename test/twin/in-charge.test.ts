@@ -1,8 +1,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group } from '../../renderers/renderer.ts'
-import { findActiveNode } from '../../scripts/lib/twin/faults/inject.ts'
-import type { TwinMachine } from '../../scripts/lib/twin/machines/machine.ts'
+import { findFailoverMasterNode } from '../../scripts/lib/twin/faults/inject.ts'
+import type { RehearsalMachine } from '../../scripts/lib/twin/machines/machine.ts'
 
 const member = (host: string) => ({ id: `router@${host}`, host, votes: 1, needs: [], provides: [], up: [] })
 const group = (...hosts: readonly string[]): Pick<Group, 'agree' | 'members'> => ({
@@ -16,12 +16,12 @@ const owned = (...owners: readonly string[]) => ({
   machine: (host: string) =>
     ({
       exec: () => Promise.resolve({ exit: 0, stdout: owners.includes(host) ? 'mine' : '', stderr: '' }),
-    }) as unknown as TwinMachine,
+    }) as unknown as RehearsalMachine,
 })
 
 test('the node that has a virtual address is the one to kill, whatever guests have another', async () => {
-  assert.is(await findActiveNode(owned('front1', 'pve2'), groups, ['pve1', 'pve2']), 'pve2')
-  assert.is(await findActiveNode(owned('front1'), groups, ['pve1', 'pve2']), null)
+  assert.is(await findFailoverMasterNode(owned('front1', 'pve2'), groups, ['pve1', 'pve2']), 'pve2')
+  assert.is(await findFailoverMasterNode(owned('front1'), groups, ['pve1', 'pve2']), null)
 })
 
 test.run()

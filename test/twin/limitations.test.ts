@@ -3,11 +3,17 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { LinkQuality } from '../../renderers/renderer.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { textWithPlaceholders } from '../../scripts/lib/bundle/text.ts'
-import { manuallyInstalledServices, withoutServices } from '../../scripts/lib/twin/machines/manual-services.ts'
-import { listRehearsalGaps } from '../../scripts/lib/twin/limitations.ts'
-import { hostsWithBonds, simplifyInterfacesForTwin } from '../../scripts/lib/twin/machines/simplify-interfaces.ts'
+import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { formatTextWithPlaceholderNames } from '../../scripts/lib/bundle/text.ts'
+import {
+  manuallyInstalledServices,
+  omitServicesFromRenderedLab,
+} from '../../scripts/lib/twin/machines/manual-services.ts'
+import { listWhatRehearsalDidNotTest } from '../../scripts/lib/twin/limitations.ts'
+import {
+  hostsWithNetworkBonds,
+  simplifyNetworkConfigForRehearsal,
+} from '../../scripts/lib/twin/machines/simplify-interfaces.ts'
 import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
 import { withLabValue } from '../renderers/changed.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
@@ -27,7 +33,7 @@ function sentences(
     absent: [],
     bonded,
   } as unknown as RehearsalRequest
-  return listRehearsalGaps(
+  return listWhatRehearsalDidNotTest(
     request,
     [],
     { series: [], agreementHistories: [] },
@@ -65,15 +71,15 @@ test('a bond is one cable on a twin, which is said', async () => {
     bond,
   )
   const { rendering } = renderLab(lab, renderers, {})
-  assert.equal(hostsWithBonds(rendering), ['pve1'])
+  assert.equal(hostsWithNetworkBonds(rendering), ['pve1'])
   assert.equal(sentences({ a: slow }, [], ['pve1']), [
     'the bonds on pve1: rehearsal hosts use a single NIC for each bond',
   ])
-  const played = simplifyInterfacesForTwin(rendering)
+  const played = simplifyNetworkConfigForRehearsal(rendering)
   const file = played.hosts['pve1']?.parts
     .flatMap(({ files }) => files)
     .find(({ path }) => path.endsWith('/interfaces'))
-  const text = textWithPlaceholders(played.contents[file!.content]!)
+  const text = formatTextWithPlaceholderNames(played.contents[file!.content]!)
   assert.match(text, /iface bond0 inet manual\n\n/)
   assert.match(text, 'bridge-ports bond0')
   assert.not.match(text, 'bond-')
@@ -89,20 +95,20 @@ test('what a DHCP server outside of the lab gives a host, its copy has by itself
     [],
   )
   const lab = withLabValue(fixed, [...attachment, 'byDhcp'], true)
-  const textOf = ({ hosts, contents }: Rendering) => {
+  const textOf = ({ hosts, contents }: LabRendering) => {
     const files = hosts['pve1']?.parts.flatMap((part) => part.files) ?? []
-    return textWithPlaceholders(contents[files.find(({ path }) => path.endsWith('/interfaces'))!.content]!)
+    return formatTextWithPlaceholderNames(contents[files.find(({ path }) => path.endsWith('/interfaces'))!.content]!)
   }
   const { rendering } = renderLab(lab, renderers, {})
   const { rendering: usual } = renderLab(fixed, renderers, {})
   assert.match(textOf(rendering), /^iface vmbr0 inet dhcp$/m)
-  assert.is(textOf(simplifyInterfacesForTwin(rendering)), textOf(usual))
+  assert.is(textOf(simplifyNetworkConfigForRehearsal(rendering)), textOf(usual))
 })
 
 test('a service whose program a person installs is left out, with its groups, and all others stay', async () => {
   const { rendering } = renderLab(await loadTestLab('trinity'), renderers, {})
   assert.equal(manuallyInstalledServices([rendering]), ['k3s'])
-  const { hosts } = withoutServices(rendering, ['k3s'])
+  const { hosts } = omitServicesFromRenderedLab(rendering, ['k3s'])
   const groups = Object.values(hosts).flatMap((bundle) => bundle.groups.map(({ id }) => id))
   assert.ok(groups.includes('etcd') && groups.includes('keepalived.api'))
   assert.not.ok(groups.some((id) => id.startsWith('k3s')))

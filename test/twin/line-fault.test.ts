@@ -2,15 +2,18 @@
 import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { injectLinkFault } from '../../scripts/lib/twin/faults/link-fault.ts'
+import { injectNetworkLinkFault } from '../../scripts/lib/twin/faults/link-fault.ts'
 import {
-  linkStateCommands,
-  nodeNetworkCommands,
-  wanNamespace,
-  wanSetupCommands,
-  type TwinLinkState,
+  cutOrRestoreNodeLinkCommands,
+  nodeNetnsSetupIpCommands,
+  simulatedWanNetnsName,
+  simulatedWanSetupIpCommands,
+  type RehearsalNodeLinkState,
 } from '../../scripts/lib/twin/machines/network-commands.ts'
-import { buildTwinTopology, type TwinNodeWiring } from '../../scripts/lib/twin/machines/topology.ts'
+import {
+  buildRehearsalNetworkTopology,
+  type RehearsalNodeNetworkLayout,
+} from '../../scripts/lib/twin/machines/topology.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
 
 /** Runs sh in mount, network and process namespaces that end with it. */
@@ -20,8 +23,12 @@ const { status, stderr } = enclosed('mount -t tmpfs tmpfs /run && ip link set lo
 
 /** What a ping between each two of three nodes comes to after each state of the line between the first two. */
 async function pinged(): Promise<readonly string[]> {
-  const wiring = buildTwinTopology([await loadTestLab('example')])
-  const [one, other, third] = wiring.nodes as readonly [TwinNodeWiring, TwinNodeWiring, TwinNodeWiring]
+  const wiring = buildRehearsalNetworkTopology([await loadTestLab('example')])
+  const [one, other, third] = wiring.nodes as readonly [
+    RehearsalNodeNetworkLayout,
+    RehearsalNodeNetworkLayout,
+    RehearsalNodeNetworkLayout,
+  ]
   const ip = (lines: readonly string[]) => lines.map((line) => `ip ${line}`)
   const up = wiring.nodes.flatMap(({ name, cables }) =>
     cables.flatMap(({ port, addresses, gateways }) => [
@@ -30,18 +37,21 @@ async function pinged(): Promise<readonly string[]> {
       ...gateways.map((gateway) => `-n ${name} route add default via ${gateway} dev ${port}`),
     ]),
   )
-  const address = ({ cables }: TwinNodeWiring, family: number) =>
+  const address = ({ cables }: RehearsalNodeNetworkLayout, family: number) =>
     cables.flatMap(({ addresses }) => addresses).find((a) => a.family === family)?.ip
-  const ping = (from: TwinNodeWiring, to: TwinNodeWiring, family: number) => {
+  const ping = (from: RehearsalNodeNetworkLayout, to: RehearsalNodeNetworkLayout, family: number) => {
     const there = address(to, family)
     return there === undefined ? [] : [`ip netns exec ${from.name} ping -c1 -W1 ${there} 2>&1 | tr '\\n' ' '; echo`]
   }
   const asked = [4, 6].flatMap((family) => [...ping(one, other, family), ...ping(one, third, family)])
-  const turned = (from: TwinLinkState, to: TwinLinkState) => [...ip(linkStateCommands(one, other, from, to)), ...asked]
+  const turned = (from: RehearsalNodeLinkState, to: RehearsalNodeLinkState) => [
+    ...ip(cutOrRestoreNodeLinkCommands(one, other, from, to)),
+    ...asked,
+  ]
   const script = [
     'mount -t tmpfs tmpfs /run',
-    ...ip([...wanSetupCommands(wiring), ...wiring.nodes.flatMap(nodeNetworkCommands), ...up]),
-    `ip netns exec ${wanNamespace} sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1`,
+    ...ip([...simulatedWanSetupIpCommands(wiring), ...wiring.nodes.flatMap(nodeNetnsSetupIpCommands), ...up]),
+    `ip netns exec ${simulatedWanNetnsName} sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1`,
     'sleep 0.2',
     ...turned('whole', 'silent'),
     ...turned('silent', 'whole'),
@@ -67,7 +77,7 @@ else
 
 test('where breaking it fails, that is said', async () => {
   const line = () => Promise.reject(new Error('ip: no such device'))
-  await injectLinkFault({ setLinkState: line }, 'line-cut', ['a', 'b']).then(
+  await injectNetworkLinkFault({ setLinkState: line }, 'line-cut', ['a', 'b']).then(
     () => assert.unreachable(),
     (error: unknown) => assert.match(String(error), 'no such device'),
   )

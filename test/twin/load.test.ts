@@ -1,11 +1,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import {
-  addOverloadCaveat,
-  longestCorosyncStall,
+  addCpuOverloadCaveatToFindings,
+  longestCorosyncSchedulingStall,
   startCpuLoadMonitor,
 } from '../../scripts/lib/twin/sampling/cpu-load.ts'
-import type { TwinMachine } from '../../scripts/lib/twin/machines/machine.ts'
+import type { RehearsalMachine } from '../../scripts/lib/twin/machines/machine.ts'
 
 // As corosync 3.1.9 writes it.
 const skip = (ms: string) =>
@@ -16,12 +16,15 @@ const twin = (said: Readonly<Record<string, string>>) => ({
     ({
       on: true,
       exec: () => Promise.resolve({ exit: 0, stdout: said[host] ?? '', stderr: '' }),
-    }) as unknown as TwinMachine,
+    }) as unknown as RehearsalMachine,
 })
 
 test('the longest time without a processor is found in what corosync wrote', () => {
-  assert.is(longestCorosyncStall('a new membership was formed\n'), null)
-  assert.equal(longestCorosyncStall(`${skip('3021.1234')}x\n${skip('4200.5')}`), { ms: 4200.5, threshold: 2920 })
+  assert.is(longestCorosyncSchedulingStall('a new membership was formed\n'), null)
+  assert.equal(longestCorosyncSchedulingStall(`${skip('3021.1234')}x\n${skip('4200.5')}`), {
+    ms: 4200.5,
+    threshold: 2920,
+  })
 })
 
 test('where corosync missed its turn, that is said with the node and both times', async () => {
@@ -43,9 +46,12 @@ test('a process that is kept from running notices by itself', async () => {
 })
 
 test('on a busy machine nothing passes, and nothing is blamed on the change', () => {
-  assert.equal(addOverloadCaveat([], 'x'), [])
-  assert.equal(addOverloadCaveat(['corosync fell to 1'], null), ['corosync fell to 1'])
-  const [first, second] = addOverloadCaveat(['corosync fell to 1'], 'programs waited up to 3.0 s for CPU time')
+  assert.equal(addCpuOverloadCaveatToFindings([], 'x'), [])
+  assert.equal(addCpuOverloadCaveatToFindings(['corosync fell to 1'], null), ['corosync fell to 1'])
+  const [first, second] = addCpuOverloadCaveatToFindings(
+    ['corosync fell to 1'],
+    'programs waited up to 3.0 s for CPU time',
+  )
   assert.match(first ?? '', /^the result is inconclusive .*: programs waited/)
   assert.is(second, 'possibly caused by the overload: corosync fell to 1')
 })

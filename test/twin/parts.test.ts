@@ -2,11 +2,11 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { generateSshKeyPair } from '../../scripts/lib/twin/simulated/ssh-server.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { initialGuestFiles, initialNodeFiles } from '../../scripts/lib/twin/machines/initial-files.ts'
-import { describeRehearsalFault, parseFaultOption } from '../../scripts/lib/twin/faults/fault.ts'
-import { parseHostSamplerOutput, planHostSampling } from '../../scripts/lib/twin/sampling/host-sampler.ts'
-import { imagePackages } from '../../scripts/lib/twin/machines/image.ts'
-import { buildTwinTopology } from '../../scripts/lib/twin/machines/topology.ts'
+import { freshlyInstalledGuestFiles, freshlyInstalledNodeFiles } from '../../scripts/lib/twin/machines/initial-files.ts'
+import { describeRehearsalFault, parseFaultInjectionCliOption } from '../../scripts/lib/twin/faults/fault.ts'
+import { parseHostHealthSamplerOutput, planHostHealthSampling } from '../../scripts/lib/twin/sampling/host-sampler.ts'
+import { rehearsalImageAptPackages } from '../../scripts/lib/twin/machines/image.ts'
+import { buildRehearsalNetworkTopology } from '../../scripts/lib/twin/machines/topology.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { renderers } from '../../renderers/index.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
@@ -14,33 +14,36 @@ import { loadTestLab } from '../renderers/lab-folder.ts'
 const nodes = ['pve1', 'pve2']
 
 test('a fault is read with its host, its step and its phase, and has defaults for all three', () => {
-  assert.equal(parseFaultOption('node-killed:pve2@3.activated', nodes), {
+  assert.equal(parseFaultInjectionCliOption('node-killed:pve2@3.activated', nodes), {
     name: 'node-killed',
     host: 'pve2',
     step: 3,
     phase: 'activated',
   })
-  assert.equal(parseFaultOption('deployer-killed', nodes), {
+  assert.equal(parseFaultInjectionCliOption('deployer-killed', nodes), {
     name: 'deployer-killed',
     host: null,
     step: 1,
     phase: 'armed',
   })
-  assert.is(describeRehearsalFault(parseFaultOption('wan-cut:pve1@2', nodes)), 'wan-cut on pve1 at step 2, phase armed')
+  assert.is(
+    describeRehearsalFault(parseFaultInjectionCliOption('wan-cut:pve1@2', nodes)),
+    'wan-cut on pve1 at step 2, phase armed',
+  )
 })
 
 test('a fault of a unit is laid before the step is armed, unless somebody wants it earlier', () => {
-  assert.is(parseFaultOption('config-refused', nodes).phase, 'gated')
-  assert.is(parseFaultOption('unit-dies@2', nodes).phase, 'gated')
-  assert.is(parseFaultOption('unit-dies@2.staged', nodes).phase, 'staged')
+  assert.is(parseFaultInjectionCliOption('config-refused', nodes).phase, 'gated')
+  assert.is(parseFaultInjectionCliOption('unit-dies@2', nodes).phase, 'gated')
+  assert.is(parseFaultInjectionCliOption('unit-dies@2.staged', nodes).phase, 'staged')
 })
 
 test('a line breaks between the two nodes that are named, whatever hyphens they have, and after the rollout unless a step is named', () => {
   const line = { name: 'line-cut', host: 'pve-1-pve-2', ends: ['pve-1', 'pve-2'], phase: 'armed' }
-  assert.equal(parseFaultOption('line-cut:pve-1-pve-2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 0 })
-  assert.equal(parseFaultOption('line-cut:pve-1-pve-2@2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 2 })
+  assert.equal(parseFaultInjectionCliOption('line-cut:pve-1-pve-2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 0 })
+  assert.equal(parseFaultInjectionCliOption('line-cut:pve-1-pve-2@2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 2 })
   assert.is(
-    describeRehearsalFault(parseFaultOption('line-refused:pve1-pve2', nodes)),
+    describeRehearsalFault(parseFaultInjectionCliOption('line-refused:pve1-pve2', nodes)),
     'line-refused on pve1-pve2 after the rollout',
   )
 })
@@ -58,7 +61,7 @@ for (const [text, why] of [
 ] as const) {
   test(`a fault that makes no sense is refused before anything is built: ${text}`, () => {
     assert.throws(
-      () => parseFaultOption(text, nodes),
+      () => parseFaultInjectionCliOption(text, nodes),
       (error: unknown) => error instanceof FailureError && error.exit === 2 && error.failure.what.includes(why),
     )
   })
@@ -67,9 +70,9 @@ for (const [text, why] of [
 test('a bare node has its public address and nothing of the lab’s own networks', async () => {
   const lab = await loadTestLab('example')
   const key = generateSshKeyPair()
-  const [node] = buildTwinTopology([lab]).nodes
+  const [node] = buildRehearsalNetworkTopology([lab]).nodes
   if (node === undefined) throw new Error('no node')
-  const files = initialNodeFiles(node, {
+  const files = freshlyInstalledNodeFiles(node, {
     hostKey: key,
     login: { user: 'root', key: key.publicKey },
     ifupdown: true,
@@ -108,9 +111,9 @@ iface vmbr0 inet6 static
 
 test('a guest goes out by the virtual router', async () => {
   const key = generateSshKeyPair()
-  const [guest] = buildTwinTopology([await loadTestLab('example')]).guests
+  const [guest] = buildRehearsalNetworkTopology([await loadTestLab('example')]).guests
   if (guest === undefined) throw new Error('no guest')
-  const files = initialGuestFiles(guest, {
+  const files = freshlyInstalledGuestFiles(guest, {
     hostKey: key,
     login: { user: 'root', key: key.publicKey },
     ifupdown: false,
@@ -122,7 +125,8 @@ test('a guest goes out by the virtual router', async () => {
 
 test('an image has what the parts need, on top of a bare server and nothing else', async () => {
   const { rendering } = renderLab(await loadTestLab('example'), renderers, {})
-  const of = (kind: string) => imagePackages(Object.values(rendering.hosts).filter((bundle) => bundle.kind === kind))
+  const of = (kind: string) =>
+    rehearsalImageAptPackages(Object.values(rendering.hosts).filter((bundle) => bundle.kind === kind))
   assert.equal(of('guest'), [
     'bind9-dnsutils',
     'dbus',
@@ -139,7 +143,7 @@ test('an image has what the parts need, on top of a bare server and nothing else
 
 test('a machine is asked what its members’ own probes ask, and not what depends on the others', async () => {
   const { rendering } = renderLab(await loadTestLab('example'), renderers, {})
-  const [own] = planHostSampling(rendering.hosts['pve1']?.groups ?? []).filter(({ host }) => host === 'pve1')
+  const [own] = planHostHealthSampling(rendering.hosts['pve1']?.groups ?? []).filter(({ host }) => host === 'pve1')
   const runs = own?.members.flatMap(({ probes }) => probes.map(({ run }) => run[0])) ?? []
   assert.ok(runs.includes('corosync-quorumtool'))
   assert.not.ok(runs.includes('ping'))
@@ -159,7 +163,7 @@ test('what the sampler prints becomes one sample a round for each member, and a 
   }
   const text =
     '\u001e10.00 0 0\nfine\n\u001e10.10 1 1\nowner me\n\u001e11.00 0 0\n\n\u001e11.10 1 0\nnobody\n\u001e12.00 0'
-  const { series, agreementHistories } = parseHostSamplerOutput(text, questions, 1000)
+  const { series, agreementHistories } = parseHostHealthSamplerOutput(text, questions, 1000)
   assert.equal(
     series.map(({ id, samples }) => [id, samples]),
     [
@@ -195,7 +199,7 @@ test('whether its units are active a machine is asked in one call, and each gets
   })
   const members = ['one', 'two', 'three'].map((id) => ({ id, probes: [active(id)] }))
   const text = '\u001e1.00 0 0\nactive\nfailed\nreloading\n\u001e2.00 0 3\ninactive\nfailed\n\u001e3.00'
-  const { series } = parseHostSamplerOutput(text, { host: 'a', members, agreements: [] }, 0)
+  const { series } = parseHostHealthSamplerOutput(text, { host: 'a', members, agreements: [] }, 0)
   assert.equal(
     series.map(({ id, samples }) => [id, samples.map(({ well }) => well)]),
     [

@@ -2,14 +2,14 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Step } from '../../scripts/lib/rollout/rollout.ts'
 import {
-  offerDependencies,
+  clientServiceDependencyIds,
   findSplitBrains,
-  measureFaultImpact,
+  measureInjectedFaultImpact,
   measureGroupAvailability,
   measureStepOutages,
-  type StepWindow,
+  type RolloutStepTimeWindow,
 } from '../../scripts/lib/twin/report.ts'
-import type { AvailabilitySeries } from '../../scripts/lib/twin/sampling/series.ts'
+import type { AvailabilityTimeSeries } from '../../scripts/lib/twin/sampling/series.ts'
 
 const step = (id: number, interrupts: readonly string[], maxSeconds: number): Step => ({
   id,
@@ -30,7 +30,7 @@ const step = (id: number, interrupts: readonly string[], maxSeconds: number): St
 })
 
 /** Well but for the seconds between `from` and `to`; asked ten times a second, for twenty seconds. */
-function series(id: string, kind: AvailabilitySeries['kind'], from: number, to: number): AvailabilitySeries {
+function series(id: string, kind: AvailabilityTimeSeries['kind'], from: number, to: number): AvailabilityTimeSeries {
   const samples = Array.from({ length: 200 }, (_, index) => {
     const at = index * 100
     return { at, well: at < from * 1000 || at >= to * 1000 }
@@ -38,7 +38,7 @@ function series(id: string, kind: AvailabilitySeries['kind'], from: number, to: 
   return { id, kind, intervalMs: 100, samples }
 }
 
-const during = (first: Step): StepWindow => ({ step: first, from: 4000, to: 12_000 })
+const during = (first: Step): RolloutStepTimeWindow => ({ step: first, from: 4000, to: 12_000 })
 const found = (interrupts: readonly string[], maxSeconds: number, from: number, to: number) =>
   measureStepOutages(
     [during(step(1, interrupts, maxSeconds))],
@@ -77,7 +77,7 @@ test('users may miss what a group offers for as long as a step interrupts one of
     measureStepOutages(
       [during(step(1, interrupts, maxSeconds))],
       [series('the router', 'offer', 5, 8)],
-      offerDependencies([{ members: [member], offers }], [{ network: 'services', node: 'c' }]),
+      clientServiceDependencyIds([{ members: [member], offers }], [{ network: 'services', node: 'c' }]),
       0,
     ).violations
   assert.equal(missed(['keepalived@a'], 3), [])
@@ -144,8 +144,8 @@ test('votes are counted at the moment at which they were fewest', () => {
 test('what a fault took of a group is what was away for long, not what a busy machine missed for a moment', () => {
   const killed = { name: 'node-killed', host: 'a', when: 'after the rollout', rollout: null, wholeAfterSeconds: 4 }
   const groups = [{ ...group, soakSeconds: 0, agree: [] }]
-  const left = (of: readonly AvailabilitySeries[]) =>
-    measureFaultImpact({ ...killed, from: 4000, to: 19_000 }, groups, of, ['a']).fewest
+  const left = (of: readonly AvailabilityTimeSeries[]) =>
+    measureInjectedFaultImpact({ ...killed, from: 4000, to: 19_000 }, groups, of, ['a']).fewest
   const a = series('corosync@a', 'member', 5, 15)
   assert.equal(left([a, series('corosync@b', 'member', 7, 7.5)]), [{ group: 'corosync', fewest: 1 }])
   assert.equal(left([a, series('corosync@b', 'member', 7, 9)]), [{ group: 'corosync', fewest: 0 }])

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import type { DeployEvent } from '../../scripts/lib/deployment/event.ts'
 import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { RehearsalFault } from '../../scripts/lib/twin/faults/fault.ts'
-import { rollOutOnTwin } from '../../scripts/lib/twin/rollout-with-fault.ts'
+import { rollOutOnRehearsalHosts } from '../../scripts/lib/twin/rollout-with-fault.ts'
 import type { RehearsalContext } from '../../scripts/lib/twin/rehearsal-context.ts'
 import { stubRehearsalContext } from './stage.ts'
 
@@ -39,7 +39,7 @@ for (const [cannot, what, verb] of [
   ['up', 'fixed', 'fixed'],
 ] as const) {
   test(`a fault that cannot be ${what} counts against the rehearsal, and does not end it`, async () => {
-    const { missed, recovery } = await rollOutOnTwin(context(cannot), cut, false, () => {})
+    const { missed, recovery } = await rollOutOnRehearsalHosts(context(cannot), cut, false, () => {})
     assert.is(missed, `wan-cut on a at step 1, phase armed could not be ${verb}: ip: no such device`)
     assert.is(recovery, went)
   })
@@ -68,7 +68,7 @@ test('what a unit is to be struck with is there before the deployer goes on', as
     deploy,
   } as unknown as RehearsalContext
   const dies: RehearsalFault = { name: 'unit-dies', host: null, step: 1, phase: 'gated' }
-  const { missed, struck, left } = await rollOutOnTwin(stage, dies, false, () => {})
+  const { missed, struck, left } = await rollOutOnRehearsalHosts(stage, dies, false, () => {})
   assert.is(missed, null)
   assert.is(struck?.unit, 'x.service')
   assert.equal(left?.unit, { was: 'active', is: 'active' })
@@ -78,7 +78,7 @@ test('what a unit is to be struck with is there before the deployer goes on', as
 
 test('a step that tells no unit anything cannot be struck by way of its unit, and that counts against the rehearsal', async () => {
   const stage = context('down')
-  const { missed } = await rollOutOnTwin(stage, { ...cut, name: 'config-refused' }, false, () => {})
+  const { missed } = await rollOutOnRehearsalHosts(stage, { ...cut, name: 'config-refused' }, false, () => {})
   assert.is(
     missed,
     'config-refused on a at step 1, phase armed could not be injected: step 1 does not restart any unit on a',

@@ -2,7 +2,11 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import * as fc from 'fast-check'
 import { parsePingSamples } from '../../scripts/lib/twin/sampling/ping.ts'
-import { findAvailabilityGaps, longestGapSeconds, countFailedSamples } from '../../scripts/lib/twin/sampling/series.ts'
+import {
+  findAvailabilityGaps,
+  longestAvailabilityGapSeconds,
+  countFailedAvailabilityChecks,
+} from '../../scripts/lib/twin/sampling/series.ts'
 
 const every = 100
 /** "1" answered, "0" asked and not answered, " " not asked; one a tenth of a second. */
@@ -61,11 +65,11 @@ test('a busy machine that asks seldom makes no gap longer than it was', () => {
 })
 
 test('what was lost is counted between two moments only', () => {
-  assert.equal(countFailedSamples(series('0011001100'), 200, 700), { asked: 6, lost: 2 })
+  assert.equal(countFailedAvailabilityChecks(series('0011001100'), 200, 700), { asked: 6, lost: 2 })
 })
 
 test('the longest gap of none is none', () => {
-  assert.is(longestGapSeconds([]), 0)
+  assert.is(longestAvailabilityGapSeconds([]), 0)
 })
 
 test('ping’s own words become samples: answers, and numbers that were left out', () => {

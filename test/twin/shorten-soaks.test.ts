@@ -1,10 +1,10 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Clock } from '../../scripts/lib/deployment/clock.ts'
-import type { DeployEvent, StepPhase } from '../../scripts/lib/deployment/event.ts'
+import type { DeployEvent, RolloutStepPhase } from '../../scripts/lib/deployment/event.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
-import { finishShortenedSoaks } from '../../scripts/lib/twin/rollout-with-fault.ts'
-import { createSoakShortener } from '../../scripts/lib/twin/shorten-soaks.ts'
+import { waitOutShortenedSoakPeriods } from '../../scripts/lib/twin/rollout-with-fault.ts'
+import { createRehearsalSoakTimeShortener } from '../../scripts/lib/twin/shorten-soaks.ts'
 
 /** Passes by itself when somebody sleeps. */
 function wallClock(): Clock {
@@ -33,9 +33,9 @@ const rollout = { waves: steps.map((each) => [each]) }
 
 function stage(full: number) {
   const wall = wallClock()
-  const soaks = createSoakShortener(wall, full)
+  const soaks = createRehearsalSoakTimeShortener(wall, full)
   soaks.onEvent({ kind: 'planned', rollout, steps: 6 } as unknown as DeployEvent)
-  const tell = (id: number, phase: StepPhase) =>
+  const tell = (id: number, phase: RolloutStepPhase) =>
     soaks.onEvent({ kind: 'phase', step: id, steps: 6, hosts: [], phase, detail: '', takingBack: false })
   /** What a soak of 12 s takes on the wall, and by the deployment's clock. */
   const soak = async (id: number): Promise<readonly [wall: number, deployment: number]> => {
@@ -103,7 +103,7 @@ test('a rehearsal goes on to kill a node only when the full time of its last sho
   const planned = { waves: [[{ ...step(1, 'vpn', 'a'), seconds: 18 }]] } as unknown as Rollout
   const times = new Map([[1, { from: 1000, to: 5000 }]])
   const wall = wallClock()
-  await finishShortenedSoaks([1], { collectProblems: () => Promise.resolve([]) }, planned, times, (at) =>
+  await waitOutShortenedSoakPeriods([1], { collectProblems: () => Promise.resolve([]) }, planned, times, (at) =>
     wall.sleep(at - wall.now()),
   )
   assert.equal([times.get(1)?.to, wall.now()], [19_000, 19_000])

@@ -3,17 +3,17 @@ import * as assert from 'uvu/assert'
 import type { Lab } from '../../renderers/renderer.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import {
-  connectGuestCommands,
-  netemCommands,
-  nodeNetworkCommands,
-  nodeTeardownCommands,
-  wanSetupCommands,
+  attachGuestToBridgeIpCommands,
+  netemLatencyAndLossCommands,
+  nodeNetnsSetupIpCommands,
+  nodeNetnsTeardownIpCommands,
+  simulatedWanSetupIpCommands,
 } from '../../scripts/lib/twin/machines/network-commands.ts'
-import { buildTwinTopology } from '../../scripts/lib/twin/machines/topology.ts'
+import { buildRehearsalNetworkTopology } from '../../scripts/lib/twin/machines/topology.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
 
 test('servers on unrelated networks have a segment each, with their own provider’s gateways', async () => {
-  const { segments, nodes } = buildTwinTopology([await loadTestLab('example')])
+  const { segments, nodes } = buildRehearsalNetworkTopology([await loadTestLab('example')])
   assert.equal(
     segments.map(({ gateways }) => gateways),
     [
@@ -35,7 +35,7 @@ test('a lab with the addresses that a rehearsal needs for itself is told so', as
   const attachment = { ...host.addresses['public']!, addresses, gateways: [] }
   const taken = { ...host, addresses: { ...host.addresses, public: attachment } }
   try {
-    buildTwinTopology([{ ...lab, hosts: { ...lab.hosts, pve2: taken } }])
+    buildRehearsalNetworkTopology([{ ...lab, hosts: { ...lab.hosts, pve2: taken } }])
     assert.unreachable()
   } catch (error) {
     assert.instance(error, FailureError)
@@ -58,7 +58,7 @@ test('servers in one subnet share a segment', async () => {
     hosts: { ...lab.hosts, pve2: { ...host, addresses: { ...host.addresses, public: moved } } },
   }
   assert.equal(
-    buildTwinTopology([together]).nodes.map(({ cables }) => cables[0]?.segment),
+    buildRehearsalNetworkTopology([together]).nodes.map(({ cables }) => cables[0]?.segment),
     [0, 0, 1],
   )
 })
@@ -68,7 +68,7 @@ test('a host that only one of two revisions knows is wired too, and an address t
   const { pve3, ...others } = lab.hosts
   if (pve3 === undefined) throw new Error('there is no pve3')
   assert.equal(
-    buildTwinTopology([{ ...lab, hosts: others }, lab]).nodes.map(({ name }) => name),
+    buildRehearsalNetworkTopology([{ ...lab, hosts: others }, lab]).nodes.map(({ name }) => name),
     ['pve1', 'pve2', 'pve3'],
   )
   const attachment = pve3.addresses['public']
@@ -82,13 +82,13 @@ test('a host that only one of two revisions knows is wired too, and an address t
     ...lab,
     hosts: { ...lab.hosts, pve3: { ...pve3, addresses: { ...pve3.addresses, public: moved } } },
   }
-  const { segments, nodes } = buildTwinTopology([lab, after])
+  const { segments, nodes } = buildRehearsalNetworkTopology([lab, after])
   assert.equal(segments[2]?.gateways, ['192.0.2.1/24', '2001:db8:3::1/64', '100.64.0.1/24'])
   assert.is(nodes[2]?.cables[0]?.addresses[0]?.ip, '192.0.2.13', 'the bare machine has the address of before')
 })
 
 test('a visitor stands on a node without guests, at an address that nobody has, and goes out by the router', async () => {
-  const [visitor] = buildTwinTopology([await loadTestLab('example')]).visitors
+  const [visitor] = buildRehearsalNetworkTopology([await loadTestLab('example')]).visitors
   assert.is(visitor?.node, 'pve3')
   assert.equal(visitor?.elsewhere, ['pve1', 'pve2'])
   assert.equal(visitor?.gateways, ['10.0.1.1'])
@@ -96,7 +96,7 @@ test('a visitor stands on a node without guests, at an address that nobody has, 
 })
 
 test('what an attachment in a VPN answers is asked of the others, and the way in by the runner', async () => {
-  const { attachments } = buildTwinTopology([await loadTestLab('example')])
+  const { attachments } = buildRehearsalNetworkTopology([await loadTestLab('example')])
   const from = (id: string) => attachments.find((attachment) => attachment.id === id)?.from
   assert.equal(from('net:cluster@pve2'), ['pve3', 'pve1'])
   assert.equal(from('net:public@pve2'), [])
@@ -109,16 +109,18 @@ test('a lab that uses the twin’s own addresses is refused, not half wired', as
   if (host === undefined || attachment === undefined) throw new Error('pve1 has no public address')
   const clash = { ...attachment, addresses: [{ ip: '198.18.0.7', prefix: 24, family: 4 as const }] }
   const clashing: Lab = { ...lab, hosts: { ...lab.hosts, pve1: { ...host, addresses: { public: clash } } } }
-  assert.throws(() => buildTwinTopology([clashing]), /198\.18\.0\.0\/24/)
+  assert.throws(() => buildRehearsalNetworkTopology([clashing]), /198\.18\.0\.0\/24/)
 })
 
 test('no name of a cable is longer than the kernel takes, whatever the hosts are called', async () => {
-  const { nodes, guests } = buildTwinTopology([await loadTestLab('example')])
+  const { nodes, guests } = buildRehearsalNetworkTopology([await loadTestLab('example')])
   const long = { name: 'a-very-long-name-of-a-server-in-a-rack', cables: nodes[0]?.cables ?? [] }
   const lines = [
-    ...nodeNetworkCommands(long),
-    ...nodeTeardownCommands(long),
-    ...guests.flatMap((guest) => guest.ports.flatMap((port) => connectGuestCommands(guest.name, guest.node, port))),
+    ...nodeNetnsSetupIpCommands(long),
+    ...nodeNetnsTeardownIpCommands(long),
+    ...guests.flatMap((guest) =>
+      guest.ports.flatMap((port) => attachGuestToBridgeIpCommands(guest.name, guest.node, port)),
+    ),
   ]
   const names = lines.flatMap((line) =>
     [...line.matchAll(/(?:link (?:add|set|del)|peer name) (\S+)/g)].map(([, name = '']) => name),
@@ -140,20 +142,22 @@ test('a cable is as slow and as lossy as the lab says, at both of its ends; one 
     ...lab,
     hosts: { ...lab.hosts, pve2: { ...host, addresses: { ...host.addresses, public: slow } } },
   }
-  const [first, second] = buildTwinTopology([lab, after]).nodes
+  const [first, second] = buildRehearsalNetworkTopology([lab, after]).nodes
   if (first === undefined || second === undefined) throw new Error('there are no nodes')
-  assert.equal(netemCommands(first), [])
-  const plug = nodeNetworkCommands(second).flatMap((line) => /link add (\S+) .* peer name eno1 /.exec(line)?.[1] ?? [])
+  assert.equal(netemLatencyAndLossCommands(first), [])
+  const plug = nodeNetnsSetupIpCommands(second).flatMap(
+    (line) => /link add (\S+) .* peer name eno1 /.exec(line)?.[1] ?? [],
+  )
   const end = (namespace: string, device: string) =>
     `tc -n ${namespace} qdisc add dev ${device} root netem delay 12.5ms loss 0.5%`
   assert.equal(
-    netemCommands(second).map((words) => words.join(' ')),
+    netemLatencyAndLossCommands(second).map((words) => words.join(' ')),
     [end('wan.', plug[0] ?? ''), end('pve2', 'eno1')],
   )
 })
 
 test('the wan has the runner’s gateway and every provider’s', async () => {
-  const lines = wanSetupCommands(buildTwinTopology([await loadTestLab('example')]))
+  const lines = simulatedWanSetupIpCommands(buildRehearsalNetworkTopology([await loadTestLab('example')]))
   assert.ok(lines.includes('-n wan. addr add 198.18.0.1/30 dev runner'))
   assert.ok(lines.includes('-n wan. addr add 203.0.113.1/24 dev s1'))
 })

@@ -1,9 +1,9 @@
 /** Describes how a change affects Proxmox VE guests, storage and users. */
 import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { guestEffects } from './guest-effects.ts'
-import { pairGuests } from './guest-pairs.ts'
-import { protectionEffects } from './protection-effects.ts'
+import { describeGuestChangeImpact } from './guest-effects.ts'
+import { matchOldAndNewGuests } from './guest-pairs.ts'
+import { describeBackupAndHaChanges } from './protection-effects.ts'
 
 const storageAdded = defineEffect('storage-added', 'info', 'Adds the storage', 'storage')
 const storageRemoved = defineEffect('storage-removed', 'notice', 'Removes the storage', 'storage')
@@ -13,16 +13,16 @@ const repositoryChanged = defineEffect('repository-changed', 'info', 'Switches u
 
 type Service = Partial<ProxmoxService>
 
-export function proxmoxEffects(before: Lab, after: Lab): readonly LabEffect[] {
-  const pairs = pairGuests(before, after)
+export function describeProxmoxChangeImpact(before: Lab, after: Lab): readonly LabEffect[] {
+  const pairs = matchOldAndNewGuests(before, after)
   const [old = {}, next = {}] = [before, after].map((lab) => serviceDefinition<Service>(lab, 'proxmox') ?? {})
   const [oldStorages = [], storages = []] = [old, next].map(({ storage = {} }) => Object.keys(storage))
   const { repository } = next
   const hasSameDefaults = JSON.stringify([before.networks, old]) === JSON.stringify([after.networks, next])
   const changed = pairs.filter((pair) => !hasSameDefaults || JSON.stringify(pair.old) !== JSON.stringify(pair.next))
   return [
-    ...changed.flatMap((pair) => guestEffects(before, after, pair)),
-    ...protectionEffects(before, after, pairs),
+    ...changed.flatMap((pair) => describeGuestChangeImpact(before, after, pair)),
+    ...describeBackupAndHaChanges(before, after, pairs),
     ...setDifference(storages, oldStorages).map((id) => storageAdded(id, `The storage ${id} is added.`)),
     ...setDifference(oldStorages, storages).map((id) =>
       storageRemoved(id, `The storage ${id} is removed. Its data is not deleted.`),

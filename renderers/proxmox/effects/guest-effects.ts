@@ -1,9 +1,9 @@
 /** Describes guests that are created, changed, moved, renamed or no longer managed, and edits that have no effect. */
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
-import { resolveGuestSpec, type CreatableGuest, type GuestSpec } from '../guests/guest-spec.ts'
-import type { GuestHost } from '../guests/select-guests.ts'
-import type { GuestPair } from './guest-pairs.ts'
+import { resolveGuestHardwareSpec, type GuestWithCreateOptions, type GuestHardwareSpec } from '../guests/guest-spec.ts'
+import type { VmOrContainerHost } from '../guests/select-guests.ts'
+import type { GuestBeforeAndAfter } from './guest-pairs.ts'
 
 const created = defineEffect('guest-created', 'info', 'Creates', 'guest', false)
 const listed = defineEffect('guest-listed', 'info', 'Adds', 'guest')
@@ -20,14 +20,18 @@ const ignored = defineEffect('edit-ignored', 'notice', 'Ignores a change to', 'g
 
 const restartSeconds = 60
 
-export function guestEffects(before: Lab, after: Lab, { name, old, next }: GuestPair): readonly LabEffect[] {
+export function describeGuestChangeImpact(
+  before: Lab,
+  after: Lab,
+  { name, old, next }: GuestBeforeAndAfter,
+): readonly LabEffect[] {
   if (next === undefined)
     return [unmanaged(name, `${name} is no longer managed. It keeps running, with its disks and files.`)]
   if (old === undefined)
     return [isCreated(next) ? describeNew(after, next) : listed(name, `${name} must already exist.`)]
   if (!isCreated(next)) return describeUnmanagedEdits(old, next)
   if (!isCreated(old)) return [listed(name, `quorate manages the settings of ${name} from now on.`)]
-  const shapes = [resolveGuestSpec(before, old), resolveGuestSpec(after, next)] as const
+  const shapes = [resolveGuestHardwareSpec(before, old), resolveGuestHardwareSpec(after, next)] as const
   return [
     ...describeRename(old, next),
     ...describeMove(old, next),
@@ -36,17 +40,17 @@ export function guestEffects(before: Lab, after: Lab, { name, old, next }: Guest
   ]
 }
 
-function isCreated(host: GuestHost): host is CreatableGuest {
+function isCreated(host: VmOrContainerHost): host is GuestWithCreateOptions {
   return host.guest.create !== undefined
 }
 
-function guestTool({ guest }: GuestHost): string {
+function guestTool({ guest }: VmOrContainerHost): string {
   return guest.type === 'vm' ? 'qm' : 'pct'
 }
 
-function describeNew(lab: Lab, host: CreatableGuest): LabEffect {
+function describeNew(lab: Lab, host: GuestWithCreateOptions): LabEffect {
   const { type, vmid, node } = host.guest
-  const { memoryMiB, diskGiB, storage } = resolveGuestSpec(lab, host)
+  const { memoryMiB, diskGiB, storage } = resolveGuestHardwareSpec(lab, host)
   const size = `${memoryMiB} MiB of memory and ${diskGiB} GiB on ${storage}`
   return created(
     host.name,
@@ -54,13 +58,13 @@ function describeNew(lab: Lab, host: CreatableGuest): LabEffect {
   )
 }
 
-function migrateCommand(host: GuestHost): string {
+function migrateCommand(host: VmOrContainerHost): string {
   const { type, vmid, node } = host.guest
   return `${guestTool(host)} migrate ${vmid} ${node} ${type === 'vm' ? '--online --with-local-disks' : '--restart'}`
 }
 
 /** Without "create", quorate does not change the guest's configuration on its node. */
-function describeUnmanagedEdits(old: GuestHost, next: GuestHost): readonly LabEffect[] {
+function describeUnmanagedEdits(old: VmOrContainerHost, next: VmOrContainerHost): readonly LabEffect[] {
   const { name, guest } = next
   const rename = `${guestTool(next)} set ${guest.vmid} --${guest.type === 'vm' ? 'name' : 'hostname'} ${name}`
   const edits = [
@@ -76,7 +80,7 @@ function describeUnmanagedEdits(old: GuestHost, next: GuestHost): readonly LabEf
   ]
 }
 
-function describeRename(old: CreatableGuest, next: CreatableGuest): readonly LabEffect[] {
+function describeRename(old: GuestWithCreateOptions, next: GuestWithCreateOptions): readonly LabEffect[] {
   const { name, guest } = next
   if (old.name === name) return []
   const rename = isDeepStrictEqual(old.addresses, next.addresses)
@@ -86,7 +90,7 @@ function describeRename(old: CreatableGuest, next: CreatableGuest): readonly Lab
   return [rename, rebooted(name, `${name} reboots to apply its new name, and keeps its SSH host keys.`, restartSeconds)]
 }
 
-function describeMove(old: CreatableGuest, next: CreatableGuest): readonly LabEffect[] {
+function describeMove(old: GuestWithCreateOptions, next: GuestWithCreateOptions): readonly LabEffect[] {
   const { name, guest } = next
   if (old.guest.node === guest.node) return []
   const route = `from ${old.guest.node} to ${guest.node} before the first step`
@@ -97,9 +101,9 @@ function describeMove(old: CreatableGuest, next: CreatableGuest): readonly LabEf
 }
 
 function describeSettings(
-  { name, memoryMiB, guest }: CreatableGuest,
-  old: GuestSpec,
-  next: GuestSpec,
+  { name, memoryMiB, guest }: GuestWithCreateOptions,
+  old: GuestHardwareSpec,
+  next: GuestHardwareSpec,
 ): readonly LabEffect[] {
   // A setting that is removed from the guest's file keeps its value on the guest.
   const sizes = [
@@ -121,10 +125,10 @@ function describeSettings(
 }
 
 function describeCreationEdits(
-  previous: CreatableGuest,
-  host: CreatableGuest,
-  old: GuestSpec,
-  next: GuestSpec,
+  previous: GuestWithCreateOptions,
+  host: GuestWithCreateOptions,
+  old: GuestHardwareSpec,
+  next: GuestHardwareSpec,
 ): readonly LabEffect[] {
   const { name, guest } = host
   const { vmid, create } = guest

@@ -1,9 +1,13 @@
 /** Describes backups, replication and HA that start, stop or are reduced. */
 import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
 import { defaultBackupRetention } from '../ha/backup-jobs.ts'
-import { replicationJobs, haGuests, withHaGuests } from '../ha/replication-jobs-and-ha-guests.ts'
+import {
+  formatGuestReplicationJobs,
+  listHaGuests,
+  addHaGuestsToPveDefinition,
+} from '../ha/replication-jobs-and-ha-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
-import type { GuestPair } from './guest-pairs.ts'
+import type { GuestBeforeAndAfter } from './guest-pairs.ts'
 
 const backupStarted = defineEffect('backup-started', 'info', 'Starts backups of', 'guest')
 const backupStopped = defineEffect('backup-stopped', 'unprotected', 'Stops backups of', 'guest')
@@ -17,7 +21,11 @@ const haArmed = defineEffect('ha-armed', 'info', 'Turns on HA for', 'guest')
 const haReleased = defineEffect('ha-released', 'unprotected', 'Turns off HA for', 'guest')
 const haStopped = defineEffect('guest-stopped', 'outage', 'Shuts down', 'guest')
 
-export function protectionEffects(before: Lab, after: Lab, pairs: readonly GuestPair[]): readonly LabEffect[] {
+export function describeBackupAndHaChanges(
+  before: Lab,
+  after: Lab,
+  pairs: readonly GuestBeforeAndAfter[],
+): readonly LabEffect[] {
   const [old, next] = [readProtection(before), readProtection(after)]
   return [
     ...describeRetention(old.service, next.service, pairs),
@@ -41,11 +49,16 @@ interface Protection {
 
 function readProtection(lab: Lab): Protection {
   const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
-  const resources = Object.entries((service === null ? undefined : withHaGuests(lab, service).ha)?.resources ?? {})
+  const resources = Object.entries(
+    (service === null ? undefined : addHaGuestsToPveDefinition(lab, service).ha)?.resources ?? {},
+  )
   return {
     service,
     replicas: new Map(
-      haGuests(lab).map((haGuest) => [haGuest.host.name, replicationJobs(haGuest) === null ? [] : haGuest.nodes]),
+      listHaGuests(lab).map((haGuest) => [
+        haGuest.host.name,
+        formatGuestReplicationJobs(haGuest) === null ? [] : haGuest.nodes,
+      ]),
     ),
     haStates: new Map(
       resources.flatMap(([name, { state = 'started' }]) => (state === 'ignored' ? [] : [[name, state]])),
@@ -56,7 +69,7 @@ function readProtection(lab: Lab): Protection {
 function describeRetention(
   before: ProxmoxService | null,
   after: ProxmoxService | null,
-  pairs: readonly GuestPair[],
+  pairs: readonly GuestBeforeAndAfter[],
 ): readonly LabEffect[] {
   const [old, next] = [before?.backups, after?.backups]
   const isInUse = pairs.some((pair) => pair.old?.guest.backup !== undefined && pair.next?.guest.backup !== undefined)
@@ -76,7 +89,7 @@ function describeRetention(
   return shorter.length === 0 ? [] : [retentionShortened(next.storage, detail)]
 }
 
-function describeBackup({ name, old, next }: GuestPair): readonly LabEffect[] {
+function describeBackup({ name, old, next }: GuestBeforeAndAfter): readonly LabEffect[] {
   const [previous, current] = [old?.guest.backup, next?.guest.backup]
   if (current === undefined)
     return previous === undefined
@@ -94,7 +107,7 @@ function describeBackup({ name, old, next }: GuestPair): readonly LabEffect[] {
 }
 
 function describeReplication(
-  { name, old, next }: GuestPair,
+  { name, old, next }: GuestBeforeAndAfter,
   oldNodes: readonly string[],
   nodes: readonly string[],
 ): readonly LabEffect[] {

@@ -5,19 +5,19 @@ import type { GuestAddressChange } from '../../renderer.ts'
 type GuestConfig = ReadonlyMap<string, string>
 
 /** The keys of NICs that are added, are removed, or get another address or gateway. The MTU is not counted, because Proxmox VE applies it at once. */
-export function changedNics(old: GuestConfig, next: GuestConfig): readonly string[] {
+export function addedRemovedOrReaddressedNics(old: GuestConfig, next: GuestConfig): readonly string[] {
   const withoutMtu = (nic: string | undefined) => nic?.replace(/,?mtu=\d+/, '')
   const keys = new Set([...nicKeys(old), ...nicKeys(next)])
   return [...keys].filter((key) => withoutMtu(old.get(key)) !== withoutMtu(next.get(key)))
 }
 
 /** Whether a NIC moves from one bridge to another. */
-export function changesBridge(old: GuestConfig, next: GuestConfig): boolean {
+export function isNicMovedToOtherBridge(old: GuestConfig, next: GuestConfig): boolean {
   return nicKeys(old).some((key) => !next.has(key)) && nicKeys(next).some((key) => !old.has(key))
 }
 
 /** Returns null if the guest keeps its addresses. */
-export function guestAddressChange(guest: string, old: GuestConfig, next: GuestConfig): GuestAddressChange | null {
+export function diffGuestIpAddresses(guest: string, old: GuestConfig, next: GuestConfig): GuestAddressChange | null {
   const [before, after] = [nicAddresses(old), nicAddresses(next)]
   const gains = after.filter((address) => !before.includes(address))
   const loses = before.filter((address) => !after.includes(address))

@@ -11,25 +11,31 @@ import {
   type PerHost,
 } from '../../renderer.ts'
 import {
-  creatableGuests,
-  resolveGuestSpec,
-  findNodeStorage,
-  type CreatableGuest,
-  type GuestSpec,
+  listGuestsWithCreateOptions,
+  resolveGuestHardwareSpec,
+  findNodeStorageForContentType,
+  type GuestWithCreateOptions,
+  type GuestHardwareSpec,
 } from './guest-spec.ts'
-import type { HaDefinition } from '../definition-types.ts'
+import type { PveHaDefinition } from '../definition-types.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { replicationJobs, haGuests, withHaGuests } from '../ha/replication-jobs-and-ha-guests.ts'
+import {
+  formatGuestReplicationJobs,
+  listHaGuests,
+  addHaGuestsToPveDefinition,
+} from '../ha/replication-jobs-and-ha-guests.ts'
 
 /** The template storage of a default Proxmox VE installation. */
 const defaultTemplateStorage = 'local'
 
 export function planGuestCreation(lab: Lab): PerHost<GuestCreationPlan> {
   const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
-  const { resources = {} } = (service === null ? undefined : withHaGuests(lab, service).ha) ?? {}
-  const replication = new Map(haGuests(lab).map((haGuest) => [haGuest.host.name, replicationJobs(haGuest)]))
+  const { resources = {} } = (service === null ? undefined : addHaGuestsToPveDefinition(lab, service).ha) ?? {}
+  const replication = new Map(
+    listHaGuests(lab).map((haGuest) => [haGuest.host.name, formatGuestReplicationJobs(haGuest)]),
+  )
   return Object.fromEntries(
-    creatableGuests(lab).map((guest) => [
+    listGuestsWithCreateOptions(lab).map((guest) => [
       guest.name,
       planGuest(lab, guest, resources, replication.get(guest.name) ?? null),
     ]),
@@ -42,12 +48,12 @@ export function planGuestCreation(lab: Lab): PerHost<GuestCreationPlan> {
  */
 function planGuest(
   lab: Lab,
-  host: CreatableGuest,
-  resources: HaDefinition['resources'],
+  host: GuestWithCreateOptions,
+  resources: PveHaDefinition['resources'],
   replication: string | null,
 ): GuestCreationPlan {
   const { type, vmid, node, create } = host.guest
-  const spec = resolveGuestSpec(lab, host)
+  const spec = resolveGuestHardwareSpec(lab, host)
   const isVm = type === 'vm'
   const template = create.template ?? `debian-${host.debian ?? defaultDebianRelease}-standard`
   const size = `${spec.diskGiB} GiB on ${spec.storage}, ${spec.memoryMiB} MiB of memory`
@@ -59,13 +65,16 @@ function planGuest(
     node,
     tool: isVm ? 'qm' : 'pct',
     vmid,
-    template: isVm ? null : { name: template, storage: findNodeStorage(lab, node, 'vztmpl') ?? defaultTemplateStorage },
+    template: isVm
+      ? null
+      : { name: template, storage: findNodeStorageForContentType(lab, node, 'vztmpl') ?? defaultTemplateStorage },
     commands: isVm ? vmCommands(host, spec) : [containerCommand(host, spec)],
     storage: spec.storage,
     ...(create.restart === false ? { keepsRunning: true } : {}),
     ...(isVm ? { image: { volume: create.image ?? '', diskGiB: spec.diskGiB } } : {}),
     ...(settings.length === 0 ? {} : { settings }),
-    // HA would otherwise look for a guest that is on no node (pve-ha-manager 5.2.0, Manager.pm).
+    // The guest is added to the HA resources only once it exists. HA would otherwise look for a guest that is on no
+    // node (pve-ha-manager 5.2.0, Manager.pm).
     ...(Object.hasOwn(resources, host.name) ? { namedIn: ['/etc/pve/ha/resources.cfg'] } : {}),
     needs: [...spec.nics.map(({ network }) => networkAttachmentId(network, node)), `proxmox@${node}`],
     title: `${isVm ? 'VM' : 'container'} ${vmid} on ${node}: ${size}, from ${isVm ? create.image : template}${replication === null ? '' : ', with replication'}`,
@@ -75,7 +84,7 @@ function planGuest(
 /** Command line options by name. Options with a null value are omitted. */
 type CommandOptions = Readonly<Record<string, string | number | null>>
 
-function containerCommand(host: CreatableGuest, spec: GuestSpec): readonly string[] {
+function containerCommand(host: GuestWithCreateOptions, spec: GuestHardwareSpec): readonly string[] {
   const { storage, diskGiB, mounts, nics, swapMiB, features } = spec
   const disks = mounts.map((mount, index) => {
     const backup = mount.backup ? ',backup=1' : ''
@@ -104,7 +113,7 @@ function containerCommand(host: CreatableGuest, spec: GuestSpec): readonly strin
 }
 
 /** The imported disk has the size of the image, so a second command grows it. */
-function vmCommands(host: CreatableGuest, spec: GuestSpec): readonly (readonly string[])[] {
+function vmCommands(host: GuestWithCreateOptions, spec: GuestHardwareSpec): readonly (readonly string[])[] {
   const { vmid, create } = host.guest
   const { storage, diskGiB, nics } = spec
   const id = String(vmid)
@@ -138,7 +147,7 @@ function vmCommands(host: CreatableGuest, spec: GuestSpec): readonly (readonly s
   ]
 }
 
-function commonOptions({ memoryMiB, cores, onboot, startup, tags }: GuestSpec): CommandOptions {
+function commonOptions({ memoryMiB, cores, onboot, startup, tags }: GuestHardwareSpec): CommandOptions {
   return { memory: memoryMiB, cores, onboot, startup, tags: tags === '' ? null : tags }
 }
 

@@ -7,24 +7,24 @@ import {
   type Finding,
   type Lab,
 } from '../../renderer.ts'
-import { selectGuests, type GuestHost } from './select-guests.ts'
-import { ineffectiveSettingProblems } from './ineffective-settings.ts'
-import { canStoreContent } from './guest-spec.ts'
+import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
+import { findIneffectiveGuestSettings } from './ineffective-settings.ts'
+import { storageAcceptsContentOnNode } from './guest-spec.ts'
 import type { ProxmoxService } from '../schema.ts'
 
 const containerOnlyKeys = ['template', 'features', 'mounts', 'swapMiB'] as const
 const yamlKeys = { template: 'template', features: 'features', mounts: 'mounts', swapMiB: 'swap' } as const
 
-export function guestCreationProblems(lab: Lab): readonly Finding[] {
+export function validateGuestCreateOptions(lab: Lab): readonly Finding[] {
   const hasService = serviceDefinition<ProxmoxService>(lab, 'proxmox') !== null
-  return selectGuests(lab, Object.keys(lab.hosts)).flatMap((host) => {
+  return selectGuestsByNameOrTag(lab, Object.keys(lab.hosts)).flatMap((host) => {
     if (host.guest.create === undefined) return []
     if (hasService)
       return [
         ...prerequisiteProblems(lab, host),
         ...guestTypeProblems(host),
         ...diskStorageProblems(lab, host),
-        ...ineffectiveSettingProblems(lab, host),
+        ...findIneffectiveGuestSettings(lab, host),
       ]
     const message = `${host.name} has "create", which requires the proxmox service`
     const help = 'add services/proxmox.yaml with the line  version: 9'
@@ -32,7 +32,7 @@ export function guestCreationProblems(lab: Lab): readonly Finding[] {
   })
 }
 
-function prerequisiteProblems(lab: Lab, host: GuestHost): readonly Finding[] {
+function prerequisiteProblems(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
   const at = hostLabPath(host, 'create')
   const node = lab.hosts[host.guest.node]
   if (node !== undefined && node.platform !== 'proxmox') {
@@ -45,7 +45,7 @@ function prerequisiteProblems(lab: Lab, host: GuestHost): readonly Finding[] {
   return [keyErrorFinding('create-for-root', at, message, help)]
 }
 
-function guestTypeProblems(host: GuestHost): readonly Finding[] {
+function guestTypeProblems(host: VmOrContainerHost): readonly Finding[] {
   const { type, create = {} } = host.guest
   if (type === 'lxc') {
     if (create.image === undefined) return []
@@ -80,15 +80,17 @@ function guestTypeProblems(host: GuestHost): readonly Finding[] {
 }
 
 /** Checks only storages that the lab defines, because the others are known only to Proxmox VE. */
-function diskStorageProblems(lab: Lab, host: GuestHost): readonly Finding[] {
+function diskStorageProblems(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
   const { type, node, create = {} } = host.guest
   const storages = serviceDefinition<ProxmoxService>(lab, 'proxmox')?.storage ?? {}
   const content = type === 'vm' ? 'images' : 'rootdir'
   const id = create.storage
   const storage = id === undefined || !Object.hasOwn(storages, id) ? undefined : storages[id]
-  if (storage === undefined || canStoreContent(storage, node, content)) return []
+  if (storage === undefined || storageAcceptsContentOnNode(storage, node, content)) return []
   const at = hostLabPath(host, 'create', 'storage')
-  const suitable = Object.keys(storages).filter((candidate) => canStoreContent(storages[candidate]!, node, content))
+  const suitable = Object.keys(storages).filter((candidate) =>
+    storageAcceptsContentOnNode(storages[candidate]!, node, content),
+  )
   const message = `the storage "${id}" cannot store ${type === 'vm' ? 'VM' : 'container'} disks on ${node}`
   const others = suitable.length === 0 ? '' : `use ${suitable.join(' or ')}, or `
   const help = `${others}add ${content} to the "content" of "${id}" in services/proxmox.yaml`

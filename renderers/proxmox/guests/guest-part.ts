@@ -1,11 +1,14 @@
-/** Each guest with `create` is a separate part on its home node, so that changing it affects no other guest or node. */
-import type { GuestSettings } from './guest-settings.ts'
+/**
+ * Each guest with `create` is deployed in its own step on its home node, so that changing the guest affects no other
+ * guest or node.
+ */
+import type { ManagedPveGuestConfig } from './guest-settings.ts'
 
 /** Returns the node that normally runs the guest. */
-export function guestHomeNode({ path }: Pick<GuestSettings, 'path'>): string {
+export function guestHomeNode({ path }: Pick<ManagedPveGuestConfig, 'path'>): string {
   return path.split('/')[4] ?? ''
 }
 
-export function guestPartId({ made = '' }: Pick<GuestSettings, 'made'>): string {
+export function guestConfigServicePartId({ made = '' }: Pick<ManagedPveGuestConfig, 'made'>): string {
   return `proxmox.guest.${made}`
 }

@@ -1,21 +1,21 @@
 import { errorFinding, keyErrorFinding, serviceLabPath, type Finding, type Lab } from '../../renderer.ts'
-import { suggestValidName } from '../../shared/did-you-mean.ts'
-import type { GuestOptions } from '../definition-types.ts'
-import { selectGuests } from './select-guests.ts'
+import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
+import type { PveGuestOptionsDefinition } from '../definition-types.ts'
+import { selectGuestsByNameOrTag } from './select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 
 const vmOnlyOptions = ['display', 'monitors', 'audio', 'usb', 'sharing'] as const
 const spiceOnlyOptions = ['monitors', 'usb', 'sharing'] as const
 
-export function guestOptionProblems(lab: Lab, { guests = {} }: ProxmoxService): readonly Finding[] {
+export function validatePveGuestOptions(lab: Lab, { guests = {} }: ProxmoxService): readonly Finding[] {
   const selectorByGuest = new Map<string, string>()
   return Object.entries(guests).flatMap(([selector, options]) => {
     const at = serviceLabPath('proxmox', 'guests', selector)
-    const selected = selectGuests(lab, [selector])
+    const selected = selectGuestsByNameOrTag(lab, [selector])
     if (selected.length === 0) {
       const known = Object.values(lab.hosts).flatMap((host) => (host.guest === null ? [] : [host.name, ...host.tags]))
       const message = `there is no guest or guest tag "${selector}"`
-      return [keyErrorFinding('unknown-guest', at, message, suggestValidName(selector, known, 'guest'))]
+      return [keyErrorFinding('unknown-guest', at, message, formatDidYouMeanHelp(selector, known, 'guest'))]
     }
     const duplicates = selected.flatMap(({ name }) => {
       const other = selectorByGuest.get(name)
@@ -29,8 +29,13 @@ export function guestOptionProblems(lab: Lab, { guests = {} }: ProxmoxService): 
   })
 }
 
-function displayProblems(selector: string, options: GuestOptions, containers: readonly string[]): readonly Finding[] {
-  const firstSetOption = (keys: readonly (keyof GuestOptions)[]) => keys.find((key) => options[key] !== undefined)
+function displayProblems(
+  selector: string,
+  options: PveGuestOptionsDefinition,
+  containers: readonly string[],
+): readonly Finding[] {
+  const firstSetOption = (keys: readonly (keyof PveGuestOptionsDefinition)[]) =>
+    keys.find((key) => options[key] !== undefined)
   const optionPath = (key: string) => serviceLabPath('proxmox', 'guests', selector, key)
   const screen = firstSetOption(vmOnlyOptions)
   if (containers.length > 0 && screen !== undefined) {

@@ -1,6 +1,6 @@
 /** Determines which setting changes need a guest restart, and how to restart the guest. */
 import { noEffect, type HostEffect } from '../../renderer.ts'
-import type { GuestSettings } from './guest-settings.ts'
+import type { ManagedPveGuestConfig } from './guest-settings.ts'
 
 /**
  * Keyed by the guest's configuration folder. See pve-container 6.1.10, LXC/Config.pm, and qemu-server 9.2.6,
@@ -9,14 +9,17 @@ import type { GuestSettings } from './guest-settings.ts'
 const restartKeyPatterns = { lxc: /^(?:features|mount\/.*)$/, 'qemu-server': /^(?:cores|memory|card\/.*)$/ } as const
 
 /**
- * The maximum time to shut down, after which pct and qm kill the guest or give up. `bootSeconds` is the time until its
- * services are back.
+ * `stopSeconds` is the time that a guest gets to shut down, before pct and qm kill it or give up. `bootSeconds` is the
+ * time until the guest's services are back.
  */
 const stopSeconds = 60
 const bootSeconds = { lxc: 30, 'qemu-server': 120 } as const
 
 /** Returns the configuration keys that only take effect after a restart. */
-export function keysNeedingRestart({ path }: GuestSettings, keys: readonly string[]): readonly string[] {
+export function configKeysNeedingGuestRestart(
+  { path }: ManagedPveGuestConfig,
+  keys: readonly string[],
+): readonly string[] {
   return keys.filter((key) => restartKeyPatterns[configFolder(path)].test(key))
 }
 
@@ -24,8 +27,8 @@ export function keysNeedingRestart({ path }: GuestSettings, keys: readonly strin
  * Returns the restart that applies these keys, or `noEffect` if none is needed. The restart is only reported, and not
  * performed, if the guest has `restart: false` or if only the backup flag of a disk changes.
  */
-export function guestRestartEffect(guest: GuestSettings, keys: readonly string[]): HostEffect {
-  const pendingKeys = keysNeedingRestart(guest, keys)
+export function planGuestRestartForChanges(guest: ManagedPveGuestConfig, keys: readonly string[]): HostEffect {
+  const pendingKeys = configKeysNeedingGuestRestart(guest, keys)
   if (pendingKeys.length === 0) return noEffect
   const folder = configFolder(guest.path)
   const tool = folder === 'lxc' ? 'pct' : 'qm'

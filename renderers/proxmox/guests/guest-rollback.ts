@@ -6,7 +6,7 @@ const guestPath = /^\/etc\/pve\/nodes\/[^/]+\/(?:lxc|qemu-server)\/(\d+)\.conf$/
 
 type GuestConfig = ReadonlyMap<string, string>
 
-export function guestRollback({ files, before, after }: PartActivation<ProxmoxSettings>): RollbackScope {
+export function guestConfigRollbackScope({ files, before, after }: PartActivation<ProxmoxSettings>): RollbackScope {
   const vmids = files.flatMap(({ path }) => guestPath.exec(path)?.[1] ?? [])
   const irreversible = vmids.flatMap((vmid) => {
     const [old, next] = [guestConfig(before, vmid), guestConfig(after, vmid)]

@@ -1,15 +1,20 @@
 import { hostLabPath, serviceLabPath, type Lab, type LabPath } from '../../renderer.ts'
-import type { GuestOptions } from '../definition-types.ts'
-import { creatableGuests, resolveGuestSpec, type CreatableGuest, type GuestSpec } from './guest-spec.ts'
-import { selectGuests, type GuestHost } from './select-guests.ts'
+import type { PveGuestOptionsDefinition } from '../definition-types.ts'
+import {
+  listGuestsWithCreateOptions,
+  resolveGuestHardwareSpec,
+  type GuestWithCreateOptions,
+  type GuestHardwareSpec,
+} from './guest-spec.ts'
+import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { replicationJobs, haGuests } from '../ha/replication-jobs-and-ha-guests.ts'
+import { formatGuestReplicationJobs, listHaGuests } from '../ha/replication-jobs-and-ha-guests.ts'
 
 /**
  * The configuration keys that quorate manages for a guest. Disks, NICs and snapshots are left to Proxmox VE and the
- * administrator, except for what a guest with `create` specifies in its file.
+ * administrator. The exception is a guest with `create`, whose lab file may specify disks and NICs.
  */
-export type GuestSettings = {
+export type ManagedPveGuestConfig = {
   readonly path: string
   /**
    * The key under "guests" in services/proxmox.yaml that selects this guest: its name or a tag. Absent if there is
@@ -22,29 +27,38 @@ export type GuestSettings = {
   readonly survives?: string
   /** Set if only the administrator may restart the guest. Absent if a deployment may. */
   readonly byHand?: true
-  /** "key: value". What a key with a "/" in it means stands in the deployment's guest-config.sh. */
+  /** "key: value" lines. Keys that contain "/" are specific to quorate, and are explained in guest-config.sh. */
   readonly lines: readonly string[]
 }
 
-export function guestSettings(lab: Lab, { guests = {} }: ProxmoxService): readonly GuestSettings[] {
-  const replication = new Map(haGuests(lab).map((haGuest) => [haGuest.host.name, replicationJobs(haGuest)]))
-  const all = new Map<string, GuestSettings>()
-  const add = (guest: GuestHost, lines: readonly string[], fields: Omit<GuestSettings, 'path' | 'lines'>) => {
+export function buildManagedPveGuestConfigs(
+  lab: Lab,
+  { guests = {} }: ProxmoxService,
+): readonly ManagedPveGuestConfig[] {
+  const replication = new Map(
+    listHaGuests(lab).map((haGuest) => [haGuest.host.name, formatGuestReplicationJobs(haGuest)]),
+  )
+  const all = new Map<string, ManagedPveGuestConfig>()
+  const add = (
+    guest: VmOrContainerHost,
+    lines: readonly string[],
+    fields: Omit<ManagedPveGuestConfig, 'path' | 'lines'>,
+  ) => {
     const existing = all.get(guest.name) ?? { path: configPath(guest), lines: [] }
     const keys = new Set(lines.map(lineKey))
     const kept = existing.lines.filter((line) => !keys.has(lineKey(line)))
     all.set(guest.name, { ...existing, ...fields, lines: [...kept, ...lines].toSorted() })
   }
   for (const [named, options] of Object.entries(guests))
-    for (const guest of selectGuests(lab, [named])) add(guest, formatOptionLines(options), { named })
-  for (const guest of creatableGuests(lab)) {
+    for (const guest of selectGuestsByNameOrTag(lab, [named])) add(guest, formatOptionLines(options), { named })
+  for (const guest of listGuestsWithCreateOptions(lab)) {
     const configured = (all.get(guest.name)?.lines ?? []).map(lineKey)
-    const specLines = formatSpecLines(guest, resolveGuestSpec(lab, guest)).filter(
+    const specLines = formatSpecLines(guest, resolveGuestHardwareSpec(lab, guest)).filter(
       (line) => !configured.includes(lineKey(line)),
     )
     add(guest, specLines, { made: guest.name, ...(guest.guest.create.restart === false ? { byHand: true } : {}) })
   }
-  for (const guest of selectGuests(lab, Object.keys(lab.hosts))) {
+  for (const guest of selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))) {
     const configured = replication.get(guest.name) ?? null
     if (configured !== null) add(guest, [`copies: ${configured}`], { survives: guest.name })
   }
@@ -52,7 +66,7 @@ export function guestSettings(lab: Lab, { guests = {} }: ProxmoxService): readon
 }
 
 /** Returns the lab paths that define these settings. */
-export function guestLabPaths({ named, made, survives }: GuestSettings): readonly LabPath[] {
+export function guestConfigYamlLocations({ named, made, survives }: ManagedPveGuestConfig): readonly LabPath[] {
   return [
     ...(named === undefined ? [] : [serviceLabPath('proxmox', 'guests', named)]),
     ...(made === undefined ? [] : [hostLabPath({ name: made, kind: 'guest' }, 'create')]),
@@ -60,7 +74,7 @@ export function guestLabPaths({ named, made, survives }: GuestSettings): readonl
   ]
 }
 
-function configPath({ guest: { type, vmid, node } }: GuestHost): string {
+function configPath({ guest: { type, vmid, node } }: VmOrContainerHost): string {
   return `/etc/pve/nodes/${node}/${type === 'vm' ? 'qemu-server' : 'lxc'}/${vmid}.conf`
 }
 
@@ -73,8 +87,8 @@ function lineKey(line: string): string {
  * to the administrator.
  */
 function formatSpecLines(
-  host: CreatableGuest,
-  { nics, features, mounts, onboot, startup, tags }: GuestSpec,
+  host: GuestWithCreateOptions,
+  { nics, features, mounts, onboot, startup, tags }: GuestHardwareSpec,
 ): readonly string[] {
   const { create } = host.guest
   const line = (key: string, value: string | number | undefined) => (value === undefined ? [] : [`${key}: ${value}`])
@@ -103,7 +117,14 @@ function formatSize(gibibytes: number): string {
  * For SPICE see pve-docs, qm(1): "Display", "Audio Device" and "SPICE Enhancements". The number of monitors is appended
  * to the display type, as in "qxl2".
  */
-function formatOptionLines({ display, monitors = 1, audio, usb = 0, sharing, boot }: GuestOptions): readonly string[] {
+function formatOptionLines({
+  display,
+  monitors = 1,
+  audio,
+  usb = 0,
+  sharing,
+  boot,
+}: PveGuestOptionsDefinition): readonly string[] {
   const isSpice = display === 'spice'
   const ports = Array.from({ length: usb }, (_, index) => `usb${index}: spice`)
   return [

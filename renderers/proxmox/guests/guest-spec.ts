@@ -1,13 +1,13 @@
 /** Resolves the hardware and options of a guest with `create`, and fills in the defaults. */
 import { serviceDefinition, type GuestCreateOptions, type Lab } from '../../renderer.ts'
-import type { StorageDefinition } from '../definition-types.ts'
-import { guestNics, type GuestNic } from './nics.ts'
-import type { GuestHost } from './select-guests.ts'
+import type { PveStorageDefinition } from '../definition-types.ts'
+import { buildGuestNics, type GuestNic } from './nics.ts'
+import type { VmOrContainerHost } from './select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 
-export type CreatableGuest = GuestHost & { readonly guest: { readonly create: GuestCreateOptions } }
+export type GuestWithCreateOptions = VmOrContainerHost & { readonly guest: { readonly create: GuestCreateOptions } }
 
-export interface GuestSpec {
+export interface GuestHardwareSpec {
   readonly storage: string
   readonly diskGiB: number
   readonly memoryMiB: number
@@ -35,39 +35,46 @@ const defaultDiskGiB = 8
 const defaultMemoryMiB = { lxc: 512, vm: 2048 } as const
 
 /** Returns the guests that have `create` and are on a Proxmox VE node. */
-export function creatableGuests(lab: Lab): readonly CreatableGuest[] {
+export function listGuestsWithCreateOptions(lab: Lab): readonly GuestWithCreateOptions[] {
   return Object.values(lab.hosts).filter(
-    (host): host is CreatableGuest =>
+    (host): host is GuestWithCreateOptions =>
       host.guest?.create !== undefined && lab.hosts[host.guest.node]?.platform === 'proxmox',
   )
 }
 
-export function resolveGuestSpec(lab: Lab, host: CreatableGuest): GuestSpec {
+export function resolveGuestHardwareSpec(lab: Lab, host: GuestWithCreateOptions): GuestHardwareSpec {
   const { type, node, create } = host.guest
   const { features = ['nesting'], mounts = {}, order } = create
   return {
-    storage: create.storage ?? findNodeStorage(lab, node, type === 'vm' ? 'images' : 'rootdir') ?? defaultStorage,
+    storage:
+      create.storage ??
+      findNodeStorageForContentType(lab, node, type === 'vm' ? 'images' : 'rootdir') ??
+      defaultStorage,
     diskGiB: create.diskGiB ?? defaultDiskGiB,
     memoryMiB: host.memoryMiB ?? defaultMemoryMiB[type],
     cores: create.cores ?? (type === 'vm' ? 1 : null),
     swapMiB: create.swapMiB ?? null,
     features: type === 'vm' ? '' : features.map((feature) => `${feature}=1`).join(','),
     mounts: Object.entries(mounts).map(([folder, { diskGiB, backup = true }]) => ({ folder, diskGiB, backup })),
-    nics: guestNics(lab, host),
+    nics: buildGuestNics(lab, host),
     onboot: create.boot === false ? 0 : 1,
     startup: order === undefined ? null : `order=${order}`,
     tags: host.tags.join(';'),
   }
 }
 
-type StorageContent = StorageDefinition['content'][number]
+type StorageContent = PveStorageDefinition['content'][number]
 
 /** Returns the first storage in the lab that is available on the node and accepts this content type. */
-export function findNodeStorage(lab: Lab, node: string, content: StorageContent): string | undefined {
+export function findNodeStorageForContentType(lab: Lab, node: string, content: StorageContent): string | undefined {
   const all = Object.entries(serviceDefinition<ProxmoxService>(lab, 'proxmox')?.storage ?? {})
-  return all.find(([, storage]) => canStoreContent(storage, node, content))?.[0]
+  return all.find(([, storage]) => storageAcceptsContentOnNode(storage, node, content))?.[0]
 }
 
-export function canStoreContent({ content, nodes }: StorageDefinition, node: string, wanted: StorageContent): boolean {
+export function storageAcceptsContentOnNode(
+  { content, nodes }: PveStorageDefinition,
+  node: string,
+  wanted: StorageContent,
+): boolean {
   return content.includes(wanted) && (nodes === undefined || nodes.includes(node))
 }

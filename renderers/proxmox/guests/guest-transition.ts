@@ -1,11 +1,14 @@
 /** Decides how guests with `create` move from their old to their new settings. */
 import type { HostEffect, PerHost, RolloutTransition } from '../../renderer.ts'
-import { guestAddressChange, changedNics, changesBridge } from './address-change.ts'
-import { guestHomeNode, guestPartId } from './guest-part.ts'
-import { guestRestartEffect } from './guest-restart.ts'
+import { diffGuestIpAddresses, addedRemovedOrReaddressedNics, isNicMovedToOtherBridge } from './address-change.ts'
+import { guestHomeNode, guestConfigServicePartId } from './guest-part.ts'
+import { planGuestRestartForChanges } from './guest-restart.ts'
 import type { ProxmoxSettings } from '../settings.ts'
 
-export function guestTransition(before: PerHost<ProxmoxSettings>, after: PerHost<ProxmoxSettings>): RolloutTransition {
+export function guestConfigRolloutStrategy(
+  before: PerHost<ProxmoxSettings>,
+  after: PerHost<ProxmoxSettings>,
+): RolloutTransition {
   const old = new Map(createdGuests(before).map((guest) => [guestKey(guest), guest]))
   const pairs = createdGuests(after).flatMap((guest) => {
     const previous = old.get(guestKey(guest))
@@ -19,7 +22,9 @@ export function guestTransition(before: PerHost<ProxmoxSettings>, after: PerHost
   const nodeEffects = (node: string) =>
     Object.fromEntries(
       changed.flatMap(([previous, current]) =>
-        guestHomeNode(current) === node ? [[guestPartId(current), changeEffect(previous, current)] as const] : [],
+        guestHomeNode(current) === node
+          ? [[guestConfigServicePartId(current), changeEffect(previous, current)] as const]
+          : [],
       ),
     )
   return { kind: 'rolling', effects: Object.fromEntries(Object.keys(after).map((node) => [node, nodeEffects(node)])) }
@@ -27,14 +32,14 @@ export function guestTransition(before: PerHost<ProxmoxSettings>, after: PerHost
 
 function changeEffect(previous: GuestEntry, current: GuestEntry): HostEffect {
   const [old, next] = [parseConfig(previous), parseConfig(current)]
-  const { restarts, ...effect } = guestRestartEffect(current, [
+  const { restarts, ...effect } = planGuestRestartForChanges(current, [
     ...changedKeys(previous, current),
-    ...changedNics(old, next),
+    ...addedRemovedOrReaddressedNics(old, next),
   ])
-  const readdresses = guestAddressChange(current.made ?? '', old, next)
+  const readdresses = diffGuestIpAddresses(current.made ?? '', old, next)
   // A VM's NIC moves to the other bridge immediately, but keeps its old address until the next boot.
   const required =
-    current.path.includes('/qemu-server/') && changesBridge(old, next) ? { isRequired: true as const } : {}
+    current.path.includes('/qemu-server/') && isNicMovedToOtherBridge(old, next) ? { isRequired: true as const } : {}
   return {
     ...effect,
     ...(restarts === undefined ? {} : { restarts: { ...restarts, ...required } }),
@@ -60,7 +65,7 @@ function refuseShrinkingDisks(previous: GuestEntry, current: GuestEntry): readon
 function changedKeys(previous: GuestEntry, current: GuestEntry): readonly string[] {
   const old = parseConfig(previous)
   return [...parseConfig(current)].flatMap(([key, value]) => {
-    // Adding or growing a disk takes effect immediately, so only the backup flag counts.
+    // Only a changed backup flag counts for a mount point, because adding or growing a disk takes effect immediately.
     const isSame = key.startsWith('mount/') && hasBackup(old.get(key) ?? value) === hasBackup(value)
     return isSame || key.startsWith('card/') || old.get(key) === value ? [] : [key]
   })

@@ -1,15 +1,15 @@
 /** Reports settings of a new guest that Proxmox VE accepts, but that do not work as intended. */
 import { warningFinding, hostLabPath, keyErrorFinding, type Finding, type Lab } from '../../renderer.ts'
-import type { GuestHost } from './select-guests.ts'
-import { guestNics } from './nics.ts'
+import type { VmOrContainerHost } from './select-guests.ts'
+import { buildGuestNics } from './nics.ts'
 
-export function ineffectiveSettingProblems(lab: Lab, host: GuestHost): readonly Finding[] {
+export function findIneffectiveGuestSettings(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
   return [...findMissingGateway(lab, host), ...findBadMounts(host), ...findIgnoredByHa(host)]
 }
 
 /** Warns only if the guest's node has a gateway in that network. Otherwise the network is isolated on purpose. */
-function findMissingGateway(lab: Lab, host: GuestHost): readonly Finding[] {
-  if (guestNics(lab, host).some(({ at }) => at.some((option) => option.startsWith('gw')))) return []
+function findMissingGateway(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
+  if (buildGuestNics(lab, host).some(({ at }) => at.some((option) => option.startsWith('gw')))) return []
   const routed = Object.values(lab.hosts[host.guest.node]?.addresses ?? {}).find(
     ({ network, gateways }) => gateways.length > 0 && Object.hasOwn(host.addresses, network),
   )
@@ -20,7 +20,7 @@ function findMissingGateway(lab: Lab, host: GuestHost): readonly Finding[] {
   return [warningFinding('guest-without-gateway', hostLabPath(host, 'addresses', network), message, help)]
 }
 
-function findBadMounts(host: GuestHost): readonly Finding[] {
+function findBadMounts(host: VmOrContainerHost): readonly Finding[] {
   return Object.keys(host.guest.create?.mounts ?? {})
     .filter((folder) => /^\/(?:proc|sys)(?:\/|$)|^\/(?:dev|etc|usr|bin|sbin|lib)$/.test(folder))
     .map((folder) => {
@@ -34,7 +34,7 @@ function findBadMounts(host: GuestHost): readonly Finding[] {
     })
 }
 
-function findIgnoredByHa(host: GuestHost): readonly Finding[] {
+function findIgnoredByHa(host: VmOrContainerHost): readonly Finding[] {
   const { create, lossMinutes } = host.guest
   const keys = [...(create?.boot === false ? ['boot'] : []), ...(create?.order === undefined ? [] : ['order'])]
   return (lossMinutes === undefined ? [] : keys).map((key) => {

@@ -1,7 +1,7 @@
 /** Builds the NICs of a new guest, one for each of its networks, in network order. */
 import { findContainingSubnet } from '../../shared/network/subnet.ts'
 import type { InterfaceAddress, Lab } from '../../renderer.ts'
-import type { GuestHost } from './select-guests.ts'
+import type { VmOrContainerHost } from './select-guests.ts'
 
 export interface GuestNic {
   readonly network: string
@@ -10,7 +10,7 @@ export interface GuestNic {
   readonly at: readonly string[]
 }
 
-export function guestNics(lab: Lab, host: GuestHost): readonly GuestNic[] {
+export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly GuestNic[] {
   const defaultRoutes = { 4: findGateway(lab, host, 4), 6: findGateway(lab, host, 6) }
   return Object.values(host.addresses).map(({ network, addresses }) => {
     const { bridge, mtu } = lab.networks[network]!
@@ -35,7 +35,7 @@ function formatCidr({ ip, prefix }: InterfaceAddress): string {
 }
 
 /** Returns the gateway that the guest sets, or else the virtual router of its first network that has one. */
-function findGateway(lab: Lab, { addresses }: GuestHost, family: 4 | 6) {
+function findGateway(lab: Lab, { addresses }: VmOrContainerHost, family: 4 | 6) {
   const isInFamily = (address: string) => address.includes(':') === (family === 6)
   const attachments = Object.values(addresses)
   const explicit = attachments.flatMap(({ network, gateways }) =>

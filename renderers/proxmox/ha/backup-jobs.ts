@@ -1,18 +1,18 @@
 /** Renders the vzdump jobs for the guests that set `backup`. */
 import type { Lab } from '../../renderer.ts'
-import { selectGuests } from '../guests/select-guests.ts'
+import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { createPveSection, type PveConfigSection } from '../config-section.ts'
-import { storageType } from '../storage.ts'
-import { defaultBandwidthMBps } from './replication-jobs-and-ha-guests.ts'
+import { createPveConfigSection, type PveConfigSection } from '../config-section.ts'
+import { pveStorageType } from '../storage.ts'
+import { defaultReplicationRateMBps } from './replication-jobs-and-ha-guests.ts'
 
 export const defaultBackupRetention: NonNullable<NonNullable<ProxmoxService['backups']>['keep']> = { days: 7, weeks: 4 }
 
 /**
- * Returns one job per interval. Every node runs every job for the guests that it currently has, so a migration needs no
- * change (pve-manager 9.2.11, VZDump.pm).
+ * Returns one job per backup interval. Each node backs up the guests that it currently runs, so a migration needs no
+ * change to the jobs (pve-manager 9.2.11, VZDump.pm).
  */
-export function backupJobs(
+export function renderVzdumpJobs(
   lab: Lab,
   { backups, datacenter, storage = {} }: ProxmoxService,
 ): readonly PveConfigSection[] {
@@ -27,12 +27,12 @@ export function backupJobs(
   }
   const prune = Object.entries(retention).flatMap(([key, count]) => (count === undefined ? [] : [`${key}=${count}`]))
   return (['daily', 'weekly'] as const).flatMap((interval) => {
-    const guests = selectGuests(lab, Object.keys(lab.hosts)).filter(({ guest }) => guest.backup === interval)
+    const guests = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts)).filter(({ guest }) => guest.backup === interval)
     if (guests.length === 0) return []
-    const job = createPveSection('vzdump', `quorate-${interval}`, {
-      bwlimit: (datacenter?.bandwidth ?? defaultBandwidthMBps) * 1024,
+    const job = createPveConfigSection('vzdump', `quorate-${interval}`, {
+      bwlimit: (datacenter?.bandwidth ?? defaultReplicationRateMBps) * 1024,
       // Proxmox Backup Server compresses backups itself.
-      compress: target !== undefined && storageType(target) === 'pbs' ? null : 'zstd',
+      compress: target !== undefined && pveStorageType(target) === 'pbs' ? null : 'zstd',
       enabled: 1,
       mode: 'snapshot',
       'prune-backups': prune.join(','),

@@ -9,14 +9,16 @@ import {
   type Finding,
   type Lab,
 } from '../../renderer.ts'
-import { suggestValidName } from '../../shared/did-you-mean.ts'
-import { selectGuests } from '../guests/select-guests.ts'
+import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
+import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage } from '../storage.ts'
 
-export function backupProblems(lab: Lab): readonly Finding[] {
+export function validateGuestBackupSettings(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
-  const backedUpGuests = selectGuests(lab, Object.keys(lab.hosts)).filter(({ guest }) => guest.backup !== undefined)
+  const backedUpGuests = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts)).filter(
+    ({ guest }) => guest.backup !== undefined,
+  )
   if (service?.backups === undefined) {
     return backedUpGuests.slice(0, 1).map((host) => {
       const message = `no backup storage is configured for ${backedUpGuests.map(({ name }) => name).join(', ')}`
@@ -32,7 +34,12 @@ export function backupProblems(lab: Lab): readonly Finding[] {
   if (target === undefined || !backupStorages.includes(backups.storage)) {
     const message = `there is no storage "${backups.storage}" with "backup" in its content`
     return [
-      errorFinding('backups-nowhere', at, message, suggestValidName(backups.storage, backupStorages, 'backup storage')),
+      errorFinding(
+        'backups-nowhere',
+        at,
+        message,
+        formatDidYouMeanHelp(backups.storage, backupStorages, 'backup storage'),
+      ),
     ]
   }
   if (isSharedStorage(target)) return []
@@ -41,9 +48,9 @@ export function backupProblems(lab: Lab): readonly Finding[] {
 }
 
 /** Recommends a backup for every HA guest, and keeping the encryption key outside the nodes. */
-export function backupAdvice(lab: Lab): readonly Finding[] {
+export function suggestGuestBackupImprovements(lab: Lab): readonly Finding[] {
   const { storage = {}, backups } = serviceDefinition<ProxmoxService>(lab, 'proxmox') ?? {}
-  const missingBackups = selectGuests(lab, Object.keys(lab.hosts))
+  const missingBackups = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))
     .filter(({ guest }) => guest.lossMinutes !== undefined && guest.backup === undefined)
     .map((host) => {
       const message = `${host.name} has no backup, and HA does not protect against deleted or damaged data`
@@ -63,7 +70,7 @@ export function backupAdvice(lab: Lab): readonly Finding[] {
 /** A key file is JSON with two dates and 32 bytes in Base64, so it is longer than this. */
 const minKeyFileBytes = 100
 
-export function backupKeyProblems(lab: Lab, sizes: Readonly<Record<string, number>>): readonly Finding[] {
+export function validateBackupEncryptionKeys(lab: Lab, sizes: Readonly<Record<string, number>>): readonly Finding[] {
   return Object.entries(serviceDefinition<ProxmoxService>(lab, 'proxmox')?.storage ?? {}).flatMap(([id, { pbs }]) => {
     const secret = `proxmox.storage.${id}.key`
     if (pbs?.encrypted !== true || (sizes[secret] ?? Infinity) >= minKeyFileBytes) return []

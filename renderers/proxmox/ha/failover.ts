@@ -7,13 +7,18 @@ import {
   type Lab,
   type FailoverGuest,
 } from '../../renderer.ts'
-import type { HaDefinition } from '../definition-types.ts'
-import { creatableGuests, resolveGuestSpec } from '../guests/guest-spec.ts'
+import type { PveHaDefinition } from '../definition-types.ts'
+import { listGuestsWithCreateOptions, resolveGuestHardwareSpec } from '../guests/guest-spec.ts'
 import { haResourceId } from './ha-settings.ts'
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage } from '../storage.ts'
-import { replicationJobs, haGuests, withHaGuests, type HaGuest } from './replication-jobs-and-ha-guests.ts'
+import {
+  formatGuestReplicationJobs,
+  listHaGuests,
+  addHaGuestsToPveDefinition,
+  type HaGuest,
+} from './replication-jobs-and-ha-guests.ts'
 
 /** The memory that Proxmox VE needs without any guests (pve-docs, "System Requirements"). */
 export const proxmoxReservedMemoryMiB = 2048
@@ -25,7 +30,7 @@ export const proxmoxReservedMemoryMiB = 2048
  */
 export function haFailoverPolicy(lab: Lab): FailoverPolicy | null {
   const definition = serviceDefinition<ProxmoxService>(lab, 'proxmox')
-  const service = definition === null ? null : withHaGuests(lab, definition)
+  const service = definition === null ? null : addHaGuestsToPveDefinition(lab, definition)
   if (service?.ha === undefined) return null
   const nodes = proxmoxNodes(lab).map(({ name }) => name)
   const started = Object.entries(service.ha.resources).filter(([, { state = 'started' }]) => state === 'started')
@@ -34,9 +39,9 @@ export function haFailoverPolicy(lab: Lab): FailoverPolicy | null {
     .map(([name]) => name)
     .toSorted((a, b) => (haResourceId(lab, a) < haResourceId(lab, b) ? -1 : 1))
   const storageByGuest = new Map(
-    creatableGuests(lab).map((guest) => [guest.name, resolveGuestSpec(lab, guest).storage]),
+    listGuestsWithCreateOptions(lab).map((guest) => [guest.name, resolveGuestHardwareSpec(lab, guest).storage]),
   )
-  const haGuestsByName = new Map(haGuests(lab).map((haGuest) => [haGuest.host.name, haGuest]))
+  const haGuestsByName = new Map(listHaGuests(lab).map((haGuest) => [haGuest.host.name, haGuest]))
   return {
     guests: ordered.map((guest) => {
       const base = failoverGuest(lab, guest, nodes, service, storageByGuest.get(guest))
@@ -71,7 +76,7 @@ function failoverGuest(
 /** Adds the replica nodes and the maximum data loss of a guest that sets `survives`. */
 function withReplication(base: FailoverGuest, haGuest: HaGuest): FailoverGuest {
   const at = hostLabPath(haGuest.host, 'survives')
-  if (replicationJobs(haGuest) === null) return { ...base, at }
+  if (formatGuestReplicationJobs(haGuest) === null) return { ...base, at }
   return { ...base, disks: haGuest.nodes, lossMinutes: haGuest.lossMinutes, at, disksAt: at }
 }
 
@@ -79,7 +84,7 @@ function withReplication(base: FailoverGuest, haGuest: HaGuest): FailoverGuest {
 function rankNodes(
   guest: string,
   nodes: readonly string[],
-  placement: HaDefinition['placement'] = {},
+  placement: PveHaDefinition['placement'] = {},
 ): FailoverGuest['ranks'] {
   const rule = Object.values(placement).find(({ guests }) => guests.includes(guest))
   if (rule === undefined) return [nodes]

@@ -9,24 +9,29 @@ import {
   type Lab,
 } from '../../renderer.ts'
 import { proxmoxReservedMemoryMiB } from './failover.ts'
-import { selectGuests } from '../guests/select-guests.ts'
+import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { storageType } from '../storage.ts'
-import { replicationJobs, findHaPlacement, haGuests, type HaGuest } from './replication-jobs-and-ha-guests.ts'
+import { pveStorageType } from '../storage.ts'
+import {
+  formatGuestReplicationJobs,
+  findGuestHaPlacementRule,
+  listHaGuests,
+  type HaGuest,
+} from './replication-jobs-and-ha-guests.ts'
 
 const secondGuestHint = 'or run a second guest if the application replicates its own data (DNS, LDAP, etcd, a database)'
 
-export function haGuestProblems(lab: Lab): readonly Finding[] {
+export function validateGuestsCanFailOver(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
   if (service === null) {
-    return selectGuests(lab, Object.keys(lab.hosts)).flatMap((host) => {
+    return selectGuestsByNameOrTag(lab, Object.keys(lab.hosts)).flatMap((host) => {
       if (host.guest.lossMinutes === undefined) return []
       const message = `${host.name} has "survives", which requires the proxmox service for HA`
       const help = 'add services/proxmox.yaml with the line  version: 9'
       return [keyErrorFinding('survives-without-service', hostLabPath(host, 'survives'), message, help)]
     })
   }
-  const all = haGuests(lab)
+  const all = listHaGuests(lab)
   const errors = all.flatMap((haGuest) => failoverProblems(haGuest, service))
   return errors.length > 0 ? errors : [...all.slice(0, 1).map(() => watchdogWarning(all)), ...memoryWarnings(lab, all)]
 }
@@ -34,7 +39,7 @@ export function haGuestProblems(lab: Lab): readonly Finding[] {
 function failoverProblems(haGuest: HaGuest, { ha, storage = {} }: ProxmoxService): readonly Finding[] {
   const { host, nodes, isShared } = haGuest
   const at = hostLabPath(host, 'survives')
-  const placement = findHaPlacement(host.name, ha)
+  const placement = findGuestHaPlacementRule(host.name, ha)
   if (placement !== undefined && placement.only !== true) {
     const message = `HA may start ${host.name} on any node, including nodes that do not have its disks`
     return [
@@ -47,7 +52,7 @@ function failoverProblems(haGuest: HaGuest, { ha, storage = {} }: ProxmoxService
     const help = `add it under "storage" with its type, for example  ${haGuest.storage}: { existing: zfspool, content: [images, rootdir] }`
     return [errorFinding('survives-on-unknown-storage', at, message, help)]
   }
-  const isAvailableElsewhere = isShared || diskStorage === undefined || storageType(diskStorage) === 'zfspool'
+  const isAvailableElsewhere = isShared || diskStorage === undefined || pveStorageType(diskStorage) === 'zfspool'
   if (!isAvailableElsewhere) {
     const message = `the disks of ${host.name} are on "${haGuest.storage}", but Proxmox VE can only replicate disks on ZFS`
     const help = `move them to a  zfspool:  storage or to shared storage, ${secondGuestHint}`
@@ -88,7 +93,7 @@ function memoryWarnings(lab: Lab, all: readonly HaGuest[]): readonly Finding[] {
 /** watchdog-mux stops feeding the watchdog after 60 s, and the kernel resets the node 10 s later (pve-ha-manager). */
 function watchdogWarning(all: readonly HaGuest[]): Finding {
   const names = all.map(({ host }) => host.name).join(', ')
-  const replicated = all.filter((haGuest) => replicationJobs(haGuest) !== null)
+  const replicated = all.filter((haGuest) => formatGuestReplicationJobs(haGuest) !== null)
   const replicationNote =
     replicated.length === 0
       ? ''

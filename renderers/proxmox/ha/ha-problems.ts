@@ -6,11 +6,11 @@ import {
   type Finding,
   type Lab,
 } from '../../renderer.ts'
-import { suggestValidName } from '../../shared/did-you-mean.ts'
+import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
 
-export function haProblems(lab: Lab, { ha, storage = {} }: ProxmoxService): readonly Finding[] {
+export function validatePveHaDefinition(lab: Lab, { ha, storage = {} }: ProxmoxService): readonly Finding[] {
   if (ha === undefined) return []
   const guests = Object.values(lab.hosts).flatMap(({ name, guest }) => (guest === null ? [] : [name]))
   const nodeNames = proxmoxNodes(lab).map(({ name }) => name)
@@ -23,13 +23,13 @@ export function haProblems(lab: Lab, { ha, storage = {} }: ProxmoxService): read
         'unknown-guest',
         at,
         `there is no guest "${name}"`,
-        suggestValidName(name, guests, 'guest'),
+        formatDidYouMeanHelp(name, guests, 'guest'),
       )
     })
   const unknownStorages = Object.entries(ha.resources).flatMap(([name, { storage: id }]) => {
     if (id === undefined || Object.hasOwn(storage, id)) return []
     const at = serviceLabPath('proxmox', 'ha', 'resources', name, 'storage')
-    const help = suggestValidName(id, Object.keys(storage), 'storage in services/proxmox.yaml')
+    const help = formatDidYouMeanHelp(id, Object.keys(storage), 'storage in services/proxmox.yaml')
     return [errorFinding('unknown-storage', at, `there is no storage "${id}"`, help)]
   })
   const placementByGuest = new Map<string, string>()
@@ -39,7 +39,12 @@ export function haProblems(lab: Lab, { ha, storage = {} }: ProxmoxService): read
       if (!resources.includes(name)) {
         const message = `"${name}" is not an HA resource, so it cannot have a placement`
         return [
-          errorFinding('placed-without-ha', at, message, suggestValidName(name, resources, 'guest under "resources"')),
+          errorFinding(
+            'placed-without-ha',
+            at,
+            message,
+            formatDidYouMeanHelp(name, resources, 'guest under "resources"'),
+          ),
         ]
       }
       const other = placementByGuest.get(name)
@@ -56,7 +61,7 @@ export function haProblems(lab: Lab, { ha, storage = {} }: ProxmoxService): read
           'unknown-node',
           at,
           `there is no Proxmox VE node "${name}"`,
-          suggestValidName(name, nodeNames, 'node'),
+          formatDidYouMeanHelp(name, nodeNames, 'node'),
         )
       }),
   ])

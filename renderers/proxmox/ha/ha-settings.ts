@@ -1,27 +1,27 @@
 import type { Lab } from '../../renderer.ts'
-import type { HaDefinition, HaPlacement } from '../definition-types.ts'
-import { toPveFlag, createPveSection, type PveConfigSection } from '../config-section.ts'
+import type { PveHaDefinition, HaNodePlacementRule } from '../definition-types.ts'
+import { booleanToPveFlag, createPveConfigSection, type PveConfigSection } from '../config-section.ts'
 import type { ProxmoxService } from '../schema.ts'
 
-export type HaSettings = {
+export type PveHaConfigSections = {
   readonly resources: readonly PveConfigSection[]
   /** HA groups on Proxmox VE 8, and HA rules on 9. */
   readonly placement: readonly PveConfigSection[]
   readonly version: ProxmoxService['version']
 }
 
-export function haSettings(
+export function buildPveHaConfigSections(
   lab: Lab,
-  { resources, placement = {} }: HaDefinition,
+  { resources, placement = {} }: PveHaDefinition,
   version: ProxmoxService['version'],
-): HaSettings {
+): PveHaConfigSections {
   const placements = Object.entries(placement)
   const findGroupName = (name: string) => placements.find(([, { guests }]) => guests.includes(name))?.[0] ?? null
   return {
     version,
     resources: Object.entries(resources).map(([name, { state = null, restarts, relocations }]) => {
       const [type = '', id = ''] = haResourceId(lab, name).split(':')
-      return createPveSection(type, id, {
+      return createPveConfigSection(type, id, {
         group: version === 8 ? findGroupName(name) : null,
         max_relocate: relocations ?? null,
         max_restart: restarts ?? null,
@@ -34,21 +34,24 @@ export function haSettings(
   }
 }
 
-function groupSection(name: string, { nodes, only }: HaPlacement): PveConfigSection {
-  return createPveSection('group', name, { nodes: formatNodePriorities(nodes), restricted: toPveFlag(only) })
+function groupSection(name: string, { nodes, only }: HaNodePlacementRule): PveConfigSection {
+  return createPveConfigSection('group', name, {
+    nodes: formatNodePriorities(nodes),
+    restricted: booleanToPveFlag(only),
+  })
 }
 
-function ruleSection(lab: Lab, name: string, { guests, nodes, only }: HaPlacement): PveConfigSection {
+function ruleSection(lab: Lab, name: string, { guests, nodes, only }: HaNodePlacementRule): PveConfigSection {
   const resources = guests.map((guest) => haResourceId(lab, guest)).toSorted()
-  return createPveSection('node-affinity', name, {
+  return createPveConfigSection('node-affinity', name, {
     nodes: formatNodePriorities(nodes),
     resources: resources.join(','),
-    strict: toPveFlag(only),
+    strict: booleanToPveFlag(only),
   })
 }
 
 /** A node without a priority has the lowest one (pve-ha-manager, NodeAffinity.pm). */
-function formatNodePriorities(nodes: HaPlacement['nodes']): string {
+function formatNodePriorities(nodes: HaNodePlacementRule['nodes']): string {
   return Object.entries(nodes)
     .map(([name, priority]) => (priority === 0 ? name : `${name}:${priority}`))
     .join(',')

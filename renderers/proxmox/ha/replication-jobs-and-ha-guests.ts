@@ -1,14 +1,16 @@
-/** Derives the candidate nodes, HA resources and replication jobs of the guests that set `survives`. */
+/**
+ * Derives the candidate nodes, HA resources and replication jobs of the guests that enable failover with `survives`.
+ */
 import { serviceDefinition, type Lab } from '../../renderer.ts'
-import type { HaDefinition } from '../definition-types.ts'
-import { resolveGuestSpec, type CreatableGuest } from '../guests/guest-spec.ts'
-import { selectGuests, type GuestHost } from '../guests/select-guests.ts'
+import type { PveHaDefinition } from '../definition-types.ts'
+import { resolveGuestHardwareSpec, type GuestWithCreateOptions } from '../guests/guest-spec.ts'
+import { selectGuestsByNameOrTag, type VmOrContainerHost } from '../guests/select-guests.ts'
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage } from '../storage.ts'
 
 export interface HaGuest {
-  readonly host: GuestHost
+  readonly host: VmOrContainerHost
   readonly lossMinutes: number
   /** The replication rate limit in MB/s. */
   readonly rate: number
@@ -21,22 +23,22 @@ export interface HaGuest {
 }
 
 /**
- * The interval must be shorter than the allowed data loss, which also includes the transfer and the wait for other
- * guests' jobs.
+ * The replication interval must be shorter than the allowed data loss. The transfer itself and the wait for other
+ * guests' jobs also add to that loss.
  */
 const replicationIntervalsMinutes = [1, 2, 3, 4, 5, 6, 10, 12, 15, 20, 30] as const
 /** Kept low, because corosync traffic may share the link. */
-export const defaultBandwidthMBps = 10
+export const defaultReplicationRateMBps = 10
 
-export function haGuests(lab: Lab): readonly HaGuest[] {
+export function listHaGuests(lab: Lab): readonly HaGuest[] {
   const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
   if (service === null) return []
-  return selectGuests(lab, Object.keys(lab.hosts)).flatMap((host) => {
+  return selectGuestsByNameOrTag(lab, Object.keys(lab.hosts)).flatMap((host) => {
     const { lossMinutes } = host.guest
     if (lossMinutes === undefined) return []
     const storage = diskStorageId(lab, host, service)
     const definition = storage === null ? undefined : service.storage?.[storage]
-    const placement = findHaPlacement(host.name, service.ha)
+    const placement = findGuestHaPlacementRule(host.name, service.ha)
     const nodes = proxmoxNodes(lab).filter(
       ({ name, addresses }) =>
         (definition?.nodes ?? [name]).includes(name) &&
@@ -44,7 +46,7 @@ export function haGuests(lab: Lab): readonly HaGuest[] {
         Object.keys(host.addresses).every((network) => Object.hasOwn(addresses, network)),
     )
     const names = nodes.map(({ name }) => name).toSorted()
-    const rate = service.datacenter?.bandwidth ?? defaultBandwidthMBps
+    const rate = service.datacenter?.bandwidth ?? defaultReplicationRateMBps
     return [
       {
         host,
@@ -62,15 +64,15 @@ export function haGuests(lab: Lab): readonly HaGuest[] {
  * Returns the definition from services/proxmox.yaml, extended by HA resources and placements for the guests that set
  * `survives` in their own file.
  */
-export function withHaGuests(lab: Lab, service: ProxmoxService): ProxmoxService {
-  const eligible = haGuests(lab).filter(({ nodes }) => nodes.length > 0)
+export function addHaGuestsToPveDefinition(lab: Lab, service: ProxmoxService): ProxmoxService {
+  const eligible = listHaGuests(lab).filter(({ nodes }) => nodes.length > 0)
   if (eligible.length === 0) return service
   const { resources = {}, placement = {} } = service.ha ?? {}
   const addedResources = eligible.map(({ host }) => [host.name, resources[host.name] ?? {}] as const)
   // The placement is strict, because HA could otherwise choose a node without a replica, where the guest fails to start
   // (pve-ha-manager 5.2.0, Manager.pm). All nodes have equal priority, so that the guest stays where it was started.
   const addedPlacements = eligible
-    .filter(({ host }) => findHaPlacement(host.name, service.ha) === undefined)
+    .filter(({ host }) => findGuestHaPlacementRule(host.name, service.ha) === undefined)
     .map(({ host, nodes }) => {
       const equalPriorities = Object.fromEntries(nodes.map((name) => [name, 0]))
       return [`survives-${host.name}`, { guests: [host.name], nodes: equalPriorities, only: true }] as const
@@ -87,18 +89,18 @@ export function withHaGuests(lab: Lab, service: ProxmoxService): ProxmoxService 
  * own node is included, because replication reverses direction when the guest moves. Null if the guest is not
  * replicated.
  */
-export function replicationJobs({ nodes, isShared, lossMinutes, rate }: HaGuest): string | null {
+export function formatGuestReplicationJobs({ nodes, isShared, lossMinutes, rate }: HaGuest): string | null {
   if (isShared || nodes.length < 2) return null
   const interval = replicationIntervalsMinutes.findLast((minutes) => minutes <= lossMinutes / 2) ?? 1
   return `${nodes.join(',')} rate=${rate} schedule=*/${interval}`
 }
 
-export function findHaPlacement(guest: string, ha: HaDefinition | undefined) {
+export function findGuestHaPlacementRule(guest: string, ha: PveHaDefinition | undefined) {
   return Object.values(ha?.placement ?? {}).find(({ guests }) => guests.includes(guest))
 }
 
-function diskStorageId(lab: Lab, host: GuestHost, { ha }: ProxmoxService): string | null {
+function diskStorageId(lab: Lab, host: VmOrContainerHost, { ha }: ProxmoxService): string | null {
   const configured = ha?.resources[host.name]?.storage
   if (configured !== undefined) return configured
-  return host.guest.create === undefined ? null : resolveGuestSpec(lab, host as CreatableGuest).storage
+  return host.guest.create === undefined ? null : resolveGuestHardwareSpec(lab, host as GuestWithCreateOptions).storage
 }

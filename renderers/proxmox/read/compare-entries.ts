@@ -2,7 +2,7 @@
 import type { PveConfigSection } from '../config-section.ts'
 
 /** Normalizes a "key: value" line or a colon-separated record, so that equivalent lines compare equal. */
-export function normalizeUserRecord(line: string): string {
+export function normalizePveConfigLine(line: string): string {
   return line.split(':').map(sortListValue).join(':').replace(/:+$/, '')
 }
 
@@ -10,7 +10,7 @@ export function normalizeUserRecord(line: string): string {
  * Whether `found` has every property of `written`. Additional properties are allowed, because a deployment leaves them
  * alone.
  */
-export function includesPveSection(found: PveConfigSection, written: PveConfigSection): boolean {
+export function pveSectionHasAllProperties(found: PveConfigSection, written: PveConfigSection): boolean {
   const present = new Set(found.properties.map(normalizeProperty))
   const hasKey = (key: string) => found.properties.some((property) => property.split(' ')[0] === key)
   const isPresent = (property: string) =>
@@ -19,7 +19,7 @@ export function includesPveSection(found: PveConfigSection, written: PveConfigSe
 }
 
 /** Whether the datacenter.cfg line `found` has every option of `written`. */
-export function includesDatacenterOptions(found: string, written: string): boolean {
+export function datacenterLineHasAllOptions(found: string, written: string): boolean {
   const parse = (line: string) => {
     const [, key = '', value = ''] = /^([^:]*):(.*)$/.exec(line) ?? []
     return splitCommaList(value).map((item) => `${key}: ${item.replace(/^type=/, '')}`)

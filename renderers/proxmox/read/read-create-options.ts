@@ -10,15 +10,15 @@ const supportedFeatures: readonly string[] = ['fuse', 'keyctl', 'nesting']
  * `values` is the container's configuration by key. Returns the reason as a string if the lab cannot describe one of
  * the disks. Unsupported features are omitted.
  */
-export function readCreateOptions(values: ReadonlyMap<string, string>): GuestCreateOptions | string {
-  const rootfs = parsePropertyString(values.get('rootfs') ?? '')
+export function importContainerCreateOptions(values: ReadonlyMap<string, string>): GuestCreateOptions | string {
+  const rootfs = parsePvePropertyString(values.get('rootfs') ?? '')
   const diskGiB = parseSizeGiB(rootfs.get('size'))
   const [volume = ''] = rootfs.keys()
   const storage = /^([A-Za-z][A-Za-z0-9._-]*):/.exec(volume)?.[1]
-  const enabledFeatures = [...parsePropertyString(values.get('features') ?? '')]
+  const enabledFeatures = [...parsePvePropertyString(values.get('features') ?? '')]
     .filter(([name, value]) => value === '1' && supportedFeatures.includes(name))
     .map(([name]) => name)
-  const mounts = [...values].flatMap(([key, value]) => (/^mp\d+$/.test(key) ? [parsePropertyString(value)] : []))
+  const mounts = [...values].flatMap(([key, value]) => (/^mp\d+$/.test(key) ? [parsePvePropertyString(value)] : []))
   const mountPoints = mounts.map((mount) => [mount.get('mp') ?? '', mount, parseSizeGiB(mount.get('size'))] as const)
   if (storage === undefined) return 'its root disk is not on a storage'
   if (diskGiB === null) return 'the size of its root disk is not a whole number of GiB'
@@ -59,7 +59,7 @@ function parseSizeGiB(size: string | undefined): number | null {
 }
 
 /** Parses a Proxmox VE property string such as "name=eth0,bridge=vmbr1,ip=10.0.1.53/24". */
-export function parsePropertyString(text: string): ReadonlyMap<string, string> {
+export function parsePvePropertyString(text: string): ReadonlyMap<string, string> {
   return new Map(
     text.split(',').map((part) => {
       const [key = '', ...value] = part.split('=')

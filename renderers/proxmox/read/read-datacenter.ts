@@ -1,15 +1,18 @@
 /** Imports the datacenter options from datacenter.cfg. */
 import type { Lab } from '../../renderer.ts'
-import type { DatacenterOptions } from '../definition-types.ts'
-import { parsePropertyString } from './read-create-options.ts'
+import type { PveDatacenterOptions } from '../definition-types.ts'
+import { parsePvePropertyString } from './read-create-options.ts'
 import type { PveConfigFile } from './read-sections-and-realms.ts'
-import type { PveImportEntry } from './read.ts'
+import type { ImportablePveConfigEntry } from './read.ts'
 
-export function readDatacenterOptions({ path, text }: PveConfigFile, lab: Lab): readonly PveImportEntry[] {
-  return text.split('\n').flatMap((raw, index): readonly PveImportEntry[] => {
+export function importPveDatacenterOptions(
+  { path, text }: PveConfigFile,
+  lab: Lab,
+): readonly ImportablePveConfigEntry[] {
+  return text.split('\n').flatMap((raw, index): readonly ImportablePveConfigEntry[] => {
     const [, key = '', value = ''] = /^([a-z_]+):\s*(.*\S)\s*$/.exec(raw) ?? []
     if (key === '') return []
-    const into: PveImportEntry['into'] = (service) => {
+    const into: ImportablePveConfigEntry['into'] = (service) => {
       const option = parseOption(key, value, lab)
       return option === null ? null : { ...service, datacenter: { ...service.datacenter, ...option } }
     }
@@ -18,7 +21,7 @@ export function readDatacenterOptions({ path, text }: PveConfigFile, lab: Lab): 
 }
 
 /** Does not validate the value. A bad value is rejected later, by the schema or because it renders differently. */
-function parseOption(key: string, value: string, lab: Lab): DatacenterOptions | null {
+function parseOption(key: string, value: string, lab: Lab): PveDatacenterOptions | null {
   const names = {
     console: 'console',
     email_from: 'emailFrom',
@@ -27,8 +30,8 @@ function parseOption(key: string, value: string, lab: Lab): DatacenterOptions | 
     mac_prefix: 'macPrefix',
   } as const
   if (Object.hasOwn(names, key)) return { [names[key as keyof typeof names]]: value }
-  const options = parsePropertyString(value)
-  const shutdown = options.get('shutdown_policy') as DatacenterOptions['shutdown']
+  const options = parsePvePropertyString(value)
+  const shutdown = options.get('shutdown_policy') as PveDatacenterOptions['shutdown']
   if (key === 'ha') return shutdown === undefined ? null : { shutdown }
   if (key !== 'migration') return null
   const isInsecure = options.has('insecure') || options.get('type') === 'insecure'

@@ -1,9 +1,9 @@
 /** Imports guests from their configuration files on the Proxmox VE nodes. */
 import type { ImportFact, GuestImportFact, RunningHost } from '../../renderer.ts'
-import { readCreateOptions, parsePropertyString } from './read-create-options.ts'
+import { importContainerCreateOptions, parsePvePropertyString } from './read-create-options.ts'
 
 /** Reports each guest once, although all nodes have the same files. */
-export function readGuestFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
+export function importGuestsFromPveConfigs(hosts: readonly RunningHost[]): readonly ImportFact[] {
   const seenVmids = new Set<string>()
   return hosts.flatMap(({ name: host, files }) =>
     Object.entries(files).flatMap(([path, { text }]): readonly ImportFact[] => {
@@ -29,8 +29,8 @@ function parseGuestConfig(text: string, type: 'lxc' | 'vm', vmid: number, node: 
   const feet = pairs.flatMap(([key, value]) => {
     const [, number] = /^net(\d+)$/.exec(key) ?? []
     if (number === undefined) return []
-    const nic = parsePropertyString(value)
-    const ipConfig = type === 'lxc' ? nic : parsePropertyString(values.get(`ipconfig${number}`) ?? '')
+    const nic = parsePvePropertyString(value)
+    const ipConfig = type === 'lxc' ? nic : parsePvePropertyString(values.get(`ipconfig${number}`) ?? '')
     const ipValues = (...keys: readonly string[]) => keys.flatMap((ipKey) => ipConfig.get(ipKey) ?? [])
     return [
       {
@@ -42,7 +42,7 @@ function parseGuestConfig(text: string, type: 'lxc' | 'vm', vmid: number, node: 
     ]
   })
   const memory = /^\d+$/.exec(values.get('memory') ?? '')?.[0]
-  const create = type === 'lxc' ? readCreateOptions(values) : undefined
+  const create = type === 'lxc' ? importContainerCreateOptions(values) : undefined
   return {
     kind: 'guest',
     name,

@@ -1,25 +1,25 @@
 /** Imports HA resources and their placement from ha/*.cfg. */
 import type { Lab } from '../../renderer.ts'
-import type { HaDefinition, HaPlacement, HaResource } from '../definition-types.ts'
+import type { PveHaDefinition, HaNodePlacementRule, PveHaResource } from '../definition-types.ts'
 import { splitCommaList } from './compare-entries.ts'
-import { parsePveSections, type ParsedPveSection, type PveConfigFile } from './read-sections-and-realms.ts'
+import { parsePveSectionConfig, type ParsedPveSection, type PveConfigFile } from './read-sections-and-realms.ts'
 import { findGuestNameByVmid } from './read-users.ts'
-import type { PveImportEntry } from './read.ts'
+import type { ImportablePveConfigEntry } from './read.ts'
 
 /**
  * Imports all or nothing, because resources and placements refer to each other. `placementFiles` are the groups of
  * Proxmox VE 8 and the rules of 9.
  */
-export function readHaConfig(
+export function importPveHaConfig(
   resources: PveConfigFile,
   placementFiles: readonly PveConfigFile[],
   lab: Lab,
-): readonly PveImportEntry[] {
-  const resourceSections = parsePveSections(resources.text)
+): readonly ImportablePveConfigEntry[] {
+  const resourceSections = parsePveSectionConfig(resources.text)
   const [first] = resourceSections
   if (first === undefined) return []
-  const placementSections = placementFiles.flatMap(({ text }) => parsePveSections(text))
-  const entry: PveImportEntry = {
+  const placementSections = placementFiles.flatMap(({ text }) => parsePveSectionConfig(text))
+  const entry: ImportablePveConfigEntry = {
     path: resources.path,
     line: first.line,
     what: 'the HA configuration',
@@ -36,7 +36,7 @@ function toHaDefinition(
   resourceSections: readonly ParsedPveSection[],
   placementSections: readonly ParsedPveSection[],
   lab: Lab,
-): HaDefinition | null {
+): PveHaDefinition | null {
   const named = resourceSections.map((section) => ({ section, name: findGuestNameByVmid(lab, section.id) }))
   const resources = named.flatMap(({ section, name }) =>
     name === null ? [] : [[name, toHaResource(section)] as const],
@@ -60,17 +60,17 @@ function toHaDefinition(
   }
 }
 
-function toHaResource({ value }: ParsedPveSection): HaResource {
+function toHaResource({ value }: ParsedPveSection): PveHaResource {
   const state = value('state')
   return {
-    ...(state === '' || state === 'started' ? {} : { state: state as NonNullable<HaResource['state']> }),
+    ...(state === '' || state === 'started' ? {} : { state: state as NonNullable<PveHaResource['state']> }),
     ...(value('max_restart') === '' ? {} : { restarts: Number(value('max_restart')) }),
     ...(value('max_relocate') === '' ? {} : { relocations: Number(value('max_relocate')) }),
   }
 }
 
 /** Parses nodes such as "pve1:2,pve2:1,pve3". A node without a number has the lowest priority. */
-function toHaPlacement({ value, isSet }: ParsedPveSection, guests: readonly (string | null)[]): HaPlacement {
+function toHaPlacement({ value, isSet }: ParsedPveSection, guests: readonly (string | null)[]): HaNodePlacementRule {
   const nodes = splitCommaList(value('nodes')).map((node) => {
     const [name = '', priority = '0'] = node.split(':')
     return [name, Number(priority)] as const

@@ -34,8 +34,11 @@ export function findProxmoxAptSources({ name: host, files }: RunningHost): reado
   })
 }
 
-/** Returns the repository that every node uses for Proxmox VE. Null if a node has none, or if both kinds are in use. */
-export function commonProxmoxRepository(nodes: readonly (readonly ProxmoxAptSource[])[]): Repository | null {
+/**
+ * Returns the Proxmox VE repository that every node uses. Null if a node has none, or if both the enterprise and the
+ * no-subscription repository are in use.
+ */
+export function proxmoxAptRepoUsedByAllNodes(nodes: readonly (readonly ProxmoxAptSource[])[]): Repository | null {
   const kinds = new Set(nodes.flat().map(({ repository }) => repository))
   const isOnAll = nodes.every((found) => found.some(({ product }) => product === 'pve'))
   return isOnAll && kinds.size === 1 ? [...kinds][0]! : null

@@ -1,6 +1,6 @@
 /** Parses Proxmox VE section config files, and imports the realms from domains.cfg. */
-import type { RealmDefinition } from '../definition-types.ts'
-import type { PveImportEntry } from './read.ts'
+import type { PveRealmDefinition } from '../definition-types.ts'
+import type { ImportablePveConfigEntry } from './read.ts'
 import type { PveConfigSection } from '../config-section.ts'
 
 export interface PveConfigFile {
@@ -18,7 +18,7 @@ export interface ParsedPveSection extends PveConfigSection {
 }
 
 /** An empty line ends a section (pve-common, SectionConfig.pm). */
-export function parsePveSections(text: string): readonly ParsedPveSection[] {
+export function parsePveSectionConfig(text: string): readonly ParsedPveSection[] {
   const sections: (ParsedPveSection & { readonly properties: string[] })[] = []
   for (const [index, line] of text.split('\n').entries()) {
     const [, type, id] = /^([^\s#:]+):\s*(\S+)\s*$/.exec(line) ?? []
@@ -36,8 +36,8 @@ export function parsePveSections(text: string): readonly ParsedPveSection[] {
 }
 
 /** Skips the built-in realms "pam" and "pve", which always exist. */
-export function readRealms({ path, text }: PveConfigFile): readonly PveImportEntry[] {
-  return parsePveSections(text)
+export function importPveRealms({ path, text }: PveConfigFile): readonly ImportablePveConfigEntry[] {
+  return parsePveSectionConfig(text)
     .filter(({ type }) => type !== 'pam' && type !== 'pve')
     .map((section) => ({
       path,
@@ -52,14 +52,14 @@ export function readRealms({ path, text }: PveConfigFile): readonly PveImportEnt
 }
 
 /** Passwords are not imported, so the bind DN is omitted and stays unchanged on the nodes. */
-function toRealmDefinition({ type, value, isSet }: ParsedPveSection): RealmDefinition | null {
+function toRealmDefinition({ type, value, isSet }: ParsedPveSection): PveRealmDefinition | null {
   if (type !== 'ldap') return null
   const texts = { comment: value('comment'), filter: value('filter'), groupDn: value('group_dn') }
   return {
     servers: [value('server1'), value('server2')].filter((server) => server !== ''),
     baseDn: value('base_dn'),
     userAttribute: value('user_attr'),
-    mode: value('mode') as NonNullable<RealmDefinition['mode']>,
+    mode: value('mode') as NonNullable<PveRealmDefinition['mode']>,
     ...(isSet('verify') ? {} : { verify: false }),
     ...(isSet('default') ? { default: true } : {}),
     ...(value('port') === '' ? {} : { port: Number(value('port')) }),

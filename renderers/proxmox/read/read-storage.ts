@@ -1,16 +1,19 @@
 /** Imports the storages from storage.cfg. */
 import type { Lab } from '../../renderer.ts'
 import { isIpAddress, findContainingSubnet } from '../../shared/network/subnet.ts'
-import type { StorageDefinition } from '../definition-types.ts'
+import type { PveStorageDefinition } from '../definition-types.ts'
 import { splitCommaList } from './compare-entries.ts'
-import { parsePveSections, type ParsedPveSection, type PveConfigFile } from './read-sections-and-realms.ts'
-import type { PveImportEntry } from './read.ts'
+import { parsePveSectionConfig, type ParsedPveSection, type PveConfigFile } from './read-sections-and-realms.ts'
+import type { ImportablePveConfigEntry } from './read.ts'
 
-/** A storage that the lab cannot write becomes an `existing` one, so that guests and backups can still refer to it. */
-export function readStorages({ path, text }: PveConfigFile, lab: Lab): readonly PveImportEntry[] {
-  return parsePveSections(text).map((section) => {
+/**
+ * A storage that the lab cannot define is imported as `existing` (only referenced), so that guests and backups can
+ * still use it.
+ */
+export function importPveStorages({ path, text }: PveConfigFile, lab: Lab): readonly ImportablePveConfigEntry[] {
+  return parsePveSectionConfig(text).map((section) => {
     const addStorage =
-      (storage: StorageDefinition | null): PveImportEntry['into'] =>
+      (storage: PveStorageDefinition | null): ImportablePveConfigEntry['into'] =>
       (service) =>
         storage === null ? null : { ...service, storage: { ...service.storage, [section.id]: storage } }
     const origin = { path, line: section.line, what: `the storage "${section.id}"` }
@@ -26,10 +29,10 @@ export function readStorages({ path, text }: PveConfigFile, lab: Lab): readonly 
 }
 
 /** The values are not validated here, because the import drops anything that the schema rejects. */
-function commonKeys({ value }: ParsedPveSection): Pick<StorageDefinition, 'content' | 'nodes'> {
+function commonKeys({ value }: ParsedPveSection): Pick<PveStorageDefinition, 'content' | 'nodes'> {
   const nodes = splitCommaList(value('nodes'))
   return {
-    content: splitCommaList(value('content')) as StorageDefinition['content'],
+    content: splitCommaList(value('content')) as PveStorageDefinition['content'],
     ...(nodes.length === 0 ? {} : { nodes }),
   }
 }
@@ -38,7 +41,7 @@ function commonKeys({ value }: ParsedPveSection): Pick<StorageDefinition, 'conte
  * Passwords are not imported. The user of a CIFS share is therefore omitted, and a Proxmox Backup Server cannot be
  * defined.
  */
-function toStorageDefinition(section: ParsedPveSection, lab: Lab): StorageDefinition | null {
+function toStorageDefinition(section: ParsedPveSection, lab: Lab): PveStorageDefinition | null {
   const { type, value, isSet } = section
   const common = commonKeys(section)
   const shared = isSet('shared') ? { shared: true } : {}

@@ -1,18 +1,18 @@
 /** Imports groups, roles, pools and ACLs from user.cfg. Users and their API tokens are left alone. */
 import type { Lab } from '../../renderer.ts'
-import type { AclEntry } from '../definition-types.ts'
+import type { PveAclEntry } from '../definition-types.ts'
 import { splitCommaList } from './compare-entries.ts'
 import type { PveConfigFile } from './read-sections-and-realms.ts'
-import type { PveImportEntry } from './read.ts'
+import type { ImportablePveConfigEntry } from './read.ts'
 import type { ProxmoxService } from '../schema.ts'
 
 type AddToService = (service: ProxmoxService) => ProxmoxService | null
 
-export function readUserConfig({ path, text }: PveConfigFile, lab: Lab): readonly PveImportEntry[] {
+export function importPveUserCfg({ path, text }: PveConfigFile, lab: Lab): readonly ImportablePveConfigEntry[] {
   const lines = text.split('\n').map((raw, index) => ({ raw, line: index + 1, kind: raw.split(':')[0]?.trim() ?? '' }))
   // Follows the order of `recordReaders`, so that each record comes before those that refer to it.
   return Object.entries(recordReaders).flatMap(([name, read]) =>
-    lines.flatMap(({ raw, line, kind }): readonly PveImportEntry[] => {
+    lines.flatMap(({ raw, line, kind }): readonly ImportablePveConfigEntry[] => {
       if (kind !== name) return []
       const fields = raw.split(':').map((field) => field.trim())
       const { what, add } = read(fields.slice(1), lab)
@@ -62,7 +62,7 @@ function readAcl([propagate = '', path = '', principals = '', roles = '']: reado
   const names = splitCommaList(principals)
   const groups = names.filter((name) => name.startsWith('@')).map((name) => name.slice(1))
   const users = names.filter((name) => !name.startsWith('@'))
-  const access: AclEntry = {
+  const access: PveAclEntry = {
     path,
     ...(groups.length === 0 ? {} : { groups }),
     ...(users.length === 0 ? {} : { users }),

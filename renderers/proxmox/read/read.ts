@@ -11,21 +11,21 @@ import type {
   ImportRemark,
   RunningHost,
 } from '../../renderer.ts'
-import { proxmoxProblems } from '../problems.ts'
-import { readGuestFacts } from './read-guests.ts'
-import { readHaConfig } from './read-ha.ts'
-import { includesDatacenterOptions, includesPveSection, normalizeUserRecord } from './compare-entries.ts'
-import { readDatacenterOptions } from './read-datacenter.ts'
-import { commonProxmoxRepository, findProxmoxAptSources, aptSourcePaths } from './read-repository.ts'
-import { readRealms } from './read-sections-and-realms.ts'
-import { readStorages } from './read-storage.ts'
-import { readUserConfig } from './read-users.ts'
+import { validateProxmoxService } from '../problems.ts'
+import { importGuestsFromPveConfigs } from './read-guests.ts'
+import { importPveHaConfig } from './read-ha.ts'
+import { datacenterLineHasAllOptions, pveSectionHasAllProperties, normalizePveConfigLine } from './compare-entries.ts'
+import { importPveDatacenterOptions } from './read-datacenter.ts'
+import { proxmoxAptRepoUsedByAllNodes, findProxmoxAptSources, aptSourcePaths } from './read-repository.ts'
+import { importPveRealms } from './read-sections-and-realms.ts'
+import { importPveStorages } from './read-storage.ts'
+import { importPveUserCfg } from './read-users.ts'
 import type { PveConfigSection } from '../config-section.ts'
-import { proxmoxSettings } from '../settings.ts'
+import { proxmoxSettingsByHost } from '../settings.ts'
 import type { ProxmoxService } from '../schema.ts'
 
 /** One entry of the existing configuration, with a function that adds it to the lab. */
-export interface PveImportEntry {
+export interface ImportablePveConfigEntry {
   readonly path: string
   readonly line: number
   /** A description for messages, such as 'the storage "nas"'. */
@@ -37,12 +37,12 @@ export interface PveImportEntry {
   readonly option?: string
   readonly record?: string
   /** The fallback to import if the lab cannot reproduce this entry. */
-  readonly otherwise?: PveImportEntry
+  readonly otherwise?: ImportablePveConfigEntry
   /** Returns the service definition with this entry added, or null if the lab cannot express the entry. */
   readonly into: (service: ProxmoxService) => ProxmoxService | null
 }
 
-export const proxmoxReader: ImportReader = {
+export const proxmoxImportReader: ImportReader = {
   paths: [
     ...aptSourcePaths,
     '/etc/pve/*.cfg',
@@ -51,7 +51,7 @@ export const proxmoxReader: ImportReader = {
     '/etc/pve/nodes/*/lxc/*.conf',
     '/etc/pve/nodes/*/qemu-server/*.conf',
   ],
-  facts: readGuestFacts,
+  facts: importGuestsFromPveConfigs,
   service: readService,
 }
 
@@ -65,13 +65,13 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service:
   if (node === undefined || version === undefined) return { service: null }
   const remarks: ImportRemark[] = []
   const sources = nodes.map(findProxmoxAptSources)
-  const repository = commonProxmoxRepository(sources)
+  const repository = proxmoxAptRepoUsedByAllNodes(sources)
   let imported: ProxmoxService = { version, ...(repository === null ? {} : { repository }) }
   for (const { host, path, repository: kind } of repository === null ? sources.flat() : []) {
     const message = `this ${kind} repository is left unmanaged; the lab has no "repository", because the nodes' package sources differ`
     remarks.push({ at: { host, path, line: 0 }, message })
   }
-  const add = (found: PveImportEntry | undefined): boolean => {
+  const add = (found: ImportablePveConfigEntry | undefined): boolean => {
     const next = found?.into(imported) ?? null
     if (found === undefined || next === null || !isValid(next) || !reproducesEntry(lab, next, found)) return false
     imported = next
@@ -92,8 +92,8 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service:
 }
 
 /**
- * Reports files that differ between nodes. Nodes of one cluster share these files, so such nodes do not form one lab
- * yet.
+ * Reports files that differ between nodes. All nodes of a cluster share these files, so a difference means that the
+ * nodes cannot be imported as one lab yet.
  */
 function findConfigConflicts(nodes: readonly RunningHost[]): readonly ImportConflict[] {
   return sharedFileNames.flatMap((name) => {
@@ -119,14 +119,18 @@ const sharedFileNames = [
 ]
 
 /** Returns each entry before those that refer to it. */
-function readEntries({ files }: RunningHost, lab: Lab): readonly PveImportEntry[] {
+function readEntries({ files }: RunningHost, lab: Lab): readonly ImportablePveConfigEntry[] {
   const configFile = (name: string) => ({ path: `/etc/pve/${name}`, text: files[`/etc/pve/${name}`]?.text ?? '' })
   return [
-    ...readDatacenterOptions(configFile('datacenter.cfg'), lab),
-    ...readStorages(configFile('storage.cfg'), lab),
-    ...readRealms(configFile('domains.cfg')),
-    ...readUserConfig(configFile('user.cfg'), lab),
-    ...readHaConfig(configFile('ha/resources.cfg'), [configFile('ha/groups.cfg'), configFile('ha/rules.cfg')], lab),
+    ...importPveDatacenterOptions(configFile('datacenter.cfg'), lab),
+    ...importPveStorages(configFile('storage.cfg'), lab),
+    ...importPveRealms(configFile('domains.cfg')),
+    ...importPveUserCfg(configFile('user.cfg'), lab),
+    ...importPveHaConfig(
+      configFile('ha/resources.cfg'),
+      [configFile('ha/groups.cfg'), configFile('ha/rules.cfg')],
+      lab,
+    ),
   ]
 }
 
@@ -134,17 +138,17 @@ function readEntries({ files }: RunningHost, lab: Lab): readonly PveImportEntry[
 function reproducesEntry(
   lab: Lab,
   proxmox: ProxmoxService,
-  { sections = [], option, record }: PveImportEntry,
+  { sections = [], option, record }: ImportablePveConfigEntry,
 ): boolean {
   const candidateLab: Lab = { ...lab, services: { proxmox } }
-  if (proxmoxProblems(candidateLab).some(({ severity }) => severity === 'error')) return false
-  const [rendered] = Object.values(proxmoxSettings(candidateLab))
+  if (validateProxmoxService(candidateLab).some(({ severity }) => severity === 'error')) return false
+  const [rendered] = Object.values(proxmoxSettingsByHost(candidateLab))
   if (rendered === undefined) return false
   const { datacenter, storage, realms, users, ha } = rendered
   const written = [...storage, ...realms, ...(ha?.resources ?? []), ...(ha?.placement ?? [])]
   return (
-    sections.every((found) => written.some((section) => includesPveSection(found, section))) &&
-    (option === undefined || datacenter.some((line) => includesDatacenterOptions(option, line))) &&
-    (record === undefined || users.map(normalizeUserRecord).includes(normalizeUserRecord(record)))
+    sections.every((found) => written.some((section) => pveSectionHasAllProperties(found, section))) &&
+    (option === undefined || datacenter.some((line) => datacenterLineHasAllOptions(option, line))) &&
+    (record === undefined || users.map(normalizePveConfigLine).includes(normalizePveConfigLine(record)))
   )
 }

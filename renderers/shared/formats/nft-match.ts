@@ -5,7 +5,10 @@ import { portlessProtocolNumbers, type PortOrRange, type Traffic } from '../../r
  * Returns one set match for each address family in `addresses`, such as "ip saddr { 10.0.1.5 }". Empty if there are no
  * addresses.
  */
-export function nftAddressMatches(field: 'saddr' | 'daddr', addresses: readonly string[]): readonly NftAddressMatch[] {
+export function buildNftAddressMatches(
+  field: 'saddr' | 'daddr',
+  addresses: readonly string[],
+): readonly NftAddressMatch[] {
   const all = [...new Set(addresses)].toSorted()
   return ([4, 6] as const).flatMap((family) => {
     const inFamily = all.filter((ip) => ip.includes(':') === (family === 6))
@@ -20,7 +23,7 @@ export interface NftAddressMatch {
 }
 
 /** Protocols without ports are written as numbers, because names need /etc/protocols, which a minimal system lacks. */
-export function nftTrafficMatch(traffic: Traffic): string {
+export function buildNftProtocolAndPortMatch(traffic: Traffic): string {
   if (!('ports' in traffic)) return `meta l4proto ${portlessProtocolNumbers[traffic.protocol]}`
   return `${traffic.protocol} dport { ${traffic.ports.map(formatPorts).join(', ')} }`
 }

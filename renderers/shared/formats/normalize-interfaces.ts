@@ -1,22 +1,22 @@
 /** Normalizes /etc/network/interfaces to what ifupdown2 configures, regardless of formatting (interfaces(5)). */
-import { parseInterfacesFile, type StanzaOption, type InterfacesStanza } from './parse-interfaces.ts'
+import { parseNetworkInterfacesFile, type IfupdownStanzaOption, type IfupdownStanza } from './parse-interfaces.ts'
 import { netmaskToPrefixLength } from '../network/subnet.ts'
 
 /** The option lines of each interface, such as "address 10.0.0.1/24". Lines with the same key keep their order. */
-export type NormalizedInterfaces = ReadonlyMap<string, readonly string[]>
+export type NormalizedIfupdownConfig = ReadonlyMap<string, readonly string[]>
 
 /** The usual include of interfaces.d, which is ignored because it configures nothing itself. */
 const defaultSourcePattern =
   /^(?:source \/etc\/network\/interfaces\.d\/\*|source-directory \/etc\/network\/interfaces\.d\/?)$/
 
 /** Returns null if the file uses syntax that this function cannot interpret. */
-export function normalizeInterfaces(text: string): NormalizedInterfaces | null {
+export function normalizeIfupdownConfig(text: string): NormalizedIfupdownConfig | null {
   // Repeated spaces in a quoted string are significant.
   if (/["'][^"'\n]*[ \t]{2}/.test(text)) return null
-  const all = parseInterfacesFile(text).filter(
+  const all = parseNetworkInterfacesFile(text).filter(
     ({ kind, words }) => !defaultSourcePattern.test([kind, ...words].join(' ')),
   )
-  const isSupported = ({ kind, words }: InterfacesStanza) =>
+  const isSupported = ({ kind, words }: IfupdownStanza) =>
     isAutoStart(kind) ||
     (kind === 'iface' && (['static', 'manual', 'loopback'].includes(words[2] ?? '') || isDhcp(words)))
   if (!all.every(isSupported)) return null
@@ -26,7 +26,7 @@ export function normalizeInterfaces(text: string): NormalizedInterfaces | null {
     if (kind === 'iface')
       linesByInterface.set(stripAlias(words[0] ?? ''), [
         ...(linesByInterface.get(stripAlias(words[0] ?? '')) ?? []),
-        ...(isDhcp(words) ? [{ key: dhcpAddressMarker, value: '' }] : []),
+        ...(isDhcp(words) ? [{ key: interfaceUsesDhcpMarker, value: '' }] : []),
         ...normalizeOptions(options),
       ])
   const members = new Set(
@@ -40,7 +40,9 @@ export function normalizeInterfaces(text: string): NormalizedInterfaces | null {
     return [
       [
         name,
-        autoStarted.has(name) || members.has(name) || name === 'lo' ? normalized : [...normalized, notAtBootMarker],
+        autoStarted.has(name) || members.has(name) || name === 'lo'
+          ? normalized
+          : [...normalized, interfaceNotAutoStartedMarker],
       ],
     ]
   })
@@ -48,17 +50,17 @@ export function normalizeInterfaces(text: string): NormalizedInterfaces | null {
 }
 
 /** These two markers appear among the normalized lines, but are not ifupdown2 options. */
-export const notAtBootMarker = '(not at boot)'
-export const dhcpAddressMarker = '(address by DHCP)'
+export const interfaceNotAutoStartedMarker = '(not at boot)'
+export const interfaceUsesDhcpMarker = '(address by DHCP)'
 
 /**
- * Prefixes the expected DHCP address and gateway in a rendered stanza. The lines inform the reader, and are used by
- * rehearsal hosts, which have no such DHCP server.
+ * Starts the comments that record an interface's expected DHCP address and gateway. Rehearsal hosts use those values as
+ * static settings, because they have no such DHCP server. The comments also inform people who read the file.
  */
 export const dhcpLeaseCommentPrefix = '# from the DHCP server: '
 
 /** Returns the file with DHCP replaced by the static addresses that the server would assign. */
-export function replaceDhcpWithStatic(text: string): string {
+export function replaceDhcpWithStaticAddresses(text: string): string {
   return text
     .split(/^(?=iface[ \t])/m)
     .map((stanza) =>
@@ -89,12 +91,12 @@ function stripAlias(name: string): string {
 
 const optionAliases: Readonly<Record<string, string>> = { up: 'post-up', down: 'pre-down', slaves: 'bond-slaves' }
 
-function normalizeOptions(options: readonly StanzaOption[]): readonly OptionLine[] {
+function normalizeOptions(options: readonly IfupdownStanzaOption[]): readonly OptionLine[] {
   const netmask = options.find(({ key }) => key === 'netmask')?.value.split(' ')[0] ?? ''
   const prefix = netmaskToPrefixLength(netmask) ?? (/^\d{1,3}$/.test(netmask) ? Number(netmask) : null)
   return options.flatMap(({ key, value }): readonly OptionLine[] => {
     const [first = ''] = value.split(' ')
-    // These are derived from the address.
+    // Netmask, network and broadcast are derived from the address.
     if (['netmask', 'network', 'broadcast'].includes(key)) return []
     if (key === 'address')
       return [{ key, value: first.includes('/') ? first : `${first}/${prefix ?? (first.includes(':') ? 128 : 32)}` }]

@@ -1,5 +1,5 @@
 /** Normalizes tinc's files to what tincd 1.0.36 understands, regardless of formatting (tinc.conf(5), conf.c). */
-import { parseTincUp } from './parse-tinc-up.ts'
+import { parseTincUpScript } from './parse-tinc-up.ts'
 
 /** Normalizes tinc.conf or a file in hosts/. Returns null for syntax that this function cannot interpret. */
 export function normalizeTincConf(text: string): string | null {
@@ -24,8 +24,8 @@ export function normalizeTincConf(text: string): string | null {
   const effective = lines
     .filter(({ key }) => knownVariables.has(key))
     .map(({ key, value }) => ({ key, value: valueNormalizers[key]?.(value) ?? value }))
-    // A daemon never connects to itself. The default port can only be dropped from a host file, which announces the
-    // port to other hosts.
+    // Drops default values, and a ConnectTo that names the daemon itself. The default port is dropped only from a host
+    // file, whose Port line announces the port to other hosts.
     .filter(({ key, value }) => defaultValues[key] !== value && !(key === 'connectto' && value === name))
     .filter(({ key, value }) => name !== undefined || key !== 'port' || value !== '655')
   const rank = ({ key, value }: (typeof effective)[number]) => (unorderedVariables.has(key) ? `${key}\n${value}` : key)
@@ -71,7 +71,7 @@ const valueNormalizers: Readonly<Record<string, (value: string) => string>> = {
  * Normalizes tinc-up or tinc-down to the resulting state of the VPN interface. Returns null if the script does anything
  * else.
  */
-export function normalizeTincScript(text: string): string | null {
-  const { addresses, bridge, mtu, isUp, others } = parseTincUp(text)
+export function normalizeTincUpDownScript(text: string): string | null {
+  const { addresses, bridge, mtu, isUp, others } = parseTincUpScript(text)
   return others.length > 0 || /\\\n|promisc/.test(text) ? null : JSON.stringify([addresses, bridge, mtu, isUp])
 }

@@ -3,12 +3,12 @@
  * cannot interpret the text.
  */
 import { normalizeKeepalivedConf } from './normalize-keepalived.ts'
-import { normalizeTincScript, normalizeTincConf } from './normalize-tinc.ts'
+import { normalizeTincUpDownScript, normalizeTincConf } from './normalize-tinc.ts'
 
-export const configNormalizers = {
+export const configFileNormalizers = {
   'keepalived.conf': normalizeKeepalivedConf,
   'tinc.conf': normalizeTincConf,
-  'tinc-up': normalizeTincScript,
+  'tinc-up': normalizeTincUpDownScript,
 } as const
 
-export type NormalizerName = keyof typeof configNormalizers
+export type ConfigFileNormalizerName = keyof typeof configFileNormalizers

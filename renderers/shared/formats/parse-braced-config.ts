@@ -37,7 +37,7 @@ export function parseBracedConfig(text: string, comments: RegExp): readonly Brac
 }
 
 /** Returns the sections whose header starts with the word `name`. */
-export function findBracedSections(statements: readonly BracedConfigStatement[], name: string) {
+export function findBracedConfigSections(statements: readonly BracedConfigStatement[], name: string) {
   return statements.flatMap(({ text, line, body }) =>
     body !== null && text.split(' ')[0] === name ? [{ text, line, body }] : [],
   )

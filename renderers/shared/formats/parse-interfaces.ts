@@ -1,24 +1,24 @@
 /** Parses /etc/network/interfaces of a running host (interfaces(5), with the ifupdown2 extensions). */
 
-export interface StanzaOption {
+export interface IfupdownStanzaOption {
   /** Underscores are replaced with hyphens, because bridge_ports and bridge-ports are equivalent. */
   readonly key: string
   readonly value: string
   readonly line: number
 }
 
-export interface InterfacesStanza {
+export interface IfupdownStanza {
   /** The first word, such as "iface", "auto", "allow-hotplug" or "source". */
   readonly kind: string
   /** The remaining words, such as "vmbr0 inet static". */
   readonly words: readonly string[]
   readonly line: number
-  readonly options: readonly StanzaOption[]
+  readonly options: readonly IfupdownStanzaOption[]
 }
 
 /** Returns all stanzas in order, without comments. A line that ends in a backslash continues on the next line. */
-export function parseInterfacesFile(text: string): readonly InterfacesStanza[] {
-  const stanzas: (InterfacesStanza & { readonly options: StanzaOption[] })[] = []
+export function parseNetworkInterfacesFile(text: string): readonly IfupdownStanza[] {
+  const stanzas: (IfupdownStanza & { readonly options: IfupdownStanzaOption[] })[] = []
   for (const { words, line } of tokenizeLines(text)) {
     const [first = '', ...rest] = words
     const startsStanza =

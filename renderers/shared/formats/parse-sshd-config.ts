@@ -35,12 +35,12 @@ export function firstSshdDirective(lines: readonly SshdDirective[], keyword: str
 }
 
 /** Returns all directives with this keyword. Port, ListenAddress, AllowUsers and DenyUsers are cumulative. */
-export function allSshdDirectives(lines: readonly SshdDirective[], keyword: string): readonly SshdDirective[] {
+export function sshdDirectivesWithKeyword(lines: readonly SshdDirective[], keyword: string): readonly SshdDirective[] {
   return lines.filter((line) => line.keyword === keyword)
 }
 
 /** Splits a ListenAddress value into address and port. The port is null if the Port directive applies. */
-export function parseListenAddress(argument: string): { readonly address: string; readonly port: number | null } {
+export function parseSshdListenAddress(argument: string): { readonly address: string; readonly port: number | null } {
   const [, bracketed, after] = /^\[([^\]]+)\](?::(\d+))?$/.exec(argument) ?? []
   if (bracketed !== undefined) return { address: bracketed, port: after === undefined ? null : Number(after) }
   const [, plain, port] = /^([^:]+):(\d+)$/.exec(argument) ?? []
@@ -48,7 +48,7 @@ export function parseListenAddress(argument: string): { readonly address: string
 }
 
 /** Whether an AllowUsers or DenyUsers pattern matches the user, ignoring any "@host" part. */
-export function matchesUserPattern(pattern: string, user: string): boolean {
+export function matchesSshdUserPattern(pattern: string, user: string): boolean {
   const [name = ''] = pattern.split('@')
   const source = name
     .replaceAll(/[.+^${}()|[\]\\]/g, String.raw`\$&`)

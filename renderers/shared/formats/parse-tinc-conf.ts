@@ -1,6 +1,6 @@
 /** Parses the tinc 1.0 files of running hosts, which contain variables and PEM keys (tinc.conf(5)). */
 
-export interface TincVariable {
+export interface TincConfigVariable {
   /** tinc treats names as case-insensitive. */
   readonly name: string
   readonly value: string
@@ -9,7 +9,7 @@ export interface TincVariable {
 }
 
 /** Accepts "Name = value", "Name=value" and "Name value". Skips comments and PEM keys. */
-export function parseTincVariables(text: string): readonly TincVariable[] {
+export function parseTincVariables(text: string): readonly TincConfigVariable[] {
   let isInPemBlock = false
   return text.split(/\r?\n/).flatMap((line, index) => {
     if (line.startsWith('-----BEGIN')) isInPemBlock = true
@@ -21,7 +21,7 @@ export function parseTincVariables(text: string): readonly TincVariable[] {
 }
 
 /** Returns all values of a variable, in file order. */
-export function tincVariableValues(variables: readonly TincVariable[], name: string): readonly string[] {
+export function tincVariableValues(variables: readonly TincConfigVariable[], name: string): readonly string[] {
   return variables.filter((variable) => variable.name.toLowerCase() === name.toLowerCase()).map(({ value }) => value)
 }
 

@@ -3,7 +3,7 @@
  */
 import { netmaskToPrefixLength } from '../network/subnet.ts'
 
-export interface ParsedTincUp {
+export interface ParsedTincUpScript {
   readonly addresses: readonly string[]
   readonly bridge: string | null
   readonly mtu: number | null
@@ -14,7 +14,7 @@ export interface ParsedTincUp {
 }
 
 /** `name` is the interface name, which some scripts use instead of $INTERFACE. */
-export function parseTincUp(text: string, name?: string): ParsedTincUp {
+export function parseTincUpScript(text: string, name?: string): ParsedTincUpScript {
   const state: InterfaceState = { addresses: [], bridge: null, mtu: null, isUp: false }
   const others: number[] = []
   for (const [index, rawLine] of text.split('\n').entries()) {

@@ -40,7 +40,7 @@ export const portlessProtocolNumbers = { ah: 51, esp: 50, gre: 47, ospf: 89, vrr
 
 /** The TCP and UDP traffic that one host's packet filter accepts. New connections that match no rule are dropped. */
 export interface PacketFilter {
-  /** The ID of the part whose step starts dropping unmatched connections. */
+  /** The ID of the service part whose deployment makes the host start dropping unmatched connections. */
   readonly closingPart: string
   /** Succeeds while the host drops traffic. An administrator may have stopped the filter. */
   readonly isEnforced: Probe
@@ -95,8 +95,8 @@ export function fullMeshFlow(
 }
 
 /**
- * Returns all source addresses that these hosts may use in a network. This includes virtual IPs, which the kernel may
- * also choose. The virtual router's addresses are included only if one of the hosts is a node.
+ * Returns all source addresses that the hosts may use in a network. Virtual IPs are included, because the kernel may
+ * choose one as the source. The virtual router's addresses are included only if one of the hosts is a node.
  */
 export function hostSourceAddresses(lab: Lab, hosts: readonly Host[], network: string): readonly string[] {
   const hostAddresses = hosts.flatMap((host) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])

@@ -19,16 +19,19 @@ export interface Probe {
   /** How long the probe may take to succeed after a change. With 0 it must succeed immediately. */
   readonly withinSeconds: number
   /**
-   * How long the probe may fail while the group is observed and still count as stable, for example while a redundant
-   * link reconnects. A step also waits this long for the probe. If absent, no failure is tolerated.
+   * How long the probe may fail before the group counts as unstable, for example while a redundant link reconnects. A
+   * step also waits this long for the probe. If absent, no failure is tolerated.
    */
   readonly pausesSeconds?: number
   /**
-   * Hosts whose group members must be up for the probe to succeed. The probe is skipped while one of them is known to
-   * be down.
+   * Other hosts that must be up for the probe to succeed. The probe is skipped while the group member on one of those
+   * hosts is known to be down.
    */
   readonly peers?: readonly string[]
-  /** Set if the probe contains the address of its only peer, which may be different once that host has been changed. */
+  /**
+   * Set if the probe has a single peer and contains that peer's IP address. The address may be outdated once the
+   * rollout has changed the peer.
+   */
   readonly addressed?: true
 }
 
@@ -93,8 +96,9 @@ export type ClientFacingService = { readonly title: string; readonly network: st
   )
 
 /**
- * A command that runs on every member. The value that `pick` extracts must be equal and stable on all members ("same"),
- * or present on exactly one ("one").
+ * A command that runs on every member, to check that the members agree. `pick` extracts a value from the output.
+ * "same": the value must be equal and stable on all members.
+ * "one": exactly one member must have a value.
  */
 export interface AgreementCheck {
   readonly title: string

@@ -10,7 +10,8 @@ export type HostAction =
 export interface HostEffect {
   readonly acts: readonly HostAction[]
   /**
-   * The group members and provided IDs that are down during the actions. The planner works out what depends on them.
+   * The IDs of the group members and other dependencies that are down during the actions. The planner works out what
+   * else is affected.
    */
   readonly interrupts: readonly Id[]
   /** The maximum duration of the interruption. */

@@ -18,8 +18,8 @@ export interface ImportReader {
    * Derives the service's definition.
    * `lab`: built from the facts of all readers, without services.
    * `isValid`: whether the service's schema accepts a definition.
-   * `mayContainSecret`: whether a text may contain a secret. From such a text, a definition may take only the values
-   * that its keys call for.
+   * `mayContainSecret`: whether a text may contain a secret. Such a text must not be copied into the definition; only
+   * the values of known keys may be taken from it.
    */
   service(
     hosts: readonly RunningHost[],
@@ -153,7 +153,7 @@ export interface InterfaceImportFact {
   readonly byDhcp?: true
 }
 
-/** The host's attachment to a network that a service carries, such as a VPN. */
+/** The host's attachment to a network that a service provides, such as a VPN. */
 export interface VpnImportFact {
   readonly kind: 'carried'
   readonly network: string

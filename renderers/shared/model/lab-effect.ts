@@ -1,8 +1,12 @@
 /** Describes how a lab change affects guests, data and users. A review lists these effects first. */
 
 /**
- * Most severe first. loss: data is deleted. outage: a guest goes down. unprotected: backups, replication, HA or a
- * firewall are turned off. notice: needs attention, such as an edit that has no effect. info: anything else.
+ * The severities, most severe first:
+ * - loss: data is deleted
+ * - outage: a guest goes down
+ * - unprotected: backups, replication, HA or a firewall are turned off
+ * - notice: needs attention, such as an edit that has no effect
+ * - info: anything else
  */
 export const effectSeverities = ['loss', 'outage', 'unprotected', 'notice', 'info'] as const
 
@@ -13,8 +17,8 @@ export interface LabEffect {
   /** Whether a rollback, or deploying the previous commit, undoes the effect. */
   readonly undoable: boolean
   /**
-   * The headline consists of `action` and `subject`: "Stops backups of", "wiki". Subjects with the same action are
-   * joined, or counted with `noun`: "12 guests".
+   * The start of the headline, which `subject` completes: "Stops backups of" + "wiki". Several subjects with the same
+   * action are listed, or counted with `noun`: "12 guests".
    */
   readonly action: string
   readonly subject: string

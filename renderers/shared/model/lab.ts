@@ -28,7 +28,7 @@ const debianReleases = [12, 13] as const
 /** A major Debian version. Proxmox VE 8 is based on 12, and Proxmox VE 9 on 13. */
 export type DebianRelease = (typeof debianReleases)[number]
 
-/** Assumed if the lab specifies no release, because labs existed before the setting did. */
+/** The release that is assumed if the lab specifies none. It keeps labs that predate the setting unchanged. */
 export const defaultDebianRelease: DebianRelease = 12
 /** The release that a new lab uses. */
 export const newestDebianRelease: DebianRelease = 13
@@ -119,8 +119,8 @@ export interface Host {
   /** The installed memory of a node, or the memory limit of a guest. Absent if not specified. */
   readonly memoryMiB?: number
   /**
-   * The address at which deployments reach a node whose own addresses are reachable only from its site. If absent, the
-   * node's own addresses are used.
+   * The address that deployments connect to, for a node whose own addresses cannot be reached from outside its site. If
+   * absent, the node's own addresses are used.
    */
   readonly reachedAt?: string
   /** Keyed and sorted by network name. */
@@ -134,8 +134,8 @@ export interface Guest {
   readonly vmid: number
   readonly node: string
   /**
-   * A one-word role, for guests whose role no service defines. Of all guests with the same role, at least one must be
-   * up.
+   * A one-word role that marks guests as redundant, if no service does so. Of all guests with the same role, at least
+   * one must be up.
    */
   readonly work?: string
   /** How a deployment creates the guest if it does not exist. If absent, the guest is created outside quorate. */
@@ -187,8 +187,8 @@ export interface Attachment {
   /** The bond's definition, if the port is a bond or a VLAN on a bond. Absent if not specified. */
   readonly bond?: Bond
   /**
-   * Set if a DHCP server outside the lab assigns the only address, which never changes, and the gateway. Absent for a
-   * static address.
+   * Set if the address and gateway come from a DHCP server outside the lab. The interface then has only that address,
+   * which must never change. Absent for a static address.
    */
   readonly byDhcp?: true
   /**
@@ -206,7 +206,10 @@ export interface Bond {
   readonly mode: string
 }
 
-/** The values apply per direction. Between two servers, the links of both count. */
+/**
+ * The quality of one server's network link, per direction. Traffic between two servers is affected by the links of
+ * both.
+ */
 export interface LinkQuality {
   readonly latencyMs: number
   readonly lossPercent: number

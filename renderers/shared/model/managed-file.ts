@@ -1,7 +1,7 @@
 /** Types for a file that a service deploys to a host, and for how that file is compared and merged. */
 import type { Id, LabPath } from './lab.ts'
 import type { HostEffect, HostAction } from './host-effect.ts'
-import type { NormalizerName } from '../formats/normalizers.ts'
+import type { ConfigFileNormalizerName } from '../formats/normalizers.ts'
 
 /** Text, with placeholders for values that are known only at deployment time. */
 export type FileContent = readonly (string | SecretPlaceholder | SerialPlaceholder)[]
@@ -13,8 +13,8 @@ export interface SecretPlaceholder {
   /** Which half of a key pair to insert. Use "whole" for other secrets. */
   readonly half: 'whole' | 'private' | 'public'
   /**
-   * The host that generates this key pair, if it is not a lab secret. The private key never leaves that host, and may
-   * appear only in files there that contain nothing else. The part's `needs` must list openssl.
+   * The host that generates this key pair, if the pair is not stored as a lab secret. The private key never leaves that
+   * host, and must be the only content of any file that uses it. The part's `needs` must list openssl.
    */
   readonly madeOn?: string
   /** ASCII characters that the value must not contain, because they have a special meaning at this position. */
@@ -46,7 +46,8 @@ export interface ManagedFile {
   readonly from: readonly LabPath[]
   readonly onChange: HostEffect
   /**
-   * For a file on pmxcfs with a serial number that may only increase: the local copy that pmxcfs writes on every node.
+   * The local copy that pmxcfs writes on every node. Set for a file on pmxcfs whose serial number may only increase,
+   * such as corosync.conf.
    */
   readonly copy?: NodeLocalCopy
   /**
@@ -55,10 +56,10 @@ export interface ManagedFile {
    */
   readonly own?: EntryOwnership
   /**
-   * Set if the host may need the file to boot, to be reachable or to allow logins. When the part is removed, the file
-   * remains but is no longer managed.
-   * "unless-taken-out": the file remains only if the whole service or the host leaves the lab. It is deleted if it is
-   * removed from a service that the lab still runs.
+   * Set if the host may need the file to boot, to be reachable or to allow logins.
+   * true: when its part is removed, the file remains on the host, unmanaged.
+   * "unless-taken-out": the file remains if the whole service or the host leaves the lab. It is deleted if only the
+   * file is removed from the service.
    */
   readonly stays?: true | 'unless-taken-out'
   /** Lets quorate recognize a hand-written file as equivalent. If absent, files are compared byte by byte. */
@@ -67,7 +68,8 @@ export interface ManagedFile {
 
 /**
  * Declares which differences in a line-based file do not matter to the program that reads it. All other differences
- * matter, as does everything in quotation marks. If in doubt declare less, because the user is then asked.
+ * matter, as does everything in quotation marks. Declaring too little is safe, because quorate then asks the user about
+ * the difference.
  */
 export interface FileSyntax {
   /** Characters that start a comment at the beginning of a line, such as "#;". */
@@ -98,7 +100,7 @@ export interface FileSyntax {
   /** The file has the interfaces(5) format, and is compared by the configuration that it produces. */
   readonly stanzas?: true
   /** The file is compared with this normalizer from normalizers.ts. */
-  readonly form?: NormalizerName
+  readonly form?: ConfigFileNormalizerName
 }
 
 /**
@@ -107,14 +109,16 @@ export interface FileSyntax {
  */
 export type EntryOwnership =
   /**
-   * `replaces`: unmanaged sections to remove when quorate writes its own. It maps a section ID to a list property, and
-   * the section is removed only if quorate's sections list all items of that property.
+   * `replaces` lists unmanaged sections that quorate's own sections supersede. It maps a section ID to the name of a
+   * list property. The section is removed only if quorate's sections cover every item in that list.
    */
   | { readonly by: 'sections'; readonly replaces?: Readonly<Record<string, string>> }
   /**
    * `waits`: another program creates the file, and quorate adds its keys once the file exists.
-   * `goes`: quorate's keys overwrite existing ones. When a key is removed from the lab, it is deleted only if it starts
-   * with one of these prefixes. If absent, quorate never overwrites existing keys and deletes all of its own.
+   * With `goes`, quorate overwrites existing keys. A key that is removed from the lab is deleted only if it starts with
+   * a prefix in `goes`.
+   * Without `goes`, quorate never overwrites existing keys, and deletes every key of its own that is removed from the
+   * lab.
    */
   | { readonly by: 'keys'; readonly waits?: true; readonly goes?: readonly string[] }
   /**
@@ -128,13 +132,14 @@ export interface RecordLayout {
   readonly name: number
   /** Fields that contain lists. Each item is a separate entry, so unmanaged items can share the list. */
   readonly lists: readonly number[]
-  /** Set if the entries are all pairs of one item from each of the two lists. */
+  /** Set if the record has two lists, and each combination of one item from each list is a separate entry. */
   readonly pairs?: true
 }
 
 /**
- * The local copy that a daemon reads instead of the shared file, which may be read-only or unavailable while the daemon
- * is unhealthy. While the shared file changes, every host with a copy is armed to restore that copy by itself.
+ * The local copy that a daemon reads instead of the shared file. The shared file may be read-only or unavailable while
+ * the daemon is unhealthy. During a change of the shared file, each host is therefore prepared to restore its local
+ * copy by itself.
  */
 export interface NodeLocalCopy {
   /** A path on disk, with the same allowed characters as `ManagedFile.path`. */

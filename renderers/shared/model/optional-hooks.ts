@@ -15,9 +15,10 @@ export interface OptionalRendererHooks<S extends Json> {
    */
   pools?(lab: Lab): Readonly<Record<Id, readonly string[]>>
   /**
-   * For a VPN service: returns its definition for a new lab, in which it carries `network` over the network `over`
-   * without needing a lab secret.
-   * `more`: additional networks to carry.
+   * For a VPN service: returns its definition for a new lab. The definition must need no lab secret.
+   * `network`: the network that the VPN provides.
+   * `over`: the underlying network.
+   * `more`: additional networks to provide.
    * `detours`: a third node exists, through which packets can be rerouted if the link between two nodes fails.
    */
   carrying?(network: string, over: string, more?: readonly string[], detours?: boolean): Json
@@ -26,7 +27,7 @@ export interface OptionalRendererHooks<S extends Json> {
    * files keyed by path below files/.
    * `outside`: the network that leads to the internet.
    * `nodes`: the nodes, starting with the initially active router.
-   * `detours`: as for `carrying`. Rerouting takes a few seconds.
+   * `detours`: the VPN reroutes around a failed link, which takes a few seconds.
    */
   routing?(
     network: string,
@@ -67,7 +68,7 @@ export interface OptionalRendererHooks<S extends Json> {
    * For a clustering service: returns its definition for a new lab.
    * `networks`: networks that connect all nodes, preferred one first.
    * `witness`: the address of a quorum device, and the network through which the nodes reach it.
-   * `detours`: as for `routing`.
+   * `detours`: the VPN reroutes around a failed link, which takes a few seconds.
    */
   clustering?(
     lab: string,
@@ -87,7 +88,7 @@ export interface OptionalRendererHooks<S extends Json> {
    * does not run the service.
    */
   making?(lab: Lab): PerHost<GuestCreationPlan>
-  /** Returns the networks that this service carries between nodes. Used for failure analysis. */
+  /** Returns the overlay networks that this service provides between nodes. Used for failure analysis. */
   carried?(lab: Lab): readonly OverlayNetwork[]
   /**
    * Returns the service's program, if it is not installed from a package and the lab sets its version. Called with any
@@ -173,8 +174,8 @@ export interface FailoverPolicy {
   /** The running guests, in the order in which they are assigned to nodes. */
   readonly guests: readonly FailoverGuest[]
   /**
-   * For each node, the quorum-dependent ID that it needs to start guests. A node that runs an HA guest and loses this
-   * dependency is reset, with all its guests.
+   * For each node, the ID of the dependency that represents its quorum, without which it cannot start guests. If a node
+   * with an HA guest loses quorum, the node is reset with all its guests.
    */
   readonly needs: PerHost<Id>
   /** The memory that a node reserves for itself. */
@@ -190,7 +191,7 @@ export interface FailoverGuest {
   readonly ranks: readonly (readonly string[])[]
   /** The nodes that have the guest's disks, or null if the lab does not specify the storage. */
   readonly disks: readonly string[] | null
-  /** Set if those nodes have replicas: the maximum data loss in minutes. If absent, no data is lost. */
+  /** The maximum data loss in minutes, if the nodes in `disks` have replicas. If absent, no data is lost. */
   readonly lossMinutes?: number
   /** The lab path that enables failover for the guest. */
   readonly at: LabPath

@@ -10,8 +10,8 @@ export interface Part {
   /** The position in the rollout order. Low-risk layers come first. */
   readonly layer: RolloutLayer
   /**
-   * With "cluster", the files are written in one step on all hosts that have the part, and the actions run only on the
-   * first host.
+   * "host": each host is deployed separately. "cluster": the files are written on all hosts in one step, and the
+   * actions run only on the first host.
    */
   readonly reach: 'host' | 'cluster'
   readonly files: readonly ManagedFile[]
@@ -44,11 +44,19 @@ export interface PartRisk {
 }
 
 /**
- * Rollout order by risk. 0: changes that only allow more traffic, for the later layers; 1: monitoring, ingress; 2: name
- * services; 3: router; 4: VPN; 5: access; 6: VPN that carries a quorum; 7: interfaces; 8: cluster membership; 9:
- * revoking access that is no longer needed.
- * A change in layer 5, 7 or 9, or one that interrupts a network that the deployer connects through, goes to one host
- * first and is confirmed with new connections.
+ * The rollout order, by risk:
+ * - 0: changes that only allow more traffic, for the later layers
+ * - 1: monitoring, ingress
+ * - 2: name services
+ * - 3: router
+ * - 4: VPN
+ * - 5: access
+ * - 6: VPN that carries a quorum
+ * - 7: interfaces
+ * - 8: cluster membership
+ * - 9: revoking access that is no longer needed
+ * A change in layer 5, 7 or 9 goes to one host first and is confirmed with new connections. So does a change that
+ * interrupts a network that the deployer connects through.
  */
 export type RolloutLayer = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9
 
@@ -61,20 +69,20 @@ export interface PartPrerequisites {
   readonly packages: Readonly<Record<string, string>>
   readonly directories: readonly string[]
   /**
-   * Packages in the same format as `packages` that are not checked on the host, because the host runs the service with
-   * its own files. Absent if there are none.
+   * Packages that are not checked on the host, because the host runs the service with its own files. The format is that
+   * of `packages`. Absent if there are none.
    */
   readonly installed?: Readonly<Record<string, string>>
   /**
-   * Packages that are removed when these are installed. Their function must continue without a gap, so the new
-   * package's unit starts immediately, with Debian's default configuration.
+   * Packages that are removed when the part's packages are installed. To avoid a gap in service, the new package's unit
+   * starts immediately, with Debian's default configuration.
    */
   readonly replaces?: readonly string[]
   /** Folders that a package fails to create. They are created before the part's actions run, and are never removed. */
   readonly made?: readonly string[]
   /**
-   * Files that only the administrator can create. Maps the path to the command, which says so if it must be run on
-   * another machine.
+   * Files that only the administrator can create. Maps each path to the command that creates the file. If the command
+   * must run on another machine, its text says so.
    */
   readonly byHand?: Readonly<Record<string, string>>
 }

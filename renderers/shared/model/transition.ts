@@ -5,10 +5,10 @@ import type { Probe } from './group.ts'
 
 export type RolloutTransition =
   /**
-   * Old and new settings are compatible.
-   * `effects`: overrides the files' own effects, per host and part.
-   * `first`: a note for reviewers on what the deployment does before the cluster-wide part, or on what only takes
-   * effect later.
+   * Old and new settings are compatible, so hosts can change one by one.
+   * `effects`: replaces the actions that the files declare, per host and part.
+   * `first`: a note for reviewers. It says what the deployment does before the cluster-wide change, or what takes
+   * effect only later.
    */
   | {
       readonly kind: 'rolling'
@@ -16,13 +16,13 @@ export type RolloutTransition =
       readonly first?: string
     }
   /**
-   * Old and new settings are incompatible. The hosts of each move change together, and all others one by one. A host's
-   * part may be in only one move.
+   * Old and new settings are incompatible. Each entry of `moves` lists hosts that change together in one step, and all
+   * other hosts change one by one. A host's part may appear in only one entry.
    */
   | { readonly kind: 'lockstep'; readonly moves: readonly LockstepMove[] }
   /**
-   * The administrator must first run the commands in `manual`. The transition becomes rolling once `done` succeeds on
-   * every host that has the service. Until then the service is not changed anywhere, and the rest of the rollout
+   * The administrator must first run the commands in `manual`. Once the probe `done` succeeds on every host of the
+   * service, the change is rolled out normally. Until then the service is not changed, and the rest of the rollout
    * proceeds (`goes-on`) or is blocked (`waits`).
    */
   | {
@@ -36,9 +36,9 @@ export type RolloutTransition =
   | { readonly kind: 'refuse'; readonly why: string; readonly manual: string }
 
 /**
- * A part that changes on several hosts in one step. The standby hosts are stopped, the active host changes, and then
- * the standby hosts start with the new settings. With `isLast`, the standby hosts change before the active one. The
- * outcome on the active host decides for all.
+ * A change that is applied to several hosts in one step. The standby hosts stop, the active host changes, and the
+ * standby hosts start with the new settings. With `isLast`, the standby hosts change before the active one. The change
+ * succeeds or fails on all hosts according to its result on the active host.
  */
 export interface LockstepMove {
   readonly part: string

@@ -1,6 +1,6 @@
 import type { Probe } from '../../renderer.ts'
 
-/** Creates a probe that checks that the address is assigned to the interface. */
+/** Creates a probe that checks whether an IP address is assigned to a network interface. */
 export function interfaceAddressProbe(ip: string, interfaceName: string, withinSeconds: number): Probe {
   return {
     title: `${ip} is on ${interfaceName}`,

@@ -1,9 +1,9 @@
 import type { RolloutTransition } from '../../renderer.ts'
 
 /**
- * Refuses to move a VPN off its bridge. A node's VPN address is on the bridge or, without one, on the VPN interface.
- * These belong to two services that change in separate steps, and between those steps no node would be reachable
- * through the VPN.
+ * Refuses to move a VPN off its bridge. A node's VPN address is on the bridge or, if there is no bridge, on the VPN
+ * interface. The bridge and the interface belong to two services, which change in separate steps. Between those steps,
+ * no node would be reachable through the VPN.
  */
 export function refuseVpnBridgeChange(network: string, bridge: string): RolloutTransition {
   return {

@@ -56,7 +56,7 @@ export function isIpAddress(ip: string): boolean {
 }
 
 /** Whether the text is an IP address, or a subnet in CIDR notation. */
-export function isAddressOrSubnet(text: string): boolean {
+export function isIpAddressOrCidr(text: string): boolean {
   return Address4.isValid(text) || (!text.includes('.') && Address6.isValid(text))
 }
 

@@ -1,5 +1,5 @@
 /** Validation that all VPN services share. The parameter `service` is the name of the VPN service. */
-import { closestMatch, suggestValidName } from '../did-you-mean.ts'
+import { closestNameByEditDistance, formatDidYouMeanHelp } from '../did-you-mean.ts'
 import {
   warningFinding,
   hostLabPath,
@@ -16,8 +16,10 @@ import { subnetsOverlap } from './subnet.ts'
 import { unknownNetworkError } from '../unknown-name.ts'
 import { vpnNodesBehindNat } from './vpn.ts'
 
-/** Reports a network with a different carrier, an MTU that is too large, and nodes that cannot reach each other. */
-export function vpnNetworkProblems(
+/**
+ * Reports a network that another service provides, an MTU that is too large, and nodes that cannot reach each other.
+ */
+export function validateVpnNetwork(
   lab: Lab,
   service: string,
   name: string,
@@ -41,7 +43,7 @@ function mtuProblems({ networks }: Lab, name: string, over: string, overhead: nu
 }
 
 /** Validates the network that a VPN runs over. */
-export function vpnUnderlayProblems(lab: Lab, service: string, over: string, at: LabPath): readonly Finding[] {
+export function validateVpnUnderlayNetwork(lab: Lab, service: string, over: string, at: LabPath): readonly Finding[] {
   const network = lab.networks[over]
   if (network === undefined) return [unknownNetworkError(lab, over, at)]
   if (network.carrier !== service) return []
@@ -55,7 +57,7 @@ function wrongCarrierProblems(lab: Lab, service: string, name: string): readonly
   const carrier = lab.networks[name]?.carrier
   if (carrier === service) return []
   if (carrier === undefined) {
-    const help = suggestValidName(
+    const help = formatDidYouMeanHelp(
       name,
       vpnNetworkNames(lab, service),
       `network with "carrier: ${service}" in networks.yaml`,
@@ -67,7 +69,7 @@ function wrongCarrierProblems(lab: Lab, service: string, name: string): readonly
 }
 
 function unreachablePeerProblems(lab: Lab, name: string, over: string): readonly Finding[] {
-  // The unknown network is reported where it is named.
+  // An unknown network is skipped here, because another check reports it at the line that names it.
   if (lab.networks[over] === undefined) return []
   const unreachable = listNodes(lab, name).filter((node) => (node.addresses[over]?.addresses.length ?? 0) === 0)
   return unreachable.map((node) => {
@@ -101,11 +103,16 @@ function natPairProblems(lab: Lab, name: string, over: string): readonly Finding
   })
 }
 
-export function unconfiguredVpnProblems(lab: Lab, service: string, configured: readonly string[]): readonly Finding[] {
-  // A misspelled name is reported only once, where it is written.
+export function findUnconfiguredVpnNetworks(
+  lab: Lab,
+  service: string,
+  configured: readonly string[],
+): readonly Finding[] {
+  // If a configured name looks like a typo for a network's name, only the typo is reported and not also the missing
+  // network.
   const likelyIntended = configured
     .filter((name) => lab.networks[name] === undefined)
-    .map((name) => closestMatch(name, vpnNetworkNames(lab, service)))
+    .map((name) => closestNameByEditDistance(name, vpnNetworkNames(lab, service)))
   return vpnNetworkNames(lab, service)
     .filter((name) => !configured.includes(name) && !likelyIntended.includes(name))
     .map((name) => {

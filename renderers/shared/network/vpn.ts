@@ -25,7 +25,7 @@ export type VpnPeer = {
 }
 
 /** One VPN from the perspective of one host. */
-export type VpnHostView = {
+export type VpnConfigForOneHost = {
   readonly network: string
   readonly over: string
   readonly bridge?: string | null
@@ -36,7 +36,10 @@ export type VpnHostView = {
 export type VpnSettingsByHost<Vpn> = PerHost<{ readonly vpns: Readonly<Record<string, Vpn>> }>
 
 /** The result follows the lab's host order. */
-export function groupVpnsByHost<Vpn extends VpnHostView>(lab: Lab, all: readonly Vpn[]): VpnSettingsByHost<Vpn> {
+export function groupVpnsByHost<Vpn extends VpnConfigForOneHost>(
+  lab: Lab,
+  all: readonly Vpn[],
+): VpnSettingsByHost<Vpn> {
   const vpnsByHost = new Map<string, Record<string, Vpn>>()
   for (const vpn of all) vpnsByHost.set(vpn.self.host, { ...vpnsByHost.get(vpn.self.host), [vpn.network]: vpn })
   return Object.fromEntries(
@@ -44,7 +47,7 @@ export function groupVpnsByHost<Vpn extends VpnHostView>(lab: Lab, all: readonly
   )
 }
 
-export function vpnEndpoints(node: Host, over: string): readonly string[] {
+export function nodeVpnEndpointAddresses(node: Host, over: string): readonly string[] {
   return node.addresses[over]?.addresses.map(({ ip }) => ip) ?? []
 }
 
@@ -52,7 +55,7 @@ export function vpnEndpoints(node: Host, over: string): readonly string[] {
  * Returns the hosts that have only private addresses while others have public ones. They are behind NAT and cannot be
  * reached, so they must open the connections.
  */
-export function hostsBehindNat(peers: readonly Pick<VpnPeer, 'host' | 'endpoints'>[]): ReadonlySet<string> {
+export function findHostsBehindNat(peers: readonly Pick<VpnPeer, 'host' | 'endpoints'>[]): ReadonlySet<string> {
   const privateOnly = peers.filter(({ endpoints }) => endpoints.length > 0 && endpoints.every(isPrivateAddress))
   return new Set(privateOnly.length === peers.length ? [] : privateOnly.map(({ host }) => host))
 }
@@ -60,12 +63,20 @@ export function hostsBehindNat(peers: readonly Pick<VpnPeer, 'host' | 'endpoints
 /** Returns the nodes of a VPN that are behind NAT in the underlying network. */
 export function vpnNodesBehindNat(lab: Lab, name: string, over: string): readonly Host[] {
   const nodes = listNodes(lab, name)
-  const natHosts = hostsBehindNat(nodes.map((node) => ({ host: node.name, endpoints: vpnEndpoints(node, over) })))
+  const natHosts = findHostsBehindNat(
+    nodes.map((node) => ({ host: node.name, endpoints: nodeVpnEndpointAddresses(node, over) })),
+  )
   return nodes.filter((node) => natHosts.has(node.name))
 }
 
 /** Creates the flow that lets the nodes of a VPN connect to each other over the underlying network. */
-export function vpnFlow(lab: Lab, carrier: string, name: string, over: string, traffic: readonly Traffic[]): Flow {
+export function buildVpnPeerFirewallFlow(
+  lab: Lab,
+  carrier: string,
+  name: string,
+  over: string,
+  traffic: readonly Traffic[],
+): Flow {
   const flow = fullMeshFlow(lab, `${carrier} ${name}`, listNodes(lab, name), over, traffic)
   // A node behind NAT connects from its router's address, which the lab does not know.
   return vpnNodesBehindNat(lab, name, over).length === 0 ? flow : { ...flow, from: null }
@@ -75,15 +86,15 @@ export function vpnFlow(lab: Lab, carrier: string, name: string, over: string, t
  * Returns the IDs that are down while the host is disconnected from the VPN: its group member and its network
  * attachment.
  */
-export function vpnInterruptionIds(carrier: string, network: string, host: string): readonly [Id, Id] {
+export function idsDownDuringVpnDisconnect(carrier: string, network: string, host: string): readonly [Id, Id] {
   return [`${carrier}.${network}@${host}`, networkAttachmentId(network, host)]
 }
 
 /**
- * Returns one pool per VPN. Only one host may be down at a time, because the others might otherwise have no route
- * between them. `serviceProbes` returns the probes to run besides pinging the peers.
+ * Returns one availability group (a pool) per VPN. Only one host may be down at a time, because the remaining hosts
+ * might otherwise have no route between them. `serviceProbes` returns the probes to run besides pinging the peers.
  */
-export function vpnGroups<Vpn extends VpnHostView>(
+export function buildVpnAvailabilityGroups<Vpn extends VpnConfigForOneHost>(
   carrier: string,
   all: VpnSettingsByHost<Vpn>,
   serviceProbes: (vpn: Vpn) => readonly Probe[],
@@ -93,7 +104,7 @@ export function vpnGroups<Vpn extends VpnHostView>(
   for (const [host, { vpns }] of Object.entries(all)) {
     for (const vpn of Object.values(vpns)) {
       const { network, over, bridge = null } = vpn
-      const [id, net] = vpnInterruptionIds(carrier, network, host)
+      const [id, net] = idsDownDuringVpnDisconnect(carrier, network, host)
       const needs = [[networkAttachmentId(over, host)], ...(bridge === null ? [] : [[`bridge:${bridge}@${host}`]])]
       const members = networks.get(network) ?? []
       members.push({
@@ -122,7 +133,7 @@ export function vpnGroups<Vpn extends VpnHostView>(
 type PingProbe = Omit<Probe, 'title'>
 
 /** There is a probe for every pair of hosts, so `pingCache` shares the common fields, keyed by peer and address. */
-function peerPingProbes(vpn: VpnHostView, pingCache: Map<string, PingProbe>): readonly Probe[] {
+function peerPingProbes(vpn: VpnConfigForOneHost, pingCache: Map<string, PingProbe>): readonly Probe[] {
   return vpn.peers.flatMap((peer) => {
     const ip = peer.addresses[0]?.ip
     if (ip === undefined) return []

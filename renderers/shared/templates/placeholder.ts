@@ -10,14 +10,14 @@ const startSentinel = '\ue000'
 const endSentinel = '\ue001'
 /** A template or value that contains a sentinel could forge a placeholder. */
 export const placeholderSentinelPattern = /[\ue000\ue001]/
-export function isPlaceholder(value: unknown): value is Placeholder {
+export function isTemplatePlaceholder(value: unknown): value is Placeholder {
   return (
     typeof value === 'object' && value !== null && (Object.hasOwn(value, 'secret') || Object.hasOwn(value, 'serial'))
   )
 }
 
 /** Returns the text that represents a placeholder in template output. Equal placeholders give equal text. */
-export function encodePlaceholder(placeholder: Placeholder): string {
+export function encodeTemplatePlaceholder(placeholder: Placeholder): string {
   const fields =
     'serial' in placeholder
       ? { serial: placeholder.serial }
@@ -32,7 +32,7 @@ export function encodePlaceholder(placeholder: Placeholder): string {
 }
 
 /** Describes a placeholder for error messages. */
-export function describePlaceholder(placeholder: Placeholder): string {
+export function describePlaceholderForError(placeholder: Placeholder): string {
   return 'serial' in placeholder
     ? `the serial "${placeholder.serial}"`
     : `the secret "${placeholder.secret}" (${placeholder.half})`
@@ -40,11 +40,14 @@ export function describePlaceholder(placeholder: Placeholder): string {
 
 /** Caches values that contain no placeholder, because the lab is passed to every template of every host. */
 const placeholderFreeValues = new WeakSet<object>()
-/** Counted in nested lists and maps. Searching a smaller value again is faster than caching it. */
+/**
+ * The minimum number of nested lists and maps that a value must have to be cached. Searching a smaller value again is
+ * faster than caching it.
+ */
 const minCachedSize = 4
 
 /** Returns all placeholders in a value, at any depth. */
-export function findPlaceholders(value: unknown): readonly Placeholder[] {
+export function findPlaceholdersInValue(value: unknown): readonly Placeholder[] {
   const found: Placeholder[] = []
   collectPlaceholders(value, found)
   return found
@@ -53,7 +56,7 @@ export function findPlaceholders(value: unknown): readonly Placeholder[] {
 /** Returns the number of lists and maps that were searched. */
 function collectPlaceholders(value: unknown, found: Placeholder[]): number {
   if (typeof value !== 'object' || value === null || placeholderFreeValues.has(value)) return 0
-  if (isPlaceholder(value)) {
+  if (isTemplatePlaceholder(value)) {
     found.push(value)
     return 1
   }
@@ -65,7 +68,7 @@ function collectPlaceholders(value: unknown, found: Placeholder[]): number {
 }
 
 /** Splits template output into text and placeholders. Returns null if a placeholder was truncated. */
-export function decodePlaceholders(output: string): FileContent | null {
+export function splitOutputAtPlaceholders(output: string): FileContent | null {
   const text: (string | Placeholder)[] = []
   for (const [index, piece] of output.split(startSentinel).entries()) {
     const [inside, after, ...more] = index === 0 ? ['', piece] : piece.split(endSentinel)

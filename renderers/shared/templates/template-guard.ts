@@ -1,5 +1,10 @@
 /** Runtime checks for every value that a template prints, indexes, iterates over or filters. */
-import { describePlaceholder, isPlaceholder, encodePlaceholder, placeholderSentinelPattern } from './placeholder.ts'
+import {
+  describePlaceholderForError,
+  isTemplatePlaceholder,
+  encodeTemplatePlaceholder,
+  placeholderSentinelPattern,
+} from './placeholder.ts'
 
 /**
  * Characters that some program may treat as a line end, or that change how a line is displayed: control characters,
@@ -8,10 +13,10 @@ import { describePlaceholder, isPlaceholder, encodePlaceholder, placeholderSenti
 const unprintable = /[\p{Cc}\p{Zl}\p{Zp}\p{Cs}\u202a-\u202e\u2066-\u2069]/u
 
 /**
- * An error that occurs while a template runs. `member` helps to find the line. `Update` and `lineno` make nunjucks
- * rethrow the error unchanged.
+ * An error that occurs while a template runs. `member` is used to find the template line that caused the error. The
+ * `Update` and `lineno` members exist so that nunjucks rethrows the error unchanged.
  */
-export class TemplateMisuseError extends Error {
+export class TemplateRuntimeError extends Error {
   readonly lineno: number
   readonly member: string | null
   constructor(problem: string, lineno: number | null, memberName: string | null = null) {
@@ -24,21 +29,21 @@ export class TemplateMisuseError extends Error {
   }
 }
 
-/** Returns the text to print for a value, or throws a TemplateMisuseError. `lineno` is 0-based, as in nunjucks. */
-export function guardPrintedValue(value: unknown, lineno: number): string {
+/** Returns the text to print for a value, or throws a TemplateRuntimeError. `lineno` is 0-based, as in nunjucks. */
+export function guardTemplatePrintedValue(value: unknown, lineno: number): string {
   const line = lineno + 1
   if (value === undefined || value === null)
-    throw new TemplateMisuseError('the value to print is undefined or null', line)
-  if (isPlaceholder(value)) return encodePlaceholder(value)
+    throw new TemplateRuntimeError('the value to print is undefined or null', line)
+  if (isTemplatePlaceholder(value)) return encodeTemplatePlaceholder(value)
   if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'boolean') {
-    throw new TemplateMisuseError(
+    throw new TemplateRuntimeError(
       `${Array.isArray(value) ? 'a list' : 'a map'} cannot be printed; print its entries instead`,
       line,
     )
   }
   const text = String(value)
   if (unprintable.test(text) || placeholderSentinelPattern.test(text)) {
-    throw new TemplateMisuseError(
+    throw new TemplateRuntimeError(
       `${JSON.stringify(text)} contains a line break or another unprintable character`,
       line,
     )
@@ -46,57 +51,62 @@ export function guardPrintedValue(value: unknown, lineno: number): string {
   return text
 }
 
-/** Returns a member of a map or list. Throws a TemplateMisuseError if the member does not exist. */
-export function guardMemberLookup(target: unknown, key: unknown): unknown {
+/** Returns a member of a map or list. Throws a TemplateRuntimeError if the member does not exist. */
+export function guardTemplatePropertyAccess(target: unknown, key: unknown): unknown {
   const name = String(key)
   if (target === null || typeof target !== 'object') {
-    throw new TemplateMisuseError(
+    throw new TemplateRuntimeError(
       `cannot look up "${name}" in ${JSON.stringify(target) ?? 'an undefined value'}, which is not a map or a list`,
       null,
       name,
     )
   }
-  if (isPlaceholder(target))
-    throw new TemplateMisuseError(`cannot look up "${name}" in a placeholder for a secret or serial`, null, name)
+  if (isTemplatePlaceholder(target))
+    throw new TemplateRuntimeError(`cannot look up "${name}" in a placeholder for a secret or serial`, null, name)
   if (!Object.hasOwn(target, name)) {
     const available = Array.isArray(target)
       ? `a list of length ${target.length}`
-      : formatDefinedNames(Object.keys(target))
-    throw new TemplateMisuseError(`"${name}" is not defined; available: ${available}`, null, name)
+      : formatNameListForError(Object.keys(target))
+    throw new TemplateRuntimeError(`"${name}" is not defined; available: ${available}`, null, name)
   }
   return (target as Record<string, unknown>)[name]
 }
 
-/** Returns the list or map to iterate over. Throws a TemplateMisuseError for any other value. */
-export function guardLoopValue(values: unknown): unknown {
+/** Returns the list or map to iterate over. Throws a TemplateRuntimeError for any other value. */
+export function guardTemplateLoopIterable(values: unknown): unknown {
   if (Array.isArray(values)) return values
-  if (values === null || typeof values !== 'object' || isPlaceholder(values)) {
-    throw new TemplateMisuseError(`cannot loop over ${JSON.stringify(values)}, which is not a list or a map`, null)
+  if (values === null || typeof values !== 'object' || isTemplatePlaceholder(values)) {
+    throw new TemplateRuntimeError(`cannot loop over ${JSON.stringify(values)}, which is not a list or a map`, null)
   }
-  // A one-variable loop over a map would read `length`, get undefined and silently print nothing.
+  // The proxy catches a loop with only one variable over a map. nunjucks would read the map's `length`, get undefined
+  // and silently print nothing.
   return new Proxy(values, {
     get(target, key) {
-      if (key === 'length') throw new TemplateMisuseError('a loop over a map needs two variables: key, value', null)
+      if (key === 'length') throw new TemplateRuntimeError('a loop over a map needs two variables: key, value', null)
       return Reflect.get(target, key) as unknown
     },
   })
 }
 
-/** Throws a TemplateMisuseError for a value that a filter would drop or corrupt. */
-export function guardFilterInput(name: string, value: unknown): void {
+/** Throws a TemplateRuntimeError for a value that a filter would drop or corrupt. */
+export function guardTemplateFilterInput(name: string, value: unknown): void {
   if (value === undefined || value === null)
-    throw new TemplateMisuseError(`the input of the filter "${name}" is undefined or null`, null, name)
+    throw new TemplateRuntimeError(`the input of the filter "${name}" is undefined or null`, null, name)
   const values: readonly unknown[] = Array.isArray(value) ? value : [value]
   for (const item of values) {
-    if (isPlaceholder(item))
-      throw new TemplateMisuseError(`${describePlaceholder(item)} cannot be passed to the filter "${name}"`, null, name)
+    if (isTemplatePlaceholder(item))
+      throw new TemplateRuntimeError(
+        `${describePlaceholderForError(item)} cannot be passed to the filter "${name}"`,
+        null,
+        name,
+      )
     if (typeof item === 'object' && name !== 'length' && name !== 'first' && name !== 'last') {
-      throw new TemplateMisuseError(`a map cannot be passed to the filter "${name}"`, null, name)
+      throw new TemplateRuntimeError(`a map cannot be passed to the filter "${name}"`, null, name)
     }
   }
 }
 
 /** Formats a list of names for an error message. */
-export function formatDefinedNames(names: readonly string[]): string {
+export function formatNameListForError(names: readonly string[]): string {
   return names.length === 0 ? 'nothing' : names.toSorted().join(', ')
 }

@@ -9,7 +9,7 @@ export interface TemplateAstNode {
   readonly [field: string]: unknown
 }
 
-export interface TemplateAnalysis {
+export interface TemplateVariableUsage {
   /** The variables that the caller must supply, each with the line of its first use. */
   readonly free: readonly { readonly name: string; readonly line: number }[]
   /** Maps each member and filter name to the lines that use it. */
@@ -18,7 +18,10 @@ export interface TemplateAnalysis {
 }
 
 /** `filters` maps each allowed filter to its maximum number of arguments. */
-export function inspectTemplate(root: TemplateAstNode, filters: Readonly<Record<string, number>>): TemplateAnalysis {
+export function analyzeTemplateAst(
+  root: TemplateAstNode,
+  filters: Readonly<Record<string, number>>,
+): TemplateVariableUsage {
   const free = new Map<string, number>()
   const members = new Map<string, number[]>()
   const faults: { line: number; problem: string }[] = []

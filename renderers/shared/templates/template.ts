@@ -6,23 +6,23 @@
 import { runInThisContext } from 'node:vm'
 import nunjucks from 'nunjucks'
 import {
-  describePlaceholder,
-  findPlaceholders,
-  encodePlaceholder,
-  decodePlaceholders,
+  describePlaceholderForError,
+  findPlaceholdersInValue,
+  encodeTemplatePlaceholder,
+  splitOutputAtPlaceholders,
   placeholderSentinelPattern,
   type Placeholder,
 } from './placeholder.ts'
 import type { FileContent } from '../../renderer.ts'
 import {
-  formatDefinedNames,
-  guardLoopValue,
-  guardMemberLookup,
-  TemplateMisuseError,
-  guardPrintedValue,
-  guardFilterInput,
+  formatNameListForError,
+  guardTemplateLoopIterable,
+  guardTemplatePropertyAccess,
+  TemplateRuntimeError,
+  guardTemplatePrintedValue,
+  guardTemplateFilterInput,
 } from './template-guard.ts'
-import { inspectTemplate, type TemplateAnalysis, type TemplateAstNode } from './template-inspection.ts'
+import { analyzeTemplateAst, type TemplateVariableUsage, type TemplateAstNode } from './template-inspection.ts'
 
 export interface Template {
   /** The template's path, for error messages. */
@@ -35,7 +35,7 @@ export interface Template {
 export type { Placeholder }
 
 interface CompiledTemplate {
-  readonly inspected: TemplateAnalysis
+  readonly inspected: TemplateVariableUsage
   /** The render functions that nunjucks generated. */
   readonly code: object
 }
@@ -67,17 +67,17 @@ export function template(file: Template, values: object): FileContent {
       throw new TemplateError(
         file.name,
         line,
-        `"${name}" is not defined; available: ${formatDefinedNames(Object.keys(values))}`,
+        `"${name}" is not defined; available: ${formatNameListForError(Object.keys(values))}`,
       )
     }
   }
-  const text = decodePlaceholders(render(file, { made: instance, found: analysis }, values))
+  const text = splitOutputAtPlaceholders(render(file, { made: instance, found: analysis }, values))
   if (text === null)
     throw new TemplateError(file.name, null, 'a placeholder for a secret or serial was only partly printed')
-  const printed = new Set(text.filter((part) => typeof part !== 'string').map(encodePlaceholder))
-  for (const placeholder of findPlaceholders(values)) {
-    if (!printed.has(encodePlaceholder(placeholder)))
-      throw new TemplateError(file.name, null, `${describePlaceholder(placeholder)} is never printed`)
+  const printed = new Set(text.filter((part) => typeof part !== 'string').map(encodeTemplatePlaceholder))
+  for (const placeholder of findPlaceholdersInValue(values)) {
+    if (!printed.has(encodeTemplatePlaceholder(placeholder)))
+      throw new TemplateError(file.name, null, `${describePlaceholderForError(placeholder)} is never printed`)
   }
   return text
 }
@@ -110,7 +110,7 @@ const allowedFilters: Readonly<Record<string, number>> = {
 
 interface LoadedTemplate {
   readonly made: nunjucks.Template
-  readonly found: TemplateAnalysis
+  readonly found: TemplateVariableUsage
 }
 
 /** nunjucks exports these, but its type definitions omit them. */
@@ -125,7 +125,10 @@ const nunjucksInternals = nunjucks as unknown as {
 }
 
 const environment = strictEnvironment()
-/** Keyed by text, then by name, because a combined key would have to be rebuilt and hashed at every use. */
+/**
+ * The cache is keyed by template text, then by template name. A single combined key would have to be rebuilt and hashed
+ * at every use.
+ */
 const templateCache = new Map<string, Map<string, LoadedTemplate>>()
 
 function loadTemplate(file: Template): LoadedTemplate {
@@ -150,7 +153,7 @@ function render(file: Template, { made: instance, found: analysis }: LoadedTempl
   try {
     return instance.render(values)
   } catch (error) {
-    if (!(error instanceof TemplateMisuseError)) throw error
+    if (!(error instanceof TemplateRuntimeError)) throw error
     const line = error.lineno > 0 ? error.lineno : (analysis.members.get(error.member ?? '')?.[0] ?? null)
     throw new TemplateError(file.name, line, error.message)
   }
@@ -161,31 +164,34 @@ function strictEnvironment(): nunjucks.Environment {
   for (const name of Object.keys(allowedFilters)) {
     const filter = strict.getFilter(name) as (...input: unknown[]) => unknown
     strict.addFilter(name, (...input: unknown[]) => {
-      for (const value of input) guardFilterInput(name, value)
+      for (const value of input) guardTemplateFilterInput(name, value)
       return filter(...input)
     })
   }
   // Compiled templates call these three hooks for every value that they print, index or iterate over.
   Object.assign(nunjucks.runtime, {
-    ensureDefined: guardPrintedValue,
-    memberLookup: guardMemberLookup,
-    fromIterator: guardLoopValue,
+    ensureDefined: guardTemplatePrintedValue,
+    memberLookup: guardTemplatePropertyAccess,
+    fromIterator: guardTemplateLoopIterable,
   })
   return strict
 }
 
 interface TranslatedTemplate {
-  readonly inspected: TemplateAnalysis
+  readonly inspected: TemplateVariableUsage
   /** The body of a function that returns the nunjucks render functions. */
   readonly body: string
 }
 
-/** Compiles the same syntax tree that was inspected. Throws a TemplateError if the template uses forbidden syntax. */
+/**
+ * Checks the template's syntax tree and compiles that same tree. Throws a TemplateError if the template uses forbidden
+ * syntax.
+ */
 function translateTemplate(file: Template): TranslatedTemplate {
   if (placeholderSentinelPattern.test(file.text))
     throw new TemplateError(file.name, null, 'the template contains a character that is reserved for placeholders')
   const tree = parse(file)
-  const inspected = inspectTemplate(tree, allowedFilters)
+  const inspected = analyzeTemplateAst(tree, allowedFilters)
   const violation = inspected.faults[0]
   if (violation !== undefined) throw new TemplateError(file.name, violation.line, violation.problem)
   const compiler = new nunjucksInternals.compiler.Compiler(file.name, options.throwOnUndefined)
@@ -203,8 +209,8 @@ function parse(file: Template): TemplateAstNode {
 }
 
 /**
- * Generates the source of a module that exports the precompiled template, so that the build compiles it instead of
- * every run. Throws a TemplateError.
+ * Generates the source of a module that exports the precompiled template. The template is then compiled once at build
+ * time instead of on every run. Throws a TemplateError.
  */
 export function compileTemplateModule(file: Template): string {
   const { inspected, body } = translateTemplate(file)

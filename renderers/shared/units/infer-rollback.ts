@@ -4,10 +4,10 @@
 import type { PartActivation, RollbackScope } from '../model/rollback.ts'
 import { findIrreversibleSysctls } from './irreversible-sysctls.ts'
 
-/** Below this layer, a daemon is not expected to change kernel state. */
+/** Services in a layer below this one are not expected to change kernel state. */
 const routerLayer = 3
 const kernelConfiguration = /sysctl|nft|network|wireguard|wg-quick|^\/etc\/systemd\/system\//
-/** The state snapshots cover everything that these commands change. */
+/** Commands that a rollback can fully undo, because its state snapshots cover everything they change. */
 const coveredCommand = /^(?:\/(?:usr\/)?s?bin\/)?(?:systemctl daemon-reload$|(?:ifreload|ip|nft|sysctl|wg) )/
 
 export function inferRollbackScope({ layer, files, acts }: PartActivation): RollbackScope {

@@ -1,7 +1,7 @@
 import type { HostAction } from '../../renderer.ts'
 
 /** Returns the actions that stop and disable a unit, for a part that is removed from its host. */
-export function stopAndDisableUnit(unit: string): readonly HostAction[] {
+export function stopAndDisableUnitActions(unit: string): readonly HostAction[] {
   return [
     { unit, do: 'stop' },
     { unit, do: 'disable' },

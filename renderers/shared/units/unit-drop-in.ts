@@ -2,7 +2,7 @@ import type { HostAction, HostEffect, ManagedFile, LabPath } from '../../rendere
 import { template } from '../templates/template.ts'
 import dropIn from './unit-drop-in.njk'
 
-export interface UnitDropInOptions {
+export interface SystemdDropInOptions {
   /** For example "keepalived.service" or "tinc@cluster.service". */
   readonly unit: string
   /** The units to start after. */
@@ -20,12 +20,13 @@ export interface UnitDropInOptions {
 }
 
 /**
- * Renders a drop-in that makes a unit wait for its interfaces at boot. For example, keepalived fails permanently if it
- * starts before its bridge exists (measured). It uses `Wants` and not `BindsTo`, because a tap device disappears
- * briefly whenever its VPN restarts, and containers with a read-only /sys have no device units.
+ * Renders a drop-in that makes a unit wait for its network interfaces at boot. For example, keepalived fails
+ * permanently if it starts before its bridge exists (measured).
+ * The drop-in uses `Wants` and not `BindsTo` for two reasons: a tap device disappears briefly whenever its VPN
+ * restarts, and containers with a read-only /sys have no device units.
  */
-export function renderUnitDropIn(
-  options: UnitDropInOptions,
+export function renderSystemdDropIn(
+  options: SystemdDropInOptions,
   from: readonly LabPath[],
   onChange: HostEffect,
 ): ManagedFile {
@@ -50,4 +51,4 @@ function deviceUnit(interfaceName: string): string {
   return `sys-subsystem-net-devices-${escaped}.device`
 }
 
-export const daemonReload: HostAction = { run: ['systemctl', 'daemon-reload'] }
+export const systemdDaemonReloadAction: HostAction = { run: ['systemctl', 'daemon-reload'] }

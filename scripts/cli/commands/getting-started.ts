@@ -1,8 +1,8 @@
-import { type AddCommand, withLabOption } from './add-command.ts'
+import { type RegisterCliCommand, addLabFolderCliOption } from './add-command.ts'
 
 /** Registers the commands for trying quorate and for creating or upgrading a lab's repository. */
-export function addGettingStartedCommands(add: AddCommand): void {
-  add('demo', 'try quorate on simulated hosts', 'demo', async () => (await import('../../demo.ts')).demo)
+export function registerGettingStartedCliCommands(add: RegisterCliCommand): void {
+  add('demo', 'try quorate on simulated hosts', 'demo', async () => (await import('../../demo.ts')).runDemoCommand)
     .option('--folder <dir>', 'output folder for the rendered files, the plan and the report (default: quorate-demo)')
     .option(
       '--lab <dir>',
@@ -11,10 +11,12 @@ export function addGettingStartedCommands(add: AddCommand): void {
     .option('--verbose', 'also show the diffs, the plan and every phase of every step', false)
 
   addInit(add)
-  const loadUpgrade = async () => (await import('../../upgrade.ts')).upgrade
-  withLabOption(add('upgrade', 'update the workflows and lab format to this quorate version', 'upgrade', loadUpgrade))
+  const loadUpgrade = async () => (await import('../../upgrade.ts')).runRepositoryUpgradeCommand
+  addLabFolderCliOption(
+    add('upgrade', 'update the workflows and lab format to this quorate version', 'upgrade', loadUpgrade),
+  )
 
-  const loadBench = async () => (await import('../../bench.ts')).bench
+  const loadBench = async () => (await import('../../bench.ts')).runBenchCommand
   add('bench', "measure quorate's performance against plain ssh and sftp", 'bench --hosts 3', loadBench)
     .option('--hosts <number>', 'number of OpenSSH servers to start on loopback', '3')
     .option('--runs <number>', 'minimum number of runs per measurement; the median is reported', '5')
@@ -22,13 +24,13 @@ export function addGettingStartedCommands(add: AddCommand): void {
     .option('--rollouts', "measure only the example lab's rollouts, compared with Ansible", false)
 }
 
-function addInit(add: AddCommand): void {
+function addInit(add: RegisterCliCommand): void {
   const example = 'init my-lab --node pve1=198.51.100.11/24 --node pve2=203.0.113.12/24 --node pve3=192.0.2.13/24'
   add(
     'init',
     'create a lab repository with GitHub workflows',
     example,
-    async () => (await import('../../init.ts')).init,
+    async () => (await import('../../init.ts')).runInitCommand,
   )
     .argument('<dir>', 'a new or empty folder')
     .option(

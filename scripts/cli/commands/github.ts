@@ -1,14 +1,14 @@
 import { Option } from 'commander'
 import { revertBranchStates } from '../../lib/review/github/revert-branch.ts'
-import type { AddCommand } from './add-command.ts'
+import type { RegisterCliCommand } from './add-command.ts'
 
 /** Registers the commands that report to GitHub. */
-export function addGitHubCommands(add: AddCommand): void {
+export function registerGitHubCliCommands(add: RegisterCliCommand): void {
   add(
     'comment',
     'post or update the pull request comment',
     'comment --dry-run',
-    async () => (await import('../../comment.ts')).comment,
+    async () => (await import('../../comment.ts')).runPullRequestCommentCommand,
   )
     .option(
       '--review <dir>',
@@ -26,7 +26,7 @@ export function addGitHubCommands(add: AddCommand): void {
     'announce',
     'report the result of deploy, drift or upkeep on GitHub',
     'announce --outcome outcome.json --dry-run',
-    async () => (await import('../../announce.ts')).announce,
+    async () => (await import('../../announce.ts')).runAnnounceCommand,
   )
     .option(
       '--outcome <file>',

@@ -1,13 +1,13 @@
-import { type AddCommand, withHostOptions } from './add-command.ts'
+import { type RegisterCliCommand, addSshAccessCliOptions } from './add-command.ts'
 
 /** Registers the commands that connect to hosts. `onDeploy` is called when a deployment begins. */
-export function addHostCommands(add: AddCommand, onDeploy: () => void): void {
+export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () => void): void {
   const loadDeploy = async () => {
-    const { deploy } = await import('../../deploy.ts')
+    const { runDeployCommand } = await import('../../deploy.ts')
     onDeploy()
-    return deploy
+    return runDeployCommand
   }
-  withHostOptions(
+  addSshAccessCliOptions(
     add('deploy', 'deploy the lab to its hosts (a dry run without --apply)', 'deploy --apply', loadDeploy),
   )
     .option('--apply', 'make the changes', false)
@@ -42,14 +42,12 @@ export function addHostCommands(add: AddCommand, onDeploy: () => void): void {
       [],
     )
 
-  const loadDrift = async () => (await import('../../drift.ts')).drift
-  withHostOptions(add('drift', 'find changes made on the hosts since the last deployment', 'drift', loadDrift)).option(
-    '--host <name...>',
-    'limit to these hosts',
-    [],
-  )
+  const loadDrift = async () => (await import('../../drift.ts')).runDriftCommand
+  addSshAccessCliOptions(
+    add('drift', 'find changes made on the hosts since the last deployment', 'drift', loadDrift),
+  ).option('--host <name...>', 'limit to these hosts', [])
 
-  const loadImport = async () => (await import('../../import.ts')).importHosts
+  const loadImport = async () => (await import('../../import.ts')).runImportCommand
   add('import', 'create a lab from the configuration of existing hosts', importExample, loadImport)
     .argument('<host...>', 'the nodes and guests to import, each as NAME=ADDRESS or a resolvable name')
     .option('--out <dir>', 'a new or empty folder for the lab', 'lab')
@@ -58,15 +56,17 @@ export function addHostCommands(add: AddCommand, onDeploy: () => void): void {
     .option('--identity <file>', "SSH private key (default: the SSH agent's keys)")
     .option('--known-hosts <file>', "pinned SSH host keys (default: known_hosts in the new lab's folder)")
 
-  const loadStatus = async () => (await import('../../status.ts')).status
-  withHostOptions(add('status', 'show what is deployed on each host', 'status', loadStatus)).option(
+  const loadStatus = async () => (await import('../../status.ts')).runStatusCommand
+  addSshAccessCliOptions(add('status', 'show what is deployed on each host', 'status', loadStatus)).option(
     '--host <name...>',
     'limit to these hosts',
     [],
   )
 
-  const loadTrust = async () => (await import('../../trust.ts')).trust
-  withHostOptions(add('trust', 'show SSH host keys, and pin those that you have verified', trustExample, loadTrust))
+  const loadTrust = async () => (await import('../../trust.ts')).runTrustHostKeysCommand
+  addSshAccessCliOptions(
+    add('trust', 'show SSH host keys, and pin those that you have verified', trustExample, loadTrust),
+  )
     .argument('[host...]', "HOST shows that host's key, and HOST=SHA256:… pins it (default: show all hosts' keys)")
     .option(
       '--fingerprint <fingerprint>',
@@ -76,8 +76,8 @@ export function addHostCommands(add: AddCommand, onDeploy: () => void): void {
     .option('--from <file>', "copy the hosts' keys from this file, such as ~/.ssh/known_hosts")
     .option('--replace <host...>', 'remove pinned keys that these hosts no longer have', [])
 
-  const loadRelease = async () => (await import('../../release.ts')).release
-  withHostOptions(add('release', 'stop managing hosts (a dry run without --apply)', 'release pve3', loadRelease))
+  const loadRelease = async () => (await import('../../release.ts')).runReleaseHostsCommand
+  addSshAccessCliOptions(add('release', 'stop managing hosts (a dry run without --apply)', 'release pve3', loadRelease))
     .argument('<host...>', 'the hosts to release; their files and units are left in place')
     .option('--apply', 'make the changes', false)
 
@@ -85,17 +85,17 @@ export function addHostCommands(add: AddCommand, onDeploy: () => void): void {
   addRestoreTest(add)
   addUpkeep(add)
 
-  const loadKeep = async () => (await import('../../keep.ts')).keep
+  const loadKeep = async () => (await import('../../keep.ts')).runNodeBackupCommand
   const keepSummary = 'save an encrypted backup of each node outside the lab'
-  withHostOptions(add('keep', keepSummary, 'keep --to /srv/kept', loadKeep))
+  addSshAccessCliOptions(add('keep', keepSummary, 'keep --to /srv/kept', loadKeep))
     .requiredOption('--to <dir>', 'backup folder, on a machine that is not part of the lab')
     .option('--now', 'back up every node, even if its last backup is recent enough (see "keep" in lab.yaml)', false)
 }
 
-function addUpkeep(add: AddCommand): void {
-  const load = async () => (await import('../../upkeep.ts')).keepUp
+function addUpkeep(add: RegisterCliCommand): void {
+  const load = async () => (await import('../../upkeep.ts')).runHostUpdatesCommand
   const summary = 'update and reboot hosts in turn (a dry run without --apply)'
-  withHostOptions(add('upkeep', summary, 'upkeep --apply', load))
+  addSshAccessCliOptions(add('upkeep', summary, 'upkeep --apply', load))
     .option('--apply', 'install the updates, which cannot be rolled back', false)
     .option('--only <host...>', 'limit to these hosts; the others get the same package versions later', [])
     .option('--without <host...>', 'treat these hosts as down, and update the others if that is safe', [])
@@ -108,10 +108,10 @@ function addUpkeep(add: AddCommand): void {
     .option('--unattended', 'follow the "upkeep" settings in lab.yaml, for scheduled runs', false)
 }
 
-function addRestoreTest(add: AddCommand): void {
-  const load = async () => (await import('../../restore-test.ts')).testRestores
+function addRestoreTest(add: RegisterCliCommand): void {
+  const load = async () => (await import('../../restore-test.ts')).runBackupRestoreTestCommand
   const summary = 'test guest backups (a dry run without --apply)'
-  withHostOptions(add('restore-test', summary, 'restore-test wiki --apply', load))
+  addSshAccessCliOptions(add('restore-test', summary, 'restore-test wiki --apply', load))
     .argument('[guest...]', 'the guests to test (default: all that have "backup" in their file)')
     .option(
       '--apply',
@@ -120,14 +120,14 @@ function addRestoreTest(add: AddCommand): void {
     )
 }
 
-function addReplace(add: AddCommand, onDeploy: () => void): void {
+function addReplace(add: RegisterCliCommand, onDeploy: () => void): void {
   const load = async () => {
-    const { replace } = await import('../../replace.ts')
+    const { runReplaceNodeCommand } = await import('../../replace.ts')
     onDeploy()
-    return replace
+    return runReplaceNodeCommand
   }
   const summary = 'replace a dead node (a dry run without --apply)'
-  withHostOptions(add('replace', summary, 'replace pve2 --off-for-good --apply', load))
+  addSshAccessCliOptions(add('replace', summary, 'replace pve2 --off-for-good --apply', load))
     .argument('<node>', "the node to replace; its file in the lab must have the new server's address")
     .option('--off-for-good', 'confirm that the old server is off and will never boot from its old disks again', false)
     .option('--apply', 'make the changes', false)

@@ -1,13 +1,13 @@
 /** Registers the commands that serve quorate itself: shell completion and hidden child processes. */
 import { Argument, type Command } from 'commander'
-import type { CompletionOptions } from '../../completion.ts'
-import type { AddCommand, CommandHandler } from './add-command.ts'
+import type { ShellCompletionCommandOptions } from '../../completion.ts'
+import type { RegisterCliCommand, CliCommandHandler } from './add-command.ts'
 
 /** Takes `program` because completion has to list all other commands. */
-export function addCompletionCommand(add: AddCommand, program: Command): void {
-  const load = async (): Promise<CommandHandler<CompletionOptions>> => {
-    const { completion } = await import('../../completion.ts')
-    return async (options, terminal) => await completion(program, options, terminal)
+export function registerShellCompletionCommand(add: RegisterCliCommand, program: Command): void {
+  const load = async (): Promise<CliCommandHandler<ShellCompletionCommandOptions>> => {
+    const { runShellCompletionCommand } = await import('../../completion.ts')
+    return async (options, terminal) => await runShellCompletionCommand(program, options, terminal)
   }
   add('completion', 'print a shell completion script', 'completion bash', load).addArgument(
     new Argument('<shell>', 'your shell').choices(['bash', 'zsh', 'fish']),
@@ -15,7 +15,7 @@ export function addCompletionCommand(add: AddCommand, program: Command): void {
 }
 
 /** Registers the hidden commands that `rehearse` and `bench` start as child processes. */
-export function addSubprocessCommands(
+export function registerSubprocessCliCommands(
   program: Command,
   run: (parent: 'rehearse' | 'bench', part: string, lab: string) => Promise<void>,
 ): void {

@@ -1,17 +1,22 @@
 import { Argument, Option } from 'commander'
 import { buildGitHubAnnotations } from '../../lib/review/github/annotations.ts'
-import { createAnnotationPrinter } from '../../lib/review/github/workflow-commands.ts'
+import { createGitHubAnnotationPrinter } from '../../lib/review/github/workflow-commands.ts'
 import { rehearsalFaultNames } from '../../lib/twin/faults/fault.ts'
-import { type AddCommand, type CommandHandler, withHostOptions, withLabOption } from './add-command.ts'
+import {
+  type RegisterCliCommand,
+  type CliCommandHandler,
+  addSshAccessCliOptions,
+  addLabFolderCliOption,
+} from './add-command.ts'
 
 /**
  * Registers the commands that inspect a lab or a change to it. With `isWorkflow`, they also annotate the pull request's
  * lines with problems.
  */
-export function addReviewCommands(add: AddCommand, isWorkflow: boolean): void {
-  const wrap = isWorkflow ? withAnnotations : <Options>(handler: CommandHandler<Options>) => handler
-  const loadCheck = async () => wrap((await import('../../check.ts')).check)
-  withLabOption(add('check', "validate the lab's files", 'check --lab lab', loadCheck))
+export function registerReviewCliCommands(add: RegisterCliCommand, isWorkflow: boolean): void {
+  const wrap = isWorkflow ? withAnnotations : <Options>(handler: CliCommandHandler<Options>) => handler
+  const loadCheck = async () => wrap((await import('../../check.ts')).runCheckCommand)
+  addLabFolderCliOption(add('check', "validate the lab's files", 'check --lab lab', loadCheck))
     .option(
       '--daemons',
       "also validate the rendered files with the daemons' own checkers, if they are installed",
@@ -19,28 +24,32 @@ export function addReviewCommands(add: AddCommand, isWorkflow: boolean): void {
     )
     .option('--require-checkers', 'like --daemons, but fail if a checker is not installed', false)
 
-  const loadRender = async () => wrap((await import('../../render.ts')).render)
-  withLabOption(add('render', "write the hosts' files to a folder", 'render --out out', loadRender))
+  const loadRender = async () => wrap((await import('../../render.ts')).runRenderCommand)
+  addLabFolderCliOption(add('render', "write the hosts' files to a folder", 'render --out out', loadRender))
     .option('--out <dir>', 'output folder; files are written to DIR/<host>/<path on the host>')
     .option('--host <name...>', 'limit to these hosts', [])
 
-  const loadDiff = async () => wrap((await import('../../diff.ts')).diff)
-  withLabOption(add('diff', 'show which files change on which host', 'diff --base main', loadDiff))
+  const loadDiff = async () => wrap((await import('../../diff.ts')).runDiffCommand)
+  addLabFolderCliOption(add('diff', 'show which files change on which host', 'diff --base main', loadDiff))
     .option('--base <rev>', 'revision to compare with (default: the merge base with the main branch)')
     .addOption(
       new Option('--format <form>', 'output format').choices(['text', 'markdown', 'mermaid', 'json']).default('text'),
     )
 
-  const loadPlan = async () => wrap((await import('../../plan.ts')).plan)
-  withLabOption(add('plan', 'show the rollout: the steps that would deploy the change', 'plan --base main', loadPlan))
+  const loadPlan = async () => wrap((await import('../../plan.ts')).runPlanCommand)
+  addLabFolderCliOption(
+    add('plan', 'show the rollout: the steps that would deploy the change', 'plan --base main', loadPlan),
+  )
     .option('--base <rev>', 'revision that is deployed on the hosts (default: the merge base with the main branch)')
     .addOption(new Option('--format <form>', 'output format').choices(['text', 'mermaid', 'json']).default('text'))
 
-  const loadFailures = async () => (await import('../../failures.ts')).failures
-  withLabOption(add('failures', 'show what breaks if a host fails, and how to fix it', 'failures', loadFailures))
+  const loadFailures = async () => (await import('../../failures.ts')).runFailureAnalysisCommand
+  addLabFolderCliOption(
+    add('failures', 'show what breaks if a host fails, and how to fix it', 'failures', loadFailures),
+  )
 
-  const loadSite = async () => wrap((await import('../../site.ts')).site)
-  withHostOptions(add('site', "write the lab's documentation as web pages", 'site --out quorate-site', loadSite))
+  const loadSite = async () => wrap((await import('../../site.ts')).runDocsSiteCommand)
+  addSshAccessCliOptions(add('site', "write the lab's documentation as web pages", 'site --out quorate-site', loadSite))
     .option('--out <dir>', 'output folder; open its index.html in a browser')
     .option(
       '--review <dir>',
@@ -48,21 +57,23 @@ export function addReviewCommands(add: AddCommand, isWorkflow: boolean): void {
     )
     .option('--live', 'connect to the hosts and include what is deployed, as shown by "status"', false)
 
-  const loadNext = async () => (await import('../../next.ts')).next
-  withLabOption(add('next', 'find a free address, VMID, virtual router ID or port', 'next address cluster', loadNext))
+  const loadNext = async () => (await import('../../next.ts')).runNextFreeValueCommand
+  addLabFolderCliOption(
+    add('next', 'find a free address, VMID, virtual router ID or port', 'next address cluster', loadNext),
+  )
     .addArgument(new Argument('<what>', 'what to find').choices(['address', 'vmid', 'vrid', 'port']))
     .argument('[of]', 'the network (for an address) or the service (for a port)')
 
-  const loadExplain = async () => (await import('../../explain.ts')).explain
-  withLabOption(
+  const loadExplain = async () => (await import('../../explain.ts')).runExplainCommand
+  addLabFolderCliOption(
     add('explain', 'describe a lab file, service or key, or search for one', 'explain haproxy', loadExplain),
   ).argument(
     '[key...]',
     'a path such as haproxy.backends, or a word to search for, such as backup (default: list all files and services)',
   )
 
-  const loadRehearse = async () => (await import('../../rehearse.ts')).rehearse
-  withLabOption(add('rehearse', 'test the rollout on temporary machines', 'rehearse --base main', loadRehearse))
+  const loadRehearse = async () => (await import('../../rehearse.ts')).runRehearseCommand
+  addLabFolderCliOption(add('rehearse', 'test the rollout on temporary machines', 'rehearse --base main', loadRehearse))
     .option('--base <rev>', 'revision that is deployed on the hosts (default: the merge base with the main branch)')
     .option(
       '--fault <name...>',
@@ -84,11 +95,11 @@ export function addReviewCommands(add: AddCommand, isWorkflow: boolean): void {
 
 /** Skips annotations in JSON mode, because they go to standard output, which must then contain only the document. */
 function withAnnotations<Options extends { readonly json: boolean; readonly format?: string }>(
-  handler: CommandHandler<Options>,
-): CommandHandler<Options> {
+  handler: CliCommandHandler<Options>,
+): CliCommandHandler<Options> {
   return async (options, terminal) => {
     if (options.json || options.format === 'json') return await handler(options, terminal)
-    const annotate = await createAnnotationPrinter()
+    const annotate = await createGitHubAnnotationPrinter()
     return await handler(options, { ...terminal, show: (problems) => annotate(buildGitHubAnnotations(problems)) })
   }
 }

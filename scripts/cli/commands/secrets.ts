@@ -1,9 +1,9 @@
-import { type AddCommand, withLabOption } from './add-command.ts'
+import { type RegisterCliCommand, addLabFolderCliOption } from './add-command.ts'
 
 /** Registers the `secrets` commands. `check` needs no key, and the others run sops. */
-export function addSecretsCommands(add: AddCommand): void {
-  const loadCheck = async () => (await import('../../secrets/check.ts')).checkSecrets
-  withLabOption(
+export function registerSecretsCliCommands(add: RegisterCliCommand): void {
+  const loadCheck = async () => (await import('../../secrets/check.ts')).runSecretsCheckCommand
+  addLabFolderCliOption(
     add(
       'secrets check',
       'check that all secrets are set and encrypted for the right recipients',
@@ -12,16 +12,16 @@ export function addSecretsCommands(add: AddCommand): void {
     ),
   )
 
-  const loadSet = async () => (await import('../../secrets/set.ts')).set
-  withLabOption(
+  const loadSet = async () => (await import('../../secrets/set.ts')).runSecretsSetCommand
+  addLabFolderCliOption(
     add('secrets set', 'set a secret from a hidden prompt or standard input', setExample, loadSet),
   ).argument('<name>', 'the name of the secret, as listed by "secrets check"')
 
-  const loadEdit = async () => (await import('../../secrets/edit.ts')).edit
-  withLabOption(add('secrets edit', 'open the secrets in an editor', 'secrets edit', loadEdit))
+  const loadEdit = async () => (await import('../../secrets/edit.ts')).runSecretsEditCommand
+  addLabFolderCliOption(add('secrets edit', 'open the secrets in an editor', 'secrets edit', loadEdit))
 
-  const loadRotate = async () => (await import('../../secrets/rotate.ts')).rotate
-  withLabOption(
+  const loadRotate = async () => (await import('../../secrets/rotate.ts')).runSecretsRotateCommand
+  addLabFolderCliOption(
     add(
       'secrets rotate',
       're-encrypt the secrets with a new data key, for the recipients in .sops.yaml',

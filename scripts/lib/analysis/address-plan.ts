@@ -2,8 +2,8 @@
 import type { Json, Lab, Network } from '../../../renderers/renderer.ts'
 import {
   ipFromBigInt,
-  usableHostRange,
-  subnetToRange,
+  usableIpRangeOfSubnet,
+  subnetToIpRange,
   parseIpAddress,
   parseIpRange,
   type IpRange,
@@ -11,14 +11,14 @@ import {
 import { hostsInNetwork } from './hosts-in-network.ts'
 
 /** Consecutive addresses that have the same use. */
-export interface AddressBlock {
+export interface IpAddressUsageBlock {
   readonly first: string
   readonly last: string
   readonly count: bigint
-  readonly use: AddressUse
+  readonly use: IpAddressUsage
 }
 
-export type AddressUse =
+export type IpAddressUsage =
   | { readonly kind: 'free' }
   | { readonly kind: 'host'; readonly host: string }
   /** A virtual IP, which moves to another host on failure. `name` is, for example, "router". */
@@ -38,22 +38,22 @@ export interface ServiceConfigValue {
 
 interface UsedRange {
   readonly range: IpRange
-  readonly use: AddressUse
+  readonly use: IpAddressUsage
 }
 
 /**
  * Splits a subnet into blocks, in address order from first to last. An address with several uses is listed once per
  * use.
  */
-export function subnetAddressPlan(lab: Lab, network: Network, subnet: string): readonly AddressBlock[] {
-  const subnetRange = usableHostRange(subnet)
+export function listSubnetAddressUsage(lab: Lab, network: Network, subnet: string): readonly IpAddressUsageBlock[] {
+  const subnetRange = usableIpRangeOfSubnet(subnet)
   const { family } = subnetRange
-  const assigned = assignedRanges(lab, network).filter(({ range }) => isWithin(range, subnetToRange(subnet)))
+  const assigned = assignedRanges(lab, network).filter(({ range }) => isWithin(range, subnetToIpRange(subnet)))
   const known = new Set(assigned.map(({ range }) => range.first))
   const referenced = referencedRangesInSubnet(lab, subnetRange).filter(
     ({ range }) => !(range.first === range.last && known.has(range.first)),
   )
-  const blocks: AddressBlock[] = []
+  const blocks: IpAddressUsageBlock[] = []
   let next = subnetRange.first
   const addFreeBlock = (last: bigint) => {
     if (next <= last) blocks.push(toAddressBlock({ family, first: next, last }, { kind: 'free' }))
@@ -68,7 +68,7 @@ export function subnetAddressPlan(lab: Lab, network: Network, subnet: string): r
 }
 
 /** Lists every string and number in the services' YAML files, with its key path. */
-export function serviceConfigValues(lab: Lab): readonly ServiceConfigValue[] {
+export function listServiceConfigValues(lab: Lab): readonly ServiceConfigValue[] {
   const leaves = (service: string, value: Json, path: readonly string[]): readonly ServiceConfigValue[] => {
     if (typeof value === 'string' || typeof value === 'number') return [{ service, path, value }]
     if (value === null || typeof value !== 'object') return []
@@ -121,23 +121,23 @@ function referencedRangesInSubnet(lab: Lab, subnetRange: IpRange): readonly Used
 }
 
 function referencedRanges(lab: Lab): readonly UsedRange[] {
-  return serviceConfigValues(lab).flatMap((by): readonly UsedRange[] => {
+  return listServiceConfigValues(lab).flatMap((by): readonly UsedRange[] => {
     const text = String(by.value)
     const address = parseIpAddress(text)
-    const range = address === null ? parseIpRange(text) : address.prefix === null ? subnetToRange(address.ip) : null
+    const range = address === null ? parseIpRange(text) : address.prefix === null ? subnetToIpRange(address.ip) : null
     return range === null ? [] : [{ range, use: { kind: 'named', by } }]
   })
 }
 
-function singleAddress(ip: string, use: AddressUse): UsedRange {
-  return { range: subnetToRange(ip), use }
+function singleAddress(ip: string, use: IpAddressUsage): UsedRange {
+  return { range: subnetToIpRange(ip), use }
 }
 
 function isWithin(inner: IpRange, outer: IpRange): boolean {
   return inner.family === outer.family && outer.first <= inner.first && inner.last <= outer.last
 }
 
-function toAddressBlock({ family, first, last }: IpRange, use: AddressUse): AddressBlock {
+function toAddressBlock({ family, first, last }: IpRange, use: IpAddressUsage): IpAddressUsageBlock {
   return { first: ipFromBigInt(family, first), last: ipFromBigInt(family, last), count: last - first + 1n, use }
 }
 

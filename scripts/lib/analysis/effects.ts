@@ -12,8 +12,8 @@ import {
 } from '../../../renderers/renderer.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
-import { extractHostFromId } from '../rollout/safety/interruption.ts'
-import { allOtherPortsLabel, diffReachability, type ReachabilityRule } from './reachability.ts'
+import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
+import { allOtherPortsLabel, diffAllowedTraffic, type AllowedTrafficRule } from './reachability.ts'
 
 const nodeJoins = defineEffect('node-joins', 'info', 'Adds the node', 'node', false)
 const nodeLeaves = defineEffect('node-leaves', 'notice', 'Removes the node', 'node', false)
@@ -29,18 +29,27 @@ const policyChanged = defineEffect('policy-changed', 'info', 'Changes the', 'set
 /** Typical duration of a guest reboot. The step's own limit covers the worst case. */
 const rebootSeconds = 60
 
-export interface EffectSources {
+export interface LabChangeEffectInputs {
   /** Null if the old lab is unknown. The effects then come from the rollout alone. */
   readonly before: Lab | null
   readonly after: Lab
   readonly rollout: Rollout
   readonly renderers: readonly Renderer[]
-  /** The secrets have a new data key, so it takes the key to tell whether any value changed. */
+  /**
+   * True if the secrets were re-encrypted with a new data key. Only decrypting them could then show whether any value
+   * changed.
+   */
   readonly isReencrypted?: boolean
 }
 
 /** Lists the effects of a change, most severe first. */
-export function listEffects({ before, after, rollout, renderers, isReencrypted }: EffectSources): readonly LabEffect[] {
+export function listLabChangeEffects({
+  before,
+  after,
+  rollout,
+  renderers,
+  isReencrypted,
+}: LabChangeEffectInputs): readonly LabEffect[] {
   const steps = rollout.waves.flat()
   const detail = 'The secrets are encrypted with a new key. The deployment checks whether any value changed.'
   const all = [
@@ -92,8 +101,8 @@ function describePorts(before: Lab, after: Lab, renderers: readonly Renderer[]):
     return JSON.stringify([management, networks, services, lasting.map(({ addresses, tags }) => [addresses, tags])])
   })
   if (old === next) return []
-  const { opens, closes } = diffReachability(before, after, renderers)
-  const describe = (passages: readonly ReachabilityRule[], isOpened: boolean) =>
+  const { opens, closes } = diffAllowedTraffic(before, after, renderers)
+  const describe = (passages: readonly AllowedTrafficRule[], isOpened: boolean) =>
     passages.flatMap(({ from, to, at }) => {
       const [sources, hosts] = [from.filter(isLasting), to.filter(isLasting)]
       if (sources.length === 0 || hosts.length === 0) return []
@@ -116,7 +125,7 @@ function describeReboots(steps: readonly Step[]): readonly LabEffect[] {
 function describeInterruptions(steps: readonly Step[]): readonly LabEffect[] {
   const members = steps.flatMap(({ interrupts, maxSeconds, restarts = [] }) =>
     interrupts.flatMap((id) => {
-      const host = extractHostFromId(id)
+      const host = extractHostFromMemberId(id)
       const isService = host !== '' && !id.includes(':') && !id.startsWith('guest.') && !restarts.includes(host)
       return isService && maxSeconds > 0 ? [{ service: id.slice(0, -host.length - 1), host, maxSeconds }] : []
     }),

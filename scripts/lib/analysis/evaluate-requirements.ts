@@ -7,13 +7,16 @@ import {
   type Renderer,
   type RequirementVerdict,
 } from '../../../renderers/renderer.ts'
-import type { Rendering } from '../bundle/rendering.ts'
-import type { Requirement } from '../definition/requirement.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import type { LabAvailabilityRequirement } from '../definition/requirement.ts'
 import { builtinRequirementChecks } from './requirement-checks.ts'
-import { createRequirementContext, type RequirementContext } from './requirement-context.ts'
+import { createLabRequirementCheckContext, type LabRequirementCheckContext } from './requirement-context.ts'
 
-export interface EvaluatedRequirement extends Requirement {
-  /** Whether the requirement is met. A "wont" is met if its check fails. */
+export interface EvaluatedLabRequirement extends LabAvailabilityRequirement {
+  /**
+   * Whether the requirement is met. A "wont" requirement states what the lab should not do, so it is met if its check
+   * fails.
+   */
   readonly kept: boolean
   /** What the check found, as a sentence without a full stop. */
   readonly found: string
@@ -21,13 +24,13 @@ export interface EvaluatedRequirement extends Requirement {
 }
 
 /** Returns the results in the order of the requirements. */
-export function evaluateRequirements(
-  requirements: readonly Requirement[],
+export function evaluateLabRequirements(
+  requirements: readonly LabAvailabilityRequirement[],
   lab: Lab,
-  rendering: Rendering,
+  rendering: LabRendering,
   renderers: readonly Renderer[],
-): readonly EvaluatedRequirement[] {
-  const context = createRequirementContext(lab, rendering, renderers)
+): readonly EvaluatedLabRequirement[] {
+  const context = createLabRequirementCheckContext(lab, rendering, renderers)
   return requirements.map((requirement) => {
     const { holds, found, help } = runCheck(requirement, context, renderers)
     const isWont = requirement.priority === 'wont'
@@ -38,15 +41,15 @@ export function evaluateRequirements(
 const wontHelp = "undo the change that added this, or change the requirement's priority"
 
 function runCheck(
-  { check, asked }: Requirement,
-  context: RequirementContext,
+  { check, asked }: LabAvailabilityRequirement,
+  context: LabRequirementCheckContext,
   renderers: readonly Renderer[],
 ): RequirementVerdict {
   if (Object.hasOwn(builtinRequirementChecks, check)) {
     // The cast is safe because the schema has validated the argument for this check.
     const builtin = builtinRequirementChecks[check as keyof typeof builtinRequirementChecks] as (
       value: unknown,
-      checkContext: RequirementContext,
+      checkContext: LabRequirementCheckContext,
     ) => RequirementVerdict
     return builtin(asked, context)
   }
@@ -57,10 +60,10 @@ function runCheck(
 }
 
 /**
- * An unmet "must" is reported as an error on its line, and an unmet "should" or "wont" as a warning. A "could" produces
- * no finding.
+ * Reports unmet requirements by priority. A "must" gives an error on its line, a "should" or "wont" gives a warning,
+ * and a "could" gives no finding.
  */
-export function requirementFindings(evaluated: readonly EvaluatedRequirement[]): readonly Finding[] {
+export function unmetRequirementFindings(evaluated: readonly EvaluatedLabRequirement[]): readonly Finding[] {
   return evaluated.flatMap(({ priority, text, kept, found, help, at }): readonly Finding[] => {
     if (kept || priority === 'could') return []
     const requirementText = text.replace(/\.$/, '')

@@ -3,7 +3,7 @@ import type { Finding } from '../../../renderers/renderer.ts'
 import type { Problem } from '../definition/problem.ts'
 import type { FailureImpact } from './failure-impact.ts'
 
-export interface FailureFixes {
+export interface FaultToleranceSuggestions {
   /** Single points of failure. */
   readonly fixes: readonly Problem[]
   /** Why the guests of a single failed node cannot, or might not, be started on another node. */
@@ -13,10 +13,10 @@ export interface FailureFixes {
 }
 
 /** Lists each fix once, however many failures it addresses. `locate` resolves a finding to its file and line. */
-export function collectFailureFixes(
+export function collectFaultToleranceSuggestions(
   impacts: readonly FailureImpact[],
   locate: (finding: Finding) => Problem,
-): FailureFixes {
+): FaultToleranceSuggestions {
   const singleFailures = impacts.filter(({ kind }) => kind !== 'two-nodes' && kind !== 'line')
   const linkFailures = impacts.filter(({ kind }) => kind === 'line')
   const failoverProblems = singleFailures.flatMap(({ restarts }) => restarts.flatMap(({ fix }) => fix ?? []))

@@ -10,36 +10,46 @@ import {
   type GroupMember,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { compareCodeUnits } from '../bundle/canonical.ts'
-import type { Rendering } from '../bundle/rendering.ts'
-import { collectGroups } from '../rollout/groups.ts'
-import { listLinkFailures, type LinkFailure } from './link-failures.ts'
-import { hostFailure, failedComponentIds, listSingleFailures, type FailureCase } from './failure-case.ts'
-import { createFailureCascade, type FailureCascade } from './failure-cascade.ts'
-import { userFacingGroups } from './user-facing-groups.ts'
+import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { collectAvailabilityGroups } from '../rollout/groups.ts'
+import { listNodeLinkFailureScenarios, type NodeToNodeLinkFailure } from './link-failures.ts'
 import {
-  recoversAfterFailover,
-  createCapacityCalculator,
-  type GroupCapacity,
-  type CapacityCalculator,
+  createHostFailureScenario,
+  failedComponentIds,
+  listSingleFailureScenarios,
+  type FailureScenario,
+} from './failure-case.ts'
+import { createCascadingFailureResolver, type CascadingFailureResolver } from './failure-cascade.ts'
+import { userFacingAvailabilityGroups } from './user-facing-groups.ts'
+import {
+  doesGroupRecoverAfterFailover,
+  createGroupCapacityCalculator,
+  type GroupCapacityAfterFailure,
+  type RemainingGroupCapacityCalculator,
 } from './group-capacity.ts'
 import { predictGuestFailovers, type GuestFailover } from './guest-failover.ts'
-import { singleNodeWarning, singleNetworkWarnings, singlePointOfFailureWarning } from './single-point-of-failure.ts'
-import { indexProviderGroups, simulateFencing, type ProviderGroupLookup } from './fencing.ts'
-import { selectNodePairs } from './node-pairs.ts'
+import {
+  singleNodeLabWarning,
+  nonRedundantNetworkWarnings,
+  singlePointOfFailureWarning,
+} from './single-point-of-failure.ts'
+import { indexGroupsByProvidedDependency, simulateFencing, type ProviderGroupsByDependencyId } from './fencing.ts'
+import { selectNodePairsForFailureAnalysis } from './node-pairs.ts'
 
-export interface FailureImpact extends FailureCase {
+export interface FailureImpact extends FailureScenario {
   /**
-   * outage: a service stays unavailable.
-   * pause: a service is unavailable for some minutes, until other nodes have started the failed node's guests.
-   * no-margin: everything keeps running, but one more failure could cause an outage.
+   * How severe the failure is:
+   * - outage: a service stays unavailable.
+   * - pause: a service is unavailable for some minutes, until other nodes have started the failed node's guests.
+   * - no-margin: everything keeps running, but one more failure could cause an outage.
    */
   readonly outcome: 'outage' | 'pause' | 'no-margin' | 'fine'
   /** Everything that is down before any failover, sorted: "corosync@pve1", "net:cluster@pve1". */
   readonly away: readonly Id[]
   /** The remaining capacity of each group that loses a member, worst first. */
-  readonly groups: readonly GroupCapacity[]
-  readonly moves: readonly VipMove[]
+  readonly groups: readonly GroupCapacityAfterFailure[]
+  readonly moves: readonly VirtualIpFailover[]
   /** Nodes that are fenced (reset) a minute later, because they have lost quorum and run HA guests. Sorted. */
   readonly resets: readonly string[]
   /** HA guests that other nodes have to start. */
@@ -49,7 +59,7 @@ export interface FailureImpact extends FailureCase {
 }
 
 /** A virtual IP that moves to another host. */
-export interface VipMove {
+export interface VirtualIpFailover {
   readonly address: string
   readonly from: string
   readonly to: string
@@ -59,14 +69,14 @@ export interface VipMove {
  * Returns the impacts, worst first: outages from a single failure, then from two nodes, then failures that leave no
  * margin. `kinds` limits which failures are analyzed.
  */
-export function analyzeFailures(
+export function analyzeFailureScenarios(
   lab: Lab,
-  rendering: Rendering,
+  rendering: LabRendering,
   renderers: readonly Renderer[],
-  kinds: readonly FailureCase['kind'][] = ['node', 'two-nodes', 'guest', 'carrier', 'network', 'line'],
+  kinds: readonly FailureScenario['kind'][] = ['node', 'two-nodes', 'guest', 'carrier', 'network', 'line'],
 ): readonly FailureImpact[] {
-  const groups = [...collectGroups(rendering).values()]
-  const essential = userFacingGroups(lab, groups, renderers)
+  const groups = [...collectAvailabilityGroups(rendering).values()]
+  const essential = userFacingAvailabilityGroups(lab, groups, renderers)
   const members = [...new Set([...groups, ...essential].flatMap((group) => group.members))]
   const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
   const failover = running.flatMap((renderer) => renderer.failover?.(lab) ?? [])[0] ?? null
@@ -74,24 +84,24 @@ export function analyzeFailures(
     lab,
     members,
     failover,
-    cascade: createFailureCascade(lab, members),
-    findProviders: indexProviderGroups(groups),
-    capacities: createCapacityCalculator(essential),
+    cascade: createCascadingFailureResolver(lab, members),
+    findProviders: indexGroupsByProvidedDependency(groups),
+    capacities: createGroupCapacityCalculator(essential),
   }
-  const isRequested = ({ kind }: FailureCase) => kinds.includes(kind)
+  const isRequested = ({ kind }: FailureScenario) => kinds.includes(kind)
   const nodes = listNodes(lab)
     .map(({ name }) => name)
-    .toSorted(compareCodeUnits)
-  const single = listSingleFailures(lab, nodes, members)
+    .toSorted(compareStringsByCodeUnit)
+  const single = listSingleFailureScenarios(lab, nodes, members)
     .filter(isRequested)
     .map((failure) => failureImpact(context, failure))
   const nodeFailures = single.filter(({ kind }) => kind === 'node')
-  const pairs = kinds.includes('two-nodes') ? selectNodePairs(nodes, nodeFailures) : []
+  const pairs = kinds.includes('two-nodes') ? selectNodePairsForFailureAnalysis(nodes, nodeFailures) : []
   const carried = running.flatMap((renderer) => renderer.carried?.(lab) ?? [])
-  const links = kinds.includes('line') ? listLinkFailures(lab, nodes, groups, carried) : []
+  const links = kinds.includes('line') ? listNodeLinkFailureScenarios(lab, nodes, groups, carried) : []
   const all = [
     ...single,
-    ...pairs.map((both) => failureImpact(context, hostFailure('two-nodes', both))),
+    ...pairs.map((both) => failureImpact(context, createHostFailureScenario('two-nodes', both))),
     ...links.map((link) => linkFailureImpact(context, link)),
   ]
   return all.toSorted(
@@ -106,15 +116,18 @@ interface AnalysisContext {
   readonly lab: Lab
   readonly members: readonly GroupMember[]
   readonly failover: FailoverPolicy | null
-  readonly cascade: FailureCascade
-  readonly findProviders: ProviderGroupLookup
+  readonly cascade: CascadingFailureResolver
+  readonly findProviders: ProviderGroupsByDependencyId
   /** Covers the groups that users rely on. */
-  readonly capacities: CapacityCalculator
+  readonly capacities: RemainingGroupCapacityCalculator
 }
 
 /** Either end of the link may be the one that is isolated, so this reports the worse case. */
-function linkFailureImpact(context: AnalysisContext, { ends, splitNetworks, fixes }: LinkFailure): FailureImpact {
-  const failure: FailureCase = { kind: 'line', hosts: ends, carrier: null, network: null }
+function linkFailureImpact(
+  context: AnalysisContext,
+  { ends, splitNetworks, fixes }: NodeToNodeLinkFailure,
+): FailureImpact {
+  const failure: FailureScenario = { kind: 'line', hosts: ends, carrier: null, network: null }
   const isolate = (node: string) =>
     failureImpact(
       context,
@@ -130,7 +143,7 @@ function linkFailureImpact(context: AnalysisContext, { ends, splitNetworks, fixe
 
 function failureImpact(
   context: AnalysisContext,
-  failure: FailureCase,
+  failure: FailureScenario,
   failed = failedComponentIds(failure),
 ): FailureImpact {
   const { lab } = context
@@ -143,25 +156,25 @@ function failureImpact(
   return {
     ...failure,
     outcome: isOnlyNode ? 'outage' : classifyOutcome(groups),
-    away: [...away].toSorted(compareCodeUnits),
-    groups: groups.toSorted((a, b) => a.margin - b.margin || compareCodeUnits(a.group, b.group)),
+    away: [...away].toSorted(compareStringsByCodeUnit),
+    groups: groups.toSorted((a, b) => a.margin - b.margin || compareStringsByCodeUnit(a.group, b.group)),
     moves: affected.flatMap(({ group }) => vipMoves(group, away)),
     resets,
     restarts: restarted,
     fixes:
       failure.network === null
         ? [
-            ...(isOnlyNode ? listNodes(lab).map(singleNodeWarning) : []),
+            ...(isOnlyNode ? listNodes(lab).map(singleNodeLabWarning) : []),
             ...failedGroups.map((group) => singlePointOfFailureWarning(lab, failure, group)),
           ]
-        : singleNetworkWarnings(failure.network, failedGroups),
+        : nonRedundantNetworkWarnings(failure.network, failedGroups),
   }
 }
 
 /** Works out what is down immediately (`away`) and what is still down after failover (`later`). */
 function simulateFailure(
   { lab, members, failover, cascade, findProviders }: AnalysisContext,
-  { hosts, kind }: FailureCase,
+  { hosts, kind }: FailureScenario,
   failed: readonly Id[],
 ) {
   const failedHosts = failed.length === 0 && kind !== 'line' ? hosts : []
@@ -178,12 +191,15 @@ function simulateFailure(
   const recovered = new Map(
     restarted.flatMap(({ guest, to, runs }) => (runs === 'yes' && to !== null ? [[guest, to]] : [])),
   )
-  const later = recovered.size === 0 ? away : createFailureCascade(lab, members, recovered)(downHosts, failed)
+  const later = recovered.size === 0 ? away : createCascadingFailureResolver(lab, members, recovered)(downHosts, failed)
   return { away, later, resets, restarts: restarted }
 }
 
-/** If only one member holds a group's addresses, it is the last one in the group's order. */
-function vipMoves({ members, agree, offers = [] }: Group, away: ReadonlySet<Id>): readonly VipMove[] {
+/**
+ * Returns the virtual IPs that move because of the failure. If only one member of a group holds the addresses at a
+ * time, that member is the last available one in the group's order.
+ */
+function vipMoves({ members, agree, offers = [] }: Group, away: ReadonlySet<Id>): readonly VirtualIpFailover[] {
   const from = members.at(-1)
   const to = members.findLast(({ id }) => !away.has(id))
   if (!agree.some(({ across }) => across === 'one') || from === undefined || to === undefined || from === to) return []
@@ -192,14 +208,14 @@ function vipMoves({ members, agree, offers = [] }: Group, away: ReadonlySet<Id>)
   )
 }
 
-function classifyOutcome(groups: readonly GroupCapacity[]): FailureImpact['outcome'] {
+function classifyOutcome(groups: readonly GroupCapacityAfterFailure[]): FailureImpact['outcome'] {
   const margin = Math.min(1, ...groups.map((group) => group.margin))
   if (margin < 0) return groups.some(staysDown) ? 'outage' : 'pause'
   return margin === 0 ? 'no-margin' : 'fine'
 }
 
-function staysDown(group: GroupCapacity): boolean {
-  return group.margin < 0 && !recoversAfterFailover(group)
+function staysDown(group: GroupCapacityAfterFailure): boolean {
+  return group.margin < 0 && !doesGroupRecoverAfterFailover(group)
 }
 
 function severityRank({ outcome, kind }: FailureImpact): number {

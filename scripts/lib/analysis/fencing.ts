@@ -1,12 +1,12 @@
 /**
- * Works out which nodes can take over the guests of failed nodes, and which are fenced (reset) because they cannot tell
- * whether their own guests were taken over. Pure.
+ * Works out which nodes can take over the guests of failed nodes, and which nodes are fenced (reset). A node is fenced
+ * if it cannot tell whether its own guests were taken over. Pure.
  */
 import type { FailoverPolicy, Group, Id, Lab } from '../../../renderers/renderer.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
-import { meetsGroupMinimum } from './group-capacity.ts'
+import { hasGroupMinimumAvailable } from './group-capacity.ts'
 
-export interface FencingResult {
+export interface FencingSimulationResult {
   /** The nodes that keep quorum. Sorted. */
   readonly nodes: readonly string[]
   readonly resets: readonly string[]
@@ -15,10 +15,10 @@ export interface FencingResult {
 }
 
 /** Returns the groups in which a member provides `id`. */
-export type ProviderGroupLookup = (id: Id) => readonly Group[]
+export type ProviderGroupsByDependencyId = (id: Id) => readonly Group[]
 
 /** Builds the index once, for repeated lookups. */
-export function indexProviderGroups(groups: readonly Group[]): ProviderGroupLookup {
+export function indexGroupsByProvidedDependency(groups: readonly Group[]): ProviderGroupsByDependencyId {
   const provided = groups.flatMap((group) =>
     [...new Set(group.members.flatMap(({ provides }) => provides))].map((id) => ({ id, group })),
   )
@@ -33,10 +33,10 @@ export function indexProviderGroups(groups: readonly Group[]): ProviderGroupLook
 export function simulateFencing(
   lab: Lab,
   { guests, needs }: FailoverPolicy,
-  findProviders: ProviderGroupLookup,
+  findProviders: ProviderGroupsByDependencyId,
   failedNodes: readonly string[],
   downAfterResets: (resets: readonly string[]) => ReadonlySet<Id>,
-): FencingResult {
+): FencingSimulationResult {
   const armed = new Set(guests.map(({ guest }) => lab.hosts[guest]?.guest?.node ?? ''))
   const alive = Object.keys(needs).filter((name) => !failedNodes.includes(name))
   let resets: readonly string[] = []
@@ -53,5 +53,5 @@ export function simulateFencing(
 
 /** Whether `id` is still available on the node and the quorum that provides it holds. */
 function isQuorate(providers: readonly Group[], id: Id, away: ReadonlySet<Id>): boolean {
-  return !away.has(id) && providers.every((group) => meetsGroupMinimum(group, away))
+  return !away.has(id) && providers.every((group) => hasGroupMinimumAvailable(group, away))
 }

@@ -2,7 +2,7 @@
 import type { Group, Id } from '../../../renderers/renderer.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
 
-export interface GroupCapacity {
+export interface GroupCapacityAfterFailure {
   /** For example "corosync", or "guest@web1" for a guest whose workload is unknown to the lab. */
   readonly group: Id
   readonly kind: Group['kind']
@@ -10,7 +10,7 @@ export interface GroupCapacity {
   readonly before: number
   readonly left: number
   readonly needs: number
-  /** left − needs. The group has failed if this is negative. */
+  /** `left` minus `needs`. The group has failed if this is negative. */
   readonly margin: number
   /**
    * What is left after other nodes have started the failed node's guests, which takes minutes. Absent if failover
@@ -22,15 +22,15 @@ export interface GroupCapacity {
 /**
  * Returns the capacity of each group that loses a member, in group order. `later` is what is still down after failover.
  */
-export type CapacityCalculator = (
+export type RemainingGroupCapacityCalculator = (
   down: ReadonlySet<Id>,
   later?: ReadonlySet<Id>,
-) => readonly { readonly group: Group; readonly capacity: GroupCapacity }[]
+) => readonly { readonly group: Group; readonly capacity: GroupCapacityAfterFailure }[]
 
 /**
  * Indexes the groups once, so that the cost of each call depends on how much is down and not on the size of the lab.
  */
-export function createCapacityCalculator(groups: readonly Group[]): CapacityCalculator {
+export function createGroupCapacityCalculator(groups: readonly Group[]): RemainingGroupCapacityCalculator {
   const totals = groups.map(({ kind, members }) => members.reduce((sum, member) => sum + memberWeight(kind, member), 0))
   const weights = groups.flatMap(({ kind, members }, place) =>
     members.map((member) => ({ id: member.id, place, weight: memberWeight(kind, member) })),
@@ -66,24 +66,27 @@ function remainingCapacity(
   before: number,
   lost: number,
   lostAfterFailover: number,
-): GroupCapacity {
+): GroupCapacityAfterFailure {
   const [left, needs] = [before - lost, effectiveMinimum(minimum)]
   const changed = lostAfterFailover === lost ? {} : { later: before - lostAfterFailover }
   return { group: id, kind, before, left, needs, margin: left - needs, ...changed }
 }
 
-/** A pool needs at least one member, even if a rollout may briefly interrupt its only one. */
+/**
+ * For failure analysis, a pool needs at least one member. This holds even if the pool's minimum is 0, which lets a
+ * rollout briefly interrupt its only member.
+ */
 function effectiveMinimum(minimum: number): number {
   return Math.max(1, minimum)
 }
 
 /** Whether the group keeps its minimum while the ids in `down` are unavailable. */
-export function meetsGroupMinimum({ kind, minimum, members }: Group, down: ReadonlySet<Id>): boolean {
+export function hasGroupMinimumAvailable({ kind, minimum, members }: Group, down: ReadonlySet<Id>): boolean {
   const left = members.reduce((sum, member) => sum + (down.has(member.id) ? 0 : memberWeight(kind, member)), 0)
   return left >= effectiveMinimum(minimum)
 }
 
 /** Whether the group fails at first but recovers once guests have been started on other nodes. */
-export function recoversAfterFailover({ margin, later, needs }: GroupCapacity): boolean {
+export function doesGroupRecoverAfterFailover({ margin, later, needs }: GroupCapacityAfterFailure): boolean {
   return margin < 0 && later !== undefined && later >= needs
 }

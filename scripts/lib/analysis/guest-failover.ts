@@ -30,7 +30,7 @@ export interface GuestFailover {
 }
 
 /** The state of the cluster after a failure. */
-export interface SurvivingCluster {
+export interface ClusterStateAfterFailure {
   /** The nodes that can still start guests. */
   readonly nodes: readonly string[]
   readonly away: ReadonlySet<Id>
@@ -44,7 +44,7 @@ export function predictGuestFailovers(
   lab: Lab,
   failover: FailoverPolicy,
   failedNodes: ReadonlySet<string>,
-  survivors: SurvivingCluster,
+  survivors: ClusterStateAfterFailure,
 ): readonly GuestFailover[] {
   if (survivors.nodes.length === 0) return []
   const homeNode = (name: string) => lab.hosts[name]?.guest?.node ?? ''
@@ -87,7 +87,7 @@ function findObstacle(
   { ownMemoryMiB }: FailoverPolicy,
   { guest, disks, at, disksAt }: FailoverGuest,
   to: string | null,
-  { away }: SurvivingCluster,
+  { away }: ClusterStateAfterFailure,
   placement: ReadonlyMap<string, string>,
 ): FailoverObstacle | null {
   const blocked = (labPath: typeof at, message: string, help: string): FailoverObstacle => ({

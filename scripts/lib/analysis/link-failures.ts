@@ -1,6 +1,6 @@
 /**
- * Analyzes the failure of the link between two nodes that both still reach all other nodes, and finds which voters of a
- * quorum lose contact. Pure.
+ * Analyzes a broken link between two nodes, while both nodes still reach all others. Finds which voters of a quorum
+ * lose contact. Pure.
  */
 import {
   warningFinding,
@@ -11,9 +11,9 @@ import {
   type Lab,
   type GroupMember,
 } from '../../../renderers/renderer.ts'
-import { maxNodesForAllPairs } from './node-pairs.ts'
+import { maxNodesForFullPairFailureAnalysis } from './node-pairs.ts'
 
-export interface LinkFailure {
+export interface NodeToNodeLinkFailure {
   readonly ends: readonly [string, string]
   /**
    * The networks in which the voters at the two ends lose contact with no alternative path, so that one of them loses
@@ -24,17 +24,20 @@ export interface LinkFailure {
   readonly fixes: readonly Finding[]
 }
 
-/** One failure per pair of nodes; none if there are more than `maxNodesForAllPairs` nodes. `nodes` must be sorted. */
-export function listLinkFailures(
+/**
+ * Returns one failure per pair of nodes, or none if there are more than `maxNodesForFullPairFailureAnalysis` nodes.
+ * `nodes` must be sorted.
+ */
+export function listNodeLinkFailureScenarios(
   lab: Lab,
   nodes: readonly string[],
   groups: readonly Group[],
   carried: readonly OverlayNetwork[],
-): readonly LinkFailure[] {
-  if (nodes.length > maxNodesForAllPairs) return []
+): readonly NodeToNodeLinkFailure[] {
+  if (nodes.length > maxNodesForFullPairFailureAnalysis) return []
   const quorums = groups.filter(({ kind }) => kind === 'quorum')
   return nodes.flatMap((one, index) =>
-    nodes.slice(index + 1).map((other): LinkFailure => {
+    nodes.slice(index + 1).map((other): NodeToNodeLinkFailure => {
       const lost = quorums.flatMap((group) => {
         const apart = findSplitNetworks(lab, group, one, other, carried)
         return apart.length === 0 ? [] : [{ group, apart }]
@@ -46,7 +49,9 @@ export function listLinkFailures(
   )
 }
 
-/** The networks that two voters share, if a link failure cuts all of them; otherwise none. */
+/**
+ * Returns the networks that two voters share if a link failure cuts every one of them. Otherwise returns an empty list.
+ */
 function findSplitNetworks(
   lab: Lab,
   { members }: Group,

@@ -7,27 +7,27 @@ import {
   type Network,
   type RequirementVerdict,
 } from '../../../renderers/renderer.ts'
-import { suggestValidName } from '../../../renderers/shared/did-you-mean.ts'
+import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
 import { isPrivateAddress } from '../../../renderers/shared/network/subnet.ts'
-import { joinWithHasOrHave } from './has-or-have.ts'
-import { matchesGroupName, type RequirementContext } from './requirement-context.ts'
+import { formatNamesWithHasOrHave } from './has-or-have.ts'
+import { matchesGroupIdOrServiceName, type LabRequirementCheckContext } from './requirement-context.ts'
 
 /** The argument of the `network` check, as described in base.schema.json. */
-export interface NetworkRequirement {
+export interface RequiredNetworkProperties {
   readonly name: string
   readonly sharedBy?: readonly string[]
   readonly isolated?: true
   readonly onlyFor?: string
 }
 
-export function checkNetworkRequirement(
-  requirement: NetworkRequirement,
-  context: RequirementContext,
+export function checkRequiredNetworkProperties(
+  requirement: RequiredNetworkProperties,
+  context: LabRequirementCheckContext,
 ): RequirementVerdict {
   const { lab } = context
   const network = Object.hasOwn(lab.networks, requirement.name) ? lab.networks[requirement.name] : undefined
   if (network === undefined) {
-    const help = suggestValidName(requirement.name, Object.keys(lab.networks), 'network in networks.yaml')
+    const help = formatDidYouMeanHelp(requirement.name, Object.keys(lab.networks), 'network in networks.yaml')
     return { holds: false, found: `there is no network "${requirement.name}"`, help }
   }
   const violation = [
@@ -42,20 +42,20 @@ export function checkNetworkRequirement(
  * A failing verdict for the first name that matches no host or group; null if all match. Built-in groups are valid even
  * if empty, as in a lab without guests.
  */
-export function unknownHostVerdict(lab: Lab, names: readonly string[]): RequirementVerdict | null {
+export function failRequirementOnUnknownHost(lab: Lab, names: readonly string[]): RequirementVerdict | null {
   const [unknown] = unknownHostNames(lab, names).filter((name) => !builtinHostGroups.some((group) => group === name))
   if (unknown === undefined) return null
-  const help = suggestValidName(unknown, [...Object.keys(lab.hosts), ...builtinHostGroups], 'host')
+  const help = formatDidYouMeanHelp(unknown, [...Object.keys(lab.hosts), ...builtinHostGroups], 'host')
   return { holds: false, found: `there is no host or group "${unknown}"`, help }
 }
 
 function checkSharedBy(lab: Lab, { name }: Network, hostNames: readonly string[]): RequirementVerdict | null {
   const unattached = selectHosts(lab, hostNames).filter(({ addresses }) => !Object.hasOwn(addresses, name))
-  if (unattached.length === 0) return unknownHostVerdict(lab, hostNames)
+  if (unattached.length === 0) return failRequirementOnUnknownHost(lab, hostNames)
   const names = unattached.map((host) => host.name)
   return {
     holds: false,
-    found: `${joinWithHasOrHave(names)} no address in "${name}"`,
+    found: `${formatNamesWithHasOrHave(names)} no address in "${name}"`,
     help: `give ${names.join(', ')} an address in "${name}"`,
   }
 }
@@ -74,7 +74,7 @@ function checkIsolated(lab: Lab, { name, carrier }: Network): RequirementVerdict
     )
   })
   if (exposed.length === 0) return null
-  const found = `"${name}" is a physical network in which ${joinWithHasOrHave(exposed.map((host) => host.name))} a gateway or a public address`
+  const found = `"${name}" is a physical network in which ${formatNamesWithHasOrHave(exposed.map((host) => host.name))} a gateway or a public address`
   return {
     holds: false,
     found,
@@ -82,7 +82,11 @@ function checkIsolated(lab: Lab, { name, carrier }: Network): RequirementVerdict
   }
 }
 
-function checkOnlyFor({ groups }: RequirementContext, { name }: Network, service: string): RequirementVerdict | null {
+function checkOnlyFor(
+  { groups }: LabRequirementCheckContext,
+  { name }: Network,
+  service: string,
+): RequirementVerdict | null {
   const uses = [...groups.values()].flatMap(({ id, members }) =>
     members.flatMap(({ needs }) =>
       needs
@@ -90,7 +94,7 @@ function checkOnlyFor({ groups }: RequirementContext, { name }: Network, service
         .flatMap((need) => (need.startsWith('net:') ? [{ id, network: need.slice(4, need.indexOf('@')) }] : [])),
     ),
   )
-  const serviceUses = uses.filter(({ id }) => matchesGroupName(id, service))
+  const serviceUses = uses.filter(({ id }) => matchesGroupIdOrServiceName(id, service))
   if (serviceUses.length === 0) {
     return {
       holds: false,
@@ -103,7 +107,7 @@ function checkOnlyFor({ groups }: RequirementContext, { name }: Network, service
     const help = `configure ${service} to use only "${name}"`
     return { holds: false, found: `${otherNetworkUse.id} uses the network "${otherNetworkUse.network}"`, help }
   }
-  const otherServiceUse = uses.find(({ id, network }) => network === name && !matchesGroupName(id, service))
+  const otherServiceUse = uses.find(({ id, network }) => network === name && !matchesGroupIdOrServiceName(id, service))
   if (otherServiceUse === undefined) return null
   return {
     holds: false,

@@ -1,8 +1,8 @@
 /** Finds the next address, VMID, router ID or port that no file of the lab uses. Works even if the lab has errors. */
 import type { Json } from '../../../renderers/shared/model/lab.ts'
-import { suggestValidName } from '../../../renderers/shared/did-you-mean.ts'
-import { nextFreeAddress } from '../definition/ip-address.ts'
-import type { DraftLab } from '../definition/resolve/draft.ts'
+import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
+import { nextFreeIpInSubnet } from '../definition/ip-address.ts'
+import type { PartiallyResolvedLab } from '../definition/resolve/draft.ts'
 import { FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 
@@ -10,7 +10,10 @@ import type { FailureCode } from '../failure-codes.ts'
  * Returns one free address per subnet of the network, in subnet order and outside reserved ranges. Throws a
  * FailureError if there is none.
  */
-export function nextFreeAddresses({ lab, mentioned, leased }: DraftLab, name: string | undefined): readonly string[] {
+export function nextFreeIpPerSubnet(
+  { lab, mentioned, leased }: PartiallyResolvedLab,
+  name: string | undefined,
+): readonly string[] {
   const network = name !== undefined && Object.hasOwn(lab.networks, name) ? lab.networks[name] : undefined
   if (network === undefined) {
     const candidates = Object.values(lab.networks).flatMap((entry) => (entry.subnets.length > 0 ? [entry.name] : []))
@@ -18,7 +21,7 @@ export function nextFreeAddresses({ lab, mentioned, leased }: DraftLab, name: st
     throw nextFreeError(
       'usage',
       what,
-      `run quorate next address NETWORK; ${suggestValidName(name ?? '', candidates, 'network with subnets')}`,
+      `run quorate next address NETWORK; ${formatDidYouMeanHelp(name ?? '', candidates, 'network with subnets')}`,
     )
   }
   if (network.subnets.length === 0) {
@@ -29,7 +32,7 @@ export function nextFreeAddresses({ lab, mentioned, leased }: DraftLab, name: st
       'use the address that your provider assigned to the host, or add "subnets:" in networks.yaml',
     )
   }
-  const free = network.subnets.flatMap((subnet) => nextFreeAddress(subnet, mentioned, leased) ?? [])
+  const free = network.subnets.flatMap((subnet) => nextFreeIpInSubnet(subnet, mentioned, leased) ?? [])
   if (free.length > 0) return free
   throw nextFreeError(
     'range-exhausted',
@@ -39,7 +42,7 @@ export function nextFreeAddresses({ lab, mentioned, leased }: DraftLab, name: st
 }
 
 /** Proxmox VE requires VMIDs of 100 or more. */
-export function nextFreeVmid({ lab }: DraftLab): number {
+export function nextFreeVmid({ lab }: PartiallyResolvedLab): number {
   return nextFreeNumber(
     Object.values(lab.hosts).flatMap(({ guest }) => guest?.vmid ?? []),
     100,
@@ -48,8 +51,11 @@ export function nextFreeVmid({ lab }: DraftLab): number {
   )
 }
 
-/** A virtual_router_id, 1–255 (RFC 5798), that no service uses as an id, so that it is free in every network. */
-export function nextFreeRouterId({ lab }: DraftLab): number {
+/**
+ * Returns a free virtual_router_id, 1–255 (RFC 5798). No service uses the number as an id, so it is free in every
+ * network.
+ */
+export function nextFreeVrrpRouterId({ lab }: PartiallyResolvedLab): number {
   return nextFreeNumber(
     Object.values(lab.services).flatMap((service) => numbersUnderKey(service, 'id')),
     1,
@@ -62,7 +68,7 @@ export function nextFreeRouterId({ lab }: DraftLab): number {
  * The first port above the service's highest that nothing else in the lab uses. Throws a FailureError if the service
  * has no port.
  */
-export function nextFreePort({ lab }: DraftLab, service: string | undefined): number {
+export function nextFreePort({ lab }: PartiallyResolvedLab, service: string | undefined): number {
   const ports = Object.entries(lab.services).map(([name, value]) => ({ name, own: numbersUnderKey(value, 'port') }))
   const own = ports.find(({ name }) => name === service)?.own ?? []
   if (own.length === 0) {
@@ -71,7 +77,7 @@ export function nextFreePort({ lab }: DraftLab, service: string | undefined): nu
     throw nextFreeError(
       'usage',
       what,
-      `run quorate next port SERVICE; ${suggestValidName(service ?? '', candidates, 'service with a port')}`,
+      `run quorate next port SERVICE; ${formatDidYouMeanHelp(service ?? '', candidates, 'service with a port')}`,
     )
   }
   const { port, otherPorts = [] } = lab.management

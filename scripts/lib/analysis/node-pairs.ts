@@ -1,28 +1,29 @@
 /** Selects the pairs of nodes whose simultaneous failure is analyzed. */
-import { compareCodeUnits } from '../bundle/canonical.ts'
+import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
 import type { FailureImpact } from './failure-impact.ts'
 
 /** Above this many nodes there are too many pairs to compute or to read. */
-export const maxNodesForAllPairs = 64
+export const maxNodesForFullPairFailureAnalysis = 64
 
 /**
- * Returns all pairs for up to `maxNodes` nodes. Above that, returns only pairs that together take a group below its
- * minimum, or in which one node is the failover target of the other. Groups that one node takes down alone are reported
- * for that node.
- * `nodes` must be sorted. `singleImpacts` has the impact of each node failing alone.
+ * Returns all pairs of nodes if there are at most `maxNodes` nodes. In a larger lab, returns a pair only if:
+ * - the two nodes together take a group below its minimum, or
+ * - one node is the failover target of the other.
+ * A group that one node takes down alone is already reported for that node. `nodes` must be sorted. `singleImpacts` has
+ * the impact of each node failing alone.
  */
-export function selectNodePairs(
+export function selectNodePairsForFailureAnalysis(
   nodes: readonly string[],
   singleImpacts: readonly FailureImpact[],
-  maxNodes = maxNodesForAllPairs,
+  maxNodes = maxNodesForFullPairFailureAnalysis,
 ): readonly (readonly [string, string])[] {
   if (nodes.length <= maxNodes) {
     return nodes.flatMap((name, index) => nodes.slice(index + 1).map((other) => [name, other] as const))
   }
   const found = new Map<string, readonly [string, string]>()
   const add = (one: string, other: string) => {
-    const [first, second] = compareCodeUnits(one, other) < 0 ? [one, other] : [other, one]
+    const [first, second] = compareStringsByCodeUnit(one, other) < 0 ? [one, other] : [other, one]
     found.set(`${first} ${second}`, [first, second])
   }
   for (const losses of lossesByGroup(singleImpacts).values()) {
@@ -36,7 +37,7 @@ export function selectNodePairs(
   for (const { hosts, restarts } of singleImpacts) {
     for (const { to } of restarts) if (to !== null) add(hosts[0]!, to)
   }
-  return [...found].toSorted(([a], [b]) => compareCodeUnits(a, b)).map(([, pair]) => pair)
+  return [...found].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)).map(([, pair]) => pair)
 }
 
 interface NodeLoss {

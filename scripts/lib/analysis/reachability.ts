@@ -9,7 +9,7 @@ import {
 } from '../../../renderers/renderer.ts'
 
 /** Every source in `from` can reach every host in `to` on every port in `at`. */
-export interface ReachabilityRule {
+export interface AllowedTrafficRule {
   /** Host names, subnets, addresses, or "anywhere". */
   readonly from: readonly string[]
   /** Host names. */
@@ -18,18 +18,18 @@ export interface ReachabilityRule {
   readonly at: readonly string[]
 }
 
-export interface ReachabilityDiff {
+export interface AllowedTrafficDiff {
   /** Riskiest first, that is, starting with the most external sources. */
-  readonly opens: readonly ReachabilityRule[]
-  readonly closes: readonly ReachabilityRule[]
+  readonly opens: readonly AllowedTrafficRule[]
+  readonly closes: readonly AllowedTrafficRule[]
 }
 
 /** Compares the traffic that two labs allow. The `renderers` supply each lab's firewall rules. */
-export function diffReachability(before: Lab, after: Lab, renderers: readonly Renderer[]): ReachabilityDiff {
+export function diffAllowedTraffic(before: Lab, after: Lab, renderers: readonly Renderer[]): AllowedTrafficDiff {
   const labs = [before, after]
   const filtered = labs.map((lab) => new Set(packetFilters(lab, renderers).flatMap(({ hosts }) => hosts)))
-  // Ignore hosts that are added or removed, because such a guest is as open as its network. Also ignore the rules of a
-  // new filter, because that traffic was already allowed.
+  // Ignore hosts that are added or removed, because such a guest is no more exposed than the rest of its network. Also
+  // ignore the rules of a newly added packet filter, because all traffic was allowed before the filter existed.
   const lasting = Object.keys(before.hosts).filter((host) => Object.hasOwn(after.hosts, host))
   const alwaysFiltered = lasting.filter((host) => filtered.every((hosts) => hosts.has(host)))
   const [previous, current] = labs.map((lab, side) => {
@@ -45,7 +45,7 @@ export function diffReachability(before: Lab, after: Lab, renderers: readonly Re
 }
 
 /** All traffic that is allowed, including what the services need themselves. */
-export function allowedFlows(lab: Lab, renderers: readonly Renderer[]): readonly Flow[] {
+export function listAllowedNetworkFlows(lab: Lab, renderers: readonly Renderer[]): readonly Flow[] {
   return [...(lab.flows ?? []), ...packetFilters(lab, renderers).flatMap(({ flows }) => flows)]
 }
 
@@ -111,8 +111,8 @@ function addedPermissions(baseline: Permissions, other: Permissions): readonly P
 }
 
 /** Merges permissions into as few equivalent rules as possible. */
-function mergeIntoRules(permissions: readonly Permission[]): readonly ReachabilityRule[] {
-  const unmerged = permissions.map(({ from, to, at }): ReachabilityRule => ({ from: [from], to: [to], at: [at] }))
+function mergeIntoRules(permissions: readonly Permission[]): readonly AllowedTrafficRule[] {
+  const unmerged = permissions.map(({ from, to, at }): AllowedTrafficRule => ({ from: [from], to: [to], at: [at] }))
   const merged = (['at', 'to', 'from'] as const).reduce(mergeOnField, unmerged)
   const others = merged.filter(({ from, to }) => from.length > 1 || to.length > 1 || from[0] !== to[0])
   return others.toSorted(
@@ -120,8 +120,11 @@ function mergeIntoRules(permissions: readonly Permission[]): readonly Reachabili
   )
 }
 
-function mergeOnField(rules: readonly ReachabilityRule[], field: keyof ReachabilityRule): readonly ReachabilityRule[] {
-  const found = new Map<string, ReachabilityRule>()
+function mergeOnField(
+  rules: readonly AllowedTrafficRule[],
+  field: keyof AllowedTrafficRule,
+): readonly AllowedTrafficRule[] {
+  const found = new Map<string, AllowedTrafficRule>()
   for (const rule of rules) {
     const key = JSON.stringify({ ...rule, [field]: null })
     const existing = found.get(key)
@@ -133,8 +136,13 @@ function mergeOnField(rules: readonly ReachabilityRule[], field: keyof Reachabil
   return [...found.values()]
 }
 
-/** 2: from anywhere. 1: from an address that belongs to no host. 0: from hosts of the lab. */
-function exposureRank({ from }: ReachabilityRule): number {
+/**
+ * Ranks a rule by its most external source:
+ * - 2: anywhere
+ * - 1: an address that belongs to no host
+ * - 0: hosts of the lab
+ */
+function exposureRank({ from }: AllowedTrafficRule): number {
   if (from.includes(anySourceLabel)) return 2
   return from.some((source) => /[.:]/.test(source)) ? 1 : 0
 }

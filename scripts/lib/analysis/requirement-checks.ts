@@ -1,15 +1,19 @@
 /** The built-in checks that a lab's requirements can use, as described in base.schema.json. */
 import { selectHosts, listNodes, type RequirementVerdict } from '../../../renderers/renderer.ts'
 import { isPrivateAddress } from '../../../renderers/shared/network/subnet.ts'
-import { joinWithHasOrHave } from './has-or-have.ts'
-import { type NetworkRequirement, checkNetworkRequirement, unknownHostVerdict } from './network-requirement.ts'
-import { matchesGroupName, type RequirementContext } from './requirement-context.ts'
+import { formatNamesWithHasOrHave } from './has-or-have.ts'
+import {
+  type RequiredNetworkProperties,
+  checkRequiredNetworkProperties,
+  failRequirementOnUnknownHost,
+} from './network-requirement.ts'
+import { matchesGroupIdOrServiceName, type LabRequirementCheckContext } from './requirement-context.ts'
 
 /** The argument type of each check. */
 interface CheckArguments {
   readonly nodes: number | { readonly atLeast: number }
   readonly hosted: 'external'
-  readonly network: NetworkRequirement
+  readonly network: RequiredNetworkProperties
   readonly quorum: readonly string[]
   readonly survives: 'any-one-node'
   readonly replicated: string
@@ -20,12 +24,12 @@ interface CheckArguments {
 export const builtinRequirementChecks: {
   readonly [Name in keyof CheckArguments]: (
     argument: CheckArguments[Name],
-    scene: RequirementContext,
+    scene: LabRequirementCheckContext,
   ) => RequirementVerdict
 } = {
   nodes: checkNodeCount,
   hosted: checkHosted,
-  network: checkNetworkRequirement,
+  network: checkRequiredNetworkProperties,
   quorum: checkQuorum,
   survives: checkSurvivesNodeFailure,
   replicated: checkReplicated,
@@ -33,7 +37,7 @@ export const builtinRequirementChecks: {
   manual: ({ by, on }) => ({ holds: true, found: `checked by ${by} on ${on}`, help: '' }),
 }
 
-function checkNodeCount(argument: CheckArguments['nodes'], { lab }: RequirementContext): RequirementVerdict {
+function checkNodeCount(argument: CheckArguments['nodes'], { lab }: LabRequirementCheckContext): RequirementVerdict {
   const count = listNodes(lab).length
   const holds = typeof argument === 'number' ? count === argument : count >= argument.atLeast
   const wanted = typeof argument === 'number' ? String(argument) : `${argument.atLeast} or more`
@@ -41,7 +45,7 @@ function checkNodeCount(argument: CheckArguments['nodes'], { lab }: RequirementC
   return { holds, found, help: `add or remove nodes so that the lab has ${wanted}, or change the requirement` }
 }
 
-function checkHosted(_: CheckArguments['hosted'], { lab }: RequirementContext): RequirementVerdict {
+function checkHosted(_: CheckArguments['hosted'], { lab }: LabRequirementCheckContext): RequirementVerdict {
   const { network } = lab.management
   const privateAddresses = listNodes(lab).flatMap(({ name, addresses }) =>
     (addresses[network]?.addresses ?? []).filter(({ ip }) => isPrivateAddress(ip)).map(({ ip }) => ({ name, ip })),
@@ -53,8 +57,11 @@ function checkHosted(_: CheckArguments['hosted'], { lab }: RequirementContext): 
   return { holds: false, found, help: 'give the node a public address, or use a manual check (manual:)' }
 }
 
-function checkQuorum(argument: CheckArguments['quorum'], { lab, groups }: RequirementContext): RequirementVerdict {
-  const unknown = unknownHostVerdict(lab, argument)
+function checkQuorum(
+  argument: CheckArguments['quorum'],
+  { lab, groups }: LabRequirementCheckContext,
+): RequirementVerdict {
+  const unknown = failRequirementOnUnknownHost(lab, argument)
   if (unknown !== null) return unknown
   const wanted = selectHosts(lab, argument).map(({ name }) => name)
   const all = [...groups.values()].filter(({ kind }) => kind === 'quorum')
@@ -72,12 +79,12 @@ function checkQuorum(argument: CheckArguments['quorum'], { lab, groups }: Requir
   }
   if (best.without.length === 0) return { holds: true, found: `${wanted.join(', ')} vote in ${best.id}`, help: '' }
   const help = `add ${best.without.join(', ')} to ${best.id}`
-  return { holds: false, found: `${joinWithHasOrHave(best.without)} no vote in ${best.id}`, help }
+  return { holds: false, found: `${formatNamesWithHasOrHave(best.without)} no vote in ${best.id}`, help }
 }
 
 function checkSurvivesNodeFailure(
   _: CheckArguments['survives'],
-  { lab, hostFailures }: RequirementContext,
+  { lab, hostFailures }: LabRequirementCheckContext,
 ): RequirementVerdict {
   const all = listNodes(lab)
   if (all.length < 2)
@@ -95,11 +102,11 @@ function checkSurvivesNodeFailure(
 
 function checkReplicated(
   argument: CheckArguments['replicated'],
-  { hostFailures }: RequirementContext,
+  { hostFailures }: LabRequirementCheckContext,
 ): RequirementVerdict {
   const affected = hostFailures().flatMap(({ hosts, groups }) =>
     groups
-      .filter(({ group }) => matchesGroupName(group, argument))
+      .filter(({ group }) => matchesGroupIdOrServiceName(group, argument))
       .map((capacity) => ({ ...capacity, host: hosts.join(', ') })),
   )
   if (affected.length === 0) {
@@ -115,7 +122,7 @@ function checkReplicated(
   return { holds: false, found, help: 'run the service on another node as well; run "quorate failures" for details' }
 }
 
-function checkTagged(argument: CheckArguments['tagged'], { lab }: RequirementContext): RequirementVerdict {
+function checkTagged(argument: CheckArguments['tagged'], { lab }: LabRequirementCheckContext): RequirementVerdict {
   const names = Object.values(lab.hosts).flatMap(({ name, tags }) => (tags.includes(argument) ? [name] : []))
   const found =
     names.length === 0 ? `no host has the tag "${argument}"` : `the tag "${argument}" is on ${names.join(', ')}`

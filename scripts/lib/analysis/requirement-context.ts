@@ -1,27 +1,27 @@
 /** The data that requirement checks work on. */
 import type { Group, Id, Lab, Renderer } from '../../../renderers/renderer.ts'
-import type { Rendering } from '../bundle/rendering.ts'
-import { collectGroups } from '../rollout/groups.ts'
-import { analyzeFailures, type FailureImpact } from './failure-impact.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { collectAvailabilityGroups } from '../rollout/groups.ts'
+import { analyzeFailureScenarios, type FailureImpact } from './failure-impact.ts'
 
-export interface RequirementContext {
+export interface LabRequirementCheckContext {
   readonly lab: Lab
   readonly groups: ReadonlyMap<Id, Group>
   /** The impact of each single host failure. Computed on first use. */
   readonly hostFailures: () => readonly FailureImpact[]
 }
 
-export function createRequirementContext(
+export function createLabRequirementCheckContext(
   lab: Lab,
-  rendering: Rendering,
+  rendering: LabRendering,
   renderers: readonly Renderer[],
-): RequirementContext {
+): LabRequirementCheckContext {
   let cached: readonly FailureImpact[] | undefined
-  const hostFailures = () => (cached ??= analyzeFailures(lab, rendering, renderers, ['node', 'guest']))
-  return { lab, groups: collectGroups(rendering), hostFailures }
+  const hostFailures = () => (cached ??= analyzeFailureScenarios(lab, rendering, renderers, ['node', 'guest']))
+  return { lab, groups: collectAvailabilityGroups(rendering), hostFailures }
 }
 
 /** Whether `name` is the group's id or its service. For example, "keepalived" also matches "keepalived.services". */
-export function matchesGroupName(group: Id, name: string): boolean {
+export function matchesGroupIdOrServiceName(group: Id, name: string): boolean {
   return group === name || group.startsWith(`${name}.`)
 }

@@ -15,12 +15,12 @@ import {
   type Lab,
   type LabPath,
 } from '../../../renderers/renderer.ts'
-import { failureName, type FailureCase } from './failure-case.ts'
+import { failureScenarioDisplayName, type FailureScenario } from './failure-case.ts'
 
 const rule = 'single-point-of-failure'
 
 /** `group` must be a group that `failure` alone takes down. */
-export function singlePointOfFailureWarning(lab: Lab, failure: FailureCase, group: Group): Finding {
+export function singlePointOfFailureWarning(lab: Lab, failure: FailureScenario, group: Group): Finding {
   const hosts = group.members.flatMap(({ host }) => lab.hosts[host] ?? [])
   const [first] = hosts
   const service = Object.hasOwn(lab.services, group.id.split('.')[0] ?? '')
@@ -41,7 +41,7 @@ export function singlePointOfFailureWarning(lab: Lab, failure: FailureCase, grou
     return warningFinding(
       rule,
       service,
-      `${group.id} loses quorum if ${failureName(failure)} ${failure.kind !== 'line' && failure.network === null && failure.carrier === null && failure.hosts.length > 1 ? 'fail' : 'fails'}`,
+      `${group.id} loses quorum if ${failureScenarioDisplayName(failure)} ${failure.kind !== 'line' && failure.network === null && failure.carrier === null && failure.hosts.length > 1 ? 'fail' : 'fails'}`,
       help,
     )
   }
@@ -55,17 +55,22 @@ export function singlePointOfFailureWarning(lab: Lab, failure: FailureCase, grou
     const message = `${hosts.map(({ name }) => name).join(' and ')}, which provide ${group.id}, are on the same node`
     return warningFinding(rule, hostLabPath(guest, 'node'), message, `move ${guest.name} to another node`)
   }
-  const message = `without ${failureName(failure)}, too few hosts are left for ${group.id}`
-  return warningFinding(rule, service, message, `add hosts that do not depend on ${failureName(failure)}`)
+  const message = `without ${failureScenarioDisplayName(failure)}, too few hosts are left for ${group.id}`
+  return warningFinding(
+    rule,
+    service,
+    message,
+    `add hosts that do not depend on ${failureScenarioDisplayName(failure)}`,
+  )
 }
 
-export function singleNodeWarning(node: Host): Finding {
+export function singleNodeLabWarning(node: Host): Finding {
   const message = `${node.name} is the only node, so everything stops if it fails`
   return warningFinding(rule, hostLabPath(node), message, 'add nodes, or keep backups on another machine')
 }
 
 /** `groups` are the groups that go down if the whole network fails. */
-export function singleNetworkWarnings(network: string, groups: readonly Group[]): readonly Finding[] {
+export function nonRedundantNetworkWarnings(network: string, groups: readonly Group[]): readonly Finding[] {
   if (groups.length === 0) return []
   const names = groups.map(({ id }) => id)
   const shown = names.length > 3 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ')
@@ -77,7 +82,7 @@ function physicalNode({ name, guest }: Host): string {
   return guest?.node ?? name
 }
 
-/** For guests that belong to no service, points at the `work` key of the first guest. */
+/** Returns the location to report for guests that belong to no service: the `work` key in the first guest's file. */
 function workKeyPath(first: Host | undefined): LabPath {
   return first === undefined ? { file: labFile, path: [] } : hostLabPath(first, 'work')
 }

@@ -3,12 +3,18 @@ import { networkAttachmentId, type Group, type Id, type Lab, type Renderer } fro
 import { groupByKey } from '../rollout/group-by-key.ts'
 
 /**
- * Returns the given groups except two kinds of pool: those that only carry other groups, whose failure shows in what
- * they carry, and those with a minimum of 0, whose members each serve only their own host. Adds the pools that the
- * services declare. A guest in none of these has a workload unknown to the lab, so it forms its own group, together
- * with any guests that have the same `work`.
+ * Returns the groups that users rely on:
+ * - The given groups, with two exceptions. A pool that only supports other groups is left out, because its failure
+ * shows in those groups. A pool with a minimum of 0 is left out, because each member serves only its own host.
+ * - The pools that the services declare.
+ * - A group for each remaining guest, whose workload is unknown to the lab. Guests with the same `work` value share one
+ * group.
  */
-export function userFacingGroups(lab: Lab, groups: Iterable<Group>, renderers: readonly Renderer[]): readonly Group[] {
+export function userFacingAvailabilityGroups(
+  lab: Lab,
+  groups: Iterable<Group>,
+  renderers: readonly Renderer[],
+): readonly Group[] {
   const serviceGroups = [...groups].filter(({ kind, minimum, members }) => {
     const isCarrier = kind === 'pool' && members.every(({ provides }) => provides.length > 0)
     return !isCarrier && (minimum > 0 || members.length === 1)

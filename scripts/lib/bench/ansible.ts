@@ -4,15 +4,17 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { sampleWorkloads, type HostWorkload } from './workloads.ts'
-import { benchSshOptions, type BenchEndpoint, type BenchKeyFiles } from './ssh-baseline.ts'
+import { pickRepresentativeBenchmarkHosts, type HostFileWritesAndUnitActions } from './workloads.ts'
+import { benchmarkSshClientArgs, type BenchmarkHostSshEndpoint, type BenchmarkSshKeyFiles } from './ssh-baseline.ts'
 import { fakeSystemctlPath } from './openssh-servers.ts'
-import { runBenchProgram } from './run-program.ts'
+import { runExternalProgramForBenchmark } from './run-program.ts'
 import { startBenchEnvironment } from './environment.ts'
 
 /** Returns a version such as "2.14.18", or null if Ansible is not installed. */
 export async function ansibleVersion(): Promise<string | null> {
-  const output = await runBenchProgram('ansible-playbook', ['--version'], { env: utf8Locale }).catch(() => '')
+  const output = await runExternalProgramForBenchmark('ansible-playbook', ['--version'], { env: utf8Locale }).catch(
+    () => '',
+  )
   return /\[core ([^\]]+)\]/.exec(output)?.[1] ?? null
 }
 
@@ -24,15 +26,18 @@ const utf8Locale = { LC_ALL: 'C.UTF-8' }
  * requires. Hosts with similar workloads are represented by one real OpenSSH server on loopback. `onUnitCalls` receives
  * the systemctl calls of each host.
  */
-export async function measureAnsibleSeconds(
-  workloads: readonly HostWorkload[],
+export async function measureAnsibleRolloutSeconds(
+  workloads: readonly HostFileWritesAndUnitActions[],
   onUnitCalls: (host: string, calls: readonly string[]) => void = () => {},
 ): Promise<number> {
-  const samples = sampleWorkloads(workloads)
+  const samples = pickRepresentativeBenchmarkHosts(workloads)
   const stage = await startBenchEnvironment(samples.length, 0)
   try {
     const endpoints = stage.endpoints('straight')
-    const jobs = samples.map(({ workload }, index) => ({ workload, endpoint: endpoints[index] as BenchEndpoint }))
+    const jobs = samples.map(({ workload }, index) => ({
+      workload,
+      endpoint: endpoints[index] as BenchmarkHostSshEndpoint,
+    }))
     const { start, hosts } = await runPlaybook(jobs, stage.keys, join(stage.folder, 'ansible'))
     for (const { workload, endpoint } of jobs) onUnitCalls(workload.host, stage.systemctlCalls(endpoint.host))
     return start + hosts.reduce((sum, seconds, index) => sum + seconds * (samples[index]?.weight ?? 1), 0)
@@ -42,8 +47,8 @@ export async function measureAnsibleSeconds(
 }
 
 interface AnsibleJob {
-  readonly workload: HostWorkload
-  readonly endpoint: BenchEndpoint
+  readonly workload: HostFileWritesAndUnitActions
+  readonly endpoint: BenchmarkHostSshEndpoint
 }
 
 /**
@@ -52,7 +57,7 @@ interface AnsibleJob {
  */
 async function runPlaybook(
   jobs: readonly AnsibleJob[],
-  keys: BenchKeyFiles,
+  keys: BenchmarkSshKeyFiles,
   folder: string,
 ): Promise<{ readonly start: number; readonly hosts: readonly number[] }> {
   for (const { workload, endpoint } of jobs) {
@@ -82,14 +87,18 @@ async function runPlaybook(
   // With `serial: 1`, Ansible prints a PLAY line for every host.
   const onOutput = (text: string) => timestamps.push(...[...text.matchAll(/^PLAY \[/gm)].map(() => performance.now()))
   try {
-    await runBenchProgram('ansible-playbook', ['-i', join(folder, 'inventory.json'), join(folder, 'playbook.json')], {
-      env,
-      onOutput,
-    })
+    await runExternalProgramForBenchmark(
+      'ansible-playbook',
+      ['-i', join(folder, 'inventory.json'), join(folder, 'playbook.json')],
+      {
+        env,
+        onOutput,
+      },
+    )
   } finally {
     // Close the master connections that ControlPersist would keep open for a minute.
     const closeConnection = (port: number) =>
-      runBenchProgram('ssh', [...master, '-p', `${port}`, '-O', 'exit', '127.0.0.1'])
+      runExternalProgramForBenchmark('ssh', [...master, '-p', `${port}`, '-O', 'exit', '127.0.0.1'])
     await Promise.allSettled(jobs.map(({ endpoint }) => closeConnection(endpoint.port)))
   }
   timestamps.push(performance.now())
@@ -101,12 +110,12 @@ async function runPlaybook(
   return { start, hosts: hostSeconds }
 }
 
-function hostVariables({ workload, endpoint }: AnsibleJob, keys: BenchKeyFiles) {
+function hostVariables({ workload, endpoint }: AnsibleJob, keys: BenchmarkSshKeyFiles) {
   return {
     ansible_host: '127.0.0.1',
     ansible_port: endpoint.port,
     ansible_python_interpreter: '/usr/bin/python3',
-    ansible_ssh_common_args: benchSshOptions(endpoint, keys).join(' '),
+    ansible_ssh_common_args: benchmarkSshClientArgs(endpoint, keys).join(' '),
     root: endpoint.root,
     // Called by its full path, because this machine may have real units with the same names.
     systemctl: fakeSystemctlPath(endpoint.root),

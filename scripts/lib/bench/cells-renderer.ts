@@ -15,7 +15,7 @@ type CellSettings = { readonly cell: string; readonly network: string; readonly 
 
 type CellsService = Readonly<Record<string, { readonly network: string; readonly hosts: readonly string[] }>>
 
-export const benchCellsRenderer: Renderer<CellSettings> = {
+export const benchmarkQuorumCellsRenderer: Renderer<CellSettings> = {
   service: 'cells',
   version: 1,
   schema: {

@@ -1,18 +1,22 @@
 /** Benchmarks deployments over SSH against plain ssh and sftp, both with nothing to change and with changed files. */
 import type { DeployOutcome } from '../deployment/outcome.ts'
-import { unitStabilitySeconds } from '../rollout/duration.ts'
-import { runNodeJsBaseline, runSshBaseline, runUploadBaseline } from './ssh-baseline.ts'
-import { benchFilesPerHost } from './synthetic-labs.ts'
-import { compareWithBaseline, type BenchReport } from './report.ts'
-import { runBenchProgram } from './run-program.ts'
-import { startBenchEnvironment, type BenchEnvironment, type BenchRoute } from './environment.ts'
-import { timeInterleaved, summarizeTimings } from './timing.ts'
+import { systemdUnitMinUptimeSeconds } from '../rollout/duration.ts'
+import {
+  runNodeJsSshBenchmarkBaseline,
+  runPlainSshBenchmarkBaseline,
+  runSftpUploadBenchmarkBaseline,
+} from './ssh-baseline.ts'
+import { benchmarkChangedFilesPerHost } from './synthetic-labs.ts'
+import { compareTimingsWithBaseline, type BenchReport } from './report.ts'
+import { runExternalProgramForBenchmark } from './run-program.ts'
+import { startBenchEnvironment, type BenchEnvironment, type BenchmarkLatencyMode } from './environment.ts'
+import { timeTasksRoundRobin, summarizeTimings } from './timing.ts'
 
 /**
- * The agent is in no group, so the rollout has one wave. Its only wait is the check that the restarted unit keeps
- * running.
+ * The benchmark's dummy service is in no availability group, so the rollout has one wave. The rollout only waits to
+ * check that the restarted unit keeps running.
  */
-const soakSeconds = unitStabilitySeconds
+const soakSeconds = systemdUnitMinUptimeSeconds
 
 /**
  * Runs that change nothing are so short that they need more repetitions to be stable. For the same program, 5 runs gave
@@ -39,7 +43,7 @@ export async function benchmarkDeployments(
     return {
       unchanged: direct.unchanged,
       againstNode: direct.againstNode,
-      changed: { ...direct.changed, files: benchFilesPerHost, soakSeconds },
+      changed: { ...direct.changed, files: benchmarkChangedFilesPerHost, soakSeconds },
       delayed: { ms: delay, unchanged: delayed.unchanged, changed: delayed.changed },
       roundTrips: await countRoundTrips(environment, hosts),
       ansible: null,
@@ -51,31 +55,32 @@ export async function benchmarkDeployments(
 
 async function measureRoute(
   environment: BenchEnvironment,
-  route: BenchRoute,
+  route: BenchmarkLatencyMode,
   runs: number,
   note: (text: string) => void,
 ) {
   const endpoints = environment.endpoints(route)
-  const unchanged = await timeInterleaved(
+  const unchanged = await timeTasksRoundRobin(
     {
-      node: () => runNodeJsBaseline(endpoints, environment.keys),
-      floor: () => runSshBaseline(endpoints, environment.keys),
+      node: () => runNodeJsSshBenchmarkBaseline(endpoints, environment.keys),
+      floor: () => runPlainSshBenchmarkBaseline(endpoints, environment.keys),
       quorate: () => runDeploy(environment, route).then(() => {}),
     },
     route === 'straight' ? runs * noOpRunsFactor : runs,
   )
   const times = { quorate: [] as number[], floor: [] as number[] }
-  // Run 0 warms up the caches and is not counted. The delayed route skips it, because the delay dominates there.
+  // Run 0 warms up the caches and is not counted. With simulated network latency, the warm-up is skipped, because the
+  // latency outweighs any cache effect.
   const first = route === 'straight' ? 0 : 1
   let edition: 0 | 1 = 0
   for (let run = first; run <= runs; run += 1) {
     note(
-      `changing ${benchFilesPerHost} files and restarting a unit on each host: ${run === 0 ? 'warm-up run' : `run ${run} of ${runs}`}\n`,
+      `changing ${benchmarkChangedFilesPerHost} files and restarting a unit on each host: ${run === 0 ? 'warm-up run' : `run ${run} of ${runs}`}\n`,
     )
     edition = edition === 0 ? 1 : 0
     await environment.commitEdition(edition)
     const start = performance.now()
-    await runUploadBaseline(endpoints, environment.keys, environment.folder, run)
+    await runSftpUploadBenchmarkBaseline(endpoints, environment.keys, environment.folder, run)
     const between = performance.now()
     const { steps } = await runDeploy(environment, route)
     const end = performance.now()
@@ -89,9 +94,12 @@ async function measureRoute(
     await runDeploy(environment, route)
   }
   return {
-    unchanged: compareWithBaseline(unchanged),
-    againstNode: compareWithBaseline({ ...unchanged, floor: unchanged.node }),
-    changed: compareWithBaseline({ quorate: summarizeTimings(times.quorate), floor: summarizeTimings(times.floor) }),
+    unchanged: compareTimingsWithBaseline(unchanged),
+    againstNode: compareTimingsWithBaseline({ ...unchanged, floor: unchanged.node }),
+    changed: compareTimingsWithBaseline({
+      quorate: summarizeTimings(times.quorate),
+      floor: summarizeTimings(times.floor),
+    }),
   }
 }
 
@@ -112,9 +120,12 @@ async function countRoundTrips(environment: BenchEnvironment, hosts: number) {
 }
 
 /** Runs the equivalent of `quorate deploy --apply` in a separate process and returns the number of confirmed steps. */
-async function runDeploy(environment: BenchEnvironment, route: BenchRoute): Promise<{ readonly steps: number }> {
+async function runDeploy(
+  environment: BenchEnvironment,
+  route: BenchmarkLatencyMode,
+): Promise<{ readonly steps: number }> {
   const args = [environment.launcher, 'bench-part', 'deploy', '--lab', environment.lab]
-  const output = await runBenchProgram(process.execPath, args, {
+  const output = await runExternalProgramForBenchmark(process.execPath, args, {
     cwd: environment.folder,
     stdin: JSON.stringify(environment.sshAccess(route)),
   })

@@ -5,12 +5,12 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
 import { dirname, join } from 'node:path'
-import type { BenchEndpoint, BenchKeyFiles } from './ssh-baseline.ts'
-import { generateSingleServiceLab } from './synthetic-labs.ts'
-import { startOpenSshServers } from './openssh-servers.ts'
+import type { BenchmarkHostSshEndpoint, BenchmarkSshKeyFiles } from './ssh-baseline.ts'
+import { generateSingleServiceBenchmarkLab } from './synthetic-labs.ts'
+import { startBenchmarkSshServers } from './openssh-servers.ts'
 import { startLatencyProxy } from './latency-proxy.ts'
-import { runBenchProgram } from './run-program.ts'
-import { createInstalledLauncher } from './installed-launcher.ts'
+import { runExternalProgramForBenchmark } from './run-program.ts'
+import { createBenchmarkCliLauncher } from './installed-launcher.ts'
 
 export interface BenchEnvironment {
   /** Path of the lab folder. */
@@ -18,12 +18,12 @@ export interface BenchEnvironment {
   readonly folder: string
   /** Path of the script that the `quorate` command runs. */
   readonly launcher: string
-  readonly keys: BenchKeyFiles
+  readonly keys: BenchmarkSshKeyFiles
   /** The hosts' SSH endpoints, either direct or through the latency proxies. */
-  endpoints(route: BenchRoute): readonly BenchEndpoint[]
+  endpoints(route: BenchmarkLatencyMode): readonly BenchmarkHostSshEndpoint[]
   /** The input for `bench-part`. */
-  sshAccess(route: BenchRoute): BenchSshAccess
-  /** Writes the given edition of the lab and commits it. */
+  sshAccess(route: BenchmarkLatencyMode): BenchmarkSshPortsAndKeys
+  /** Writes the given version of the benchmark lab and commits it. */
   commitEdition(edition: 0 | 1): Promise<void>
   /** The systemctl calls on a host, in order. */
   systemctlCalls(host: string): readonly string[]
@@ -32,26 +32,26 @@ export interface BenchEnvironment {
   close(): Promise<void>
 }
 
-export type BenchRoute = 'straight' | 'delayed'
+export type BenchmarkLatencyMode = 'straight' | 'delayed'
 
 /** The loopback port for each address in the lab, and the keys needed to connect. */
-export interface BenchSshAccess {
+export interface BenchmarkSshPortsAndKeys {
   readonly ports: Readonly<Record<string, number>>
   readonly knownHosts: string
   readonly identity: string
 }
 
-/** Starts the given number of hosts. `delayMs` is added to every message on the delayed route. */
+/** Starts the given number of hosts. `delayMs` is added to every message that goes through the latency proxies. */
 export async function startBenchEnvironment(hosts: number, delayMs: number): Promise<BenchEnvironment> {
   const addresses = Object.fromEntries(
     Array.from({ length: hosts }, (_, index) => [`h${index + 1}`, `192.0.2.${index + 1}`] as const),
   )
-  const servers = await startOpenSshServers(addresses, ['etc/agent'])
+  const servers = await startBenchmarkSshServers(addresses, ['etc/agent'])
   const folder = mkdtempSync(join(tmpdir(), 'quorate-bench-'))
   const proxies = await Promise.all(
     Object.values(addresses).map((address) => startLatencyProxy(servers.port(address), delayMs)),
   )
-  const routePorts = (route: BenchRoute): readonly number[] => {
+  const routePorts = (route: BenchmarkLatencyMode): readonly number[] => {
     if (route === 'straight') return Object.values(addresses).map((address) => servers.port(address))
     return proxies.map(({ port }) => port)
   }
@@ -62,14 +62,14 @@ export async function startBenchEnvironment(hosts: number, delayMs: number): Pro
   const lab = join(folder, 'repository', 'lab')
   mkdirSync(lab, { recursive: true })
   const git = (...args: readonly string[]) =>
-    runBenchProgram('git', ['-c', 'user.name=bench', '-c', 'user.email=bench@localhost', ...args], {
+    runExternalProgramForBenchmark('git', ['-c', 'user.name=bench', '-c', 'user.email=bench@localhost', ...args], {
       cwd: dirname(lab),
     })
   await git('init', '-q', '-b', 'main')
   return {
     lab,
     folder,
-    launcher: createInstalledLauncher(folder),
+    launcher: createBenchmarkCliLauncher(folder),
     keys: { identity: servers.identity, knownHosts },
     endpoints: (route) =>
       Object.keys(addresses).map((host, index) => ({
@@ -85,7 +85,7 @@ export async function startBenchEnvironment(hosts: number, delayMs: number): Pro
       identity: servers.identity,
     }),
     async commitEdition(edition) {
-      for (const { path, text } of generateSingleServiceLab(addresses, userInfo().username, edition)) {
+      for (const { path, text } of generateSingleServiceBenchmarkLab(addresses, userInfo().username, edition)) {
         mkdirSync(dirname(join(lab, path)), { recursive: true })
         writeFileSync(join(lab, path), text)
       }

@@ -2,29 +2,29 @@
 import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { packageRoot } from '../roots.ts'
-import { runBenchProgram } from './run-program.ts'
-import { timeInterleaved, type TimingStats } from './timing.ts'
-import { createInstalledLauncher } from './installed-launcher.ts'
+import { quoratePackageRoot } from '../roots.ts'
+import { runExternalProgramForBenchmark } from './run-program.ts'
+import { timeTasksRoundRobin, type TimingStats } from './timing.ts'
+import { createBenchmarkCliLauncher } from './installed-launcher.ts'
 
-export interface InstallFootprint {
+export interface InstallSizeAndStartupTime {
   /** Installed size in bytes of the package and of all its dependencies. Null if npm cannot report it. */
   readonly size: { readonly own: number; readonly dependencies: number; readonly packages: number } | null
   readonly starts: Readonly<Record<'node' | 'help' | 'check', TimingStats>>
 }
 
-export async function measureInstallFootprint(runs: number): Promise<InstallFootprint> {
+export async function measureInstallSizeAndStartupTime(runs: number): Promise<InstallSizeAndStartupTime> {
   const node = async (...args: readonly string[]) => {
-    await runBenchProgram(process.execPath, args)
+    await runExternalProgramForBenchmark(process.execPath, args)
   }
   const folder = mkdtempSync(join(tmpdir(), 'quorate-installed-'))
   try {
-    const installed = createInstalledLauncher(folder)
-    const starts = await timeInterleaved(
+    const installed = createBenchmarkCliLauncher(folder)
+    const starts = await timeTasksRoundRobin(
       {
         node: () => node('-e', '0'),
         help: () => node(installed, '--help'),
-        check: () => node(installed, 'check', '--lab', join(packageRoot, 'lab')),
+        check: () => node(installed, 'check', '--lab', join(quoratePackageRoot, 'lab')),
       },
       runs,
     )
@@ -34,12 +34,18 @@ export async function measureInstallFootprint(runs: number): Promise<InstallFoot
   }
 }
 
-async function installedSize(): Promise<NonNullable<InstallFootprint['size']>> {
-  const packed = await runBenchProgram('npm', ['pack', '--dry-run', '--json'], { cwd: packageRoot })
-  const [{ unpackedSize }] = JSON.parse(packed.slice(packed.indexOf('['))) as [{ unpackedSize: number }]
-  const listed = await runBenchProgram('npm', ['ls', '--omit=dev', '--omit=peer', '--all', '--parseable'], {
-    cwd: packageRoot,
+async function installedSize(): Promise<NonNullable<InstallSizeAndStartupTime['size']>> {
+  const packed = await runExternalProgramForBenchmark('npm', ['pack', '--dry-run', '--json'], {
+    cwd: quoratePackageRoot,
   })
+  const [{ unpackedSize }] = JSON.parse(packed.slice(packed.indexOf('['))) as [{ unpackedSize: number }]
+  const listed = await runExternalProgramForBenchmark(
+    'npm',
+    ['ls', '--omit=dev', '--omit=peer', '--all', '--parseable'],
+    {
+      cwd: quoratePackageRoot,
+    },
+  )
   const folders = [...new Set(listed.split('\n').filter((line) => line.includes('node_modules')))]
   const dependencies = folders.reduce((total, folder) => total + packageBytes(folder), 0)
   return { own: unpackedSize, dependencies, packages: folders.length }

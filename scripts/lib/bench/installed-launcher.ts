@@ -1,15 +1,15 @@
 import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { packageRoot } from '../roots.ts'
+import { quoratePackageRoot } from '../roots.ts'
 
-const launcher = join(packageRoot, 'scripts', 'launcher.js')
+const launcher = join(quoratePackageRoot, 'scripts', 'launcher.js')
 
 /**
- * Sets up the launcher in `folder` as an installed package has it, pointing at the running build, and returns its path.
- * In a checkout, the launcher would first check whether the sources have changed.
+ * Creates a launcher for the running build in `folder`, laid out as in an installed package, and returns its path. The
+ * launcher of a git checkout is not used, because it first checks whether the sources have changed.
  */
-export function createInstalledLauncher(folder: string): string {
+export function createBenchmarkCliLauncher(folder: string): string {
   const build = new URL('./quorate.js', import.meta.url)
   if (!existsSync(fileURLToPath(build))) return launcher
   for (const name of ['dist', 'scripts']) mkdirSync(join(folder, name))

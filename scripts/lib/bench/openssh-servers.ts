@@ -9,9 +9,9 @@ import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 
-export const sshdPath = ['/usr/sbin/sshd', '/usr/local/sbin/sshd'].find((path) => existsSync(path)) ?? null
+export const localSshdBinaryPath = ['/usr/sbin/sshd', '/usr/local/sbin/sshd'].find((path) => existsSync(path)) ?? null
 
-export interface OpenSshServers {
+export interface BenchmarkSshServers {
   /** Connects to the host that has this address in the lab. */
   dial(address: string, port: number): Promise<Duplex>
   /** Maps an address in the lab to its port on 127.0.0.1. */
@@ -27,13 +27,13 @@ export interface OpenSshServers {
 }
 
 /** `hosts` maps each host name to its address in the lab. `folders` are created on every host. */
-export async function startOpenSshServers(
+export async function startBenchmarkSshServers(
   hosts: Readonly<Record<string, string>>,
   folders: readonly string[],
-): Promise<OpenSshServers> {
+): Promise<BenchmarkSshServers> {
   const base = mkdtempSync(join(tmpdir(), 'quorate-openssh-'))
-  // sshd refuses logins without this folder, which Debian's unit normally creates. It is never removed, because another
-  // server may need it by then.
+  // sshd refuses logins without /run/sshd, which Debian's unit normally creates. The benchmark never removes this
+  // folder, because another sshd may have started to use it.
   if (userInfo().uid === 0) mkdirSync('/run/sshd', { mode: 0o755, recursive: true })
   generateKey(join(base, 'client'))
   const servers: { readonly child: ChildProcess; readonly gone: Promise<void> }[] = []
@@ -53,14 +53,14 @@ export async function startOpenSshServers(
     generateKey(join(base, `${host}.key`))
     const port = await findFreePort()
     writeFileSync(join(base, `${host}.conf`), sshdConfig(base, host, port))
-    const child = spawn(sshdPath ?? '', ['-D', '-e', '-f', join(base, `${host}.conf`)], {
+    const child = spawn(localSshdBinaryPath ?? '', ['-D', '-e', '-f', join(base, `${host}.conf`)], {
       stdio: ['ignore', 'ignore', 'pipe'],
     })
     let errors = ''
     child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()))
     servers.push({ child, gone: new Promise((resolve) => child.once('close', () => resolve())) })
     await waitForSshdPort(port, () => errors)
-    assertSandboxRoot(port, join(base, 'client'), root)
+    assertSshServerUsesSandboxRoot(port, join(base, 'client'), root)
     ports.set(address, port)
     knownHosts += `${address} ${readFileSync(join(base, `${host}.key.pub`), 'utf8')}`
   }
@@ -117,7 +117,7 @@ function sshdConfig(base: string, host: string, port: number): string {
  * Throws unless commands on this server get `root` as their QUORATE_ROOT. Without that variable, the host script would
  * change the machine that runs the benchmark. Note that sshd ignores every `SetEnv` line except the first.
  */
-export function assertSandboxRoot(port: number, identity: string, root: string): void {
+export function assertSshServerUsesSandboxRoot(port: number, identity: string, root: string): void {
   const options = [
     'BatchMode=yes',
     'StrictHostKeyChecking=no',

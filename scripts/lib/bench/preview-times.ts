@@ -1,18 +1,21 @@
 /** Measures how long a preview takes for the example lab and for very large labs. */
 import { join } from 'node:path'
-import { loadRenderers } from '../definition/load-renderers.ts'
-import { readLabSources } from '../definition/read-sources.ts'
-import { packageRoot } from '../roots.ts'
-import { benchCellsRenderer } from './cells-renderer.ts'
+import { loadServiceRenderers } from '../definition/load-renderers.ts'
+import { readLabSourceFiles } from '../definition/read-sources.ts'
+import { quoratePackageRoot } from '../roots.ts'
+import { benchmarkQuorumCellsRenderer } from './cells-renderer.ts'
 import { generateSyntheticLab } from './synthetic-labs.ts'
-import { timePreviewStages, type PreviewStageTimes } from './preview-stages.ts'
+import { measureDeployPreviewStages, type DeployPreviewStageDurations } from './preview-stages.ts'
 import type { BenchReport } from './report.ts'
 import { summarizeTimings } from './timing.ts'
 
-/** Returns median times for the example lab and for 300-host labs of both shapes. */
-export async function benchmarkPreviews(runs: number): Promise<BenchReport['preview']> {
-  const renderers = await loadRenderers(packageRoot)
-  const example = readLabSources(join(packageRoot, 'lab'))
+/**
+ * Returns median times for the example lab and for two 300-host labs: one with a VPN per cell, and one with a single
+ * VPN.
+ */
+export async function benchmarkDeployPreviews(runs: number): Promise<BenchReport['preview']> {
+  const renderers = await loadServiceRenderers(quoratePackageRoot)
+  const example = readLabSourceFiles(join(quoratePackageRoot, 'lab'))
   const changed = example.map((source) =>
     source.path === 'services/dnsmasq.yaml'
       ? { ...source, text: source.text.replace('lease: 48h', 'lease: 24h') }
@@ -23,13 +26,16 @@ export async function benchmarkPreviews(runs: number): Promise<BenchReport['prev
       generateSyntheticLab({ hosts: 300, shape, edition: 0 }),
       generateSyntheticLab({ hosts: 300, shape, edition: 1 }),
     ] as const
-  const all = [...renderers, benchCellsRenderer]
+  const all = [...renderers, benchmarkQuorumCellsRenderer]
   const medianTimes = (
-    sides: Parameters<typeof timePreviewStages>[0],
+    sides: Parameters<typeof measureDeployPreviewStages>[0],
     registry: typeof renderers,
-  ): PreviewStageTimes => {
-    const results = Array.from({ length: runs }, () => timePreviewStages(sides, registry, () => performance.now()))
-    const stage = (name: keyof PreviewStageTimes) => summarizeTimings(results.map((times) => times[name])).median
+  ): DeployPreviewStageDurations => {
+    const results = Array.from({ length: runs }, () =>
+      measureDeployPreviewStages(sides, registry, () => performance.now()),
+    )
+    const stage = (name: keyof DeployPreviewStageDurations) =>
+      summarizeTimings(results.map((times) => times[name])).median
     return {
       check: stage('check'),
       render: stage('render'),

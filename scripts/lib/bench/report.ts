@@ -1,7 +1,7 @@
 /** The results of a benchmark, as plain data that --json prints. */
-import type { InstallFootprint } from './footprint.ts'
-import type { PreviewStageTimes } from './preview-stages.ts'
-import type { RolloutEstimate } from './rollout-estimates.ts'
+import type { InstallSizeAndStartupTime } from './footprint.ts'
+import type { DeployPreviewStageDurations } from './preview-stages.ts'
+import type { RolloutDurationEstimate } from './rollout-estimates.ts'
 import type { TimingStats } from './timing.ts'
 
 export interface BenchReport {
@@ -11,41 +11,44 @@ export interface BenchReport {
   readonly machine: { readonly node: string; readonly cores: number }
   /** Null if this machine has no OpenSSH server. */
   readonly hostsReached: {
-    readonly unchanged: BaselineComparison
-    /** The unchanged run compared with a Node.js program that only logs in. Absent in reports from older releases. */
-    readonly againstNode?: BaselineComparison
+    readonly unchanged: BenchmarkBaselineComparison
+    /**
+     * Compares a deployment that changes nothing with a Node.js program that only logs in. Absent in reports from older
+     * releases.
+     */
+    readonly againstNode?: BenchmarkBaselineComparison
     /** A run that changes files, excluding the soak time. */
-    readonly changed: BaselineComparison & {
+    readonly changed: BenchmarkBaselineComparison & {
       readonly files: number
       /** The fixed additional time that the rollout waits on purpose, in seconds. */
       readonly soakSeconds: number
     }
-    /** The same two runs with `ms` added to every message in each direction. */
+    /** The runs with and without changes, repeated with `ms` of latency added to every message in each direction. */
     readonly delayed: {
       readonly ms: number
-      readonly unchanged: BaselineComparison
-      readonly changed: BaselineComparison
+      readonly unchanged: BenchmarkBaselineComparison
+      readonly changed: BenchmarkBaselineComparison
     }
     /** Round trips per host, counted with the delay on. `step` is what one step adds, including writing its record. */
     readonly roundTrips: { readonly unchanged: number; readonly changed: number; readonly step: number }
     /**
-     * Always null, because `ansibleSeconds` in `rollouts` is more informative. Older releases reported Ansible's time
-     * for the 12 files and the unit here.
+     * Always null. Older releases reported here how long Ansible took to deploy the benchmark's 12 files and one unit.
+     * `ansibleSeconds` in `rollouts` is more informative.
      */
     readonly ansible: null
   } | null
   /** Median milliseconds per stage, for the example lab and for synthetic labs of 300 hosts. */
-  readonly preview: Readonly<Record<'example' | 'cells' | 'oneVpn', PreviewStageTimes>>
+  readonly preview: Readonly<Record<'example' | 'cells' | 'oneVpn', DeployPreviewStageDurations>>
   /** Planned rollouts for typical changes to the example lab. */
-  readonly rollouts?: readonly RolloutEstimate[]
+  readonly rollouts?: readonly RolloutDurationEstimate[]
   /** Throughput of one TCP stream in Mbit/s, by VPN program. */
   readonly userSpaceCarriers?: Readonly<Record<string, number>>
-  readonly footprint: InstallFootprint
+  readonly footprint: InstallSizeAndStartupTime
   /** The measurements that were skipped, with reasons. */
   readonly notMeasured: readonly string[]
 }
 
-export interface BaselineComparison {
+export interface BenchmarkBaselineComparison {
   readonly quorate: TimingStats
   readonly floor: TimingStats
   /** quorate's median divided by the baseline's median. */
@@ -53,9 +56,9 @@ export interface BaselineComparison {
 }
 
 /** Compares timings of the same work from the same benchmark run. `floor` is the baseline. */
-export function compareWithBaseline({
+export function compareTimingsWithBaseline({
   quorate,
   floor,
-}: Readonly<Record<'quorate' | 'floor', TimingStats>>): BaselineComparison {
+}: Readonly<Record<'quorate' | 'floor', TimingStats>>): BenchmarkBaselineComparison {
   return { quorate, floor, ratio: quorate.median / floor.median }
 }

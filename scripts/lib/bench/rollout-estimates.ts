@@ -1,19 +1,19 @@
 /** Estimates the steps and duration of typical changes to the example lab, using only the planner and no hosts. */
 import { join } from 'node:path'
 import type { Renderer } from '../../../renderers/renderer.ts'
-import { compareRenderings } from '../bundle/compare.ts'
-import { emptyRendering, renderLab } from '../bundle/render.ts'
-import type { Rendering } from '../bundle/rendering.ts'
-import { loadRenderers } from '../definition/load-renderers.ts'
-import { buildLabDefinition } from '../definition/definition.ts'
-import { readLabSources, type LabSource } from '../definition/read-sources.ts'
+import { listRenderedFileChanges } from '../bundle/compare.ts'
+import { emptyLabDesiredState, renderLab } from '../bundle/render.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { loadServiceRenderers } from '../definition/load-renderers.ts'
+import { parseAndValidateLab } from '../definition/definition.ts'
+import { readLabSourceFiles, type LabSourceFile } from '../definition/read-sources.ts'
 import { estimateRolloutSeconds } from '../rollout/duration.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { planRollout } from '../rollout/plan.ts'
-import { packageRoot } from '../roots.ts'
-import { hostWorkloads, type HostWorkload } from './workloads.ts'
+import { quoratePackageRoot } from '../roots.ts'
+import { listRolloutWorkPerHost, type HostFileWritesAndUnitActions } from './workloads.ts'
 
-export interface RolloutEstimate {
+export interface RolloutDurationEstimate {
   readonly name: string
   /** The number of hosts that are written to. */
   readonly hosts: number
@@ -25,12 +25,12 @@ export interface RolloutEstimate {
   readonly ansibleSeconds?: number
 }
 
-export interface BenchmarkRollout extends RolloutEstimate {
+export interface RolloutEstimateWithHostWorkloads extends RolloutDurationEstimate {
   /** One entry for each host that is written to. */
-  readonly workloads: readonly HostWorkload[]
+  readonly workloads: readonly HostFileWritesAndUnitActions[]
 }
 
-type Edit = (sources: readonly LabSource[]) => readonly LabSource[]
+type Edit = (sources: readonly LabSourceFile[]) => readonly LabSourceFile[]
 
 const edits: Readonly<Record<string, Edit>> = {
   'a lower MTU in a VPN': editFile('networks.yaml', (text) => text.replace('mtu: 1400', 'mtu: 1380')),
@@ -49,12 +49,12 @@ const edits: Readonly<Record<string, Edit>> = {
   ],
 }
 
-export async function planBenchmarkRollouts(): Promise<readonly BenchmarkRollout[]> {
-  const renderers = await loadRenderers(packageRoot)
-  const sources = readLabSources(join(packageRoot, 'lab'))
+export async function planBenchmarkRollouts(): Promise<readonly RolloutEstimateWithHostWorkloads[]> {
+  const renderers = await loadServiceRenderers(quoratePackageRoot)
+  const sources = readLabSourceFiles(join(quoratePackageRoot, 'lab'))
   const current = renderSources(sources, renderers)
   return [
-    estimateRollout('the first deployment', emptyRendering(current.lab), current, renderers),
+    estimateRollout('the first deployment', emptyLabDesiredState(current.lab), current, renderers),
     ...Object.entries(edits).map(([name, edit]) =>
       estimateRollout(name, current, renderSources(edit(sources), renderers), renderers),
     ),
@@ -66,23 +66,25 @@ function editFile(path: string, change: (text: string) => string): Edit {
     sources.map((source) => (source.path === path ? { ...source, text: change(source.text) } : source))
 }
 
-function renderSources(sources: readonly LabSource[], renderers: readonly Renderer[]): Rendering {
-  const { lab, problems, secrets } = buildLabDefinition(sources, 'lab', renderers)
+function renderSources(sources: readonly LabSourceFile[], renderers: readonly Renderer[]): LabRendering {
+  const { lab, problems, secrets } = parseAndValidateLab(sources, 'lab', renderers)
   if (lab === null) throw new Error(`the lab has errors: ${problems[0]?.file}: ${problems[0]?.message}`)
   return renderLab(lab, renderers, secrets.fingerprints).rendering
 }
 
 function estimateRollout(
   name: string,
-  before: Rendering,
-  after: Rendering,
+  before: LabRendering,
+  after: LabRendering,
   renderers: readonly Renderer[],
-): BenchmarkRollout {
-  const result = planRollout(before, after, compareRenderings(before, after), renderers, { last: listJumpHosts(after) })
+): RolloutEstimateWithHostWorkloads {
+  const result = planRollout(before, after, listRenderedFileChanges(before, after), renderers, {
+    last: listJumpHosts(after),
+  })
   if (result.kind === 'refused') throw new Error(`no rollout can be planned for ${name}: ${result.refusals[0]?.why}`)
   const { waves } = result.rollout
   const steps = waves.flat()
-  const workloads = hostWorkloads(result.rollout, after)
+  const workloads = listRolloutWorkPerHost(result.rollout, after)
   const seconds = estimateRolloutSeconds({ waves })
   return { name, hosts: workloads.length, steps: steps.length, waves: waves.length, seconds, workloads }
 }

@@ -14,7 +14,7 @@ interface RunOptions {
  * Waits for the program to exit and returns its standard output. If it fails, throws an error with the end of its
  * output.
  */
-export async function runBenchProgram(
+export async function runExternalProgramForBenchmark(
   program: string,
   args: readonly string[],
   { cwd, stdin = '', env = {}, onOutput = () => {} }: RunOptions = {},

@@ -5,11 +5,11 @@
 import { writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { benchFilesPerHost } from './synthetic-labs.ts'
-import { runBenchProgram } from './run-program.ts'
+import { benchmarkChangedFilesPerHost } from './synthetic-labs.ts'
+import { runExternalProgramForBenchmark } from './run-program.ts'
 
 /** The SSH endpoint of one benchmark host. */
-export interface BenchEndpoint {
+export interface BenchmarkHostSshEndpoint {
   readonly host: string
   /** Port on 127.0.0.1. */
   readonly port: number
@@ -17,7 +17,7 @@ export interface BenchEndpoint {
   readonly root: string
 }
 
-export interface BenchKeyFiles {
+export interface BenchmarkSshKeyFiles {
   /** Path of the private key. */
   readonly identity: string
   /** Path of a known_hosts file that lists each host by name. */
@@ -25,10 +25,19 @@ export interface BenchKeyFiles {
 }
 
 /** Runs `ssh host true` on all hosts in parallel. */
-export async function runSshBaseline(endpoints: readonly BenchEndpoint[], keys: BenchKeyFiles): Promise<void> {
+export async function runPlainSshBenchmarkBaseline(
+  endpoints: readonly BenchmarkHostSshEndpoint[],
+  keys: BenchmarkSshKeyFiles,
+): Promise<void> {
   await Promise.all(
     endpoints.map((endpoint) =>
-      runBenchProgram('ssh', [...benchSshOptions(endpoint, keys), '-p', `${endpoint.port}`, '127.0.0.1', 'true']),
+      runExternalProgramForBenchmark('ssh', [
+        ...benchmarkSshClientArgs(endpoint, keys),
+        '-p',
+        `${endpoint.port}`,
+        '127.0.0.1',
+        'true',
+      ]),
     ),
   )
 }
@@ -41,12 +50,12 @@ for (const port of ports) {
 }`
 
 /** Runs `true` on all hosts from a minimal Node.js program that uses the same SSH library as quorate. */
-export async function runNodeJsBaseline(
-  endpoints: readonly BenchEndpoint[],
-  { identity }: BenchKeyFiles,
+export async function runNodeJsSshBenchmarkBaseline(
+  endpoints: readonly BenchmarkHostSshEndpoint[],
+  { identity }: BenchmarkSshKeyFiles,
 ): Promise<void> {
   const library = createRequire(import.meta.url).resolve('ssh2')
-  await runBenchProgram(process.execPath, [
+  await runExternalProgramForBenchmark(process.execPath, [
     '-e',
     loginScript,
     library,
@@ -56,27 +65,31 @@ export async function runNodeJsBaseline(
 }
 
 /**
- * Uploads the agent's files with `sftp`, then runs `ssh host systemctl restart`, on all hosts in parallel. The files to
- * upload are created in `folder`.
+ * Uploads the dummy service's files with `sftp`, then runs `ssh host systemctl restart`, on all hosts in parallel. The
+ * files to upload are created in `folder`.
  */
-export async function runUploadBaseline(
-  endpoints: readonly BenchEndpoint[],
-  keys: BenchKeyFiles,
+export async function runSftpUploadBenchmarkBaseline(
+  endpoints: readonly BenchmarkHostSshEndpoint[],
+  keys: BenchmarkSshKeyFiles,
   folder: string,
   edition: number,
 ): Promise<void> {
   await Promise.all(
     endpoints.map(async (endpoint) => {
-      const options = benchSshOptions(endpoint, keys)
-      const puts = Array.from({ length: benchFilesPerHost }, (_, file) => {
+      const options = benchmarkSshClientArgs(endpoint, keys)
+      const puts = Array.from({ length: benchmarkChangedFilesPerHost }, (_, file) => {
         const path = join(folder, `${endpoint.host}-${file}`)
-        writeFileSync(path, benchFileContent(edition))
+        writeFileSync(path, generateBenchmarkUploadContent(edition))
         return `put ${path} ${join(endpoint.root, 'etc/agent', `floor-${file}.conf`)}\n`
       })
-      await runBenchProgram('sftp', [...options, '-q', '-b', '-', '-P', `${endpoint.port}`, '127.0.0.1'], {
-        stdin: puts.join(''),
-      })
-      await runBenchProgram('ssh', [
+      await runExternalProgramForBenchmark(
+        'sftp',
+        [...options, '-q', '-b', '-', '-P', `${endpoint.port}`, '127.0.0.1'],
+        {
+          stdin: puts.join(''),
+        },
+      )
+      await runExternalProgramForBenchmark('ssh', [
         ...options,
         '-p',
         `${endpoint.port}`,
@@ -88,11 +101,14 @@ export async function runUploadBaseline(
 }
 
 /** Content for a baseline upload, about the size of an agent file in the synthetic lab. */
-export function benchFileContent(edition: number): string {
+export function generateBenchmarkUploadContent(edition: number): string {
   return `${'setting = 1\n'.repeat(60)}edition = ${edition}\n`
 }
 
-export function benchSshOptions({ host }: BenchEndpoint, { identity, knownHosts }: BenchKeyFiles): readonly string[] {
+export function benchmarkSshClientArgs(
+  { host }: BenchmarkHostSshEndpoint,
+  { identity, knownHosts }: BenchmarkSshKeyFiles,
+): readonly string[] {
   const settings = {
     IdentityFile: identity,
     IdentitiesOnly: 'yes',

@@ -1,7 +1,7 @@
 /**
  * Generates synthetic labs of any size, to measure how quorate scales. The same options always give identical files.
  */
-import type { LabSource } from '../definition/read-sources.ts'
+import type { LabSourceFile } from '../definition/read-sources.ts'
 
 export interface SyntheticLabOptions {
   /** At least 3. */
@@ -12,28 +12,30 @@ export interface SyntheticLabOptions {
    */
   readonly shape: 'cells' | 'one-vpn'
   /**
-   * 0: the original lab. 1: 12 files change on every host, which restarts a unit that is in no quorum. 2: additionally
-   * restarts every host's VPN, which carries the quorum of its cell.
+   * The version of the lab to generate:
+   * - 0: the original lab.
+   * - 1: 12 files change on every host, which restarts a unit that is in no quorum.
+   * - 2: like 1, and every host also restarts the VPN that its cell's quorum depends on.
    */
   readonly edition: 0 | 1 | 2
 }
 
-export interface BenchCell {
+export interface BenchmarkHostCluster {
   readonly name: string
   readonly hosts: readonly string[]
 }
 
 /** The number of files that a change touches on each host. */
-export const benchFilesPerHost = 12
+export const benchmarkChangedFilesPerHost = 12
 /** Realistic sizes for a Proxmox VE cluster. Each node is in exactly one cell. */
 const cellSizes = [3, 5, 7, 9, 4, 6, 8]
 const minCellSize = 3
 
 /** Splits the hosts into cells of 3 to 9, cycling through the sizes. */
-export function splitIntoBenchCells(hosts: number): readonly BenchCell[] {
+export function splitHostsIntoBenchmarkClusters(hosts: number): readonly BenchmarkHostCluster[] {
   if (!Number.isInteger(hosts) || hosts < minCellSize)
     throw new Error(`a lab of cells needs at least ${minCellSize} hosts, not ${hosts}`)
-  const cells: BenchCell[] = []
+  const cells: BenchmarkHostCluster[] = []
   for (let first = 0; first < hosts;) {
     const size = nextCellSize(hosts - first, cellSizes[cells.length % cellSizes.length] ?? minCellSize)
     const names = Array.from({ length: size }, (_, index) => numberedName('h', first + index + 1))
@@ -49,9 +51,9 @@ function nextCellSize(remaining: number, wanted: number): number {
   return remaining - wanted < minCellSize ? wanted - minCellSize : wanted
 }
 
-/** Returns the files of a lab folder, in the form that `readSources` returns. */
-export function generateSyntheticLab({ hosts, shape, edition }: SyntheticLabOptions): readonly LabSource[] {
-  const cells = splitIntoBenchCells(hosts)
+/** Returns the files of a lab folder, in the form that `readDeploymentSources` returns. */
+export function generateSyntheticLab({ hosts, shape, edition }: SyntheticLabOptions): readonly LabSourceFile[] {
+  const cells = splitHostsIntoBenchmarkClusters(hosts)
   const vpns = shape === 'cells' ? cells : [{ name: 'mesh', hosts: cells.flatMap((cell) => cell.hosts) }]
   const vpnByHost = new Map(
     vpns.flatMap((vpn, index) => vpn.hosts.map((host, place) => [host, { vpn, index, place }] as const)),
@@ -94,11 +96,11 @@ export function generateSyntheticLab({ hosts, shape, edition }: SyntheticLabOpti
  * Returns the files of a lab whose nodes run only the dummy agent service. `addresses` is keyed by host, and `user` is
  * the SSH user.
  */
-export function generateSingleServiceLab(
+export function generateSingleServiceBenchmarkLab(
   addresses: Readonly<Record<string, string>>,
   user: string,
   edition: SyntheticLabOptions['edition'],
-): readonly LabSource[] {
+): readonly LabSourceFile[] {
   const nodes = Object.entries(addresses).map(([host, address], index) => [
     `nodes/${host}.yaml`,
     `title: Host ${index + 1}\nid: ${index + 1}\naddresses:\n  public: { port: eno1, address: ${address}/24 }\n`,
@@ -113,11 +115,11 @@ export function generateSingleServiceLab(
 
 /** The definition and files of the dummy agent service. */
 function agentFiles(edition: number): Readonly<Record<string, string>> {
-  const files = Array.from({ length: benchFilesPerHost }, (_, file) => customFile(file, edition))
+  const files = Array.from({ length: benchmarkChangedFilesPerHost }, (_, file) => customFile(file, edition))
   return Object.assign({ 'services/custom.yaml': customServiceYaml() }, ...files) as Record<string, string>
 }
 
-function toSources(files: Readonly<Record<string, string>>): readonly LabSource[] {
+function toSources(files: Readonly<Record<string, string>>): readonly LabSourceFile[] {
   return Object.entries(files)
     .map(([path, text]) => ({ path, text }))
     .toSorted((a, b) => (a.path < b.path ? -1 : 1))
@@ -129,7 +131,7 @@ function customServiceYaml(): string {
     '  title: Something outside any quorum',
     '  hosts: [nodes]',
     '  layer: monitoring',
-    `  files: [${Array.from({ length: benchFilesPerHost }, (_, file) => agentFilePath(file)).join(', ')}]`,
+    `  files: [${Array.from({ length: benchmarkChangedFilesPerHost }, (_, file) => agentFilePath(file)).join(', ')}]`,
     '  onChange: [{ unit: agent.service, do: restart }]',
     '',
   ].join('\n')

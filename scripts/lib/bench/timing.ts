@@ -8,7 +8,7 @@ export interface TimingStats {
 }
 
 /** Runs the tasks round-robin, `runs` times each, after one warm-up round that is not counted. */
-export async function timeInterleaved<Name extends string>(
+export async function timeTasksRoundRobin<Name extends string>(
   tasks: Readonly<Record<Name, () => Promise<void>>>,
   runs: number,
 ): Promise<Readonly<Record<Name, TimingStats>>> {

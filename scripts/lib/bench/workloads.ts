@@ -1,9 +1,9 @@
 /** The net work of a rollout on each host: the files it writes and the unit actions it runs. Pure. */
-import type { Rendering } from '../bundle/rendering.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 
-export interface HostWorkload {
+export interface HostFileWritesAndUnitActions {
   readonly host: string
   readonly files: readonly { readonly path: string; readonly mode: string; readonly text: string }[]
   /** Each unit is listed once, even if several steps act on it. */
@@ -14,10 +14,10 @@ export interface HostWorkload {
  * Returns the workload of every host that the rollout writes to. Secrets are replaced with dummy text of a typical
  * length.
  */
-export function hostWorkloads(
+export function listRolloutWorkPerHost(
   { waves }: Pick<Rollout, 'waves'>,
-  { hosts, contents }: Rendering,
-): readonly HostWorkload[] {
+  { hosts, contents }: LabRendering,
+): readonly HostFileWritesAndUnitActions[] {
   const writes = waves.flat().flatMap((step) => step.writes)
   return [...new Set(writes.map(({ host }) => host))].map((host) => {
     const hostWrites = writes.filter((write) => write.host === host)
@@ -39,19 +39,21 @@ export function hostWorkloads(
   })
 }
 
-function pieceText(piece: Rendering['contents'][string][number]): string {
+function pieceText(piece: LabRendering['contents'][string][number]): string {
   return typeof piece === 'string' ? piece : 'made-up-'.repeat(4)
 }
 
 /** One host that represents all hosts with a similar workload. */
-export interface WorkloadSample {
-  readonly workload: HostWorkload
+export interface RepresentativeBenchmarkHost {
+  readonly workload: HostFileWritesAndUnitActions
   /** The total workload of the represented hosts, as a multiple of this host's. */
   readonly weight: number
 }
 
 /** Groups hosts by workload size and picks the median of each group, so that not every host has to be measured. */
-export function sampleWorkloads(workloads: readonly HostWorkload[]): readonly WorkloadSample[] {
+export function pickRepresentativeBenchmarkHosts(
+  workloads: readonly HostFileWritesAndUnitActions[],
+): readonly RepresentativeBenchmarkHost[] {
   const bySize = groupByKey(workloads, (workload) => Math.round(Math.log2(workloadSize(workload))))
   return [...bySize.values()].flatMap((group) => {
     const workload = group.toSorted((a, b) => workloadSize(a) - workloadSize(b))[Math.floor(group.length / 2)]
@@ -61,6 +63,6 @@ export function sampleWorkloads(workloads: readonly HostWorkload[]): readonly Wo
 }
 
 /** Files and units count equally, because Ansible takes about the same time for each. */
-function workloadSize({ files, units }: HostWorkload): number {
+function workloadSize({ files, units }: HostFileWritesAndUnitActions): number {
   return Math.max(1, files.length + units.length)
 }

@@ -2,21 +2,24 @@
 import { asFoundFolder, type Finding } from '../../../renderers/renderer.ts'
 import { warningFinding, errorFinding } from '../../../renderers/shared/model/findings.ts'
 
-export interface FilePermissions {
+export interface FileModeAndOwner {
   /** Four octal digits. */
   readonly mode: string
   /** For example "root:root". */
   readonly owner: string
 }
 
-/** Cannot collide with a host's folder, because no host has this name. */
-export const permissionsFileName = 'access.txt'
+/**
+ * This file is stored next to the hosts' folders in as-found/. Its name cannot collide with them, because no host has
+ * this name.
+ */
+export const importedPermissionsFileName = 'access.txt'
 
 const heading =
   '# These files keep the mode and owner that they had on their hosts, instead of those that quorate would set.\n'
 
 /** `permissions` is keyed by host and path, such as "pve1/etc/keepalived/keepalived.conf". */
-export function formatPermissionsFile(permissions: Readonly<Record<string, FilePermissions>>): string {
+export function formatImportedPermissionsFile(permissions: Readonly<Record<string, FileModeAndOwner>>): string {
   const lines = Object.entries(permissions).map(([name, { mode, owner }]) => `${mode} ${owner} ${name}\n`)
   return `${heading}${lines.join('')}`
 }
@@ -24,7 +27,7 @@ export function formatPermissionsFile(permissions: Readonly<Record<string, FileP
 interface PermissionLine {
   readonly text: string
   readonly name: string
-  readonly access: FilePermissions | null
+  readonly access: FileModeAndOwner | null
 }
 
 function parseLines(text: string): readonly PermissionLine[] {
@@ -37,13 +40,15 @@ function parseLines(text: string): readonly PermissionLine[] {
     })
 }
 
-const cache = new WeakMap<object, ReadonlyMap<string, FilePermissions>>()
+const cache = new WeakMap<object, ReadonlyMap<string, FileModeAndOwner>>()
 
 /** Returns the permissions keyed by host and path. */
-export function asFoundPermissions(asFound: Readonly<Record<string, string>>): ReadonlyMap<string, FilePermissions> {
+export function parseImportedFilePermissions(
+  asFound: Readonly<Record<string, string>>,
+): ReadonlyMap<string, FileModeAndOwner> {
   const cached = cache.get(asFound)
   if (cached !== undefined) return cached
-  const lines = parseLines(asFound[permissionsFileName] ?? '')
+  const lines = parseLines(asFound[importedPermissionsFileName] ?? '')
   const permissions = new Map(lines.flatMap(({ name, access }) => (access === null ? [] : [[name, access] as const])))
   cache.set(asFound, permissions)
   return permissions
@@ -53,12 +58,12 @@ export function asFoundPermissions(asFound: Readonly<Record<string, string>>): R
  * Reports malformed lines, and lines about a file that is not deployed to the host. `written` has the host and path of
  * every deployed file.
  */
-export function validatePermissionsFile(
+export function validateImportedPermissionsFile(
   asFound: Readonly<Record<string, string>>,
   written: ReadonlySet<string>,
 ): readonly Finding[] {
-  const at = { file: `${asFoundFolder}${permissionsFileName}`, path: [] }
-  return parseLines(asFound[permissionsFileName] ?? '').flatMap(({ text, name, access }) => {
+  const at = { file: `${asFoundFolder}${importedPermissionsFileName}`, path: [] }
+  return parseLines(asFound[importedPermissionsFileName] ?? '').flatMap(({ text, name, access }) => {
     const help = 'write MODE OWNER HOST/PATH, for example: 0644 root:root pve1/etc/dnsmasq.conf; or remove the line'
     if (access === null)
       return [errorFinding('as-found-access', at, `"${text}" is not in the form MODE OWNER HOST/PATH`, help)]

@@ -15,15 +15,19 @@ import {
   type LabPath,
   type FileContent,
 } from '../../../renderers/renderer.ts'
-import { asFoundPermissions, permissionsFileName, validatePermissionsFile } from './as-found-permissions.ts'
-import type { ServiceFile, ServicePart } from './service-part.ts'
-import { textWithPlaceholders } from './text.ts'
+import {
+  parseImportedFilePermissions,
+  importedPermissionsFileName,
+  validateImportedPermissionsFile,
+} from './as-found-permissions.ts'
+import type { RenderedServiceFile, ServicePart } from './service-part.ts'
+import { formatTextWithPlaceholderNames } from './text.ts'
 
 /**
  * Only a file that belongs to a single host can be kept as found. Files shared between hosts or with other writers
  * cannot.
  */
-export function canKeepAsFound(
+export function canKeepImportedFileVerbatim(
   { reach }: Pick<Part, 'reach'>,
   { store, own }: Pick<ManagedFile, 'store' | 'own'>,
 ): boolean {
@@ -31,14 +35,14 @@ export function canKeepAsFound(
 }
 
 /** Applies the as-found files to the hosts of a lab, one host at a time. */
-export interface AsFoundOverlay {
+export interface ImportedFilesOverlay {
   /** Takes the parts that the services rendered and returns them with the as-found files applied. */
   apply(host: string, parts: readonly ServicePart[]): readonly ServicePart[]
   /** Warnings and errors about the as-found files. Call this after all hosts have been processed. */
   findings(): readonly Finding[]
 }
 
-export function createAsFoundOverlay({ asFound }: Lab): AsFoundOverlay {
+export function createImportedFilesOverlay({ asFound }: Lab): ImportedFilesOverlay {
   if (asFound === undefined) return { apply: (_host, parts) => parts, findings: () => [] }
   const rendered: Record<string, readonly ServicePart[]> = {}
   const used: Record<string, readonly ServicePart[]> = {}
@@ -65,10 +69,15 @@ function applyToParts(asFound: AsFoundFiles, host: string, parts: readonly Servi
   })
 }
 
-function applyToFile(asFound: AsFoundFiles, host: string, part: ServicePart, file: ServiceFile): ServiceFile {
+function applyToFile(
+  asFound: AsFoundFiles,
+  host: string,
+  part: ServicePart,
+  file: RenderedServiceFile,
+): RenderedServiceFile {
   const name = `${host}${file.path}`
-  const text = canKeepAsFound(part, file) ? asFound[name] : undefined
-  const access = canKeepAsFound(part, file) ? asFoundPermissions(asFound).get(name) : undefined
+  const text = canKeepImportedFileVerbatim(part, file) ? asFound[name] : undefined
+  const access = canKeepImportedFileVerbatim(part, file) ? parseImportedFilePermissions(asFound).get(name) : undefined
   if (text === undefined || text === '') return access === undefined ? file : { ...file, ...access }
   return { ...file, ...access, text: parsePlaceholders(text, file.text), from: [asFoundLabPath(name)], asFound: true }
 }
@@ -95,17 +104,17 @@ function unmanagedClusterPaths(asFound: AsFoundFiles): ReadonlySet<string> {
 }
 
 /**
- * Whether another rendered file refers to this one, as in "addn-hosts=/etc/dnsmasq.names". False for a file that holds
- * only a secret, because that was left unmanaged as the host already has it.
+ * Whether another rendered file refers to this file's path, as in "addn-hosts=/etc/dnsmasq.names". Always false for a
+ * file that holds only a secret. Such a file was left unmanaged because the host already has it.
  */
-function isReferenced({ path, text }: ManagedFile, all: readonly ServiceFile[]): boolean {
+function isReferenced({ path, text }: ManagedFile, all: readonly RenderedServiceFile[]): boolean {
   if (text.every((piece) => typeof piece !== 'string' || piece.trim() === '')) return false
-  return all.some((other) => other.asFound !== true && textWithPlaceholders(other.text).includes(path))
+  return all.some((other) => other.asFound !== true && formatTextWithPlaceholderNames(other.text).includes(path))
 }
 
 /**
- * A host that already runs a service has its prerequisites or works without them. They are only checked once the lab
- * writes one of the service's files.
+ * Assumes that a service's prerequisites are installed, because a host that already runs the service has them or works
+ * without them. The prerequisites are only checked once quorate writes one of the service's files.
  */
 function assumeInstalled({ needs }: ServicePart): PartPrerequisites {
   return { packages: {}, directories: [], installed: needs.packages }
@@ -116,7 +125,9 @@ const secretPlaceholder = /(<secret [^<>\n]*>)/
 /** In an as-found file, a secret is written in its usual display form: "<secret keepalived.services.password>". */
 function parsePlaceholders(text: string, renderedText: FileContent): FileContent {
   const placeholders = new Map(
-    renderedText.flatMap((one) => (typeof one === 'string' ? [] : [[textWithPlaceholders([one]), one] as const])),
+    renderedText.flatMap((one) =>
+      typeof one === 'string' ? [] : [[formatTextWithPlaceholderNames([one]), one] as const],
+    ),
   )
   return text.split(secretPlaceholder).map((piece) => placeholders.get(piece) ?? piece)
 }
@@ -126,14 +137,14 @@ function parsePlaceholders(text: string, renderedText: FileContent): FileContent
  * files applied.
  */
 function asFoundFindings(asFound: AsFoundFiles, rendered: PartsByHost, parts: PartsByHost): readonly Finding[] {
-  const names = Object.keys(asFound).filter((name) => name !== permissionsFileName)
+  const names = Object.keys(asFound).filter((name) => name !== importedPermissionsFileName)
   const written = new Set(listFiles(parts).map(({ name }) => name))
-  if (names.length === 0) return validatePermissionsFile(asFound, written)
+  if (names.length === 0) return validateImportedPermissionsFile(asFound, written)
   const used = listFiles(parts).filter(({ file }) => file.asFound === true)
   const unmanaged = listFiles(rendered).filter(({ name }) => !written.has(name))
   const overridden = [...used, ...unmanaged]
   const known = new Set(overridden.map(({ name }) => name))
-  // For a pmxcfs file, a marker on one node applies to all nodes.
+  // A file on pmxcfs is shared by all nodes, so marking it as unmanaged on one node applies to all of them.
   const paths = new Set(
     unmanaged
       .map(({ file }) => file)
@@ -151,7 +162,7 @@ function asFoundFindings(asFound: AsFoundFiles, rendered: PartsByHost, parts: Pa
     ),
     ...used.flatMap(({ name, file }) => unknownSecretErrors(name, file.text)),
     ...names.filter((name) => !known.has(name) && !paths.has(pathOnHost(name))).map(unusedFileWarning),
-    ...validatePermissionsFile(asFound, written),
+    ...validateImportedPermissionsFile(asFound, written),
   ]
 }
 
@@ -160,7 +171,7 @@ type PartsByHost = Readonly<Record<string, readonly ServicePart[]>>
 interface HostFile {
   readonly name: string
   readonly service: string
-  readonly file: ServiceFile
+  readonly file: RenderedServiceFile
 }
 
 function listFiles(parts: PartsByHost): readonly HostFile[] {

@@ -28,7 +28,7 @@ export function sha256(text: string): Sha256 {
  * Computes `sha256(canonicalJson(value))` incrementally, because the JSON of a large rollout needs as much memory as
  * the rollout itself.
  */
-export function canonicalSha256(value: object): Sha256 {
+export function sha256OfCanonicalJson(value: object): Sha256 {
   const hasher = createHash('sha256')
   const add = (element: unknown): void => {
     if (!Array.isArray(element)) return void hasher.update(canonicalJson(element ?? null))
@@ -51,7 +51,7 @@ export function canonicalSha256(value: object): Sha256 {
 }
 
 /** A comparator for `sort` that does not depend on the locale. */
-export function compareCodeUnits(a: string, b: string): number {
+export function compareStringsByCodeUnit(a: string, b: string): number {
   if (a === b) return 0
   return a < b ? -1 : 1
 }

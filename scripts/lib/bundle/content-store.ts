@@ -6,38 +6,46 @@ import {
   type SecretPlaceholder,
   type FileContent,
 } from '../../../renderers/renderer.ts'
-import { compareCodeUnits, canonicalJson, sha256, sortedEntries } from './canonical.ts'
-import { parseConfigEntries, sharedFileFormat } from './entries/format.ts'
-import { onHostKeyFingerprint } from './host-generated-keys.ts'
-import type { DeclaredSecret, FileManifest, PartManifest, Rendering, Sha256 } from './rendering.ts'
-import type { ServiceFile, ServicePart } from './service-part.ts'
-import { normalizeText, secretPlaceholders, textWithPlaceholders } from './text.ts'
+import { compareStringsByCodeUnit, canonicalJson, sha256, sortedEntries } from './canonical.ts'
+import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from './entries/format.ts'
+import { hostGeneratedKeyDummyFingerprint } from './host-generated-keys.ts'
+import type {
+  RenderedSecretMetadata,
+  ManagedFileMetadata,
+  ServicePartManifest,
+  LabRendering,
+  Sha256,
+} from './rendering.ts'
+import type { RenderedServiceFile, ServicePart } from './service-part.ts'
+import { mergeAdjacentTextSegments, listSecretPlaceholders, formatTextWithPlaceholderNames } from './text.ts'
 
-export interface ContentStore {
+export interface RenderedFileContentStore {
   /**
    * Stores a part's contents and secrets, and returns a manifest that refers to them, with its files sorted by path.
    */
-  add(part: ServicePart): PartManifest
+  add(part: ServicePart): ServicePartManifest
   /** Copies the contents and secrets that a part of another rendering refers to. */
-  addFromRendering(part: PartManifest, from: Pick<Rendering, 'contents' | 'secrets'>): void
+  addFromRendering(part: ServicePartManifest, from: Pick<LabRendering, 'contents' | 'secrets'>): void
   /** Returns everything that was stored, sorted. */
-  all(): Pick<Rendering, 'contents' | 'secrets'> & { readonly findings: readonly Finding[] }
+  all(): Pick<LabRendering, 'contents' | 'secrets'> & { readonly findings: readonly Finding[] }
 }
 
 /** A secret without a fingerprint is recorded as "unset". */
-export function createContentStore(fingerprints: Readonly<Record<string, string>>): ContentStore {
+export function createRenderedFileContentStore(
+  fingerprints: Readonly<Record<string, string>>,
+): RenderedFileContentStore {
   const contents = new Map<Sha256, FileContent>()
-  const secrets = new Map<string, DeclaredSecret>()
+  const secrets = new Map<string, RenderedSecretMetadata>()
   const findings: Finding[] = []
   const fingerprint = (id: string) => (Object.hasOwn(fingerprints, id) ? fingerprints[id] : undefined) ?? 'unset'
   const analyze = createTextAnalyzer(fingerprint)
-  const declare = (part: PartRef, file: FileRef, id: string, secret: DeclaredSecret) => {
+  const declare = (part: PartRef, file: FileRef, id: string, secret: RenderedSecretMetadata) => {
     const before = secrets.get(id)
     if (before === undefined) secrets.set(id, secret)
     else if (before.kind !== secret.kind)
       findings.push(conflictingKindsError(part, file, id, [before.kind, secret.kind]))
   }
-  const addFile = (part: ServicePart, file: ServiceFile): FileManifest => {
+  const addFile = (part: ServicePart, file: RenderedServiceFile): ManagedFileMetadata => {
     const analyzed = analyze(file.text)
     contents.set(analyzed.content, analyzed.text)
     for (const placeholder of analyzed.holes)
@@ -47,7 +55,7 @@ export function createContentStore(fingerprints: Readonly<Record<string, string>
   return {
     add: (part) => {
       const files = part.files.map((file) => addFile(part, file))
-      return { ...part, files: files.toSorted((a, b) => compareCodeUnits(a.path, b.path)) }
+      return { ...part, files: files.toSorted((a, b) => compareStringsByCodeUnit(a.path, b.path)) }
     },
     addFromRendering: (part, from) => {
       for (const file of part.files) {
@@ -60,14 +68,14 @@ export function createContentStore(fingerprints: Readonly<Record<string, string>
 }
 
 type PartRef = Pick<ServicePart, 'service'>
-type FileRef = Pick<ServiceFile, 'path' | 'from'>
+type FileRef = Pick<RenderedServiceFile, 'path' | 'from'>
 
 /** Facts about a text that do not depend on the file it belongs to. */
 interface AnalyzedText {
   readonly text: FileContent
   readonly content: Sha256
   readonly holes: readonly SecretPlaceholder[]
-  readonly secrets: FileManifest['secrets']
+  readonly secrets: ManagedFileMetadata['secrets']
   /**
    * Caches the renderHash for the most recent mode and owner, which are nearly always the same for all files with this
    * text.
@@ -75,7 +83,7 @@ interface AnalyzedText {
   latest: { readonly access: string; readonly renderHash: Sha256 } | null
 }
 
-const noSecrets: FileManifest['secrets'] = Object.freeze({})
+const noSecrets: ManagedFileMetadata['secrets'] = Object.freeze({})
 
 /**
  * Analyzes each text only once, because in a full mesh every host has a file for every other host, and many files are
@@ -88,8 +96,8 @@ function createTextAnalyzer(fingerprint: (id: string) => string): (text: FileCon
     const key = given.length === 1 && typeof first === 'string' ? first : given
     const cached = cache.get(key)
     if (cached !== undefined) return cached
-    const text = normalizeText(given)
-    const holes = secretPlaceholders(text)
+    const text = mergeAdjacentTextSegments(given)
+    const holes = listSecretPlaceholders(text)
     const secrets =
       holes.length === 0
         ? noSecrets
@@ -105,12 +113,12 @@ function createTextAnalyzer(fingerprint: (id: string) => string): (text: FileCon
 function describeSecret(
   { secret, kind, madeOn }: SecretPlaceholder,
   fingerprint: (id: string) => string,
-): DeclaredSecret {
+): RenderedSecretMetadata {
   if (madeOn === undefined) return { kind, fingerprint: fingerprint(secret) }
-  return { kind, fingerprint: onHostKeyFingerprint, madeOn }
+  return { kind, fingerprint: hostGeneratedKeyDummyFingerprint, madeOn }
 }
 
-function buildFileManifest(file: ServiceFile, analyzed: AnalyzedText): FileManifest {
+function buildFileManifest(file: RenderedServiceFile, analyzed: AnalyzedText): ManagedFileMetadata {
   const { text, content, secrets } = analyzed
   const { path, mode, owner, store, from, onChange, copy, own, stays, syntax, asFound } = file
   // pmxcfs derives mode and owner from the path, so they are not hashed for its files.
@@ -119,7 +127,7 @@ function buildFileManifest(file: ServiceFile, analyzed: AnalyzedText): FileManif
   if (analyzed.latest?.access !== key)
     analyzed.latest = { access: key, renderHash: sha256(canonicalJson({ content, access, secrets })) }
   // Built field by field, because spreading an object is several times slower and a full mesh has very many files.
-  const manifest: { -readonly [Field in keyof FileManifest]: FileManifest[Field] } = {
+  const manifest: { -readonly [Field in keyof ManagedFileMetadata]: ManagedFileMetadata[Field] } = {
     path,
     mode,
     owner,
@@ -143,7 +151,11 @@ function buildFileManifest(file: ServiceFile, analyzed: AnalyzedText): FileManif
 
 function managedEntries(own: EntryOwnership, text: FileContent): Readonly<Record<string, string>> {
   return Object.fromEntries(
-    sortedEntries(Object.fromEntries(parseConfigEntries(sharedFileFormat(own), textWithPlaceholders(text)))),
+    sortedEntries(
+      Object.fromEntries(
+        parseSharedConfigFileEntries(selectSharedConfigFileFormat(own), formatTextWithPlaceholderNames(text)),
+      ),
+    ),
   )
 }
 

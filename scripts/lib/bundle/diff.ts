@@ -1,11 +1,11 @@
 /** Turns file changes into line diffs for review. Secrets appear as placeholders, so a diff never contains a value. */
 import { structuredPatch } from 'diff'
 import type { Id } from '../../../renderers/renderer.ts'
-import { compareCodeUnits } from './canonical.ts'
+import { compareStringsByCodeUnit } from './canonical.ts'
 import type { FileChange } from './file-change.ts'
-import { findBundleFile, type BundleFile } from './file-index.ts'
-import type { Rendering } from './rendering.ts'
-import { secretPlaceholders, textWithPlaceholders } from './text.ts'
+import { findFileInHostBundle, type HostBundleFileEntry } from './file-index.ts'
+import type { LabRendering } from './rendering.ts'
+import { listSecretPlaceholders, formatTextWithPlaceholderNames } from './text.ts'
 
 /** The diff of one path, shared by one or more hosts. */
 export interface FileDiff {
@@ -34,7 +34,11 @@ export interface FileDiff {
 const maxEdits = 2000
 
 /** Returns the diffs sorted by first host and path. Identical diffs on several hosts are merged. */
-export function diffChanges(before: Rendering, after: Rendering, changes: readonly FileChange[]): readonly FileDiff[] {
+export function buildLineDiffsForFileChanges(
+  before: LabRendering,
+  after: LabRendering,
+  changes: readonly FileChange[],
+): readonly FileDiff[] {
   const merged = new Map<string, FileDiff & { readonly hosts: string[] }>()
   const lines = createCachedLineDiffer(before, after)
   for (const change of changes) {
@@ -49,9 +53,9 @@ export function diffChanges(before: Rendering, after: Rendering, changes: readon
     const hunks = same === undefined || same.hunks === diff.hunks ? diff.hunks : tight
     merged.set(key, { hosts, ...diff, hunks })
   }
-  const all = [...merged.values()].map((diff) => ({ ...diff, hosts: diff.hosts.toSorted(compareCodeUnits) }))
+  const all = [...merged.values()].map((diff) => ({ ...diff, hosts: diff.hosts.toSorted(compareStringsByCodeUnit) }))
   return all.toSorted(
-    (a, b) => compareCodeUnits(a.hosts[0] ?? '', b.hosts[0] ?? '') || compareCodeUnits(a.path, b.path),
+    (a, b) => compareStringsByCodeUnit(a.hosts[0] ?? '', b.hosts[0] ?? '') || compareStringsByCodeUnit(a.path, b.path),
   )
 }
 
@@ -59,7 +63,7 @@ export function diffChanges(before: Rendering, after: Rendering, changes: readon
  * Returns a function that counts the lines that a change adds or removes, whichever is more. The diffs are not kept,
  * because in a large lab they need more memory than the plan.
  */
-export function createChangedLineCounter(before: Rendering, after: Rendering): (change: FileChange) => number {
+export function createChangedLineCounter(before: LabRendering, after: LabRendering): (change: FileChange) => number {
   const cache = new Map<string, number>()
   const countChange = ({ contentBefore, contentAfter }: FileChange) => {
     const [old, next] = [contentText(before, contentBefore), contentText(after, contentAfter)]
@@ -78,7 +82,7 @@ export function createChangedLineCounter(before: Rendering, after: Rendering): (
 type LineDiff = Pick<FileDiff, 'added' | 'removed' | 'hunks'> & { readonly tight: string | null }
 
 /** Diffs each pair of contents only once, however many hosts have it. */
-function createCachedLineDiffer(before: Rendering, after: Rendering): (change: FileChange) => LineDiff {
+function createCachedLineDiffer(before: LabRendering, after: LabRendering): (change: FileChange) => LineDiff {
   const [cache, byHunks] = [new Map<string, LineDiff>(), new Map<string, LineDiff>()]
   return ({ contentBefore, contentAfter }) => {
     const key = `${contentBefore} ${contentAfter}`
@@ -90,10 +94,10 @@ function createCachedLineDiffer(before: Rendering, after: Rendering): (change: F
 }
 
 /** Returns an empty string if there is no file, and null if the content is unknown. */
-function contentText(rendering: Rendering, content: string | null): string | null {
+function contentText(rendering: LabRendering, content: string | null): string | null {
   if (content === null) return ''
   const text = Object.hasOwn(rendering.contents, content) ? rendering.contents[content] : undefined
-  return text === undefined ? null : textWithPlaceholders(text)
+  return text === undefined ? null : formatTextWithPlaceholderNames(text)
 }
 
 /** `byHunks` caches earlier results, because host-specific files usually change in the same way. */
@@ -142,7 +146,7 @@ function countLines(text: string): number {
   return text === '' ? 0 : text.replace(/\n$/, '').split('\n').length
 }
 
-function changeNotes(before: Rendering, after: Rendering, change: FileChange): readonly string[] {
+function changeNotes(before: LabRendering, after: LabRendering, change: FileChange): readonly string[] {
   const old = findChangedFile(before, change)
   const next = findChangedFile(after, change)
   const isSharedFile = (next ?? old)?.file.own !== undefined
@@ -158,8 +162,11 @@ function changeNotes(before: Rendering, after: Rendering, change: FileChange): r
   return [...notes, ...secretNotes(before, after, change)]
 }
 
-/** Covers only secrets that are on both sides. An added or removed secret is visible in the diff itself. */
-function secretNotes(before: Rendering, after: Rendering, change: FileChange): readonly string[] {
+/**
+ * Covers only secrets that the file uses both before and after the change. An added or removed secret is visible in the
+ * diff itself.
+ */
+function secretNotes(before: LabRendering, after: LabRendering, change: FileChange): readonly string[] {
   const old = new Set(secretIds(before, change.contentBefore))
   return secretIds(after, change.contentAfter)
     .filter((id) => old.has(id))
@@ -183,7 +190,7 @@ function secretNotes(before: Rendering, after: Rendering, change: FileChange): r
 
 const staysNote = 'the file stays on the host, which may still need it'
 
-export function isKeptOnHost({ notes }: FileDiff): boolean {
+export function isRemovedFileLeftOnHost({ notes }: FileDiff): boolean {
   return notes.includes(staysNote)
 }
 
@@ -191,16 +198,16 @@ export function isKeptOnHost({ notes }: FileDiff): boolean {
 const secretPrefix = 'secret '
 
 /** Whether the note reports a changed secret. */
-export function isSecretNote(note: string): boolean {
+export function isSecretChangeDiffNote(note: string): boolean {
   return note.startsWith(secretPrefix)
 }
 
-function secretIds(rendering: Rendering, content: string | null): readonly Id[] {
+function secretIds(rendering: LabRendering, content: string | null): readonly Id[] {
   const text = content !== null && Object.hasOwn(rendering.contents, content) ? rendering.contents[content] : undefined
-  return [...new Set(secretPlaceholders(text ?? []).map(({ secret }) => secret))]
+  return [...new Set(listSecretPlaceholders(text ?? []).map(({ secret }) => secret))]
 }
 
-function findChangedFile(rendering: Rendering, { host, path }: FileChange): BundleFile | null {
+function findChangedFile(rendering: LabRendering, { host, path }: FileChange): HostBundleFileEntry | null {
   const bundle = Object.hasOwn(rendering.hosts, host) ? rendering.hosts[host] : undefined
-  return findBundleFile(bundle, path) ?? null
+  return findFileInHostBundle(bundle, path) ?? null
 }

@@ -9,12 +9,12 @@ export interface FileChange {
   readonly kind: 'new' | 'changed' | 'removed'
   /** Only set for a removed file. The file remains on the host, which may need it, but quorate no longer manages it. */
   readonly stays?: true
-  /** The renderHash, or null if the file does not exist on that side. */
+  /** The file's renderHash before or after the change. Null if the file does not exist at that point. */
   readonly before: Sha256 | null
   readonly after: Sha256 | null
   /**
-   * The content digest, or null if the file does not exist on that side. Both digests are equal if only the mode, the
-   * owner or a secret differs.
+   * The content digest before or after the change. Null if the file does not exist at that point. Both digests are
+   * equal if only the mode, the owner or a secret differs.
    */
   readonly contentBefore: Sha256 | null
   readonly contentAfter: Sha256 | null

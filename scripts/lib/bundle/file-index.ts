@@ -1,15 +1,17 @@
 /** Indexes a bundle's files by path for fast repeated lookups. */
-import type { Bundle, FileManifest } from './rendering.ts'
+import type { HostConfigBundle, ManagedFileMetadata } from './rendering.ts'
 
-export interface BundleFile {
-  readonly file: FileManifest
+export interface HostBundleFileEntry {
+  readonly file: ManagedFileMetadata
   readonly service: string
   readonly part: string
 }
 
 /** Returns an empty map if there is no bundle. */
-export function bundleFilesByPath(bundle: Bundle | undefined): ReadonlyMap<string, BundleFile> {
-  const files = new Map<string, BundleFile>()
+export function indexHostBundleFilesByPath(
+  bundle: HostConfigBundle | undefined,
+): ReadonlyMap<string, HostBundleFileEntry> {
+  const files = new Map<string, HostBundleFileEntry>()
   for (const part of bundle?.parts ?? []) {
     for (const file of part.files) files.set(file.path, { file, service: part.service, part: part.id })
   }
@@ -17,15 +19,18 @@ export function bundleFilesByPath(bundle: Bundle | undefined): ReadonlyMap<strin
 }
 
 /**
- * Caches the index of bundles, which are immutable, with more than `maxUncachedFiles` files. Caching thousands of small
- * bundles would cost too much memory for the time it saves.
+ * Caches the file index of large bundles, meaning those with more than `maxUncachedFiles` files. This is safe because
+ * bundles are immutable. Caching thousands of small bundles would cost too much memory for the time it saves.
  */
-const indexCache = new WeakMap<Bundle, ReadonlyMap<string, BundleFile>>()
+const indexCache = new WeakMap<HostConfigBundle, ReadonlyMap<string, HostBundleFileEntry>>()
 const maxUncachedFiles = 64
 
-export function findBundleFile(bundle: Bundle | undefined, path: string): BundleFile | undefined {
+export function findFileInHostBundle(
+  bundle: HostConfigBundle | undefined,
+  path: string,
+): HostBundleFileEntry | undefined {
   if (bundle === undefined) return undefined
-  const files = indexCache.get(bundle) ?? bundleFilesByPath(bundle)
+  const files = indexCache.get(bundle) ?? indexHostBundleFilesByPath(bundle)
   if (files.size > maxUncachedFiles) indexCache.set(bundle, files)
   return files.get(path)
 }

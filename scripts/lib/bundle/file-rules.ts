@@ -6,9 +6,9 @@ import {
   type EntryOwnership,
   type FileContent,
 } from '../../../renderers/renderer.ts'
-import { sharedFileFormat } from './entries/format.ts'
-import type { ServiceFile, ServicePart } from './service-part.ts'
-import { endsWithNewline, maxFilledBytes, textWithPlaceholders } from './text.ts'
+import { selectSharedConfigFileFormat } from './entries/format.ts'
+import type { RenderedServiceFile, ServicePart } from './service-part.ts'
+import { endsWithNewline, maxBytesWithPlaceholdersFilled, formatTextWithPlaceholderNames } from './text.ts'
 
 /** Maximum size of a file on pmxcfs. A write's offset + count must not exceed it (pmxcfs.c). */
 const maxPmxcfsBytes = 1024 * 1024
@@ -16,7 +16,7 @@ const maxPmxcfsBytes = 1024 * 1024
 const reservedFolders = /^\/(?:var\/lib\/quorate|proc|sys|dev|run|tmp)(?:\/|$)/
 
 /** Checks a single file, independently of the host's other files. */
-export function validateFile(host: string, service: string, file: ServiceFile): readonly Finding[] {
+export function validateRenderedFile(host: string, service: string, file: RenderedServiceFile): readonly Finding[] {
   return findViolations(file).map(({ rule, message, help }) => ({
     rule,
     severity: 'error',
@@ -32,8 +32,8 @@ interface PartClaims extends Pick<ServicePart, 'id' | 'service'> {
   readonly files: readonly PathClaim[]
 }
 
-/** Finds paths on a host that two parts write, or that lie below another part's file. */
-export function findPathConflicts(host: string, parts: readonly PartClaims[]): readonly Finding[] {
+/** Finds paths on a host that two service parts both write, and paths that treat another part's file as a folder. */
+export function findConflictingFilePaths(host: string, parts: readonly PartClaims[]): readonly Finding[] {
   const claimed = new Map<string, string>()
   const findings: Finding[] = []
   const files = parts.flatMap((part) =>
@@ -87,7 +87,7 @@ interface Violation {
   readonly help: string
 }
 
-function findViolations(file: ServiceFile): readonly Violation[] {
+function findViolations(file: RenderedServiceFile): readonly Violation[] {
   const violations: Violation[] = []
   // Messages are built lazily, because a full mesh has very many files and nearly all are valid.
   const add = (wrong: boolean, rule: string, message: string | (() => string), help: string) => {
@@ -140,7 +140,7 @@ function findViolations(file: ServiceFile): readonly Violation[] {
   )
   const empty = file.text.every((segment) => segment === '')
   add(empty, 'empty-file', 'is empty', 'remove the file, or add content to it')
-  // As-found files are exempt, because they must remain unchanged.
+  // Files imported into as-found/ are exempt from the final-newline rule, because they must remain unchanged.
   add(
     !empty && file.asFound !== true && !endsWithNewline(file.text),
     'no-final-newline',
@@ -148,7 +148,7 @@ function findViolations(file: ServiceFile): readonly Violation[] {
     'add a newline at the end of the file',
   )
   add(
-    file.store === 'pmxcfs' && maxFilledBytes(file.text) > maxPmxcfsBytes,
+    file.store === 'pmxcfs' && maxBytesWithPlaceholdersFilled(file.text) > maxPmxcfsBytes,
     'too-large-for-pmxcfs',
     'is larger than 1 MiB, the maximum file size in /etc/pve',
     'split it into several files',
@@ -162,9 +162,9 @@ function findViolations(file: ServiceFile): readonly Violation[] {
 function sharedFileProblem(own: EntryOwnership, text: FileContent): string | null {
   if (text.some((segment) => typeof segment !== 'string'))
     return 'contains a secret or a serial number that only the hosts know'
-  const whole = textWithPlaceholders(text)
+  const whole = formatTextWithPlaceholderNames(text)
   if (/[^\n\t\x20-\x7e]/.test(whole)) return 'contains a non-ASCII character'
-  const format = sharedFileFormat(own)
+  const format = selectSharedConfigFileFormat(own)
   const pieces = format.split(whole)
   const stray = pieces.find(({ raw, entries }) => entries.length === 0 && raw.trim() !== '')
   if (stray !== undefined) return `contains ${JSON.stringify(stray.raw.trim())}, which is not an entry`

@@ -2,10 +2,10 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { Id, SecretPlaceholder, SecretKind, FileContent } from '../../../renderers/renderer.ts'
 import { FailureError } from '../failure.ts'
-import { isPemKind, isX25519Key, maxSecretBytes } from './text.ts'
+import { isPemSecretKind, isX25519Key, maxSecretBytes } from './text.ts'
 
 /** Provides the values of secrets. */
-export interface SecretSource {
+export interface SecretValueProvider {
   /** Returns the value as stored. Throws a FailureError if there is none. */
   value(id: Id, kind: SecretKind, half: SecretPlaceholder['half']): string
   /** All values returned so far, longest first. Logs must mask these. */
@@ -24,9 +24,9 @@ export interface SecretSource {
  * live cluster's value + 1. Throws a FailureError if a value is missing, or would add a line to the file or truncate
  * it.
  */
-export function fillPlaceholders(
+export function fillSecretAndSerialPlaceholders(
   text: FileContent,
-  secrets: SecretSource,
+  secrets: SecretValueProvider,
   serials: Readonly<Record<Id, number>>,
 ): string {
   return text
@@ -55,7 +55,7 @@ function formatSerial(id: Id, serials: Readonly<Record<Id, number>>): string {
 
 /** A PEM value ends with exactly one newline, regardless of what follows it in the template. */
 function formatSecret(placeholder: SecretPlaceholder, value: string, after: FileContent[number] | undefined): string {
-  if (!isPemKind(placeholder.kind)) return requireValidSecret(placeholder, value)
+  if (!isPemSecretKind(placeholder.kind)) return requireValidSecret(placeholder, value)
   const pem = requireValidSecret(placeholder, `${value.replaceAll('\r\n', '\n').trim()}\n`)
   return typeof after === 'string' && after.startsWith('\n') ? pem.slice(0, -1) : pem
 }

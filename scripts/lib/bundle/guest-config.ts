@@ -2,18 +2,22 @@
  * Whether two paths refer to the same file. A guest's configuration in /etc/pve moves with the guest between nodes, and
  * its VMID is unique in the cluster (pve-cluster 9.1.6, memdb.c).
  */
-export function isSameFilePath(one: string, other: string): boolean {
-  return one === other || (one.startsWith('/etc/pve/nodes/') && nodeIndependentPath(one) === nodeIndependentPath(other))
+export function isSamePathIgnoringGuestNode(one: string, other: string): boolean {
+  return (
+    one === other ||
+    (one.startsWith('/etc/pve/nodes/') && wildcardNodeInGuestConfigPath(one) === wildcardNodeInGuestConfigPath(other))
+  )
 }
 
 /** Replaces the node name in the path of a guest configuration with "*". Other paths are unchanged. */
-export function nodeIndependentPath(path: string): string {
+export function wildcardNodeInGuestConfigPath(path: string): string {
   return path.replace(/^\/etc\/pve\/nodes\/[^/]+(\/(?:qemu-server|lxc)\/\d+\.conf)$/, '/etc/pve/nodes/*$1')
 }
 
 /**
- * A guest's definition as the host side of a deployment looks at it (guest-config.sh): up to the first snapshot, and behind it lines for what a number in a key says
- * nothing of: "card/BRIDGE", "disk" and "mount/FOLDER".
+ * Normalizes a guest's configuration in the same way as the host script (guest-config.sh). Everything from the first
+ * snapshot on is dropped. Lines with the keys "card/BRIDGE", "disk" and "mount/FOLDER" are appended, because numbered
+ * keys such as net0 do not say which device they describe.
  */
 export function normalizeGuestConfig(text: string): string {
   const configLines = (text.split(/^\[/m)[0] ?? '').split('\n').filter((line) => /^[a-z][a-z_]*\d*:/.test(line))

@@ -1,15 +1,15 @@
 /**
- * Models the dependency of guests on their nodes as groups, so that the planner sees which guests lose their
- * attachments when a node or a carrier goes down.
+ * Models the dependency of guests on their nodes as groups. The planner can then see which guests lose a network if a
+ * node or its VPN goes down.
  */
 import { networkAttachmentId, type Group, type Host, type Lab, type GroupMember } from '../../../renderers/renderer.ts'
-import { networksSharedWithNode } from './ssh-route.ts'
+import { networksSharedByGuestAndNode } from './ssh-route.ts'
 
 /**
  * One group per guest, with a member for each network that the guest shares with its node. These groups never block a
  * rollout, because their minimum is 0 and they have no probes.
  */
-export function guestDependencyGroups(lab: Lab): readonly Group[] {
+export function buildGuestNetworkDependencyGroups(lab: Lab): readonly Group[] {
   return Object.values(lab.hosts)
     .filter((host) => host.guest !== null)
     .map((guest) => ({
@@ -24,7 +24,7 @@ export function guestDependencyGroups(lab: Lab): readonly Group[] {
 
 function attachmentMembers(lab: Lab, guest: Host): readonly GroupMember[] {
   const node = guest.guest?.node ?? ''
-  return networksSharedWithNode(lab, guest, node).map((network) => ({
+  return networksSharedByGuestAndNode(lab, guest, node).map((network) => ({
     id: `guest.${network}@${guest.name}`,
     host: guest.name,
     votes: 1,

@@ -1,25 +1,27 @@
 /**
- * Key pairs that are generated on a host instead of being stored in the lab. In a rendering, they all have the same
- * constant as their fingerprint. In the manifest of a host that has the pair or its public key, the fingerprint
- * contains the public key, so later deployments can compare against it.
+ * Handles key pairs that are generated on a host instead of being stored in the lab. At render time the key is unknown,
+ * so its fingerprint is a constant. Once a host has the pair or its public key, the fingerprint in that host's manifest
+ * contains the public key. Later deployments compare against that value.
  */
 import type { Id, FileContent } from '../../../renderers/renderer.ts'
 
 /** The fingerprint of a host-generated key pair until its public key has been read from the host. */
-export const onHostKeyFingerprint = 'on-host'
+export const hostGeneratedKeyDummyFingerprint = 'on-host'
 
 /** `publicKey` is PKCS#1 DER in base64. */
 export function publicKeyToFingerprint(publicKey: string): string {
-  return `${onHostKeyFingerprint} ${publicKey}`
+  return `${hostGeneratedKeyDummyFingerprint} ${publicKey}`
 }
 
 /** Extracts the public key from a manifest's fingerprint. Returns null for any other kind of fingerprint. */
 export function publicKeyFromFingerprint(fingerprint: string): string | null {
-  return fingerprint.startsWith(`${onHostKeyFingerprint} `) ? fingerprint.slice(onHostKeyFingerprint.length + 1) : null
+  return fingerprint.startsWith(`${hostGeneratedKeyDummyFingerprint} `)
+    ? fingerprint.slice(hostGeneratedKeyDummyFingerprint.length + 1)
+    : null
 }
 
 /** Returns the ID of the key pair if the text is its host-generated private key, otherwise null. */
-export function findHostGeneratedKey(text: FileContent): Id | null {
+export function findHostGeneratedKeyPairId(text: FileContent): Id | null {
   const placeholder = text.find(
     (part) => typeof part !== 'string' && 'secret' in part && isHostGeneratedPrivateKey(part),
   )

@@ -1,15 +1,15 @@
 /** A lab's addresses and flows, which a deployment compares with the hosts' connections and firewalls. */
 import type { Flow, Host, Lab, PerHost, Renderer } from '../../../renderers/renderer.ts'
 
-export interface LabTraffic {
+export interface LabAddressesAndNetworkFlows {
   /** The subnets of each network. */
   readonly networks: Readonly<Record<string, readonly string[]>>
-  readonly addresses: readonly LabAddress[]
+  readonly addresses: readonly LabIpAddressAssignment[]
   readonly guests: PerHost<{ readonly node: string; readonly vmid: number }>
-  readonly flows: readonly ServiceFlow[]
+  readonly flows: readonly ServiceNetworkFlow[]
 }
 
-export interface LabAddress {
+export interface LabIpAddressAssignment {
   readonly ip: string
   readonly network: string
   /** Null for a virtual IP, which moves between hosts. */
@@ -18,14 +18,17 @@ export interface LabAddress {
   readonly interface: string | null
 }
 
-export interface ServiceFlow extends Pick<Flow, 'title' | 'from' | 'network' | 'to' | 'traffic'> {
+export interface ServiceNetworkFlow extends Pick<Flow, 'title' | 'from' | 'network' | 'to' | 'traffic'> {
   readonly service: string
 }
 
 /**
  * `running` has the renderers of the lab's services. Returns null if the lab has neither a packet filter nor a flow.
  */
-export function collectLabTraffic(lab: Lab, running: readonly Renderer[]): LabTraffic | null {
+export function collectAddressesAndNetworkFlows(
+  lab: Lab,
+  running: readonly Renderer[],
+): LabAddressesAndNetworkFlows | null {
   const hosts = Object.values(lab.hosts)
   const hasFilter = running.some(({ packetFilter }) => packetFilter !== undefined)
   const flows = running.flatMap((renderer) => serviceFlows(lab, renderer))
@@ -41,7 +44,7 @@ export function collectLabTraffic(lab: Lab, running: readonly Renderer[]): LabTr
   }
 }
 
-function hostAddresses(lab: Lab, host: Host): readonly LabAddress[] {
+function hostAddresses(lab: Lab, host: Host): readonly LabIpAddressAssignment[] {
   return Object.entries(host.addresses).flatMap(([network, { addresses, port }]) => {
     const { bridge = null, interface: networkInterface = null } = lab.networks[network] ?? {}
     const name = host.kind === 'node' ? (bridge ?? networkInterface ?? port) : bridge
@@ -49,13 +52,13 @@ function hostAddresses(lab: Lab, host: Host): readonly LabAddress[] {
   })
 }
 
-function virtualAddresses(lab: Lab): readonly LabAddress[] {
+function virtualAddresses(lab: Lab): readonly LabIpAddressAssignment[] {
   return Object.entries(lab.networks).flatMap(([network, { router, virtual = {}, bridge }]) =>
     [...router, ...Object.values(virtual).flat()].map((ip) => ({ ip, network, host: null, interface: bridge })),
   )
 }
 
-function serviceFlows(lab: Lab, renderer: Renderer): readonly ServiceFlow[] {
+function serviceFlows(lab: Lab, renderer: Renderer): readonly ServiceNetworkFlow[] {
   const { service } = renderer
   const flows = [...(renderer.flows?.(lab) ?? []), ...(renderer.listedFlows?.(lab) ?? [])]
   return flows.map(({ title, from, network, to, traffic }) => ({ service, title, from, network, to, traffic }))

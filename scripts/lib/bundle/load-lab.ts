@@ -1,18 +1,18 @@
 /** Reads, validates and renders a lab folder, and collects all problems. Every command starts here. */
 import { relative, sep } from 'node:path'
 import type { Lab, Renderer } from '../../../renderers/renderer.ts'
-import { buildLabDefinition, type LabDefinition } from '../definition/definition.ts'
+import { parseAndValidateLab, type LabDefinitionWithProblems } from '../definition/definition.ts'
 import type { Problem } from '../definition/problem.ts'
-import { formatProblemCounts, formatProblems } from '../definition/format-problems.ts'
+import { formatErrorAndWarningCounts, formatLabProblemsForTerminal } from '../definition/format-problems.ts'
 import { vrrpPasswordLengthErrors } from '../definition/secrets-file.ts'
-import { readLabSources, type LabSource } from '../definition/read-sources.ts'
+import { readLabSourceFiles, type LabSourceFile } from '../definition/read-sources.ts'
 import { FailureError } from '../failure.ts'
 import { renderLab } from './render.ts'
-import type { Rendering } from './rendering.ts'
-import type { RenderedLab } from './reuse-parts.ts'
+import type { LabRendering } from './rendering.ts'
+import type { LabWithRendering } from './reuse-parts.ts'
 
 /** The output to which problems are reported. */
-export interface ProblemReporter {
+export interface LabProblemReporter {
   note(text: string): void
   readonly colour: boolean
   /** If false, nothing is printed for a lab that only has warnings. */
@@ -22,11 +22,11 @@ export interface ProblemReporter {
 }
 
 export interface LoadedLab {
-  readonly sources: readonly LabSource[]
+  readonly sources: readonly LabSourceFile[]
   /** Includes the problems found during rendering. */
-  readonly definition: LabDefinition
+  readonly definition: LabDefinitionWithProblems
   /** Null if any problem is an error. */
-  readonly rendering: Rendering | null
+  readonly rendering: LabRendering | null
 }
 
 /**
@@ -37,10 +37,10 @@ export async function renderLabFolder(
   labFolder: string,
   repoRoot: string,
   renderers: readonly Renderer[],
-  before?: RenderedLab,
+  before?: LabWithRendering,
 ): Promise<LoadedLab> {
-  const sources = readLabSources(labFolder)
-  const defined = buildLabDefinition(sources, relative(repoRoot, labFolder).split(sep).join('/'), renderers)
+  const sources = readLabSourceFiles(labFolder)
+  const defined = parseAndValidateLab(sources, relative(repoRoot, labFolder).split(sep).join('/'), renderers)
   if (defined.lab === null) return { sources, definition: defined, rendering: null }
   const { rendering, findings } = renderLab(defined.lab, renderers, defined.secrets.fingerprints, before)
   const definition = defined.withFindings([
@@ -50,37 +50,37 @@ export async function renderLabFolder(
   return { sources, definition, rendering: definition.lab === null ? null : rendering }
 }
 
-/** Like `requireValidLab`, but returns only the rendering. */
-export async function requireRendering(
+/** Like `loadValidLabOrThrow`, but returns only the rendering. */
+export async function renderLabOrThrow(
   labFolder: string,
   repoRoot: string,
   renderers: readonly Renderer[],
-  report: ProblemReporter,
-): Promise<Rendering> {
-  return (await requireValidLab(labFolder, repoRoot, renderers, report)).rendering
+  report: LabProblemReporter,
+): Promise<LabRendering> {
+  return (await loadValidLabOrThrow(labFolder, repoRoot, renderers, report)).rendering
 }
 
 /**
  * Like `renderLabFolder`, for commands that need a valid lab. Reports the problems and throws a FailureError (exit 1)
  * if there are errors.
  */
-export async function requireValidLab(
+export async function loadValidLabOrThrow(
   labFolder: string,
   repoRoot: string,
   renderers: readonly Renderer[],
-  report: ProblemReporter,
-  before?: RenderedLab,
-): Promise<LoadedLab & { readonly lab: Lab; readonly rendering: Rendering }> {
+  report: LabProblemReporter,
+  before?: LabWithRendering,
+): Promise<LoadedLab & { readonly lab: Lab; readonly rendering: LabRendering }> {
   const { sources, definition, rendering } = await renderLabFolder(labFolder, repoRoot, renderers, before)
   const silent = definition.problems.length === 0 || (rendering !== null && report.warnings === false)
-  if (!silent) report.note(formatProblems(definition, { colour: report.colour }))
+  if (!silent) report.note(formatLabProblemsForTerminal(definition, { colour: report.colour }))
   if (rendering !== null && definition.lab !== null) return { sources, lab: definition.lab, rendering, definition }
   const errors = definition.problems.filter(({ severity }) => severity === 'error')
   report.show?.(errors)
   throw new FailureError(
     {
       code: 'lab-invalid',
-      what: `the lab has ${formatProblemCounts(errors)}`,
+      what: `the lab has ${formatErrorAndWarningCounts(errors)}`,
       where: labFolder,
       now: 'nothing was rendered or changed',
       next: 'fix the errors above, then try again',

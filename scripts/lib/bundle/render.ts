@@ -12,16 +12,16 @@ import {
   type Renderer,
 } from '../../../renderers/renderer.ts'
 import { TemplateError } from '../../../renderers/shared/templates/template.ts'
-import { cachedServiceGroups, cachedServiceSettings } from '../definition/service-settings.ts'
-import { createAsFoundOverlay } from './as-found.ts'
-import { compareCodeUnits, sortKeysDeep } from './canonical.ts'
-import { findPathConflicts, validateFile } from './file-rules.ts'
-import { guestDependencyGroups } from './guest-groups.ts'
-import { createContentStore } from './content-store.ts'
-import { collectLabTraffic } from './lab-traffic.ts'
-import type { Bundle, PartManifest, Rendering } from './rendering.ts'
+import { cachedServiceAvailabilityGroups, cachedServiceSettings } from '../definition/service-settings.ts'
+import { createImportedFilesOverlay } from './as-found.ts'
+import { compareStringsByCodeUnit, sortKeysDeep } from './canonical.ts'
+import { findConflictingFilePaths, validateRenderedFile } from './file-rules.ts'
+import { buildGuestNetworkDependencyGroups } from './guest-groups.ts'
+import { createRenderedFileContentStore } from './content-store.ts'
+import { collectAddressesAndNetworkFlows } from './lab-traffic.ts'
+import type { HostConfigBundle, ServicePartManifest, LabRendering } from './rendering.ts'
 import type { ServicePart } from './service-part.ts'
-import { createPartReuser, type HostService, type RenderedLab } from './reuse-parts.ts'
+import { createRenderedServicePartCache, type ServiceInstanceOnHost, type LabWithRendering } from './reuse-parts.ts'
 import { buildSshRoute } from './ssh-route.ts'
 
 interface ServiceSettings {
@@ -39,22 +39,22 @@ export function renderLab(
   lab: Lab,
   renderers: readonly Renderer[],
   fingerprints: Readonly<Record<string, string>>,
-  before?: RenderedLab,
-): { readonly rendering: Rendering; readonly findings: readonly Finding[] } {
+  before?: LabWithRendering,
+): { readonly rendering: LabRendering; readonly findings: readonly Finding[] } {
   const sorted = sortKeysDeep(lab)
   const findings: Finding[] = []
   const rendered = renderers
     .filter(({ service }) => Object.hasOwn(sorted.services, service))
-    .toSorted((a, b) => compareCodeUnits(a.service, b.service))
+    .toSorted((a, b) => compareStringsByCodeUnit(a.service, b.service))
     .map((renderer) => ({ renderer, settings: settingsByHost(renderer, sorted) }))
   const groups = groupsByHost(sorted, collectGroups(sorted, rendered))
   const guests = Object.assign(
     {},
     ...renderers.map(({ making }) => making?.(sorted) ?? {}),
   ) as PerHost<GuestCreationPlan>
-  const store = createContentStore(fingerprints)
-  const overlay = createAsFoundOverlay(lab)
-  const reuseParts = createPartReuser(before, lab, fingerprints)
+  const store = createRenderedFileContentStore(fingerprints)
+  const overlay = createImportedFilesOverlay(lab)
+  const reuseParts = createRenderedServicePartCache(before, lab, fingerprints)
   // Renders one host at a time, so that only one copy of each text is kept in memory.
   const bundles = Object.values(sorted.hosts).map((host) => {
     const services = hostServices(host.name, rendered).map((service) => reuseParts(host.name, service))
@@ -62,13 +62,13 @@ export function renderLab(
     const parts = overlay.apply(host.name, renderHostParts(host.name, services, findings))
     findings.push(...validateHostFiles(sorted, host, parts, reused))
     for (const part of reused) store.addFromRendering(part, before!.rendering)
-    const all = [...reused, ...parts.map(store.add)].toSorted((a, b) => compareCodeUnits(a.id, b.id))
+    const all = [...reused, ...parts.map(store.add)].toSorted((a, b) => compareStringsByCodeUnit(a.id, b.id))
     return buildBundle(sorted, host, services, all, groups.get(host.name) ?? [], guests[host.name])
   })
   const { contents, secrets, findings: secretConflicts } = store.all()
   findings.push(...secretConflicts, ...overlay.findings())
   const repositories = rendered.flatMap(({ renderer }) => Object.entries(renderer.repositories?.(sorted) ?? {}))
-  const traffic = collectLabTraffic(
+  const traffic = collectAddressesAndNetworkFlows(
     sorted,
     rendered.map(({ renderer }) => renderer),
   )
@@ -84,12 +84,12 @@ export function renderLab(
       ...(Object.keys(guests).length === 0 ? {} : { guests }),
       ...(traffic === null ? {} : { traffic }),
     },
-    findings: findings.toSorted((a, b) => compareCodeUnits(sortKey(a), sortKey(b))),
+    findings: findings.toSorted((a, b) => compareStringsByCodeUnit(sortKey(a), sortKey(b))),
   }
 }
 
-/** The rendering that stands for hosts to which nothing has been deployed. */
-export function emptyRendering(lab: string): Rendering {
+/** Returns the desired state of a lab without any files. It represents hosts to which nothing has been deployed. */
+export function emptyLabDesiredState(lab: string): LabRendering {
   return { format: 1, lab, hosts: {}, contents: {}, secrets: {} }
 }
 
@@ -102,14 +102,18 @@ function settingsByHost(renderer: Renderer, lab: Lab): PerHost<Json> {
   )
 }
 
-function renderHostParts(host: string, services: readonly HostService[], findings: Finding[]): readonly ServicePart[] {
+function renderHostParts(
+  host: string,
+  services: readonly ServiceInstanceOnHost[],
+  findings: Finding[],
+): readonly ServicePart[] {
   return services
     .filter(({ reusedParts }) => reusedParts === null)
     .flatMap(({ renderer, settings }) => renderServiceParts(host, renderer, settings, findings))
-    .toSorted((a, b) => compareCodeUnits(a.id, b.id))
+    .toSorted((a, b) => compareStringsByCodeUnit(a.id, b.id))
 }
 
-function hostServices(host: string, rendered: readonly ServiceSettings[]): readonly HostService[] {
+function hostServices(host: string, rendered: readonly ServiceSettings[]): readonly ServiceInstanceOnHost[] {
   return rendered.flatMap(({ renderer, settings }) => {
     const hostSettings = Object.hasOwn(settings, host) ? settings[host] : undefined
     return hostSettings === undefined ? [] : [{ renderer, settings: hostSettings, reusedParts: null }]
@@ -143,18 +147,18 @@ function renderServiceParts(
 }
 
 function collectGroups(lab: Lab, rendered: readonly ServiceSettings[]): readonly Group[] {
-  const groups = rendered.flatMap(({ renderer }) => cachedServiceGroups(lab, renderer))
-  return [...groups, ...guestDependencyGroups(lab)].toSorted((a, b) => compareCodeUnits(a.id, b.id))
+  const groups = rendered.flatMap(({ renderer }) => cachedServiceAvailabilityGroups(lab, renderer))
+  return [...groups, ...buildGuestNetworkDependencyGroups(lab)].toSorted((a, b) => compareStringsByCodeUnit(a.id, b.id))
 }
 
 function buildBundle(
   lab: Lab,
   host: Host,
-  running: readonly HostService[],
-  parts: readonly PartManifest[],
+  running: readonly ServiceInstanceOnHost[],
+  parts: readonly ServicePartManifest[],
   groups: readonly Group[],
   newGuest: GuestCreationPlan | undefined,
-): Bundle {
+): HostConfigBundle {
   const services = running.map(
     ({ renderer, settings }) => [renderer.service, { version: renderer.version, settings }] as const,
   )
@@ -197,11 +201,17 @@ function validateHostFiles(
   lab: Lab,
   host: Host,
   parts: readonly ServicePart[],
-  reused: readonly PartManifest[],
+  reused: readonly ServicePartManifest[],
 ): readonly Finding[] {
-  const single = parts.flatMap((part) => part.files.flatMap((file) => validateFile(host.name, part.service, file)))
+  const single = parts.flatMap((part) =>
+    part.files.flatMap((file) => validateRenderedFile(host.name, part.service, file)),
+  )
   const all = [...reused, ...parts]
-  return [...single, ...findPathConflicts(host.name, all), ...(all.length === 0 ? [] : missingAddressErrors(lab, host))]
+  return [
+    ...single,
+    ...findConflictingFilePaths(host.name, all),
+    ...(all.length === 0 ? [] : missingAddressErrors(lab, host)),
+  ]
 }
 
 /** A host that receives files needs an address at which quorate can reach it. */

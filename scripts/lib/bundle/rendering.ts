@@ -15,28 +15,28 @@ import type {
   SecretKind,
   FileContent,
 } from '../../../renderers/renderer.ts'
-import type { LabTraffic } from './lab-traffic.ts'
+import type { LabAddressesAndNetworkFlows } from './lab-traffic.ts'
 
 export type Sha256 = string
 
-export interface Rendering {
+export interface LabRendering {
   readonly format: 1
   readonly lab: string
   /** If set, deployments install the packages that parts need. Otherwise the user installs them. */
   readonly packages?: 'install'
   /** The Proxmox package repository that each node uses. Absent if the lab does not manage the APT sources. */
   readonly repositories?: PerHost<string>
-  readonly hosts: PerHost<Bundle>
+  readonly hosts: PerHost<HostConfigBundle>
   /** File contents by digest. Identical contents are stored once. */
   readonly contents: Readonly<Record<Sha256, FileContent>>
-  readonly secrets: Readonly<Record<Id, DeclaredSecret>>
+  readonly secrets: Readonly<Record<Id, RenderedSecretMetadata>>
   /** Guests that a deployment creates if they do not exist yet. Absent if there are none. */
   readonly guests?: PerHost<GuestCreationPlan>
   /** Absent if the lab has neither a firewall nor a flow, and in renderings by older releases. */
-  readonly traffic?: LabTraffic
+  readonly traffic?: LabAddressesAndNetworkFlows
 }
 
-export interface DeclaredSecret {
+export interface RenderedSecretMetadata {
   readonly kind: SecretKind
   /**
    * The fingerprint of the ciphertext, which reveals nothing about the value. It is "unset" if the secret has no value
@@ -48,7 +48,7 @@ export interface DeclaredSecret {
 }
 
 /** The desired state of one host. It is stored on the host as manifest.json. */
-export interface Bundle {
+export interface HostConfigBundle {
   readonly format: 1
   readonly lab: string
   readonly host: string
@@ -63,7 +63,7 @@ export interface Bundle {
   readonly leaves?: true
   /** The settings of each service, against which a later change is evaluated. */
   readonly services: Readonly<Record<string, { readonly version: number; readonly settings: Json }>>
-  readonly parts: readonly PartManifest[]
+  readonly parts: readonly ServicePartManifest[]
   /** The groups with a member on this host or on one of its guests. */
   readonly groups: readonly Group[]
 }
@@ -81,26 +81,26 @@ export interface SshRoute {
   /** Only set for a guest whose SSH host keys are read from its node, so the user does not need to pin them. */
   readonly guest?: { readonly tool: 'pct' | 'qm'; readonly vmid: number }
   /** The network attachments that the connection depends on. Absent in manifests that predate this field. */
-  readonly carriers?: readonly SshCarrier[]
+  readonly carriers?: readonly SshRouteNetworkDependency[]
 }
 
 /**
- * A network attachment that an SSH route depends on, either of the host itself or of the node through which a guest is
- * reached.
+ * A network attachment that an SSH route depends on. It belongs to the host itself or, for a guest, to the node that
+ * serves as the jump host.
  */
-export interface SshCarrier {
+export interface SshRouteNetworkDependency {
   /** For example "net:public@pve1". */
   readonly net: Id
   /** For example "vmbr0". Null if the lab names no interface. */
   readonly interface: string | null
 }
 
-export interface PartManifest extends Omit<Part, 'files'> {
+export interface ServicePartManifest extends Omit<Part, 'files'> {
   readonly service: string
-  readonly files: readonly FileManifest[]
+  readonly files: readonly ManagedFileMetadata[]
 }
 
-export interface FileManifest extends Omit<ManagedFile, 'text'> {
+export interface ManagedFileMetadata extends Omit<ManagedFile, 'text'> {
   /** For a file shared with other writers: the text of each entry that quorate manages, by name. */
   readonly entries?: Readonly<Record<string, string>>
   readonly content: Sha256

@@ -1,34 +1,35 @@
 /** Reuses rendered parts when two labs are compared, because most of their settings are the same. */
 import type { Json, Lab, Renderer } from '../../../renderers/renderer.ts'
-import type { DeclaredSecret, PartManifest, Rendering } from './rendering.ts'
+import type { RenderedSecretMetadata, ServicePartManifest, LabRendering } from './rendering.ts'
 
 /** A lab and its rendering, which must have been produced by the same renderers and without errors. */
-export interface RenderedLab {
+export interface LabWithRendering {
   readonly lab: Lab
-  readonly rendering: Rendering
+  readonly rendering: LabRendering
 }
 
 /** One service on one host. */
-export interface HostService {
+export interface ServiceInstanceOnHost {
   readonly renderer: Renderer
   readonly settings: Json
   /** The parts reused from the other rendering, or null if they have to be rendered. */
-  readonly reusedParts: readonly PartManifest[] | null
+  readonly reusedParts: readonly ServicePartManifest[] | null
 }
 
 /**
- * Returns a function that reuses a service's parts if its settings are unchanged. Nothing is reused if either lab has
- * as-found files or a secret has changed, because equal settings can then give different files.
+ * Returns a function that reuses a service's rendered parts if its settings are unchanged. Nothing is reused if either
+ * lab has imported files in as-found/, or if a secret has changed. In those cases, equal settings can give different
+ * files.
  */
-export function createPartReuser(
-  before: RenderedLab | undefined,
+export function createRenderedServicePartCache(
+  before: LabWithRendering | undefined,
   { asFound }: Lab,
   fingerprints: Readonly<Record<string, string>>,
-): (host: string, service: HostService) => HostService {
+): (host: string, service: ServiceInstanceOnHost) => ServiceInstanceOnHost {
   if (before === undefined || asFound !== undefined || before.lab.asFound !== undefined)
     return (_host, current) => current
   const { hosts, secrets } = before.rendering
-  const isUnchanged = ([id, { madeOn, fingerprint }]: readonly [string, DeclaredSecret]) =>
+  const isUnchanged = ([id, { madeOn, fingerprint }]: readonly [string, RenderedSecretMetadata]) =>
     madeOn !== undefined || fingerprint === (Object.hasOwn(fingerprints, id) ? fingerprints[id] : 'unset')
   if (!Object.entries(secrets).every(isUnchanged)) return (_host, current) => current
   return (host, current) => {

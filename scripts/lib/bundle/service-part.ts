@@ -3,10 +3,10 @@ import type { ManagedFile, Part } from '../../../renderers/renderer.ts'
 
 export interface ServicePart extends Omit<Part, 'files'> {
   readonly service: string
-  readonly files: readonly ServiceFile[]
+  readonly files: readonly RenderedServiceFile[]
 }
 
-export interface ServiceFile extends ManagedFile {
+export interface RenderedServiceFile extends ManagedFile {
   /** The text comes from as-found/ instead of from the service. */
   readonly asFound?: true
 }

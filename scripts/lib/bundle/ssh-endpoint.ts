@@ -9,19 +9,21 @@ export interface SshEndpoint {
 }
 
 /** Lists all endpoints of a route. The main port comes first, with every address, and then the other ports. */
-export function routeEndpoints({ addresses, port, otherPorts, user }: SshRoute): readonly SshEndpoint[] {
+export function listSshRouteEndpoints({ addresses, port, otherPorts, user }: SshRoute): readonly SshEndpoint[] {
   return [port, ...(otherPorts ?? [])].flatMap((sshPort) =>
     addresses.map((address) => ({ address, port: sshPort, user })),
   )
 }
 
-/** Whether a guest with `create` is no longer reachable at one of its old addresses. */
-export function hasGuestLostAddress(old: SshRoute | undefined, next: SshRoute | undefined): boolean {
+/**
+ * Whether a guest that quorate creates (one with a `create` key) is no longer reachable at one of its old addresses.
+ */
+export function hasGuestSshAddressBeenRemoved(old: SshRoute | undefined, next: SshRoute | undefined): boolean {
   return next?.guest !== undefined && old?.addresses.some((address) => !next.addresses.includes(address)) === true
 }
 
 /** Returns the endpoints of `list` that are also in `other` ("also"), or that are not in it ("not"). */
-export function filterEndpoints(
+export function intersectOrSubtractSshEndpoints(
   list: readonly SshEndpoint[],
   mode: 'also' | 'not',
   other: readonly SshEndpoint[],
@@ -34,7 +36,7 @@ export function filterEndpoints(
  * For example "198.51.100.11, 2001:db8:1::11 port 22 and 198.51.100.11 port 2222". The user is included unless it is
  * root.
  */
-export function formatEndpoints(endpoints: readonly SshEndpoint[]): string {
+export function formatSshEndpoints(endpoints: readonly SshEndpoint[]): string {
   const addressesByPort = new Map<string, string[]>()
   for (const { address, port, user } of endpoints) {
     const portText = `port ${port}${user === 'root' ? '' : ` as ${user}`}`

@@ -1,7 +1,7 @@
 /** Derives the SSH route to a host from the lab. The route is stored in the host's bundle. */
 import { networkAttachmentId, listNodes, type Host, type Lab } from '../../../renderers/renderer.ts'
-import type { SshCarrier, SshRoute } from './rendering.ts'
-import { compareCodeUnits } from './canonical.ts'
+import type { SshRouteNetworkDependency, SshRoute } from './rendering.ts'
+import { compareStringsByCodeUnit } from './canonical.ts'
 
 /**
  * A node is reached at its addresses in the management network. A guest is reached at its addresses in the networks it
@@ -9,7 +9,7 @@ import { compareCodeUnits } from './canonical.ts'
  */
 export function buildSshRoute(lab: Lab, host: Host): SshRoute {
   const { port, otherPorts, user, network } = lab.management
-  const networks = host.guest === null ? [network] : networksSharedWithNode(lab, host, host.guest.node)
+  const networks = host.guest === null ? [network] : networksSharedByGuestAndNode(lab, host, host.guest.node)
   const addresses = networks.flatMap((name) => getOwn(host.addresses, name)?.addresses.map(({ ip }) => ip) ?? [])
   return {
     addresses: host.reachedAt === undefined ? [...new Set(addresses)] : [host.reachedAt],
@@ -22,16 +22,22 @@ export function buildSshRoute(lab: Lab, host: Host): SshRoute {
 }
 
 /** Lists the networks to which both the guest and its node are attached, sorted. */
-export function networksSharedWithNode(lab: Lab, guest: Host, node: string): readonly string[] {
+export function networksSharedByGuestAndNode(lab: Lab, guest: Host, node: string): readonly string[] {
   const nodeHost = getOwn(lab.hosts, node)
   if (nodeHost === undefined) return []
   return Object.keys(guest.addresses)
     .filter((network) => getOwn(nodeHost.addresses, network) !== undefined)
-    .toSorted(compareCodeUnits)
+    .toSorted(compareStringsByCodeUnit)
 }
 
-/** Lists the attachments to these networks of the node through which the connection enters. */
-function routeCarriers(lab: Lab, node: Host | undefined, networks: readonly string[]): readonly SshCarrier[] {
+/**
+ * Lists the node's attachments to the given networks. `node` is the node at which the SSH connection enters the lab.
+ */
+function routeCarriers(
+  lab: Lab,
+  node: Host | undefined,
+  networks: readonly string[],
+): readonly SshRouteNetworkDependency[] {
   return networks.flatMap((name) => {
     const attachment = node === undefined ? undefined : getOwn(node.addresses, name)
     if (node === undefined || attachment === undefined) return []
@@ -48,7 +54,7 @@ function routeCarriers(lab: Lab, node: Host | undefined, networks: readonly stri
 function jumpHosts(lab: Lab, first: string, networks: readonly string[]): readonly string[] {
   const isAttached = (host: Host) => networks.every((network) => getOwn(host.addresses, network) !== undefined)
   const nodes = listNodes(lab).filter((node) => node.name !== first && isAttached(node))
-  return [first, ...nodes.map(({ name }) => name).toSorted(compareCodeUnits)]
+  return [first, ...nodes.map(({ name }) => name).toSorted(compareStringsByCodeUnit)]
 }
 
 function getOwn<T>(map: Readonly<Record<string, T>>, key: string): T | undefined {

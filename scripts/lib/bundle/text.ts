@@ -1,6 +1,6 @@
 /** Helpers for a file's text before its placeholders are filled. */
 import type { SecretPlaceholder, SecretKind, SerialPlaceholder, FileContent } from '../../../renderers/renderer.ts'
-import { compareCodeUnits } from './canonical.ts'
+import { compareStringsByCodeUnit } from './canonical.ts'
 
 /**
  * Large enough for a PEM with a full certificate chain. Every placeholder is counted at this size, so a filled file
@@ -9,7 +9,7 @@ import { compareCodeUnits } from './canonical.ts'
 export const maxSecretBytes = 16_384
 
 /** Joins adjacent strings and drops empty ones. */
-export function normalizeText(text: FileContent): FileContent {
+export function mergeAdjacentTextSegments(text: FileContent): FileContent {
   const joined: (string | SecretPlaceholder | SerialPlaceholder)[] = []
   for (const segment of text) {
     const last = joined.at(-1)
@@ -20,15 +20,18 @@ export function normalizeText(text: FileContent): FileContent {
   return joined
 }
 
-/** Lists the secret placeholders in a text, sorted by ID. Each half of a secret is listed once. */
-export function secretPlaceholders(text: FileContent): readonly SecretPlaceholder[] {
+/**
+ * Lists the secret placeholders in a text, sorted by ID. The public and the private half of a key pair are each listed
+ * once.
+ */
+export function listSecretPlaceholders(text: FileContent): readonly SecretPlaceholder[] {
   const placeholders = text.filter((segment) => typeof segment !== 'string' && 'secret' in segment)
   const byName = new Map(placeholders.map((placeholder) => [`${placeholder.secret} ${placeholder.half}`, placeholder]))
-  return [...byName].toSorted(([a], [b]) => compareCodeUnits(a, b)).map(([, placeholder]) => placeholder)
+  return [...byName].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)).map(([, placeholder]) => placeholder)
 }
 
 /** Formats a text for display. A placeholder is shown by name, never by value. */
-export function textWithPlaceholders(text: FileContent): string {
+export function formatTextWithPlaceholderNames(text: FileContent): string {
   return text.map(formatSegment).join('')
 }
 
@@ -39,11 +42,11 @@ export function textWithPlaceholders(text: FileContent): string {
 export function endsWithNewline(text: FileContent): boolean {
   const last = text.at(-1)
   if (typeof last === 'string') return last.endsWith('\n')
-  return last !== undefined && 'secret' in last && isPemKind(last.kind)
+  return last !== undefined && 'secret' in last && isPemSecretKind(last.kind)
 }
 
 /** The maximum size of the text once its placeholders are filled. */
-export function maxFilledBytes(text: FileContent): number {
+export function maxBytesWithPlaceholdersFilled(text: FileContent): number {
   const sizes = text.map((segment) => (typeof segment === 'string' ? Buffer.byteLength(segment) : maxSecretBytes))
   return sizes.reduce((sum, size) => sum + size, 0)
 }
@@ -66,7 +69,7 @@ function normalizePlaceholder(
 }
 
 /** Whether values of this kind are PEM, which has several lines and ends with a newline. */
-export function isPemKind(kind: SecretKind): boolean {
+export function isPemSecretKind(kind: SecretKind): boolean {
   return kind === 'rsa-key-pair' || kind === 'certificate-and-key'
 }
 

@@ -8,8 +8,8 @@ import { FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { isSafeFilePath } from './file-rules.ts'
 import { sortKeysDeep } from './canonical.ts'
-import type { Bundle, Rendering } from './rendering.ts'
-import { textWithPlaceholders } from './text.ts'
+import type { HostConfigBundle, LabRendering } from './rendering.ts'
+import { formatTextWithPlaceholderNames } from './text.ts'
 
 /** Marks a folder as written by quorate, and lists the sub-folders that may be replaced. */
 const markerFile = '.quorate-bundles.json'
@@ -18,7 +18,7 @@ const markerFile = '.quorate-bundles.json'
  * Writes the bundles into the folder, creating it if needed. Returns the number of files, excluding manifests. Throws a
  * FailureError and changes nothing if the folder contains anything that an earlier call did not write.
  */
-export async function writeBundles(rendering: Rendering, out: string): Promise<number> {
+export async function writeHostBundlesToFolder(rendering: LabRendering, out: string): Promise<number> {
   const bundles = Object.values(rendering.hosts)
   for (const bundle of bundles) refuseUnsafePaths(bundle)
   await mkdir(out, { recursive: true })
@@ -32,7 +32,7 @@ export async function writeBundles(rendering: Rendering, out: string): Promise<n
   return counts.reduce((sum, count) => sum + count, 0)
 }
 
-async function writeBundle(rendering: Rendering, bundle: Bundle, folder: string): Promise<number> {
+async function writeBundle(rendering: LabRendering, bundle: HostConfigBundle, folder: string): Promise<number> {
   const root = join(folder, bundle.host)
   // Not recursive, so that it fails if the path already exists, for example as a symlink.
   await mkdir(root)
@@ -42,7 +42,7 @@ async function writeBundle(rendering: Rendering, bundle: Bundle, folder: string)
     if (text === undefined) throw new Error(`the rendering lacks the content of ${bundle.host}:${file.path}`)
     const target = join(root, file.path)
     await mkdir(dirname(target), { recursive: true })
-    await writeFile(target, textWithPlaceholders(text), { flag: 'wx' })
+    await writeFile(target, formatTextWithPlaceholderNames(text), { flag: 'wx' })
   }
   await writeFile(join(root, 'manifest.json'), `${JSON.stringify(sortKeysDeep(bundle), null, 2)}\n`, { flag: 'wx' })
   return files.length
@@ -63,7 +63,7 @@ function parseMarkerFile(text: string): readonly string[] {
   return Array.isArray(hosts) ? hosts.filter((host) => typeof host === 'string').filter(isHostName) : []
 }
 
-function refuseUnsafePaths(bundle: Bundle): void {
+function refuseUnsafePaths(bundle: HostConfigBundle): void {
   if (!isHostName(bundle.host))
     throw writeError('unsafe-path', `${JSON.stringify(bundle.host)} is not a valid host name`, 'the rendered files')
   const paths = bundle.parts.flatMap((part) => part.files.map((file) => file.path))

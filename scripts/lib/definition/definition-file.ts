@@ -1,7 +1,7 @@
 /** A YAML file of the lab after parsing and schema validation. */
 import type { LabFileKind } from './file-kind.ts'
 
-export interface DefinitionFile {
+export interface ParsedLabYamlFile {
   readonly path: string
   readonly kind: LabFileKind & { readonly kind: 'definition' }
   /** Undefined if the file is not valid YAML. */
@@ -10,12 +10,12 @@ export interface DefinitionFile {
   readonly invalidKeys: ReadonlySet<string> | null
 }
 
-export function isValidDefinitionFile(file: DefinitionFile): boolean {
+export function isValidLabYamlFile(file: ParsedLabYamlFile): boolean {
   return file.invalidKeys !== null && file.invalidKeys.size === 0
 }
 
 /** Returns the file's top-level entries that have no errors. */
-export function validTopLevelEntries(file: DefinitionFile): readonly (readonly [string, unknown])[] {
+export function errorFreeTopLevelYamlEntries(file: ParsedLabYamlFile): readonly (readonly [string, unknown])[] {
   const { invalidKeys, value } = file
   if (invalidKeys === null || value === null || typeof value !== 'object') return []
   return Object.entries(value).filter(([key]) => !invalidKeys.has(key))

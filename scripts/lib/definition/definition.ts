@@ -1,31 +1,35 @@
 /** Builds the lab from its source files, and collects all problems. */
 import { asFoundFolder, labFile, type Lab, type LabPath } from '../../../renderers/shared/model/lab.ts'
 import type { Finding, Renderer } from '../../../renderers/renderer.ts'
-import type { DraftLab } from './resolve/draft.ts'
+import type { PartiallyResolvedLab } from './resolve/draft.ts'
 import { classifyLabFile } from './file-kind.ts'
-import { addServiceFlows } from './flows.ts'
-import { formatMismatchError } from './format-migrations.ts'
-import { validTopLevelEntries, type DefinitionFile } from './definition-file.ts'
-import { labTooLargeError } from './lab-size.ts'
-import { listProblems } from './list-problems.ts'
-import { parseLabFiles, type LocatableFile } from './parse-lab-files.ts'
-import { spanToPosition } from './position.ts'
+import { addServiceNetworkFlowsToLab } from './flows.ts'
+import { checkLabFormatVersion } from './format-migrations.ts'
+import { errorFreeTopLevelYamlEntries, type ParsedLabYamlFile } from './definition-file.ts'
+import { checkLabSizeLimits } from './lab-size.ts'
+import { sortAndLimitLabProblems } from './list-problems.ts'
+import { parseLabFiles, type LabFileWithLineLocator } from './parse-lab-files.ts'
+import { textSpanToSourcePosition } from './position.ts'
 import type { Problem } from './problem.ts'
-import { parseRequirements, type Requirement } from './requirement.ts'
-import { resolveDraftLab } from './resolve/resolve-lab.ts'
-import { checkLabRules } from './rules/rules.ts'
-import { readSecretsMetadata, secretsFileName, type SecretsMetadata } from './secrets-file.ts'
-import { collectServiceFindings, uncarriedNetworkErrors, unservedRouterWarnings } from './service-findings.ts'
+import { parseLabRequirementsFile, type LabAvailabilityRequirement } from './requirement.ts'
+import { resolveLabFilesToDraft } from './resolve/resolve-lab.ts'
+import { runLabValidationRules } from './rules/rules.ts'
+import { readSecretsMetadata, secretsFileName, type SecretsFileMetadata } from './secrets-file.ts'
+import {
+  collectServiceConfigProblems,
+  networkCarrierMissingErrors,
+  unservedRouterAddressWarnings,
+} from './service-findings.ts'
 import { sortKeysDeep } from './sort-keys.ts'
-import type { LabSource } from './read-sources.ts'
+import type { LabSourceFile } from './read-sources.ts'
 
-export interface LabDefinition {
+export interface LabDefinitionWithProblems {
   /** The title from lab.yaml, or null if it has none. */
   readonly title: string | null
   /** Null if there is any error. */
   readonly lab: Lab | null
   /** The parts of the lab that could be resolved, even if there are errors. */
-  readonly draft: DraftLab
+  readonly draft: PartiallyResolvedLab
   /** Sorted by location. If a file has very many problems, its last entry says how many were omitted. */
   readonly problems: readonly Problem[]
   /** The errors among the problems, as findings with their lab paths. */
@@ -33,11 +37,11 @@ export interface LabDefinition {
   /** The number of files read. */
   readonly files: number
   /** In file order. Empty if requirements.yaml has an error. */
-  readonly requirements: readonly Requirement[]
+  readonly requirements: readonly LabAvailabilityRequirement[]
   /** What is known about the secrets without decrypting them. */
-  readonly secrets: Omit<SecretsMetadata, 'findings'>
+  readonly secrets: Omit<SecretsFileMetadata, 'findings'>
   /** Returns this definition with additional findings, such as those from rendering. */
-  withFindings(findings: readonly Finding[]): LabDefinition
+  withFindings(findings: readonly Finding[]): LabDefinitionWithProblems
   /** Resolves any finding to its line and column, whether or not it is among the problems. */
   locate(finding: Finding): Problem
 }
@@ -47,15 +51,15 @@ export interface LabDefinition {
  * the root itself. All files are checked in one pass, so an error in one file does not hide errors in others. Never
  * throws, whatever the sources contain.
  */
-export function buildLabDefinition(
-  allSources: readonly LabSource[],
+export function parseAndValidateLab(
+  allSources: readonly LabSourceFile[],
   labPath: string,
   renderers: readonly Renderer[],
-): LabDefinition {
-  const sizeError = labTooLargeError(allSources.map(({ path }) => path))
+): LabDefinitionWithProblems {
+  const sizeError = checkLabSizeLimits(allSources.map(({ path }) => path))
   const sources = sizeError === null ? allSources : allSources.filter(({ path }) => path === labFile)
   const files = parseLabFiles(sources, renderers)
-  const { draft, findings } = resolveDraftLab(
+  const { draft, findings } = resolveLabFilesToDraft(
     files.definitions,
     collectTextFiles(sources),
     renderers.map(({ service }) => service),
@@ -63,22 +67,25 @@ export function buildLabDefinition(
   )
   const valueAt = (location: LabPath) => valueAtPath(files.byPath.get(location.file)?.value, location.path)
   const secrets = readSecretsMetadata(files.byPath.get(secretsFileName)?.value)
-  const general = [...files.findings, ...findings, ...secrets.findings, ...checkLabRules(draft)]
+  const general = [...files.findings, ...findings, ...secrets.findings, ...runLabValidationRules(draft)]
   // If the lab is in another format or too large to read completely, the other findings may be wrong.
-  const unreadable = sizeError ?? formatMismatchError(files.byPath.get(labFile)?.value)
+  const unreadable = sizeError ?? checkLabFormatVersion(files.byPath.get(labFile)?.value)
   const found =
-    unreadable === null ? [...general, ...collectServiceFindings(draft, renderers, general, valueAt)] : [unreadable]
-  const lab = found.some(isError) ? null : sortKeysDeep(addServiceFlows(draft.lab, renderers))
+    unreadable === null
+      ? [...general, ...collectServiceConfigProblems(draft, renderers, general, valueAt)]
+      : [unreadable]
+  const lab = found.some(isError) ? null : sortKeysDeep(addServiceNetworkFlowsToLab(draft.lab, renderers))
   const locate = (finding: Finding) => toProblem(finding, files.byPath, labPath)
-  const late = lab === null ? [] : [...uncarriedNetworkErrors(lab, renderers), ...unservedRouterWarnings(lab)]
-  const withFindings = (reported: readonly Finding[]): LabDefinition => ({
+  const late =
+    lab === null ? [] : [...networkCarrierMissingErrors(lab, renderers), ...unservedRouterAddressWarnings(lab)]
+  const withFindings = (reported: readonly Finding[]): LabDefinitionWithProblems => ({
     title: labTitle(files.definitions),
     lab: reported.some(isError) ? null : lab,
     draft,
-    problems: listProblems(reported, locate),
+    problems: sortAndLimitLabProblems(reported, locate),
     errors: reported.filter(isError),
     files: allSources.length,
-    requirements: parseRequirements(files.definitions),
+    requirements: parseLabRequirementsFile(files.definitions),
     secrets,
     withFindings: (more) => withFindings([...reported, ...more]),
     locate,
@@ -86,9 +93,9 @@ export function buildLabDefinition(
   return withFindings([...found, ...late])
 }
 
-function labTitle(files: readonly DefinitionFile[]): string | null {
+function labTitle(files: readonly ParsedLabYamlFile[]): string | null {
   const file = files.find(({ kind }) => kind.of === 'lab')
-  const title = file === undefined ? undefined : new Map(validTopLevelEntries(file)).get('title')
+  const title = file === undefined ? undefined : new Map(errorFreeTopLevelYamlEntries(file)).get('title')
   return typeof title === 'string' ? title : null
 }
 
@@ -96,7 +103,7 @@ function isError({ severity }: Finding): boolean {
   return severity === 'error'
 }
 
-function collectTextFiles(sources: readonly LabSource[]): Pick<Lab, 'files' | 'asFound'> {
+function collectTextFiles(sources: readonly LabSourceFile[]): Pick<Lab, 'files' | 'asFound'> {
   const filesBelow = (folder: string): Readonly<Record<string, string>> => {
     const texts = sources.filter(({ path, fault }) => path.startsWith(folder) && fault === undefined)
     const entries = texts.map(({ path, text }) => [path.slice(folder.length), text] as const)
@@ -106,14 +113,14 @@ function collectTextFiles(sources: readonly LabSource[]): Pick<Lab, 'files' | 'a
   return { files: filesBelow('files/'), ...(Object.keys(asFound).length === 0 ? {} : { asFound }) }
 }
 
-function toProblem(finding: Finding, files: ReadonlyMap<string, LocatableFile>, labPath: string): Problem {
+function toProblem(finding: Finding, files: ReadonlyMap<string, LabFileWithLineLocator>, labPath: string): Problem {
   const { rule, severity, at, message, help } = finding
   const file = files.get(at.file)
   const span = file?.span(finding) ?? { start: 0, end: 1 }
   // No excerpt is shown from the secrets file, encrypted or not, or from an unexpected file, which may be a misplaced
   // secret.
   const isHidden = ['secrets', 'unexpected'].includes(classifyLabFile(at.file).kind)
-  const position = spanToPosition(file?.text ?? '', span, isHidden)
+  const position = textSpanToSourcePosition(file?.text ?? '', span, isHidden)
   return { severity, rule, file: labPath === '' ? at.file : `${labPath}/${at.file}`, ...position, message, help }
 }
 

@@ -7,9 +7,9 @@ const leadingContext = 40
 /**
  * Returns at most 120 characters of the line around the offset `at` (in UTF-16 units). Truncation is marked with "…".
  */
-export function lineExcerpt(line: string, at: number): string {
+export function sourceLineExcerpt(line: string, at: number): string {
   const column = countCodePoints(line.slice(0, at)) + 1
-  const offset = excerptOffset(column)
+  const offset = sourceExcerptStartOffset(column)
   const left = column - 1 - offset
   const right = maxExcerptLength - left
   // A line can be as long as a file, so only the UTF-16 units that the excerpt can need are split into characters. One
@@ -31,6 +31,6 @@ export function countCodePoints(text: string): number {
  * The number of characters cut from the start of the line. It depends only on the column, so that the carets can be
  * aligned without the full line.
  */
-export function excerptOffset(column: number): number {
+export function sourceExcerptStartOffset(column: number): number {
   return column <= maxExcerptLength - leadingContext ? 0 : column - 1 - leadingContext
 }

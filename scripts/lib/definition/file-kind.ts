@@ -1,6 +1,6 @@
 /** Classifies the files in a lab's folder by their path. */
 import { asFoundFolder } from '../../../renderers/shared/model/lab.ts'
-import { closestMatch } from '../../../renderers/shared/did-you-mean.ts'
+import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
 
 export type LabFileKind =
   /**
@@ -43,15 +43,16 @@ export function classifyLabFile(path: string): LabFileKind {
 }
 
 /** The name of the node, guest or service that a file in nodes/, guests/ or services/ defines. */
-export function nameFromYamlPath(path: string): string {
+export function hostOrServiceNameFromYamlPath(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1, -'.yaml'.length)
 }
 
 function suggestPath(path: string): string | null {
   const parts = path.split('/')
   const file = parts.at(-1)!.replace(/\.(yml|json|ya?ml~|yaml\.\w+)$/i, '.yaml')
-  if (parts.length === 1) return closestMatch(file, [...Object.keys(topLevelFiles), 'secrets.yaml', 'known_hosts'])
-  const folder = closestMatch(parts[0]!, [...Object.keys(folders), 'files'])
+  if (parts.length === 1)
+    return closestNameByEditDistance(file, [...Object.keys(topLevelFiles), 'secrets.yaml', 'known_hosts'])
+  const folder = closestNameByEditDistance(parts[0]!, [...Object.keys(folders), 'files'])
   if (folder === 'files') return ['files', ...parts.slice(1)].join('/')
   return folder === null || !file.endsWith('.yaml') ? null : `${folder}/${file}`
 }

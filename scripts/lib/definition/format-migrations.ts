@@ -4,26 +4,26 @@ import { labFile } from '../../../renderers/shared/model/lab.ts'
 import { errorFinding } from '../../../renderers/shared/model/findings.ts'
 import type { Finding } from '../../../renderers/renderer.ts'
 import { classifyLabFile } from './file-kind.ts'
-import type { LabSource } from './read-sources.ts'
+import type { LabSourceFile } from './read-sources.ts'
 
 /** The migration from one format to the next. */
-export interface FormatMigration {
+export interface LabFormatMigration {
   /** Describes the change for the user who reviews it. */
   readonly what: string
   /**
-   * Migrates one file. `def` is the file's schema definition, such as "node" or "tinc". Comments are kept as long as
-   * their values are.
+   * Migrates one file. `def` is the file's schema definition, such as "node" or "tinc". A YAML comment is kept unless
+   * the value it belongs to is removed.
    */
   change(document: Document, def: string): void
 }
 
 /** The first entry migrates from format 1 to format 2. None has been needed yet. */
-export const formatMigrations: readonly FormatMigration[] = []
+export const labFormatMigrations: readonly LabFormatMigration[] = []
 
 /** The format that a new lab gets. */
-export const currentLabFormat = latestFormat(formatMigrations)
+export const currentLabFormatVersion = latestFormat(labFormatMigrations)
 
-function latestFormat(all: readonly FormatMigration[]): number {
+function latestFormat(all: readonly LabFormatMigration[]): number {
   return all.length + 1
 }
 
@@ -34,7 +34,7 @@ function declaredFormat(value: unknown): number {
 }
 
 /** Returns an error if the lab's format is not the one that this version reads, otherwise null. */
-export function formatMismatchError(lab: unknown, newest = currentLabFormat): Finding | null {
+export function checkLabFormatVersion(lab: unknown, newest = currentLabFormatVersion): Finding | null {
   const format = declaredFormat(lab)
   if (format === newest) return null
   const message = `the lab's files are in format ${format}, but this version of quorate reads format ${newest}`
@@ -43,13 +43,13 @@ export function formatMismatchError(lab: unknown, newest = currentLabFormat): Fi
   return errorFinding('lab-format', { file: labFile, path: ['format'] }, message, help)
 }
 
-export interface LabMigrationResult {
+export interface LabFormatMigrationResult {
   readonly from: number
   readonly to: number
   /** The descriptions of the migrations that apply. */
   readonly changes: readonly string[]
   /** The files whose text changed. Empty if any file is unreadable, because that file would stay in the old format. */
-  readonly sources: readonly LabSource[]
+  readonly sources: readonly LabSourceFile[]
   /** Files that block the migration because they are not valid YAML. */
   readonly unread: readonly string[]
 }
@@ -58,15 +58,15 @@ export interface LabMigrationResult {
  * Migrates a lab's files to the current format. Nothing changes if their format is newer than this version knows
  * (`from` > `to`).
  */
-export function migrateLabFiles(
-  sources: readonly LabSource[],
-  all: readonly FormatMigration[] = formatMigrations,
-): LabMigrationResult {
+export function migrateLabFilesToCurrentFormat(
+  sources: readonly LabSourceFile[],
+  all: readonly LabFormatMigration[] = labFormatMigrations,
+): LabFormatMigrationResult {
   const to = latestFormat(all)
   const lab = sources.find(({ path }) => path === labFile)
   const from = lab === undefined ? to : declaredFormat(parseSource(lab)?.toJS())
   const pending = all.slice(from - 1)
-  const isYaml = ({ path }: LabSource) => classifyLabFile(path).kind === 'definition'
+  const isYaml = ({ path }: LabSourceFile) => classifyLabFile(path).kind === 'definition'
   const unread = pending.length === 0 ? [] : sources.filter((source) => isYaml(source) && parseSource(source) === null)
   const changed =
     pending.length === 0 || unread.length > 0 ? [] : sources.flatMap((source) => migrateFile(source, pending, to))
@@ -79,7 +79,11 @@ export function migrateLabFiles(
   }
 }
 
-function migrateFile(source: LabSource, pending: readonly FormatMigration[], to: number): readonly LabSource[] {
+function migrateFile(
+  source: LabSourceFile,
+  pending: readonly LabFormatMigration[],
+  to: number,
+): readonly LabSourceFile[] {
   const kind = classifyLabFile(source.path)
   const document = kind.kind === 'definition' ? parseSource(source) : null
   if (kind.kind !== 'definition' || document === null) return []
@@ -90,7 +94,7 @@ function migrateFile(source: LabSource, pending: readonly FormatMigration[], to:
   return text === before ? [] : [{ ...source, text }]
 }
 
-function parseSource({ text, fault }: LabSource): Document | null {
+function parseSource({ text, fault }: LabSourceFile): Document | null {
   if (fault !== undefined) return null
   const document = parseDocument(text, { merge: true })
   return document.errors.length === 0 ? document : null

@@ -25,7 +25,7 @@ export function parseIpAddress(text: string): ParsedIpAddress | null {
 }
 
 /** "10.0.0.1/24" → "10.0.0.0/24". */
-export function containingSubnet({ ip, prefix }: Pick<InterfaceAddress, 'ip' | 'prefix'>): string {
+export function subnetOfInterfaceAddress({ ip, prefix }: Pick<InterfaceAddress, 'ip' | 'prefix'>): string {
   const range = parseIpv4Range(`${ip}/${prefix}`)
   if (range !== null) return `${formatIpv4(range.first)}/${prefix}`
   return `${toAddressObject(`${ip}/${prefix}`).startAddress().correctForm()}/${prefix}`
@@ -50,8 +50,8 @@ export function doSubnetsOverlap(a: string, b: string): boolean {
  * (IPv4) or the subnet-router anycast address (IPv6, RFC 4291), and the last IPv4 address is the broadcast address.
  * Subnets of one or two addresses have neither (RFC 3021, RFC 6164).
  */
-export function unusableAddressReason({ ip, prefix, family }: InterfaceAddress): string | null {
-  const subnet = containingSubnet({ ip, prefix })
+export function unassignableIpReason({ ip, prefix, family }: InterfaceAddress): string | null {
+  const subnet = subnetOfInterfaceAddress({ ip, prefix })
   const itself = `is the network address of ${subnet}`
   if (family === 6) {
     const address = toAddressObject(`${ip}/${prefix}`)
@@ -78,12 +78,12 @@ const specialIpv4 = [
  * Returns the address after the highest one in use, or else a free one in a gap. Null if the subnet is full. `leased`
  * has ranges that are never free, such as DHCP pools.
  */
-export function nextFreeAddress(
+export function nextFreeIpInSubnet(
   subnet: string,
   taken: ReadonlySet<string>,
   leased: readonly IpRange[] = [],
 ): string | null {
-  const { family, first, last } = usableHostRange(subnet)
+  const { family, first, last } = usableIpRangeOfSubnet(subnet)
   const used = [...taken].filter((ip) => isIpInSubnet(ip, subnet)).map((ip) => toAddressObject(ip).bigInt())
   const ranges = leased.filter((range) => doIpRangesOverlap(range, { family, first, last }))
   const ends = [...used, ...ranges.map((range) => range.last)]
@@ -99,7 +99,7 @@ export function ipFromBigInt(family: 4 | 6, value: bigint): string {
 }
 
 /** The range of addresses in a subnet that hosts can have. If there are none, `last` is less than `first`. */
-export function usableHostRange(subnet: string): IpRange {
+export function usableIpRangeOfSubnet(subnet: string): IpRange {
   const address = toAddressObject(subnet)
   const family = address instanceof Address4 ? 4 : 6
   return { family, first: address.startAddressExclusive().bigInt(), last: address.endAddressExclusive().bigInt() }
@@ -121,7 +121,7 @@ export interface IpRange {
 }
 
 /** Includes the subnet's first and last address. */
-export function subnetToRange(subnet: string): IpRange {
+export function subnetToIpRange(subnet: string): IpRange {
   const range = parseIpv4Range(subnet)
   if (range !== null) return { family: 4, first: BigInt(range.first), last: BigInt(range.last) }
   const address = toAddressObject(subnet)
@@ -136,8 +136,8 @@ export function doIpRangesOverlap(a: IpRange, b: IpRange): boolean {
 function parseBareIp(text: string): Pick<ParsedIpAddress, 'ip' | 'family'> | null {
   // An IPv4 address without leading zeros is already canonical.
   if (parseIpv4Range(text) !== null) return { ip: text, family: 4 }
-  // The regular expression filters first, because the library throws internally for every invalid string. For all words
-  // of a lab, that takes longer than reading them.
+  // The regular expression rejects most strings first, because the library throws internally for every invalid one.
+  // Doing that for every word of a lab would take longer than reading the lab.
   if (!/^[\da-f:]*:[\da-f:]*$/i.test(text) || !Address6.isValid(text)) return null
   return { ip: new Address6(text).correctForm(), family: 6 }
 }

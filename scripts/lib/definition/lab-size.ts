@@ -16,7 +16,7 @@ export const maxLabFiles = 20_000
  * Returns an error if a lab with these files exceeds a limit, otherwise null. Only the paths are checked, so that the
  * result is immediate.
  */
-export function labTooLargeError(paths: readonly string[]): Finding | null {
+export function checkLabSizeLimits(paths: readonly string[]): Finding | null {
   const isHost = (path: string) => {
     const kind = classifyLabFile(path)
     return kind.kind === 'definition' && (kind.of === 'node' || kind.of === 'guest')

@@ -4,12 +4,15 @@ import type { Problem } from './problem.ts'
 
 const maxProblemsPerFile = 100
 /** The rule of the final entry for a file with too many problems. Its message says how many were omitted. */
-export const moreProblemsRule = 'more-problems'
+export const omittedProblemsRuleId = 'more-problems'
 
 /**
  * `locate` is only called for the findings that are listed. If a file has too many, errors take priority over warnings.
  */
-export function listProblems(findings: readonly Finding[], locate: (finding: Finding) => Problem): readonly Problem[] {
+export function sortAndLimitLabProblems(
+  findings: readonly Finding[],
+  locate: (finding: Finding) => Problem,
+): readonly Problem[] {
   const byFile = new Map<string, Finding[]>()
   for (const finding of findings) {
     const same = byFile.get(finding.at.file)
@@ -32,7 +35,7 @@ function truncateProblems(all: readonly Finding[], locate: (finding: Finding) =>
     {
       ...shown.at(-1)!,
       severity: rest.some(isError) ? 'error' : 'warning',
-      rule: moreProblemsRule,
+      rule: omittedProblemsRuleId,
       length: 1,
       excerpt: '',
       message: `and ${rest.length.toLocaleString('en')} more in this file`,

@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url'
 import type { BuildOptions, Plugin } from 'esbuild'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { FailureError } from '../failure.ts'
-import { packageRoot } from '../roots.ts'
+import { quoratePackageRoot } from '../roots.ts'
 
 /**
  * Loads <repoRoot>/renderers/index.ts, or the built-in registry if that file does not exist. A custom registry is
@@ -15,9 +15,9 @@ import { packageRoot } from '../roots.ts'
  * and "quorate/renderers" resolve to the running quorate. This executes the registry's code, so only call it for a
  * trusted revision or in an environment without secrets.
  */
-export async function loadRenderers(repoRoot: string): Promise<readonly Renderer[]> {
+export async function loadServiceRenderers(repoRoot: string): Promise<readonly Renderer[]> {
   const registry = join(repoRoot, 'renderers', 'index.ts')
-  if (realpathSync(repoRoot) === realpathSync(packageRoot) || !existsSync(registry)) {
+  if (realpathSync(repoRoot) === realpathSync(quoratePackageRoot) || !existsSync(registry)) {
     return (await import('../../../renderers/index.ts')).renderers
   }
   const built = writeToCache(repoRoot, await bundleRegistry(repoRoot, registry))

@@ -4,30 +4,30 @@
 import { labFile, networksFile } from '../../../renderers/shared/model/lab.ts'
 import type { Finding, Renderer } from '../../../renderers/renderer.ts'
 import { errorFinding } from '../../../renderers/shared/model/findings.ts'
-import { classifyLabFile, nameFromYamlPath } from './file-kind.ts'
-import type { DefinitionFile } from './definition-file.ts'
+import { classifyLabFile, hostOrServiceNameFromYamlPath } from './file-kind.ts'
+import type { ParsedLabYamlFile } from './definition-file.ts'
 import { checkControlCharacters } from './rules/text-rules.ts'
 import { getSchemaValidator, type SchemaValidator } from './schema/schema-validator.ts'
-import { unknownServiceError } from './service-findings.ts'
-import type { LabSource } from './read-sources.ts'
+import { unknownServiceFileError } from './service-findings.ts'
+import type { LabSourceFile } from './read-sources.ts'
 import type { TextSpan, YamlProblem } from './yaml/yaml-errors.ts'
 import { parseYaml, type ParsedYaml } from './yaml/parse-yaml.ts'
 
 export interface ParsedLabFiles {
-  readonly definitions: readonly DefinitionFile[]
-  readonly byPath: ReadonlyMap<string, LocatableFile>
+  readonly definitions: readonly ParsedLabYamlFile[]
+  readonly byPath: ReadonlyMap<string, LabFileWithLineLocator>
   readonly findings: readonly Finding[]
 }
 
 /** The parts of a source that are kept for reporting problems in it. */
-export interface LocatableFile {
+export interface LabFileWithLineLocator {
   readonly text: string
   readonly value: unknown
   span(finding: Finding): TextSpan
 }
 
 /** Parses all files. An error in one file does not stop the others. */
-export function parseLabFiles(sources: readonly LabSource[], renderers: readonly Renderer[]): ParsedLabFiles {
+export function parseLabFiles(sources: readonly LabSourceFile[], renderers: readonly Renderer[]): ParsedLabFiles {
   const check = getSchemaValidator(renderers)
   const cache = lastResults.get(renderers)
   const results = sources.map((source) => {
@@ -50,13 +50,13 @@ const lastResults = new WeakMap<readonly Renderer[], ReadonlyMap<string, ParseRe
 
 interface ParseResult {
   readonly path: string
-  readonly file: LocatableFile
-  readonly definition: DefinitionFile | null
+  readonly file: LabFileWithLineLocator
+  readonly definition: ParsedLabYamlFile | null
   readonly findings: readonly Finding[]
 }
 
 function parseFile(
-  { path, text, fault }: LabSource,
+  { path, text, fault }: LabSourceFile,
   renderers: readonly Renderer[],
   check: SchemaValidator,
 ): ParseResult {
@@ -72,7 +72,7 @@ function parseFile(
   const { file, faults } = parseYamlFile(path, text)
   if (kind.kind === 'secrets') return { path, file, definition: null, findings: faults }
   if (kind.of === 'service' && !renderers.some(({ service }) => service === kind.def)) {
-    const finding = unknownServiceError(path, nameFromYamlPath(path), renderers)
+    const finding = unknownServiceFileError(path, hostOrServiceNameFromYamlPath(path), renderers)
     return {
       path,
       file,
@@ -88,21 +88,21 @@ function parseFile(
 }
 
 /**
- * A fully commented-out file is a guest that does not exist yet or any more. An empty file does not count, because it
- * may have been truncated.
+ * Whether the file contains only comments, which means that its guest is not defined at present. An empty file does not
+ * count, because it may have been truncated by accident.
  */
 function isCommentedOut(text: string): boolean {
   return text.trim() !== '' && text.split('\n').every((line) => /^\s*(?:#.*)?$/.test(line))
 }
 
-function wrapText(text: string): LocatableFile {
+function wrapText(text: string): LabFileWithLineLocator {
   return { text, value: undefined, span: () => ({ start: 0, end: 1 }) }
 }
 
 function parseYamlFile(
   path: string,
   text: string,
-): { readonly file: LocatableFile; readonly faults: readonly Finding[] } {
+): { readonly file: LabFileWithLineLocator; readonly faults: readonly Finding[] } {
   const yaml = parseYaml(text)
   const faults = new Map<Finding, YamlProblem>()
   for (const fault of yaml.faults)
@@ -114,7 +114,7 @@ function parseYamlFile(
  * Returns a function that locates findings in the text. The YAML is parsed again on first use, because its position
  * data is many times larger than the text and most files have no findings.
  */
-function createSpanLocator(text: string, faults: ReadonlyMap<Finding, YamlProblem>): LocatableFile['span'] {
+function createSpanLocator(text: string, faults: ReadonlyMap<Finding, YamlProblem>): LabFileWithLineLocator['span'] {
   let parsed: ParsedYaml | null = null
   return (finding) => {
     const fault = faults.get(finding)
@@ -123,8 +123,8 @@ function createSpanLocator(text: string, faults: ReadonlyMap<Finding, YamlProble
 }
 
 /**
- * `findings` omits schema errors at paths that already have a control-character error. `all` includes them, because
- * they still make the file invalid.
+ * Returns two lists. `findings` is for display, and omits schema errors at paths that already have a control-character
+ * error. `all` includes those schema errors, because they still make the file invalid.
  */
 function validateValue(path: string, value: unknown, def: string, check: SchemaValidator) {
   const texts = checkControlCharacters(path, value)
@@ -159,7 +159,7 @@ function misplacedFileHelp(path: string): string {
   return 'move it out of the lab, which may contain only lab.yaml, networks.yaml, requirements.yaml, secrets.yaml, known_hosts, nodes/, guests/, services/, files/ and as-found/'
 }
 
-function missingFileErrors(sources: readonly LabSource[]): readonly Finding[] {
+function missingFileErrors(sources: readonly LabSourceFile[]): readonly Finding[] {
   const missing = [labFile, networksFile].filter((file) => !sources.some(({ path }) => path === file))
   return missing.map((file) => {
     const help = `create ${file}; "quorate explain ${file.replace('.yaml', '')}" shows an example`

@@ -1,5 +1,5 @@
 /** Converts text offsets into the line, column and excerpt of a problem. */
-import { countCodePoints, lineExcerpt } from './excerpt.ts'
+import { countCodePoints, sourceLineExcerpt } from './excerpt.ts'
 import type { Problem } from './problem.ts'
 import type { TextSpan } from './yaml/yaml-errors.ts'
 
@@ -9,7 +9,7 @@ export type SourcePosition = Pick<Problem, 'line' | 'column' | 'length' | 'excer
  * Column and length are in characters, and the length stops at the end of the line. If `hidden` is set, the excerpt is
  * empty.
  */
-export function spanToPosition(text: string, span: TextSpan, hidden: boolean): SourcePosition {
+export function textSpanToSourcePosition(text: string, span: TextSpan, hidden: boolean): SourcePosition {
   const start = Math.min(span.start, text.length)
   const lineStart = text.lastIndexOf('\n', start - 1) + 1
   const newline = text.indexOf('\n', start)
@@ -20,7 +20,7 @@ export function spanToPosition(text: string, span: TextSpan, hidden: boolean): S
     line: lineNumber(text, lineStart),
     column: countCodePoints(text.slice(lineStart, start)) + 1,
     length: Math.max(1, countCodePoints(value)),
-    excerpt: hidden ? '' : lineExcerpt(line, start - lineStart),
+    excerpt: hidden ? '' : sourceLineExcerpt(line, start - lineStart),
   }
 }
 

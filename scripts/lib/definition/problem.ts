@@ -12,7 +12,7 @@ export interface Problem {
   readonly column: number
   /** The number of characters that the value occupies on its line, at least 1. */
   readonly length: number
-  /** The source line, cut to 120 characters around the column. Empty if there is none. */
+  /** The source line, cut to 120 characters around the column. Empty if the problem has no source line. */
   readonly excerpt: string
   readonly message: string
   readonly help: string

@@ -4,16 +4,16 @@ import { dirname, join, relative, sep } from 'node:path'
 import { FailureError, type Failure } from '../failure.ts'
 import { sanitizeForDisplay } from './display-value.ts'
 
-export interface LabSource {
+export interface LabSourceFile {
   /** Relative to the lab's folder, with "/". */
   readonly path: string
   /** Empty if the file could not be read. */
   readonly text: string
   /** Why the file could not be read as text. */
-  readonly fault?: SourceReadError
+  readonly fault?: LabFileReadError
 }
 
-export interface SourceReadError {
+export interface LabFileReadError {
   readonly rule: 'file-name' | 'file-link' | 'file-kind' | 'file-size' | 'file-text'
   readonly message: string
   readonly help: string
@@ -27,7 +27,7 @@ const legalName = /^[A-Za-z0-9._@:+-]+$/
  * FailureError if there is no lab. The reads are synchronous, because nothing else runs meanwhile and concurrent reads
  * take twice as long.
  */
-export function readLabSources(labFolder: string): readonly LabSource[] {
+export function readLabSourceFiles(labFolder: string): readonly LabSourceFile[] {
   const root = realpathOrNull(labFolder)
   if (root === null || !statSync(root).isDirectory() || isParentOfLab(root)) throw noLabError(labFolder)
   return readFolder(root, '').toSorted((a, b) => (a.path < b.path ? -1 : 1))
@@ -38,7 +38,7 @@ export function isLabSourcePath(path: string): boolean {
   return path.startsWith('files/') || !path.split('/').some((name) => name.startsWith('.'))
 }
 
-function readFolder(root: string, folder: string): readonly LabSource[] {
+function readFolder(root: string, folder: string): readonly LabSourceFile[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const { name } = entry
     const path = folder === '' ? name : `${folder}/${name}`
@@ -55,7 +55,7 @@ function leadsOutside(root: string, path: string): boolean {
   return relativePath === '..' || relativePath.startsWith(`..${sep}`)
 }
 
-function readSource(root: string, path: string): LabSource {
+function readSource(root: string, path: string): LabSourceFile {
   const stats = statSync(join(root, path))
   if (!stats.isFile()) return notRegularFile(path)
   if (stats.size > maxFileBytes) return oversizedFile(path, stats.size)
@@ -81,12 +81,12 @@ function decode(bytes: Uint8Array): string | null {
   }
 }
 
-function illegalName(path: string): LabSource {
+function illegalName(path: string): LabSourceFile {
   const message = `the file name ${JSON.stringify(sanitizeForDisplay(path))} contains characters that are not allowed in a lab`
   return unreadableSource(sanitizeForDisplay(path), 'file-name', message, 'use only letters, digits and . _ @ : + -')
 }
 
-function linkOutside(path: string): LabSource {
+function linkOutside(path: string): LabSourceFile {
   const message = `${path} is a symlink that is broken or points outside the lab folder`
   return unreadableSource(
     path,
@@ -96,22 +96,22 @@ function linkOutside(path: string): LabSource {
   )
 }
 
-function notRegularFile(path: string): LabSource {
+function notRegularFile(path: string): LabSourceFile {
   const help = 'replace it with a regular file, or with a symlink to a file in the lab'
   return unreadableSource(path, 'file-kind', `${path} is not a regular file or a folder`, help)
 }
 
-function oversizedFile(path: string, size: number): LabSource {
+function oversizedFile(path: string, size: number): LabSourceFile {
   const help = 'quorate deploys only configuration files; install large files another way, for example as a package'
   return unreadableSource(path, 'file-size', `${path} is ${size} bytes, but the maximum is ${maxFileBytes}`, help)
 }
 
-function notUtf8File(path: string): LabSource {
+function notUtf8File(path: string): LabSourceFile {
   const help = 'save it as UTF-8; binary files cannot be deployed'
   return unreadableSource(path, 'file-text', `${path} is not UTF-8 text`, help)
 }
 
-function unreadableSource(path: string, rule: SourceReadError['rule'], message: string, help: string): LabSource {
+function unreadableSource(path: string, rule: LabFileReadError['rule'], message: string, help: string): LabSourceFile {
   return { path, text: '', fault: { rule, message, help } }
 }
 
@@ -140,8 +140,8 @@ function noLabError(labFolder: string): FailureError {
 }
 
 /**
- * Suggests a lab if the user is in the wrong folder: an enclosing lab, or the only one in a neighbouring folder or
- * below it.
+ * Finds a lab to suggest if the user is in the wrong folder. That is an enclosing lab, or else the only lab in a
+ * neighbouring folder or a sub-folder.
  */
 function findNearbyLab(labFolder: string): string | null {
   if (isParentOfLab(labFolder)) return join(labFolder, 'lab')

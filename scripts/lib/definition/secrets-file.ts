@@ -5,7 +5,7 @@ import { errorFinding, keyErrorFinding } from '../../../renderers/shared/model/f
 import type { Finding, SecretKind } from '../../../renderers/renderer.ts'
 import { isRecord } from './is-record.ts'
 
-export interface SecretsMetadata {
+export interface SecretsFileMetadata {
   /**
    * The hexadecimal SHA-256 of each secret's ciphertext. A secret's ID is its key path joined by dots, such as
    * "tinc.cluster.pve1".
@@ -13,9 +13,9 @@ export interface SecretsMetadata {
   readonly fingerprints: Readonly<Record<Id, string>>
   /** The size of each secret's value in bytes. The ciphertext reveals it, because SOPS uses AES-GCM without padding. */
   readonly sizes: Readonly<Record<Id, number>>
-  /** The data key, encrypted for each recipient. */
+  /** The SOPS data key, encrypted once for each recipient. */
   readonly wrappedKeys: readonly string[]
-  /** Errors about unencrypted values, which are never shown, and about entries that are not secrets. */
+  /** Errors about unencrypted values and about entries that are not secrets. The errors never show a value. */
   readonly findings: readonly Finding[]
 }
 
@@ -31,7 +31,7 @@ type Path = readonly (string | number)[]
  * `value` is the parsed secrets.yaml, a SOPS file. It is undefined if the file is missing or is invalid YAML, which the
  * parser reports.
  */
-export function readSecretsMetadata(value: unknown): SecretsMetadata {
+export function readSecretsMetadata(value: unknown): SecretsFileMetadata {
   const found = new Map<Id, SecretInfo>()
   const findings = isRecord(value) ? collectSecrets(withoutMetadata(value), [], found) : []
   if (value !== undefined && value !== null && !isRecord(value)) findings.push(notAMapError([]))
@@ -44,13 +44,17 @@ export function readSecretsMetadata(value: unknown): SecretsMetadata {
   }
 }
 
-type Secrets = Omit<SecretsMetadata, 'findings'>
+type Secrets = Omit<SecretsFileMetadata, 'findings'>
 
 /**
- * After a data key rotation every ciphertext differs, even if its value is the same. Returns the old fingerprints,
- * replaced by the new ones for all values whose size is unchanged. Null if the key is the same.
+ * Rotating the SOPS data key changes every ciphertext, so every secret would look changed. To avoid that, returns the
+ * old fingerprints, but with the new fingerprint for each secret whose size is unchanged. Returns null if the key was
+ * not rotated.
  */
-export function fingerprintsAfterRotation(before: Secrets, after: Secrets): SecretsMetadata['fingerprints'] | null {
+export function fingerprintsAfterSopsKeyRotation(
+  before: Secrets,
+  after: Secrets,
+): SecretsFileMetadata['fingerprints'] | null {
   const ids = Object.keys(before.fingerprints).filter((id) => Object.hasOwn(after.fingerprints, id))
   const isSameKey =
     before.wrappedKeys.length === 0 ||
@@ -66,7 +70,7 @@ export function fingerprintsAfterRotation(before: Secrets, after: Secrets): Secr
  * `kinds` has the kind of each secret that the lab needs.
  */
 export function vrrpPasswordLengthErrors(
-  sizes: SecretsMetadata['sizes'],
+  sizes: SecretsFileMetadata['sizes'],
   kinds: Readonly<Record<Id, { readonly kind: SecretKind }>>,
 ): readonly Finding[] {
   const passwords = Object.keys(kinds).filter((id) => kinds[id]!.kind === 'vrrp-password')
@@ -120,10 +124,10 @@ function plaintextError(path: Path): Finding {
 
 function damagedError(path: Path): Finding {
   const message = `the encrypted value of "${path.join('.')}" is truncated or corrupt`
-  return keyErrorFinding('secret-damaged', { file: secretsFileName, path }, message, restoreSecretsHelp)
+  return keyErrorFinding('secret-damaged', { file: secretsFileName, path }, message, restoreSecretsFileHelpText)
 }
 
-export const restoreSecretsHelp = `restore a version that SOPS wrote; git log -- '*${secretsFileName}' lists the versions`
+export const restoreSecretsFileHelpText = `restore a version that SOPS wrote; git log -- '*${secretsFileName}' lists the versions`
 
 function notAMapError(path: Path): Finding {
   const what = path.length === 0 ? 'the file' : `"${path.join('.')}"`

@@ -11,16 +11,16 @@ import {
   type Renderer,
 } from '../../../renderers/renderer.ts'
 import { warningFinding, errorFinding } from '../../../renderers/shared/model/findings.ts'
-import type { DraftLab, UnresolvedNames } from './resolve/draft.ts'
-import { closestMatch } from '../../../renderers/shared/did-you-mean.ts'
-import { cachedServiceGroups } from './service-settings.ts'
+import type { PartiallyResolvedLab, UnresolvedLabItemNames } from './resolve/draft.ts'
+import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
+import { cachedServiceAvailabilityGroups } from './service-settings.ts'
 
 /**
- * Runs the checks of the lab's services. Follow-up errors of those in `general` are dropped, because a service would
- * report an unresolved item as unknown and its contents as missing.
+ * Runs the checks of the lab's services. Drops errors that merely follow from an error in `general`. For example, a
+ * service would report an item that failed to resolve as unknown, and the item's contents as missing.
  */
-export function collectServiceFindings(
-  draft: DraftLab,
+export function collectServiceConfigProblems(
+  draft: PartiallyResolvedLab,
   renderers: readonly Renderer[],
   general: readonly Finding[],
   valueAt: (location: LabPath) => unknown,
@@ -38,13 +38,13 @@ export function collectServiceFindings(
   return certain.filter(({ at }) => !general.some((other) => isWithin(at, other.at)))
 }
 
-function isFullyResolved({ hosts, networks, services, files }: UnresolvedNames): boolean {
+function isFullyResolved({ hosts, networks, services, files }: UnresolvedLabItemNames): boolean {
   return networks !== null && hosts.size + networks.size + services.size + files.size === 0
 }
 
 function isCertain(
   { severity, at, message }: Finding,
-  unsure: UnresolvedNames,
+  unsure: UnresolvedLabItemNames,
   valueAt: (location: LabPath) => unknown,
 ): boolean {
   if (severity === 'warning' || unsure.networks === null || unsure.files.has(at.file)) return false
@@ -66,17 +66,17 @@ function mentions(message: string, name: string): boolean {
 }
 
 /**
- * Reports networks whose carrier is a service that does not provide them to every attached node. The lab must have no
- * errors.
+ * A network can name a service, such as a VPN, as its carrier. Reports the networks that this service does not provide
+ * to every attached node. The lab must have no errors.
  */
-export function uncarriedNetworkErrors(lab: Lab, renderers: readonly Renderer[]): readonly Finding[] {
+export function networkCarrierMissingErrors(lab: Lab, renderers: readonly Renderer[]): readonly Finding[] {
   const networks = Object.values(lab.networks)
   const nodesWithout = (provided: ReadonlySet<string>, network: string) =>
     listNodes(lab, network).filter((node) => !provided.has(networkAttachmentId(network, node.name)))
   const named = new Set(networks.map(({ carrier }) => carrier))
   const all = enabledRenderers(lab, renderers)
-  // Checks the services named as carriers first, because computing the groups of all services is slow and a network is
-  // nearly always provided by the service it names.
+  // Computing the groups of all services is slow. So the services that networks name as their carriers are checked
+  // first, which is nearly always enough.
   const providedByCarriers = providedIds(
     lab,
     all.filter(({ service }) => named.has(service)),
@@ -102,7 +102,7 @@ export function uncarriedNetworkErrors(lab: Lab, renderers: readonly Renderer[])
 }
 
 function providedIds(lab: Lab, renderers: readonly Renderer[]): ReadonlySet<string> {
-  const groups = renderers.flatMap((renderer) => cachedServiceGroups(lab, renderer))
+  const groups = renderers.flatMap((renderer) => cachedServiceAvailabilityGroups(lab, renderer))
   return new Set(groups.flatMap(({ members }) => members.flatMap(({ provides }) => provides)))
 }
 
@@ -110,7 +110,7 @@ function providedIds(lab: Lab, renderers: readonly Renderer[]): ReadonlySet<stri
  * Warns about router addresses that no host serves: no service uses VRRP in the network, and no custom file mentions
  * the address. The lab must have no errors and must include its flows.
  */
-export function unservedRouterWarnings({ networks, flows = [], files }: Lab): readonly Finding[] {
+export function unservedRouterAddressWarnings({ networks, flows = [], files }: Lab): readonly Finding[] {
   const vrrpNetworks = new Set(
     flows.filter(({ traffic }) => traffic.some(({ protocol }) => protocol === 'vrrp')).map(({ network }) => network),
   )
@@ -124,9 +124,9 @@ export function unservedRouterWarnings({ networks, flows = [], files }: Lab): re
 }
 
 /** The error for a file in services/ that matches no service. */
-export function unknownServiceError(path: string, service: string, renderers: readonly Renderer[]): Finding {
+export function unknownServiceFileError(path: string, service: string, renderers: readonly Renderer[]): Finding {
   const known = renderers.map((renderer) => renderer.service)
-  const suggestion = closestMatch(service, known)
+  const suggestion = closestNameByEditDistance(service, known)
   const help = suggestion === null ? `choose one of ${known.join(', ')}` : `did you mean services/${suggestion}.yaml?`
   return errorFinding('unknown-service', { file: path, path: [] }, `there is no service "${service}"`, help)
 }

@@ -16,8 +16,8 @@ export function cachedServiceSettings(lab: Lab, renderer: Renderer): PerHost<Jso
 
 const groupsCache = new WeakMap<PerHost<Json>, { readonly of: Renderer; readonly all: readonly Group[] }>()
 
-/** Returns a service's groups, cached like its settings. */
-export function cachedServiceGroups(lab: Lab, renderer: Renderer): readonly Group[] {
+/** Returns a service's availability groups, cached per lab. */
+export function cachedServiceAvailabilityGroups(lab: Lab, renderer: Renderer): readonly Group[] {
   const settings = cachedServiceSettings(lab, renderer)
   const cached = groupsCache.get(settings)
   const all = cached?.of === renderer ? cached.all : renderer.groups(settings)

@@ -5,10 +5,13 @@ export interface Clock {
   sleep(ms: number): Promise<void>
   /** Calls `callback` once after `ms` and returns a function that cancels the call. Does not keep the process alive. */
   after(ms: number, callback: () => void): () => void
-  /** Speed relative to real time (default 1). Measured by this clock, local work takes longer by the same factor. */
+  /**
+   * Speed relative to real time (default 1). On a faster clock, local work appears to take longer by the same factor.
+   */
   readonly pace?: number
   /**
-   * The pause between two checks during a soak. A soak always ends with a check. Defaults to the value for real hosts.
+   * The pause between two health checks during a soak, the observation period after a change. A soak always ends with a
+   * check. Defaults to the value for real hosts.
    */
   readonly soakPauseMs?: number
   /** The maximum interval for polling the health of daemons or HA. Defaults to the value for real hosts. */

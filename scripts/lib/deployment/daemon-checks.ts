@@ -16,15 +16,15 @@ import {
   type Lab,
   type Probe,
 } from '../../../renderers/renderer.ts'
-import { fillPlaceholders, type SecretSource } from '../bundle/fill-placeholders.ts'
-import type { FileManifest, PartManifest, Rendering } from '../bundle/rendering.ts'
+import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import type { ManagedFileMetadata, ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
 import { FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { mapConcurrently } from './map-concurrently.ts'
 import script from './as-host.sh'
 import { describeProbeFailure, type CommandResult } from './host/probe-failure.ts'
 import { pregenerateFakeSecrets } from './secrets/sources.ts'
-import { encodeCommandFields } from './host/encode-command.ts'
+import { encodeArgvAsTabSeparatedFields } from './host/encode-command.ts'
 
 const checkerTimeoutSeconds = 30
 
@@ -33,11 +33,11 @@ const checkerTimeoutSeconds = 30
  * error if `required` is set, otherwise a warning. Generates fake secrets unless the caller passes some. Needs root, or
  * a kernel that allows unprivileged user namespaces.
  */
-export async function runDaemonChecks(
+export async function runDaemonConfigCheckersLocally(
   lab: Lab,
-  rendering: Rendering,
+  rendering: LabRendering,
   required: boolean,
-  fakeSecrets?: SecretSource,
+  fakeSecrets?: SecretValueProvider,
 ): Promise<readonly Finding[]> {
   const createFinding = required ? errorFinding : warningFinding
   const all = uniqueChecks(lab, rendering)
@@ -56,7 +56,7 @@ export async function runDaemonChecks(
     const hosts = [...new Set(runnable.map(({ host }) => host))]
     const secrets = fakeSecrets ?? (await pregenerateFakeSecrets(secretsUsedByHosts(hosts, rendering)))
     const slots = pLimit(availableParallelism())
-    // If one check fails, the folder must remain until the others have finished.
+    // Waits for all checks even if one fails, because the others still need the temporary folder.
     const findings = await mapConcurrently(hosts, (host) =>
       slots(async () => {
         const hostChecks = runnable.filter((check) => check.host === host)
@@ -91,7 +91,7 @@ function checkFailure(code: FailureCode, what: string, next: string, cause?: Err
   return new FailureError({ code, what, where: 'check --daemons', now, next }, 4, { cause })
 }
 
-function secretsUsedByHosts(hosts: readonly string[], rendering: Rendering): Rendering['secrets'] {
+function secretsUsedByHosts(hosts: readonly string[], rendering: LabRendering): LabRendering['secrets'] {
   const files = hosts.flatMap((host) => rendering.hosts[host]?.parts.flatMap((part) => part.files) ?? [])
   const ids = new Set(files.flatMap((file) => Object.keys(file.secrets)))
   return Object.fromEntries(Object.entries(rendering.secrets).filter(([id]) => ids.has(id)))
@@ -99,12 +99,12 @@ function secretsUsedByHosts(hosts: readonly string[], rendering: Rendering): Ren
 
 interface DaemonCheck {
   readonly host: string
-  readonly part: PartManifest
+  readonly part: ServicePartManifest
   readonly probe: Probe
 }
 
 /** Checks with the same command, file contents and interfaces run only once, on the first host that has them. */
-function uniqueChecks(lab: Lab, rendering: Rendering): readonly DaemonCheck[] {
+function uniqueChecks(lab: Lab, rendering: LabRendering): readonly DaemonCheck[] {
   const seen = new Set<string>()
   return Object.entries(rendering.hosts).flatMap(([host, { parts }]) => {
     const interfaces = interfaceList(lab, rendering, host)
@@ -122,9 +122,9 @@ function uniqueChecks(lab: Lab, rendering: Rendering): readonly DaemonCheck[] {
 async function writeHostFiles(
   folder: string,
   lab: Lab,
-  rendering: Rendering,
+  rendering: LabRendering,
   host: string,
-  secrets: SecretSource,
+  secrets: SecretValueProvider,
 ): Promise<void> {
   await mkdir(join(folder, 'files'), { recursive: true })
   for (const file of rendering.hosts[host]?.parts.flatMap(({ files }) => files) ?? []) {
@@ -135,19 +135,19 @@ async function writeHostFiles(
   await writeFile(join(folder, 'interfaces'), interfaceList(lab, rendering, host))
 }
 
-function fileText({ content }: FileManifest, { contents }: Rendering, secrets: SecretSource): string {
+function fileText({ content }: ManagedFileMetadata, { contents }: LabRendering, secrets: SecretValueProvider): string {
   const text = contents[content] ?? []
   const serials = text.flatMap((segment): readonly (readonly [Id, number])[] =>
     typeof segment === 'object' && 'serial' in segment ? [[segment.serial, 1]] : [],
   )
-  return fillPlaceholders(text, secrets, Object.fromEntries(serials))
+  return fillSecretAndSerialPlaceholders(text, secrets, Object.fromEntries(serials))
 }
 
 /**
  * The host's interfaces in the format that as-host.sh reads. A guest's own interface names appear only in its service
  * settings.
  */
-function interfaceList(lab: Lab, rendering: Rendering, name: string): string {
+function interfaceList(lab: Lab, rendering: LabRendering, name: string): string {
   const host = lab.hosts[name]
   const attachments = Object.values(host?.addresses ?? {}).flatMap(({ network, port, addresses }, index) => {
     const net = lab.networks[network]
@@ -177,7 +177,7 @@ async function runHostChecks(
   checks: readonly DaemonCheck[],
 ): Promise<readonly Finding[]> {
   const hostFolder = join(folder, host)
-  const lines = checks.map(({ probe }) => `${encodeCommandFields(probe.run).join('\t')}\n`)
+  const lines = checks.map(({ probe }) => `${encodeArgvAsTabSeparatedFields(probe.run).join('\t')}\n`)
   await writeFile(join(hostFolder, 'commands'), lines.join(''))
   const stage = await runInNamespaces(
     [join(folder, 'as-host.sh'), hostFolder, String(checkerTimeoutSeconds)],
@@ -221,8 +221,8 @@ function runInNamespaces(args: readonly string[], seconds: number): Promise<Comm
   })
 }
 
-/** The first package that the part needs and this machine lacks, or null if all are installed. */
-function firstMissingPackage({ needs }: PartManifest): string | null {
+/** The first package that the service part needs and this machine lacks, or null if all are installed. */
+function firstMissingPackage({ needs }: ServicePartManifest): string | null {
   return Object.entries(needs.packages).find(([, path]) => !existsSync(path))?.[0] ?? null
 }
 
@@ -239,6 +239,6 @@ function missingCheckerFindings(all: readonly DaemonCheck[], createFinding: type
   })
 }
 
-function partLabPath({ files, service }: PartManifest): Finding['at'] {
+function partLabPath({ files, service }: ServicePartManifest): Finding['at'] {
   return files[0]?.from[0] ?? { file: `services/${service}.yaml`, path: [] }
 }

@@ -3,75 +3,78 @@ import { FailureError } from '../failure.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { planDeployment } from './run/plan-deployment.ts'
 import { backUpGuestsBeforeDiskChanges } from './run/back-up-first.ts'
-import { tryPlanWithoutLease } from './run/plan-without-lease.ts'
+import { tryPlanWithoutDeployLease } from './run/plan-without-lease.ts'
 import { executeRollout } from './run/waves.ts'
-import { resolveGeneratedKeys } from './step/files/generated-keys.ts'
+import { loadOrGenerateHostKeyPairs } from './step/files/generated-keys.ts'
 import { refuseStepClosingUsedPorts } from './run/refusals/refuse-blocked-traffic.ts'
 import type { DeployOutcome } from './outcome.ts'
 import { buildDeploymentOutcome } from './run/outcome.ts'
-import { releaseHeldBackUnits } from './run/held-back-units.ts'
+import { reconcileNewlyInstalledUnits } from './run/held-back-units.ts'
 import { installPackagesBeforeRollout } from './run/install-packages.ts'
-import { mentionInstalledPackages } from './run/packages-outcome.ts'
-import { recordHostManifests } from './run/record-manifests.ts'
+import { addInstalledPackagesToFailure } from './run/packages-outcome.ts'
+import { updateHostManifests } from './run/record-manifests.ts'
 import type { DeployRequest } from './request.ts'
-import { createCommandRunner } from './host/command-runner.ts'
+import { createHostCommandRunner } from './host/command-runner.ts'
 import {
-  recordGuestRelocation,
-  planGuestRelocations,
+  recordGuestMigrationOrRename,
+  planGuestMigrationsAndRenames,
   migrateOrRenameGuest,
 } from './proxmox-migration/migrate-and-rename.ts'
 import type { HostFacts } from './state/facts.ts'
-import { openRun, type LockedRun, type DeploymentRun } from './run/run.ts'
-import { inspectBeforeLease, lockAndStartRun } from './run/start.ts'
+import { createDeploymentRun, type LockedDeploymentRun, type DeploymentRun } from './run/run.ts'
+import { inspectHostsBeforeLocking, lockHostsAndStartDeployment } from './run/start.ts'
 import { rollBackConfirmedSteps } from './run/after-failure/roll-back-earlier-steps.ts'
-import { trackRunTime } from './run/time-spent.ts'
-import { recordFailedFiles } from './run/after-failure/failed-files.ts'
-import { recordGuestsOnNodes, findUnrecordedGuests } from './proxmox-guests/record-existing-guests.ts'
+import { trackDeploymentTimeByActivity } from './run/time-spent.ts'
+import { recordFilesOfFailedSteps } from './run/after-failure/failed-files.ts'
+import { writeGuestCreationRecords, findGuestsWithoutCreationRecord } from './proxmox-guests/record-existing-guests.ts'
 import { createGuestsOnDemand } from './run/new-guests.ts'
 import { wasRunRolledBack } from './run/after-failure/unfinished-deployment.ts'
-import { manualWorkExitInfo } from './run/exit-code.ts'
+import { exitInfoForPendingManualSteps } from './run/exit-code.ts'
 import type { RolloutState } from './step/rollout-state.ts'
-import { refuseIfCheckFails } from './run/preflight.ts'
+import { refuseIfPreflightCheckFails } from './run/preflight.ts'
 
 /**
  * Deploys, or only plans if `apply` is false, in which case nothing is written on any host. Host errors are never
  * thrown. They are reported in the outcome, per host and per step.
  */
 export async function runDeployment(request: DeployRequest): Promise<DeployOutcome> {
-  const timing = trackRunTime(request.clock, request.report)
-  const run = openRun({ ...request, report: timing.report })
+  const timing = trackDeploymentTimeByActivity(request.clock, request.report)
+  const run = createDeploymentRun({ ...request, report: timing.report })
   const outcome = await deployRun(run, timing)
   return { ...outcome, ...run.progress.notices }
 }
 
-async function deployRun(run: DeploymentRun, timing: ReturnType<typeof trackRunTime>): Promise<DeployOutcome> {
+async function deployRun(
+  run: DeploymentRun,
+  timing: ReturnType<typeof trackDeploymentTimeByActivity>,
+): Promise<DeployOutcome> {
   const { session, apply, report, progress } = run
   let release = () => Promise.resolve()
   try {
-    const initialFacts = await inspectBeforeLease(run)
-    await refuseIfCheckFails('ownership', { request: run, facts: initialFacts })
-    const earlyPlan = await tryPlanWithoutLease(run, initialFacts)
+    const initialFacts = await inspectHostsBeforeLocking(run)
+    await refuseIfPreflightCheckFails('ownership', { request: run, facts: initialFacts })
+    const earlyPlan = await tryPlanWithoutDeployLease(run, initialFacts)
     if (earlyPlan !== null) {
       reportPlan(run, earlyPlan)
-      await refuseIfCheckFails('access', { run, state: earlyPlan })
-      for (const relocation of apply ? [] : await planGuestRelocations(run, initialFacts))
-        recordGuestRelocation(run, relocation)
+      await refuseIfPreflightCheckFails('access', { run, state: earlyPlan })
+      for (const relocation of apply ? [] : await planGuestMigrationsAndRenames(run, initialFacts))
+        recordGuestMigrationOrRename(run, relocation)
       if (apply) report({ kind: 'done', detail: 'nothing to do, so nothing was written' })
-      return buildDeploymentOutcome(run, apply ? manualWorkExitInfo(earlyPlan.rollout) : null)
+      return buildDeploymentOutcome(run, apply ? exitInfoForPendingManualSteps(earlyPlan.rollout) : null)
     }
     await run.begins?.()
-    const lockedRun = await lockAndStartRun(run)
+    const lockedRun = await lockHostsAndStartDeployment(run)
     release = lockedRun.release
-    // Check again, because another run may have deployed before the lease was taken.
-    await refuseIfCheckFails('ownership', { request: run, facts: lockedRun.facts })
-    await refuseIfCheckFails('membership', { run, facts: lockedRun.facts })
+    // Check again, because another run may have deployed before this run took the deployment lease.
+    await refuseIfPreflightCheckFails('ownership', { request: run, facts: lockedRun.facts })
+    await refuseIfPreflightCheckFails('membership', { run, facts: lockedRun.facts })
     const facts = await applyRelocations(lockedRun, await installPackagesBeforeRollout(lockedRun))
-    const state = await planDeployment(await resolveGeneratedKeys(run, facts), facts)
+    const state = await planDeployment(await loadOrGenerateHostKeyPairs(run, facts), facts)
     reportPlan(run, state)
-    await refuseIfCheckFails('access', { run, state })
+    await refuseIfPreflightCheckFails('access', { run, state })
     if (run.backupFirst === true) await backUpGuestsBeforeDiskChanges(lockedRun, state)
     const guests = createGuestsOnDemand(lockedRun, state)
-    await recordGuestsOnNodes(session, findUnrecordedGuests(facts, run.target))
+    await writeGuestCreationRecords(session, findGuestsWithoutCreationRecord(facts, run.target))
     const failed = await executeRollout(lockedRun, state, {
       async prepareStep(step, now) {
         await refuseStepClosingUsedPorts(run, state, step)
@@ -80,22 +83,25 @@ async function deployRun(run: DeploymentRun, timing: ReturnType<typeof trackRunT
     })
     if (failed === null) {
       await guests.createRemaining()
-      await recordHostManifests(run, state)
-      await releaseHeldBackUnits(run, state)
+      await updateHostManifests(run, state)
+      await reconcileNewlyInstalledUnits(run, state)
       report({ kind: 'done', detail: `${progress.stepResults.size} steps confirmed in ${timing.text()}` })
-      return buildDeploymentOutcome(run, manualWorkExitInfo(state.rollout))
+      return buildDeploymentOutcome(run, exitInfoForPendingManualSteps(state.rollout))
     }
     const ending = await rollBackConfirmedSteps(lockedRun, state, failed)
-    await releaseHeldBackUnits(run, state)
+    await reconcileNewlyInstalledUnits(run, state)
     const outcome = buildDeploymentOutcome(run, ending)
     await guests.stopEmpty((host) => outcome.hosts[host]?.outcome !== 'applied')
     report({ kind: 'waiting', detail: `the run took ${timing.text()}` })
     if (run.lastDeployed === undefined || !wasRunRolledBack(outcome)) return outcome
-    const failedFiles = await recordFailedFiles(run, state, await run.lastDeployed())
+    const failedFiles = await recordFilesOfFailedSteps(run, state, await run.lastDeployed())
     return failedFiles.length === 0 ? outcome : { ...outcome, failedFiles }
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
-    return buildDeploymentOutcome(run, { failure: mentionInstalledPackages(error.failure, progress), exit: error.exit })
+    return buildDeploymentOutcome(run, {
+      failure: addInstalledPackagesToFailure(error.failure, progress),
+      exit: error.exit,
+    })
   } finally {
     await release()
     session.close()
@@ -104,14 +110,14 @@ async function deployRun(run: DeploymentRun, timing: ReturnType<typeof trackRunT
 
 /** Renames and migrates guests, then returns fresh host facts. Nothing is relocated if the rollout would be refused. */
 async function applyRelocations(
-  run: LockedRun,
+  run: LockedDeploymentRun,
   facts: ReadonlyMap<string, HostFacts>,
 ): Promise<ReadonlyMap<string, HostFacts>> {
-  const relocations = await planGuestRelocations(run, facts)
+  const relocations = await planGuestMigrationsAndRenames(run, facts)
   if (relocations.length === 0) return facts
-  await planDeployment(await resolveGeneratedKeys({ ...run, apply: false }, facts), facts)
+  await planDeployment(await loadOrGenerateHostKeyPairs({ ...run, apply: false }, facts), facts)
   run.progress.rollout = null
-  const commands = createCommandRunner(run.session, run.clock, run.keepLease)
+  const commands = createHostCommandRunner(run.session, run.clock, run.keepLease)
   for (const relocation of relocations) await migrateOrRenameGuest(run, commands, facts, relocation)
   return await run.inspectHosts()
 }

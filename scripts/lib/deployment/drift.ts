@@ -2,17 +2,17 @@
  * Compares the files on the hosts with what was last deployed. Needs no secrets, because each host does the comparison
  * itself.
  */
-import type { Rendering } from '../bundle/rendering.ts'
-import { findHostsBehind, type DeploymentHistory } from './hosts-behind.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { findHostsOnOlderCommit, type DeployedCommitHistory } from './hosts-behind.ts'
 import { formatGuestLabel } from './proxmox-guests/missing-guests.ts'
 import { abbreviateHostList } from './run/deployment-coverage.ts'
-import { findDrift, type FileDrift } from './state/assess.ts'
+import { findDriftedFiles, type FileDrift } from './state/assess.ts'
 import type { HostFacts } from './state/facts.ts'
-import { describeUnfinishedWork } from './run/after-failure/finish-killed-run.ts'
-import { findReleaseMismatch, type DebianReleaseMismatch } from './run/debian-release-mismatch.ts'
-import type { HostConnector } from './ssh/remote.ts'
-import { openSession } from './host/session.ts'
-import { hostsToInspect, surveyHosts, type HostSurvey } from './state/survey.ts'
+import { describeKilledRunLeftovers } from './run/after-failure/finish-killed-run.ts'
+import { findDebianReleaseMismatch, type DebianReleaseMismatch } from './run/debian-release-mismatch.ts'
+import type { SshHostConnector } from './ssh/remote.ts'
+import { openMultiHostSshSession } from './host/session.ts'
+import { hostsToInspect, inspectHostsConcurrently, type HostInspectionResults } from './state/survey.ts'
 import { wallClock } from './wall-clock.ts'
 
 export interface HostDriftStatus {
@@ -41,11 +41,11 @@ export interface HostDriftStatus {
   readonly ha: HostFacts['ha'] | null
   /** The host's Debian release, if it differs from the one in the lab. */
   readonly otherRelease?: DebianReleaseMismatch
-  /** The generations kept on the host, oldest first. */
+  /** The generations (deployed versions of the files) that are kept on the host, oldest first. */
   readonly generations: readonly string[]
 }
 
-export interface LabStatus {
+export interface LabDriftStatus {
   readonly format: 1
   readonly lab: string
   readonly hosts: Readonly<Record<string, HostDriftStatus>>
@@ -55,21 +55,21 @@ export interface LabStatus {
  * Inspects the hosts without changing them. If `only` is empty, inspects the nodes and all hosts that have managed
  * files.
  */
-export async function queryLabStatus(
-  rendering: Rendering,
+export async function queryLabDriftStatus(
+  rendering: LabRendering,
   only: readonly string[],
-  connect: HostConnector,
-  history?: DeploymentHistory,
-): Promise<LabStatus> {
+  connect: SshHostConnector,
+  history?: DeployedCommitHistory,
+): Promise<LabDriftStatus> {
   const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
-  const session = openSession(connect, routes, '-', wallClock)
+  const session = openMultiHostSshSession(connect, routes, '-', wallClock)
   try {
     const hosts = only.length > 0 ? only.toSorted() : hostsToInspect(rendering)
     const empty = { ...rendering, hosts: {} }
-    const inspected = await surveyHosts(session, empty, hosts)
+    const inspected = await inspectHostsConcurrently(session, empty, hosts)
     const drifted = driftByHost(inspected)
     const behind =
-      history === undefined ? null : await findHostsBehind([...inspected.facts.values()], rendering, history)
+      history === undefined ? null : await findHostsOnOlderCommit([...inspected.facts.values()], rendering, history)
     const states = hosts.map((host) => {
       const [state, commit] = [toHostStatus(host, inspected, drifted.get(host) ?? [], rendering), behind?.get(host)]
       return [host, commit === undefined ? state : { ...state, behind: commit }] as const
@@ -81,17 +81,17 @@ export async function queryLabStatus(
 }
 
 /** Computes the drift of all hosts in a single pass over their files. */
-function driftByHost({ facts }: HostSurvey): ReadonlyMap<string, HostDriftStatus['drift']> {
+function driftByHost({ facts }: HostInspectionResults): ReadonlyMap<string, HostDriftStatus['drift']> {
   const files = new Map<string, HostDriftStatus['drift'][number][]>([...facts.keys()].map((host) => [host, []]))
-  for (const { host, path, kind } of findDrift(facts)) files.get(host)?.push({ path, kind })
+  for (const { host, path, kind } of findDriftedFiles(facts)) files.get(host)?.push({ path, kind })
   return files
 }
 
 function toHostStatus(
   host: string,
-  { facts, unreachable }: HostSurvey,
+  { facts, unreachable }: HostInspectionResults,
   drift: HostDriftStatus['drift'],
-  rendering: Rendering,
+  rendering: LabRendering,
 ): HostDriftStatus {
   const bundle = rendering.hosts[host]
   const fact = facts.get(host)
@@ -105,7 +105,7 @@ function toHostStatus(
       ? []
       : [`this host belongs to the lab "${owner}" and was compared with what that lab deployed`]
   const troubles = [...foreign, ...(fact.troubles ?? [])]
-  const other = findReleaseMismatch(fact, bundle)
+  const other = findDebianReleaseMismatch(fact, bundle)
   return {
     reachable: true,
     why: null,
@@ -113,7 +113,7 @@ function toHostStatus(
     deployedAt: fact.deployed?.at ?? null,
     drift,
     pending: [
-      ...describeUnfinishedWork([fact]),
+      ...describeKilledRunLeftovers([fact]),
       ...describePendingFiles(fact),
       ...(fact.waiting ?? []),
       ...describeRemovedGuests(fact, rendering),
@@ -127,7 +127,7 @@ function toHostStatus(
 }
 
 /** Guests that were removed from the lab keep running until an administrator decides what to do with them. */
-function describeRemovedGuests({ host, guests = [] }: HostFacts, { hosts }: Rendering): readonly string[] {
+function describeRemovedGuests({ host, guests = [] }: HostFacts, { hosts }: LabRendering): readonly string[] {
   return guests.flatMap(({ vmid, recordedName, node, tool }) => {
     if (recordedName === null || tool === null || node !== host || Object.hasOwn(hosts, recordedName)) return []
     const what = `${recordedName} (${formatGuestLabel({ tool, vmid })}) is no longer in the lab but keeps running`

@@ -2,7 +2,7 @@
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 
-export type StepPhase = 'staged' | 'validated' | 'gated' | 'armed' | 'activated' | 'probed' | 'confirmed'
+export type RolloutStepPhase = 'staged' | 'validated' | 'gated' | 'armed' | 'activated' | 'probed' | 'confirmed'
 
 /** The other steps that were merged into the reported step. */
 type MergedStepIds = readonly number[]
@@ -29,7 +29,7 @@ export type DeployEvent =
       readonly also?: MergedStepIds
       readonly steps: number
       readonly hosts: readonly string[]
-      readonly phase: StepPhase
+      readonly phase: RolloutStepPhase
       readonly detail: string
       readonly takingBack: boolean
     }

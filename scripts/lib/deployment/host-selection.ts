@@ -1,9 +1,9 @@
 /** Implements --only, which limits a run to some hosts and leaves all others unchanged. */
-import type { Rendering } from '../bundle/rendering.ts'
-import { refuseUnknownHosts } from '../bundle/unknown-hosts.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { refuseUnknownHostNames } from '../bundle/unknown-hosts.ts'
 import type { DeployRequest } from './request.ts'
 
-export function isSelectedByOnly({ only }: Pick<DeployRequest, 'only'>, host: string): boolean {
+export function isHostSelectedByOnlyOption({ only }: Pick<DeployRequest, 'only'>, host: string): boolean {
   return only.length === 0 || only.includes(host)
 }
 
@@ -11,12 +11,12 @@ export function isSelectedByOnly({ only }: Pick<DeployRequest, 'only'>, host: st
  * Returns the target with unselected hosts reset to their deployed state. Throws a FailureError (exit 2) for a host
  * name that is not in the lab.
  */
-export function limitToSelectedHosts(
+export function limitTargetToSelectedHosts(
   { only, target }: DeployRequest,
-  before: Rendering,
+  before: LabRendering,
   hosts: Iterable<string>,
-): Rendering {
-  refuseUnknownHosts(target, only, '--only', 'nothing was changed')
+): LabRendering {
+  refuseUnknownHostNames(target, only, '--only', 'nothing was changed')
   if (only.length === 0) return target
   const others = [...hosts].filter((host) => !only.includes(host))
   const unchanged = others.flatMap((host) =>

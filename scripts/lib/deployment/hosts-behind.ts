@@ -2,11 +2,11 @@
  * Finds hosts that lack the last deployment because they were reinstalled, restored from a backup or skipped. Their own
  * records show no drift.
  */
-import { compareRenderings } from '../bundle/compare.ts'
-import type { Bundle, Rendering } from '../bundle/rendering.ts'
+import { listRenderedFileChanges } from '../bundle/compare.ts'
+import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import type { HostFacts } from './state/facts.ts'
 
-export interface DeploymentHistory {
+export interface DeployedCommitHistory {
   /** The commit that was last deployed to all hosts, as far as this clone knows. */
   readonly deployed: string | null
   isAncestor(commit: string, of: string): Promise<boolean>
@@ -14,28 +14,28 @@ export interface DeploymentHistory {
    * Renders a commit with the running quorate release, so that two commits differ only in their labs. Returns null if
    * this clone cannot render it.
    */
-  render(commit: string): Promise<Rendering | null>
+  render(commit: string): Promise<LabRendering | null>
 }
 
 /** Returns the expected commit of each host that is behind. `current` is the rendering of the working tree. */
-export async function findHostsBehind(
+export async function findHostsOnOlderCommit(
   facts: readonly HostFacts[],
-  current: Rendering,
-  history: DeploymentHistory,
+  current: LabRendering,
+  history: DeployedCommitHistory,
 ): Promise<ReadonlyMap<string, string>> {
-  const differs = (host: string, before?: Bundle | null, after?: Bundle) =>
-    compareRenderings(
+  const differs = (host: string, before?: HostConfigBundle | null, after?: HostConfigBundle) =>
+    listRenderedFileChanges(
       { hosts: before == null ? {} : { [host]: before } },
       { hosts: after === undefined ? {} : { [host]: after } },
     ).length > 0
-  // A host without a commit is partway between two commits. A host that a commit does not change keeps its older
-  // commit.
+  // A host that records no commit is partway between two commits. A host also keeps an older commit on record if later
+  // commits did not change its files.
   const candidates = facts.filter(
     ({ host, manifest, deployed }) => deployed?.commit !== null && differs(host, manifest, current.hosts[host]),
   )
   if (candidates.length === 0 || facts.some(({ lease }) => lease !== null)) return new Map()
   const expected = await findExpectedCommit(facts, history)
-  const renderings = new Map<string, Rendering | null>()
+  const renderings = new Map<string, LabRendering | null>()
   const render = async (commit: string) => {
     if (!renderings.has(commit)) renderings.set(commit, await history.render(commit))
     return renderings.get(commit) ?? null
@@ -52,7 +52,7 @@ export async function findHostsBehind(
 }
 
 /** Also considers the hosts' own records, because the clone's ref may be out of date. */
-async function findExpectedCommit(facts: readonly HostFacts[], history: DeploymentHistory): Promise<string | null> {
+async function findExpectedCommit(facts: readonly HostFacts[], history: DeployedCommitHistory): Promise<string | null> {
   const records = facts.flatMap(({ deployed }) => (deployed?.commit == null ? [] : [deployed]))
   const newest = records.toSorted((a, b) => (a.at < b.at ? 1 : -1))[0]?.commit ?? null
   const { deployed } = history

@@ -5,17 +5,17 @@ import type { LabEffect } from '../../../renderers/renderer.ts'
 import type { ConfigSnippet } from '../../../renderers/renderer.ts'
 import type { CommitSummary } from '../bundle/revisions/git.ts'
 import type { ExitCode, Failure } from '../failure.ts'
-import type { AdoptedFile } from './state/adopted.ts'
-import type { ManualEdit } from './state/manual-edits.ts'
+import type { AdoptedExistingFile } from './state/adopted.ts'
+import type { ManualFileEditDiff } from './state/manual-edits.ts'
 
 /** Why a run ended early. */
-export interface RunFailure {
+export interface RunFailureWithExitCode {
   readonly failure: Failure
   readonly exit: ExitCode
 }
 
 export interface DeployOutcome {
-  /** Set only in a dry run, and absent if there are no effects. */
+  /** The effects of the change on the lab. Set only in a dry run, and absent if there are none. */
   readonly effects?: readonly LabEffect[]
   readonly format: 1
   readonly lab: string
@@ -23,13 +23,14 @@ export interface DeployOutcome {
   readonly rollout: string | null
   readonly commit: string | null
   readonly exit: ExitCode
-  readonly hosts: Readonly<Record<string, HostOutcome>>
-  readonly steps: readonly StepOutcome[]
+  readonly hosts: Readonly<Record<string, HostDeployOutcome>>
+  readonly steps: readonly RolloutStepOutcome[]
   /** Null on success. */
   readonly failure: Failure | null
   /**
-   * The files of the failed steps as "host:path", set if everything was rolled back. A commit that changes at least one
-   * file of each failed step is deployed normally. If absent, all other commits are blocked.
+   * The files of the failed steps, as "host:path". Set only if everything was rolled back. A later commit is deployed
+   * automatically if it changes at least one file of each failed step. If this field is absent, no other commit is
+   * deployed automatically.
    */
   readonly failedFiles?: readonly string[]
   /**
@@ -38,18 +39,18 @@ export interface DeployOutcome {
    */
   readonly logs?: readonly string[]
   /** Files that existed before quorate managed them and were adopted unchanged. Absent if there are none. */
-  readonly adopted?: readonly AdoptedFile[]
+  readonly adopted?: readonly AdoptedExistingFile[]
   /**
    * Files that quorate no longer manages but leaves in place, because the host may need them. Absent if there are none.
    */
-  readonly left?: readonly Pick<AdoptedFile, 'host' | 'path'>[]
+  readonly left?: readonly Pick<AdoptedExistingFile, 'host' | 'path'>[]
   /** Packages that hosts lack or that this run installed. Absent if there are none. */
-  readonly packages?: readonly PackagesOutcome[]
+  readonly packages?: readonly HostPackageInstallOutcome[]
   /**
    * Manual changes on the hosts that block the deployment, because quorate may not overwrite them. Absent if there are
    * none.
    */
-  readonly edits?: readonly ManualEdit[]
+  readonly edits?: readonly ManualFileEditDiff[]
   /** Connections and flows that a firewall drops, and that did not stop the run. Absent if there are none. */
   readonly warnings?: readonly string[]
   /** Lines to paste that fix the failure or a warning. Absent if there are none. */
@@ -68,17 +69,20 @@ export interface UnfinishedDeployment {
   readonly carries: readonly CommitSummary[]
 }
 
-export interface HostOutcome {
+export interface HostDeployOutcome {
   readonly outcome: 'unchanged' | 'applied' | 'reverted' | 'unknown'
   /** One sentence about the host's known state. */
   readonly detail: string
   /** Steps that would write to the host but were not started. Absent if there are none. */
   readonly notBegun?: readonly number[]
-  /** Set if the host is known to lack something that no step of this run would have deployed. `detail` says what. */
+  /**
+   * Set if the host is known to be out of date in a way that no step of this run would have fixed. `detail` says what
+   * is missing.
+   */
   readonly behind?: true
 }
 
-export interface PackagesOutcome {
+export interface HostPackageInstallOutcome {
   readonly host: string
   /** "lacking" packages are installed by the next run with --apply. */
   readonly state: 'lacking' | 'installed'
@@ -90,7 +94,7 @@ export interface PackagesOutcome {
   readonly off?: readonly string[]
 }
 
-export interface StepOutcome {
+export interface RolloutStepOutcome {
   readonly id: number
   readonly outcome: 'confirmed' | 'reverted' | 'unknown' | 'not-started' | 'nothing-to-do'
   readonly detail: string

@@ -1,31 +1,36 @@
 /**
  * Releases hosts from management. Removes quorate's state, while the deployed files and services remain as they are.
  */
-import { type OwnershipRequest, refuseIfCheckFails } from './run/preflight.ts'
+import { type HostOwnershipCheckRequest, refuseIfPreflightCheckFails } from './run/preflight.ts'
 import { findHostsAheadOfCheckout } from './run/refusals/refuse-stale-checkout.ts'
-import type { Rendering } from '../bundle/rendering.ts'
-import { FailureError, type Failure, type ExitCode, nothingChanged } from '../failure.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { FailureError, type Failure, type ExitCode, nothingChangedMessage } from '../failure.ts'
 import { mapConcurrently } from './map-concurrently.ts'
 import type { HostFacts } from './state/facts.ts'
-import { releaseLease, raiseFencingNumber, renewLease, takeLease } from './run/lease/lease.ts'
-import type { LeaseHolder } from './host/client/lease.ts'
-import { describeUnfinishedWork } from './run/after-failure/finish-killed-run.ts'
-import type { HostConnector } from './ssh/remote.ts'
-import { openSession, type Session } from './host/session.ts'
-import { surveyHosts } from './state/survey.ts'
+import {
+  releaseDeployLeaseOnNodes,
+  fenceOutOlderDeployRuns,
+  renewDeployLeaseOnNodes,
+  takeDeployLeaseOnMajority,
+} from './run/lease/lease.ts'
+import type { DeployLeaseHolder } from './host/client/lease.ts'
+import { describeKilledRunLeftovers } from './run/after-failure/finish-killed-run.ts'
+import type { SshHostConnector } from './ssh/remote.ts'
+import { openMultiHostSshSession, type Session } from './host/session.ts'
+import { inspectHostsConcurrently } from './state/survey.ts'
 import { wallClock } from './wall-clock.ts'
-import { previewRelease, releaseHost } from './host/client/host-state.ts'
+import { previewHostStateRemoval, removeQuorateStateFromHost } from './host/client/host-state.ts'
 
-export interface ReleaseRequest extends Pick<OwnershipRequest, 'isInHistory'> {
-  readonly rendering: Rendering
+export interface UnmanageHostsRequest extends Pick<HostOwnershipCheckRequest, 'isInHistory'> {
+  readonly rendering: LabRendering
   /** At least one host of the rendering. */
   readonly hosts: readonly string[]
   /** If false, only reports what would be done and writes nothing on any host. */
   readonly apply: boolean
-  readonly connect: HostConnector
+  readonly connect: SshHostConnector
   /**
-   * `owner` and `run` say who is releasing and where to find the run. They are shown to anyone who finds the lease
-   * taken.
+   * `owner` and `run` say who is releasing the hosts and where to find the run. Both are shown to anyone who finds the
+   * deployment lease taken.
    */
   readonly owner: string
   readonly run: string
@@ -34,7 +39,7 @@ export interface ReleaseRequest extends Pick<OwnershipRequest, 'isInHistory'> {
 }
 
 /** The result for one requested host. */
-export interface HostRelease {
+export interface UnmanagedHostResult {
   /**
    * held: the host still has quorate's state. released: the state was removed. nothing: it had no state. unknown: it
    * did not respond to the release.
@@ -49,8 +54,8 @@ export interface HostRelease {
   readonly kept: readonly { readonly path: string; readonly was: string | null }[]
 }
 
-export interface ReleaseOutcome {
-  readonly hosts: Readonly<Record<string, HostRelease>>
+export interface UnmanageHostsOutcome {
+  readonly hosts: Readonly<Record<string, UnmanagedHostResult>>
   /** Null on success. */
   readonly failure: Failure | null
   readonly exit: ExitCode
@@ -59,29 +64,29 @@ export interface ReleaseOutcome {
 const leaseSeconds = 60
 
 /**
- * Releases the hosts one at a time. Before writing anything, throws a FailureError with exit 5 if another run is active
- * or was killed and is unfinished, or with exit 4 if a host is unreachable or too few nodes would still know the latest
- * fencing number.
+ * Releases the hosts one at a time. Throws a FailureError before writing anything:
+ * - exit 5 if another run is active, or a killed run is unfinished
+ * - exit 4 if a host is unreachable, or too few nodes would still know the latest fencing number
  */
-export async function releaseHosts(request: ReleaseRequest): Promise<ReleaseOutcome> {
+export async function releaseHostsFromManagement(request: UnmanageHostsRequest): Promise<UnmanageHostsOutcome> {
   const { rendering, apply, connect } = request
   const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
-  const session = openSession(connect, routes, request.token, wallClock)
+  const session = openMultiHostSshSession(connect, routes, request.token, wallClock)
   try {
     const nodes = nodeNames(rendering)
     const hosts = [...new Set(request.hosts)].toSorted((a, b) => Number(nodes.includes(a)) - Number(nodes.includes(b)))
-    const { facts, unreachable } = await surveyHosts(session, { ...rendering, hosts: {} }, [
+    const { facts, unreachable } = await inspectHostsConcurrently(session, { ...rendering, hosts: {} }, [
       ...new Set([...hosts, ...nodes]),
     ])
     refuseUnreachable(hosts, unreachable)
     refuseUnfinished([...facts.values()])
-    // After a lab is renamed, its hosts are released and adopted again. Hosts that are at a commit of this repository
-    // therefore do not count as foreign.
+    // A host at a commit of this repository does not count as belonging to another lab. That allows a renamed lab to
+    // release its hosts and adopt them again.
     const released = [...facts.values()].filter(({ host }) => hosts.includes(host))
     const commits = released.map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
     const notInHistory = await findHostsAheadOfCheckout(commits, request.isInHistory ?? (() => Promise.resolve(true)))
     const ownership = { ...request, target: rendering, report: () => {} }
-    await refuseIfCheckFails('ownership', {
+    await refuseIfPreflightCheckFails('ownership', {
       request: ownership,
       facts: new Map(notInHistory.map(({ host, fact }) => [host, fact])),
       pullAdvice: 'run "git pull" and try again',
@@ -104,17 +109,17 @@ interface ReleasePlan {
   /** Nodes that have no quorate state and must have none afterwards. */
   readonly statelessNodes: readonly string[]
   readonly managedHosts: readonly string[]
-  readonly previews: ReadonlyMap<string, HostRelease>
+  readonly previews: ReadonlyMap<string, UnmanagedHostResult>
 }
 
 async function releaseUnderLease(
   session: Session,
-  request: ReleaseRequest,
+  request: UnmanageHostsRequest,
   { nodes, statelessNodes, managedHosts, previews }: ReleasePlan,
 ) {
   const { owner, run, token } = request
-  const holder: LeaseHolder = { owner, run, token, seconds: leaseSeconds }
-  const lease = await takeLease(session, nodes, holder)
+  const holder: DeployLeaseHolder = { owner, run, token, seconds: leaseSeconds }
+  const lease = await takeDeployLeaseOnMajority(session, nodes, holder)
   if (lease.kind === 'wait')
     throw unfinishedStepError(
       `the rollback timer on ${lease.host} may still roll back a step in ${lease.seconds} s`,
@@ -127,11 +132,11 @@ async function releaseUnderLease(
     // Taking the lease created a state folder on nodes that had none.
     const touched = statelessNodes.filter((node) => !managedHosts.includes(node) && lease.hosts.includes(node))
     for (const host of [...managedHosts, ...touched]) {
-      await renewLease(session, leased, holder, leased.length).answered
-      await raiseFencingNumber(session, host, lease.fence, holder)
+      await renewDeployLeaseOnNodes(session, leased, holder, leased.length).answered
+      await fenceOutOlderDeployRuns(session, host, lease.fence, holder)
       const before = results.get(host)
       if (before !== undefined) results.set(host, { ...before, outcome: 'unknown' })
-      await releaseHost(session, host)
+      await removeQuorateStateFromHost(session, host)
       if (before !== undefined) results.set(host, { ...before, outcome: 'released' })
       // Another lease call to this host would recreate its state folder.
       leased = leased.filter((node) => node !== host)
@@ -141,7 +146,7 @@ async function releaseUnderLease(
     if (!(error instanceof FailureError)) throw error
     return { hosts: Object.fromEntries(results), failure: error.failure, exit: error.exit }
   } finally {
-    await releaseLease(session, leased, holder)
+    await releaseDeployLeaseOnNodes(session, leased, holder)
   }
 }
 
@@ -149,13 +154,13 @@ async function previewHostRelease(
   session: Session,
   host: string,
   facts: ReadonlyMap<string, HostFacts>,
-): Promise<HostRelease> {
-  const { hasState, kept } = await previewRelease(session, host)
+): Promise<UnmanagedHostResult> {
+  const { hasState, kept } = await previewHostStateRemoval(session, host)
   const files = (facts.get(host)?.managed ?? []).map(({ path }) => path)
   return { outcome: hasState ? 'held' : 'nothing', files, kept }
 }
 
-function nodeNames({ hosts }: Rendering): readonly string[] {
+function nodeNames({ hosts }: LabRendering): readonly string[] {
   return Object.values(hosts)
     .filter(({ kind }) => kind === 'node')
     .map(({ host }) => host)
@@ -166,16 +171,16 @@ function refuseUnreachable(hosts: readonly string[], away: ReadonlyMap<string, s
   if (reasons.length === 0) return
   const next = 'bring the host back online; if it is permanently lost, just remove it from the lab without releasing it'
   throw new FailureError(
-    { code: 'host-unreachable', what: reasons.join('; '), where: 'inspect', now: nothingChanged, next },
+    { code: 'host-unreachable', what: reasons.join('; '), where: 'inspect', now: nothingChangedMessage, next },
     4,
   )
 }
 
 function refuseUnfinished(facts: readonly HostFacts[]): void {
-  const withPendingSteps = facts.filter((fact) => describeUnfinishedWork([fact]).length > 0)
+  const withPendingSteps = facts.filter((fact) => describeKilledRunLeftovers([fact]).length > 0)
   if (withPendingSteps.length > 0)
     throw unfinishedStepError(
-      describeUnfinishedWork(withPendingSteps).join('; '),
+      describeKilledRunLeftovers(withPendingSteps).join('; '),
       withPendingSteps.map(({ host }) => host).join(', '),
     )
   const leased = facts.find(({ lease }) => lease !== null)
@@ -187,7 +192,7 @@ function refuseUnfinished(facts: readonly HostFacts[]): void {
       code: 'lease-held',
       what,
       where: leased.host,
-      now: nothingChanged,
+      now: nothingChangedMessage,
       next: 'wait for that run to finish and run again',
     },
     5,
@@ -198,7 +203,7 @@ function unfinishedStepError(what: string, where: string): FailureError {
   const next =
     'wait for the active run to finish; if it was killed, "quorate deploy --apply" finishes or rolls back its work'
   return new FailureError(
-    { code: 'step-pending', what: `a step is unfinished: ${what}`, where, now: nothingChanged, next },
+    { code: 'step-pending', what: `a step is unfinished: ${what}`, where, now: nothingChangedMessage, next },
     5,
   )
 }
@@ -219,7 +224,7 @@ function refuseFenceLoss(nodes: readonly string[], statelessNodes: readonly stri
       code: 'lease-no-majority',
       what: `without ${leaving.join(', ')}, only ${remaining.length} of ${nodes.length} nodes would know which run was the latest, and a new run could start without contacting ${remaining.join(' or ')}`,
       where: hosts.join(', '),
-      now: nothingChanged,
+      now: nothingChangedMessage,
       next: `first remove previously released nodes from the lab, or release all nodes at once: quorate release ${nodes.join(' ')}`,
     },
     4,

@@ -1,36 +1,40 @@
 /** Removes a permanently failed node from its cluster, so that a new server can join under the same name. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { runRefusedError, FailureError, nothingChanged } from '../failure.ts'
+import { createRunRefusedError, FailureError, nothingChangedMessage } from '../failure.ts'
 import { inspectHost } from './state/inspect.ts'
 import type { HostFacts } from './state/facts.ts'
 import { defaultDeployOptions, type DeployRequest } from './request.ts'
 import type { Session } from './host/session.ts'
 import { findChangedKeyPairs } from './step/files/generated-keys.ts'
-import { openRun, type DeploymentRun } from './run/run.ts'
-import { inspectBeforeLease, lockAndStartRun } from './run/start.ts'
-import { surveyHosts } from './state/survey.ts'
-import { removeDeadNode } from './proxmox-cluster/leave-cluster.ts'
-import { readMembersFile } from './proxmox-cluster/members-file.ts'
-import { planGuestRescue, rescueStrandedGuests, type GuestRescuePlan } from './proxmox-cluster/rescue-guests.ts'
-import { refuseIfOldServerRuns } from './proxmox-cluster/old-server-check.ts'
-import { checkNodeReplacement, type NodeReplacement } from './proxmox-cluster/check-node-replacement.ts'
+import { createDeploymentRun, type DeploymentRun } from './run/run.ts'
+import { inspectHostsBeforeLocking, lockHostsAndStartDeployment } from './run/start.ts'
+import { inspectHostsConcurrently } from './state/survey.ts'
+import { removeDeadNodeFromCluster } from './proxmox-cluster/leave-cluster.ts'
+import { readPmxcfsMembersFile } from './proxmox-cluster/members-file.ts'
+import {
+  planDeadNodeGuestRescue,
+  rescueGuestsFromDeadNode,
+  type DeadNodeGuestRescuePlan,
+} from './proxmox-cluster/rescue-guests.ts'
+import { refuseIfReplacedNodeStillRuns } from './proxmox-cluster/old-server-check.ts'
+import { checkNodeCanBeReplaced, type ReplacedNodeMembership } from './proxmox-cluster/check-node-replacement.ts'
 import { waitForStableQuorum } from './proxmox-cluster/wait-for-quorum.ts'
 import { exportQdeviceCertificates, importQdeviceCertificates } from './host/client/proxmox-cluster.ts'
 import { queryHostStatus } from './host/client/inspection.ts'
-import { refuseIfCheckFails } from './run/preflight.ts'
+import { refuseIfPreflightCheckFails } from './run/preflight.ts'
 
 type SharedRequestKeys =
   'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
 
-export interface ReplaceRequest extends Pick<DeployRequest, SharedRequestKeys | 'isInHistory'> {
+export interface NodeReplacementRequest extends Pick<DeployRequest, SharedRequestKeys | 'isInHistory'> {
   readonly node: string
   /** The administrator confirms that the old server is off and will never boot from its old disks again. */
   readonly isOff: boolean
 }
 
-export interface ReplacementPlan extends GuestRescuePlan {
+export interface NodeReplacementPlan extends DeadNodeGuestRescuePlan {
   /** The node's cluster membership at the time of planning. */
-  readonly vacancy: NodeReplacement
+  readonly vacancy: ReplacedNodeMembership
   /** The hosts that the replacement must skip: the node's unreachable guests and the hosts named with --without. */
   readonly without: readonly string[]
   /** Key pairs that the old server generated. The new server generates different ones. */
@@ -41,15 +45,15 @@ export interface ReplacementPlan extends GuestRescuePlan {
  * Checks which hosts are reachable and what the old server left behind. Writes nothing on any host. Throws a
  * FailureError if the node may not be replaced.
  */
-export async function planNodeReplacement(request: ReplaceRequest): Promise<ReplacementPlan> {
+export async function planNodeReplacement(request: NodeReplacementRequest): Promise<NodeReplacementPlan> {
   const { node, apply, isOff } = request
   const run = openReplacementRun(request, request.without)
   const { session } = run
   try {
     await refuseUnreachable(session, node)
     const without = [...new Set([...request.without, ...(await findUnreachableGuests(session, request))])]
-    const facts = await inspectBeforeLease({ ...run, without })
-    await refuseIfCheckFails('ownership', { request, facts, pullAdvice: 'run "git pull" and try again' })
+    const facts = await inspectHostsBeforeLocking({ ...run, without })
+    await refuseIfPreflightCheckFails('ownership', { request, facts, pullAdvice: 'run "git pull" and try again' })
     const found = await inspectReplacement(session, node, facts, request)
     if (apply && found.vacancy.place === 'taken' && !isOff) throw notConfirmedOffError(node)
     return { ...found, without, otherKeys: findChangedKeyPairs(node, run, facts) }
@@ -63,20 +67,20 @@ export async function planNodeReplacement(request: ReplaceRequest): Promise<Repl
  * Throws a FailureError if the replacement is refused. Safe to run again after an interruption.
  */
 export async function prepareNodeReplacement(
-  request: ReplaceRequest,
-  { vacancy: found, without }: ReplacementPlan,
+  request: NodeReplacementRequest,
+  { vacancy: found, without }: NodeReplacementPlan,
 ): Promise<void> {
   if (found.place === 'joined') return
   const run = openReplacementRun(request, without)
   const { session } = run
   try {
-    const lockedRun = await lockAndStartRun(run)
+    const lockedRun = await lockHostsAndStartDeployment(run)
     try {
       // Inspect again, because another run may have made changes before the lease was taken.
       const { vacancy, guests } = await inspectReplacement(session, request.node, lockedRun.facts, request)
       if (vacancy.place === 'joined') return
       await copyDeviceCertificates(session, vacancy)
-      await rescueStrandedGuests(session, vacancy, guests)
+      await rescueGuestsFromDeadNode(session, vacancy, guests)
       if (vacancy.place !== 'taken') return
       const detail = `${vacancy.onlineNodes[0]} is removing the old ${vacancy.node} from the cluster`
       request.report({ kind: 'waiting', detail })
@@ -89,8 +93,8 @@ export async function prepareNodeReplacement(
   }
 }
 
-function openReplacementRun(request: ReplaceRequest, without: readonly string[]): DeploymentRun {
-  return openRun({
+function openReplacementRun(request: NodeReplacementRequest, without: readonly string[]): DeploymentRun {
+  return createDeploymentRun({
     ...defaultDeployOptions,
     ...request,
     without,
@@ -102,16 +106,16 @@ function openReplacementRun(request: ReplaceRequest, without: readonly string[])
 }
 
 /**
- * With these certificates the quorum device can stay in the cluster, so the other nodes keep quorum while the new
- * server joins.
+ * Copies the QDevice certificates to the new server. The quorum device can then stay in the cluster, so the other nodes
+ * keep quorum while the new server joins.
  */
-async function copyDeviceCertificates(session: Session, { node, onlineNodes }: NodeReplacement): Promise<void> {
+async function copyDeviceCertificates(session: Session, { node, onlineNodes }: ReplacedNodeMembership): Promise<void> {
   const archive = await exportQdeviceCertificates(session, onlineNodes[0] ?? '')
   if (archive !== null) await importQdeviceCertificates(session, node, archive)
 }
 
-async function removeOldNode(run: DeploymentRun, { node, onlineNodes }: NodeReplacement): Promise<void> {
-  await removeDeadNode(run, node, onlineNodes[0] ?? '')
+async function removeOldNode(run: DeploymentRun, { node, onlineNodes }: ReplacedNodeMembership): Promise<void> {
+  await removeDeadNodeFromCluster(run, node, onlineNodes[0] ?? '')
   const reason = await waitForStableQuorum(run.session, run.clock, onlineNodes, 0, quorumTimeoutMs)
   if (reason === null) return
   throw new FailureError(
@@ -132,19 +136,22 @@ async function inspectReplacement(
   session: Session,
   node: string,
   facts: ReadonlyMap<string, HostFacts>,
-  { target }: Pick<ReplaceRequest, 'target'>,
+  { target }: Pick<NodeReplacementRequest, 'target'>,
 ) {
   const nodes = [...facts.values()].filter(({ pve }) => pve !== null).map(({ host }) => host)
-  const texts = await Promise.all(nodes.map(async (host) => [host, await readMembersFile(session, host)] as const))
+  const texts = await Promise.all(
+    nodes.map(async (host) => [host, await readPmxcfsMembersFile(session, host)] as const),
+  )
   const peer = [...facts.values()].find(({ host, pve }) => host !== node && (pve?.cluster ?? null) !== null)
   const replacedEntries = peer === undefined ? [] : await listReplacedEntries(session, peer.host)
-  const vacancy = checkNodeReplacement(node, {
+  const vacancy = checkNodeCanBeReplaced(node, {
     facts,
     members: new Map(texts),
     isMarked: replacedEntries.includes(node),
   })
-  if (vacancy.place === 'taken') await refuseIfOldServerRuns(session, vacancy, target.hosts[node]?.way.addresses ?? [])
-  return { vacancy, ...(await planGuestRescue(session, vacancy, replacedEntries)) }
+  if (vacancy.place === 'taken')
+    await refuseIfReplacedNodeStillRuns(session, vacancy, target.hosts[node]?.way.addresses ?? [])
+  return { vacancy, ...(await planDeadNodeGuestRescue(session, vacancy, replacedEntries)) }
 }
 
 /** Lists /etc/pve/replaced. */
@@ -154,11 +161,14 @@ async function listReplacedEntries(session: Session, host: string): Promise<read
 }
 
 /** The lab's guests on the replaced node that do not respond. */
-async function findUnreachableGuests(session: Session, { node, target }: ReplaceRequest): Promise<readonly string[]> {
+async function findUnreachableGuests(
+  session: Session,
+  { node, target }: NodeReplacementRequest,
+): Promise<readonly string[]> {
   const guests = Object.values(target.hosts).filter(
     ({ kind, way, parts }) => kind === 'guest' && way.via[0] === node && parts.length > 0,
   )
-  const { unreachable } = await surveyHosts(
+  const { unreachable } = await inspectHostsConcurrently(
     session,
     target,
     guests.map(({ host }) => host),
@@ -176,7 +186,7 @@ async function refuseUnreachable(session: Session, node: string): Promise<void> 
         code: error.failure.code,
         what: `the new server for ${node} cannot be inspected: ${error.failure.what}`,
         where: node,
-        now: nothingChanged,
+        now: nothingChangedMessage,
         next: `install Proxmox VE on it with the host name ${node}, write its address in nodes/${node}.yaml, pin its host key (quorate trust ${node}=SHA256:… --replace ${node}), and run again`,
       },
       4,
@@ -186,7 +196,7 @@ async function refuseUnreachable(session: Session, node: string): Promise<void> 
 }
 
 function notConfirmedOffError(node: string): FailureError {
-  return runRefusedError(
+  return createRunRefusedError(
     'replace-unconfirmed',
     `you have not confirmed that the old ${node} is permanently off; if it ever booted from its old disks again, it could break the cluster`,
     node,

@@ -1,17 +1,17 @@
 /** The options and dependencies of a deployment. */
 import type { Id, PerHost, Renderer } from '../../../renderers/renderer.ts'
-import type { SecretSource } from '../bundle/fill-placeholders.ts'
-import type { Bundle, Rendering, SshRoute } from '../bundle/rendering.ts'
+import type { SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import type { HostConfigBundle, LabRendering, SshRoute } from '../bundle/rendering.ts'
 import type { Clock } from './clock.ts'
 import type { DeployEventListener } from './event.ts'
-import type { HostConnector } from './ssh/remote.ts'
+import type { SshHostConnector } from './ssh/remote.ts'
 
 export interface DeployRequest {
   /** The desired state of the hosts. */
-  readonly target: Rendering
+  readonly target: LabRendering
   readonly renderers: readonly Renderer[]
   /** Null if the secrets cannot be read, which is allowed only in a dry run. */
-  readonly secrets: SecretSource | null
+  readonly secrets: SecretValueProvider | null
   /** The commit that the target was rendered from, if any. */
   readonly commit: string | null
   /** If false, this is a dry run that writes nothing on any host. */
@@ -25,7 +25,10 @@ export interface DeployRequest {
   /** Manually edited files that may be overwritten, as "host:path". */
   readonly override: readonly string[]
   readonly acceptOutage: readonly Id[]
-  /** Accepted losses, such as "backups@110", "storage@tank" or "settings@pve4". "all" is for rehearsal hosts. */
+  /**
+   * The data losses that the user accepts, such as "backups@110", "storage@tank" or "settings@pve4". Rehearsals use
+   * "all".
+   */
   readonly acceptLoss?: readonly string[] | 'all'
   /**
    * Do not restart guests, and report the changes that wait for a restart. By default a guest is restarted if a change
@@ -38,7 +41,7 @@ export interface DeployRequest {
   readonly relocatesGuests?: boolean
   /** Guests whose disks change are backed up before the first step. */
   readonly backupFirst?: boolean
-  /** Host-generated key pairs that may differ from the deployed ones. */
+  /** Key pairs, generated on the hosts, that are allowed to differ from the ones last deployed. */
   readonly acceptKey: readonly Id[]
   /** After a failure, keep the earlier steps instead of rolling them back. */
   readonly keep: boolean
@@ -48,8 +51,8 @@ export interface DeployRequest {
    */
   readonly gone?: string
   /**
-   * A new server that is about to get the quorum device's certificates from the other nodes. The same is assumed for
-   * `gone`.
+   * A replacement server that will get the quorum device's certificates from the other nodes. The node in `gone` is
+   * also assumed to get them.
    */
   readonly replacing?: string
   /** The digest of the reviewed rollout. Any other rollout is refused. Null if there was no review. */
@@ -65,25 +68,25 @@ export interface DeployRequest {
   readonly last: readonly string[]
   /** The hosts in `last` that this process runs on or connects through. */
   readonly own?: readonly string[]
-  readonly connect: HostConnector
+  readonly connect: SshHostConnector
   readonly clock: Clock
   readonly report: DeployEventListener
   /**
-   * Returns the bundles that were last deployed to all hosts, or none if they are unknown. Called after a failure that
-   * was fully rolled back. Absent if the failed step does not matter, because other commits are either never or always
-   * blocked.
+   * Returns the file bundles that were last deployed to all hosts, or none if they are unknown. Called after a failure
+   * that was fully rolled back, to decide which later commits may deploy automatically. Absent if that decision does
+   * not depend on the failed step.
    */
-  lastDeployed?(): Promise<PerHost<Bundle>>
+  lastDeployed?(): Promise<PerHost<HostConfigBundle>>
   /**
-   * Whether a commit that hosts are at (full hash) is an ancestor of the commit being deployed. Absent if the user
-   * chose the revision explicitly and may be going back on purpose.
+   * Whether a host's commit (full hash) is an ancestor of the commit being deployed. Absent if the user chose the
+   * revision explicitly, because the user may want an older one.
    */
   isInHistory?(commit: string): Promise<boolean>
   /**
-   * Renders the lab at a commit that hosts are at (full hash) with this release. Returns null if that fails. Absent
-   * outside a repository.
+   * Renders the lab at a host's commit (full hash), using the running quorate release. Returns null if that fails.
+   * Absent outside a repository.
    */
-  renderCommit?(commit: string): Promise<Rendering | null>
+  renderCommit?(commit: string): Promise<LabRendering | null>
   /** Called before the first write to a host. Not called if nothing has to be written. */
   begins?(): Promise<void>
   /**

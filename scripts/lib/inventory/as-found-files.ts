@@ -1,15 +1,19 @@
 /**
- * Imports files that the lab would otherwise change exactly as they were found, so that the first deployment changes
+ * Imports verbatim the host files that the generated lab would otherwise change, so that the first deployment changes
  * none of them.
  */
 import type { ImportedSecret, RunningHostFile, RunningHost, FileContent } from '../../../renderers/renderer.ts'
-import { canKeepAsFound } from '../bundle/as-found.ts'
-import { fillPlaceholders, type SecretSource } from '../bundle/fill-placeholders.ts'
-import { permissionsFileName, formatPermissionsFile, type FilePermissions } from '../bundle/as-found-permissions.ts'
-import type { FileManifest, PartManifest, Rendering } from '../bundle/rendering.ts'
-import { textWithPlaceholders } from '../bundle/text.ts'
+import { canKeepImportedFileVerbatim } from '../bundle/as-found.ts'
+import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import {
+  importedPermissionsFileName,
+  formatImportedPermissionsFile,
+  type FileModeAndOwner,
+} from '../bundle/as-found-permissions.ts'
+import type { ManagedFileMetadata, ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
+import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
 import type { ImportFileComparison } from './compare-files.ts'
-import { importedSecretValues, tryResolvePlaceholder } from './secrets/secret-values.ts'
+import { secretSourceFromImportedSecrets, tryResolveSecretPlaceholder } from './secrets/secret-values.ts'
 import { sensitiveFileReason } from './secrets/detect-secrets.ts'
 
 /** A file that cannot be stored in the repository and so stays only on its host. */
@@ -19,7 +23,7 @@ export interface UnimportableFile {
   readonly why: string
 }
 
-export interface AsFoundFiles {
+export interface VerbatimImportedFiles {
   /**
    * The contents of the lab's as-found/ folder, by host and path. An empty text leaves the file unmanaged, whether or
    * not the host has it.
@@ -29,27 +33,26 @@ export interface AsFoundFiles {
 }
 
 /**
- * Returns the texts with a placeholder for each of the lab's secrets. A path that is kept as found on one host is kept
- * on all, because the files may have to match.
- * `hidden` has every secret value that was seen. `isUnderstood` tells whether a file was parsed completely, and so has
- * no unknown secret.
+ * Returns the files' texts, with a placeholder for each of the lab's secrets. If a path is imported verbatim from one
+ * host, it is imported from all, because the files may have to match. `hidden` has every secret value that was seen.
+ * `isUnderstood` tells whether a file was parsed completely, and so has no unknown secret.
  */
-export function collectAsFoundFiles(
-  rendering: Rendering,
+export function collectFilesToImportVerbatim(
+  rendering: LabRendering,
   hosts: readonly RunningHost[],
   files: readonly ImportFileComparison[],
   secrets: readonly ImportedSecret[],
   hidden: readonly ImportedSecret[],
   isUnderstood: (place: { readonly host: string; readonly path: string }) => boolean,
-): AsFoundFiles {
-  const values = importedSecretValues(secrets)
+): VerbatimImportedFiles {
+  const values = secretSourceFromImportedSecrets(secrets)
   const rendered = listRenderedFiles(rendering, hosts)
   const unready = [...rendered.filter(lacksPrerequisites), ...rendered.filter((entry) => !canKeepPermissions(entry))]
   const changedPaths = new Set(
     [...files.filter(wouldChange), ...unready.map(({ file }) => file)].map(({ path }) => path),
   )
   const texts: Record<string, string> = {}
-  const accesses: Record<string, FilePermissions> = {}
+  const accesses: Record<string, FileModeAndOwner> = {}
   const left: UnimportableFile[] = []
   const shared = new Set<string>()
   for (const { host, part, file } of rendered) {
@@ -61,14 +64,14 @@ export function collectAsFoundFiles(
     if (!changedPaths.has(path) || shared.has(path)) continue
     if (file.store === 'pmxcfs') shared.add(path)
     texts[name] = ''
-    if (found === undefined || !canKeepAsFound(part, file)) continue
+    if (found === undefined || !canKeepImportedFileVerbatim(part, file)) continue
     const isPlain = isUnderstood({ host: host.name, path })
     const result = replaceSecrets(found, rendering.contents[file.content] ?? [], values, hidden, isPlain)
     if ('why' in result) left.push({ host: host.name, path, why: result.why })
     else texts[name] = result.text
     if ('text' in result && hasOtherPermissions(found, file)) accesses[name] = { mode: found.mode, owner: found.owner }
   }
-  if (Object.keys(accesses).length > 0) texts[permissionsFileName] = formatPermissionsFile(accesses)
+  if (Object.keys(accesses).length > 0) texts[importedPermissionsFileName] = formatImportedPermissionsFile(accesses)
   return { texts, left }
 }
 
@@ -77,7 +80,7 @@ function wouldChange({ same }: ImportFileComparison): boolean {
   return same === 'other' || same === 'absent'
 }
 
-function hasOtherPermissions({ mode, owner }: RunningHostFile, file: FileManifest): boolean {
+function hasOtherPermissions({ mode, owner }: RunningHostFile, file: ManagedFileMetadata): boolean {
   return file.store === 'disk' && (mode !== file.mode || owner !== file.owner)
 }
 
@@ -88,7 +91,9 @@ function canKeepPermissions({ host, part, file }: RenderedFile): boolean {
   // The execute bit must match, because a script without it has no effect.
   const isExecutable = (mode: string) => (Number.parseInt(mode, 8) & 0o100) !== 0
   return (
-    canKeepAsFound(part, file) && hasValidPermissions(found) && isExecutable(found.mode) === isExecutable(file.mode)
+    canKeepImportedFileVerbatim(part, file) &&
+    hasValidPermissions(found) &&
+    isExecutable(found.mode) === isExecutable(file.mode)
   )
 }
 
@@ -103,11 +108,11 @@ function lacksPrerequisites({ host: { missing = [] }, part: { needs } }: Rendere
 
 interface RenderedFile {
   readonly host: RunningHost
-  readonly part: PartManifest
-  readonly file: FileManifest
+  readonly part: ServicePartManifest
+  readonly file: ManagedFileMetadata
 }
 
-function listRenderedFiles(rendering: Rendering, hosts: readonly RunningHost[]): readonly RenderedFile[] {
+function listRenderedFiles(rendering: LabRendering, hosts: readonly RunningHost[]): readonly RenderedFile[] {
   return hosts.flatMap((host) =>
     (rendering.hosts[host.name]?.parts ?? []).flatMap((part) => part.files.map((file) => ({ host, part, file }))),
   )
@@ -119,7 +124,7 @@ function listRenderedFiles(rendering: Rendering, hosts: readonly RunningHost[]):
 function replaceSecrets(
   found: RunningHostFile,
   wanted: FileContent,
-  values: SecretSource,
+  values: SecretValueProvider,
   hidden: readonly ImportedSecret[],
   isPlain: boolean,
 ): { readonly text: string } | { readonly why: string } {
@@ -128,7 +133,7 @@ function replaceSecrets(
   if (!hasValidPermissions(found)) return { why: `a lab does not support files with mode ${mode} and owner ${owner}` }
   const known = wanted
     .flatMap((hole) => {
-      const value = typeof hole !== 'string' && 'secret' in hole ? tryResolvePlaceholder(hole, values) : null
+      const value = typeof hole !== 'string' && 'secret' in hole ? tryResolveSecretPlaceholder(hole, values) : null
       return value === null ? [] : [{ hole, value: value.trim() }]
     })
     // Longest first, because one value may be a prefix of another.
@@ -144,13 +149,13 @@ function replaceSecrets(
       ),
     [text],
   )
-  // Use a digit for each placeholder, because secret detection ignores numbers.
+  // Replace each placeholder with a digit, because secret detection ignores numbers.
   const withoutSecrets = pieces.map((piece) => (typeof piece === 'string' ? piece : '0')).join('')
   if (hidden.some(({ value }) => withoutSecrets.includes(value.trim())))
     return { why: 'it contains a secret from another file' }
   const why = sensitiveFileReason({ text: withoutSecrets, mode }, isPlain || withoutSecrets !== text)
   if (why !== null) return { why }
-  return fillPlaceholders(pieces, values, {}) === text
-    ? { text: textWithPlaceholders(pieces) }
+  return fillSecretAndSerialPlaceholders(pieces, values, {}) === text
+    ? { text: formatTextWithPlaceholderNames(pieces) }
     : { why: 'its key is formatted differently from how quorate would write it' }
 }

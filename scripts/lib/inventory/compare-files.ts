@@ -1,13 +1,13 @@
 /** Compares the files that an imported lab renders with the files on the hosts. */
 import type { ImportedSecret, EntryOwnership, RunningHost, FileContent } from '../../../renderers/renderer.ts'
-import { parseConfigEntries, sharedFileFormat } from '../bundle/entries/format.ts'
-import { mergeSharedFile } from '../bundle/entries/merge-file.ts'
-import { fillPlaceholders } from '../bundle/fill-placeholders.ts'
-import { nodeIndependentPath, normalizeGuestConfig } from '../bundle/guest-config.ts'
+import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../bundle/entries/format.ts'
+import { mergeIntoSharedConfigFile } from '../bundle/entries/merge-file.ts'
+import { fillSecretAndSerialPlaceholders } from '../bundle/fill-placeholders.ts'
+import { wildcardNodeInGuestConfigPath, normalizeGuestConfig } from '../bundle/guest-config.ts'
 import { isEquivalentConfig } from '../bundle/meaning/equivalent-config.ts'
-import type { Rendering } from '../bundle/rendering.ts'
-import { textWithPlaceholders } from '../bundle/text.ts'
-import { importedSecretValues, tryResolvePlaceholder } from './secrets/secret-values.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
+import { secretSourceFromImportedSecrets, tryResolveSecretPlaceholder } from './secrets/secret-values.ts'
 import { redactedImportDiff } from './redacted-diff.ts'
 
 export interface ImportFileComparison {
@@ -15,11 +15,11 @@ export interface ImportFileComparison {
   readonly path: string
   readonly service: string
   /**
-   * bytes: identical.
-   * meaning: only comments, order or spelling differ.
-   * found: the lab keeps the host's file as it was found.
-   * other: the settings differ.
-   * absent: the host has no such file.
+   * - bytes: the files are identical.
+   * - meaning: only comments, order or spelling differ.
+   * - found: the lab keeps the host's file verbatim.
+   * - other: the settings differ.
+   * - absent: the host has no such file.
    */
   readonly same: 'bytes' | 'meaning' | 'found' | 'other' | 'absent'
   /** Differences in metadata, such as "mode 0600 → 0644". */
@@ -32,8 +32,8 @@ export interface ImportFileComparison {
 }
 
 /** Compares every rendered file of these hosts, ordered by host and path. */
-export function compareWithHostFiles(
-  rendering: Rendering,
+export function compareRenderedWithHostFiles(
+  rendering: LabRendering,
   hosts: readonly RunningHost[],
   secrets: readonly ImportedSecret[],
 ): readonly ImportFileComparison[] {
@@ -47,7 +47,7 @@ export function compareWithHostFiles(
         const { path, mode, owner, store } = file
         const existing = host.files[path]
         const found =
-          existing === undefined || nodeIndependentPath(path) === path
+          existing === undefined || wildcardNodeInGuestConfigPath(path) === path
             ? existing
             : { ...existing, text: normalizeGuestConfig(existing.text) }
         const identity = { host: host.name, path, service }
@@ -71,8 +71,8 @@ export function compareWithHostFiles(
 /** The content after a deployment. A file that other programs also write keeps all their entries. */
 function contentAfterDeploy(ownership: EntryOwnership | undefined, existing: string, text: string): string {
   if (ownership === undefined) return text
-  const format = sharedFileFormat(ownership)
-  return mergeSharedFile(format, existing, new Set(), parseConfigEntries(format, text))
+  const format = selectSharedConfigFileFormat(ownership)
+  return mergeIntoSharedConfigFile(format, existing, new Set(), parseSharedConfigFileEntries(format, text))
 }
 
 /**
@@ -80,20 +80,21 @@ function contentAfterDeploy(ownership: EntryOwnership | undefined, existing: str
  * remain.
  */
 function renderWithFoundValues(text: FileContent, existing: string, secrets: readonly ImportedSecret[]): string {
-  const values = importedSecretValues(secrets)
+  const values = secretSourceFromImportedSecrets(secrets)
   const serials: Record<string, number> = {}
   const pieces = text.map((piece, index) => {
     if (typeof piece === 'string') return piece
-    if ('secret' in piece) return tryResolvePlaceholder(piece, values) === null ? textWithPlaceholders([piece]) : piece
+    if ('secret' in piece)
+      return tryResolveSecretPlaceholder(piece, values) === null ? formatTextWithPlaceholderNames([piece]) : piece
     serials[piece.serial] = findExistingSerial(text.slice(0, index), existing)
     return piece
   })
-  return fillPlaceholders(pieces, values, serials)
+  return fillSecretAndSerialPlaceholders(pieces, values, serials)
 }
 
 /** The number that follows the same line prefix in the existing file, or 1 if there is none. */
 function findExistingSerial(before: FileContent, existing: string): number {
-  const prefix = textWithPlaceholders(before).split('\n').at(-1)?.trim() ?? ''
+  const prefix = formatTextWithPlaceholderNames(before).split('\n').at(-1)?.trim() ?? ''
   const line = existing.split('\n').find((candidate) => candidate.trim().startsWith(prefix))
   return Number(/^\s*[1-9]\d{0,14}/.exec(line?.trim().slice(prefix.length) ?? '')?.[0] ?? 1)
 }

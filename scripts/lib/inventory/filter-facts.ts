@@ -1,10 +1,10 @@
 import type { ImportFact } from '../../../renderers/renderer.ts'
 
-export type FactOfKind<K extends ImportFact['kind']> = Extract<ImportFact, { kind: K }>
+export type ImportFactOfKind<K extends ImportFact['kind']> = Extract<ImportFact, { kind: K }>
 
-export function filterFactsByKind<K extends ImportFact['kind']>(
+export function filterImportFactsByKind<K extends ImportFact['kind']>(
   facts: readonly ImportFact[],
   kind: K,
-): readonly FactOfKind<K>[] {
-  return facts.filter((fact): fact is FactOfKind<K> => fact.kind === kind)
+): readonly ImportFactOfKind<K>[] {
+  return facts.filter((fact): fact is ImportFactOfKind<K> => fact.kind === kind)
 }

@@ -10,7 +10,7 @@ import { FailureError } from '../failure.ts'
  * addresses are reached through those with public ones, if there are any.
  * Throws a FailureError (exit 2) for an invalid or duplicate host.
  */
-export function parseImportHosts(args: readonly string[], user: string, port: number): PerHost<SshRoute> {
+export function parseImportHostArguments(args: readonly string[], user: string, port: number): PerHost<SshRoute> {
   if (!Number.isInteger(port) || port < 1 || port > 65_535) throw usageError('--port must be a number from 1 to 65535')
   if (!/^[a-z_][a-z0-9_-]{0,31}$/.test(user)) throw usageError('--user is not a valid user name')
   const hosts = args.map(parseHostArgument)

@@ -1,11 +1,11 @@
 /** Converts the guests found on the nodes into hosts of the lab. */
 import type { Attachment, Host, Lab, ImportRemark } from '../../../renderers/renderer.ts'
-import type { FactOfKind } from './filter-facts.ts'
+import type { ImportFactOfKind } from './filter-facts.ts'
 import { parseCidrAddress } from './networks/parse-cidr-address.ts'
 
 /** Every guest and every address is either imported or reported in `remarks`. `nodes` are the lab's nodes. */
 export function importGuests(
-  facts: readonly FactOfKind<'guest'>[],
+  facts: readonly ImportFactOfKind<'guest'>[],
   nodes: readonly string[],
   networks: Lab['networks'],
   remarks: ImportRemark[],
@@ -37,7 +37,7 @@ export function importGuests(
 }
 
 function skipReason(
-  { name, node, isTemplate }: FactOfKind<'guest'>,
+  { name, node, isTemplate }: ImportFactOfKind<'guest'>,
   nodes: readonly string[],
   sameName: Host | undefined,
   attachments: number,
@@ -55,7 +55,7 @@ interface GuestAttachments {
 }
 
 /** Imports the guest's first untagged NIC in each network, which is the one that a deployment manages. */
-function guestAttachments({ feet: nics }: FactOfKind<'guest'>, networks: Lab['networks']): GuestAttachments {
+function guestAttachments({ feet: nics }: ImportFactOfKind<'guest'>, networks: Lab['networks']): GuestAttachments {
   const addresses: Record<string, Attachment> = {}
   const skipped: [string, string][] = []
   for (const { bridge, tag, addresses: written, gateways } of nics) {

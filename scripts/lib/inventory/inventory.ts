@@ -11,33 +11,36 @@ import type {
   ImportRemark,
   Renderer,
 } from '../../../renderers/renderer.ts'
-import { asFoundPermissions } from '../bundle/as-found-permissions.ts'
-import { nodeIndependentPath } from '../bundle/guest-config.ts'
-import { emptyRendering, renderLab } from '../bundle/render.ts'
-import type { Rendering, SshRoute } from '../bundle/rendering.ts'
-import { buildLabDefinition, type LabDefinition } from '../definition/definition.ts'
+import { parseImportedFilePermissions } from '../bundle/as-found-permissions.ts'
+import { wildcardNodeInGuestConfigPath } from '../bundle/guest-config.ts'
+import { emptyLabDesiredState, renderLab } from '../bundle/render.ts'
+import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
+import { parseAndValidateLab, type LabDefinitionWithProblems } from '../definition/definition.ts'
 import { getSchemaValidator } from '../definition/schema/schema-validator.ts'
-import type { LabSource } from '../definition/read-sources.ts'
-import { collectAsFoundFiles } from './as-found-files.ts'
-import { locateErrorSource } from './locate-error-source.ts'
-import { compareWithHostFiles, type ImportFileComparison } from './compare-files.ts'
-import { pruneDraftUntilValid, type ImportDraft } from './prune-until-valid.ts'
-import { removeGuestCreateKey } from './prune-lab.ts'
-import { listUnmanagedFiles, keepUnclaimedFiles, type UnmanagedHostFile } from './unmanaged-files.ts'
+import type { LabSourceFile } from '../definition/read-sources.ts'
+import { collectFilesToImportVerbatim } from './as-found-files.ts'
+import { findHostFileLineForImportError } from './locate-error-source.ts'
+import { compareRenderedWithHostFiles, type ImportFileComparison } from './compare-files.ts'
+import { pruneImportedLabUntilValid, type ImportedLabDraft } from './prune-until-valid.ts'
+import { removeCreateSettingFromGuest } from './prune-lab.ts'
+import { listUnmanagedFiles, keepUnmanagedImportableFiles, type UnmanagedHostFile } from './unmanaged-files.ts'
 import { mergeFactsIntoLab } from './merge-host-facts.ts'
 import type { ServiceImportReader } from './readers.ts'
 import type { ScannedHost } from './scan-host.ts'
 import { mayContainSecret } from './secrets/detect-secrets.ts'
 import { serializeLab } from './serialize-lab.ts'
 
-export interface ImportResult {
+export interface LabImportResult {
   /** The lab's files. */
-  readonly sources: readonly LabSource[]
+  readonly sources: readonly LabSourceFile[]
   /** The result of loading `sources`, including all problems. */
-  readonly definition: LabDefinition
+  readonly definition: LabDefinitionWithProblems
   /** Empty if the definition has an error. */
-  readonly rendering: Rendering
-  /** Each file that the lab writes, or would write if it were not kept as found, compared with the host's file. */
+  readonly rendering: LabRendering
+  /**
+   * A comparison with the host's version for each file that the lab renders, including files that are instead kept
+   * verbatim.
+   */
   readonly files: readonly ImportFileComparison[]
   /** Other files that were found and stay unmanaged. Like `files`, empty if the definition has an error. */
   readonly left: readonly UnmanagedHostFile[]
@@ -50,7 +53,7 @@ export interface ImportResult {
 }
 
 /** Where the lab will be written. */
-export interface LabLocation {
+export interface LabFolderAndSchemaPaths {
   /** The lab's folder relative to the repository root, with forward slashes. */
   readonly labPath: string
   /** The path of lab.schema.json relative to the lab's folder. */
@@ -58,20 +61,20 @@ export interface LabLocation {
 }
 
 /** `routes` are the SSH routes by which the hosts were reached. */
-export function buildImportResult(
+export function buildLabFromScannedHosts(
   hosts: readonly ScannedHost[],
   renderers: readonly Renderer[],
   readers: readonly ServiceImportReader[],
   routes: PerHost<SshRoute>,
-  location: LabLocation,
-): ImportResult {
+  location: LabFolderAndSchemaPaths,
+): LabImportResult {
   const facts = readers.flatMap(({ reader }) => reader.facts?.(hosts) ?? [])
   const merged = mergeFactsIntoLab(hosts, facts, routes)
   const isLast = ({ reader }: ServiceImportReader) => reader.takesRest === true
   const validatorFor = (of: string) => (service: Json) => getSchemaValidator(renderers)(of, '', service).length === 0
   const remarks: ImportRemark[] = []
   const prune = (lab: Lab, all: readonly ServiceReadResult[]) =>
-    pruneDraftUntilValid(
+    pruneImportedLabUntilValid(
       { lab, services: serviceDefinitions(all) },
       (draft) => loadDraft(draft, renderers, location).definition.errors,
       (service, error, what) => remarks.push(removalRemark(service, error, what, hosts, readers)),
@@ -82,7 +85,7 @@ export function buildImportResult(
   const known = prune(merged.lab, first)
   const { rendering } = loadDraft(known, renderers, location)
   const rest = readers.filter(isLast).map(({ of, reader }) => {
-    const left = hosts.map((host) => keepUnclaimedFiles(host, reader, rendering))
+    const left = hosts.map((host) => keepUnmanagedImportableFiles(host, reader, rendering))
     return { of, read: reader.service(left, known.lab, validatorFor(of), mayContainSecret) }
   })
   const read = [...first, ...rest].map((entry) => entry.read)
@@ -95,18 +98,18 @@ export function buildImportResult(
   const kept = dropConflictingCreateKeys(complete, loadDraft(complete, renderers, location).rendering, hosts, remarks)
   const loaded = loadDraft(kept, renderers, location)
   const secrets = Object.keys(loaded.rendering.secrets).flatMap((id) => hidden.find((secret) => secret.id === id) ?? [])
-  const compared = compareWithHostFiles(loaded.rendering, hosts, secrets)
+  const compared = compareRenderedWithHostFiles(loaded.rendering, hosts, secrets)
   const allRemarks = [...merged.remarks, ...read.flatMap((entry) => entry.remarks ?? []), ...remarks]
   const isUnderstood = ({ host, path }: Pick<ImportFileComparison, 'host' | 'path'>) =>
     !allRemarks.some(({ at }) => at.host === host && at.path === path)
-  const found = collectAsFoundFiles(loaded.rendering, hosts, compared, secrets, hidden, isUnderstood)
+  const found = collectFilesToImportVerbatim(loaded.rendering, hosts, compared, secrets, hidden, isUnderstood)
   const shared = new Set(Object.keys(found.texts).map((name) => name.slice(name.indexOf('/'))))
   const isFound = ({ host, path }: Pick<ImportFileComparison, 'host' | 'path'>) =>
     Object.hasOwn(found.texts, `${host}${path}`) || (path.startsWith('/etc/pve/') && shared.has(path))
   const asFound = Object.keys(found.texts).length === 0 ? {} : { asFound: found.texts }
   const draft = loadDraft({ ...kept, lab: { ...kept.lab, ...asFound } }, renderers, location)
   const plain = readers.flatMap(({ reader }) => reader.plain ?? [])
-  const accesses = asFoundPermissions(found.texts)
+  const accesses = parseImportedFilePermissions(found.texts)
   return {
     ...draft,
     files: compared.map((file) => {
@@ -136,19 +139,19 @@ export function buildImportResult(
 
 /** Removes `create` from each guest whose configuration a deployment would otherwise change. */
 function dropConflictingCreateKeys(
-  draft: ImportDraft,
-  rendering: Rendering,
+  draft: ImportedLabDraft,
+  rendering: LabRendering,
   hosts: readonly ScannedHost[],
   remarks: ImportRemark[],
-): ImportDraft {
-  const differing = compareWithHostFiles(rendering, hosts, []).filter(
-    ({ path, same }) => nodeIndependentPath(path) !== path && same === 'other',
+): ImportedLabDraft {
+  const differing = compareRenderedWithHostFiles(rendering, hosts, []).filter(
+    ({ path, same }) => wildcardNodeInGuestConfigPath(path) !== path && same === 'other',
   )
   let { lab } = draft
   for (const { name, guest } of Object.values(draft.lab.hosts)) {
     const file = differing.find(({ path }) => guest !== null && path.endsWith(`/${guest.vmid}.conf`))
     if (file === undefined || guest?.create === undefined) continue
-    lab = removeGuestCreateKey(lab, name)
+    lab = removeCreateSettingFromGuest(lab, name)
     const changes = file.changes?.join(' ').replaceAll('card/', 'NIC on ') ?? ''
     const message = `the guest "${name}" (${guest.vmid}) was imported without "create", because a deployment would otherwise change the guest (${changes})`
     remarks.push({ at: { host: file.host, path: file.path, line: 0 }, message })
@@ -161,18 +164,22 @@ interface ServiceReadResult {
   readonly read: ImportedService
 }
 
-function serviceDefinitions(all: readonly ServiceReadResult[]): ImportDraft['services'] {
+function serviceDefinitions(all: readonly ServiceReadResult[]): ImportedLabDraft['services'] {
   return Object.fromEntries(all.flatMap(({ of, read }) => (read.service === null ? [] : [[of, read.service]])))
 }
 
 /** Serializes the draft to YAML, then loads and renders it as if it had been read from disk. */
-function loadDraft({ lab, services }: ImportDraft, renderers: readonly Renderer[], { labPath, schema }: LabLocation) {
+function loadDraft(
+  { lab, services }: ImportedLabDraft,
+  renderers: readonly Renderer[],
+  { labPath, schema }: LabFolderAndSchemaPaths,
+) {
   const sources = serializeLab({ ...lab, services }, schema)
-  const defined = buildLabDefinition(sources, labPath, renderers)
-  if (defined.lab === null) return { sources, definition: defined, rendering: emptyRendering(lab.name) }
+  const defined = parseAndValidateLab(sources, labPath, renderers)
+  if (defined.lab === null) return { sources, definition: defined, rendering: emptyLabDesiredState(lab.name) }
   const { rendering, findings } = renderLab(defined.lab, renderers, {})
   const definition = defined.withFindings(findings)
-  return { sources, definition, rendering: definition.lab === null ? emptyRendering(lab.name) : rendering }
+  return { sources, definition, rendering: definition.lab === null ? emptyLabDesiredState(lab.name) : rendering }
 }
 
 /** A remark on an item that failed validation, pointing at the line on the host that it came from. */
@@ -184,7 +191,10 @@ function removalRemark(
   readers: readonly ServiceImportReader[],
 ): ImportRemark {
   const paths = readers.filter(({ of }) => service === null || of === service).flatMap(({ reader }) => reader.paths)
-  return { at: locateErrorSource(message, hosts, { paths }), message: `${what} was not imported: ${message}` }
+  return {
+    at: findHostFileLineForImportError(message, hosts, { paths }),
+    message: `${what} was not imported: ${message}`,
+  }
 }
 
 /** The guests' configuration files on the nodes. The lab represents them by its guest files. */

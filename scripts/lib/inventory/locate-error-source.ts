@@ -3,10 +3,10 @@ import type { ImportReader, RunningHost, HostFileLocation } from '../../../rende
 import { matchesPathGlob } from './path-glob.ts'
 
 /**
- * Searches the reader's files for the first line that contains a quoted word or an IP address from `message`. Falls
- * back to the first file.
+ * Searches the host files that a service was imported from. Returns the first line that contains a quoted word or an IP
+ * address from `message`, or else the first file.
  */
-export function locateErrorSource(
+export function findHostFileLineForImportError(
   message: string,
   hosts: readonly RunningHost[],
   { paths }: Pick<ImportReader, 'paths'>,

@@ -10,17 +10,17 @@ import type {
 } from '../../../renderers/renderer.ts'
 import { reconcileObservedValues, parseDebianRelease } from '../../../renderers/renderer.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
-import { filterFactsByKind, type FactOfKind } from './filter-facts.ts'
+import { filterImportFactsByKind, type ImportFactOfKind } from './filter-facts.ts'
 import { parseIpAddress } from '../definition/ip-address.ts'
-import { importNodeAttachments } from './networks/node-attachments.ts'
-import type { ImportedAttachment } from './networks/attachment.ts'
+import { importNodeNetworkAttachments } from './networks/node-attachments.ts'
+import type { ImportedNetworkAttachment } from './networks/attachment.ts'
 import { importGuests } from './import-guests.ts'
 import { importVirtualIps } from './networks/virtual-ips.ts'
 import { assignNetworkNames } from './networks/assign-network-names.ts'
 import { importNetworks } from './networks/import-networks.ts'
 import { parseCidrAddress } from './networks/parse-cidr-address.ts'
 
-export interface LabFromFacts {
+export interface LabMergedFromHostFacts {
   readonly lab: Lab
   readonly disagreements: readonly ImportConflict[]
   readonly remarks: readonly ImportRemark[]
@@ -34,16 +34,18 @@ export function mergeFactsIntoLab(
   hosts: readonly RunningHost[],
   facts: readonly ImportFact[],
   routes: PerHost<SshRoute>,
-): LabFromFacts {
+): LabMergedFromHostFacts {
   const disagreements: ImportConflict[] = []
   const remarks: ImportRemark[] = []
-  const guests = filterFactsByKind(facts, 'guest')
+  const guests = filterImportFactsByKind(facts, 'guest')
   // A guest may have the same name as a node, and a template the same name as a guest.
   const isGuest = (name: string) =>
     guests.some((guest) => guest.name === name && guest.isTemplate !== true) &&
     !guests.some(({ node }) => node === name)
   const nodes = hosts.filter(({ name }) => !isGuest(name))
-  const found = nodes.map((host) => importNodeAttachments(host, facts, connectedAddress(routes[host.name]), remarks))
+  const found = nodes.map((host) =>
+    importNodeNetworkAttachments(host, facts, connectedAddress(routes[host.name]), remarks),
+  )
   const carried = found.flatMap((node) => node.carried)
   const named = assignNetworkNames(
     found.flatMap((node) => node.physical),
@@ -56,7 +58,7 @@ export function mergeFactsIntoLab(
   const attachments = [...physical, ...carried]
   const bridges = new Set(guests.flatMap((guest) => guest.feet.map(({ bridge }) => bridge)))
   const networks = importNetworks(attachments, bridges, disagreements)
-  const ids = assignNodeIds(nodes, attachments, filterFactsByKind(facts, 'node'), disagreements, remarks)
+  const ids = assignNodeIds(nodes, attachments, filterImportFactsByKind(facts, 'node'), disagreements, remarks)
   const all = [
     ...nodes.map((node) =>
       buildNode(node, ids[node.name] ?? 0, attachments, networks, connectedAddress(routes[node.name])),
@@ -71,12 +73,12 @@ export function mergeFactsIntoLab(
   const labHosts = addDebianReleases(all, nodes)
   const clusterName = reconcileObservedValues(
     'the name of the lab',
-    reportedValues(filterFactsByKind(facts, 'lab'), 'name'),
+    reportedValues(filterImportFactsByKind(facts, 'lab'), 'name'),
     disagreements,
   )
   const domain = reconcileObservedValues(
     'the domain',
-    reportedValues(filterFactsByKind(facts, 'domain'), 'domain'),
+    reportedValues(filterImportFactsByKind(facts, 'domain'), 'domain'),
     disagreements,
   )
   const { user, port } = Object.values(routes)[0] ?? { user: 'root', port: 22 }
@@ -85,7 +87,7 @@ export function mergeFactsIntoLab(
     domain: domain ?? null,
     management: { user, port, network: management },
     networks: importVirtualIps(
-      filterFactsByKind(facts, 'moving'),
+      filterImportFactsByKind(facts, 'moving'),
       gatewayAddresses(labHosts, facts),
       networks,
       labHosts,
@@ -99,10 +101,10 @@ export function mergeFactsIntoLab(
 }
 
 /**
- * In a lab, a bridge without a port serves only guests. If it has a gateway or is in the management network, it is
- * imported as a port instead.
+ * Whether the bridge stays a bridge in the lab. A bridge without a port can serve only guests there, so one that has a
+ * gateway or is in the management network is imported as a port instead.
  */
-function keepsBridge({ port, bridge, network, gateways }: ImportedAttachment, management: string): boolean {
+function keepsBridge({ port, bridge, network, gateways }: ImportedNetworkAttachment, management: string): boolean {
   return port !== bridge || (gateways.length === 0 && network !== management)
 }
 
@@ -116,7 +118,7 @@ function gatewayAddresses(hosts: Lab['hosts'], facts: readonly ImportFact[]): Re
   const gateways = Object.values(hosts).flatMap(({ addresses }) =>
     Object.values(addresses).flatMap((attachment) => attachment.gateways),
   )
-  return new Set([...gateways, ...filterFactsByKind(facts, 'router').map(({ address }) => address)])
+  return new Set([...gateways, ...filterImportFactsByKind(facts, 'router').map(({ address }) => address)])
 }
 
 function reportedValues<K extends string>(
@@ -129,13 +131,13 @@ function reportedValues<K extends string>(
 function buildNode(
   { name, platform }: RunningHost,
   id: number,
-  attachments: readonly ImportedAttachment[],
+  attachments: readonly ImportedNetworkAttachment[],
   networks: Lab['networks'],
   reached: string | null,
 ): Host {
   const matching = attachments.filter(({ host }) => host === name)
   const entries = matching.map(({ network, port, bridge, addresses, gateways, byDhcp }) => {
-    // If the lab's network has another bridge or none, the host's own bridge is imported as its port.
+    // The host's bridge is imported as its port if the lab's network uses a different bridge or none.
     const portName = port === null || bridge === null || bridge === networks[network]?.bridge ? port : bridge
     const leased = byDhcp === undefined || addresses.length !== 1 ? {} : { byDhcp }
     const attachment = {
@@ -173,8 +175,8 @@ function addDebianReleases(all: readonly Host[], nodes: readonly RunningHost[]):
 /** Uses the cluster's node IDs, and assigns free ones to nodes outside a cluster. */
 function assignNodeIds(
   nodes: readonly RunningHost[],
-  attachments: readonly ImportedAttachment[],
-  facts: readonly FactOfKind<'node'>[],
+  attachments: readonly ImportedNetworkAttachment[],
+  facts: readonly ImportFactOfKind<'node'>[],
   disagreements: ImportConflict[],
   remarks: ImportRemark[],
 ): Readonly<Record<string, number>> {
@@ -213,11 +215,11 @@ function sanitizeLabName(text: string): string {
 }
 
 /**
- * Prefers the physical network with the most hosts, then the one through which most were reached, then the one with a
- * default gateway.
+ * Prefers the physical network with the most hosts. Ties go to the network through which most hosts were reached, and
+ * then to the one with a default gateway.
  */
-function chooseManagementNetwork(attachments: readonly ImportedAttachment[]): string {
-  const countHosts = (matching: readonly ImportedAttachment[]) => new Set(matching.map(({ host }) => host)).size
+function chooseManagementNetwork(attachments: readonly ImportedNetworkAttachment[]): string {
+  const countHosts = (matching: readonly ImportedNetworkAttachment[]) => new Set(matching.map(({ host }) => host)).size
   const weight = (network: string) => {
     const matching = attachments.filter((attachment) => attachment.network === network)
     return [

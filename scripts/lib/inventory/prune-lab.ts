@@ -8,12 +8,12 @@ interface PrunedLab {
 }
 
 /** Returns null if the lab cannot do without the offending item. */
-export function pruneLabForError(lab: Lab, { at: { file, path } }: Finding): PrunedLab | null {
+export function removeInvalidItemFromLab(lab: Lab, { at: { file, path } }: Finding): PrunedLab | null {
   const [first, second, third] = path.map(String)
   const [, kind, name = ''] = /^(node|guest)s\/(.+)\.yaml$/.exec(file) ?? []
   const guest = lab.hosts[name]?.guest
   if (kind === 'guest' && first === 'create' && guest?.create !== undefined)
-    return { lab: removeGuestCreateKey(lab, name), what: `the "create" section of "${name}"` }
+    return { lab: removeCreateSettingFromGuest(lab, name), what: `the "create" section of "${name}"` }
   if (kind === 'guest') {
     const { [name]: _, ...hosts } = lab.hosts
     return Object.hasOwn(lab.hosts, name) ? { lab: { ...lab, hosts }, what: `the guest "${name}"` } : null
@@ -29,7 +29,7 @@ export function pruneLabForError(lab: Lab, { at: { file, path } }: Finding): Pru
 }
 
 /** Removing `create` loses nothing, because the guest already exists. */
-export function removeGuestCreateKey(lab: Lab, name: string): Lab {
+export function removeCreateSettingFromGuest(lab: Lab, name: string): Lab {
   const { [name]: host, ...hosts } = lab.hosts
   if (host?.guest?.create === undefined) return lab
   const { create: _, ...guest } = host.guest

@@ -3,10 +3,10 @@
  * unchanged on its hosts.
  */
 import { labFile, networksFile, type Finding, type Json, type Lab } from '../../../renderers/renderer.ts'
-import { pruneLabForError } from './prune-lab.ts'
+import { removeInvalidItemFromLab } from './prune-lab.ts'
 import { removeJsonPath } from './remove-json-path.ts'
 
-export interface ImportDraft {
+export interface ImportedLabDraft {
   readonly lab: Lab
   /** The content of each service's YAML file, by service name. */
   readonly services: Readonly<Record<string, Json>>
@@ -16,11 +16,11 @@ export interface ImportDraft {
  * Calls `onRemoved` for every removed item, with its service (null if it has none) and the error that caused the
  * removal.
  */
-export function pruneDraftUntilValid(
-  draft: ImportDraft,
-  validate: (draft: ImportDraft) => readonly Finding[],
+export function pruneImportedLabUntilValid(
+  draft: ImportedLabDraft,
+  validate: (draft: ImportedLabDraft) => readonly Finding[],
   onRemoved: (service: string | null, finding: Finding, what: string) => void,
-): ImportDraft {
+): ImportedLabDraft {
   let current = draft
   for (let errors = validate(current); errors.length > 0; errors = validate(current)) {
     const error = errors.toSorted((a, b) => pruneOrder(a) - pruneOrder(b))[0]!
@@ -33,7 +33,7 @@ export function pruneDraftUntilValid(
 }
 
 interface PrunedDraft {
-  readonly draft: ImportDraft
+  readonly draft: ImportedLabDraft
   readonly service: string | null
   readonly what: string
 }
@@ -48,9 +48,9 @@ function pruneOrder({ at: { file } }: Finding): number {
 }
 
 function pruneForError(
-  draft: ImportDraft,
+  draft: ImportedLabDraft,
   error: Finding,
-  validate: (draft: ImportDraft) => readonly Finding[],
+  validate: (draft: ImportedLabDraft) => readonly Finding[],
 ): PrunedDraft | null {
   const { file, path } = error.at
   const [, service] = /^services\/(.+)\.yaml$/.exec(file) ?? []
@@ -64,12 +64,12 @@ function pruneForError(
   const candidates = isCreation ? [] : Object.keys(draft.services).flatMap((name) => pruneCandidates(draft, name))
   const serviceFix = candidates.find(fixesError)
   if (serviceFix !== undefined) return serviceFix
-  const found = pruneLabForError(draft.lab, error)
+  const found = removeInvalidItemFromLab(draft.lab, error)
   return found === null ? null : { draft: { ...draft, lab: found.lab }, service: null, what: found.what }
 }
 
 function removeServiceEntry(
-  { lab, services }: ImportDraft,
+  { lab, services }: ImportedLabDraft,
   service: string,
   path: readonly (string | number)[],
 ): PrunedDraft {
@@ -89,8 +89,11 @@ function removeServiceEntry(
   }
 }
 
-/** One draft without each named entry of the service, and finally one without the whole service. */
-function pruneCandidates(draft: ImportDraft, service: string): readonly PrunedDraft[] {
+/**
+ * Returns the drafts to try: one for each named entry of the service with that entry removed, and finally one without
+ * the whole service.
+ */
+function pruneCandidates(draft: ImportedLabDraft, service: string): readonly PrunedDraft[] {
   const value = draft.services[service]
   const paths = Object.entries(value ?? {}).flatMap(([key, inner]) => {
     const isMap = inner !== null && typeof inner === 'object' && !Array.isArray(inner)

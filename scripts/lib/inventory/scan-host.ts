@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto'
 import type { RunningHostFile, RunningHost } from '../../../renderers/renderer.ts'
 import { isSafeFilePath } from '../bundle/file-rules.ts'
-import { formatScriptCall, decodeBase64Text } from '../deployment/host/script-call.ts'
-import type { RemoteHost } from '../deployment/ssh/remote.ts'
+import { formatHostScriptCall, decodeBase64Text } from '../deployment/host/script-call.ts'
+import type { RemoteHostConnection } from '../deployment/ssh/remote.ts'
 import { rootShellCommand } from '../deployment/ssh/root-shell.ts'
 import { FailureError } from '../failure.ts'
 import { matchesPathGlob } from './path-glob.ts'
@@ -21,7 +21,7 @@ export interface ScannedHost extends RunningHost {
  */
 export async function scanHostFiles(
   name: string,
-  remote: RemoteHost,
+  remote: RemoteHostConnection,
   patterns: readonly string[],
   needs: readonly string[],
 ): Promise<ScannedHost> {
@@ -29,7 +29,7 @@ export async function scanHostFiles(
   const invalid = wanted.find((pattern) => !/^(\/[A-Za-z0-9._@:+*-]+)+$/.test(pattern) || pattern.includes('/..'))
   if (invalid !== undefined) throw new Error(`${JSON.stringify(invalid)} is not a valid path pattern`)
   const input = [...wanted.map((pattern) => ['path', pattern]), ...needs.map((path) => ['needs', path])]
-  const request = `${script.text}\n${formatScriptCall('read', [], input)}`
+  const request = `${script.text}\n${formatHostScriptCall('read', [], input)}`
   const { stdout, exit } = await remote.exec(rootShellCommand(remote.entry), request, 60_000)
   const lines = stdout.split('\n').filter((line) => line !== '')
   if (lines.pop() !== 'end') throw incompleteResponseError(name, exit)

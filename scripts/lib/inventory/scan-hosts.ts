@@ -1,19 +1,19 @@
 import pLimit from 'p-limit'
 import type { PerHost } from '../../../renderers/renderer.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
-import type { HostConnector } from '../deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../deployment/ssh/remote.ts'
 import type { ServiceImportReader } from './readers.ts'
 import { scanHostFiles, type ScannedHost } from './scan-host.ts'
 
 const maxConcurrentHosts = 16
 
 /**
- * Reads from each host the files that the readers request. Returns the hosts sorted by name. Throws a FailureError for
- * the first host that cannot be read.
+ * Reads from each host the files that the services' import readers request. Returns the hosts sorted by name. Throws a
+ * FailureError for the first host that cannot be read.
  */
 export async function scanHostsForImport(
   routes: PerHost<SshRoute>,
-  connect: HostConnector,
+  connect: SshHostConnector,
   readers: readonly ServiceImportReader[],
 ): Promise<readonly ScannedHost[]> {
   const patterns = readers.flatMap(({ reader }) => reader.paths)
@@ -28,7 +28,7 @@ export async function scanHostsForImport(
 async function connectAndScan(
   name: string,
   route: SshRoute,
-  connect: HostConnector,
+  connect: SshHostConnector,
   patterns: readonly string[],
   needs: readonly string[],
 ): Promise<ScannedHost> {

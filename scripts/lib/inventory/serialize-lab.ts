@@ -1,11 +1,11 @@
 /** Serializes a lab to the YAML files that define it. This is the inverse of the definition stage. */
 import type { Attachment, Host, Json, Lab, Network } from '../../../renderers/renderer.ts'
 import { asFoundFolder, hostDefinitionFile, labFile, networksFile } from '../../../renderers/shared/model/lab.ts'
-import { containingSubnet } from '../definition/ip-address.ts'
-import { currentLabFormat } from '../definition/format-migrations.ts'
+import { subnetOfInterfaceAddress } from '../definition/ip-address.ts'
+import { currentLabFormatVersion } from '../definition/format-migrations.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
-import { serializeGuestCreation } from '../definition/resolve/resolve-creation.ts'
-import type { LabSource } from '../definition/read-sources.ts'
+import { serializeGuestCreateOptions } from '../definition/resolve/resolve-creation.ts'
+import type { LabSourceFile } from '../definition/read-sources.ts'
 import { formatYamlWithSchemaHeader } from '../definition/yaml/format-yaml.ts'
 
 type HostDefaults = Pick<Host, 'platform' | 'debian'>
@@ -14,10 +14,10 @@ type HostDefaults = Pick<Host, 'platform' | 'debian'>
  * Returns the files sorted by path; loading them gives the same lab. `schema` is the path of lab.schema.json relative
  * to the lab's folder.
  */
-export function serializeLab(lab: Lab, schema: string): readonly LabSource[] {
+export function serializeLab(lab: Lab, schema: string): readonly LabSourceFile[] {
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
   const defaults: HostDefaults = { platform: nodes[0]?.platform ?? 'debian', ...debianRelease(nodes[0]) }
-  const yaml = (path: string, def: string, value: Json): LabSource => {
+  const yaml = (path: string, def: string, value: Json): LabSourceFile => {
     const up = path.includes('/') ? '../' : ''
     return { path, text: formatYamlWithSchemaHeader(value, `${up}${schema}`, def) }
   }
@@ -37,7 +37,7 @@ export function serializeLab(lab: Lab, schema: string): readonly LabSource[] {
 function serializeGeneralSettings({ name, domain, management }: Lab, defaults: HostDefaults): Json {
   const { user, port, network } = management
   const domainEntry = domain === null ? {} : { domain }
-  return { name, ...domainEntry, ...defaults, management: { user, port, network }, format: currentLabFormat }
+  return { name, ...domainEntry, ...defaults, management: { user, port, network }, format: currentLabFormatVersion }
 }
 
 function serializeNetwork(network: Network): Json {
@@ -63,7 +63,7 @@ function serializeHost(lab: Lab, host: Host, defaults: HostDefaults): Json {
   if (guest !== null) {
     const { type, vmid, node, create } = guest
     const memory = host.memoryMiB === undefined ? {} : { memory: formatMebibytes(host.memoryMiB) }
-    const createEntry = create === undefined ? {} : { create: serializeGuestCreation(create) }
+    const createEntry = create === undefined ? {} : { create: serializeGuestCreateOptions(create) }
     return { type, vmid, node, ...memory, addresses: attachments, ...createEntry }
   }
   const overrides = {
@@ -81,7 +81,7 @@ function debianRelease(host: Host | undefined): Pick<Host, 'debian'> {
 /** Omits the prefix length if the network's subnet implies it. */
 function serializeAttachment(network: Network | undefined, { addresses, gateways, port, byDhcp }: Attachment): Json {
   const texts = addresses.map(({ ip, prefix }) =>
-    network?.subnets.includes(containingSubnet({ ip, prefix })) === true ? ip : `${ip}/${prefix}`,
+    network?.subnets.includes(subnetOfInterfaceAddress({ ip, prefix })) === true ? ip : `${ip}/${prefix}`,
   )
   const address = scalarOrList(texts)
   if (port === null && gateways.length === 0) return address

@@ -1,6 +1,6 @@
 /** Finds the files on running hosts that the imported lab does not write. */
 import type { ImportReader, RunningHost } from '../../../renderers/renderer.ts'
-import type { Rendering } from '../bundle/rendering.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
 import { matchesPathGlob } from './path-glob.ts'
 import type { ScannedHost } from './scan-host.ts'
 import { sensitiveFileReason } from './secrets/detect-secrets.ts'
@@ -12,13 +12,11 @@ export interface UnmanagedHostFile {
   readonly why: string | null
 }
 
-/**
- * Returns the host with only those files that no service writes, that the reader requests, and that contain no secrets.
- */
-export function keepUnclaimedFiles(
+/** Returns the host with only the files that `reader` requests, that no service writes, and that contain no secrets. */
+export function keepUnmanagedImportableFiles(
   host: RunningHost,
   { paths, plain = [] }: ImportReader,
-  rendering: Rendering,
+  rendering: LabRendering,
 ): RunningHost {
   const managed = managedPaths(host.name, rendering)
   const isRequested = (path: string) => paths.some((pattern) => matchesPathGlob(pattern, path))
@@ -39,7 +37,7 @@ function isSecretFreeFormat(path: string, plain: readonly string[]): boolean {
  */
 export function listUnmanagedFiles(
   host: ScannedHost,
-  rendering: Rendering,
+  rendering: LabRendering,
   represented: ReadonlySet<string>,
   plain: readonly string[],
 ): readonly UnmanagedHostFile[] {
@@ -56,7 +54,7 @@ export function listUnmanagedFiles(
 const guardUnits = ['/etc/systemd/system/quorate-guard.service', '/etc/systemd/system/quorate-guard-early.service']
 
 /** Includes the automatic copies of rendered files, and quorate's own files. */
-function managedPaths(host: string, rendering: Rendering): ReadonlySet<string> {
+function managedPaths(host: string, rendering: LabRendering): ReadonlySet<string> {
   const files = (rendering.hosts[host]?.parts ?? []).flatMap((part) => part.files)
   return new Set([
     ...guardUnits,

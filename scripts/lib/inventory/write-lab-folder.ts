@@ -2,7 +2,7 @@
 import { chmod, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { isSafeFilePath } from '../bundle/file-rules.ts'
-import type { LabSource } from '../definition/read-sources.ts'
+import type { LabSourceFile } from '../definition/read-sources.ts'
 import { FailureError } from '../failure.ts'
 
 /** The only file that may already exist, because host keys are pinned before any host is contacted. */
@@ -19,7 +19,7 @@ export async function requireEmptyLabFolder(folder: string): Promise<void> {
 }
 
 /** Writes the files atomically and keeps existing pinned host keys. */
-export async function writeNewLabFolder(folder: string, sources: readonly LabSource[]): Promise<void> {
+export async function writeNewLabFolder(folder: string, sources: readonly LabSourceFile[]): Promise<void> {
   await requireEmptyLabFolder(folder)
   await mkdir(dirname(folder), { recursive: true })
   const tempFolder = await mkdtemp(join(dirname(folder), `.${basename(folder)}-`))

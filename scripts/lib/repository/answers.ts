@@ -1,7 +1,7 @@
 /** The user's answers to `quorate init`, which describe a new lab. */
-import { doSubnetsOverlap, parseIpAddress, containingSubnet } from '../definition/ip-address.ts'
+import { doSubnetsOverlap, parseIpAddress, subnetOfInterfaceAddress } from '../definition/ip-address.ts'
 
-export interface InitAnswers {
+export interface InitWizardAnswers {
   readonly name: string
   readonly domain: string
   /** The nodes' platform. The schema lists the valid values. */
@@ -10,12 +10,12 @@ export interface InitAnswers {
   readonly repository?: string
   /** The physical interface of every node, such as "eno1". */
   readonly port: string
-  readonly nodes: readonly InitNode[]
+  readonly nodes: readonly InitWizardNode[]
   /** The subnet of a VPN between the nodes, in CIDR notation; null for no VPN. */
   readonly vpn: string | null
   /**
-   * The service that carries that VPN. Defaults to the first VPN service in the registry, which also carries the guest
-   * network.
+   * The service that provides the VPN between the nodes. Defaults to the first registered VPN service, which also
+   * provides the guest network.
    */
   readonly carrier?: string
   /** The subnet of a guest network that the nodes carry and route, in CIDR notation; null for none. */
@@ -26,7 +26,7 @@ export interface InitAnswers {
   readonly recipients: readonly string[]
 }
 
-export interface InitNode {
+export interface InitWizardNode {
   readonly name: string
   /** In CIDR notation, as entered. */
   readonly addresses: readonly string[]
@@ -35,7 +35,7 @@ export interface InitNode {
 }
 
 /** The first subnet 10.N.0.0/24 that overlaps neither the nodes' subnets nor `others`. */
-export function findFreeSubnet(nodes: readonly InitNode[], others: readonly string[] = []): string {
+export function findFreeSubnet(nodes: readonly InitWizardNode[], others: readonly string[] = []): string {
   const taken = [...others, ...nodes.flatMap(({ addresses }) => addresses).flatMap(parseSubnet)]
   const subnets = Array.from({ length: 256 }, (_, number) => `10.${number}.0.0/24`)
   return subnets.find((subnet) => !taken.some((other) => doSubnetsOverlap(subnet, other))) ?? subnets[0]!
@@ -45,5 +45,5 @@ function parseSubnet(text: string): readonly string[] {
   const address = parseIpAddress(text)
   return address === null || address.prefix === null
     ? []
-    : [containingSubnet({ ip: address.ip, prefix: address.prefix })]
+    : [subnetOfInterfaceAddress({ ip: address.ip, prefix: address.prefix })]
 }

@@ -1,13 +1,15 @@
 /** Collects the settings of a new lab from command-line options or interactive prompts. */
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { FailureError } from '../failure.ts'
-import type { InitAnswers } from './answers.ts'
-import { firstAnswerError } from './lab-files.ts'
-import { baseInitQuestions, listInitQuestions, type InitQuestion } from './questions.ts'
-import { invalidAnswerError } from './invalid-answer.ts'
+import type { InitWizardAnswers } from './answers.ts'
+import { findFirstInitAnswerError } from './lab-files.ts'
+import { baseInitWizardQuestions, listInitWizardQuestions, type InitWizardQuestion } from './questions.ts'
+import { invalidInitAnswerError } from './invalid-answer.ts'
 
 /** The value of each option. `node` lists all nodes that were given. */
-export type InitOptionValues = Readonly<Partial<Record<Exclude<InitQuestion['option'], 'node'>, string>>> & {
+export type InitCommandOptionValues = Readonly<
+  Partial<Record<Exclude<InitWizardQuestion['option'], 'node'>, string>>
+> & {
   readonly node: readonly string[]
 }
 
@@ -16,20 +18,20 @@ export type PromptFunction = (question: string) => Promise<string | null>
 
 /**
  * If the options name a node, nothing is prompted and missing options get their defaults. Otherwise the user is
- * prompted for the rest; `ask` is null if there is no terminal.
- * Each answer is validated immediately. An invalid one is prompted for again with the reason or, if it came from an
- * option, throws a FailureError (exit 2). `name` is the default lab name.
+ * prompted for the rest. Each answer is validated immediately: an invalid typed answer is asked for again, with the
+ * reason, and an invalid option throws a FailureError (exit 2).
+ * `ask` is null if there is no terminal. `name` is the default lab name.
  */
-export async function collectInitAnswers(
-  given: InitOptionValues,
+export async function collectInitWizardAnswers(
+  given: InitCommandOptionValues,
   name: string,
   renderers: readonly Renderer[],
   ask: PromptFunction | null,
-): Promise<InitAnswers> {
+): Promise<InitWizardAnswers> {
   if (given.node.length === 0 && ask === null) throw noTerminalError
   let answers = defaultAnswers(name)
   const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
-  for (const question of listInitQuestions(carriers)) {
+  for (const question of listInitWizardQuestions(carriers)) {
     const { option, defaultAnswer } = question
     const applyAnswer: ApplyAnswer = (before, text) =>
       requireValidAnswers(option, question.applyAnswer(before, text), renderers)
@@ -43,7 +45,7 @@ export async function collectInitAnswers(
 }
 
 /** Defaults for everything except the nodes, so that each answer can be validated as part of a complete lab. */
-function defaultAnswers(name: string): InitAnswers {
+function defaultAnswers(name: string): InitWizardAnswers {
   const blank = {
     name,
     domain: '',
@@ -55,27 +57,35 @@ function defaultAnswers(name: string): InitAnswers {
     witness: null,
     recipients: [],
   }
-  return baseInitQuestions.reduce<InitAnswers>((answers, { defaultAnswer, applyAnswer }) => {
+  return baseInitWizardQuestions.reduce<InitWizardAnswers>((answers, { defaultAnswer, applyAnswer }) => {
     const text = defaultAnswer(answers)
     return text === null ? answers : applyAnswer(answers, text)
   }, blank)
 }
 
-type ApplyAnswer = (answers: InitAnswers, text: string) => InitAnswers
+type ApplyAnswer = (answers: InitWizardAnswers, text: string) => InitWizardAnswers
 
-function requireValidAnswers(option: string, answers: InitAnswers, renderers: readonly Renderer[]): InitAnswers {
-  const problem = firstAnswerError(answers, renderers)
+function requireValidAnswers(
+  option: string,
+  answers: InitWizardAnswers,
+  renderers: readonly Renderer[],
+): InitWizardAnswers {
+  const problem = findFirstInitAnswerError(answers, renderers)
   if (problem === null) return answers
-  // The help text of the host-name rule refers to files, which do not exist yet.
-  throw invalidAnswerError(problem.message, option, problem.rule === 'host-name' ? 'choose another name' : problem.help)
+  // The usual help text for an invalid host name refers to the lab's files, which do not exist yet.
+  throw invalidInitAnswerError(
+    problem.message,
+    option,
+    problem.rule === 'host-name' ? 'choose another name' : problem.help,
+  )
 }
 
 async function promptUntilValid(
-  question: InitQuestion,
-  before: InitAnswers,
+  question: InitWizardQuestion,
+  before: InitWizardAnswers,
   applyAnswer: ApplyAnswer,
   ask: PromptFunction,
-): Promise<InitAnswers> {
+): Promise<InitWizardAnswers> {
   const isNode = question.option === 'node'
   const defaultAnswer = question.defaultAnswer(before)
   if (defaultAnswer === null && !isNode) return before
@@ -94,7 +104,11 @@ async function promptUntilValid(
 const noNodeMessage = '  a lab needs at least one node\n'
 
 /** Returns the updated answers or, if `text` is invalid, the unchanged answers and the reason. */
-function tryAnswer(answers: InitAnswers, text: string, applyAnswer: ApplyAnswer): [InitAnswers, reason: string] {
+function tryAnswer(
+  answers: InitWizardAnswers,
+  text: string,
+  applyAnswer: ApplyAnswer,
+): [InitWizardAnswers, reason: string] {
   try {
     return [applyAnswer(answers, text), '']
   } catch (error) {

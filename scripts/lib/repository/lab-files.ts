@@ -9,13 +9,13 @@ import {
   type Platform,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { ipFromBigInt, nextFreeAddress, usableHostRange, parseIpAddress } from '../definition/ip-address.ts'
-import { buildLabDefinition } from '../definition/definition.ts'
+import { ipFromBigInt, nextFreeIpInSubnet, usableIpRangeOfSubnet, parseIpAddress } from '../definition/ip-address.ts'
+import { parseAndValidateLab } from '../definition/definition.ts'
 import { classifyLabFile } from '../definition/file-kind.ts'
-import { currentLabFormat } from '../definition/format-migrations.ts'
+import { currentLabFormatVersion } from '../definition/format-migrations.ts'
 import type { Problem } from '../definition/problem.ts'
 import { formatYamlWithSchemaHeader } from '../definition/yaml/format-yaml.ts'
-import type { InitAnswers, InitNode } from './answers.ts'
+import type { InitWizardAnswers, InitWizardNode } from './answers.ts'
 
 /** Keyed by path relative to the lab's folder. */
 type Files<Content> = Readonly<Record<string, Content>>
@@ -23,7 +23,7 @@ type Files<Content> = Readonly<Record<string, Content>>
 const [management, clusterNetwork, guestNetwork] = ['public', 'cluster', 'services']
 
 /** Each file refers to the schema of the quorate package that is installed next to the lab's folder. */
-export function generateLabFiles(answers: InitAnswers, renderers: readonly Renderer[]): Files<string> {
+export function generateNewLabYamlFiles(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<string> {
   const files = { ...baseFiles(answers), ...nodeFiles(answers) }
   const connected = answers.vpn === null ? files : addVpn(files, answers, answers.vpn, renderers)
   const all = { ...connected, ...clusterFile(answers, renderers), ...platformFiles(answers, renderers) }
@@ -32,14 +32,14 @@ export function generateLabFiles(answers: InitAnswers, renderers: readonly Rende
 }
 
 /** The first validation error in the answers so far; null if there is none. */
-export function firstAnswerError(answers: InitAnswers, renderers: readonly Renderer[]): Problem | null {
+export function findFirstInitAnswerError(answers: InitWizardAnswers, renderers: readonly Renderer[]): Problem | null {
   const complete = answers.nodes.length === 0 ? { ...answers, nodes: [placeholderNode] } : answers
-  const sources = Object.entries(generateLabFiles(complete, renderers)).map(([path, text]) => ({ path, text }))
-  return buildLabDefinition(sources, 'lab', renderers).problems.find(({ severity }) => severity === 'error') ?? null
+  const sources = Object.entries(generateNewLabYamlFiles(complete, renderers)).map(([path, text]) => ({ path, text }))
+  return parseAndValidateLab(sources, 'lab', renderers).problems.find(({ severity }) => severity === 'error') ?? null
 }
 
 /** Used until the first node is entered, because the port cannot be validated without a node. */
-const placeholderNode: InitNode = { name: 'node', addresses: ['192.0.2.1/24'], gateways: [] }
+const placeholderNode: InitWizardNode = { name: 'node', addresses: ['192.0.2.1/24'], gateways: [] }
 
 function toYaml(path: string, value: object): string {
   const kind = classifyLabFile(path)
@@ -54,7 +54,7 @@ function relativeSchemaPath(path: string): string {
 /** The bridge to which each platform's installer adds the port. */
 const installerBridges = new Map([['proxmox', 'vmbr0']])
 
-function baseFiles({ name, domain, platform }: InitAnswers): Files<object> {
+function baseFiles({ name, domain, platform }: InitWizardAnswers): Files<object> {
   const bridge = installerBridges.get(platform)
   const network = { title: 'Management network', carrier: 'physical', ...(bridge && { bridge }) }
   return {
@@ -65,16 +65,16 @@ function baseFiles({ name, domain, platform }: InitAnswers): Files<object> {
       debian: newestDebianRelease,
       packages: 'install',
       management: { network: management },
-      format: currentLabFormat,
+      format: currentLabFormatVersion,
     },
     [networksFile]: { [management]: network },
   }
 }
 
-function nodeFiles({ nodes, port, vpn, guests }: InitAnswers): Files<object> {
+function nodeFiles({ nodes, port, vpn, guests }: InitWizardAnswers): Files<object> {
   const taken = new Set(guests === null ? [] : [routerAddress(guests)])
   const allocateAddress = (network: string, subnet: string | null) => {
-    const address = subnet === null ? null : nextFreeAddress(subnet, taken)
+    const address = subnet === null ? null : nextFreeIpInSubnet(subnet, taken)
     if (address === null) return {}
     taken.add(address)
     return { [network]: address }
@@ -94,7 +94,7 @@ function nodeFiles({ nodes, port, vpn, guests }: InitAnswers): Files<object> {
 
 /** The subnet's first address, by convention. */
 function routerAddress(subnet: string): string {
-  return nextFreeAddress(subnet, new Set()) ?? ''
+  return nextFreeIpInSubnet(subnet, new Set()) ?? ''
 }
 
 /** A single value is written as a scalar, as it would be by hand. */
@@ -104,7 +104,7 @@ function scalarOrList(values: readonly string[]): string | readonly string[] {
 
 function addVpn(
   files: Files<object>,
-  answers: InitAnswers,
+  answers: InitWizardAnswers,
   subnet: string,
   renderers: readonly Renderer[],
 ): Files<object> {
@@ -133,7 +133,7 @@ function guestNetworkDefinition(carrier: string, subnet: string) {
 }
 
 /** The service files that route guests to the internet, and an example guest. */
-function routerFiles(answers: InitAnswers, renderers: readonly Renderer[]): Files<string> {
+function routerFiles(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<string> {
   const { nodes, guests } = answers
   const names = nodes.map(({ name }) => name)
   const all = renderers.flatMap(({ service, routing }) => {
@@ -147,7 +147,10 @@ function routerFiles(answers: InitAnswers, renderers: readonly Renderer[]): File
 }
 
 /** The service files that are needed to create guests and to select the nodes' package repository. */
-function platformFiles({ platform, repository, guests }: InitAnswers, renderers: readonly Renderer[]): Files<object> {
+function platformFiles(
+  { platform, repository, guests }: InitWizardAnswers,
+  renderers: readonly Renderer[],
+): Files<object> {
   if (guests === null && repository === undefined) return {}
   const files = renderers.flatMap(({ service, hosting }) => {
     const content = hosting?.(platform as Platform, repository) ?? null
@@ -160,7 +163,7 @@ const exampleGuest = 'guests/wiki.yaml'
 
 /** Entirely commented out, so that the new lab has no guest yet. */
 function guestExample(node: string, subnet: string): string {
-  const { first } = usableHostRange(subnet)
+  const { first } = usableIpRangeOfSubnet(subnet)
   return `# yaml-language-server: $schema=${relativeSchemaPath(exampleGuest)}#/$defs/guest
 # An example container with a NIC on vmbr1. The file name is the guest's name.
 # To have the next deployment create it, uncomment the settings below, then run: npx quorate check
@@ -179,10 +182,11 @@ function guestExample(node: string, subnet: string): string {
 }
 
 /**
- * A cluster is created for three or more nodes, or two with a quorum device, because those can lose a node. Cluster
- * traffic uses the VPN and falls back to the underlying network, which is unaffected if the VPN daemon fails.
+ * A cluster is created for three or more nodes, or for two with a quorum device, because such a cluster survives the
+ * loss of a node. Cluster traffic uses the VPN and falls back to the underlying network, which is unaffected if the VPN
+ * daemon fails.
  */
-function clusterFile(answers: InitAnswers, renderers: readonly Renderer[]): Files<object> {
+function clusterFile(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<object> {
   const { name, nodes, vpn, witness } = answers
   const networks = [...(vpn === null ? [] : [clusterNetwork]), ...(haveSameAddressFamily(nodes) ? [management] : [])]
   if (nodes.length + (witness === null ? 0 : 1) < 3 || networks.length === 0) return {}
@@ -195,11 +199,11 @@ function clusterFile(answers: InitAnswers, renderers: readonly Renderer[]): File
 }
 
 /** Whether the VPN between the nodes can reroute traffic through a third node. */
-function hasDetours({ nodes, vpn }: InitAnswers): boolean {
+function hasDetours({ nodes, vpn }: InitWizardAnswers): boolean {
   return vpn !== null && nodes.length > 2
 }
 
 /** Whether the nodes' first addresses are all IPv4 or all IPv6. A cluster link cannot mix the two. */
-function haveSameAddressFamily(nodes: readonly InitNode[]): boolean {
+function haveSameAddressFamily(nodes: readonly InitWizardNode[]): boolean {
   return new Set(nodes.map(({ addresses: [first = ''] }) => parseIpAddress(first)?.family)).size === 1
 }

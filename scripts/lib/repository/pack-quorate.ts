@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { FailureError } from '../failure.ts'
-import { packageRoot } from '../roots.ts'
+import { quoratePackageRoot } from '../roots.ts'
 
 /**
  * Packs the running quorate from a checkout's sources or from the installed package, and returns it under npm's file
@@ -17,21 +17,25 @@ import { packageRoot } from '../roots.ts'
  */
 export async function packQuorateTarball(): Promise<Readonly<Record<string, Uint8Array>>> {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-package-'))
-  const checkoutPackScript = join(packageRoot, 'scripts/build/package-file.js')
+  const checkoutPackScript = join(quoratePackageRoot, 'scripts/build/package-file.js')
   const [program, ...args] = existsSync(checkoutPackScript)
     ? [process.execPath, checkoutPackScript, folder]
     : ['npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', folder]
   try {
-    await promisify(execFile)(program, args, { cwd: packageRoot })
+    await promisify(execFile)(program, args, { cwd: quoratePackageRoot })
     const [file = ''] = await readdir(folder)
     return { [file]: await readFile(join(folder, file)) }
   } catch (error) {
     const { stderr = '', message } = error as Error & { readonly stderr?: string }
     const what = `quorate cannot be packaged for the new repository: ${stderr.trim() || message}`
     const next = 'check that "npm --version" works; in a checkout of quorate, run npm ci'
-    throw new FailureError({ code: 'pack-failed', what, where: packageRoot, now: 'nothing was written', next }, 2, {
-      cause: error,
-    })
+    throw new FailureError(
+      { code: 'pack-failed', what, where: quoratePackageRoot, now: 'nothing was written', next },
+      2,
+      {
+        cause: error,
+      },
+    )
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

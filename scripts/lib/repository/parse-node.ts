@@ -1,28 +1,29 @@
 /** Parses a node given on one line, such as "pve1=198.51.100.11/24,198.51.100.1". */
 import base from '../definition/schema/base.schema.json' with { type: 'json' }
-import { ipFromBigInt, usableHostRange, parseIpAddress } from '../definition/ip-address.ts'
-import type { InitNode } from './answers.ts'
-import { invalidAnswerError } from './invalid-answer.ts'
+import { ipFromBigInt, usableIpRangeOfSubnet, parseIpAddress } from '../definition/ip-address.ts'
+import type { InitWizardNode } from './answers.ts'
+import { invalidInitAnswerError } from './invalid-answer.ts'
 
 /**
  * Entries with a prefix length are addresses, and the others are gateways. The gateway defaults to the first address of
  * each subnet, as at most providers.
  * Throws a FailureError for a malformed line. The addresses themselves are validated later, with the lab.
  */
-export function parseNodeArgument(text: string, others: readonly InitNode[]): InitNode {
+export function parseNodeArgument(text: string, others: readonly InitWizardNode[]): InitWizardNode {
   const [name = '', list, ...more] = text.split('=').map((part) => part.trim())
   if (list === undefined || more.length > 0)
-    throw invalidAnswerError(`"${text}" is not in the form NAME=ADDRESS/PREFIX`, 'node', example)
+    throw invalidInitAnswerError(`"${text}" is not in the form NAME=ADDRESS/PREFIX`, 'node', example)
   const { pattern, description } = base.$defs['base.hostName']
   if (!new RegExp(pattern, 'u').test(name)) {
-    throw invalidAnswerError(`"${name}" is not a valid host name`, 'node', description.replace(/\.$/, ''))
+    throw invalidInitAnswerError(`"${name}" is not a valid host name`, 'node', description.replace(/\.$/, ''))
   }
   if (others.some((other) => other.name === name)) {
-    throw invalidAnswerError(`two nodes are named "${name}"`, 'node', 'give each node a unique name')
+    throw invalidInitAnswerError(`two nodes are named "${name}"`, 'node', 'give each node a unique name')
   }
   const parts = list.split(',').map((part) => part.trim())
   const addresses = parts.filter((part) => part.includes('/'))
-  if (addresses.length === 0) throw invalidAnswerError(`"${text}" has no address with a prefix length`, 'node', example)
+  if (addresses.length === 0)
+    throw invalidInitAnswerError(`"${text}" has no address with a prefix length`, 'node', example)
   const gateways = parts.filter((part) => !part.includes('/'))
   if (gateways.length > 0) return { name, addresses, gateways }
   const defaults = addresses.flatMap(defaultGateway)
@@ -30,7 +31,7 @@ export function parseNodeArgument(text: string, others: readonly InitNode[]): In
     (address) => isSingleHostPrefix(address) && !defaults.some((ip) => isSameFamily(ip, address)),
   )
   if (withoutGateway === undefined) return { name, addresses, gateways: defaults }
-  throw invalidAnswerError(
+  throw invalidInitAnswerError(
     `the gateway for ${withoutGateway} is missing`,
     'node',
     `add it after a comma: ${name}=${list},GATEWAY`,
@@ -53,7 +54,7 @@ const example =
 function defaultGateway(text: string): readonly string[] {
   const address = parseIpAddress(text)
   if (address === null || address.prefix === null) return []
-  const { family, first, last } = usableHostRange(text)
+  const { family, first, last } = usableIpRangeOfSubnet(text)
   const gateway = ipFromBigInt(family, first)
   return first > last || gateway === address.ip ? [] : [gateway]
 }

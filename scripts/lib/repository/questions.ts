@@ -1,10 +1,10 @@
 /** The questions of `quorate init`. Each has a command-line option, a prompt, and usually a default. */
-import { usableHostRange, parseIpAddress } from '../definition/ip-address.ts'
-import { findFreeSubnet, type InitAnswers } from './answers.ts'
+import { usableIpRangeOfSubnet, parseIpAddress } from '../definition/ip-address.ts'
+import { findFreeSubnet, type InitWizardAnswers } from './answers.ts'
 import { parseNodeArgument } from './parse-node.ts'
-import { invalidAnswerError } from './invalid-answer.ts'
+import { invalidInitAnswerError } from './invalid-answer.ts'
 
-export interface InitQuestion {
+export interface InitWizardQuestion {
   /** The command-line option that answers the question. */
   readonly option:
     | 'name'
@@ -20,18 +20,18 @@ export interface InitQuestion {
     | 'repository'
   readonly text: string
   /** The default answer; null if the question is not asked. */
-  readonly defaultAnswer: (answers: InitAnswers) => string | null
+  readonly defaultAnswer: (answers: InitWizardAnswers) => string | null
   /** Input may end before this question, as it does in scripts written for older releases. */
   readonly isOptional?: true
   /**
    * Adds the answer to `answers`. Throws a FailureError if it cannot be parsed. Consistency with the other answers is
    * checked by the lab's validation.
    */
-  readonly applyAnswer: (answers: InitAnswers, answer: string) => InitAnswers
+  readonly applyAnswer: (answers: InitWizardAnswers, answer: string) => InitWizardAnswers
 }
 
 /** In the order in which they are asked. The node question repeats until all nodes are entered. */
-export const baseInitQuestions: readonly InitQuestion[] = [
+export const baseInitWizardQuestions: readonly InitWizardQuestion[] = [
   {
     option: 'name',
     text: 'name of the lab',
@@ -107,7 +107,7 @@ export const baseInitQuestions: readonly InitQuestion[] = [
     applyAnswer(answers, repository) {
       if (repository === 'none') return answers
       if (!hasRepositories(answers))
-        throw invalidAnswerError(
+        throw invalidInitAnswerError(
           'these repositories are only available for Proxmox VE',
           'repository',
           'omit --repository',
@@ -117,7 +117,7 @@ export const baseInitQuestions: readonly InitQuestion[] = [
   },
 ]
 
-function hasRepositories({ platform }: InitAnswers): boolean {
+function hasRepositories({ platform }: InitWizardAnswers): boolean {
   return platform !== 'debian'
 }
 
@@ -126,32 +126,36 @@ function hasEvenCount({ length }: readonly unknown[]): boolean {
 }
 
 /** The lab's validation checks that the address is valid and not used by another host. */
-function parseWitness(address: string, { nodes }: InitAnswers): string {
+function parseWitness(address: string, { nodes }: InitWizardAnswers): string {
   if (hasEvenCount(nodes)) return address
   const what = `a quorum device needs an even number of nodes, but there ${nodes.length === 1 ? 'is 1' : `are ${nodes.length}`}`
-  throw invalidAnswerError(what, 'witness', 'omit --witness')
+  throw invalidInitAnswerError(what, 'witness', 'omit --witness')
 }
 
 /** The guest network is also a VPN, and needs one address for its router in addition to the nodes'. */
-function parseGuestSubnet(text: string, { nodes, vpn }: InitAnswers): string {
+function parseGuestSubnet(text: string, { nodes, vpn }: InitWizardAnswers): string {
   if (vpn === null)
-    throw invalidAnswerError(
+    throw invalidInitAnswerError(
       'a guest network needs a VPN between the nodes, but the lab has none',
       'guests',
       'omit --guests',
     )
   if (parseIpAddress(text)?.family === 6)
-    throw invalidAnswerError(`${text} is not an IPv4 subnet`, 'guests', 'write an IPv4 subnet, for example 10.1.0.0/24')
+    throw invalidInitAnswerError(
+      `${text} is not an IPv4 subnet`,
+      'guests',
+      'write an IPv4 subnet, for example 10.1.0.0/24',
+    )
   return parseSubnet(text, nodes.length + 1, 'guests')
 }
 
 function parseSubnet(text: string, nodes: number, option = 'vpn'): string {
   const next = 'write a subnet in CIDR notation, for example 10.0.0.0/24, or "none"'
   if (typeof parseIpAddress(text)?.prefix !== 'number')
-    throw invalidAnswerError(`"${text}" is not a valid subnet`, option, next)
-  const { first, last } = usableHostRange(text)
+    throw invalidInitAnswerError(`"${text}" is not a valid subnet`, option, next)
+  const { first, last } = usableIpRangeOfSubnet(text)
   if (last - first + 1n < nodes)
-    throw invalidAnswerError(
+    throw invalidInitAnswerError(
       `${text} is too small for ${nodes} ${option === 'vpn' ? 'nodes' : 'addresses'}`,
       option,
       next,
@@ -165,26 +169,30 @@ function parseRecipient(text: string): string {
   if (/^age1[02-9ac-hj-np-z]{58}$/.test(key)) return key
   // Never print the key if the user pasted the private one by mistake.
   const shown = key.toUpperCase().startsWith('AGE-SECRET-KEY') ? 'a private key' : `"${key}"`
-  throw invalidAnswerError(
+  throw invalidInitAnswerError(
     `${shown} is not a public age key`,
     'recipients',
     'use the public key that age-keygen prints, which starts with "age1"',
   )
 }
 
-/** All questions, including the one for the VPN's carrier, whose choices come from the registry. */
-export function listInitQuestions(carriers: readonly string[]): readonly InitQuestion[] {
-  const carrier: InitQuestion = {
+/** All questions, including the choice of VPN service. `carriers` lists the available VPN services. */
+export function listInitWizardQuestions(carriers: readonly string[]): readonly InitWizardQuestion[] {
+  const carrier: InitWizardQuestion = {
     option: 'carrier',
     text: `VPN software: ${carriers.join(' or ')}`,
     defaultAnswer: ({ vpn }) => (vpn === null ? null : (carriers[0] ?? null)),
     applyAnswer(answers, name) {
       if (answers.vpn === null)
-        throw invalidAnswerError('a carrier was specified, but no new VPN is being set up', 'carrier', 'omit --carrier')
+        throw invalidInitAnswerError(
+          'a carrier was specified, but no new VPN is being set up',
+          'carrier',
+          'omit --carrier',
+        )
       if (!carriers.includes(name))
-        throw invalidAnswerError(`"${name}" is not a supported VPN`, 'carrier', `use ${carriers.join(' or ')}`)
+        throw invalidInitAnswerError(`"${name}" is not a supported VPN`, 'carrier', `use ${carriers.join(' or ')}`)
       return name === carriers[0] ? answers : { ...answers, carrier: name }
     },
   }
-  return baseInitQuestions.flatMap((question) => (question.option === 'vpn' ? [question, carrier] : [question]))
+  return baseInitWizardQuestions.flatMap((question) => (question.option === 'vpn' ? [question, carrier] : [question]))
 }

@@ -5,15 +5,15 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { template } from '../../../renderers/shared/templates/template.ts'
-import { textWithPlaceholders } from '../bundle/text.ts'
+import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
 import { formatYaml } from '../definition/yaml/format-yaml.ts'
-import { packageRoot } from '../roots.ts'
-import type { InitAnswers } from './answers.ts'
-import { generateLabFiles } from './lab-files.ts'
+import { quoratePackageRoot } from '../roots.ts'
+import type { InitWizardAnswers } from './answers.ts'
+import { generateNewLabYamlFiles } from './lab-files.ts'
 import readme from './readme.njk'
 
 /** Copied unchanged from quorate's own repository. A test compares this list with the package's contents. */
-export const shippedWorkflowPaths = [
+export const bundledGitHubWorkflowPaths = [
   '.github/actions/deployed.sh',
   '.github/actions/setup/action.yml',
   '.github/actions/vpn.sh',
@@ -27,23 +27,25 @@ export const shippedWorkflowPaths = [
 ]
 
 /** Returns the files by path relative to the repository, with forward slashes. Needs no network. */
-export async function generateRepositoryFiles(
-  answers: InitAnswers,
+export async function generateNewLabRepositoryFiles(
+  answers: InitWizardAnswers,
   renderers: readonly Renderer[],
 ): Promise<Readonly<Record<string, string>>> {
-  const readShipped = async (path: string) => await readFile(join(packageRoot, path), 'utf8')
+  const readShipped = async (path: string) => await readFile(join(quoratePackageRoot, path), 'utf8')
   const { version } = JSON.parse(await readShipped('package.json')) as { readonly version: string }
   // The name that npm, and therefore packQuorateTarball(), gives the file.
   const packageFile = `quorate-${version}.tgz`
   const workflows = await Promise.all(
-    shippedWorkflowPaths.map(async (path) => [path, await readShipped(path)] as const),
+    bundledGitHubWorkflowPaths.map(async (path) => [path, await readShipped(path)] as const),
   )
-  const lab = Object.entries(generateLabFiles(answers, renderers)).map(([path, text]) => [`lab/${path}`, text] as const)
+  const lab = Object.entries(generateNewLabYamlFiles(answers, renderers)).map(
+    ([path, text]) => [`lab/${path}`, text] as const,
+  )
   const nodes = answers.nodes.map(({ name }) => name)
   const pins = nodes.map((node) => `${node}=SHA256:…`)
   const addresses = answers.nodes.map(({ name, addresses: [first = ''] }) => `${name}=${first.split('/')[0]}`)
   return {
-    'README.md': textWithPlaceholders(template(readme, { name: answers.name, packageFile, pins, addresses })),
+    'README.md': formatTextWithPlaceholderNames(template(readme, { name: answers.name, packageFile, pins, addresses })),
     'package.json': json({ private: true, dependencies: { quorate: `file:${packageFile}` } }),
     '.gitignore': ['node_modules/', 'out/', 'quorate-demo/', 'quorate-site/', ''].join('\n'),
     '.sops.yaml': sopsRules(answers.recipients),

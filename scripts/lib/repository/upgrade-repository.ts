@@ -5,20 +5,20 @@ import { existsSync } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, sep } from 'node:path'
 import { labFile } from '../../../renderers/renderer.ts'
-import { openGit } from '../bundle/revisions/git.ts'
+import { openGitRepository } from '../bundle/revisions/git.ts'
 import {
-  migrateLabFiles,
-  formatMigrations,
-  type LabMigrationResult,
-  type FormatMigration,
+  migrateLabFilesToCurrentFormat,
+  labFormatMigrations,
+  type LabFormatMigrationResult,
+  type LabFormatMigration,
 } from '../definition/format-migrations.ts'
-import { readLabSources } from '../definition/read-sources.ts'
+import { readLabSourceFiles } from '../definition/read-sources.ts'
 import { FailureError } from '../failure.ts'
-import { packageRoot } from '../roots.ts'
-import { shippedWorkflowPaths } from './repository-files.ts'
-import { upkeepWorkflowPath, insertUpkeepSchedule } from './upkeep-schedule.ts'
+import { quoratePackageRoot } from '../roots.ts'
+import { bundledGitHubWorkflowPaths } from './repository-files.ts'
+import { upkeepWorkflowPath, insertCronIntoUpkeepWorkflow } from './upkeep-schedule.ts'
 
-export interface RepositoryUpgradeResult extends Omit<LabMigrationResult, 'sources' | 'unread'> {
+export interface LabRepoUpgradeResult extends Omit<LabFormatMigrationResult, 'sources' | 'unread'> {
   /** All files that were written, relative to the repository and sorted. */
   readonly files: readonly string[]
 }
@@ -27,12 +27,12 @@ export interface RepositoryUpgradeResult extends Omit<LabMigrationResult, 'sourc
  * Throws a FailureError without writing anything: exit 2 if a file to be changed is not committed or the lab's format
  * is too new, exit 1 if a lab file cannot be read.
  */
-export async function upgradeRepository(
+export async function upgradeLabRepoToInstalledVersion(
   repoRoot: string,
   labFolder: string,
-  all: readonly FormatMigration[] = formatMigrations,
-): Promise<RepositoryUpgradeResult> {
-  const { sources, unread, ...format } = migrateLabFiles(readLabSources(labFolder), all)
+  all: readonly LabFormatMigration[] = labFormatMigrations,
+): Promise<LabRepoUpgradeResult> {
+  const { sources, unread, ...format } = migrateLabFilesToCurrentFormat(readLabSourceFiles(labFolder), all)
   if (format.from > format.to) throw formatTooNewError(labFolder, format)
   if (unread.length > 0) throw unreadableFilesError(labFolder, unread)
   const lab = relative(repoRoot, labFolder).split(sep).join('/')
@@ -51,7 +51,7 @@ export async function upgradeRepository(
 
 /** Parses the raw text, because a lab in an older format does not load. */
 function readUpkeepWindow(labFolder: string): string | undefined {
-  const text = readLabSources(labFolder).find(({ path }) => path === labFile)?.text ?? ''
+  const text = readLabSourceFiles(labFolder).find(({ path }) => path === labFile)?.text ?? ''
   return /^[^#\n]*\bwindow:\s*['"]?((?:Sun|Mon|Tue|Wed|Thu|Fri|Sat) \d\d:\d\d.\d\d:\d\d)/m.exec(text)?.[1]
 }
 
@@ -61,11 +61,13 @@ async function outdatedWorkflows(
   window: string | undefined,
 ): Promise<readonly (readonly [string, string])[]> {
   const all = await Promise.all(
-    shippedWorkflowPaths.map(async (path) => {
-      const [own, there] = await Promise.all([packageRoot, repoRoot].map((root) => readIfExists(join(root, path))))
+    bundledGitHubWorkflowPaths.map(async (path) => {
+      const [own, there] = await Promise.all(
+        [quoratePackageRoot, repoRoot].map((root) => readIfExists(join(root, path))),
+      )
       return {
         path,
-        own: path === upkeepWorkflowPath ? insertUpkeepSchedule(own ?? '', window) : (own ?? ''),
+        own: path === upkeepWorkflowPath ? insertCronIntoUpkeepWorkflow(own ?? '', window) : (own ?? ''),
         there: there ?? null,
         isWorkflow: path.startsWith('.github/workflows/'),
       }
@@ -87,7 +89,7 @@ async function readIfExists(file: string): Promise<string | null> {
   }
 }
 
-function formatTooNewError(where: string, { from, to }: Pick<LabMigrationResult, 'from' | 'to'>): FailureError {
+function formatTooNewError(where: string, { from, to }: Pick<LabFormatMigrationResult, 'from' | 'to'>): FailureError {
   const what = `the lab's files are in format ${from}, but this version of quorate supports only formats up to ${to}`
   const next = 'install the version listed in package.json: npm ci'
   return new FailureError({ code: 'lab-format-newer', what, where, now: 'nothing was written', next }, 2)
@@ -102,7 +104,7 @@ function unreadableFilesError(where: string, unread: readonly string[]): Failure
 async function requireCommitted(repoRoot: string, all: readonly string[]): Promise<void> {
   const files = all.filter((file) => existsSync(join(repoRoot, file)))
   if (files.length === 0) return
-  const git = await openGit(repoRoot)
+  const git = await openGitRepository(repoRoot)
   const commit = (await git?.head()) ?? null
   const [first, ...more] = git === null || commit === null ? files : await git.unrecoverableFiles(commit, files)
   if (first === undefined) return

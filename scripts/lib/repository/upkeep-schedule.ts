@@ -4,7 +4,7 @@ import { isInMaintenanceWindow, parseMaintenanceWindow } from '../deployment/upk
 
 export const upkeepWorkflowPath = '.github/workflows/upkeep.yml'
 
-/** The weekly run that only reports. */
+/** The schedule of the weekly run that reports pending updates without installing them. */
 const reportCron = '37 6 * * 1'
 const marker = /^( *)# The runs for the window .*\n/m
 /** GitHub starts scheduled runs late, especially on the hour, and drops some. */
@@ -29,7 +29,7 @@ function formatCron(minuteOfWeek: number): string {
 }
 
 /** `text` is the workflow as quorate ships it. */
-export function insertUpkeepSchedule(text: string, window: string | undefined): string {
+export function insertCronIntoUpkeepWorkflow(text: string, window: string | undefined): string {
   if (window === undefined) return text
   return text.replace(
     marker,
@@ -42,7 +42,7 @@ export function insertUpkeepSchedule(text: string, window: string | undefined): 
 }
 
 /** `workflow` is the text of the repository's upkeep workflow; null if there is none. */
-export function findScheduleProblems(window: string | undefined, workflow: string | null): readonly Finding[] {
+export function findUpkeepCronProblems(window: string | undefined, workflow: string | null): readonly Finding[] {
   if (window === undefined) return []
   const at = { file: labFile, path: ['upkeep', 'window'] }
   const { minutes } = parseMaintenanceWindow(window)

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { openGit, initGitRepository } from '../bundle/revisions/git.ts'
+import { openGitRepository, initGitRepository } from '../bundle/revisions/git.ts'
 import { FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 
@@ -28,7 +28,7 @@ export async function requireEmptyRepoFolder(folder: string): Promise<void> {
  * `files` are keyed by path relative to the folder, which must be new or empty. On failure, throws a FailureError (exit
  * 2) and leaves everything unchanged.
  */
-export async function writeRepository(
+export async function writeNewLabRepository(
   folder: string,
   files: Readonly<Record<string, string | Uint8Array>>,
 ): Promise<GitInitResult> {
@@ -55,7 +55,7 @@ export async function writeRepository(
 }
 
 async function initGit(parent: string, tempFolder: string): Promise<GitInitResult> {
-  if ((await openGit(parent)) !== null) return 'there'
+  if ((await openGitRepository(parent)) !== null) return 'there'
   return (await initGitRepository(tempFolder)) ? 'begun' : 'missing'
 }
 

@@ -3,7 +3,7 @@ import type { FileDiff } from '../bundle/diff.ts'
 import { pluralize } from '../plural.ts'
 
 /** For example "5 files on 3 hosts: 2 new, 3 changed", or "no changes". */
-export function summarizeChanges(diffs: readonly FileDiff[]): string {
+export function summarizeFileChangeCounts(diffs: readonly FileDiff[]): string {
   if (diffs.length === 0) return 'no changes'
   const hosts = new Set(diffs.flatMap((diff) => diff.hosts)).size
   const files = diffs.reduce((sum, diff) => sum + diff.hosts.length, 0)

@@ -2,8 +2,11 @@
 import type { FileDiff } from '../bundle/diff.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
 
-/** True for a new script or unit that ships with quorate, whose lines do not come from keys of the lab. */
-export function isNewQuorateScript({ path, kind }: FileDiff): boolean {
+/**
+ * True for a new script or systemd unit that ships with quorate, as opposed to a file generated from the lab's
+ * settings.
+ */
+export function isNewBuiltInScriptOrUnit({ path, kind }: FileDiff): boolean {
   return kind === 'new' && /^\/usr\/local\/(?:s?bin|lib|libexec)\/quorate|^\/etc\/systemd\/system\/quorate-/.test(path)
 }
 

@@ -2,7 +2,7 @@
  * Condenses a long rollout to one screen. Each wave gets one row for its risk-free steps and one for each risky part.
  */
 import { groupByKey } from '../rollout/group-by-key.ts'
-import type { RolloutRow } from './rollout-rows.ts'
+import type { RolloutTableRow } from './rollout-rows.ts'
 import { pluralize } from '../plural.ts'
 
 /** Longer output does not fit on one screen. */
@@ -12,7 +12,7 @@ const screenHeightLines = 40
  * Returns the rows unchanged if they fit. Otherwise merges the rows of each wave, and shows file counts instead of file
  * names.
  */
-export function condenseRolloutRows(rows: readonly RolloutRow[]): readonly RolloutRow[] {
+export function condenseRolloutTableRows(rows: readonly RolloutTableRow[]): readonly RolloutTableRow[] {
   const height = rows.reduce((sum, { changes, acts }) => sum + Math.max(1, Math.min(changes.length, 4), acts.length), 0)
   if (height <= screenHeightLines) return rows
   return [...groupByKey(rows, (row) => JSON.stringify([row.wave, isRiskFree(row) ? null : row.part])).values()].map(
@@ -21,11 +21,11 @@ export function condenseRolloutRows(rows: readonly RolloutRow[]): readonly Rollo
 }
 
 /** True if the row interrupts nothing and affects neither a group nor SSH access. */
-function isRiskFree({ interrupts, steps }: RolloutRow): boolean {
+function isRiskFree({ interrupts, steps }: RolloutTableRow): boolean {
   return interrupts.length === 0 && steps.every(({ ways, groups }) => ways.length === 0 && groups.length === 0)
 }
 
-function mergeRows(rows: readonly RolloutRow[]): RolloutRow {
+function mergeRows(rows: readonly RolloutTableRow[]): RolloutTableRow {
   const steps = rows.flatMap((row) => row.steps).toSorted((a, b) => a.id - b.id)
   const parts = [...new Set(rows.map(({ part }) => part))]
   const files = steps.flatMap(({ writes }) => writes.flatMap(({ changes }) => changes)).length

@@ -9,17 +9,20 @@ import type { Rollout } from '../rollout/rollout.ts'
 const maxSentences = 4
 const maxNames = 3
 
-/** These texts are controlled by the pull request, and the headline is also used as a workflow output. */
+/**
+ * Whether a text may appear in the headline. The pull request's author controls the text, and the headline is also used
+ * as a workflow output.
+ */
 function isSafeText(text: string): boolean {
   return /^[A-Za-z][A-Za-z0-9 .–-]{0,39}$/.test(text) && !/www\.|\bgh-\d|\b[0-9a-f]{7,}\b/i.test(text)
 }
 
-export function hasNotableEffects(effects: readonly LabEffect[]): boolean {
+export function hasNotableLabChangeEffects(effects: readonly LabEffect[]): boolean {
   return effects.some(({ severity }) => severity !== 'info')
 }
 
 /** `effects` must be sorted worst first. */
-export function formatEffectsHeadline(effects: readonly LabEffect[], rollout: Rollout): string {
+export function formatLabChangeHeadline(effects: readonly LabEffect[], rollout: Rollout): string {
   const groups = [...groupByKey(effects, ({ action }) => action).values()]
   const more = groups.slice(maxSentences).flat().length
   const steps = rollout.waves.flat()
@@ -59,6 +62,6 @@ function describeFiles({ waves }: Rollout): string {
 }
 
 /** Formats one item in a list of effects. */
-export function describeEffect({ detail, undoable, severity }: LabEffect): string {
+export function describeLabChangeEffect({ detail, undoable, severity }: LabEffect): string {
   return undoable || severity === 'info' ? detail : `${detail} A rollback does not undo this.`
 }

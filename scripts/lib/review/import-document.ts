@@ -2,11 +2,11 @@
 import type { ImportConflict, HostFileLocation } from '../../../renderers/renderer.ts'
 import type { Problem } from '../definition/problem.ts'
 import type { ImportFileComparison } from '../inventory/compare-files.ts'
-import type { ImportResult } from '../inventory/inventory.ts'
+import type { LabImportResult } from '../inventory/inventory.ts'
 import type { SecretImportResult } from '../inventory/secrets/encrypt-secrets.ts'
 import type { UnmanagedHostFile } from '../inventory/unmanaged-files.ts'
 
-export interface ImportDocument {
+export interface ImportJsonOutput {
   readonly format: 1
   /** Null if the generated definition has an error. */
   readonly lab: string | null
@@ -29,11 +29,11 @@ export interface ImportDocument {
   }
 }
 
-export function buildImportDocument(
+export function buildImportJsonOutput(
   folder: string,
-  inventory: ImportResult,
+  inventory: LabImportResult,
   secrets: SecretImportResult,
-): ImportDocument {
+): ImportJsonOutput {
   const { definition, files, left, remarks, disagreements, sources } = inventory
   const isSame = files.every(({ same, notes }) => same !== 'other' && notes.length === 0)
   return {
@@ -55,10 +55,10 @@ export function buildImportDocument(
 }
 
 /** Whether the generated lab can be deployed for the first time without manual intervention. */
-export function isImportDeployable({ lab, files }: Pick<ImportDocument, 'lab' | 'files'>): boolean {
+export function isImportedLabDeployable({ lab, files }: Pick<ImportJsonOutput, 'lab' | 'files'>): boolean {
   return lab !== null && files.every(({ same }) => same !== 'other')
 }
 
-function flattenDisagreement({ what, places }: ImportConflict): ImportDocument['disagreements'][number] {
+function flattenDisagreement({ what, places }: ImportConflict): ImportJsonOutput['disagreements'][number] {
   return { what, places: places.map(({ at, says }) => ({ ...at, says })) }
 }

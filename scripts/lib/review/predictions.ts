@@ -1,21 +1,22 @@
 /** Compares the node failures measured in a rehearsal with the predictions of the failure analysis. Pure. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
 import type { FailureImpact } from '../analysis/failure-impact.ts'
-import { addOverloadCaveat } from '../twin/sampling/cpu-load.ts'
-import type { MeasuredFault, RehearsalReport } from '../twin/report.ts'
+import { addCpuOverloadCaveatToFindings } from '../twin/sampling/cpu-load.ts'
+import type { MeasuredInjectedFaultImpact, RehearsalReport } from '../twin/report.ts'
 
 /**
- * Adds predictions to the measurements of nodes that were killed after the rollout. `nodeFailures` has the analysis for
- * each node, and `groups` is keyed by ID. With `isStrict`, a mismatch counts as a violation. If the machine was
- * overloaded, a silent member may have been counted as down, and the violations say so.
+ * Adds the predicted outcome to the measurement of each node that the rehearsal killed after the rollout.
+ * `nodeFailures` has the analysis for each node, and `groups` is keyed by ID. With `isStrict`, a mismatch counts as a
+ * violation. If the rehearsal machine was overloaded, the violations note that a slow member may have been counted as
+ * down.
  */
-export function withFailurePredictions(
+export function addPredictionsToRehearsalReport(
   report: RehearsalReport,
   nodeFailures: readonly FailureImpact[],
   groups: ReadonlyMap<Id, Group>,
   isStrict: boolean,
 ): RehearsalReport {
-  const faults = report.faults.map((fault): MeasuredFault => {
+  const faults = report.faults.map((fault): MeasuredInjectedFaultImpact => {
     const nodeFailure = nodeFailures.find(({ kind, hosts }) => kind === 'node' && hosts[0] === fault.host)
     if (fault.rollout !== null || nodeFailure === undefined) return fault
     const down = new Set(nodeFailure.away)
@@ -25,7 +26,7 @@ export function withFailurePredictions(
     })
     return { ...fault, predicted }
   })
-  const violations = addOverloadCaveat(
+  const violations = addCpuOverloadCaveatToFindings(
     [...report.violations, ...(isStrict ? faults.flatMap(describeMismatches) : [])],
     report.busy,
   )
@@ -38,7 +39,7 @@ function remainingCapacity({ kind, members }: Group, down: ReadonlySet<Id>): num
   return survivors.reduce((sum, { votes }) => sum + (kind === 'quorum' ? votes : 1), 0)
 }
 
-function describeMismatches({ host, fewest, predicted = [] }: MeasuredFault): readonly string[] {
+function describeMismatches({ host, fewest, predicted = [] }: MeasuredInjectedFaultImpact): readonly string[] {
   return predicted.flatMap(({ group, left: expected }) => {
     const measured = fewest.find((entry) => entry.group === group)?.fewest
     if (measured === undefined || measured === expected) return []

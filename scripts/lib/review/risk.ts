@@ -1,10 +1,10 @@
 /** How much a change can break and which unit actions it triggers, according to the plan. */
 import type { FileDiff } from '../bundle/diff.ts'
-import { extractHostFromId } from '../rollout/safety/interruption.ts'
-import type { RolloutPlan, PlanRefusal, Step } from '../rollout/rollout.ts'
-import { type RolloutRow, buildRolloutRows } from './rollout-rows.ts'
+import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
+import type { RolloutPlan, RolloutPlanRefusal, Step } from '../rollout/rollout.ts'
+import { type RolloutTableRow, buildRolloutTableRows } from './rollout-rows.ts'
 
-export interface ChangeRisk {
+export interface FileChangeRisk {
   /** Changes with a higher weight are shown first. */
   readonly weight: number
   /** For example "corosync goes from 3 to 2, needs 2". */
@@ -13,17 +13,17 @@ export interface ChangeRisk {
   readonly unitActions: readonly string[]
 }
 
-const noRisk: ChangeRisk = { weight: 0, reasons: [], unitActions: [] }
+const noRisk: FileChangeRisk = { weight: 0, reasons: [], unitActions: [] }
 
 /** Returns a function that gives the risk of a diff. A diff on several hosts gets the weight of the riskiest. */
-export function createRiskLookup(plan: RolloutPlan | null): (diff: FileDiff) => ChangeRisk {
+export function createFileDiffRiskLookup(plan: RolloutPlan | null): (diff: FileDiff) => FileChangeRisk {
   if (plan === null) return () => noRisk
   return plan.kind === 'refused'
     ? refusedRisks(plan.refusals)
-    : rolloutRisks(buildRolloutRows(plan.rollout, () => null))
+    : rolloutRisks(buildRolloutTableRows(plan.rollout, () => null))
 }
 
-function refusedRisks(refusals: readonly PlanRefusal[]): (diff: FileDiff) => ChangeRisk {
+function refusedRisks(refusals: readonly RolloutPlanRefusal[]): (diff: FileDiff) => FileChangeRisk {
   const refused = new Set(refusals.map(({ part, host }) => JSON.stringify([part, host])))
   return ({ hosts, part }) =>
     hosts.some((host) => refused.has(JSON.stringify([part, host])))
@@ -31,8 +31,8 @@ function refusedRisks(refusals: readonly PlanRefusal[]): (diff: FileDiff) => Cha
       : noRisk
 }
 
-function rolloutRisks(rows: readonly RolloutRow[]): (diff: FileDiff) => ChangeRisk {
-  const stepsByFile = new Map<string, { readonly row: RolloutRow; readonly step: Step }>()
+function rolloutRisks(rows: readonly RolloutTableRow[]): (diff: FileDiff) => FileChangeRisk {
+  const stepsByFile = new Map<string, { readonly row: RolloutTableRow; readonly step: Step }>()
   for (const row of rows) {
     for (const step of row.steps) {
       for (const change of step.writes.flatMap(({ changes }) => changes)) {
@@ -74,7 +74,7 @@ function riskReasons(step: Step): readonly string[] {
 }
 
 function stripHostSuffix(id: string): string {
-  const host = extractHostFromId(id)
+  const host = extractHostFromMemberId(id)
   return host === '' ? id : id.slice(0, -host.length - 1)
 }
 

@@ -3,16 +3,16 @@ import type { HostAction } from '../../../renderers/renderer.ts'
 import type { FileChange } from '../bundle/file-change.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
-import { extractHostFromId } from '../rollout/safety/interruption.ts'
-import type { LockstepPlan, Rollout, Step, HostWrite } from '../rollout/rollout.ts'
+import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
+import type { LockstepSwitchoverPlan, Rollout, Step, StepChangesOnHost } from '../rollout/rollout.ts'
 
 /** Keeps a number and its unit on one line. The table prints it as a space. */
 export const nonBreakingSpace = '\u00a0'
 
 /** Returns the number of changed lines in a file, or null if unknown. */
-export type LineCountLookup = (change: FileChange) => number | null
+export type ChangedLineCountLookup = (change: FileChange) => number | null
 
-export interface RolloutRow {
+export interface RolloutTableRow {
   /** Starts at 1. */
   readonly wave: number
   /** One step, or several that would be displayed identically. */
@@ -27,9 +27,9 @@ export interface RolloutRow {
   readonly interrupts: readonly string[]
 }
 
-export function buildRolloutRows(rollout: Rollout, lines: LineCountLookup): readonly RolloutRow[] {
+export function buildRolloutTableRows(rollout: Rollout, lines: ChangedLineCountLookup): readonly RolloutTableRow[] {
   return rollout.waves.flatMap((wave, index) => {
-    const rows = new Map<string, RolloutRow & { steps: Step[]; hosts: string[] }>()
+    const rows = new Map<string, RolloutTableRow & { steps: Step[]; hosts: string[] }>()
     for (const step of wave) {
       const row = stepToRow(step, index + 1, lines)
       const key = rowMergeKey(step, row)
@@ -48,7 +48,7 @@ export function formatHostList(hosts: readonly string[]): string {
   return hosts.length > 1 && names.length > 24 ? `${hosts.length} hosts` : names
 }
 
-function stepToRow(step: Step, wave: number, lines: LineCountLookup): RolloutRow {
+function stepToRow(step: Step, wave: number, lines: ChangedLineCountLookup): RolloutTableRow {
   return {
     wave,
     steps: [step],
@@ -64,12 +64,12 @@ function stepToRow(step: Step, wave: number, lines: LineCountLookup): RolloutRow
 }
 
 /** Steps that take members out of a group each get their own row. */
-function rowMergeKey(step: Step, row: RolloutRow): string {
+function rowMergeKey(step: Step, row: RolloutTableRow): string {
   const isNonDisruptive = step.interrupts.length === 0 && step.groups.every((group) => group.during === group.before)
   return JSON.stringify([step.part, row.changes, row.acts, isNonDisruptive ? '' : step.id])
 }
 
-function formatChange(change: FileChange, lines: LineCountLookup): string {
+function formatChange(change: FileChange, lines: ChangedLineCountLookup): string {
   const path = sanitizeForDisplay(change.path.replace(/^\/etc\//, ''))
   if (change.stays === true) return `${path} stays`
   if (change.kind !== 'changed') return `${path} ${change.kind}`
@@ -78,7 +78,10 @@ function formatChange(change: FileChange, lines: LineCountLookup): string {
 }
 
 /** For example "stop keepalived on pve2, pve3", "reload keepalived on pve1", "start keepalived on pve2, pve3". */
-function formatLockstepActions({ writes }: Step, { inCharge, isLast = false, stop }: LockstepPlan): readonly string[] {
+function formatLockstepActions(
+  { writes }: Step,
+  { inCharge, isLast = false, stop }: LockstepSwitchoverPlan,
+): readonly string[] {
   const phases = [
     Object.entries(stop).flatMap(([host, acts]) => acts.map((act) => ({ host, told: formatAction(act) }))),
     ...[!isLast, isLast].map((isActiveHost) =>
@@ -99,7 +102,7 @@ function formatLockstepActions({ writes }: Step, { inCharge, isLast = false, sto
  * Lists the actions that matter to a reader. Omits daemon-reload, and enable if the unit is also started, reloaded or
  * restarted.
  */
-function formatActions({ acts, changes }: HostWrite): readonly string[] {
+function formatActions({ acts, changes }: StepChangesOnHost): readonly string[] {
   const isFirst = changes.every((change) => change.kind === 'new')
   const hasAction = (unit: string, ...what: readonly string[]) =>
     acts.some((act) => 'unit' in act && act.unit === unit && what.includes(act.do))
@@ -119,13 +122,13 @@ function formatAction(act: HostAction): string {
 }
 
 /**
- * Lists the interrupted members by host. The things that they provide (net:…) are implied, and are listed only if no
- * member is interrupted.
+ * Lists the interrupted group members by host. What the members provide, such as a network (net:…), is listed only if
+ * no member is interrupted, because it is otherwise implied.
  */
 function formatInterruptions(step: Step): readonly string[] {
   const members = step.interrupts.filter((id) => !id.includes(':'))
   const named = members.length > 0 ? members : step.interrupts
-  return [...groupByKey(named, extractHostFromId)].map(([host, ids], index) => {
+  return [...groupByKey(named, extractHostFromMemberId)].map(([host, ids], index) => {
     const names = ids.map((id) => sanitizeForDisplay(host === '' ? id : id.slice(0, -host.length - 1)))
     const bound =
       index === 0 && step.maxSeconds > 0 ? ` ≤${nonBreakingSpace}${step.maxSeconds}${nonBreakingSpace}s` : ''

@@ -1,14 +1,14 @@
 /** Formats step numbers and durations. */
 
 /** For example "4", "4–15" or "2, 5". */
-export function formatStepRanges(ids: readonly number[]): string {
+export function formatStepNumberRanges(ids: readonly number[]): string {
   return consecutiveRanges(ids)
     .map(([first, final]) => (first === final ? `${first}` : `${first}–${final}`))
     .join(', ')
 }
 
 /** For example "step 4", "steps 4 and 5" or "steps 1, 2 and 4 to 6". */
-export function formatStepPhrase(ids: readonly number[]): string {
+export function formatStepNumbersAsProse(ids: readonly number[]): string {
   const sorted = [...new Set(ids)].toSorted((a, b) => a - b)
   if (sorted.length === 1) return `step ${sorted[0]}`
   const items = consecutiveRanges(sorted).flatMap(([first, final]) =>

@@ -10,22 +10,22 @@ import upkeep from './contracts/upkeep.schema.json' with { type: 'json' }
 
 const schemas = { changes, drift, outcome, problems, rehearsal, rollout, upkeep }
 
-export type DocumentSchemaName = keyof typeof schemas
+export type JsonOutputSchemaName = keyof typeof schemas
 
 /**
  * Describes the document's first schema violation, or returns null if it is valid. Unknown properties are ignored,
  * because in a pull request that upgrades quorate the new version writes the documents and the old version reads them.
  */
-export function findSchemaViolation(name: DocumentSchemaName, document: unknown): string | null {
+export function findJsonOutputSchemaViolation(name: JsonOutputSchemaName, document: unknown): string | null {
   const validate = getValidator(name)
   if (validate(document)) return null
   const { instancePath = '', message = 'does not match the schema' } = validate.errors?.[0] ?? {}
   return `${instancePath === '' ? 'the document' : instancePath} ${message}`
 }
 
-const validators = new Map<DocumentSchemaName, ValidateFunction>()
+const validators = new Map<JsonOutputSchemaName, ValidateFunction>()
 
-function getValidator(name: DocumentSchemaName): ValidateFunction {
+function getValidator(name: JsonOutputSchemaName): ValidateFunction {
   // A test validates the schemas against their meta-schema. allErrors is off, because the first violation is enough and
   // an untrusted document may have millions.
   const ajv = new Ajv2020({ strict: true, allowUnionTypes: true, validateSchema: false, meta: false })

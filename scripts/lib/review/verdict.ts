@@ -1,10 +1,10 @@
 /** The one-line verdict on a pull request. */
-import { isTrustFile } from '../bundle/revisions/code-changes.ts'
+import { isKnownHostsOrSopsConfig } from '../bundle/revisions/code-changes.ts'
 import type { Problem } from '../definition/problem.ts'
 import type { RolloutPlan, Rollout } from '../rollout/rollout.ts'
-import { summarizeChanges } from './changes-summary.ts'
-import { formatEffectsHeadline, hasNotableEffects } from './headline.ts'
-import type { PullRequestReview } from './markdown/review-comment.ts'
+import { summarizeFileChangeCounts } from './changes-summary.ts'
+import { formatLabChangeHeadline, hasNotableLabChangeEffects } from './headline.ts'
+import type { PullRequestReviewCommentData } from './markdown/review-comment.ts'
 import { pluralize } from '../plural.ts'
 
 /** Starts with a status emoji, and contains only plain words, names and numbers. */
@@ -14,30 +14,30 @@ export function formatReviewVerdict({
   plan,
   rehearsal,
   code,
-}: Omit<PullRequestReview, 'head' | 'artifact'>): string {
+}: Omit<PullRequestReviewCommentData, 'head' | 'artifact'>): string {
   const errors = (problems ?? []).filter(({ severity }) => severity === 'error').length
   if (errors > 0) return `❌ ${pluralize(errors, 'error')} in the lab: nothing can be deployed`
   if (problems === null || changes === null || plan === null)
     return '❌ result unknown: the review did not finish; see the workflow log'
-  if (plan.kind === 'refused') return `❌ ${summarizeChanges(changes.diffs)}: not safe in any order`
+  if (plan.kind === 'refused') return `❌ ${summarizeFileChangeCounts(changes.diffs)}: not safe in any order`
   return rolloutVerdict(plan, problems, { rehearsal, code })
 }
 
 function rolloutVerdict(
   { rollout, effects = [] }: Extract<RolloutPlan, { kind: 'rollout' }>,
   problems: readonly Problem[],
-  { rehearsal, code }: Pick<PullRequestReview, 'rehearsal' | 'code'>,
+  { rehearsal, code }: Pick<PullRequestReviewCommentData, 'rehearsal' | 'code'>,
 ): string {
   const remarks = [
     problems.length > 0 && `Has ${pluralize(problems.length, 'warning')}.`,
-    !code.every(isTrustFile) && 'Also changes code.',
-    code.some(isTrustFile) && 'Also changes trusted keys.',
+    !code.every(isKnownHostsOrSopsConfig) && 'Also changes code.',
+    code.some(isKnownHostsOrSopsConfig) && 'Also changes trusted keys.',
     rollout.byHand !== undefined && 'Needs a manual step.',
   ].filter((remark) => remark !== false)
-  const headline = formatEffectsHeadline(effects, rollout)
+  const headline = formatLabChangeHeadline(effects, rollout)
   const isRehearsed = rehearsal !== null && rollout.waves.length > 0
   if (isRehearsed && !rehearsal.well) return ['❌ The rehearsal found a problem.', headline, ...remarks].join(' ')
-  const icon = remarks.length > 0 || hasNotableEffects(effects) ? '⚠️' : '✅'
+  const icon = remarks.length > 0 || hasNotableLabChangeEffects(effects) ? '⚠️' : '✅'
   return [isSafe(rollout) ? icon : '❌', headline, ...(isRehearsed ? ['Rehearsed.'] : []), ...remarks].join(' ')
 }
 

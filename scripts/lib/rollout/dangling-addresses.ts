@@ -1,42 +1,42 @@
 /** Finds addresses that no host has after a rollout although files of the lab still refer to them. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
-import { compareCodeUnits } from '../bundle/canonical.ts'
-import type { Rendering } from '../bundle/rendering.ts'
-import { groupVirtualIps, findAddressReferences } from './address-references.ts'
+import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { virtualIpsOfAvailabilityGroup, findContentsMentioningIps } from './address-references.ts'
 
-export interface DanglingAddresses {
+export interface RemovedButReferencedIps {
   /** Such as "10.0.1.1". Sorted. */
   readonly addresses: readonly string[]
-  /** The files that refer to any of them, such as "/etc/dnsmasq.conf on dns1, dns2". */
+  /** The files that refer to any of the addresses, such as "/etc/dnsmasq.conf on dns1, dns2". */
   readonly referencedBy: readonly string[]
 }
 
 type Groups = ReadonlyMap<Id, Group>
 
 /** For each group, the addresses that it had before the rollout and that no group has afterwards. */
-export function findAbandonedAddresses(before: Groups, after: Groups): ReadonlyMap<Id, readonly string[]> {
-  const kept = new Set([...after.values()].flatMap(groupVirtualIps))
+export function findIpsDroppedByRollout(before: Groups, after: Groups): ReadonlyMap<Id, readonly string[]> {
+  const kept = new Set([...after.values()].flatMap(virtualIpsOfAvailabilityGroup))
   const dropped = [...before.values()].map(
-    (group) => [group.id, groupVirtualIps(group).filter((address) => !kept.has(address))] as const,
+    (group) => [group.id, virtualIpsOfAvailabilityGroup(group).filter((address) => !kept.has(address))] as const,
   )
   return new Map(dropped.filter(([, addresses]) => addresses.length > 0))
 }
 
 /**
- * The abandoned addresses of removed groups that files still refer to. An address that nothing refers to is assumed to
- * have been removed on purpose.
+ * Finds addresses that disappear with a removed group although files still refer to them. An address that no file
+ * refers to is assumed to have been removed on purpose.
  */
-export function findDanglingAddresses(
+export function findRemovedButReferencedIps(
   abandoned: ReadonlyMap<Id, readonly string[]>,
   after: Groups,
-  rendering: Rendering,
-): ReadonlyMap<Id, DanglingAddresses> {
+  rendering: LabRendering,
+): ReadonlyMap<Id, RemovedButReferencedIps> {
   const removed = [...abandoned].filter(([id]) => !after.has(id))
   return new Map(
     removed.flatMap(([id, dropped]) => {
       const addresses = dropped
-        .filter((address) => findAddressReferences(rendering, [address]).size > 0)
-        .toSorted(compareCodeUnits)
+        .filter((address) => findContentsMentioningIps(rendering, [address]).size > 0)
+        .toSorted(compareStringsByCodeUnit)
       return addresses.length === 0
         ? []
         : [[id, { addresses, referencedBy: describeReferringFiles(rendering, addresses) }] as const]
@@ -44,8 +44,8 @@ export function findDanglingAddresses(
   )
 }
 
-function describeReferringFiles(rendering: Rendering, addresses: readonly string[]): readonly string[] {
-  const digests = findAddressReferences(rendering, addresses)
+function describeReferringFiles(rendering: LabRendering, addresses: readonly string[]): readonly string[] {
+  const digests = findContentsMentioningIps(rendering, addresses)
   const found = new Map<string, string[]>()
   for (const { host, parts } of Object.values(rendering.hosts)) {
     const files = parts.flatMap((part) => part.files).filter(({ content }) => digests.has(content))

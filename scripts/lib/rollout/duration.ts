@@ -1,14 +1,14 @@
 /** Estimates how long a rollout takes. Most of that time is spent watching that changed services stay healthy. */
 import type { Id } from '../../../renderers/renderer.ts'
-import type { DraftStep } from './steps/draft.ts'
+import type { DraftRolloutStep } from './steps/draft.ts'
 import type { Rollout } from './rollout.ts'
-import { findHostBundle, type PlannerModel } from './planner-model.ts'
+import { findRenderedHostBundle, type RolloutPlannerModel } from './planner-model.ts'
 
 /**
  * How long a unit must keep running after a start, restart or reload. Most daemons that crash on a new configuration do
  * so sooner.
  */
-export const unitStabilitySeconds = 12
+export const systemdUnitMinUptimeSeconds = 12
 /**
  * The time to upload and check files, probe groups, run unit actions and reconnect, on hosts that respond immediately.
  */
@@ -18,14 +18,18 @@ const stepOverheadSeconds = 3
  * `soakedGroups` must stay healthy for their soak time before the step is confirmed. A host that runs nothing yet is
  * not watched.
  */
-export function estimateStepSeconds(model: PlannerModel, { writes }: DraftStep, soakedGroups: readonly Id[]): number {
+export function estimateRolloutStepSeconds(
+  model: RolloutPlannerModel,
+  { writes }: DraftRolloutStep,
+  soakedGroups: readonly Id[],
+): number {
   const soaks = soakedGroups.map((id) => (model.after.groups.get(id) ?? model.before.groups.get(id))?.soakSeconds ?? 0)
   const isWatched = writes.some(
     ({ host, acts }) =>
-      findHostBundle(model.before.rendering, host) !== undefined &&
+      findRenderedHostBundle(model.before.rendering, host) !== undefined &&
       acts.some((act) => 'unit' in act && ['start', 'restart', 'reload'].includes(act.do)),
   )
-  return stepOverheadSeconds + Math.max(isWatched ? unitStabilitySeconds : 0, ...soaks)
+  return stepOverheadSeconds + Math.max(isWatched ? systemdUnitMinUptimeSeconds : 0, ...soaks)
 }
 
 /** The steps of a wave run in parallel, so each wave takes as long as its slowest step. */

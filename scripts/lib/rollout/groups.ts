@@ -1,25 +1,25 @@
-/** Merges the groups that the bundles of a rendering declare. */
+/** Merges the availability groups that the hosts' rendered bundles declare. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
-import { compareCodeUnits } from '../bundle/canonical.ts'
-import type { Rendering } from '../bundle/rendering.ts'
+import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
 
 /**
  * Returns the groups by id. After an interrupted rollout, hosts may declare different versions of a group. Each host is
  * then authoritative for its own members, and the largest minimum applies.
  */
-export function collectGroups(rendering: Rendering): ReadonlyMap<Id, Group> {
+export function collectAvailabilityGroups(rendering: LabRendering): ReadonlyMap<Id, Group> {
   const groups = new Map<Id, Group>()
-  const hosts = Object.keys(rendering.hosts).toSorted(compareCodeUnits)
+  const hosts = Object.keys(rendering.hosts).toSorted(compareStringsByCodeUnit)
   for (const host of hosts) {
     for (const group of rendering.hosts[host]?.groups ?? []) {
       const known = groups.get(group.id)
-      // Fast path: the bundles of one rendering share the same object, and a group may have thousands of hosts that
-      // each list all members.
+      // Skip the merge if this is the same object, as it is for all bundles of one rendering. Merging is slow for a
+      // group with thousands of hosts that each list all members.
       if (known === group) continue
       groups.set(group.id, known === undefined ? group : mergeGroupVersions(known, group, host))
     }
   }
-  return new Map([...groups].toSorted(([a], [b]) => compareCodeUnits(a, b)))
+  return new Map([...groups].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)))
 }
 
 function mergeGroupVersions(known: Group, reported: Group, host: string): Group {

@@ -1,99 +1,99 @@
 /** The planner turns changes into a rollout, or into the reasons why no safe rollout exists. Pure. */
 import type { GuestCreationPlan, PerHost, Renderer } from '../../../renderers/renderer.ts'
-import { canonicalSha256, compareCodeUnits } from '../bundle/canonical.ts'
+import { sha256OfCanonicalJson, compareStringsByCodeUnit } from '../bundle/canonical.ts'
 import type { FileChange } from '../bundle/file-change.ts'
-import type { Rendering } from '../bundle/rendering.ts'
-import { findNewVipSteps, newVipClaims } from './ordering/new-virtual-ips.ts'
-import { findCanarySteps, canaryClaims, jumpHostClaims } from './ordering/canary.ts'
-import { computeHostCells } from './ordering/cells.ts'
-import { computeStepClaims, type StepClaims } from './safety/claims.ts'
-import { stepMergeKey } from './steps/merge-key.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { findNewVirtualIpRolloutSteps, newVirtualIpOrderingLocks } from './ordering/new-virtual-ips.ts'
+import { findCanarySteps, canaryOrderingLocks, jumpHostOrderingLocks } from './ordering/canary.ts'
+import { computeIndependentHostCells } from './ordering/cells.ts'
+import { computeStepResourceLocks, type StepResourceLocks } from './safety/claims.ts'
+import { rolloutStepMergeKey } from './steps/merge-key.ts'
 import { findSafeStepOrder } from './ordering/find-safe-order.ts'
-import { type DraftStep, draftServiceSteps } from './steps/draft.ts'
+import { type DraftRolloutStep, draftRolloutStepsForService } from './steps/draft.ts'
 import { groupByKey } from './group-by-key.ts'
 import { findSshAccessChanges } from './safety/ssh-access.ts'
-import { createGuestPrerequisiteLookup, isNewGuestConfig, findNewGuests } from './steps/new-guests.ts'
-import { newGroupClaims } from './ordering/new-groups.ts'
-import type { PlannerOptions } from './planner-options.ts'
-import { findCarrierChangeRefusals } from './steps/carrier-change.ts'
-import { buildStepPrecedence } from './ordering/precedence.ts'
-import { guestReaddressClaims, findGuestReaddressSteps } from './ordering/guest-address-changes.ts'
-import { unsafeChangeRefusal, sortRefusals } from './refusals.ts'
-import type { RolloutManualTask, GuestToCreate, RolloutPlan, PlanRefusal, Step } from './rollout.ts'
-import { type FinalizedWaves, finalizeSteps } from './steps/finalize-steps.ts'
-import { sortStepsByPrecedence } from './ordering/sort-steps.ts'
-import { addRollbackInfo } from './steps/rollback.ts'
-import { refusePostponedRestarts } from './steps/guest-restarts.ts'
-import { findSharedSecretRefusal } from './steps/shared-secret.ts'
-import { splitIntoIndependentStrands, type StepStrand } from './ordering/strands.ts'
-import { resolveServiceTransition, type PlannedTransition } from './steps/transition.ts'
-import { packIntoWaves } from './ordering/pack-into-waves.ts'
-import { withholdServiceChanges } from './steps/withhold-services.ts'
-import { findHostBundle, type PlannerModel, buildPlannerModel } from './planner-model.ts'
+import { createNewGuestPrerequisiteLookup, isNewGuestConfig, findNewGuests } from './steps/new-guests.ts'
+import { newQuorumOrderingLocks } from './ordering/new-groups.ts'
+import type { RolloutPlannerOptions } from './planner-options.ts'
+import { findNetworkCarrierChangeRefusals } from './steps/carrier-change.ts'
+import { buildStepOrderingRules } from './ordering/precedence.ts'
+import { guestIpChangeOrderingLocks, findGuestIpChangeSteps } from './ordering/guest-address-changes.ts'
+import { buildUnsafeServiceChangeRefusal, sortRolloutRefusals } from './refusals.ts'
+import type { RolloutManualTask, GuestToCreate, RolloutPlan, RolloutPlanRefusal, Step } from './rollout.ts'
+import { type FinalizedRolloutWaves, finalizeDraftRolloutSteps } from './steps/finalize-steps.ts'
+import { sortStepsByOrderingRules } from './ordering/sort-steps.ts'
+import { addRollbackScopesToSteps } from './steps/rollback.ts'
+import { refusePostponingVitalGuestRestart } from './steps/guest-restarts.ts'
+import { findMultiHostSecretChangeRefusal } from './steps/shared-secret.ts'
+import { splitIntoIndependentStepSequences, type IndependentStepSequence } from './ordering/strands.ts'
+import { resolveServiceRolloutStrategy, type PlannedServiceRolloutStrategy } from './steps/transition.ts'
+import { packStepsIntoParallelWaves } from './ordering/pack-into-waves.ts'
+import { keepServicesAtOldRevision } from './steps/withhold-services.ts'
+import { findRenderedHostBundle, type RolloutPlannerModel, buildRolloutPlannerModel } from './planner-model.ts'
 
-export type PlannerResult =
+export type RolloutPlannerResult =
   | Extract<RolloutPlan, { readonly kind: 'refused' }>
   /** `strands` has the same steps, grouped into sequences that are independent of each other. */
-  | (Extract<RolloutPlan, { readonly kind: 'rollout' }> & { readonly strands: readonly StepStrand[] })
+  | (Extract<RolloutPlan, { readonly kind: 'rollout' }> & { readonly strands: readonly IndependentStepSequence[] })
 
 /**
  * Orders the steps from one rendering to the other so that no working group falls below its minimum. `changes` is the
  * difference between the two. The `renderers` define how each service moves from its old settings to its new ones.
  */
 export function planRollout(
-  before: Rendering,
-  after: Rendering,
+  before: LabRendering,
+  after: LabRendering,
   changes: readonly FileChange[],
   renderers: readonly Renderer[],
-  options: PlannerOptions,
-): PlannerResult {
+  options: RolloutPlannerOptions,
+): RolloutPlannerResult {
   const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
-  const carrierRefusals = findCarrierChangeRefusals(before, after, carriers)
+  const carrierRefusals = findNetworkCarrierChangeRefusals(before, after, carriers)
   if (carrierRefusals.length > 0) return { kind: 'refused', refusals: carrierRefusals }
   const transitions = serviceTransitions(before, after, changes, renderers, options.lost)
   const byHand = pendingManualTasks(transitions, options)
   const postponed = byHand.map(({ service }) => service)
-  const model = buildPlannerModel(before, withholdServiceChanges(before, after, postponed), options.lost)
+  const model = buildRolloutPlannerModel(before, keepServicesAtOldRevision(before, after, postponed), options.lost)
   const guests = guestsToCreate(before, after, options)
   const currentChanges = changes.filter(
     (change) => !postponed.includes(change.service) && !isNewGuestConfig(change, guests),
   )
   const { refusals, steps } = draftAllSteps(model, currentChanges, transitions, options)
-  if (refusals.length > 0) return { kind: 'refused', refusals: sortRefusals(refusals) }
-  const precedence = buildStepPrecedence(model, steps, options.last)
-  const defaultOrder = sortStepsByPrecedence(precedence)
+  if (refusals.length > 0) return { kind: 'refused', refusals: sortRolloutRefusals(refusals) }
+  const precedence = buildStepOrderingRules(model, steps, options.last)
+  const defaultOrder = sortStepsByOrderingRules(precedence)
   const { claims, ...result } = buildWaves(
     model,
     findSafeStepOrder(model, defaultOrder, precedence, options) ?? defaultOrder,
     options,
   )
-  if (result.refusals.length > 0) return { kind: 'refused', refusals: sortRefusals(result.refusals) }
-  const waves = addRollbackInfo(result.waves, { before, after }, renderers)
+  if (result.refusals.length > 0) return { kind: 'refused', refusals: sortRolloutRefusals(result.refusals) }
+  const waves = addRollbackScopesToSteps(result.waves, { before, after }, renderers)
   return {
     kind: 'rollout',
     rollout: buildRollout(after.lab, waves, byHand, guests),
-    strands: splitIntoIndependentStrands(waves, claims),
+    strands: splitIntoIndependentStepSequences(waves, claims),
   }
 }
 
-/** The transition of every changed service, sorted by service. */
+/** Returns how each changed service moves from its old settings to its new ones, sorted by service. */
 function serviceTransitions(
-  before: Rendering,
-  after: Rendering,
+  before: LabRendering,
+  after: LabRendering,
   changes: readonly FileChange[],
   renderers: readonly Renderer[],
   lost: readonly string[] = [],
-): ReadonlyMap<string, PlannedTransition> {
-  const services = [...new Set(changes.map(({ service }) => service))].toSorted(compareCodeUnits)
+): ReadonlyMap<string, PlannedServiceRolloutStrategy> {
+  const services = [...new Set(changes.map(({ service }) => service))].toSorted(compareStringsByCodeUnit)
   return new Map(
-    services.map((service) => [service, resolveServiceTransition(before, after, service, renderers, lost)]),
+    services.map((service) => [service, resolveServiceRolloutStrategy(before, after, service, renderers, lost)]),
   )
 }
 
-/** The manual tasks that some services wait for while all other services are deployed. */
+/** Returns the manual tasks that block some services. All other services are deployed in the meantime. */
 function pendingManualTasks(
-  transitions: ReadonlyMap<string, PlannedTransition>,
-  { settled = [] }: PlannerOptions,
+  transitions: ReadonlyMap<string, PlannedServiceRolloutStrategy>,
+  { settled = [] }: RolloutPlannerOptions,
 ): readonly RolloutManualTask[] {
   return [...transitions].flatMap(([service, transition]) => {
     if (transition.kind !== 'by-hand' || transition.rest === 'waits' || settled.includes(service)) return []
@@ -103,37 +103,37 @@ function pendingManualTasks(
 
 /** Packs ordered steps into waves and numbers them. `claims` in the result is in wave order. */
 function buildWaves(
-  model: PlannerModel,
-  ordered: readonly DraftStep[],
-  options: PlannerOptions,
-): FinalizedWaves & { readonly claims: readonly StepClaims[] } {
-  const cellMap = computeHostCells(model)
+  model: RolloutPlannerModel,
+  ordered: readonly DraftRolloutStep[],
+  options: RolloutPlannerOptions,
+): FinalizedRolloutWaves & { readonly claims: readonly StepResourceLocks[] } {
+  const cellMap = computeIndependentHostCells(model)
   const accessChanges = findSshAccessChanges(model, ordered)
   const canaryByStep = findCanarySteps(ordered, accessChanges)
   const jumpHostsFor = (host: string) =>
-    [model.before, model.after].flatMap(({ rendering }) => findHostBundle(rendering, host)?.way.via ?? [])
-  const joinClaims = newGroupClaims(model, ordered)
-  const prerequisites = createGuestPrerequisiteLookup(model)
-  const newVips = findNewVipSteps(model, ordered)
-  const readdressed = findGuestReaddressSteps(model, ordered)
+    [model.before, model.after].flatMap(({ rendering }) => findRenderedHostBundle(rendering, host)?.way.via ?? [])
+  const joinClaims = newQuorumOrderingLocks(model, ordered)
+  const prerequisites = createNewGuestPrerequisiteLookup(model)
+  const newVips = findNewVirtualIpRolloutSteps(model, ordered)
+  const readdressed = findGuestIpChangeSteps(model, ordered)
   const claims = new Map(
     ordered.map((draft) => {
       const touched = accessChanges.get(draft) ?? []
-      const claimMode = stepMergeKey(model, draft, touched.length > 0)
+      const claimMode = rolloutStepMergeKey(model, draft, touched.length > 0)
       return [
         draft,
         new Map([
-          ...computeStepClaims(model, cellMap, draft, claimMode, prerequisites(draft)),
+          ...computeStepResourceLocks(model, cellMap, draft, claimMode, prerequisites(draft)),
           ...joinClaims(draft),
-          ...canaryClaims(draft, canaryByStep),
-          ...jumpHostClaims(touched, jumpHostsFor),
-          ...newVipClaims(draft, newVips),
-          ...guestReaddressClaims(draft, readdressed),
+          ...canaryOrderingLocks(draft, canaryByStep),
+          ...jumpHostOrderingLocks(touched, jumpHostsFor),
+          ...newVirtualIpOrderingLocks(draft, newVips),
+          ...guestIpChangeOrderingLocks(draft, readdressed),
         ]),
       ]
     }),
   )
-  const waveIndexes = packIntoWaves([...claims.values()])
+  const waveIndexes = packStepsIntoParallelWaves([...claims.values()])
   const byWave = [
     ...groupByKey(
       ordered.map((draft, index) => ({ draft, wave: waveIndexes[index] ?? 0 })),
@@ -141,19 +141,24 @@ function buildWaves(
     ),
   ]
   const waveDrafts = byWave.toSorted(([a], [b]) => a - b).map(([, entries]) => entries.map(({ draft }) => draft))
-  return { ...finalizeSteps(model, waveDrafts, options), claims: waveDrafts.flat().map((draft) => claims.get(draft)!) }
+  return {
+    ...finalizeDraftRolloutSteps(model, waveDrafts, options),
+    claims: waveDrafts.flat().map((draft) => claims.get(draft)!),
+  }
 }
 
 /** Returns the draft steps, and a refusal for each service that has no safe transition. */
 function draftAllSteps(
-  model: PlannerModel,
+  model: RolloutPlannerModel,
   changes: readonly FileChange[],
-  transitions: ReadonlyMap<string, PlannedTransition>,
-  options: PlannerOptions,
+  transitions: ReadonlyMap<string, PlannedServiceRolloutStrategy>,
+  options: RolloutPlannerOptions,
 ) {
-  const sorted = changes.toSorted((a, b) => compareCodeUnits(a.host, b.host) || compareCodeUnits(a.path, b.path))
-  const refusals: PlanRefusal[] = []
-  const steps: DraftStep[] = []
+  const sorted = changes.toSorted(
+    (a, b) => compareStringsByCodeUnit(a.host, b.host) || compareStringsByCodeUnit(a.path, b.path),
+  )
+  const refusals: RolloutPlanRefusal[] = []
+  const steps: DraftRolloutStep[] = []
   const byService = groupByKey(sorted, (change) => change.service)
   for (const [service, transition] of transitions) {
     const serviceChanges = byService.get(service)
@@ -163,11 +168,11 @@ function draftAllSteps(
       transition.kind === 'refuse' ||
       (transition.kind === 'by-hand' && options.settled?.includes(service) !== true)
     ) {
-      refusals.push(unsafeChangeRefusal(service, part, host, transition.why, transition.manual))
+      refusals.push(buildUnsafeServiceChangeRefusal(service, part, host, transition.why, transition.manual))
       continue
     }
     const moves = transition.kind === 'lockstep' ? transition.moves : []
-    const shared = findSharedSecretRefusal(model.before.rendering, model.after.rendering, service, moves)
+    const shared = findMultiHostSecretChangeRefusal(model.before.rendering, model.after.rendering, service, moves)
     if (shared !== null) {
       refusals.push(shared)
       continue
@@ -180,7 +185,7 @@ function draftAllSteps(
       spared: options.postponeRestarts === true,
       ...(options.stores === undefined ? {} : { stores: options.stores }),
     }
-    const drafted = draftServiceSteps(
+    const drafted = draftRolloutStepsForService(
       model,
       serviceChanges,
       options.last,
@@ -189,24 +194,24 @@ function draftAllSteps(
       extra,
     )
     refusals.push(...drafted.filter(hasUnknownTransition).map((draft) => unknownTransitionRefusal(draft)))
-    refusals.push(...drafted.flatMap(refusePostponedRestarts))
+    refusals.push(...drafted.flatMap(refusePostponingVitalGuestRestart))
     steps.push(...drafted)
   }
   return { refusals, steps }
 }
 
 /**
- * A cluster-wide part cannot change one host at a time, which would be required because its old settings cannot be
- * interpreted.
+ * Whether the step changes a cluster-wide part whose old settings cannot be interpreted. Such a change is safe only one
+ * host at a time, but cluster-wide files change on all hosts at once.
  */
-function hasUnknownTransition(draft: DraftStep): boolean {
+function hasUnknownTransition(draft: DraftRolloutStep): boolean {
   return draft.unlike !== null && draft.reach === 'cluster' && draft.kind === 'changed'
 }
 
-function unknownTransitionRefusal(draft: DraftStep): PlanRefusal {
+function unknownTransitionRefusal(draft: DraftRolloutStep): RolloutPlanRefusal {
   const host = draft.writes[0]?.host ?? ''
   const why = `${draft.unlike}, and the files of ${draft.part} change on all hosts at once`
-  return unsafeChangeRefusal(
+  return buildUnsafeServiceChangeRefusal(
     draft.service,
     draft.part,
     host,
@@ -217,9 +222,9 @@ function unknownTransitionRefusal(draft: DraftStep): PlanRefusal {
 
 /** The guests that are not known to exist yet. */
 function guestsToCreate(
-  before: Rendering,
-  after: Rendering,
-  { existing = [], lost = [] }: PlannerOptions,
+  before: LabRendering,
+  after: LabRendering,
+  { existing = [], lost = [] }: RolloutPlannerOptions,
 ): PerHost<GuestCreationPlan> {
   const known = new Set([...existing, ...lost])
   return Object.fromEntries(Object.entries(findNewGuests(before, after)).filter(([host]) => !known.has(host)))
@@ -239,5 +244,5 @@ function buildRollout(
     ...(byHand.length > 0 ? { byHand } : {}),
     ...(makes.length > 0 ? { makes } : {}),
   } as const
-  return { ...rollout, digest: canonicalSha256(rollout) }
+  return { ...rollout, digest: sha256OfCanonicalJson(rollout) }
 }

@@ -1,9 +1,11 @@
 /** The planner's inputs besides the two renderings. */
 import type { Id, PerHost } from '../../../renderers/renderer.ts'
-import type { Bundle, Rendering } from '../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 
-export interface PlannerOptions {
-  /** Hosts that are changed last within their layer: the jump host and the host that quorate runs on. */
+export interface RolloutPlannerOptions {
+  /**
+   * Hosts that are changed last among steps of the same risk layer: the jump host and the host that quorate runs on.
+   */
   readonly last: readonly string[]
   /** Hosts that are treated as failed. Nothing on them counts as up, and they are not changed. */
   readonly lost?: readonly string[]
@@ -23,12 +25,12 @@ export interface PlannerOptions {
  * The nodes through which quorate reaches guests, sorted. They are changed last, to keep that SSH route working as long
  * as possible.
  */
-export function listJumpHosts(rendering: Rendering): readonly string[] {
+export function listJumpHosts(rendering: LabRendering): readonly string[] {
   return [...new Set(Object.values(rendering.hosts).flatMap(({ way }) => way.via.slice(0, 1)))].toSorted()
 }
 
 /** The machine that runs the deployment: its hostname and its addresses without prefix length. */
-export interface DeployerMachine {
+export interface DeployingMachineIdentity {
   readonly hostname: string
   readonly addresses: readonly string[]
 }
@@ -37,9 +39,12 @@ export interface DeployerMachine {
  * The lab's hosts on which quorate itself runs and, for a guest, its node. Interrupting them cuts quorate's own network
  * access. Sorted.
  */
-export function findDeployerHosts(rendering: Rendering, { hostname, addresses }: DeployerMachine): readonly string[] {
+export function findHostsRunningThisProcess(
+  rendering: LabRendering,
+  { hostname, addresses }: DeployingMachineIdentity,
+): readonly string[] {
   const bundles = Object.values(rendering.hosts)
-  const isDeployer = ({ host, way }: Bundle) =>
+  const isDeployer = ({ host, way }: HostConfigBundle) =>
     host === hostname.split('.')[0] || way.addresses.some((address) => addresses.includes(address))
   const matching = bundles.filter(isDeployer)
   return [...new Set(matching.flatMap(({ host, way }) => [host, ...way.via.slice(0, 1)]))].toSorted()

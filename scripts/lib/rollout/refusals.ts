@@ -1,20 +1,21 @@
 /** Builds refusals, which explain why no safe rollout exists and what the user can do about it. */
-import { compareCodeUnits } from '../bundle/canonical.ts'
-import type { DraftStep } from './steps/draft.ts'
-import type { DanglingAddresses } from './dangling-addresses.ts'
-import type { GroupMargin, PlanRefusal } from './rollout.ts'
+import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
+import type { DraftRolloutStep } from './steps/draft.ts'
+import type { RemovedButReferencedIps } from './dangling-addresses.ts'
+import type { GroupFailureMargin, RolloutPlanRefusal } from './rollout.ts'
 import type { Id } from '../../../renderers/renderer.ts'
 
 /**
- * For a step that takes a group below its minimum in any order. `total` is the group's votes or members, and `waysOut`
- * its own suggestions. `isCarried` means that only the members' carrier changes, not the members themselves.
+ * Refuses a step that takes a group below its minimum in any order. `total` is the group's votes or members, and
+ * `waysOut` are the group's own suggestions. `isCarried` means that only the network under the members changes, such as
+ * their VPN.
  */
-export function outageRefusal(
-  draft: DraftStep,
-  margin: GroupMargin,
+export function buildGroupOutageRefusal(
+  draft: DraftRolloutStep,
+  margin: GroupFailureMargin,
   total: number,
   { waysOut, isCarried }: { readonly waysOut: readonly string[]; readonly isCarried: boolean },
-): PlanRefusal {
+): RolloutPlanRefusal {
   const host = draft.writes[0]?.host ?? ''
   const unit = margin.kind === 'quorum' ? 'votes' : 'members'
   const singular = margin.kind === 'quorum' ? 'vote' : 'member'
@@ -26,7 +27,8 @@ export function outageRefusal(
     part: draft.part,
     host,
     why: `${verb} ${draft.part} on ${describeHosts(draft)} reduces ${margin.group} from ${margin.before} to ${margin.during} of ${total} ${unit} (needs ${margin.needs})`,
-    // Adding a member does not help a lockstep change, because it would change with the others.
+    // Adding a member does not help if all members must change together (lockstep), because the new one would be
+    // interrupted too.
     waysOut:
       draft.move === null
         ? [...waysOut, `give ${margin.group} one more ${singular} that does not depend on ${host}`, accepted]
@@ -38,11 +40,11 @@ export function outageRefusal(
 }
 
 /** For a step that removes a group's last member while files of the lab still refer to the group's addresses. */
-export function danglingAddressRefusal(
-  draft: DraftStep,
+export function buildIpStillReferencedRefusal(
+  draft: DraftRolloutStep,
   group: Id,
-  { addresses, referencedBy }: DanglingAddresses,
-): PlanRefusal {
+  { addresses, referencedBy }: RemovedButReferencedIps,
+): RolloutPlanRefusal {
   const [which, it] = [addresses.join(', '), addresses.length === 1 ? 'it' : 'them']
   const others = referencedBy.length > 2 ? ` and ${referencedBy.length - 2} more files` : ''
   return {
@@ -67,7 +69,7 @@ function acceptOutageHint(group: Id): string {
  * Suggests one command that accepts all outages, because each has to be accepted. Null if only one group is affected or
  * a refusal has another cause.
  */
-export function acceptAllOutagesHint(refusals: readonly PlanRefusal[]): string | null {
+export function acceptAllOutagesHint(refusals: readonly RolloutPlanRefusal[]): string | null {
   const groups = refusals.map(({ group, waysOut }) =>
     group !== null && waysOut.some((hint) => hint.startsWith(acceptOutageHint(group))) ? group : null,
   )
@@ -77,24 +79,25 @@ export function acceptAllOutagesHint(refusals: readonly PlanRefusal[]): string |
     : `accept all these outages together with  deploy --accept-outage ${all.join(' ')}`
 }
 
-function describeHosts({ move, writes }: DraftStep): string {
+function describeHosts({ move, writes }: DraftRolloutStep): string {
   const hosts = writes.map(({ host }) => host)
   return move === null ? (hosts[0] ?? '') : `${hosts.join(', ')} together (${move.why})`
 }
 
 /** For a change that its service cannot make safely. */
-export function unsafeChangeRefusal(
+export function buildUnsafeServiceChangeRefusal(
   service: string,
   part: string,
   host: string,
   why: string,
   manual: string,
-): PlanRefusal {
+): RolloutPlanRefusal {
   return { group: null, service, part, host, why, waysOut: [manual] }
 }
 
 /** Sorts by service, part, host and group. */
-export function sortRefusals(refusals: readonly PlanRefusal[]): readonly PlanRefusal[] {
-  const key = (refusal: PlanRefusal) => [refusal.service, refusal.part, refusal.host, refusal.group ?? ''].join('\n')
-  return refusals.toSorted((a, b) => compareCodeUnits(key(a), key(b)))
+export function sortRolloutRefusals(refusals: readonly RolloutPlanRefusal[]): readonly RolloutPlanRefusal[] {
+  const key = (refusal: RolloutPlanRefusal) =>
+    [refusal.service, refusal.part, refusal.host, refusal.group ?? ''].join('\n')
+  return refusals.toSorted((a, b) => compareStringsByCodeUnit(key(a), key(b)))
 }

@@ -1,18 +1,18 @@
 import type { PerHost, Renderer } from '../../../renderers/renderer.ts'
 import type { GuestRenames } from '../bundle/guest-renames.ts'
-import type { Bundle } from '../bundle/rendering.ts'
-import { unsafeChangeRefusal } from './refusals.ts'
-import type { PlanRefusal } from './rollout.ts'
+import type { HostConfigBundle } from '../bundle/rendering.ts'
+import { buildUnsafeServiceChangeRefusal } from './refusals.ts'
+import type { RolloutPlanRefusal } from './rollout.ts'
 
 /**
  * Refuses to rename guests that run a service which identifies its members by name. `deployed` is keyed by the new
  * names.
  */
-export function findRenameRefusals(
+export function findGuestRenameRefusals(
   renames: GuestRenames,
-  deployed: PerHost<Bundle>,
+  deployed: PerHost<HostConfigBundle>,
   renderers: readonly Renderer[],
-): readonly PlanRefusal[] {
+): readonly RolloutPlanRefusal[] {
   return [...renames].flatMap(([old, name]) =>
     renderers
       .filter(
@@ -21,7 +21,7 @@ export function findRenameRefusals(
       .map(({ service }) => {
         const why = `${old} cannot be renamed to ${name}, because ${service} identifies its members by name`
         const manual = `keep guests/${old}.yaml; or add a guest with another VMID, deploy, and then remove ${old}`
-        return unsafeChangeRefusal(service, service, name, why, manual)
+        return buildUnsafeServiceChangeRefusal(service, service, name, why, manual)
       }),
   )
 }

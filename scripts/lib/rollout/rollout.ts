@@ -19,7 +19,7 @@ export type RolloutPlan =
    * `effects` is sorted most severe first. It is absent in plans of older releases and if the labs are not available.
    */
   | { readonly kind: 'rollout'; readonly rollout: Rollout; readonly effects?: readonly LabEffect[] }
-  | { readonly kind: 'refused'; readonly refusals: readonly PlanRefusal[] }
+  | { readonly kind: 'refused'; readonly refusals: readonly RolloutPlanRefusal[] }
 
 export interface Rollout {
   readonly format: 1
@@ -40,12 +40,12 @@ export interface Rollout {
    * Newly needed packages, which are installed before the first step if missing. Only in plans that do not query the
    * hosts; absent if there are none.
    */
-  readonly packages?: readonly NeededPackages[]
+  readonly packages?: readonly AptPackagesToInstall[]
   /** Guests to create, each before the first step that writes to it. Absent if there are none. */
   readonly makes?: readonly GuestToCreate[]
 }
 
-export interface NeededPackages {
+export interface AptPackagesToInstall {
   readonly host: string
   readonly packages: readonly string[]
 }
@@ -69,32 +69,37 @@ export interface Step {
   readonly service: string
   readonly part: string
   readonly layer: RolloutLayer
-  readonly writes: readonly HostWrite[]
+  readonly writes: readonly StepChangesOnHost[]
   /**
-   * The hosts that are written to or on which a group member may be interrupted. All of them get a rollback timer and
-   * are probed. Sorted.
+   * The hosts that the step writes to, and those on which it may interrupt a group member. Each gets a rollback timer
+   * and is probed. Sorted.
    */
   readonly affects: readonly string[]
-  /** Everything that is down during the step, including what depends on an interrupted carrier. Sorted. */
+  /** Everything that is down during the step, including whatever depends on an interrupted network or VPN. Sorted. */
   readonly interrupts: readonly Id[]
   /** The maximum duration of the interruption. */
   readonly maxSeconds: number
   /** The estimated duration if nothing goes wrong. Absent in plans of older releases. */
   readonly seconds?: number
   /**
-   * Every previously working group with a member that the step changes, interrupts or weakens (by cutting one of two
-   * redundant paths), or with a member that provides the remaining path. Sorted.
+   * The previously working groups that the step affects, sorted. A group is affected if the step:
+   * - changes or interrupts one of its members
+   * - cuts one of a member's two redundant paths
+   * - relies on one of its members for the remaining path
    */
-  readonly groups: readonly GroupMargin[]
+  readonly groups: readonly GroupFailureMargin[]
   /**
    * Groups that must be healthy before the step starts, except for the members in `missing`. These are all `groups`
    * that are not already below their minimum. Sorted.
    */
   readonly gate: readonly Id[]
   /**
-   * Members of the `gate` groups that are known to be down when the step starts: on lost hosts, left unfinished by an
-   * earlier rollout, configured for a guest's old address, or not running on adopted hosts. They are not probed. Their
-   * groups must keep their minimum without them, also during the step. Sorted.
+   * Members of the `gate` groups that are known to be down when the step starts, sorted. They are not probed, and their
+   * groups must keep their minimum without them throughout the step. Such a member is:
+   * - on a lost host
+   * - left unfinished by an earlier rollout
+   * - configured for a guest's old address, or
+   * - not running on an adopted host
    */
   readonly missing: readonly Id[]
   /**
@@ -103,9 +108,9 @@ export interface Step {
    */
   readonly whole: readonly Id[]
   /**
-   * The groups in `whole` that match the new definition after this step, so that all their new members are probed. In
-   * other groups only the remaining members of the old definition are probed, because a new member cannot be up before
-   * its peers know it. Sorted.
+   * The groups in `whole` that fully match their new definition after this step, sorted. All their new members are
+   * probed. In other groups only the remaining old members are probed, because a new member cannot be up before its
+   * peers know it.
    */
   readonly completes: readonly Id[]
   /** The hosts whose SSH access the step may affect; SshAccessChange describes how they are tested. Sorted by host. */
@@ -117,14 +122,14 @@ export interface Step {
   /** Guests whose addresses the step changes. Absent if there are none. */
   readonly readdresses?: readonly GuestAddressChange[]
   /** Present only if the old and new settings are incompatible, so that the hosts must change in a fixed sequence. */
-  readonly lockstep?: LockstepPlan
+  readonly lockstep?: LockstepSwitchoverPlan
 }
 
 /**
  * A lockstep change has three phases: the other hosts stop the service, the master gets its files and reloads, and then
  * the others do the same.
  */
-export interface LockstepPlan {
+export interface LockstepSwitchoverPlan {
   /**
    * The master, which keeps running while the others are stopped and whose result decides for all. It may have no
    * changes of its own.
@@ -139,7 +144,7 @@ export interface LockstepPlan {
 }
 
 /** The changes that a step makes on one host. */
-export interface HostWrite {
+export interface StepChangesOnHost {
   readonly host: string
   /**
    * Empty if another host of the step writes the shared files on pmxcfs. This host then only records the new version.
@@ -152,9 +157,10 @@ export interface HostWrite {
 }
 
 /**
- * While a quorum moves from one definition to another, both must hold. These are then the numbers of the stricter one.
+ * While a quorum's definition changes, both the old and the new definition must be satisfied. The numbers here are then
+ * those of the stricter definition.
  */
-export interface GroupMargin {
+export interface GroupFailureMargin {
   readonly group: Id
   readonly kind: 'quorum' | 'pool'
   /** Counted in votes for a quorum and in members for a pool. */
@@ -169,7 +175,7 @@ export interface GroupMargin {
 }
 
 /** The reason why no safe rollout exists. */
-export interface PlanRefusal {
+export interface RolloutPlanRefusal {
   readonly group: Id | null
   readonly service: string
   readonly part: string

@@ -12,7 +12,9 @@ export interface AgeIdentitySources {
   readonly identities: readonly AgeIdentity[]
   /** The command from SOPS_AGE_KEY_CMD, which prints identities. Empty if it is not set. */
   readonly command: string
-  /** The variables that are set and refer to identities that only the `sops` program can use. */
+  /**
+   * The names of the environment variables that are set and point to identities which only the `sops` program can use.
+   */
   readonly variables: readonly string[]
 }
 
@@ -54,7 +56,7 @@ export function parseAgeIdentities(text: string, place: string): readonly AgeIde
  * Whether only SOPS can use the identity, because it needs a plugin that queries a device or is encrypted with a
  * passphrase.
  */
-export function needsSopsProgram({ text }: AgeIdentity): boolean {
+export function ageIdentityNeedsSopsBinary({ text }: AgeIdentity): boolean {
   return text.startsWith('AGE-PLUGIN-') || encryptedFileHeader.test(text)
 }
 

@@ -4,9 +4,9 @@ import { warningFinding, errorFinding, keyErrorFinding } from '../../../renderer
 import type { Finding, SecretKind } from '../../../renderers/renderer.ts'
 import {
   vrrpPasswordLengthErrors,
-  restoreSecretsHelp,
+  restoreSecretsFileHelpText,
   secretsFileName,
-  type SecretsMetadata,
+  type SecretsFileMetadata,
 } from '../definition/secrets-file.ts'
 import { FailureError } from '../failure.ts'
 import { parseSopsFile, type SopsFile } from './sops-file.ts'
@@ -21,7 +21,7 @@ export type DeclaredSecrets = Readonly<Record<Id, { readonly kind: SecretKind; r
 export interface SecretsAuditInput {
   /** Null if there is no secrets.yaml. */
   readonly text: string | null
-  readonly held: Omit<SecretsMetadata, 'findings'>
+  readonly held: Omit<SecretsFileMetadata, 'findings'>
   readonly rule: SopsCreationRule | null
 }
 
@@ -42,7 +42,9 @@ export function auditSecrets({ text, held, rule }: SecretsAuditInput, declared: 
   ]
 }
 
-/** For a lab that has a secrets.yaml. An empty file is an error, because every deployment would be refused. */
+/**
+ * Call this only if the lab has a secrets.yaml. An empty file is an error, because every deployment would be refused.
+ */
 export function findUnsetSecrets(held: SecretsAuditInput['held'], declared: DeclaredSecrets): readonly Finding[] {
   const unset = Object.keys(declared).filter(
     (id) => !Object.hasOwn(held.fingerprints, id) && declared[id]?.madeOn === undefined,
@@ -50,7 +52,7 @@ export function findUnsetSecrets(held: SecretsAuditInput['held'], declared: Decl
   if (unset.length === 0 || held.wrappedKeys.length + Object.keys(held.fingerprints).length > 0)
     return unset.map((id) => ({ ...unsetSecretError(id), severity: 'warning' }))
   const message = `${secretsFileName} is empty, but the lab needs ${unset.length === 1 ? 'a secret' : `${unset.length} secrets`}`
-  return [errorFinding('secrets-emptied', { file: secretsFileName, path: [] }, message, restoreSecretsHelp)]
+  return [errorFinding('secrets-emptied', { file: secretsFileName, path: [] }, message, restoreSecretsFileHelpText)]
 }
 
 function missingFileError(unset: readonly Id[]): Finding {
@@ -59,13 +61,18 @@ function missingFileError(unset: readonly Id[]): Finding {
     'secrets-missing',
     { file: secretsFileName, path: [] },
     message,
-    `set each secret: ${setSecretCommand('NAME')}`,
+    `set each secret: ${formatSetSecretCommandLine('NAME')}`,
   )
 }
 
 function unsetSecretError(id: Id): Finding {
   const at = { file: secretsFileName, path: id.split('.') }
-  return keyErrorFinding('secret-unset', at, `the secret "${id}" has no value`, `set it: ${setSecretCommand(id)}`)
+  return keyErrorFinding(
+    'secret-unset',
+    at,
+    `the secret "${id}" has no value`,
+    `set it: ${formatSetSecretCommandLine(id)}`,
+  )
 }
 
 function unusedSecretWarning(id: Id): Finding {
@@ -82,7 +89,7 @@ function hostGeneratedWarning(id: Id, host: string): Finding {
 }
 
 /** Returns the command line that sets a secret. */
-export function setSecretCommand(id: Id): string {
+export function formatSetSecretCommandLine(id: Id): string {
   return `quorate secrets set ${id}`
 }
 

@@ -14,7 +14,10 @@ export interface SopsCreationRule {
   readonly otherKeys: readonly string[]
   /** The number of key groups that must each contribute a key. Absent if any single recipient can decrypt. */
   readonly groupThreshold?: number
-  /** Why .sops.yaml has no usable rule for the file, phrased to follow "it". Null if it has one. */
+  /**
+   * Why .sops.yaml has no usable rule for the file, or null if it has one. The text has no subject, because the message
+   * puts "it" in front.
+   */
   readonly fault: string | null
 }
 

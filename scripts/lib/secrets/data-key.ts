@@ -1,5 +1,5 @@
 /** Decrypts the data key of a SOPS file with the age identity of one of its recipients. */
-import { damagedDataKeyError, malformedAgeIdentityError } from './errors.ts'
+import { damagedSopsDataKeyError, malformedAgeIdentityError } from './errors.ts'
 import type { AgeRecipient } from './sops-file.ts'
 
 /** An age identity (`AGE-SECRET-KEY-1…`), and where it was found. */
@@ -13,7 +13,7 @@ export interface AgeIdentity {
  * name in error messages. Throws a FailureError, which never contains an identity, if an identity is malformed or the
  * data key is damaged.
  */
-export async function decryptDataKey(
+export async function decryptSopsDataKey(
   recipients: readonly AgeRecipient[],
   identities: readonly AgeIdentity[],
   where: string,
@@ -41,6 +41,6 @@ export async function decryptDataKey(
     }
   }
   const damaged = recipients.find(({ recipient }) => publicKeys.includes(recipient))
-  if (damaged !== undefined) throw damagedDataKeyError(where, damaged.recipient)
+  if (damaged !== undefined) throw damagedSopsDataKeyError(where, damaged.recipient)
   return { strangers: publicKeys }
 }

@@ -10,9 +10,9 @@ import {
   unencryptedSecretError,
   malformedSecretError,
   nonUtf8SecretError,
-  modifiedSecretError,
+  tamperedSecretValueError,
 } from './errors.ts'
-import type { SopsFile, SopsValue } from './sops-file.ts'
+import type { SopsFile, SopsFileEntry } from './sops-file.ts'
 
 /** The SHA-256 of "sops", which starts the hash if the MAC only covers encrypted values. */
 const macOnlyEncryptedPrefix = createHash('sha256').update('sops').digest()
@@ -51,7 +51,7 @@ export function decryptSopsFile(file: SopsFile, key: Uint8Array): ReadonlyMap<Id
   return decrypted
 }
 
-function decryptValue(value: SopsValue, file: SopsFile, key: Uint8Array) {
+function decryptValue(value: SopsFileEntry, file: SopsFile, key: Uint8Array) {
   // SOPS does not encrypt empty values.
   if (value.value === '') return { bytes: Buffer.alloc(0), text: '' }
   const at = file.at(value.indexedPath)
@@ -59,14 +59,14 @@ function decryptValue(value: SopsValue, file: SopsFile, key: Uint8Array) {
   const encrypted = parseSopsCiphertext(value.value)
   if (encrypted === null) throw malformedSecretError(at, value.id)
   const bytes = decryptSopsValue(encrypted, key, additionalData(value))
-  if (bytes === null) throw modifiedSecretError(at, value.id, findOriginalId(encrypted, file, key))
+  if (bytes === null) throw tamperedSecretValueError(at, value.id, findOriginalId(encrypted, file, key))
   const text = decodeUtf8(bytes)
   if (text === null) throw nonUtf8SecretError(at, value.id)
   if (!matchesType(encrypted.type, text)) throw malformedSecretError(at, value.id)
   return { bytes, text: encrypted.type === 'bool' ? text.toLowerCase() : text }
 }
 
-function additionalData({ path }: SopsValue): string {
+function additionalData({ path }: SopsFileEntry): string {
   return path.map((key) => `${key}:`).join('')
 }
 

@@ -14,15 +14,18 @@ const keyRules = {
 const commentRules = ['unencrypted_comment_regex', 'encrypted_comment_regex']
 const ruleNames = [...Object.keys(keyRules), ...commentRules]
 
-/** Returns why quorate cannot tell which values are encrypted, phrased to follow "because it". Null if it can. */
-export function unsupportedEncryptionRuleReason(metadata: OrderedYamlMap): string | null {
+/**
+ * Returns why quorate cannot tell which values are encrypted, or null if it can. The text completes a message that ends
+ * in "because it".
+ */
+export function unsupportedSopsEncryptionReason(metadata: OrderedYamlMap): string | null {
   const set = ruleNames.filter((name) => stringSetting(metadata, name) !== '')
   if (set.length > 1) return `has more than one rule for which values are encrypted: ${set.join(', ')}`
   const [name] = set
   if (name === undefined) return null
   if (commentRules.includes(name)) return `uses comments to select which values are encrypted: ${name}`
   try {
-    createEncryptedPathMatcher(metadata)
+    createSopsEncryptedKeyMatcher(metadata)
     return null
   } catch {
     return `has a regular expression that only sops can parse: ${name}`
@@ -33,7 +36,7 @@ export function unsupportedEncryptionRuleReason(metadata: OrderedYamlMap): strin
  * Returns a function that tells whether the value at a key path is encrypted. SOPS tests every key in the path. Without
  * a rule, a key that ends in `_unencrypted` disables encryption.
  */
-export function createEncryptedPathMatcher(metadata: OrderedYamlMap): (path: readonly string[]) => boolean {
+export function createSopsEncryptedKeyMatcher(metadata: OrderedYamlMap): (path: readonly string[]) => boolean {
   for (const [name, { wanted, matches }] of Object.entries(keyRules)) {
     const rule = stringSetting(metadata, name)
     if (rule === '') continue

@@ -51,7 +51,7 @@ export function missingAgeIdentityError(
 }
 
 /** `publicKeys` are those of the identities that were found. */
-export function notARecipientError(
+export function notAnAgeRecipientError(
   file: string,
   publicKeys: readonly string[],
   recipients: readonly string[],
@@ -73,14 +73,14 @@ export function malformedAgeIdentityError(location: string): FailureError {
   return new FailureError({ code: 'age-identity-malformed', what, where: location, now, next }, 4)
 }
 
-export function ageKeyCommandError(reason: string): FailureError {
+export function ageKeyCommandFailedError(reason: string): FailureError {
   const what = `the command in SOPS_AGE_KEY_CMD did not return an age identity: ${reason}`
   const next =
     'run the command manually and check that it prints identities (AGE-SECRET-KEY-1…), one per line; quorate runs it without a shell'
   return new FailureError({ code: 'age-command-failed', what, where: 'SOPS_AGE_KEY_CMD', now, next }, 4)
 }
 
-export function damagedDataKeyError(file: string, recipient: string): TamperedSecretsError {
+export function damagedSopsDataKeyError(file: string, recipient: string): TamperedSecretsError {
   const what = `the data key for ${shortenRecipient(recipient)} in the "sops" section of the secrets file was modified or truncated`
   return new TamperedSecretsError({ code: 'secrets-tampered', what, where: file, now, next: restoreHelp(file) }, 4)
 }
@@ -103,7 +103,7 @@ export function nonUtf8SecretError(at: string, id: string): FailureError {
 }
 
 /** `origin` is the secret to which the value originally belonged. */
-export function modifiedSecretError(at: string, id: string, origin: string | null): TamperedSecretsError {
+export function tamperedSecretValueError(at: string, id: string, origin: string | null): TamperedSecretsError {
   const what =
     origin === null
       ? `the secret "${id}" cannot be decrypted with the file's key, because its value or name was modified`
@@ -133,7 +133,7 @@ function formatRecipients(recipients: readonly string[]): string {
   return recipients.length === 0 ? 'nobody' : recipients.map(shortenRecipient).join(', ')
 }
 
-/** A post-quantum recipient has 1959 characters. */
+/** Shortens an age recipient for messages, because a post-quantum recipient has 1959 characters. */
 function shortenRecipient(recipient: string): string {
   return recipient.length > 80 ? `${recipient.slice(0, 40)}…` : recipient
 }

@@ -1,11 +1,11 @@
 /** Inspects a lab's secrets without a key, and collects their problems. */
 import { join, relative, sep } from 'node:path'
 import { renderLab } from '../bundle/render.ts'
-import { buildLabDefinition } from '../definition/definition.ts'
+import { parseAndValidateLab } from '../definition/definition.ts'
 import type { Problem } from '../definition/problem.ts'
-import { loadRenderers } from '../definition/load-renderers.ts'
+import { loadServiceRenderers } from '../definition/load-renderers.ts'
 import { secretsFileName } from '../definition/secrets-file.ts'
-import { readLabSources } from '../definition/read-sources.ts'
+import { readLabSourceFiles } from '../definition/read-sources.ts'
 import { FailureError } from '../failure.ts'
 import { findRepoRoot } from '../roots.ts'
 import { auditSecrets, type DeclaredSecrets, type SecretsAuditInput } from './audit.ts'
@@ -29,17 +29,17 @@ export interface LabSecretsReport extends SecretsAuditInput {
 export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsReport> {
   const repoRoot = findRepoRoot(labFolder)
   const labPath = relative(repoRoot, labFolder).split(sep).join('/')
-  const sources = readLabSources(labFolder)
-  const renderers = await loadRenderers(repoRoot)
+  const sources = readLabSourceFiles(labFolder)
+  const renderers = await loadServiceRenderers(repoRoot)
   // The secrets file is left out, so that an error in it does not hide which secrets the lab needs.
-  const withoutSecrets = buildLabDefinition(
+  const withoutSecrets = parseAndValidateLab(
     sources.filter(({ path }) => path !== secretsFileName),
     labPath,
     renderers,
   )
   if (withoutSecrets.lab === null) throw invalidLabError(labFolder)
   const declared = renderLab(withoutSecrets.lab, renderers, {}).rendering.secrets
-  const defined = buildLabDefinition(sources, labPath, renderers)
+  const defined = parseAndValidateLab(sources, labPath, renderers)
   const text = sources.find(({ path }) => path === secretsFileName)?.text ?? null
   const file = join(labFolder, secretsFileName)
   const found = { text, held: defined.secrets, rule: await findSopsCreationRule(file, repoRoot) }

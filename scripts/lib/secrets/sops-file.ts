@@ -2,16 +2,16 @@
  * Parses what a SOPS file reveals without a key: its values in order, which of them are encrypted, and its recipients.
  */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { spanToPosition } from '../definition/position.ts'
+import { textSpanToSourcePosition } from '../definition/position.ts'
 import type { TextSpan } from '../definition/yaml/yaml-errors.ts'
 import { parseYaml } from '../definition/yaml/parse-yaml.ts'
 import { isOrderedYamlMap, nonAgeKeyTypes, arrayOrEmpty, type OrderedYamlMap } from './yaml-values.ts'
-import { createEncryptedPathMatcher, unsupportedEncryptionRuleReason } from './encryption-rule.ts'
+import { createSopsEncryptedKeyMatcher, unsupportedSopsEncryptionReason } from './encryption-rule.ts'
 import { invalidSopsFileError, missingSopsMacError, modifiedSopsMacError } from './errors.ts'
 
 export interface SopsFile {
   /** In file order, which is the order that the MAC covers. */
-  readonly values: readonly SopsValue[]
+  readonly values: readonly SopsFileEntry[]
   readonly lastModified: string
   /** The MAC, encrypted like a value. */
   readonly mac: string
@@ -19,7 +19,10 @@ export interface SopsFile {
   readonly recipients: readonly AgeRecipient[]
   /** The key types other than age for which the data key is also encrypted, such as "pgp" or "kms". */
   readonly otherKeys: readonly string[]
-  /** Why the file needs the `sops` program, phrased to follow "because it". Null if age is enough. */
+  /**
+   * Why the file needs the `sops` program, or null if age is enough. The text completes a message that ends in "because
+   * it".
+   */
   readonly unsupportedReason: string | null
   /** Whether the file's rules encrypt the value at this key path. */
   encrypts(path: readonly string[]): boolean
@@ -27,7 +30,7 @@ export interface SopsFile {
   at(indexedPath: readonly string[]): string
 }
 
-export interface SopsValue {
+export interface SopsFileEntry {
   /** The key path. Lists add no segment, because SOPS encrypts all items under the list's path. */
   readonly path: readonly string[]
   readonly id: Id
@@ -50,7 +53,7 @@ export interface AgeRecipient {
  */
 export function parseSopsFile(text: string, file: string): SopsFile {
   const { faults, toOrderedValue, locate } = parseYaml(text)
-  const at = (span: TextSpan) => `${file}:${spanToPosition(text, span, true).line}`
+  const at = (span: TextSpan) => `${file}:${textSpanToSourcePosition(text, span, true).line}`
   if (faults.length > 0) throw invalidSopsFileError(at(faults[0]!.at), faults[0]!.message)
   const root = toOrderedValue()
   const metadata = isOrderedYamlMap(root) ? root.get('sops') : undefined
@@ -64,8 +67,8 @@ export function parseSopsFile(text: string, file: string): SopsFile {
   const otherKeys = nonAgeKeyTypes.filter((source) => arrayOrEmpty(group.get(source)).length > 0)
   const recipients = arrayOrEmpty(group.get('age')).flatMap(parseAgeRecipient)
   const unsupportedSetup =
-    groups.length > 1 ? 'splits its data key over several key groups' : unsupportedEncryptionRuleReason(metadata)
-  const isEncrypted = unsupportedSetup === null ? createEncryptedPathMatcher(metadata) : () => true
+    groups.length > 1 ? 'splits its data key over several key groups' : unsupportedSopsEncryptionReason(metadata)
+  const isEncrypted = unsupportedSetup === null ? createSopsEncryptedKeyMatcher(metadata) : () => true
   const values = [...root].flatMap(([key, value]) => {
     const keyPath = [String(key)]
     return key === 'sops'
@@ -87,10 +90,11 @@ export function parseSopsFile(text: string, file: string): SopsFile {
 }
 
 /**
- * Unencrypted values enter the MAC as Go formats them: times with their zone, and numbers without an exponent. Quoting
- * is no longer known here, so anything that looks like a time counts as one.
+ * Checks for unencrypted times and numbers, which SOPS hashes into the MAC in Go's format: times with their zone, and
+ * numbers without an exponent. Any value that looks like a time counts as one, because the parser no longer knows
+ * whether it was quoted.
  */
-function unsupportedPlaintextReason(values: readonly SopsValue[]): string | null {
+function unsupportedPlaintextReason(values: readonly SopsFileEntry[]): string | null {
   const unsupported = values.find(({ value, isEncrypted }) => {
     if (isEncrypted) return false
     return typeof value === 'number' ? !Number.isSafeInteger(value) : /^\d{4}-\d\d?-\d\d?/.test(String(value))
@@ -111,13 +115,13 @@ function parseAgeRecipient(entry: unknown): AgeRecipient[] {
   return typeof recipient === 'string' && typeof encrypted === 'string' ? [{ recipient, encrypted }] : []
 }
 
-type ValuePosition = Pick<SopsValue, 'path' | 'indexedPath' | 'isInList'>
+type ValuePosition = Pick<SopsFileEntry, 'path' | 'indexedPath' | 'isInList'>
 
 function collectLeaves(
   value: unknown,
   position: ValuePosition,
   isEncrypted: (path: readonly string[]) => boolean,
-): SopsValue[] {
+): SopsFileEntry[] {
   const { path, indexedPath } = position
   if (isOrderedYamlMap(value)) {
     return [...value].flatMap(([name, member]) => {

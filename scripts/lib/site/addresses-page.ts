@@ -1,23 +1,25 @@
 /** The page that shows which addresses, virtual router IDs, VMIDs and ports are used or free. */
 import type { Network } from '../../../renderers/renderer.ts'
-import { allowedFlows } from '../analysis/reachability.ts'
+import { listAllowedNetworkFlows } from '../analysis/reachability.ts'
 import {
-  subnetAddressPlan,
-  serviceConfigValues,
-  type AddressBlock,
+  listSubnetAddressUsage,
+  listServiceConfigValues,
+  type IpAddressUsageBlock,
   type ServiceConfigValue,
 } from '../analysis/address-plan.ts'
-import type { SiteData } from './site-data.ts'
-import { pageLink, detailPageUrl } from './links.ts'
-import { html, type Markup, type MarkupValue } from './markup.ts'
-import type { PageContent } from './page-layout.ts'
-import { openPortsTable } from './port-table.ts'
+import type { DocsSiteInputData } from './site-data.ts'
+import { htmlLinkToDetailPage, docsSiteDetailPageUrl } from './links.ts'
+import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
+import type { DocsSitePageContent } from './page-layout.ts'
+import { openPortsHtmlTable } from './port-table.ts'
 import { monospaceSpan, htmlTable } from './table.ts'
 
-export function addressesPage({ lab, renderers }: SiteData): PageContent {
+export function addressAllocationHtmlPage({ lab, renderers }: DocsSiteInputData): DocsSitePageContent {
   const guests = Object.values(lab.hosts).flatMap(({ name, guest }) => (guest === null ? [] : [{ name, ...guest }]))
-  const ids = serviceConfigValues(lab).filter(({ path, value }) => path.at(-1) === 'id' && typeof value === 'number')
-  const flows = allowedFlows(lab, renderers)
+  const ids = listServiceConfigValues(lab).filter(
+    ({ path, value }) => path.at(-1) === 'id' && typeof value === 'number',
+  )
+  const flows = listAllowedNetworkFlows(lab, renderers)
   const content = html`<h1>Addresses and IDs</h1>
     <p class="lead">Which addresses and IDs are in use, and which are free.</p>
     ${Object.values(lab.networks).map((network) => networkSection(lab, network))}
@@ -25,7 +27,7 @@ export function addressesPage({ lab, renderers }: SiteData): PageContent {
       flows.length === 0
         ? null
         : html`<h2 id="ports">Allowed traffic</h2>
-            ${openPortsTable(flows)}`
+            ${openPortsHtmlTable(flows)}`
     }
     ${
       guests.length === 0
@@ -36,7 +38,11 @@ export function addressesPage({ lab, renderers }: SiteData): PageContent {
               ['VMID', 'Guest', 'Node'],
               guests
                 .toSorted((a, b) => a.vmid - b.vmid)
-                .map(({ vmid, name, node }) => [vmid, pageLink('host', name), pageLink('host', node)]),
+                .map(({ vmid, name, node }) => [
+                  vmid,
+                  htmlLinkToDetailPage('host', name),
+                  htmlLinkToDetailPage('host', node),
+                ]),
             )}`
     }
     ${
@@ -53,9 +59,11 @@ export function addressesPage({ lab, renderers }: SiteData): PageContent {
   return { file: 'addresses.html', title: 'Addresses and IDs', content }
 }
 
-function networkSection(lab: SiteData['lab'], network: Network): Markup {
-  const plans = network.subnets.map((subnet) => ({ subnet, stretches: subnetAddressPlan(lab, network, subnet) }))
-  return html`<h2 id="${network.name}"><a href="${detailPageUrl('network', network.name)}">${network.name}</a></h2>
+function networkSection(lab: DocsSiteInputData['lab'], network: Network): Markup {
+  const plans = network.subnets.map((subnet) => ({ subnet, stretches: listSubnetAddressUsage(lab, network, subnet) }))
+  return html`<h2 id="${network.name}">
+      <a href="${docsSiteDetailPageUrl('network', network.name)}">${network.name}</a>
+    </h2>
     ${plans.length === 0 ? html`<p>Each host has its own subnet, so there are no free addresses to list.</p>` : null}
     ${plans.map(
       ({ subnet, stretches }) =>
@@ -64,20 +72,20 @@ function networkSection(lab: SiteData['lab'], network: Network): Markup {
     )}`
 }
 
-function addressRangeRow({ first, last, count, use }: AddressBlock): readonly MarkupValue[] {
+function addressRangeRow({ first, last, count, use }: IpAddressUsageBlock): readonly HtmlTemplateValue[] {
   const range = first === last ? first : `${first} – ${last}`
   const countText = count > 1n && count < 1_000_000n ? `${count} addresses` : ''
   return [monospaceSpan(range), rangeUsage(use), html`<span class="quiet">${countText}</span>`]
 }
 
-function rangeUsage(use: AddressBlock['use']): Markup {
+function rangeUsage(use: IpAddressUsageBlock['use']): Markup {
   if (use.kind === 'free') return html`<span class="good">free</span>`
-  if (use.kind === 'host') return pageLink('host', use.host)
+  if (use.kind === 'host') return htmlLinkToDetailPage('host', use.host)
   if (use.kind === 'moving') return html`${use.name} (virtual IP)`
   return use.kind === 'gateway' ? html`gateway` : settingLabel(use.by)
 }
 
 /** For example "dnsmasq: reservations vdi1 address". */
 function settingLabel({ service, path }: ServiceConfigValue): Markup {
-  return html`${pageLink('service', service)}: ${path.join(' ')}`
+  return html`${htmlLinkToDetailPage('service', service)}: ${path.join(' ')}`
 }

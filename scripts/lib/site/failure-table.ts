@@ -1,11 +1,15 @@
 /** An HTML table of failures and their impact. */
 import type { Lab } from '../../../renderers/renderer.ts'
 import type { FailureImpact } from '../analysis/failure-impact.ts'
-import { recoversAfterFailover, type GroupCapacity } from '../analysis/group-capacity.ts'
-import { formatRemainingCapacity, describeFailovers, groupNotableFailures } from '../review/text/failures-text.ts'
-import type { SiteData } from './site-data.ts'
-import { pageLink, groupOrMemberLink, pageLinkList } from './links.ts'
-import { html, type Markup, type MarkupValue } from './markup.ts'
+import { doesGroupRecoverAfterFailover, type GroupCapacityAfterFailure } from '../analysis/group-capacity.ts'
+import {
+  formatGroupCapacityAfterFailure,
+  describeFailovers,
+  groupNotableFailuresByImpact,
+} from '../review/text/failures-text.ts'
+import type { DocsSiteInputData } from './site-data.ts'
+import { htmlLinkToDetailPage, htmlLinkForGroupOrMemberId, htmlLinksToDetailPages } from './links.ts'
+import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
 import { htmlPlainList, htmlTable } from './table.ts'
 
 const outcomeLabels = {
@@ -16,8 +20,8 @@ const outcomeLabels = {
 } as const
 
 /** Failures with the same impact share a row. */
-export function failureImpactTable({ lab }: SiteData, failures: readonly FailureImpact[]): Markup {
-  const rows = groupNotableFailures(failures).same.map((same): readonly MarkupValue[] => {
+export function failureImpactHtmlTable({ lab }: DocsSiteInputData, failures: readonly FailureImpact[]): Markup {
+  const rows = groupNotableFailuresByImpact(failures).same.map((same): readonly HtmlTemplateValue[] => {
     const [first] = same as [FailureImpact]
     const { outcome, groups } = first
     return [
@@ -25,7 +29,7 @@ export function failureImpactTable({ lab }: SiteData, failures: readonly Failure
       outcomeLabels[outcome],
       groups.length === 0
         ? 'nothing stops working'
-        : htmlPlainList(groups.map((group) => remainingCapacity(group, groupOrMemberLink(lab, group.group)))),
+        : htmlPlainList(groups.map((group) => remainingCapacity(group, htmlLinkForGroupOrMemberId(lab, group.group)))),
       htmlPlainList(describeFailovers(first)),
     ]
   })
@@ -36,12 +40,12 @@ export function failureImpactTable({ lab }: SiteData, failures: readonly Failure
   )
 }
 
-function failureLabel(lab: Lab, { network, carrier, hosts }: FailureImpact): MarkupValue {
-  if (network !== null) return html`the network ${pageLink('network', network)}`
-  return carrier === null ? pageLinkList('host', hosts) : groupOrMemberLink(lab, carrier)
+function failureLabel(lab: Lab, { network, carrier, hosts }: FailureImpact): HtmlTemplateValue {
+  if (network !== null) return html`the network ${htmlLinkToDetailPage('network', network)}`
+  return carrier === null ? htmlLinksToDetailPages('host', hosts) : htmlLinkForGroupOrMemberId(lab, carrier)
 }
 
-function remainingCapacity(remainder: GroupCapacity, name: Markup): Markup {
-  const tone = remainder.margin >= 0 ? 'quiet' : recoversAfterFailover(remainder) ? 'doubtful' : 'bad'
-  return html`${name} <span class="${tone}">${formatRemainingCapacity(remainder)}</span>`
+function remainingCapacity(remainder: GroupCapacityAfterFailure, name: Markup): Markup {
+  const tone = remainder.margin >= 0 ? 'quiet' : doesGroupRecoverAfterFailover(remainder) ? 'doubtful' : 'bad'
+  return html`${name} <span class="${tone}">${formatGroupCapacityAfterFailure(remainder)}</span>`
 }

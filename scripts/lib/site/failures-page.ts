@@ -1,17 +1,21 @@
 /** The page that shows the impact of every failure, and how to fix single points of failure. */
-import { collectFailureFixes } from '../analysis/failure-fixes.ts'
+import { collectFaultToleranceSuggestions } from '../analysis/failure-fixes.ts'
 import type { Problem } from '../definition/problem.ts'
-import { groupNotableFailures } from '../review/text/failures-text.ts'
-import type { SiteData } from './site-data.ts'
-import { failureImpactTable } from './failure-table.ts'
+import { groupNotableFailuresByImpact } from '../review/text/failures-text.ts'
+import type { DocsSiteInputData } from './site-data.ts'
+import { failureImpactHtmlTable } from './failure-table.ts'
 import { html, type Markup } from './markup.ts'
-import type { PageContent } from './page-layout.ts'
+import type { DocsSitePageContent } from './page-layout.ts'
 import { htmlTable } from './table.ts'
 import { pluralize } from '../plural.ts'
 
-export function failuresPage(site: SiteData): PageContent {
-  const { pairsLeftOut } = groupNotableFailures(site.failures)
-  const { fixes: points, failoverProblems, linkProblems } = collectFailureFixes(site.failures, site.located)
+export function failureAnalysisHtmlPage(site: DocsSiteInputData): DocsSitePageContent {
+  const { pairsLeftOut } = groupNotableFailuresByImpact(site.failures)
+  const {
+    fixes: points,
+    failoverProblems,
+    linkProblems,
+  } = collectFaultToleranceSuggestions(site.failures, site.located)
   const content = html`<h1>When something fails</h1>
     <p class="lead">
       ${points.length === 0 ? 'No single point of failure.' : `${pluralize(points.length, 'single point')} of failure.`}
@@ -34,7 +38,7 @@ export function failuresPage(site: SiteData): PageContent {
       Covers the failure of each node, guest, network carrier and link between two nodes, and of any two nodes at once.
       ${pairsLeftOut === null ? '' : `${pairsLeftOut.charAt(0).toUpperCase()}${pairsLeftOut.slice(1)}.`}
     </p>
-    ${failureImpactTable(site, site.failures)}`
+    ${failureImpactHtmlTable(site, site.failures)}`
   return { file: 'failures.html', title: 'When something fails', content }
 }
 

@@ -1,17 +1,17 @@
 /** The front page: an overview of the lab, whether it meets its requirements, and its machines. */
 import { listNodes } from '../../../renderers/renderer.ts'
 import { joinWithAnd } from '../definition/resolve/draft.ts'
-import { formatMustsMet, type RequirementReport } from '../review/text/requirements-text.ts'
-import { collectGroups } from '../rollout/groups.ts'
-import type { SiteData } from './site-data.ts'
-import { liveHostsTable, liveStatusSummary } from './live-state.ts'
-import { html, type Markup, type MarkupValue } from './markup.ts'
-import type { PageContent } from './page-layout.ts'
-import { physicalTopologyDiagram, type QuorumNetwork } from './physical-diagram.ts'
+import { formatMandatoryRequirementsMet, type AvailabilityRequirementReport } from '../review/text/requirements-text.ts'
+import { collectAvailabilityGroups } from '../rollout/groups.ts'
+import type { DocsSiteInputData } from './site-data.ts'
+import { liveHostStatusHtmlTable, liveHostStatusHtmlSummary } from './live-state.ts'
+import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
+import type { DocsSitePageContent } from './page-layout.ts'
+import { physicalTopologyDiagram, type QuorumVotingNetwork } from './physical-diagram.ts'
 import { htmlTable } from './table.ts'
 import { pluralize } from '../plural.ts'
 
-export function frontPage(site: SiteData): PageContent {
+export function labOverviewHtmlPage(site: DocsSiteInputData): DocsSitePageContent {
   const { lab, title, requirements, problems, live } = site
   const content = html`<h1>${title ?? `The lab ${lab.name}`}</h1>
     <p class="lead">${labSizeSummary(site)}</p>
@@ -25,7 +25,7 @@ export function frontPage(site: SiteData): PageContent {
       )}
     </dl>
     <h2>Machines</h2>
-    ${physicalTopologyDiagram(lab, findQuorumNetwork(site))} ${live === null ? null : liveHostsTable(live)}
+    ${physicalTopologyDiagram(lab, findQuorumNetwork(site))} ${live === null ? null : liveHostStatusHtmlTable(live)}
     ${
       requirements.length === 0
         ? null
@@ -45,7 +45,7 @@ export function frontPage(site: SiteData): PageContent {
   return { file: 'index.html', title: 'Overview', content }
 }
 
-function labSizeSummary({ lab }: SiteData): string {
+function labSizeSummary({ lab }: DocsSiteInputData): string {
   const nodes = listNodes(lab).length
   const guests = Object.keys(lab.hosts).length - nodes
   const counts = [
@@ -62,17 +62,17 @@ function statusItems({
   failures,
   problems,
   live,
-}: SiteData): readonly (readonly [string, MarkupValue])[] {
+}: DocsSiteInputData): readonly (readonly [string, HtmlTemplateValue])[] {
   const single = failures.filter(({ kind }) => kind !== 'two-nodes')
   const outageCount = single.filter(({ outcome }) => outcome === 'outage').length
   const later = single.some(({ outcome }) => outcome === 'pause') ? ', but failover can take minutes' : ''
   const musts = requirements.filter(({ priority }) => priority === 'must')
   const mustsHold = musts.every(({ kept }) => kept)
   return [
-    ...(live === null ? [] : [['Host status', liveStatusSummary(live)] as const]),
+    ...(live === null ? [] : [['Host status', liveHostStatusHtmlSummary(live)] as const]),
     musts.length === 0
       ? ['Requirements', 'none']
-      : ['Requirements', statusLink(mustsHold, 'requirements', formatMustsMet(requirements))],
+      : ['Requirements', statusLink(mustsHold, 'requirements', formatMandatoryRequirementsMet(requirements))],
     [
       'After a single failure',
       outageCount === 0
@@ -88,8 +88,11 @@ function statusItems({
   ]
 }
 
-/** If any node may fail, says "other failures", so that the two statements do not seem to contradict each other. */
-function describeOutages(single: SiteData['failures'], outageCount: number): string {
+/**
+ * If the page says that any one node may fail, this text speaks of "other failures", so that the two statements do not
+ * seem to contradict each other.
+ */
+function describeOutages(single: DocsSiteInputData['failures'], outageCount: number): string {
   const nodesMayFail = single.every(({ kind, outcome }) => kind !== 'node' || outcome !== 'outage')
   const other = nodesMayFail ? 'other ' : ''
   const words = `${pluralize(outageCount, `${other}failure`)} ${outageCount === 1 ? 'causes' : 'cause'} an outage`
@@ -97,8 +100,8 @@ function describeOutages(single: SiteData['failures'], outageCount: number): str
 }
 
 /** Returns the first network other than the management network that a quorum of nodes depends on, or null. */
-function findQuorumNetwork({ lab, rendering }: SiteData): QuorumNetwork | null {
-  for (const { id, kind, members } of collectGroups(rendering).values()) {
+function findQuorumNetwork({ lab, rendering }: DocsSiteInputData): QuorumVotingNetwork | null {
+  for (const { id, kind, members } of collectAvailabilityGroups(rendering).values()) {
     const dependencies =
       kind === 'quorum'
         ? members.flatMap(({ host, needs }) => (lab.hosts[host]?.kind === 'node' ? needs.flat() : []))
@@ -117,7 +120,7 @@ function statusLink(isGood: boolean, anchor: string, text: string): Markup {
 const priorities = { must: 'must', should: 'should', could: 'could', wont: "won't" } as const
 
 /** An unmet "could" requirement is not shown as an error. */
-function requirementRow({ priority, text, kept, found }: RequirementReport): readonly MarkupValue[] {
+function requirementRow({ priority, text, kept, found }: AvailabilityRequirementReport): readonly HtmlTemplateValue[] {
   const tone = kept ? 'good' : { must: 'bad', should: 'doubtful', could: 'quiet', wont: 'doubtful' }[priority]
   const status = priority === 'wont' ? (kept ? 'absent' : 'present') : kept ? 'met' : 'not met'
   return [

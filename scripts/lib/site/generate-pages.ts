@@ -1,40 +1,40 @@
 /** Generates all pages of the site from the lab and its rendering. Pure, so the same lab gives identical output. */
 import type { Lab } from '../../../renderers/renderer.ts'
 import type { RolloutPlan } from '../rollout/rollout.ts'
-import { addressesPage } from './addresses-page.ts'
-import type { SiteData } from './site-data.ts'
-import { failuresPage } from './failures-page.ts'
-import { frontPage } from './front-page.ts'
-import { hostDetailPages, hostListPage } from './host-pages.ts'
-import { networkDetailPage, networkListPage } from './network-pages.ts'
-import { applyPageLayout, type SitePage } from './page-layout.ts'
-import { rehearsalPage } from './rehearsal-page.ts'
-import { rolloutPage } from './rollout-page.ts'
-import { buildServiceOverviews } from './service-overview.ts'
-import { searchPage } from './search-page.ts'
-import { serviceDetailPage, serviceListPage } from './service-pages.ts'
+import { addressAllocationHtmlPage } from './addresses-page.ts'
+import type { DocsSiteInputData } from './site-data.ts'
+import { failureAnalysisHtmlPage } from './failures-page.ts'
+import { labOverviewHtmlPage } from './front-page.ts'
+import { hostDetailHtmlPages, hostListHtmlPage } from './host-pages.ts'
+import { networkDetailHtmlPage, networkListHtmlPage } from './network-pages.ts'
+import { wrapInDocsSiteLayout, type DocsSiteHtmlFile } from './page-layout.ts'
+import { rehearsalReportHtmlPage } from './rehearsal-page.ts'
+import { rolloutPlanHtmlPage } from './rollout-page.ts'
+import { buildDocsSiteServiceOverviews } from './service-overview.ts'
+import { docsSiteSearchPage } from './search-page.ts'
+import { serviceDetailHtmlPage, serviceListHtmlPage } from './service-pages.ts'
 
-export function generateSitePages(data: SiteData): readonly SitePage[] {
+export function generateDocsSitePages(data: DocsSiteInputData): readonly DocsSiteHtmlFile[] {
   const lab = sortHostsNaturally(data.lab)
   const site = { ...data, lab }
   const plan = site.plan === null || isEmpty(site.plan) ? null : site.plan
-  const services = buildServiceOverviews(lab, site.rendering, site.renderers)
+  const services = buildDocsSiteServiceOverviews(lab, site.rendering, site.renderers)
   const pages = [
-    frontPage(site),
-    hostListPage(site),
-    ...hostDetailPages(site),
-    networkListPage(site),
-    ...Object.values(lab.networks).map((network) => networkDetailPage(site, network)),
-    serviceListPage(site, services),
-    ...services.map((service) => serviceDetailPage(site, service)),
-    addressesPage(site),
-    failuresPage(site),
-    ...(plan === null ? [] : [rolloutPage(lab, plan)]),
-    ...(site.rehearsal === null ? [] : [rehearsalPage(lab, site.rehearsal)]),
-    searchPage(site, services),
+    labOverviewHtmlPage(site),
+    hostListHtmlPage(site),
+    ...hostDetailHtmlPages(site),
+    networkListHtmlPage(site),
+    ...Object.values(lab.networks).map((network) => networkDetailHtmlPage(site, network)),
+    serviceListHtmlPage(site, services),
+    ...services.map((service) => serviceDetailHtmlPage(site, service)),
+    addressAllocationHtmlPage(site),
+    failureAnalysisHtmlPage(site),
+    ...(plan === null ? [] : [rolloutPlanHtmlPage(lab, plan)]),
+    ...(site.rehearsal === null ? [] : [rehearsalReportHtmlPage(lab, site.rehearsal)]),
+    docsSiteSearchPage(site, services),
   ]
   const files = new Set(pages.map(({ file }) => file))
-  return pages.map((page) => applyPageLayout(site, files, page))
+  return pages.map((page) => wrapInDocsSiteLayout(site, files, page))
 }
 
 /** Sorts pve2 before pve10. */

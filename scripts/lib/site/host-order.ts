@@ -19,7 +19,7 @@ export function hostsGroupedByNode(lab: Lab): readonly Host[] {
 const hostIndexCache = new WeakMap<Lab['hosts'], ReadonlyMap<string, number>>()
 
 /** Sorts the names in the lab's host order, and drops those that are not hosts. */
-export function sortInLabOrder({ hosts }: Lab, names: readonly string[]): readonly string[] {
+export function sortHostNamesInLabOrder({ hosts }: Lab, names: readonly string[]): readonly string[] {
   const indexByName = hostIndexCache.get(hosts) ?? new Map(Object.keys(hosts).map((name, place) => [name, place]))
   hostIndexCache.set(hosts, indexByName)
   const found = names.map((name) => ({ name, place: indexByName.get(name) ?? -1 }))

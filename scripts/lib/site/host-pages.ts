@@ -1,30 +1,30 @@
 /** One page per host: its location, its services, the impact of its failure, and all its files. */
 import { hostDefinitionFile, type HostAction, type Host } from '../../../renderers/renderer.ts'
 import type { FailureImpact } from '../analysis/failure-impact.ts'
-import type { Bundle, PartManifest, Sha256 } from '../bundle/rendering.ts'
-import { textWithPlaceholders } from '../bundle/text.ts'
+import type { HostConfigBundle, ServicePartManifest, Sha256 } from '../bundle/rendering.ts'
+import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
-import type { SiteData } from './site-data.ts'
-import { failureImpactTable } from './failure-table.ts'
-import { hostFileLink, pageLink, pageLinkList } from './links.ts'
-import { liveHostSection } from './live-state.ts'
-import { html, type Markup, type MarkupValue } from './markup.ts'
-import type { PageContent } from './page-layout.ts'
-import { findWidelySharedFiles, type SharedFileLocation } from './shared-files.ts'
+import type { DocsSiteInputData } from './site-data.ts'
+import { failureImpactHtmlTable } from './failure-table.ts'
+import { htmlLinkToHostFile, htmlLinkToDetailPage, htmlLinksToDetailPages } from './links.ts'
+import { liveHostStatusHtmlSection } from './live-state.ts'
+import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
+import type { DocsSitePageContent } from './page-layout.ts'
+import { findLongFilesIdenticalOnManyHosts, type SharedFileDocsPageLocation } from './shared-files.ts'
 import { guestsOfNode, hostsGroupedByNode } from './host-order.ts'
 import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable } from './table.ts'
 
 /** Lists all hosts in one table. */
-export function hostListPage({ lab, rendering }: SiteData): PageContent {
-  const rows = hostsGroupedByNode(lab).map((host): readonly MarkupValue[] => [
-    pageLink('host', host.name),
+export function hostListHtmlPage({ lab, rendering }: DocsSiteInputData): DocsSitePageContent {
+  const rows = hostsGroupedByNode(lab).map((host): readonly HtmlTemplateValue[] => [
+    htmlLinkToDetailPage('host', host.name),
     host.title,
-    host.guest === null ? 'node' : html`${host.guest.type} on ${pageLink('host', host.guest.node)}`,
+    host.guest === null ? 'node' : html`${host.guest.type} on ${htmlLinkToDetailPage('host', host.guest.node)}`,
     htmlPlainList(
       Object.values(host.addresses).flatMap(({ addresses }) => addresses.map(({ ip }) => monospaceSpan(ip))),
     ),
-    pageLinkList('service', Object.keys(rendering.hosts[host.name]?.services ?? {})),
+    htmlLinksToDetailPages('service', Object.keys(rendering.hosts[host.name]?.services ?? {})),
   ])
   const heads = ['Host', 'Description', 'Kind', 'Addresses', 'Services']
   const content = html`<h1>Hosts</h1>
@@ -32,28 +32,29 @@ export function hostListPage({ lab, rendering }: SiteData): PageContent {
   return { file: 'hosts.html', title: 'Hosts', content }
 }
 
-export function hostDetailPages(site: SiteData): readonly PageContent[] {
+export function hostDetailHtmlPages(site: DocsSiteInputData): readonly DocsSitePageContent[] {
   const singleHostFailures = site.failures.filter(({ hosts }) => hosts.length === 1)
   const byHost = groupByKey(singleHostFailures, ({ hosts }) => hosts[0])
-  const shared = findWidelySharedFiles(site.lab, site.rendering)
+  const shared = findLongFilesIdenticalOnManyHosts(site.lab, site.rendering)
   return Object.values(site.lab.hosts).map((host) => hostPage(site, host, byHost.get(host.name) ?? [], shared))
 }
 
 /** `failures` are those of this host or of something that runs on it. */
 function hostPage(
-  site: SiteData,
+  site: DocsSiteInputData,
   host: Host,
   failures: readonly FailureImpact[],
-  shared: ReadonlyMap<Sha256, SharedFileLocation>,
-): PageContent {
+  shared: ReadonlyMap<Sha256, SharedFileDocsPageLocation>,
+): DocsSitePageContent {
   const bundle = site.rendering.hosts[host.name]
   const content = html`<h1>${host.name}</h1>
     <p class="lead">${host.title}</p>
-    ${htmlDefinitionList(hostFacts(site, host))} ${site.live === null ? null : liveHostSection(site.live, host)}
+    ${htmlDefinitionList(hostFacts(site, host))}
+    ${site.live === null ? null : liveHostStatusHtmlSection(site.live, host)}
     <h2>Addresses</h2>
     ${htmlTable({ label: 'Addresses' }, ['Network', 'Address', 'Interface', 'Gateway'], addressRows(site, host))}
     <h2>If this host fails</h2>
-    ${dependentHosts(host, failures)} ${failures.length === 0 ? null : failureImpactTable(site, failures)}
+    ${dependentHosts(host, failures)} ${failures.length === 0 ? null : failureImpactHtmlTable(site, failures)}
     ${bundle === undefined || bundle.parts.length === 0 ? noServicesSection : [partsSection(bundle), filesSection(site, bundle, shared)]}`
   return { file: `host-${host.name}.html`, title: host.name, navSection: 'hosts.html', content }
 }
@@ -61,25 +62,28 @@ function hostPage(
 const noServicesSection = html`<h2>Services</h2>
   <p>The lab has no services on this host, so quorate writes no files to it.</p>`
 
-function hostFacts({ lab }: SiteData, host: Host): readonly (readonly [string, MarkupValue])[] {
+function hostFacts({ lab }: DocsSiteInputData, host: Host): readonly (readonly [string, HtmlTemplateValue])[] {
   const guests = guestsOfNode(lab, host).map(({ name }) => name)
   const disk = host.guest?.create?.diskGiB
   return [
-    ['Kind', host.guest === null ? 'node' : html`${host.guest.type} on ${pageLink('host', host.guest.node)}`],
+    [
+      'Kind',
+      host.guest === null ? 'node' : html`${host.guest.type} on ${htmlLinkToDetailPage('host', host.guest.node)}`,
+    ],
     ['Platform', host.platform],
     ['ID', host.id],
     ['VMID', host.guest?.vmid ?? null],
     ['Memory', host.memoryMiB === undefined ? null : formatMebibytes(host.memoryMiB)],
     ['Disk', disk === undefined ? null : formatMebibytes(disk * 1024)],
     ['Tags', host.tags.length === 0 ? null : host.tags.join(', ')],
-    ['Guests', guests.length === 0 ? null : pageLinkList('host', guests)],
+    ['Guests', guests.length === 0 ? null : htmlLinksToDetailPages('host', guests)],
     ['Defined in', html`<code>${hostDefinitionFile(host)}</code>`],
   ]
 }
 
-function addressRows({ lab }: SiteData, { addresses }: Host): readonly (readonly MarkupValue[])[] {
+function addressRows({ lab }: DocsSiteInputData, { addresses }: Host): readonly (readonly HtmlTemplateValue[])[] {
   return Object.values(addresses).map((attachment) => [
-    pageLink('network', attachment.network),
+    htmlLinkToDetailPage('network', attachment.network),
     htmlPlainList(attachment.addresses.map(({ ip, prefix }) => monospaceSpan(`${ip}/${prefix}`))),
     attachment.port ?? lab.networks[attachment.network]?.interface ?? '',
     htmlPlainList(attachment.gateways.map(monospaceSpan)),
@@ -92,13 +96,13 @@ function dependentHosts(host: Host, failures: readonly FailureImpact[]): Markup 
   const affected = (hostFailure?.away ?? []).map((id) => id.split('@')[1] ?? '')
   const others = [...new Set(affected)].filter((name) => name !== '' && name !== host.name)
   if (others.length === 0) return html`<p>No other host depends on it.</p>`
-  return html`<p>${pageLinkList('host', others)} ${others.length === 1 ? 'depends' : 'depend'} on it.</p>`
+  return html`<p>${htmlLinksToDetailPages('host', others)} ${others.length === 1 ? 'depends' : 'depend'} on it.</p>`
 }
 
-function partsSection({ parts }: Bundle): Markup {
-  const rows = parts.map((part): readonly MarkupValue[] => [
+function partsSection({ parts }: HostConfigBundle): Markup {
+  const rows = parts.map((part): readonly HtmlTemplateValue[] => [
     html`<a href="service-${part.service}.html">${part.id}</a>`,
-    htmlPlainList(affectedUnits(part).map(monospaceSpan)),
+    htmlPlainList(systemdUnitsOfServicePart(part).map(monospaceSpan)),
     Object.keys(part.needs.packages).join(', '),
     htmlPlainList(part.probe.map(({ title }) => title)),
   ])
@@ -107,15 +111,18 @@ function partsSection({ parts }: Bundle): Markup {
 }
 
 /** Returns the systemd units that are acted on when one of the part's files changes or the part is removed. */
-export function affectedUnits({ files, onRemove }: Pick<PartManifest, 'files' | 'onRemove'>): readonly string[] {
+export function systemdUnitsOfServicePart({
+  files,
+  onRemove,
+}: Pick<ServicePartManifest, 'files' | 'onRemove'>): readonly string[] {
   const acts: readonly HostAction[] = [...files.flatMap(({ onChange }) => onChange.acts), ...onRemove.acts]
   return [...new Set(acts.flatMap((act) => ('unit' in act ? [act.unit] : [])))].toSorted()
 }
 
 function filesSection(
-  { rendering }: SiteData,
-  { host, parts }: Bundle,
-  shared: ReadonlyMap<Sha256, SharedFileLocation>,
+  { rendering }: DocsSiteInputData,
+  { host, parts }: HostConfigBundle,
+  shared: ReadonlyMap<Sha256, SharedFileDocsPageLocation>,
 ): Markup {
   const files = parts.flatMap((part) => part.files).toSorted((a, b) => (a.path < b.path ? -1 : 1))
   // The anchor is inside the details element, because a browser expands the element that contains a link's target.
@@ -127,18 +134,21 @@ function filesSection(
           ${mode}
           ${owner}${own === undefined ? '' : ', quorate manages only these entries, because other programs also write to this file'}
         </p>
-        ${sharedTextLink(host, shared.get(content)) ?? preformatted(textWithPlaceholders(rendering.contents[content] ?? []))}
+        ${sharedTextLink(host, shared.get(content)) ?? preformatted(formatTextWithPlaceholderNames(rendering.contents[content] ?? []))}
       </details>`,
   )
   return html`<h2>Files</h2>
     ${shown}`
 }
 
-/** Returns null if the text is shown on this page. */
-function sharedTextLink(host: string, shared: SharedFileLocation | undefined): Markup | null {
+/**
+ * Links to the host page that shows a file's content, if many hosts share that content. Returns null if the content is
+ * shown on this page.
+ */
+function sharedTextLink(host: string, shared: SharedFileDocsPageLocation | undefined): Markup | null {
   if (shared === undefined || shared.host === host) return null
   return html`<p>
-    ${shared.hosts} hosts have identical content. See ${hostFileLink(shared.host, shared.path, shared.host)}.
+    ${shared.hosts} hosts have identical content. See ${htmlLinkToHostFile(shared.host, shared.path, shared.host)}.
   </p>`
 }
 

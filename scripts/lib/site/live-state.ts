@@ -1,27 +1,27 @@
 /**
- * The state that the hosts reported. Only a site built with --live has it, and everything else comes from the lab
- * definition.
+ * Shows the state that the hosts reported, for a site built with --live. All other content of the site comes from the
+ * lab definition.
  */
 import type { Host } from '../../../renderers/renderer.ts'
-import type { HostDriftStatus, LabStatus } from '../deployment/drift.ts'
+import type { HostDriftStatus, LabDriftStatus } from '../deployment/drift.ts'
 import { driftKindLabels } from '../review/text/lab-state-text.ts'
-import { pageLink } from './links.ts'
-import { html, type Markup, type MarkupValue } from './markup.ts'
+import { htmlLinkToDetailPage } from './links.ts'
+import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
 import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable } from './table.ts'
 import { pluralize } from '../plural.ts'
 
 export interface LiveLabState {
   /** Time of the query, in ISO 8601 and UTC. */
   readonly at: string
-  readonly state: LabStatus
+  readonly state: LabDriftStatus
 }
 
 /** For the front page. Lists every queried host, starting with those that need attention. */
-export function liveHostsTable({ at, state }: LiveLabState): Markup {
+export function liveHostStatusHtmlTable({ at, state }: LiveLabState): Markup {
   const rows = Object.entries(state.hosts)
     .toSorted(([, a], [, b]) => Number(isHealthy(a)) - Number(isHealthy(b)))
-    .map(([name, host]): readonly MarkupValue[] => [
-      pageLink('host', name),
+    .map(([name, host]): readonly HtmlTemplateValue[] => [
+      htmlLinkToDetailPage('host', name),
       reachableCell(host),
       commitCell(host),
       driftCell(host),
@@ -33,7 +33,7 @@ export function liveHostsTable({ at, state }: LiveLabState): Markup {
 }
 
 /** Summarizes the hosts' state in a few words, linked to the table. */
-export function liveStatusSummary({ state }: LiveLabState): Markup {
+export function liveHostStatusHtmlSummary({ state }: LiveLabState): Markup {
   const hosts = Object.values(state.hosts)
   const count = (predicate: (host: HostDriftStatus) => boolean) => hosts.filter(predicate).length
   const unreachable = count(({ reachable }) => !reachable)
@@ -51,7 +51,7 @@ export function liveStatusSummary({ state }: LiveLabState): Markup {
 }
 
 /** For a host's page. */
-export function liveHostSection({ at, state }: LiveLabState, { name }: Host): Markup {
+export function liveHostStatusHtmlSection({ at, state }: LiveLabState, { name }: Host): Markup {
   const host = Object.hasOwn(state.hosts, name) ? state.hosts[name] : undefined
   if (host === undefined) {
     return html`<h2>Status</h2>
@@ -79,7 +79,7 @@ function reachableCell({ reachable, why }: HostDriftStatus): Markup {
   return html`<span class="bad">no</span> <span class="quiet">${why}</span>`
 }
 
-function commitCell({ reachable, commit, deployedAt }: HostDriftStatus): MarkupValue {
+function commitCell({ reachable, commit, deployedAt }: HostDriftStatus): HtmlTemplateValue {
   if (!reachable) return html`<span class="quiet">unknown</span>`
   if (commit !== null) return monospaceSpan(commit.slice(0, 7))
   return deployedAt === null ? 'nothing deployed yet' : 'none (deployed from uncommitted files)'
@@ -92,7 +92,7 @@ function driftCell({ reachable, drift }: HostDriftStatus): Markup {
 }
 
 /** Lists unfinished deployment work, the lease holder, and whether HA would reset the node. */
-function extraStatus({ pending, lease, ha }: HostDriftStatus): readonly MarkupValue[] {
+function extraStatus({ pending, lease, ha }: HostDriftStatus): readonly HtmlTemplateValue[] {
   return [
     ...pending.map((text) => html`<span class="doubtful">${text}</span>`),
     ...(lease === null ? [] : [`${lease.owner} is deploying`]),

@@ -4,7 +4,7 @@
 class Markup {
   readonly #text: string
 
-  constructor(literals: readonly string[], values: readonly MarkupValue[]) {
+  constructor(literals: readonly string[], values: readonly HtmlTemplateValue[]) {
     this.#text = literals.map((literal, index) => literal + renderValue(values[index] ?? null)).join('')
   }
 
@@ -16,17 +16,17 @@ class Markup {
 export type { Markup }
 
 /** A value to interpolate into markup. Text is escaped, null is omitted, and lists are joined. */
-export type MarkupValue = string | number | null | Markup | readonly MarkupValue[]
+export type HtmlTemplateValue = string | number | null | Markup | readonly HtmlTemplateValue[]
 
 /** A template tag that escapes its values: html`<a href="${path}">${name}</a>`. Attribute values must be quoted. */
-export function html(literals: TemplateStringsArray, ...values: readonly MarkupValue[]): Markup {
+export function html(literals: TemplateStringsArray, ...values: readonly HtmlTemplateValue[]): Markup {
   return new Markup(literals, values)
 }
 
 /** Replaces placeholders such as <!-- title --> in one of this program's own files with the value of that name. */
 export function fillHtmlTemplate(
   file: { readonly text: string },
-  values: Readonly<Record<string, MarkupValue>>,
+  values: Readonly<Record<string, HtmlTemplateValue>>,
 ): Markup {
   const [first = '', ...rest] = file.text.split('<!-- ')
   const ends = rest.map((piece) => piece.indexOf(' -->'))
@@ -40,7 +40,7 @@ export function fillHtmlTemplate(
   )
 }
 
-function renderValue(value: MarkupValue): string {
+function renderValue(value: HtmlTemplateValue): string {
   if (value === null) return ''
   if (value instanceof Markup) return value.toString()
   if (typeof value === 'object') return value.map(renderValue).join('')

@@ -5,8 +5,14 @@
 import type { Host, Lab, Network } from '../../../renderers/renderer.ts'
 import { hostsInNetwork } from '../analysis/hosts-in-network.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
-import { svgDiagram, svgText, svgLine, pageWidthPx, textWidthPx } from './svg.ts'
-import { detailPageUrl } from './links.ts'
+import {
+  wrapDrawingInScrollableSvg,
+  svgText,
+  svgLine,
+  maxUnscrolledDiagramWidthPx,
+  estimateTextWidthPx,
+} from './svg.ts'
+import { docsSiteDetailPageUrl } from './links.ts'
 import { html, type Markup } from './markup.ts'
 import { hostsGroupedByNode } from './host-order.ts'
 
@@ -21,9 +27,9 @@ interface Column {
   readonly room: number
 }
 
-export function networkDiagram(lab: Lab): Markup {
+export function networkDiagramSvg(lab: Lab): Markup {
   const hosts = hostsGroupedByNode(lab)
-  const first = 30 + Math.max(90, ...hosts.map((host) => textWidthPx(host.name, 'plain') + indent))
+  const first = 30 + Math.max(90, ...hosts.map((host) => estimateTextWidthPx(host.name, 'plain') + indent))
   const columns = layOutColumns(first, lab)
   const virtualIps = columns.flatMap(({ network }) => listVirtualIps(network))
   const networkNames = (host: Host) => Object.keys(host.addresses)
@@ -38,7 +44,7 @@ export function networkDiagram(lab: Lab): Markup {
       .toSorted((a, b) => a.x - b.x)
   const bottom = headerHeight + (hosts.length + virtualIps.length) * rowHeight
   const last = columns.at(-1)
-  return svgDiagram(
+  return wrapDrawingInScrollableSvg(
     {
       name: 'networks',
       title: 'The networks and their hosts',
@@ -65,10 +71,20 @@ export function networkDiagram(lab: Lab): Markup {
 function layOutColumns(left: number, lab: Lab): readonly Column[] {
   const networks = Object.values(lab.networks)
   const widths = networks.map((network) => {
-    const texts = hostsInNetwork(lab, network.name).map((host) => textWidthPx(addressLabel(host, network), 'address'))
-    return 34 + Math.max(120, textWidthPx(subnetLabel(network), 'address'), textWidthPx(network.name, 'name'), ...texts)
+    const texts = hostsInNetwork(lab, network.name).map((host) =>
+      estimateTextWidthPx(addressLabel(host, network), 'address'),
+    )
+    return (
+      34 +
+      Math.max(
+        120,
+        estimateTextWidthPx(subnetLabel(network), 'address'),
+        estimateTextWidthPx(network.name, 'name'),
+        ...texts,
+      )
+    )
   })
-  const rest = pageWidthPx - left - widths.reduce((sum, width) => sum + width, 0)
+  const rest = maxUnscrolledDiagramWidthPx - left - widths.reduce((sum, width) => sum + width, 0)
   const more = Math.max(0, Math.min(110, Math.floor(rest / networks.length)))
   let x = left
   return networks.map((network, index) => {
@@ -82,7 +98,7 @@ function layOutColumns(left: number, lab: Lab): readonly Column[] {
 function networkBar({ network, x, room }: Column, bottom: number): Markup {
   const isCarried = network.carrier !== 'physical'
   const carrier = isCarried ? `over ${network.carrier}` : 'physical'
-  return html`<a href="${detailPageUrl('network', network.name)}"
+  return html`<a href="${docsSiteDetailPageUrl('network', network.name)}"
       >${svgText(x - 4, 16, network.name, 'name', room - 10)}</a
     >
     ${svgText(x - 4, 34, subnetLabel(network), 'address', room - 10)} ${svgText(x - 4, 51, carrier, 'small', room - 10)}
@@ -93,8 +109,8 @@ function networkBar({ network, x, room }: Column, bottom: number): Markup {
 function hostLine(host: Host, y: number, columns: readonly Column[]): Markup {
   const isGuest = host.guest !== null
   const last = columns.at(-1)
-  const start = (isGuest ? indent : 0) + textWidthPx(host.name, 'plain') + 8
-  return html`<a href="${detailPageUrl('host', host.name)}"
+  const start = (isGuest ? indent : 0) + estimateTextWidthPx(host.name, 'plain') + 8
+  return html`<a href="${docsSiteDetailPageUrl('host', host.name)}"
       >${svgText(isGuest ? indent : 0, y + 4.5, host.name, isGuest ? 'plain' : 'name')}</a
     >${last === undefined ? null : svgLine(start + (isGuest ? 0 : 10), y, last.x, y, 'wire')}`
 }
@@ -108,7 +124,7 @@ function addressMarkers(host: Host, y: number, columns: readonly Column[]): read
 
 /** Draws text on a background that hides the line behind it. */
 function labelWithBackground(x: number, y: number, text: string, room: number): Markup {
-  const width = Math.min(room, textWidthPx(text, 'address'))
+  const width = Math.min(room, estimateTextWidthPx(text, 'address'))
   return html`<rect x="${x - 3}" y="${y - 9}" width="${width + 6}" height="18" class="ground" />
     ${svgText(x, y + 4, text, 'address', room)}`
 }

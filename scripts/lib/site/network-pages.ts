@@ -1,37 +1,37 @@
-/** One page per network: its carrier, its hosts and its open ports. */
+/** One page per network, with the service that carries the network, its hosts and its open ports. */
 import type { Lab, Network } from '../../../renderers/renderer.ts'
 import { hostsInNetwork } from '../analysis/hosts-in-network.ts'
-import type { SiteData } from './site-data.ts'
-import { pageLink, detailPageUrl } from './links.ts'
-import { html, type Markup, type MarkupValue } from './markup.ts'
-import { networkDiagram } from './network-diagram.ts'
-import type { PageContent } from './page-layout.ts'
-import { openPortsTable } from './port-table.ts'
+import type { DocsSiteInputData } from './site-data.ts'
+import { htmlLinkToDetailPage, docsSiteDetailPageUrl } from './links.ts'
+import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
+import { networkDiagramSvg } from './network-diagram.ts'
+import type { DocsSitePageContent } from './page-layout.ts'
+import { openPortsHtmlTable } from './port-table.ts'
 import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable } from './table.ts'
 
 /** Shows the network diagram and a table of all networks. */
-export function networkListPage({ lab }: SiteData): PageContent {
-  const rows = Object.values(lab.networks).map((network): readonly MarkupValue[] => [
-    pageLink('network', network.name),
+export function networkListHtmlPage({ lab }: DocsSiteInputData): DocsSitePageContent {
+  const rows = Object.values(lab.networks).map((network): readonly HtmlTemplateValue[] => [
+    htmlLinkToDetailPage('network', network.name),
     network.title,
     carrierLink(lab, network),
     htmlPlainList(network.subnets.map(monospaceSpan)),
     hostsInNetwork(lab, network.name).length,
   ])
   const content = html`<h1>Networks</h1>
-    ${networkDiagram(lab)}
+    ${networkDiagramSvg(lab)}
     ${htmlTable({ label: 'Networks', kind: 'sortable' }, ['Network', 'Description', 'Carrier', 'Subnets', 'Hosts'], rows)}`
   return { file: 'networks.html', title: 'Networks', content }
 }
 
-export function networkDetailPage({ lab }: SiteData, network: Network): PageContent {
+export function networkDetailHtmlPage({ lab }: DocsSiteInputData, network: Network): DocsSitePageContent {
   const { name, title, subnets, router, virtual = {}, bridge, mtu } = network
   const virtualIps = Object.entries({ router, ...virtual }).filter(([, addresses]) => addresses.length > 0)
   const flows = (lab.flows ?? []).filter((flow) => flow.network === name)
-  const rows = hostsInNetwork(lab, name).map((host): readonly MarkupValue[] => {
+  const rows = hostsInNetwork(lab, name).map((host): readonly HtmlTemplateValue[] => {
     const attachment = host.addresses[name]
     return [
-      pageLink('host', host.name),
+      htmlLinkToDetailPage('host', host.name),
       host.title,
       htmlPlainList((attachment?.addresses ?? []).map(({ ip, prefix }) => monospaceSpan(`${ip}/${prefix}`))),
       attachment?.port ?? network.interface ?? '',
@@ -55,13 +55,13 @@ export function networkDetailPage({ lab }: SiteData, network: Network): PageCont
       flows.length === 0
         ? null
         : html`<h2>Open ports</h2>
-            ${openPortsTable(flows)}`
+            ${openPortsHtmlTable(flows)}`
     }`
   return { file: `network-${name}.html`, title: name, navSection: 'networks.html', content }
 }
 
 function carrierLink({ services }: Lab, { carrier }: Network): Markup {
   return Object.hasOwn(services, carrier)
-    ? html`<a href="${detailPageUrl('service', carrier)}">${carrier}</a>`
+    ? html`<a href="${docsSiteDetailPageUrl('service', carrier)}">${carrier}</a>`
     : html`${carrier}`
 }

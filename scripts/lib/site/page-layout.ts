@@ -3,17 +3,17 @@
  * disk, mailed and printed.
  */
 import { createHash } from 'node:crypto'
-import type { SiteData } from './site-data.ts'
+import type { DocsSiteInputData } from './site-data.ts'
 import frame from './frame.html'
 import { fillHtmlTemplate, html, type Markup } from './markup.ts'
 
-export interface SitePage {
+export interface DocsSiteHtmlFile {
   /** The file name. All pages are in one folder. */
   readonly file: string
   readonly text: string
 }
 
-export interface PageContent {
+export interface DocsSitePageContent {
   readonly file: string
   readonly title: string
   /** The file name of the navigation page that this page belongs under. If absent, the page's own file name is used. */
@@ -22,7 +22,7 @@ export interface PageContent {
 }
 
 /** The pages in the navigation bar, in order. */
-export const navigationPages: Readonly<Record<string, string>> = {
+export const docsSiteNavigationPages: Readonly<Record<string, string>> = {
   'index.html': 'Overview',
   'hosts.html': 'Hosts',
   'networks.html': 'Networks',
@@ -34,12 +34,12 @@ export const navigationPages: Readonly<Record<string, string>> = {
 }
 
 /** `files` has the file names of all pages of the site. */
-export function applyPageLayout(
-  { lab, revision }: SiteData,
+export function wrapInDocsSiteLayout(
+  { lab, revision }: DocsSiteInputData,
   files: ReadonlySet<string>,
-  { file, title, navSection, content }: PageContent,
-): SitePage {
-  const links = Object.entries(navigationPages)
+  { file, title, navSection, content }: DocsSitePageContent,
+): DocsSiteHtmlFile {
+  const links = Object.entries(docsSiteNavigationPages)
     .filter(([target]) => files.has(target))
     .map(([target, name]) =>
       target === (navSection ?? file)

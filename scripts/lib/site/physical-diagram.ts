@@ -1,17 +1,25 @@
 /** Draws the nodes on the management network, with their addresses and the guests inside them. */
 import { listNodes, type Host, type Lab } from '../../../renderers/renderer.ts'
-import { svgRoundedBox, svgDiagram, svgTextRightAligned, svgText, svgLine, pageWidthPx, textWidthPx } from './svg.ts'
-import { detailPageUrl } from './links.ts'
+import {
+  svgRoundedBox,
+  wrapDrawingInScrollableSvg,
+  svgTextRightAligned,
+  svgText,
+  svgLine,
+  maxUnscrolledDiagramWidthPx,
+  estimateTextWidthPx,
+} from './svg.ts'
+import { docsSiteDetailPageUrl } from './links.ts'
 import { html, type Markup } from './markup.ts'
 import { guestsOfNode } from './host-order.ts'
 
 const gap = 20
-/** Between a row of nodes and the rail of the next row. */
+/** The vertical gap between a row of nodes and the network line ("rail") of the next row. */
 const rowGap = 30
 const padding = 16
 const addressLineHeight = 19
 const guestHeight = 28
-/** Space above a row of nodes, for the rail and the wires that drop from it. */
+/** Space above a row of nodes, for the horizontal network line ("rail") and the wires from it to the nodes. */
 const railHeight = 34
 
 /** The layout of the node columns. */
@@ -24,12 +32,12 @@ interface Grid {
 }
 
 /** The network that carries the nodes' votes, and the quorum that they vote in. */
-export interface QuorumNetwork {
+export interface QuorumVotingNetwork {
   readonly network: string
   readonly quorum: string
 }
 
-export function physicalTopologyDiagram(lab: Lab, quorumNetwork: QuorumNetwork | null): Markup {
+export function physicalTopologyDiagram(lab: Lab, quorumNetwork: QuorumVotingNetwork | null): Markup {
   const nodes = listNodes(lab)
   const grid = layOutGrid(nodes.length)
   const rows = Array.from({ length: Math.ceil(nodes.length / grid.columns) }, (_, row) =>
@@ -51,7 +59,7 @@ export function physicalTopologyDiagram(lab: Lab, quorumNetwork: QuorumNetwork |
     top += quorumRailHeight
   }
   const description = nodes.map((node) => describeNode(lab, node)).join('; ')
-  return svgDiagram(
+  return wrapDrawingInScrollableSvg(
     { name: 'physical', title: 'The nodes and their guests', description },
     { width: grid.right + 2, height: top - rowGap + 2, content },
   )
@@ -60,14 +68,14 @@ export function physicalTopologyDiagram(lab: Lab, quorumNetwork: QuorumNetwork |
 function layOutGrid(nodes: number): Grid {
   const columns = columnCount(nodes)
   const left = nodes > columns ? gap : 1
-  const width = Math.min(380, Math.floor((pageWidthPx - 2 - left - gap * (columns - 1)) / columns))
+  const width = Math.min(380, Math.floor((maxUnscrolledDiagramWidthPx - 2 - left - gap * (columns - 1)) / columns))
   return { columns, left, width, right: left + columns * (width + gap) - gap }
 }
 
 function heading(lab: Lab, { right }: Grid): Markup {
   const { name, title } = lab.networks[lab.management.network] ?? { name: lab.management.network, title: '' }
-  const x = textWidthPx(name, 'name') + 8
-  return html`<a href="${detailPageUrl('network', name)}">${svgText(0, 14, name, 'name')}</a
+  const x = estimateTextWidthPx(name, 'name') + 8
+  return html`<a href="${docsSiteDetailPageUrl('network', name)}">${svgText(0, 14, name, 'name')}</a
     >${svgText(x, 14, title, 'small', right - x)}`
 }
 
@@ -75,7 +83,7 @@ function heading(lab: Lab, { right }: Grid): Markup {
 const quorumRailHeight = 52
 
 /** Draws wires only if there is a single row, because with several rows they would cross the boxes. */
-function quorumRail(nodes: readonly Host[], grid: Grid, top: number, { network, quorum }: QuorumNetwork): Markup {
+function quorumRail(nodes: readonly Host[], grid: Grid, top: number, { network, quorum }: QuorumVotingNetwork): Markup {
   const { columns, left, width, right } = grid
   const isOneRow = nodes.length <= columns
   const last = nodes.slice(0, columns)
@@ -86,8 +94,8 @@ function quorumRail(nodes: readonly Host[], grid: Grid, top: number, { network, 
       return isOneRow && Object.hasOwn(node.addresses, network) ? svgLine(x, top, x, rail - 2, 'wire') : null
     })}
     ${svgLine(2, rail, left + (last.length - 1) * (width + gap) + width - 2, rail, 'rail')}
-    <a href="${detailPageUrl('network', network)}">${svgText(0, rail + 22, network, 'name')}</a
-    >${svgText(textWidthPx(network, 'name') + 8, rail + 22, caption, 'small', right)}`
+    <a href="${docsSiteDetailPageUrl('network', network)}">${svgText(0, rail + 22, network, 'name')}</a
+    >${svgText(estimateTextWidthPx(network, 'name') + 8, rail + 22, caption, 'small', right)}`
 }
 
 function nodeRow(lab: Lab, row: readonly Host[], { left, width }: Grid, top: number, height: number): Markup {
@@ -116,7 +124,9 @@ function nodeBox(lab: Lab, node: Host, x: number, y: number, width: number, heig
   const guestWidth = (inside - (columns - 1) * 8) / columns
   const first = y + 52 + attachments.length * addressLineHeight + 10
   return html`${svgRoundedBox(x, y, width, height, 'box')}
-    <a href="${detailPageUrl('host', node.name)}">${svgText(x + padding, y + 26, node.name, 'name', inside / 2)}</a>
+    <a href="${docsSiteDetailPageUrl('host', node.name)}"
+      >${svgText(x + padding, y + 26, node.name, 'name', inside / 2)}</a
+    >
     ${svgText(x + padding, y + 44, node.title === node.name ? '' : node.title, 'small', inside)}
     ${attachments.map((attachment, index) => svgText(x + padding, y + 66 + index * addressLineHeight, attachment, 'address', inside))}
     ${guests.map((guest, index) => {
@@ -128,11 +138,11 @@ function nodeBox(lab: Lab, node: Host, x: number, y: number, width: number, heig
 function guestBox(guest: Host, x: number, y: number, width: number): Markup {
   const caption = `${guest.guest?.type ?? ''} ${guest.guest?.vmid ?? ''}`
   const maxWidth = width - 20
-  const used = Math.min(maxWidth, textWidthPx(guest.name, 'plain'))
+  const used = Math.min(maxWidth, estimateTextWidthPx(guest.name, 'plain'))
   const rest = maxWidth - used - 8
-  return html`<a href="${detailPageUrl('host', guest.name)}"
+  return html`<a href="${docsSiteDetailPageUrl('host', guest.name)}"
       >${svgRoundedBox(x, y, width, guestHeight, 'chip')}${svgText(x + 10, y + 18.5, guest.name, 'plain', maxWidth)}</a
-    >${rest > textWidthPx(caption, 'small') ? svgTextRightAligned(x + width - 10, y + 18.5, caption, 'small') : null}`
+    >${rest > estimateTextWidthPx(caption, 'small') ? svgTextRightAligned(x + width - 10, y + 18.5, caption, 'small') : null}`
 }
 
 function nodeHeight(lab: Lab, node: Host, width: number): number {

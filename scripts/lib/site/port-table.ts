@@ -1,18 +1,18 @@
 /** An HTML table of the ports that the services declare, and of the sources that may reach them. */
 import type { Flow, Traffic } from '../../../renderers/renderer.ts'
-import { pageLink, pageLinkList } from './links.ts'
-import type { Markup, MarkupValue } from './markup.ts'
+import { htmlLinkToDetailPage, htmlLinksToDetailPages } from './links.ts'
+import type { Markup, HtmlTemplateValue } from './markup.ts'
 import { htmlPlainList, htmlTable } from './table.ts'
 
 /** Longer lists are shown as a count. */
 const maxNames = 8
 
-export function openPortsTable(flows: readonly Flow[]): Markup {
-  const rows = flows.map((flow): readonly MarkupValue[] => [
+export function openPortsHtmlTable(flows: readonly Flow[]): Markup {
+  const rows = flows.map((flow): readonly HtmlTemplateValue[] => [
     flow.title,
     htmlPlainList(flow.traffic.map(trafficText)),
-    flow.network === null ? 'any' : pageLink('network', flow.network),
-    flow.to.length > maxNames ? `${flow.to.length} hosts` : pageLinkList('host', flow.to),
+    flow.network === null ? 'any' : htmlLinkToDetailPage('network', flow.network),
+    flow.to.length > maxNames ? `${flow.to.length} hosts` : htmlLinksToDetailPages('host', flow.to),
     sourceText(flow),
   ])
   return htmlTable({ label: 'Ports', kind: 'sortable' }, ['Purpose', 'Port', 'Network', 'Destination', 'Source'], rows)

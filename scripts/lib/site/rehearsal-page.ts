@@ -1,19 +1,24 @@
 /** The page with the results of a rehearsal: a timeline of the steps, and what users would have noticed. */
 import type { Lab } from '../../../renderers/renderer.ts'
 import {
-  describeFaultImpact,
+  describeInjectedFaultImpact,
   formatInjectedFaultTitle,
-  describeNodeImage,
+  describeRehearsalNodeImage,
   formatRehearsalVerdict,
 } from '../review/text/rehearsal-text.ts'
-import { minOutageSeconds, formatOutageSeconds, type MeasuredStep, type RehearsalReport } from '../twin/report.ts'
-import { pageLink, groupOrMemberLink, joinWithCommas } from './links.ts'
-import { html, type Markup, type MarkupValue } from './markup.ts'
-import type { PageContent } from './page-layout.ts'
+import {
+  minReportedOutageSeconds,
+  formatOutageSeconds,
+  type RehearsalStepMeasurement,
+  type RehearsalReport,
+} from '../twin/report.ts'
+import { htmlLinkToDetailPage, htmlLinkForGroupOrMemberId, joinHtmlWithCommas } from './links.ts'
+import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
+import type { DocsSitePageContent } from './page-layout.ts'
 import { htmlPlainList, htmlTable } from './table.ts'
-import { timelineDiagram, type TimelineInterruption } from './timeline.ts'
+import { rolloutTimelineSvg, type RolloutTimelineOutageBar } from './timeline.ts'
 
-export function rehearsalPage(lab: Lab, report: RehearsalReport): PageContent {
+export function rehearsalReportHtmlPage(lab: Lab, report: RehearsalReport): DocsSitePageContent {
   const { steps, offers, faults, violations, standIns, notRehearsed } = report
   const content = html`<h1>Rehearsal</h1>
     <p class="lead">${asSentence(formatRehearsalVerdict(report))}</p>
@@ -34,13 +39,13 @@ export function rehearsalPage(lab: Lab, report: RehearsalReport): PageContent {
               ]),
             )}`
     }
-    ${faults.map((fault) => titledList(formatInjectedFaultTitle(fault), describeFaultImpact(fault)))}
-    ${titledList('Ran on', describeNodeImage(report))} ${titledList('Simulated', standIns)}
+    ${faults.map((fault) => titledList(formatInjectedFaultTitle(fault), describeInjectedFaultImpact(fault)))}
+    ${titledList('Ran on', describeRehearsalNodeImage(report))} ${titledList('Simulated', standIns)}
     ${titledList('Not rehearsed', notRehearsed)}`
   return { file: 'rehearsal.html', title: 'Rehearsal', content }
 }
 
-function stepTimeline(steps: readonly MeasuredStep[]): Markup {
+function stepTimeline(steps: readonly RehearsalStepMeasurement[]): Markup {
   const lines = steps.map((step) => ({
     name: `${step.id} ${step.part}`,
     hosts: step.hosts.join(', '),
@@ -48,29 +53,32 @@ function stepTimeline(steps: readonly MeasuredStep[]): Markup {
     most: step.predicted.interrupts.length === 0 ? 0 : step.predicted.maxSeconds,
     away: measuredInterruptions(step),
   }))
-  return timelineDiagram('Timeline of the rehearsal', lines)
+  return rolloutTimelineSvg('Timeline of the rehearsal', lines)
 }
 
-/** A gap shorter than the measurement floor is not an interruption, because one check takes that long. */
-function measuredInterruptions({ predicted, measured }: MeasuredStep): readonly TimelineInterruption[] {
+/** Ignores gaps that are too short to measure, because a single check takes that long. */
+function measuredInterruptions({ predicted, measured }: RehearsalStepMeasurement): readonly RolloutTimelineOutageBar[] {
   return measured.map(({ id, seconds: length }) => {
     const isExpected = predicted.interrupts.includes(id) && length <= predicted.maxSeconds
-    return { id, seconds: length, isFault: length >= minOutageSeconds && !isExpected }
+    return { id, seconds: length, isFault: length >= minReportedOutageSeconds && !isExpected }
   })
 }
 
-function stepTable(lab: Lab, steps: readonly MeasuredStep[]): Markup {
-  const rows = steps.map((step): readonly MarkupValue[] => {
+function stepTable(lab: Lab, steps: readonly RehearsalStepMeasurement[]): Markup {
+  const rows = steps.map((step): readonly HtmlTemplateValue[] => {
     const { interrupts, maxSeconds } = step.predicted
     const away = measuredInterruptions(step).map(
       ({ id, seconds: length, isFault }) =>
-        html`${groupOrMemberLink(lab, id)} <span class="${isFault ? 'bad' : 'quiet'}">${formatSeconds(length)}</span>`,
+        html`${htmlLinkForGroupOrMemberId(lab, id)}
+          <span class="${isFault ? 'bad' : 'quiet'}">${formatSeconds(length)}</span>`,
     )
     return [
       step.id,
       step.part,
       // A host that is being removed from the lab has no page.
-      joinWithCommas(step.hosts.map((host) => (Object.hasOwn(lab.hosts, host) ? pageLink('host', host) : host))),
+      joinHtmlWithCommas(
+        step.hosts.map((host) => (Object.hasOwn(lab.hosts, host) ? htmlLinkToDetailPage('host', host) : host)),
+      ),
       `${formatOutageSeconds(step.from)}–${formatOutageSeconds(step.to)} s`,
       interrupts.length === 0 ? 'nothing' : [htmlPlainList(interrupts), `up to ${maxSeconds} s`],
       away.length === 0 ? 'nothing' : htmlPlainList(away),

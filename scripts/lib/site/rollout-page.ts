@@ -1,25 +1,30 @@
 /** The page that shows a rollout wave by wave, or the reasons for refusing it. */
 import type { Lab, LabEffect } from '../../../renderers/renderer.ts'
-import { describeEffect, formatEffectsHeadline } from '../review/headline.ts'
-import { formatHostList, nonBreakingSpace, buildRolloutRows, type RolloutRow } from '../review/rollout-rows.ts'
-import { formatStepRanges, formatStepPhrase } from '../review/step-numbers.ts'
+import { describeLabChangeEffect, formatLabChangeHeadline } from '../review/headline.ts'
+import {
+  formatHostList,
+  nonBreakingSpace,
+  buildRolloutTableRows,
+  type RolloutTableRow,
+} from '../review/rollout-rows.ts'
+import { formatStepNumberRanges, formatStepNumbersAsProse } from '../review/step-numbers.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
-import type { RolloutPlan, PlanRefusal, Rollout } from '../rollout/rollout.ts'
-import { pageLink, joinWithCommas } from './links.ts'
-import { html, type Markup, type MarkupValue } from './markup.ts'
-import type { PageContent } from './page-layout.ts'
+import type { RolloutPlan, RolloutPlanRefusal, Rollout } from '../rollout/rollout.ts'
+import { htmlLinkToDetailPage, joinHtmlWithCommas } from './links.ts'
+import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
+import type { DocsSitePageContent } from './page-layout.ts'
 import { htmlPlainList, htmlTable } from './table.ts'
-import { timelineDiagram } from './timeline.ts'
+import { rolloutTimelineSvg } from './timeline.ts'
 import { pluralize } from '../plural.ts'
 
-export function rolloutPage(lab: Lab, plan: RolloutPlan): PageContent {
+export function rolloutPlanHtmlPage(lab: Lab, plan: RolloutPlan): DocsSitePageContent {
   const content =
     plan.kind === 'rollout' ? rolloutContent(lab, plan.rollout, plan.effects ?? []) : refusalContent(plan.refusals)
   return { file: 'rollout.html', title: 'Rollout', content }
 }
 
 function rolloutContent(lab: Lab, rollout: Rollout, effects: readonly LabEffect[]): Markup {
-  const rows = buildRolloutRows(rollout, () => null)
+  const rows = buildRolloutTableRows(rollout, () => null)
   const [steps, waves] = [rollout.waves.flat().length, rollout.waves.length]
   return html`<h1>Rollout</h1>
     ${effects.length === 0 ? null : effectList(effects, rollout)}
@@ -41,24 +46,24 @@ function rolloutContent(lab: Lab, rollout: Rollout, effects: readonly LabEffect[
 function effectList(effects: readonly LabEffect[], rollout: Rollout): Markup {
   const item = (effect: LabEffect) =>
     effect.severity === 'info'
-      ? html`<li>${describeEffect(effect)}</li>`
-      : html`<li class="doubtful">${describeEffect(effect)}</li>`
-  return html`<p class="lead">${formatEffectsHeadline(effects, rollout)}</p>
+      ? html`<li>${describeLabChangeEffect(effect)}</li>`
+      : html`<li class="doubtful">${describeLabChangeEffect(effect)}</li>`
+  return html`<p class="lead">${formatLabChangeHeadline(effects, rollout)}</p>
     <ul>
       ${effects.map(item)}
     </ul>`
 }
 
 /** Returns null if no step interrupts anything. */
-function interruptionTimeline(rows: readonly RolloutRow[]): Markup | null {
-  const longest = (row: RolloutRow) =>
+function interruptionTimeline(rows: readonly RolloutTableRow[]): Markup | null {
+  const longest = (row: RolloutTableRow) =>
     Math.max(...row.steps.map(({ interrupts, maxSeconds }) => (interrupts.length === 0 ? 0 : maxSeconds)))
   let after = 0
   const lines = [...groupByKey(rows, ({ wave }) => wave).values()].flatMap((wave) => {
     const start = after
     after += Math.max(...wave.map(longest))
     return wave.map((row) => ({
-      name: `${formatStepRanges(row.steps.map(({ id }) => id))} ${row.part}`,
+      name: `${formatStepNumberRanges(row.steps.map(({ id }) => id))} ${row.part}`,
       hosts: formatHostList(row.hosts),
       during: null,
       after: start,
@@ -66,12 +71,12 @@ function interruptionTimeline(rows: readonly RolloutRow[]): Markup | null {
       away: [],
     }))
   })
-  return lines.some(({ most }) => most > 0) ? timelineDiagram('Maximum interruption per step', lines) : null
+  return lines.some(({ most }) => most > 0) ? rolloutTimelineSvg('Maximum interruption per step', lines) : null
 }
 
-function rowSection({ hosts }: Lab, row: RolloutRow): Markup {
+function rowSection({ hosts }: Lab, row: RolloutTableRow): Markup {
   // A host that is being removed from the lab has no page.
-  const names = row.hosts.map((host) => (Object.hasOwn(hosts, host) ? pageLink('host', host) : host))
+  const names = row.hosts.map((host) => (Object.hasOwn(hosts, host) ? htmlLinkToDetailPage('host', host) : host))
   const losses = row.steps.flatMap(({ groups }) =>
     groups.filter(({ kind, before, during }) => kind === 'quorum' && during < before),
   )
@@ -80,18 +85,20 @@ function rowSection({ hosts }: Lab, row: RolloutRow): Markup {
     return `${group}: ${before} → ${during} votes, needs ${needs}${last}`
   })
   const interrupts = row.interrupts.map((text) => text.replaceAll(nonBreakingSpace, ' '))
-  return html`<h2>${row.part} on ${joinWithCommas(names)}</h2>
+  return html`<h2>${row.part} on ${joinHtmlWithCommas(names)}</h2>
     <p>${row.acts.length === 0 ? 'nothing is restarted' : row.acts.join(', ')}</p>
     ${interrupts.length === 0 ? null : html`<p>interrupts ${interrupts.join('; ')}</p>`}
     ${[...new Set(voteWarnings)].map((text) => html`<p class="doubtful">${text}</p>`)}
     <details>
-      <summary>${formatStepPhrase(row.steps.map(({ id }) => id))}, ${pluralize(row.changes.length, 'file')}</summary>
+      <summary>
+        ${formatStepNumbersAsProse(row.steps.map(({ id }) => id))}, ${pluralize(row.changes.length, 'file')}
+      </summary>
       ${htmlPlainList(row.changes)}
     </details>`
 }
 
-function refusalContent(refusals: readonly PlanRefusal[]): Markup {
-  const rows = refusals.map(({ part, host, why, waysOut }): readonly MarkupValue[] => [
+function refusalContent(refusals: readonly RolloutPlanRefusal[]): Markup {
+  const rows = refusals.map(({ part, host, why, waysOut }): readonly HtmlTemplateValue[] => [
     `${part} on ${host}`,
     why,
     htmlPlainList(waysOut),

@@ -1,13 +1,16 @@
 /** The search page, with one table of everything that has a name or an address. */
-import { serviceConfigValues } from '../analysis/address-plan.ts'
-import type { SiteData } from './site-data.ts'
-import { hostFileLink, pageLink } from './links.ts'
-import { html, type MarkupValue } from './markup.ts'
-import type { PageContent } from './page-layout.ts'
-import type { ServiceOverview } from './service-overview.ts'
+import { listServiceConfigValues } from '../analysis/address-plan.ts'
+import type { DocsSiteInputData } from './site-data.ts'
+import { htmlLinkToHostFile, htmlLinkToDetailPage } from './links.ts'
+import { html, type HtmlTemplateValue } from './markup.ts'
+import type { DocsSitePageContent } from './page-layout.ts'
+import type { DocsSiteServiceOverview } from './service-overview.ts'
 import { htmlTable } from './table.ts'
 
-export function searchPage(site: SiteData, services: readonly ServiceOverview[]): PageContent {
+export function docsSiteSearchPage(
+  site: DocsSiteInputData,
+  services: readonly DocsSiteServiceOverview[],
+): DocsSitePageContent {
   const rows = [
     ...hostRows(site),
     ...networkRows(site),
@@ -21,35 +24,39 @@ export function searchPage(site: SiteData, services: readonly ServiceOverview[])
   return { file: 'search.html', title: 'Search', content }
 }
 
-function hostRows({ lab }: SiteData): readonly (readonly MarkupValue[])[] {
+function hostRows({ lab }: DocsSiteInputData): readonly (readonly HtmlTemplateValue[])[] {
   return Object.values(lab.hosts).map((host) => {
     const addresses = Object.values(host.addresses).flatMap((attachment) => attachment.addresses.map(({ ip }) => ip))
     const about = [host.title, ...addresses, ...host.tags, ...(host.guest === null ? [] : [host.guest.vmid])]
-    return [pageLink('host', host.name), host.kind, about.join(', ')]
+    return [htmlLinkToDetailPage('host', host.name), host.kind, about.join(', ')]
   })
 }
 
-function networkRows({ lab }: SiteData): readonly (readonly MarkupValue[])[] {
+function networkRows({ lab }: DocsSiteInputData): readonly (readonly HtmlTemplateValue[])[] {
   return Object.values(lab.networks).map(({ name, title, subnets, router, virtual = {} }) => {
     const virtualIps = Object.entries(virtual).flatMap(([what, addresses]) => [what, ...addresses])
-    return [pageLink('network', name), 'network', [title, ...subnets, ...router, ...virtualIps].join(', ')]
+    return [htmlLinkToDetailPage('network', name), 'network', [title, ...subnets, ...router, ...virtualIps].join(', ')]
   })
 }
 
-function serviceRows(services: readonly ServiceOverview[]): readonly (readonly MarkupValue[])[] {
-  return services.map(({ name, about }) => [pageLink('service', name), 'service', about])
+function serviceRows(services: readonly DocsSiteServiceOverview[]): readonly (readonly HtmlTemplateValue[])[] {
+  return services.map(({ name, about }) => [htmlLinkToDetailPage('service', name), 'service', about])
 }
 
 /** Rows for the services' named single-line settings, such as reservations, names and ranges. */
-function settingRows({ lab }: SiteData): readonly (readonly MarkupValue[])[] {
-  return serviceConfigValues(lab)
+function settingRows({ lab }: DocsSiteInputData): readonly (readonly HtmlTemplateValue[])[] {
+  return listServiceConfigValues(lab)
     .filter(({ value }) => typeof value === 'string')
-    .map(({ service, path, value }) => [html`${pageLink('service', service)}: ${path.join(' ')}`, 'setting', value])
+    .map(({ service, path, value }) => [
+      html`${htmlLinkToDetailPage('service', service)}: ${path.join(' ')}`,
+      'setting',
+      value,
+    ])
 }
 
-function fileRows(services: readonly ServiceOverview[]): readonly (readonly MarkupValue[])[] {
+function fileRows(services: readonly DocsSiteServiceOverview[]): readonly (readonly HtmlTemplateValue[])[] {
   const hosts = new Map<string, string>()
   for (const { parts } of services)
     for (const { host, part } of parts) for (const { path } of part.files) if (!hosts.has(path)) hosts.set(path, host)
-  return [...hosts].map(([path, host]) => [hostFileLink(host, path, path), 'file', `on ${host}`])
+  return [...hosts].map(([path, host]) => [htmlLinkToHostFile(host, path, path), 'file', `on ${host}`])
 }

@@ -1,13 +1,20 @@
 /** Draws each service with its groups, their hosts, how many have to be up, and their virtual IPs. */
 import type { Lab } from '../../../renderers/renderer.ts'
-import { svgRoundedBox, svgDiagram, svgText, svgLine, pageWidthPx, textWidthPx } from './svg.ts'
-import { detailPageUrl } from './links.ts'
+import {
+  svgRoundedBox,
+  wrapDrawingInScrollableSvg,
+  svgText,
+  svgLine,
+  maxUnscrolledDiagramWidthPx,
+  estimateTextWidthPx,
+} from './svg.ts'
+import { docsSiteDetailPageUrl } from './links.ts'
 import { html, type Markup } from './markup.ts'
 import {
-  groupFailoverAddresses,
-  groupMemberHosts,
-  describeGroupMinimum,
-  type ServiceOverview,
+  failoverIpsOfAvailabilityGroup,
+  hostsOfAvailabilityGroup,
+  describeMinimumMembersUp,
+  type DocsSiteServiceOverview,
 } from './service-overview.ts'
 
 const leftMargin = 210
@@ -22,11 +29,11 @@ interface DiagramRow {
   readonly addresses: readonly string[]
 }
 
-export function serviceDiagram(lab: Lab, services: readonly ServiceOverview[]): Markup {
+export function serviceRedundancyDiagramSvg(lab: Lab, services: readonly DocsSiteServiceOverview[]): Markup {
   const content: Markup[] = []
   let y = 1
   for (const service of services) {
-    content.push(svgLine(0, y, pageWidthPx, y, 'wire'))
+    content.push(svgLine(0, y, maxUnscrolledDiagramWidthPx, y, 'wire'))
     const rows = serviceRows(lab, service)
     for (const [index, row] of rows.entries()) {
       const drawn = drawRow(service.name, row, index === 0, y + 10)
@@ -36,34 +43,34 @@ export function serviceDiagram(lab: Lab, services: readonly ServiceOverview[]): 
     y += 10
   }
   const description = services.map(({ name, hosts }) => `${name} on ${hosts.join(', ')}`).join('; ')
-  return svgDiagram(
+  return wrapDrawingInScrollableSvg(
     { name: 'services', title: 'The services and the hosts that they run on', description },
-    { width: pageWidthPx, height: y + 2, content },
+    { width: maxUnscrolledDiagramWidthPx, height: y + 2, content },
   )
 }
 
-function serviceRows(lab: Lab, { hosts, groups }: ServiceOverview): readonly DiagramRow[] {
+function serviceRows(lab: Lab, { hosts, groups }: DocsSiteServiceOverview): readonly DiagramRow[] {
   if (groups.length === 0) return [{ title: '', hosts, rule: 'independent hosts', addresses: [] }]
   return groups.map((group) => ({
     title: group.id.split('.').slice(1).join('.'),
-    hosts: groupMemberHosts(lab, group),
-    rule: describeGroupMinimum(group),
-    addresses: groupFailoverAddresses(group),
+    hosts: hostsOfAvailabilityGroup(lab, group),
+    rule: describeMinimumMembersUp(group),
+    addresses: failoverIpsOfAvailabilityGroup(group),
   }))
 }
 
 function drawRow(service: string, row: DiagramRow, isFirst: boolean, y: number) {
   const baseline = y + 18
   const name = isFirst
-    ? html`<a href="${detailPageUrl('service', service)}">${svgText(0, baseline, service, 'name')}</a>`
+    ? html`<a href="${docsSiteDetailPageUrl('service', service)}">${svgText(0, baseline, service, 'name')}</a>`
     : null
-  const start = textWidthPx(service, 'name') + 8
+  const start = estimateTextWidthPx(service, 'name') + 8
   const title = row.title === '' ? null : svgText(start, baseline, row.title, 'small', leftMargin - start - 8)
   const chips: Markup[] = []
   let x = leftMargin
   let top = y
   const placeChip = (width: number) => {
-    if (x > leftMargin && x + width > pageWidthPx - rightMargin) {
+    if (x > leftMargin && x + width > maxUnscrolledDiagramWidthPx - rightMargin) {
       x = leftMargin
       top += lineHeight
     }
@@ -72,18 +79,18 @@ function drawRow(service: string, row: DiagramRow, isFirst: boolean, y: number) 
     return at
   }
   for (const address of row.addresses) {
-    const width = textWidthPx(address, 'address') + 20
+    const width = estimateTextWidthPx(address, 'address') + 20
     const at = placeChip(width)
     chips.push(
       html`${svgRoundedBox(at.x, at.y, width, chipHeight, 'chosen')}${svgText(at.x + 10, at.y + 17.5, address, 'address')}`,
     )
   }
   for (const host of row.hosts) {
-    const width = textWidthPx(host, 'plain') + 20
+    const width = estimateTextWidthPx(host, 'plain') + 20
     const at = placeChip(width)
     const chip = html`${svgRoundedBox(at.x, at.y, width, chipHeight, 'chip')}${svgText(at.x + 10, at.y + 17.5, host, 'plain')}`
-    chips.push(html`<a href="${detailPageUrl('host', host)}">${chip}</a>`)
+    chips.push(html`<a href="${docsSiteDetailPageUrl('host', host)}">${chip}</a>`)
   }
-  const rule = svgText(pageWidthPx - rightMargin + 16, baseline, row.rule, 'small', rightMargin - 16)
+  const rule = svgText(maxUnscrolledDiagramWidthPx - rightMargin + 16, baseline, row.rule, 'small', rightMargin - 16)
   return { content: html`${name}${title}${chips}${rule}`, bottom: top + lineHeight }
 }

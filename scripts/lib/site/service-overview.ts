@@ -1,11 +1,11 @@
 /** What the site shows about a service: its purpose, its hosts, and how many of them have to be up. */
 import type { Flow, Group, Lab, Renderer } from '../../../renderers/renderer.ts'
-import { compareCodeUnits } from '../bundle/canonical.ts'
-import type { PartManifest, Rendering } from '../bundle/rendering.ts'
-import { collectGroups } from '../rollout/groups.ts'
-import { sortInLabOrder } from './host-order.ts'
+import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
+import type { ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
+import { collectAvailabilityGroups } from '../rollout/groups.ts'
+import { sortHostNamesInLabOrder } from './host-order.ts'
 
-export interface ServiceOverview {
+export interface DocsSiteServiceOverview {
   readonly name: string
   /** The description from the service's schema. */
   readonly about: string
@@ -14,19 +14,19 @@ export interface ServiceOverview {
   readonly groups: readonly Group[]
   /** Incoming traffic to the service's hosts. */
   readonly flows: readonly Flow[]
-  readonly parts: readonly { readonly host: string; readonly part: PartManifest }[]
+  readonly parts: readonly { readonly host: string; readonly part: ServicePartManifest }[]
 }
 
 /** Sorted by name. */
-export function buildServiceOverviews(
+export function buildDocsSiteServiceOverviews(
   lab: Lab,
-  rendering: Rendering,
+  rendering: LabRendering,
   renderers: readonly Renderer[],
-): readonly ServiceOverview[] {
-  const groups = [...collectGroups(rendering).values()]
+): readonly DocsSiteServiceOverview[] {
+  const groups = [...collectAvailabilityGroups(rendering).values()]
   const bundles = Object.values(rendering.hosts)
   return Object.keys(lab.services)
-    .toSorted(compareCodeUnits)
+    .toSorted(compareStringsByCodeUnit)
     .map((name) => {
       const renderer = renderers.find(({ service }) => service === name)
       const { description = '' } = (renderer?.schema ?? {}) as { readonly description?: string }
@@ -47,28 +47,28 @@ export function buildServiceOverviews(
  * Returns the distinct hosts of a group's members. If the group has virtual IPs, the master comes first, followed by
  * the standby hosts.
  */
-export function groupMemberHosts(lab: Lab, group: Group): readonly string[] {
+export function hostsOfAvailabilityGroup(lab: Lab, group: Group): readonly string[] {
   const hosts = [...new Set(group.members.map(({ host }) => host))]
-  if (groupFailoverAddresses(group).length > 0) return hosts.toReversed()
-  return sortInLabOrder(lab, hosts)
+  if (failoverIpsOfAvailabilityGroup(group).length > 0) return hosts.toReversed()
+  return sortHostNamesInLabOrder(lab, hosts)
 }
 
 /** Returns the addresses that fail over to another member if their holder goes down. */
-export function groupFailoverAddresses({ offers = [], agree }: Group): readonly string[] {
+export function failoverIpsOfAvailabilityGroup({ offers = [], agree }: Group): readonly string[] {
   if (!agree.some(({ across }) => across === 'one')) return []
   return [...new Set(offers.flatMap((offer) => (offer.kind === 'address' ? [offer.address] : [])))]
 }
 
 /** Says in a few words how many members have to be up. */
-export function describeGroupMinimum(group: Group): string {
+export function describeMinimumMembersUp(group: Group): string {
   const { kind, minimum, members } = group
   if (kind === 'quorum') {
     const votes = members.reduce((sum, member) => sum + member.votes, 0)
     return `needs ${minimum} of ${votes} votes`
   }
   const carried = members.flatMap(({ provides }) => provides.flatMap((id) => /^net:(.*)@/.exec(id)?.[1] ?? []))
-  if (carried.length > 0) return `carries ${[...new Set(carried)].toSorted(compareCodeUnits).join(', ')}`
+  if (carried.length > 0) return `carries ${[...new Set(carried)].toSorted(compareStringsByCodeUnit).join(', ')}`
   if (members.length === 1) return 'single instance'
   if (minimum === 0) return 'independent hosts'
-  return groupFailoverAddresses(group).length > 0 ? 'active/standby' : `needs ${minimum} of ${members.length}`
+  return failoverIpsOfAvailabilityGroup(group).length > 0 ? 'active/standby' : `needs ${minimum} of ${members.length}`
 }

@@ -1,10 +1,10 @@
 /** Finds file contents to show on only one page. For example, /etc/hosts lists every host and exists on every host. */
 import type { Lab } from '../../../renderers/renderer.ts'
-import { textWithPlaceholders } from '../bundle/text.ts'
-import type { Rendering, Sha256 } from '../bundle/rendering.ts'
+import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
+import type { LabRendering, Sha256 } from '../bundle/rendering.ts'
 
 /** The host page and path where a shared file's content is shown. */
-export interface SharedFileLocation {
+export interface SharedFileDocsPageLocation {
   readonly host: string
   readonly path: string
   /** The number of hosts that have this content. */
@@ -17,7 +17,10 @@ const maxCopies = 64
 const minSharedChars = 1000
 
 /** Returns the long files that many hosts share, keyed by the digest of their content. */
-export function findWidelySharedFiles(lab: Lab, rendering: Rendering): ReadonlyMap<Sha256, SharedFileLocation> {
+export function findLongFilesIdenticalOnManyHosts(
+  lab: Lab,
+  rendering: LabRendering,
+): ReadonlyMap<Sha256, SharedFileDocsPageLocation> {
   const locations = new Map<Sha256, { readonly host: string; readonly path: string; hosts: number }>()
   for (const host of Object.keys(lab.hosts)) {
     for (const { content, path } of rendering.hosts[host]?.parts.flatMap(({ files }) => files) ?? []) {
@@ -26,6 +29,7 @@ export function findWidelySharedFiles(lab: Lab, rendering: Rendering): ReadonlyM
       else location.hosts += 1
     }
   }
-  const isLong = (content: Sha256) => textWithPlaceholders(rendering.contents[content] ?? []).length > minSharedChars
+  const isLong = (content: Sha256) =>
+    formatTextWithPlaceholderNames(rendering.contents[content] ?? []).length > minSharedChars
   return new Map([...locations].filter(([content, { hosts }]) => hosts > maxCopies && isLong(content)))
 }

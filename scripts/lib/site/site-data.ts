@@ -1,32 +1,32 @@
 /** All input for generating the site's pages. */
 import type { Finding, Lab, Renderer } from '../../../renderers/renderer.ts'
 import type { FailureImpact } from '../analysis/failure-impact.ts'
-import type { Rendering } from '../bundle/rendering.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
 import type { Problem } from '../definition/problem.ts'
-import type { RequirementReport } from '../review/text/requirements-text.ts'
+import type { AvailabilityRequirementReport } from '../review/text/requirements-text.ts'
 import type { RolloutPlan } from '../rollout/rollout.ts'
 import type { RehearsalReport } from '../twin/report.ts'
 import type { LiveLabState } from './live-state.ts'
 
-export interface SiteData {
+export interface DocsSiteInputData {
   readonly lab: Lab
   /** The title from lab.yaml, or null if it has none. */
   readonly title: string | null
   /** The repository's revision, such as "a1b2c3d", or null if there is none. */
   readonly revision: string | null
-  readonly rendering: Rendering
+  readonly rendering: LabRendering
   readonly renderers: readonly Renderer[]
   /** Warnings only, because no site is generated for a lab with errors. */
   readonly problems: readonly Problem[]
-  readonly requirements: readonly RequirementReport[]
+  readonly requirements: readonly AvailabilityRequirementReport[]
   /** Sorted worst first. */
   readonly failures: readonly FailureImpact[]
   /** Resolves a finding to its file and line. */
   readonly located: (finding: Finding) => Problem
   /** The state that the hosts reported, or null if they were not queried. */
   readonly live: LiveLabState | null
-  /** Null if none was given. A plan without changes is not shown. */
+  /** The rollout plan to show, or null if none was given. A plan without changes is not shown. */
   readonly plan: RolloutPlan | null
-  /** Null if none was given. */
+  /** The rehearsal report to show, or null if none was given. */
   readonly rehearsal: RehearsalReport | null
 }

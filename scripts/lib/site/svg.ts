@@ -2,19 +2,19 @@
  * SVG primitives for the diagrams, in the page's colours. All positions are computed here, so that the same lab gives
  * identical output.
  */
-import { html, type Markup, type MarkupValue } from './markup.ts'
+import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
 
 export interface SvgDrawing {
   readonly width: number
   readonly height: number
-  readonly content: MarkupValue
+  readonly content: HtmlTemplateValue
 }
 
-/** A wider diagram scrolls. */
-export const pageWidthPx = 1136
+/** The width of the page's content. A wider diagram scrolls. */
+export const maxUnscrolledDiagramWidthPx = 1136
 
 /** Accessible text for screen readers. */
-export interface DiagramCaption {
+export interface SvgAccessibilityLabels {
   /** A one-word ID, unique on the page. */
   readonly name: string
   readonly title: string
@@ -24,8 +24,8 @@ export interface DiagramCaption {
 }
 
 /** Wraps a drawing in an SVG element that scrolls on the page. */
-export function svgDiagram(
-  { name, title, description, isPicture }: DiagramCaption,
+export function wrapDrawingInScrollableSvg(
+  { name, title, description, isPicture }: SvgAccessibilityLabels,
   { width, height, content }: SvgDrawing,
 ): Markup {
   return html`<div class="scroll">
@@ -51,8 +51,8 @@ const characterWidthPx = { plain: 7.8, name: 9.5, small: 7.2, address: 7 } as co
 
 export type DiagramFont = keyof typeof characterWidthPx
 
-/** An upper estimate. */
-export function textWidthPx(text: string, font: DiagramFont): number {
+/** Errs on the high side. */
+export function estimateTextWidthPx(text: string, font: DiagramFont): number {
   return Math.ceil(Array.from(text).length * characterWidthPx[font])
 }
 

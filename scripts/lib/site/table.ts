@@ -1,5 +1,5 @@
 /** HTML tables and lists. A table scrolls on its own if the page is too narrow. */
-import { html, type Markup, type MarkupValue } from './markup.ts'
+import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
 
 export interface HtmlTableOptions {
   /** The table's accessible name, for screen readers. */
@@ -12,7 +12,7 @@ export interface HtmlTableOptions {
 export function htmlTable(
   { label, kind }: HtmlTableOptions,
   heads: readonly string[],
-  rows: readonly (readonly MarkupValue[])[],
+  rows: readonly (readonly HtmlTemplateValue[])[],
 ): Markup {
   const body = rows.map(
     ([first = null, ...rest]) =>
@@ -36,7 +36,7 @@ export function htmlTable(
 }
 
 /** Omits entries whose value is null. */
-export function htmlDefinitionList(items: readonly (readonly [name: string, value: MarkupValue])[]): Markup {
+export function htmlDefinitionList(items: readonly (readonly [name: string, value: HtmlTemplateValue])[]): Markup {
   const present = items.filter(([, value]) => value !== null)
   return html`<dl class="facts">
     ${present.map(
@@ -48,7 +48,7 @@ export function htmlDefinitionList(items: readonly (readonly [name: string, valu
 }
 
 /** Shows the items one below the other. */
-export function htmlPlainList(items: readonly MarkupValue[]): Markup {
+export function htmlPlainList(items: readonly HtmlTemplateValue[]): Markup {
   return html`<ul class="plain">
     ${items.map((item) => html`<li>${item}</li>`)}
   </ul>`

@@ -1,9 +1,9 @@
 /** Draws a timeline of steps: when each ran, what it interrupted, and the longest interruption that it was allowed. */
-import { svgRoundedBox, svgDiagram, svgText, svgLine, pageWidthPx } from './svg.ts'
+import { svgRoundedBox, wrapDrawingInScrollableSvg, svgText, svgLine, maxUnscrolledDiagramWidthPx } from './svg.ts'
 import { html, type Markup } from './markup.ts'
 
 /** All times are in seconds. */
-export interface TimelineStep {
+export interface RolloutTimelineStep {
   /** For example "3 tinc.cluster". */
   readonly name: string
   readonly hosts: string
@@ -14,10 +14,10 @@ export interface TimelineStep {
   /** The longest allowed interruption, or 0 if none is allowed. */
   readonly most: number
   /** The measured interruptions, empty for a plan. `isFault` marks one that was too long or not expected at all. */
-  readonly away: readonly TimelineInterruption[]
+  readonly away: readonly RolloutTimelineOutageBar[]
 }
 
-export interface TimelineInterruption {
+export interface RolloutTimelineOutageBar {
   readonly id: string
   readonly seconds: number
   readonly isFault: boolean
@@ -26,18 +26,18 @@ export interface TimelineInterruption {
 const nameColumn = { x: 0, width: 185 }
 const hostColumn = { x: 190, width: 100 }
 const timeColumn = { x: 300, width: 340 }
-const noteColumn = { x: 900, width: pageWidthPx - 900 }
+const noteColumn = { x: 900, width: maxUnscrolledDiagramWidthPx - 900 }
 const lineHeight = 22
 const barHeight = 14
 /**
- * Height of a measured bar. It is drawn inside the bar of the allowed time, whose end stays visible if the measured bar
- * is longer.
+ * Height of the bar for a measured outage. It is drawn inside the taller bar for the allowed time, so that the end of
+ * the allowed time stays visible if the outage is longer.
  */
 const innerHeight = 6
 const headerHeight = 44
 
 /** Everything in the diagram also appears as text below it. */
-export function timelineDiagram(title: string, steps: readonly TimelineStep[]): Markup {
+export function rolloutTimelineSvg(title: string, steps: readonly RolloutTimelineStep[]): Markup {
   const isMeasured = steps.some(({ during }) => during !== null)
   const lengths = isMeasured ? { x: 665, width: 215 } : { x: timeColumn.x, width: noteColumn.x - timeColumn.x - 20 }
   const end = Math.max(1, ...steps.map(({ during }) => during?.to ?? 0))
@@ -52,7 +52,7 @@ export function timelineDiagram(title: string, steps: readonly TimelineStep[]): 
   for (const step of steps) {
     const height = Math.max(1, step.away.length) * lineHeight + 6
     rows.push(
-      html`${svgLine(0, y, pageWidthPx, y, 'wire')}${drawStep(step, y + 3, time)}${drawInterruptions(step, y + 3, length)}`,
+      html`${svgLine(0, y, maxUnscrolledDiagramWidthPx, y, 'wire')}${drawStep(step, y + 3, time)}${drawInterruptions(step, y + 3, length)}`,
     )
     y += height
   }
@@ -63,9 +63,9 @@ export function timelineDiagram(title: string, steps: readonly TimelineStep[]): 
     ticks(length, y),
   ]
   const description = 'The table below has the same information as text.'
-  return svgDiagram(
+  return wrapDrawingInScrollableSvg(
     { name: 'time-line', title, description, isPicture: true },
-    { width: pageWidthPx, height: y + 1, content: [...heads, ...rows] },
+    { width: maxUnscrolledDiagramWidthPx, height: y + 1, content: [...heads, ...rows] },
   )
 }
 
@@ -88,7 +88,7 @@ function ticks({ at, end }: Scale, bottom: number): Markup {
   return html`${marks.map((mark) => html`${svgLine(at(mark), 38, at(mark), bottom, 'grid')}${svgText(at(mark), 33, `${mark} s`, 'small')}`)}`
 }
 
-function drawStep({ name, hosts, during }: TimelineStep, y: number, { at }: Scale): Markup {
+function drawStep({ name, hosts, during }: RolloutTimelineStep, y: number, { at }: Scale): Markup {
   const nameLabel = svgText(nameColumn.x, y + 15, name, 'plain', nameColumn.width)
   const hostLabel = svgText(hostColumn.x, y + 15, hosts, 'small', hostColumn.width)
   if (during === null) return html`${nameLabel}${hostLabel}`
@@ -96,7 +96,7 @@ function drawStep({ name, hosts, during }: TimelineStep, y: number, { at }: Scal
   return html`${nameLabel}${hostLabel}${svgRoundedBox(at(during.from), y + 4, width, barHeight, 'span')}`
 }
 
-function drawInterruptions({ after = 0, most, away }: TimelineStep, y: number, { at }: Scale): Markup {
+function drawInterruptions({ after = 0, most, away }: RolloutTimelineStep, y: number, { at }: Scale): Markup {
   const bar = (seconds: number, row: number, height: number, kind: string) => {
     const width = Math.max(3, roundToTenths(at(after + seconds) - at(after)))
     return svgRoundedBox(at(after), y + row * lineHeight + 4 + (barHeight - height) / 2, width, height, kind)

@@ -3,14 +3,14 @@
  * another. Faults that come after the rollout do not need that reset.
  */
 import type { RehearsalFault } from './faults/fault.ts'
-import { classifyHostFiles } from './machines/file-states.ts'
-import { rollOutOnTwin, type TwinRolloutResult } from './rollout-with-fault.ts'
-import { listGroups } from '../bundle/list-groups.ts'
-import { shortenAllSoaks, twinHealthTimeoutMs, type RehearsalContext } from './rehearsal-context.ts'
-import { waitForTwinGroups } from './sampling/group-health.ts'
+import { classifyHostFilesAsOldOrNew } from './machines/file-states.ts'
+import { rollOutOnRehearsalHosts, type RehearsalRolloutResult } from './rollout-with-fault.ts'
+import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
+import { stepThresholdToShortenAllSoaks, rehearsalHealthTimeoutMs, type RehearsalContext } from './rehearsal-context.ts'
+import { waitForHealthyRehearsalGroups } from './sampling/group-health.ts'
 
-export interface RehearsalAttempt {
-  readonly rolled: TwinRolloutResult
+export interface RehearsalRolloutAttempt {
+  readonly rolled: RehearsalRolloutResult
   /** Describes what was still unhealthy at the end. Null if everything was healthy. */
   readonly unwell: string | null
   /** When the health check ended, in milliseconds since the epoch. */
@@ -19,9 +19,9 @@ export interface RehearsalAttempt {
   readonly held: Readonly<Record<string, string>>
 }
 
-export interface RehearsalAttempts {
+export interface RehearsalAttemptResults {
   /** At least one, in the order of the faults. */
-  readonly attempts: readonly RehearsalAttempt[]
+  readonly attempts: readonly RehearsalRolloutAttempt[]
   /** Why the remaining faults were skipped. Null if all were tried. */
   readonly stopReason: string | null
 }
@@ -30,12 +30,12 @@ export interface RehearsalAttempts {
  * `isBare` means that nothing was deployed before, in which case there is at most one fault. `resume` is called for
  * each machine that is powered on again.
  */
-export async function runRehearsalAttempts(
+export async function rehearseRolloutOncePerFault(
   context: RehearsalContext,
   faults: readonly RehearsalFault[],
   isBare: boolean,
   resume: (host: string) => void,
-): Promise<RehearsalAttempts> {
+): Promise<RehearsalAttemptResults> {
   const attempts = [await runAttempt(context, faults[0] ?? null, isBare, resume)]
   for (const [index, fault] of faults.slice(1).entries()) {
     const reason = attempts.at(-1)?.unwell ?? (fault.step === 0 ? null : await redeployBase(context))
@@ -56,12 +56,17 @@ async function runAttempt(
   fault: RehearsalFault | null,
   isBare: boolean,
   resume: (host: string) => void,
-): Promise<RehearsalAttempt> {
+): Promise<RehearsalRolloutAttempt> {
   const { twin, sides, groups } = context
-  const result = await rollOutOnTwin(context, fault, isBare, resume)
-  const healthProblem = await waitForTwinGroups(groups, twin.machine, twinHealthTimeoutMs)
+  const result = await rollOutOnRehearsalHosts(context, fault, isBare, resume)
+  const healthProblem = await waitForHealthyRehearsalGroups(groups, twin.machine, rehearsalHealthTimeoutMs)
   const checkedAt = Date.now()
-  return { rolled: result, unwell: healthProblem, whole: checkedAt, held: await classifyHostFiles(twin, sides) }
+  return {
+    rolled: result,
+    unwell: healthProblem,
+    whole: checkedAt,
+    held: await classifyHostFilesAsOldOrNew(twin, sides),
+  }
 }
 
 /** Returns to the base revision with an ordinary deployment. Returns an error message, or null on success. */
@@ -73,11 +78,20 @@ async function redeployBase({
   reportEvent,
 }: RehearsalContext): Promise<string | null> {
   reportStage('redeploying the base revision for the next fault')
-  const options = { former: sides.after.rendering, adopt: false, without: [], fullSoaksFrom: shortenAllSoaks }
+  const options = {
+    former: sides.after.rendering,
+    adopt: false,
+    without: [],
+    fullSoaksFrom: stepThresholdToShortenAllSoaks,
+  }
   const outcome = await deploy(sides.before, options, reportEvent).outcome
   if (outcome?.exit !== 0)
     return `redeploying the base revision failed: ${outcome?.failure?.what ?? 'the deployment ended without a result'}`
-  const healthProblem = await waitForTwinGroups(listGroups(sides.before.rendering), twin.machine, twinHealthTimeoutMs)
+  const healthProblem = await waitForHealthyRehearsalGroups(
+    listRenderedAvailabilityGroups(sides.before.rendering),
+    twin.machine,
+    rehearsalHealthTimeoutMs,
+  )
   return healthProblem === null
     ? null
     : `the hosts are not healthy after redeploying the base revision: ${healthProblem}`

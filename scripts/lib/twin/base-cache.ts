@@ -6,18 +6,18 @@ import { createHash, randomBytes } from 'node:crypto'
 import { chmod, mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { compareCodeUnits, canonicalJson, sha256 } from '../bundle/canonical.ts'
+import { compareStringsByCodeUnit, canonicalJson, sha256 } from '../bundle/canonical.ts'
 import { FailureError } from '../failure.ts'
 import type { SshKeyPair } from './simulated/ssh-server.ts'
 import type { RehearsalRequest } from './request.ts'
 
-export interface CachedBase {
+export interface CachedRehearsalBaseline {
   readonly folder: string
-  readonly metadata: CachedBaseMetadata
+  readonly metadata: RehearsalBaselineKeysAndSecrets
 }
 
 /** The SSH keys and secrets that belong to the cached disks. */
-export interface CachedBaseMetadata {
+export interface RehearsalBaselineKeysAndSecrets {
   readonly client: SshKeyPair
   readonly knownHosts: string
   /** Generated secret values, keyed by "kind id". */
@@ -26,7 +26,7 @@ export interface CachedBaseMetadata {
   readonly runs: number
 }
 
-/** The least recently used base is evicted first. */
+/** The maximum number of cached base revisions. The least recently used one is evicted first. */
 const maxCachedBases = 4
 /** The limit for all disks of one base together. */
 const maxBaseMib = 512
@@ -34,11 +34,12 @@ const maxBaseMib = 512
 /**
  * Returns the cache path for this request's base, whether or not it exists. Returns null if the base cannot be cached.
  */
-export async function baseCachePath(request: RehearsalRequest): Promise<string | null> {
+export async function rehearsalBaselineCachePath(request: RehearsalRequest): Promise<string | null> {
   const { bases, before, after, wiring, images } = request
-  // A rehearsal node forgets which of its created guests were running when it is powered off.
+  // Do not cache a lab that creates guests, because a rehearsal node forgets which of them were running when it is
+  // powered off.
   if (bases === undefined || Object.keys(before.guests ?? {}).length > 0) return null
-  // A node image can change without any change to its package list.
+  // Do not cache with a node image, because the image can change without any change to its package list.
   if (request.realNodes !== undefined) return null
   const systems = new Map(Object.values(images).map(({ folder }) => [folder, '']))
   for (const folder of systems.keys())
@@ -56,22 +57,24 @@ export async function baseCachePath(request: RehearsalRequest): Promise<string |
 }
 
 /** Returns null if the base is not cached. */
-export async function loadCachedBase(path: string | null): Promise<CachedBase | null> {
+export async function loadCachedRehearsalBaseline(path: string | null): Promise<CachedRehearsalBaseline | null> {
   if (path === null) return null
   const found = await stat(path).catch(() => null)
   if (found === null) return null
   try {
     if (found.uid !== 0 || (found.mode & 0o077) !== 0) throw new Error('users other than root can read or write it')
-    const metadata = JSON.parse(await readFile(join(path, 'belongings.json'), 'utf8')) as CachedBaseMetadata
+    const metadata = JSON.parse(
+      await readFile(join(path, 'belongings.json'), 'utf8'),
+    ) as RehearsalBaselineKeysAndSecrets
     await utimes(path, new Date(), new Date())
     return { folder: path, metadata }
   } catch (error) {
-    throw await discardCachedBase(path, error)
+    throw await discardCachedRehearsalBaseline(path, error)
   }
 }
 
 /** Removes a cached base and returns a failure that tells the user to run the rehearsal again. */
-export async function discardCachedBase(path: string, cause: unknown): Promise<FailureError> {
+export async function discardCachedRehearsalBaseline(path: string, cause: unknown): Promise<FailureError> {
   await rm(path, { recursive: true, force: true })
   const reason = cause instanceof Error ? cause.message : String(cause)
   const next = 'run the rehearsal again, which redeploys the base revision'
@@ -92,9 +95,9 @@ export async function discardCachedBase(path: string, cause: unknown): Promise<F
  * Saves a base atomically, unless it is larger than `maxBaseMib`. `copy` writes one file per disk into the given
  * folder.
  */
-export async function saveCachedBase(
+export async function saveRehearsalBaselineToCache(
   path: string,
-  copy: (folder: string) => Promise<CachedBaseMetadata>,
+  copy: (folder: string) => Promise<RehearsalBaselineKeysAndSecrets>,
 ): Promise<void> {
   const bases = dirname(path)
   const partial = join(bases, `.half-${randomBytes(8).toString('hex')}`)
@@ -133,7 +136,7 @@ async function folderBytes(folder: string): Promise<number> {
 /** Hashes the running code, because one version can have many builds. */
 async function hashCurrentBuild(): Promise<string> {
   const folder = dirname(fileURLToPath(import.meta.url))
-  const files = (await readdir(folder)).filter((name) => /\.[jt]s$/.test(name)).toSorted(compareCodeUnits)
+  const files = (await readdir(folder)).filter((name) => /\.[jt]s$/.test(name)).toSorted(compareStringsByCodeUnit)
   const hash = createHash('sha256')
   for (const name of files) hash.update(name).update(await readFile(join(folder, name)))
   return hash.digest('hex')

@@ -1,31 +1,31 @@
 /** Builds the rehearsal report from everything that was observed. Pure. */
 import type { Group } from '../../../renderers/renderer.ts'
-import type { NodeKillResult, InjectedFault } from './faults/inject.ts'
-import { describeRehearsalFault, describeFaultTiming, type RehearsalFault } from './faults/fault.ts'
-import { listRehearsalGaps, listSimulatedComponents } from './limitations.ts'
+import type { NodePowerLossTestResult, InjectedFault } from './faults/inject.ts'
+import { describeRehearsalFault, describeFaultInjectionTiming, type RehearsalFault } from './faults/fault.ts'
+import { listWhatRehearsalDidNotTest, listRehearsalTestDoubles } from './limitations.ts'
 import {
-  offerDependencies,
+  clientServiceDependencyIds,
   findSplitBrains,
-  measureFaultImpact,
+  measureInjectedFaultImpact,
   measureGroupAvailability,
-  measureOfferAvailability,
+  measureClientServiceAvailability,
   measureStepOutages,
-  stepWindows,
-  type MeasuredFault,
-  type MeasuredGroup,
+  rolloutStepTimeWindows,
+  type MeasuredInjectedFaultImpact,
+  type MeasuredGroupAvailability,
   type RehearsalReport,
 } from './report.ts'
 import type { RehearsalRequest } from './request.ts'
-import type { StateAfterFault, TwinRolloutResult } from './rollout-with-fault.ts'
-import type { RehearsalAttempt, RehearsalAttempts } from './attempts.ts'
-import type { TwinSamples } from './sampling/start-sampling.ts'
-import type { AvailabilitySeries } from './sampling/series.ts'
-import { findQuorumLosses } from './sampling/quorum-loss.ts'
-import type { TwinTopology } from './machines/topology.ts'
+import type { HostStateAfterInjectedFault, RehearsalRolloutResult } from './rollout-with-fault.ts'
+import type { RehearsalRolloutAttempt, RehearsalAttemptResults } from './attempts.ts'
+import type { RehearsalAvailabilitySamples } from './sampling/start-sampling.ts'
+import type { AvailabilityTimeSeries } from './sampling/series.ts'
+import { findQuorumLossesDuringLinkFault } from './sampling/quorum-loss.ts'
+import type { RehearsalNetworkTopology } from './machines/topology.ts'
 
-export interface RehearsalObservations extends RehearsalAttempts {
-  readonly killed: readonly NodeKillResult[]
-  readonly sampled: TwinSamples
+export interface RehearsalObservations extends RehearsalAttemptResults {
+  readonly killed: readonly NodePowerLossTestResult[]
+  readonly sampled: RehearsalAvailabilitySamples
   readonly groups: readonly Group[]
   /** By node, the reason why the lab's latency and packet loss could not be applied to its links. */
   readonly linkShapingErrors: ReadonlyMap<string, string>
@@ -51,12 +51,21 @@ export function buildRehearsalReport(request: RehearsalRequest, observations: Re
   const { ended, outcome } = last.rolled
   const injected = attempts.flatMap(({ rolled: result }) => result.struck ?? [])
   // Steps are not blamed for outages that an injected fault causes.
-  const windows = rollout === null || injected.length > 0 ? [] : stepWindows(rollout, times)
-  const steps = measureStepOutages(windows, sampled.series, offerDependencies(groups, request.wiring.visitors), began)
+  const windows = rollout === null || injected.length > 0 ? [] : rolloutStepTimeWindows(rollout, times)
+  const steps = measureStepOutages(
+    windows,
+    sampled.series,
+    clientServiceDependencyIds(groups, request.wiring.visitors),
+    began,
+  )
   const grouped = measureGroupAvailability(groups, sampled.series, began, ended)
   const violations = [
     ...attempts.flatMap((attempt, index) =>
-      attemptViolations(attempt, request.faults[index] ?? null, findQuorumLosses(attempt, groups, sampled.series)),
+      attemptViolations(
+        attempt,
+        request.faults[index] ?? null,
+        findQuorumLossesDuringLinkFault(attempt, groups, sampled.series),
+      ),
     ),
     ...(stopReason === null ? [] : [stopReason]),
     ...killed
@@ -84,9 +93,9 @@ export function buildRehearsalReport(request: RehearsalRequest, observations: Re
     well: violations.length === 0,
     violations,
     ...(observations.busy === null ? {} : { busy: observations.busy }),
-    standIns: listSimulatedComponents(request),
+    standIns: listRehearsalTestDoubles(request),
     notRehearsed: [
-      ...listRehearsalGaps(request, groups, sampled, began, isBare, linkShapingErrors),
+      ...listWhatRehearsalDidNotTest(request, groups, sampled, began, isBare, linkShapingErrors),
       ...describeShortenedSoaks(attempts.flatMap(({ rolled: result }) => result.shortened?.steps ?? [])),
     ],
     seconds,
@@ -94,12 +103,15 @@ export function buildRehearsalReport(request: RehearsalRequest, observations: Re
     hosts: last.held,
     steps: steps.steps,
     groups: grouped,
-    offers: measureOfferAvailability(sampled.series, began, ended).filter(({ asked, lost }) => asked > lost),
+    offers: measureClientServiceAvailability(sampled.series, began, ended).filter(({ asked, lost }) => asked > lost),
     faults: measureFaults({ ...observations, sampled }, request.wiring),
   }
 }
 
-/** Describes the steps whose soak was shortened because another host ran the same step in full. */
+/**
+ * Describes the steps whose soak (the health watch after a change) was shortened because another host ran the same step
+ * in full.
+ */
 function describeShortenedSoaks(steps: readonly number[]): readonly string[] {
   if (steps.length === 0) return []
   const ids = [...new Set(steps)].toSorted((a, b) => a - b).join(', ')
@@ -109,10 +121,13 @@ function describeShortenedSoaks(steps: readonly number[]): readonly string[] {
 }
 
 /**
- * Drops the samples before the first success for anything that the base revision lacks, because it cannot be down
+ * If the base revision lacks the sampled target, drops the samples before the first success. A target cannot be down
  * before it exists.
  */
-function trimUntilFirstSuccess(series: AvailabilitySeries, before: RehearsalRequest['before']): AvailabilitySeries {
+function trimUntilFirstSuccess(
+  series: AvailabilityTimeSeries,
+  before: RehearsalRequest['before'],
+): AvailabilityTimeSeries {
   const members = Object.values(before.hosts).flatMap((bundle) => bundle.groups.flatMap((group) => group.members))
   const isOld = members.some(({ id, provides }) => id === series.id || provides.includes(series.id))
   const firstSuccess = series.samples.findIndex(({ well: ok }) => ok)
@@ -123,7 +138,7 @@ function trimUntilFirstSuccess(series: AvailabilitySeries, before: RehearsalRequ
 
 /** Lists the ways in which a rollout did not end as expected. */
 function attemptViolations(
-  { rolled: result, unwell: healthProblem, held: fileStates }: RehearsalAttempt,
+  { rolled: result, unwell: healthProblem, held: fileStates }: RehearsalRolloutAttempt,
   fault: RehearsalFault | null,
   quorumLosses: readonly string[],
 ): readonly string[] {
@@ -157,7 +172,10 @@ function attemptViolations(
 }
 
 /** Checks a rollout that reported a complete rollback. */
-function rollbackViolations(injected: InjectedFault | null, afterFault: StateAfterFault | null): readonly string[] {
+function rollbackViolations(
+  injected: InjectedFault | null,
+  afterFault: HostStateAfterInjectedFault | null,
+): readonly string[] {
   if (afterFault === null) return []
   const hosts = Object.entries(afterFault.held).filter(([, state]) => state !== 'old' && state !== 'unchanged')
   return [
@@ -168,15 +186,15 @@ function rollbackViolations(injected: InjectedFault | null, afterFault: StateAft
   ]
 }
 
-function belowMinimumViolations(groups: readonly MeasuredGroup[]): readonly string[] {
+function belowMinimumViolations(groups: readonly MeasuredGroupAvailability[]): readonly string[] {
   const below = groups.filter(({ fewest, needs }) => fewest < needs)
   return below.map(({ id, fewest, needs }) => `${id} dropped to ${fewest}, below its minimum of ${needs}`)
 }
 
 function measureFaults(
   { attempts, killed, sampled, groups }: RehearsalObservations,
-  { guests }: TwinTopology,
-): readonly MeasuredFault[] {
+  { guests }: RehearsalNetworkTopology,
+): readonly MeasuredInjectedFaultImpact[] {
   const { series } = sampled
   const affectedHosts = (host: string) => [host, ...guests.filter(({ node }) => node === host).map(({ name }) => name)]
   const duringRollout = attempts.flatMap(({ rolled: result, whole: checkedAt, unwell: healthProblem }) => {
@@ -188,13 +206,13 @@ function measureFaults(
     const measurement = {
       name: fault.name,
       host,
-      when: describeFaultTiming(fault),
+      when: describeFaultInjectionTiming(fault),
       rollout,
       from,
       to: checkedAt,
       wholeAfterSeconds,
     }
-    return [measureFaultImpact(measurement, groups, series, affectedHosts(host))]
+    return [measureInjectedFaultImpact(measurement, groups, series, affectedHosts(host))]
   })
   const after = killed.map(({ host, at: from, until: to, wholeAfterSeconds }) => {
     const measurement = {
@@ -206,13 +224,13 @@ function measureFaults(
       to,
       wholeAfterSeconds,
     }
-    return measureFaultImpact(measurement, groups, series, affectedHosts(host))
+    return measureInjectedFaultImpact(measurement, groups, series, affectedHosts(host))
   })
   return [...duringRollout, ...after]
 }
 
 /** Describes the outcome of a rollout that was hit by a fault. */
-function describeRolloutEnd({ outcome, struck: injected, left: afterFault }: TwinRolloutResult): string {
+function describeRolloutEnd({ outcome, struck: injected, left: afterFault }: RehearsalRolloutResult): string {
   if (outcome === null) return 'the deployment ended without a result'
   if (outcome.exit !== 0)
     return `failed with exit code ${outcome.exit}: ${outcome.failure?.what ?? 'no reason was given'}`

@@ -1,20 +1,20 @@
 /** Builds the rehearsal request for the two revisions of a change, and builds any missing images. */
 import { resolve } from 'node:path'
-import type { BaseComparison } from '../bundle/revisions/compare-with-base.ts'
-import type { Rendering } from '../bundle/rendering.ts'
-import { openGit } from '../bundle/revisions/git.ts'
+import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { openGitRepository } from '../bundle/revisions/git.ts'
 import { FailureError } from '../failure.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { findRepoRoot } from '../roots.ts'
-import { manuallyInstalledServices, withoutServices } from './machines/manual-services.ts'
-import { parseFaultOption } from './faults/fault.ts'
-import { ensureHostImages } from './machines/image.ts'
-import { hostsWithBonds, simplifyInterfacesForTwin } from './machines/simplify-interfaces.ts'
-import { applyNodeImage } from './node-image/apply-node-image.ts'
+import { manuallyInstalledServices, omitServicesFromRenderedLab } from './machines/manual-services.ts'
+import { parseFaultInjectionCliOption } from './faults/fault.ts'
+import { ensureRootfsImageForEachHost } from './machines/image.ts'
+import { hostsWithNetworkBonds, simplifyNetworkConfigForRehearsal } from './machines/simplify-interfaces.ts'
+import { usePveNodeImageInRehearsal } from './node-image/apply-node-image.ts'
 import type { RehearsalRequest } from './request.ts'
-import { buildTwinTopology } from './machines/topology.ts'
+import { buildRehearsalNetworkTopology } from './machines/topology.ts'
 
-export interface RehearsalTooling {
+export interface RehearsalCommandAndImageCache {
   /** The command line that starts this quorate. */
   readonly quorate: readonly string[]
   /** The folder where images are cached between rehearsals. */
@@ -36,33 +36,34 @@ export async function buildRehearsalRequest(
     readonly keep: boolean
     readonly nodeImage?: string
   },
-  sides: BaseComparison,
-  { quorate, imageFolder: folder, onImageBuild }: RehearsalTooling,
+  sides: BaseRevisionComparison,
+  { quorate, imageFolder: folder, onImageBuild }: RehearsalCommandAndImageCache,
 ): Promise<RehearsalRequest> {
   const { labs, base } = sides
   const absent = manuallyInstalledServices([sides.before, sides.after])
-  const adaptForTwin = (side: Rendering) => simplifyInterfacesForTwin(withoutServices(side, absent))
+  const adaptForTwin = (side: LabRendering) =>
+    simplifyNetworkConfigForRehearsal(omitServicesFromRenderedLab(side, absent))
   const [before, after] = [adaptForTwin(sides.before), adaptForTwin(sides.after)]
-  const wiring = buildTwinTopology(labs)
+  const wiring = buildRehearsalNetworkTopology(labs)
   const wiredHosts = new Set([...wiring.nodes, ...wiring.guests].map(({ name }) => name))
   const unwiredHost = Object.keys(before.hosts).find((host) => !wiredHosts.has(host))
   if (unwiredHost !== undefined) throw unwiredHostFailure(unwiredHost)
   rejectExternalVoters([before, after])
   const nodes = wiring.nodes.map(({ name }) => name)
-  const faults = options.fault.map((text) => parseFaultOption(text, nodes))
+  const faults = options.fault.map((text) => parseFaultInjectionCliOption(text, nodes))
   if (faults.length > 1 && Object.values(before.hosts).every(({ parts }) => parts.length === 0))
     throw emptyBaseFailure()
   const cache = { folder, making: onImageBuild }
   const [machines, git] = await Promise.all([
     options.nodeImage === undefined
-      ? ensureHostImages([before, after], cache).then((images) => ({ wiring, before, after, images }))
-      : applyNodeImage(options.nodeImage, { wiring, before, after }, cache),
-    openGit(findRepoRoot(options.lab)),
+      ? ensureRootfsImageForEachHost([before, after], cache).then((images) => ({ wiring, before, after, images }))
+      : usePveNodeImageInRehearsal(options.nodeImage, { wiring, before, after }, cache),
+    openGitRepository(findRepoRoot(options.lab)),
   ])
   return {
     ...machines,
     absent,
-    bonded: hostsWithBonds(sides.after),
+    bonded: hostsWithNetworkBonds(sides.after),
     base: base.commit,
     commit: (await git?.head()) ?? null,
     folder: '',
@@ -78,10 +79,10 @@ export async function buildRehearsalRequest(
 }
 
 /**
- * A twin has no voters outside the lab, such as an external quorum device, so a group that needs one would never become
- * healthy.
+ * Rejects groups that need a voter outside the lab, such as an external quorum device. A rehearsal has no such voters,
+ * so the group would never become healthy.
  */
-function rejectExternalVoters(sides: readonly Rendering[]): void {
+function rejectExternalVoters(sides: readonly LabRendering[]): void {
   const groups = sides.flatMap(({ hosts }) => Object.values(hosts).flatMap((bundle) => bundle.groups))
   const voters = groups.flatMap(({ id: group, members }) => members.map(({ id, host }) => ({ group, id, host })))
   const external = voters.find(({ host }) => host === '')

@@ -1,11 +1,11 @@
-/** Runs the production deployer against a twin in a separate process, so that a rehearsal can kill it. */
+/** Runs the production deployer against the rehearsal hosts in a separate process, so that a rehearsal can kill it. */
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import type { Renderer } from '../../../renderers/renderer.ts'
-import type { Rendering } from '../bundle/rendering.ts'
-import { listRisks } from '../bundle/risks.ts'
-import { hostsWithFiles, withDepartingNodes } from '../deployment/state/departing.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { listServicePartRisks } from '../bundle/risks.ts'
+import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../deployment/state/departing.ts'
 import { runDeployment } from '../deployment/deploy.ts'
 import type { DeployEvent } from '../deployment/event.ts'
 import { parseKnownHosts } from '../deployment/ssh/known-hosts.ts'
@@ -13,15 +13,15 @@ import type { DeployOutcome } from '../deployment/outcome.ts'
 import { defaultDeployOptions } from '../deployment/request.ts'
 import { createFakeSecrets } from '../deployment/secrets/sources.ts'
 import { wallClock } from '../deployment/wall-clock.ts'
-import { mergeSshRoutes } from '../deployment/ssh/routes.ts'
+import { mergeOldAndNewSshRoutes } from '../deployment/ssh/routes.ts'
 import { createSshConnector } from '../deployment/ssh/connector.ts'
-import { createSoakShortener } from './shorten-soaks.ts'
+import { createRehearsalSoakTimeShortener } from './shorten-soaks.ts'
 
 /** The deployer's input. It is passed on standard input, so that no key appears in process arguments or on disk. */
-export interface DeployerRequest {
-  readonly target: Rendering
+export interface RehearsalDeploySubprocessInput {
+  readonly target: LabRendering
   /** The previous rendering, which has the hosts' previous SSH routes. */
-  readonly former: Rendering
+  readonly former: LabRendering
   readonly commit: string | null
   readonly last: readonly string[]
   readonly acceptOutage: readonly string[]
@@ -34,15 +34,15 @@ export interface DeployerRequest {
   readonly secrets: Readonly<Record<string, string>>
   /** Unique for every run. Contains only [a-z0-9]. */
   readonly token: string
-  /** Soaks are not shortened from this step on. If absent, no soak is shortened. */
+  /** From this step on, the health watch after each step (the soak) runs in full. If absent, no soak is shortened. */
   readonly fullSoaksFrom?: number
 }
 
-export type DeployerMessage =
+export type RehearsalDeploySubprocessMessage =
   | { readonly kind: 'event'; readonly event: DeployEvent }
   | { readonly kind: 'outcome'; readonly outcome: DeployOutcome; readonly shortened: readonly number[] }
 
-export interface DeployerProcess {
+export interface RehearsalDeploySubprocess {
   /** Null if the process was killed before it finished. */
   readonly outcome: Promise<DeployOutcome | null>
   /** After the process has finished, returns the steps whose soak was shortened. If absent, there are none. */
@@ -54,14 +54,14 @@ export interface DeployerProcess {
 }
 
 /**
- * Starts `argv`, which must run `serveDeployerRequest` on its standard input and output. `report` is called for each
- * event.
+ * Starts `argv`, which must run `runRehearsalDeployFromStdin` on its standard input and output. `report` is called for
+ * each event.
  */
-export function startDeployerProcess(
+export function startRehearsalDeploySubprocess(
   argv: readonly string[],
-  request: DeployerRequest,
+  request: RehearsalDeploySubprocessInput,
   report: (event: DeployEvent) => void,
-): DeployerProcess {
+): RehearsalDeploySubprocess {
   const [program = '', ...args] = argv
   const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] })
   child.stdin.on('error', () => child.stdin.destroy())
@@ -70,7 +70,7 @@ export function startDeployerProcess(
   let shortened: readonly number[] = []
   const lines = createInterface({ input: child.stdout })
   lines.on('line', (line) => {
-    const message = JSON.parse(line) as DeployerMessage
+    const message = JSON.parse(line) as RehearsalDeploySubprocessMessage
     if (message.kind === 'event') report(message.event)
     else [last, shortened] = [message.outcome, message.shortened]
   })
@@ -89,21 +89,21 @@ export function startDeployerProcess(
 }
 
 /** Runs in the child process. Reads a request from `input`, deploys it, and prints one JSON message per line. */
-export async function serveDeployerRequest(
+export async function runRehearsalDeployFromStdin(
   input: NodeJS.ReadableStream,
   print: (line: string) => void,
   renderers: readonly Renderer[],
 ): Promise<void> {
-  const request = JSON.parse(await text(input)) as DeployerRequest
-  const send = (message: DeployerMessage) => print(`${JSON.stringify(message)}\n`)
+  const request = JSON.parse(await text(input)) as RehearsalDeploySubprocessInput
+  const send = (message: RehearsalDeploySubprocessMessage) => print(`${JSON.stringify(message)}\n`)
   const previousRoutes = Object.fromEntries(Object.values(request.former.hosts).map(({ host, way }) => [host, way]))
-  const target = withDepartingNodes(request.target, request.former.hosts)
+  const target = addEmptyBundlesForRemovedNodes(request.target, request.former.hosts)
   const connect = createSshConnector({
-    routes: mergeSshRoutes(target, previousRoutes),
+    routes: mergeOldAndNewSshRoutes(target, previousRoutes),
     knownHosts: parseKnownHosts(request.knownHosts),
     identity: { privateKey: request.privateKey },
   })
-  const soaks = createSoakShortener(wallClock, request.fullSoaksFrom ?? 0)
+  const soaks = createRehearsalSoakTimeShortener(wallClock, request.fullSoaksFrom ?? 0)
   const outcome = await runDeployment({
     ...defaultDeployOptions,
     target,
@@ -115,10 +115,10 @@ export async function serveDeployerRequest(
     adopt: request.adopt,
     without: request.without,
     formerWays: previousRoutes,
-    holding: hostsWithFiles(request.former.hosts),
+    holding: listHostsWithManagedFiles(request.former.hosts),
     last: request.last,
-    // Rehearsal hosts have no history that could rule out a risk, so all risks are accepted.
-    acceptOutage: [...request.acceptOutage, ...listRisks(target).map(({ id }) => id)],
+    // Accept all risks, because rehearsal hosts have no deployment history that could show a risk to be harmless.
+    acceptOutage: [...request.acceptOutage, ...listServicePartRisks(target).map(({ id }) => id)],
     acceptLoss: 'all',
     connect,
     clock: soaks.clock,

@@ -1,12 +1,12 @@
 /** Lists what a rehearsal only simulates and what it leaves out. Pure. */
 import type { Group, LinkQuality } from '../../../renderers/renderer.ts'
-import type { NodeImageSetup } from './node-image/node-files.ts'
+import type { RehearsalPveNodeImageSetup } from './node-image/node-files.ts'
 import type { RehearsalRequest } from './request.ts'
-import { untestableOffers, type TwinSamples } from './sampling/start-sampling.ts'
-import type { TwinTopology } from './machines/topology.ts'
+import { clientServicesWithoutTestClient, type RehearsalAvailabilitySamples } from './sampling/start-sampling.ts'
+import type { RehearsalNetworkTopology } from './machines/topology.ts'
 
 /** Describes the components that are replaced by test doubles. */
-export function listSimulatedComponents({ before, after, realNodes }: RehearsalRequest): readonly string[] {
+export function listRehearsalTestDoubles({ before, after, realNodes }: RehearsalRequest): readonly string[] {
   const hosts = Object.values({ ...before.hosts, ...after.hosts })
   const proxmox = hosts
     .filter(({ kind, platform }) => kind === 'node' && platform === 'proxmox')
@@ -26,7 +26,7 @@ export function listSimulatedComponents({ before, after, realNodes }: RehearsalR
   ]
 }
 
-function simulatedOnImage({ image, datasets, files }: NodeImageSetup): readonly string[] {
+function simulatedOnImage({ image, datasets, files }: RehearsalPveNodeImageSetup): readonly string[] {
   return [
     'the watchdog: HA arms it, but it never resets a node',
     ...(image.missing.length === 0 ? [] : [`${image.missing.join(', ')}: not in the node image`]),
@@ -41,10 +41,10 @@ function simulatedOnImage({ image, datasets, files }: NodeImageSetup): readonly 
  * Describes what this rehearsal did not test. `shapingErrors` gives, by node, the reason why the lab's latency and
  * packet loss could not be applied.
  */
-export function listRehearsalGaps(
+export function listWhatRehearsalDidNotTest(
   request: RehearsalRequest,
   groups: readonly Group[],
-  { series }: TwinSamples,
+  { series }: RehearsalAvailabilitySamples,
   began: number,
   isBare: boolean,
   shapingErrors: ReadonlyMap<string, string>,
@@ -65,7 +65,9 @@ export function listRehearsalGaps(
     ),
     ...bondsNotRehearsed(request),
     ...(isBare ? ['interruptions for users: nothing was running before this rollout'] : []),
-    ...untestableOffers(groups, request.wiring).map(({ title }) => `${title}: no rehearsal host can test it`),
+    ...clientServicesWithoutTestClient(groups, request.wiring).map(
+      ({ title }) => `${title}: no rehearsal host can test it`,
+    ),
     ...unanswered.map(({ id }) => `${id}: it never responded`),
     ...linksNotRehearsed(request.wiring, shapingErrors),
   ]
@@ -78,7 +80,10 @@ function bondsNotRehearsed({ bonded = [] }: RehearsalRequest): readonly string[]
 }
 
 /** Describes links whose latency and loss are not specified in the lab or could not be applied here. */
-function linksNotRehearsed({ nodes }: TwinTopology, shapingErrors: ReadonlyMap<string, string>): readonly string[] {
+function linksNotRehearsed(
+  { nodes }: RehearsalNetworkTopology,
+  shapingErrors: ReadonlyMap<string, string>,
+): readonly string[] {
   const unspecified = nodes.filter(({ cables }) => cables.every(({ line }) => line === null)).map(({ name }) => name)
   const unshaped = nodes.filter(({ name }) => shapingErrors.has(name))
   const figures = unshaped.map(

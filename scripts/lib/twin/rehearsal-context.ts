@@ -1,27 +1,39 @@
-/** Sets up a twin for a rehearsal, with its machines, a value for every secret, and a function that deploys to it. */
+/**
+ * Sets up the environment for a rehearsal: its machines, a value for every secret, and a function that deploys to the
+ * machines.
+ */
 import { mkdir } from 'node:fs/promises'
 import type { Group } from '../../../renderers/renderer.ts'
-import { listGroups } from '../bundle/list-groups.ts'
-import type { Rendering } from '../bundle/rendering.ts'
+import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
 import type { DeployEvent } from '../deployment/event.ts'
 import { FailureError } from '../failure.ts'
 import { runProcessOrThrow } from './run-process.ts'
-import { startDeployerProcess, type DeployerProcess } from './deployer-process.ts'
+import { startRehearsalDeploySubprocess, type RehearsalDeploySubprocess } from './deployer-process.ts'
 import type { RehearsalRequest, RehearsalProgressListener } from './request.ts'
-import { loadCachedBase, saveCachedBase, baseCachePath, discardCachedBase } from './base-cache.ts'
-import { generateRehearsalSecrets, type RehearsalRevision } from './throwaway-secrets.ts'
-import { createTwin, type Twin } from './twin.ts'
-import { waitForTwinGroups } from './sampling/group-health.ts'
+import {
+  loadCachedRehearsalBaseline,
+  saveRehearsalBaselineToCache,
+  rehearsalBaselineCachePath,
+  discardCachedRehearsalBaseline,
+} from './base-cache.ts'
+import { generateRehearsalSecrets, type RehearsalRevisionWithSecrets } from './throwaway-secrets.ts'
+import { createRehearsalEnvironment, type RehearsalEnvironment } from './twin.ts'
+import { waitForHealthyRehearsalGroups } from './sampling/group-health.ts'
 
 export interface RehearsalContext {
-  readonly twin: Twin
-  readonly sides: { readonly before: RehearsalRevision; readonly after: RehearsalRevision }
+  readonly twin: RehearsalEnvironment
+  readonly sides: { readonly before: RehearsalRevisionWithSecrets; readonly after: RehearsalRevisionWithSecrets }
   readonly nodes: readonly string[]
   readonly guests: readonly string[]
   /** The groups of the new revision, without duplicates. */
   readonly groups: readonly Group[]
   /** Starts the deployer. `report` is called for each event. */
-  deploy(side: RehearsalRevision, options: TwinDeployOptions, report: (event: DeployEvent) => void): DeployerProcess
+  deploy(
+    side: RehearsalRevisionWithSecrets,
+    options: RehearsalDeployOptions,
+    report: (event: DeployEvent) => void,
+  ): RehearsalDeploySubprocess
   reportStage(text: string): void
   reportEvent(event: DeployEvent): void
   /** True if the machines start from cached disks that already have the base revision. */
@@ -35,21 +47,21 @@ export interface RehearsalContext {
   cacheBase(): Promise<void>
 }
 
-export interface TwinDeployOptions {
+export interface RehearsalDeployOptions {
   /** The previous rendering, which has the hosts' previous SSH routes. */
-  readonly former: Rendering
+  readonly former: LabRendering
   readonly acceptKey?: readonly string[]
   readonly adopt: boolean
   readonly without: readonly string[]
-  /** Soaks are not shortened from this step on. If absent, no soak is shortened. */
+  /** From this step on, the health watch after each step (the soak) runs in full. If absent, no soak is shortened. */
   readonly fullSoaksFrom?: number
 }
 
 /** The `fullSoaksFrom` value for runs without injected faults. It is higher than any step number. */
-export const shortenAllSoaks = Number.MAX_SAFE_INTEGER
+export const stepThresholdToShortenAllSoaks = Number.MAX_SAFE_INTEGER
 
 /** How long groups may take to become healthy. */
-export const twinHealthTimeoutMs = 120_000
+export const rehearsalHealthTimeoutMs = 120_000
 
 /** Must run in private network, mount and PID namespaces. All machines are still powered off when it returns. */
 export async function createRehearsalContext(
@@ -57,17 +69,23 @@ export async function createRehearsalContext(
   onProgress: RehearsalProgressListener,
 ): Promise<RehearsalContext> {
   const { wiring, before, after, images, cgroup, realNodes } = request
-  await mountTwinFolders(request.folder)
+  await mountRehearsalTmpfsFolders(request.folder)
   const guests = wiring.guests.map(({ name }) => name)
-  const cachePath = await baseCachePath(request)
-  const cached = await loadCachedBase(cachePath)
+  const cachePath = await rehearsalBaselineCachePath(request)
+  const cached = await loadCachedRehearsalBaseline(cachePath)
   const bundles = { ...before.hosts, ...after.hosts }
   const failSetup = async (error: unknown): Promise<never> => {
-    throw cached === null ? error : await discardCachedBase(cached.folder, error)
+    throw cached === null ? error : await discardCachedRehearsalBaseline(cached.folder, error)
   }
-  const twin = await createTwin({ wiring, bundles, images, folder: request.folder, cgroup, cached, realNodes }).catch(
-    failSetup,
-  )
+  const twin = await createRehearsalEnvironment({
+    wiring,
+    bundles,
+    images,
+    folder: request.folder,
+    cgroup,
+    cached,
+    realNodes,
+  }).catch(failSetup)
   const sides = generateRehearsalSecrets(before, after, cached?.metadata.made)
   let runs = cached?.metadata.runs ?? 0
   return {
@@ -75,9 +93,9 @@ export async function createRehearsalContext(
     sides,
     nodes: wiring.nodes.map(({ name }) => name),
     guests,
-    groups: listGroups(after),
+    groups: listRenderedAvailabilityGroups(after),
     deploy: (side, options, report) =>
-      startDeployerProcess(
+      startRehearsalDeploySubprocess(
         [...request.quorate, 'rehearse-part', 'deployer', '--lab', request.lab],
         {
           ...options,
@@ -99,7 +117,11 @@ export async function createRehearsalContext(
     async cacheBase() {
       if (cachePath === null) return
       const made = Object.fromEntries(sides.before.generated)
-      await saveCachedBase(cachePath, async (folder) => ({ ...(await twin.copyDisks(folder)), made, runs }))
+      await saveRehearsalBaselineToCache(cachePath, async (folder) => ({
+        ...(await twin.copyDisks(folder)),
+        made,
+        runs,
+      }))
     },
   }
 }
@@ -108,10 +130,14 @@ export async function createRehearsalContext(
  * Starts the guests on nodes that booted from a cached base, and waits until all groups are healthy, as after a power
  * failure.
  */
-export async function bootCachedBase({ twin, sides, reportStage }: RehearsalContext): Promise<void> {
+export async function bootCachedRehearsalBaseline({ twin, sides, reportStage }: RehearsalContext): Promise<void> {
   reportStage('starting from the cached base of an earlier rehearsal')
   await twin.startGuests()
-  const healthProblem = await waitForTwinGroups(listGroups(sides.before.rendering), twin.machine, twinHealthTimeoutMs)
+  const healthProblem = await waitForHealthyRehearsalGroups(
+    listRenderedAvailabilityGroups(sides.before.rendering),
+    twin.machine,
+    rehearsalHealthTimeoutMs,
+  )
   if (healthProblem !== null) throw baseFailure('is not healthy on the rehearsal hosts', healthProblem)
 }
 
@@ -119,7 +145,7 @@ export async function bootCachedBase({ twin, sides, reportStage }: RehearsalCont
  * Deploys the base revision to the running nodes and then to the guests, and caches the result. Throws a FailureError
  * if it does not become healthy.
  */
-export async function deployBaseRevision({
+export async function deployRehearsalBaseline({
   twin,
   sides,
   guests,
@@ -129,7 +155,7 @@ export async function deployBaseRevision({
   cacheBase: saveBase,
 }: RehearsalContext): Promise<void> {
   const { before } = sides
-  const options = { former: before.rendering, adopt: true, fullSoaksFrom: shortenAllSoaks }
+  const options = { former: before.rendering, adopt: true, fullSoaksFrom: stepThresholdToShortenAllSoaks }
   const deployOrThrow = async (without: readonly string[]) => {
     const outcome = await deploy(before, { ...options, without }, reportEvent).outcome
     if (outcome?.exit === 0) return
@@ -148,14 +174,18 @@ export async function deployBaseRevision({
     if (deferredGuests.length > 0) await deployOrThrow([])
   }
   const assertHealthy = async () => {
-    const healthProblem = await waitForTwinGroups(listGroups(before.rendering), twin.machine, twinHealthTimeoutMs)
+    const healthProblem = await waitForHealthyRehearsalGroups(
+      listRenderedAvailabilityGroups(before.rendering),
+      twin.machine,
+      rehearsalHealthTimeoutMs,
+    )
     if (healthProblem !== null) throw baseFailure('is not healthy on the rehearsal hosts', healthProblem)
   }
   await assertHealthy()
   await saveBase().catch((error: unknown) =>
     reportStage(`continuing without caching the base: ${error instanceof Error ? error.message : String(error)}`),
   )
-  // Check again, because the machines were frozen while their disks were copied.
+  // Check the health again, because the machines were frozen while their disks were copied.
   await assertHealthy()
 }
 
@@ -173,11 +203,11 @@ function baseFailure(what: string, reason: string): FailureError {
   )
 }
 
-/** Creates the private mounts that `createTwin` needs. `folder` will hold the machines' files. */
-export async function mountTwinFolders(folder: string): Promise<void> {
+/** Creates the private mounts that `createRehearsalEnvironment` needs. `folder` will hold the machines' files. */
+export async function mountRehearsalTmpfsFolders(folder: string): Promise<void> {
   await mountPrivateTmpfs('/run/netns')
   // systemd-nspawn propagates mounts through a folder named after the machine. Machines use the lab's host names, so
-  // parallel twins would collide there.
+  // parallel rehearsals would collide there.
   await mountPrivateTmpfs('/run/systemd/nspawn')
   await mountPrivateTmpfs(folder)
 }

@@ -4,21 +4,21 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { FailureError } from '../failure.ts'
-import { killNodesOneByOne } from './faults/inject.ts'
+import { testPowerLossNodeByNode } from './faults/inject.ts'
 import { buildRehearsalReport } from './build-report.ts'
 import type { RehearsalReport } from './report.ts'
 import type { RehearsalRequest, RehearsalProgressListener } from './request.ts'
-import { runRehearsalAttempts } from './attempts.ts'
-import { addOverloadCaveat, startCpuLoadMonitor } from './sampling/cpu-load.ts'
-import { startTwinSampler } from './sampling/start-sampling.ts'
-import { deployBaseRevision, createRehearsalContext, bootCachedBase } from './rehearsal-context.ts'
+import { rehearseRolloutOncePerFault } from './attempts.ts'
+import { addCpuOverloadCaveatToFindings, startCpuLoadMonitor } from './sampling/cpu-load.ts'
+import { startRehearsalAvailabilitySampler } from './sampling/start-sampling.ts'
+import { deployRehearsalBaseline, createRehearsalContext, bootCachedRehearsalBaseline } from './rehearsal-context.ts'
 
 /** How long monitoring runs before the rollout starts. */
 const warmUpMs = 3000
 
 /**
- * Must run in private network, mount and PID namespaces. Throws a FailureError if the twin cannot be built or the base
- * cannot be deployed.
+ * Must run in private network, mount and PID namespaces. Throws a FailureError if the rehearsal hosts cannot be created
+ * or the base revision cannot be deployed.
  */
 export async function runRehearsal(
   request: RehearsalRequest,
@@ -36,16 +36,16 @@ export async function runRehearsal(
     const boot = secondsSince(started)
     const isBare = Object.values(before.hosts).every(({ parts }) => parts.length === 0)
     const baseStart = performance.now()
-    if (context.hasCachedBase) await bootCachedBase(context).catch(context.failSetup)
-    else if (!isBare) await deployBaseRevision(context)
+    if (context.hasCachedBase) await bootCachedRehearsalBaseline(context).catch(context.failSetup)
+    else if (!isBare) await deployRehearsalBaseline(context)
     const base = isBare ? 0 : secondsSince(baseStart)
 
     const clientCommand = [...request.quorate, 'rehearse-part', 'visitor']
-    const sampling = startTwinSampler({ twin, wiring, groups: isBare ? [] : groups, clientCommand })
+    const sampling = startRehearsalAvailabilitySampler({ twin, wiring, groups: isBare ? [] : groups, clientCommand })
     await sleep(warmUpMs)
     reportStage(isBare ? 'rolling out to freshly installed nodes' : 'rolling out the change')
     const rolloutStart = performance.now()
-    const all = await runRehearsalAttempts(context, request.faults, isBare, sampling.resume)
+    const all = await rehearseRolloutOncePerFault(context, request.faults, isBare, sampling.resume)
     const rollout = secondsSince(rolloutStart)
     const succeeded =
       !isBare &&
@@ -53,7 +53,7 @@ export async function runRehearsal(
         ({ rolled: { outcome, struck: injected }, unwell: healthProblem }) =>
           outcome?.exit === 0 && injected === null && healthProblem === null,
       )
-    const killed = succeeded ? await killNodesOneByOne(context, sampling.resume, request.eachNode) : []
+    const killed = succeeded ? await testPowerLossNodeByNode(context, sampling.resume, request.eachNode) : []
     reportStage('evaluating the measurements')
     const busy = await load.describeStarvation(twin, nodesToCheckForLoad(request))
     const sampled = await sampling.stop()
@@ -68,7 +68,10 @@ export async function runRehearsal(
   }
 }
 
-/** Returns no nodes if one was frozen on purpose, because that node also logs CPU starvation. */
+/**
+ * Returns the nodes whose logs are checked for CPU starvation. Empty if a node was frozen on purpose, because a frozen
+ * node logs the same symptom.
+ */
 function nodesToCheckForLoad({ wiring, faults }: RehearsalRequest): readonly string[] {
   return faults.some(({ name }) => name === 'node-frozen') ? [] : wiring.nodes.map(({ name }) => name)
 }
@@ -76,6 +79,6 @@ function nodesToCheckForLoad({ wiring, faults }: RehearsalRequest): readonly str
 function withLoadExplanation(error: unknown, busy: string | null): unknown {
   if (busy === null || !(error instanceof FailureError)) return error
   const { failure, exit } = error
-  const [first = '', ...found] = addOverloadCaveat([failure.what], busy)
+  const [first = '', ...found] = addCpuOverloadCaveatToFindings([failure.what], busy)
   return new FailureError({ ...failure, what: first, now: `${found.join('')}; ${failure.now}` }, exit, { cause: error })
 }

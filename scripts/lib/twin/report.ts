@@ -5,13 +5,13 @@
 import type { ExitCode, Failure } from '../failure.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { networkAttachmentId, type Group } from '../../../renderers/renderer.ts'
-import type { AgreementHistory } from './sampling/host-sampler.ts'
+import type { MemberConsensusValueHistory } from './sampling/host-sampler.ts'
 import {
   findAvailabilityGaps,
-  longestGapSeconds,
-  countFailedSamples,
+  longestAvailabilityGapSeconds,
+  countFailedAvailabilityChecks,
   type AvailabilityGap,
-  type AvailabilitySeries,
+  type AvailabilityTimeSeries,
   type MissingSamplePolicy,
 } from './sampling/series.ts'
 
@@ -38,13 +38,13 @@ export interface RehearsalReport {
   readonly deployment: { readonly exit: ExitCode; readonly digest: string | null; readonly failure: Failure | null }
   /** The final state of each host's files: "old", "new", "unchanged", or a list of paths if the state is mixed. */
   readonly hosts: Readonly<Record<string, string>>
-  readonly steps: readonly MeasuredStep[]
-  readonly groups: readonly MeasuredGroup[]
-  readonly offers: readonly MeasuredOffer[]
-  readonly faults: readonly MeasuredFault[]
+  readonly steps: readonly RehearsalStepMeasurement[]
+  readonly groups: readonly MeasuredGroupAvailability[]
+  readonly offers: readonly MeasuredClientServiceAvailability[]
+  readonly faults: readonly MeasuredInjectedFaultImpact[]
 }
 
-export interface MeasuredStep {
+export interface RehearsalStepMeasurement {
   readonly id: number
   readonly part: string
   readonly hosts: readonly string[]
@@ -56,7 +56,7 @@ export interface MeasuredStep {
   readonly measured: readonly { readonly id: string; readonly seconds: number }[]
 }
 
-export interface MeasuredGroup {
+export interface MeasuredGroupAvailability {
   readonly id: string
   readonly kind: 'quorum' | 'pool'
   /** Total votes of a quorum, or total members of a pool. */
@@ -66,14 +66,14 @@ export interface MeasuredGroup {
   readonly fewest: number
 }
 
-export interface MeasuredOffer {
+export interface MeasuredClientServiceAvailability {
   readonly title: string
   readonly asked: number
   readonly lost: number
   readonly longestSeconds: number
 }
 
-export interface MeasuredFault {
+export interface MeasuredInjectedFaultImpact {
   readonly name: string
   readonly host: string | null
   /** When the fault was injected, such as "after the rollout" or "at step 3, armed". */
@@ -93,30 +93,30 @@ export interface MeasuredFault {
 }
 
 /** The period in which a step ran, in milliseconds since the epoch. */
-export interface StepWindow {
+export interface RolloutStepTimeWindow {
   readonly step: Step
   readonly from: number
   readonly to: number
 }
 
 /** Shorter gaps do not count as outages, because the samplers and a busy machine can cause them on their own. */
-export const minOutageSeconds = 1
+export const minReportedOutageSeconds = 1
 
 /**
- * Compares the outages during each step with the interruptions that the step declared. `dependencies` maps an offer's
- * title to the IDs whose interruption may take it down.
+ * Compares the outages during each step with the interruptions that the step declared. `dependencies` maps the title of
+ * each client-facing service to the IDs whose interruption may take that service down.
  */
 export function measureStepOutages(
-  windows: readonly StepWindow[],
-  series: readonly AvailabilitySeries[],
+  windows: readonly RolloutStepTimeWindow[],
+  series: readonly AvailabilityTimeSeries[],
   dependencies: ReadonlyMap<string, readonly string[]>,
   began: number,
-): { readonly steps: readonly MeasuredStep[]; readonly violations: readonly string[] } {
+): { readonly steps: readonly RehearsalStepMeasurement[]; readonly violations: readonly string[] } {
   const violations: string[] = []
   const watched = series.filter(({ kind }) => kind !== 'offer')
-  const steps = windows.map(({ step, from, to }): MeasuredStep => {
+  const steps = windows.map(({ step, from, to }): RehearsalStepMeasurement => {
     const measured = watched.flatMap((target) => {
-      const seconds = longestGapSeconds(findAvailabilityGaps(target, from - target.intervalMs, to))
+      const seconds = longestAvailabilityGapSeconds(findAvailabilityGaps(target, from - target.intervalMs, to))
       return seconds < Math.max(0.05, target.intervalMs / 1000) ? [] : [{ id: target.id, seconds }]
     })
     return {
@@ -130,8 +130,8 @@ export function measureStepOutages(
     }
   })
   for (const target of series) {
-    // Steps are not blamed for an offer that never responded, even before the rollout. A firewall may be blocking the
-    // test client.
+    // Do not blame steps for a client-facing service that never responded, even before the rollout. A firewall may be
+    // blocking the test client.
     if (target.kind === 'offer' && !target.samples.some(({ well: ok }) => ok)) continue
     const ids = target.kind === 'offer' ? (dependencies.get(target.id) ?? []) : [target.id]
     for (const { gap, during } of outagesDuringSteps(windows, target))
@@ -140,7 +140,7 @@ export function measureStepOutages(
   return { steps, violations }
 }
 
-function outagesDuringSteps(windows: readonly StepWindow[], target: AvailabilitySeries) {
+function outagesDuringSteps(windows: readonly RolloutStepTimeWindow[], target: AvailabilityTimeSeries) {
   const first = Math.min(...windows.map(({ from }) => from))
   const last = Math.max(...windows.map(({ to }) => to))
   if (windows.length === 0) return []
@@ -151,12 +151,12 @@ function outagesDuringSteps(windows: readonly StepWindow[], target: Availability
 }
 
 function outageViolations(
-  { id, intervalMs }: AvailabilitySeries,
+  { id, intervalMs }: AvailabilityTimeSeries,
   ids: readonly string[],
   gap: AvailabilityGap,
   during: readonly Step[],
 ): readonly string[] {
-  if (gap.seconds < minOutageSeconds) return []
+  if (gap.seconds < minReportedOutageSeconds) return []
   const declared = during.filter(({ interrupts }) => ids.some((candidate) => interrupts.includes(candidate)))
   const names = during.map((step) => `step ${step.id} (${step.part})`).join(' and ') || 'the pause between two steps'
   if (declared.length === 0)
@@ -171,10 +171,10 @@ function outageViolations(
 }
 
 /**
- * Maps each offer's title to the IDs it depends on: the members of its group, and the network attachment of its test
- * client.
+ * Maps the title of each client-facing service to the IDs that it depends on: the members of its group, and the network
+ * attachment of its test client.
  */
-export function offerDependencies(
+export function clientServiceDependencyIds(
   groups: readonly Pick<Group, 'members' | 'offers'>[],
   clients: readonly { readonly network: string; readonly node: string }[],
 ): ReadonlyMap<string, readonly string[]> {
@@ -194,11 +194,11 @@ export function offerDependencies(
  */
 export function measureGroupAvailability(
   groups: readonly Pick<Group, 'id' | 'kind' | 'minimum' | 'members'>[],
-  series: readonly AvailabilitySeries[],
+  series: readonly AvailabilityTimeSeries[],
   from: number,
   to: number,
   { missingSamplePolicy, minSeconds }: OutageCounting = countEveryGap,
-): readonly MeasuredGroup[] {
+): readonly MeasuredGroupAvailability[] {
   return groups.flatMap((group) => {
     const weight = (member: { readonly votes: number }) => (group.kind === 'quorum' ? member.votes : 1)
     const sampledMembers = group.members.flatMap((member) => {
@@ -238,17 +238,17 @@ interface OutageCounting {
 
 const countEveryGap: OutageCounting = { missingSamplePolicy: () => 'unknown', minSeconds: 0 }
 
-export function measureOfferAvailability(
-  series: readonly AvailabilitySeries[],
+export function measureClientServiceAvailability(
+  series: readonly AvailabilityTimeSeries[],
   from: number,
   to: number,
-): readonly MeasuredOffer[] {
+): readonly MeasuredClientServiceAvailability[] {
   return series
     .filter(({ kind }) => kind === 'offer')
     .map((offer) => ({
       title: offer.id,
-      ...countFailedSamples(offer, from, to),
-      longestSeconds: longestGapSeconds(findAvailabilityGaps(offer, from, to)),
+      ...countFailedAvailabilityChecks(offer, from, to),
+      longestSeconds: longestAvailabilityGapSeconds(findAvailabilityGaps(offer, from, to)),
     }))
 }
 
@@ -256,7 +256,11 @@ export function measureOfferAvailability(
  * Finds periods in which two hosts both claimed an exclusive resource. A host counts as the owner only between two
  * samples that both show it, so a handover between samples is not reported.
  */
-export function findSplitBrains(histories: readonly AgreementHistory[], from: number, to: number): readonly string[] {
+export function findSplitBrains(
+  histories: readonly MemberConsensusValueHistory[],
+  from: number,
+  to: number,
+): readonly string[] {
   const exclusive = histories.filter(({ across }) => across === 'one')
   const titles = [...new Set(exclusive.map(({ title }) => title))]
   return titles.flatMap((title) => {
@@ -276,7 +280,7 @@ export function findSplitBrains(histories: readonly AgreementHistory[], from: nu
 /** A host with no sample for this long is treated as having been off, because a response takes at most 2 s. */
 const maxSilenceMs = 3000
 
-function ownershipPeriods({ host, readings }: AgreementHistory, from: number, to: number) {
+function ownershipPeriods({ host, readings }: MemberConsensusValueHistory, from: number, to: number) {
   const found: { host: string; from: number; to: number }[] = []
   let open: { host: string; from: number; to: number } | null = null
   for (const { at, picked } of readings) {
@@ -288,10 +292,10 @@ function ownershipPeriods({ host, readings }: AgreementHistory, from: number, to
   return found
 }
 
-export function stepWindows(
+export function rolloutStepTimeWindows(
   rollout: Rollout,
   times: ReadonlyMap<number, { readonly from: number; readonly to: number }>,
-): readonly StepWindow[] {
+): readonly RolloutStepTimeWindow[] {
   return rollout.waves.flat().flatMap((step) => {
     const time = times.get(step.id)
     return time === undefined ? [] : [{ step, ...time }]
@@ -306,12 +310,16 @@ export function formatOutageSeconds(seconds: number): string {
  * Measures the outages from a fault until recovery. `from` and `to` are milliseconds since the epoch. `affectedHosts`
  * are the hosts that the fault took down, which produce no samples while they are down.
  */
-export function measureFaultImpact(
-  { from, to, ...fault }: Omit<MeasuredFault, 'away' | 'fewest'> & { readonly from: number; readonly to: number },
+export function measureInjectedFaultImpact(
+  {
+    from,
+    to,
+    ...fault
+  }: Omit<MeasuredInjectedFaultImpact, 'away' | 'fewest'> & { readonly from: number; readonly to: number },
   groups: readonly Group[],
-  series: readonly AvailabilitySeries[],
+  series: readonly AvailabilityTimeSeries[],
   affectedHosts: readonly string[],
-): MeasuredFault {
+): MeasuredInjectedFaultImpact {
   // Missing samples from other hosts only indicate CPU load, which can last for seconds while several machines boot.
   const missingSamplePolicy = (host: string) => (affectedHosts.includes(host) ? 'away' : 'unknown')
   const hosts = new Map(groups.flatMap(({ members }) => members.map(({ id, host }) => [id, host] as const)))
@@ -323,12 +331,12 @@ export function measureFaultImpact(
       to,
       host === undefined ? 'away' : missingSamplePolicy(host),
     )
-    const seconds = longestGapSeconds(gaps)
+    const seconds = longestAvailabilityGapSeconds(gaps)
     if (seconds < 0.2 || !target.samples.some(({ well: ok }) => ok)) return []
     return [{ id: target.id, seconds, open: gaps.some(({ open }) => open) }]
   })
   // Ignore brief gaps caused by load, because the result is compared with a prediction.
-  const lasting = { missingSamplePolicy, minSeconds: minOutageSeconds }
+  const lasting = { missingSamplePolicy, minSeconds: minReportedOutageSeconds }
   const fewest = measureGroupAvailability(groups, series, from, to, lasting).map(({ id: group, fewest: number }) => ({
     group,
     fewest: number,

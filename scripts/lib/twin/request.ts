@@ -2,17 +2,17 @@
  * The input and progress messages of a rehearsal. They are plain data, because the rehearsal runs in a separate
  * process.
  */
-import type { Rendering } from '../bundle/rendering.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
 import type { DeployEvent } from '../deployment/event.ts'
 import type { RehearsalFault } from './faults/fault.ts'
-import type { MachineImage } from './machines/image.ts'
-import type { TwinTopology } from './machines/topology.ts'
-import type { NodeImageSetup } from './node-image/node-files.ts'
+import type { RehearsalRootfsImage } from './machines/image.ts'
+import type { RehearsalNetworkTopology } from './machines/topology.ts'
+import type { RehearsalPveNodeImageSetup } from './node-image/node-files.ts'
 
 export interface RehearsalRequest {
-  readonly wiring: TwinTopology
-  readonly before: Rendering
-  readonly after: Rendering
+  readonly wiring: RehearsalNetworkTopology
+  readonly before: LabRendering
+  readonly after: LabRendering
   /** Services that are left out of both revisions, because their programs must be installed manually. */
   readonly absent: readonly string[]
   /** Hosts whose bonds are replaced by plain ports. Absent if this was not checked. */
@@ -20,9 +20,9 @@ export interface RehearsalRequest {
   readonly base: string | null
   readonly commit: string | null
   /** Keyed by host. */
-  readonly images: Readonly<Record<string, MachineImage>>
+  readonly images: Readonly<Record<string, RehearsalRootfsImage>>
   /** If absent, the Proxmox VE nodes run Debian with test doubles. */
-  readonly realNodes?: NodeImageSetup
+  readonly realNodes?: RehearsalPveNodeImageSetup
   /** VMs with "create" that run as separate machines beside the real nodes. */
   readonly uncreatedVms?: readonly string[]
   /** The folder where deployed bases are cached. If absent, nothing is cached. */
@@ -35,7 +35,7 @@ export interface RehearsalRequest {
   readonly faults: readonly RehearsalFault[]
   /** After the rollout, kill every node in turn instead of only the active one. */
   readonly eachNode: boolean
-  /** Groups that may fall below their minimum. */
+  /** Availability groups that are allowed to fall below their minimum during the rollout. */
   readonly acceptOutage: readonly string[]
   /** Keep the machines running after the report, until the process is stopped. */
   readonly keep: boolean

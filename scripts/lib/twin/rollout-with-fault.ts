@@ -1,43 +1,52 @@
-/** Rolls out the change on a twin, optionally injecting one fault. */
+/** Rolls out the change on the rehearsal hosts, optionally injecting one fault. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DeployEvent } from '../deployment/event.ts'
 import type { DeployOutcome } from '../deployment/outcome.ts'
 import type { Rollout } from '../rollout/rollout.ts'
-import { createUnitStabilityMonitor, type UnitStabilityMonitor } from './sampling/unit-monitor.ts'
-import { repairFault, injectFault, waitForRollbackTimers, type InjectedFault } from './faults/inject.ts'
-import type { DeployerProcess } from './deployer-process.ts'
-import { describeRehearsalFault, isUnitFault, type RehearsalFault } from './faults/fault.ts'
-import { classifyHostFiles } from './machines/file-states.ts'
-import { shortenAllSoaks, type RehearsalContext } from './rehearsal-context.ts'
-import { waitForUnitFault, findFaultTargetUnit, queryMachineUnitState } from './faults/unit-fault.ts'
+import { createSystemdUnitStabilityMonitor, type SystemdUnitStabilityMonitor } from './sampling/unit-monitor.ts'
+import {
+  repairInjectedFault,
+  injectRehearsalFault,
+  waitForRollbackTimers,
+  type InjectedFault,
+} from './faults/inject.ts'
+import type { RehearsalDeploySubprocess } from './deployer-process.ts'
+import { describeRehearsalFault, isSystemdUnitFault, type RehearsalFault } from './faults/fault.ts'
+import { classifyHostFilesAsOldOrNew } from './machines/file-states.ts'
+import { stepThresholdToShortenAllSoaks, type RehearsalContext } from './rehearsal-context.ts'
+import {
+  waitForSystemdUnitFault,
+  findSystemdUnitToInjectFault,
+  querySystemdUnitStateOnMachine,
+} from './faults/unit-fault.ts'
 
-export interface TwinRolloutResult {
+export interface RehearsalRolloutResult {
   /** Null if the deployer was killed. */
   readonly outcome: DeployOutcome | null
   /** The outcome of the deployment that follows a fault. Null if there was none. */
   readonly recovery: DeployOutcome | null
   readonly rollout: Rollout | null
-  /** By step ID, when the step was armed and when it ended, in milliseconds since the epoch. */
+  /** By step ID, when the step's rollback timer was armed and when the step ended, in milliseconds since the epoch. */
   readonly times: ReadonlyMap<number, { readonly from: number; readonly to: number }>
   /** Null if no fault was injected. */
   readonly struck: InjectedFault | null
   /** The state of the hosts before the recovery deployment. Null if no fault was injected. */
-  readonly left: StateAfterFault | null
+  readonly left: HostStateAfterInjectedFault | null
   /** Describes why the fault could not be injected or repaired. Null if both worked. */
   readonly missed: string | null
   /** Absent if no soak was shortened. */
-  readonly shortened?: ShortenedSoakResult
+  readonly shortened?: ShortenedSoakTestFindings
   readonly began: number
   readonly ended: number
 }
 
-export interface ShortenedSoakResult {
+export interface ShortenedSoakTestFindings {
   readonly steps: readonly number[]
   /** One sentence for each problem that appeared after a shortened soak. */
   readonly found: readonly string[]
 }
 
-export interface StateAfterFault {
+export interface HostStateAfterInjectedFault {
   /**
    * The state of each host's files after all rollback timers have fired: "old", "new", or a list of paths if it is
    * mixed.
@@ -52,16 +61,16 @@ export interface StateAfterFault {
 
 /** How long a network cut or freeze continues after the deployer has exited. */
 const settleMs = 2000
-/** How long to wait for the lease of a killed run to expire. */
+/** How long to wait for the deployment lock (lease) of a killed run to expire. */
 const leaseExpiryMs = 12_000
 
 /** `isBare` means that nothing was deployed before. `resume` is called for each machine that is powered on again. */
-export async function rollOutOnTwin(
+export async function rollOutOnRehearsalHosts(
   context: RehearsalContext,
   fault: RehearsalFault | null,
   isBare: boolean,
   resume: (host: string) => void,
-): Promise<TwinRolloutResult> {
+): Promise<RehearsalRolloutResult> {
   const { twin, sides, guests, deploy, reportStage, reportEvent } = context
   const began = Date.now()
   const times = new Map<number, { from: number; to: number }>()
@@ -74,7 +83,7 @@ export async function rollOutOnTwin(
   }
   let rollout: Rollout | null = null
   let planned: Rollout | null = null
-  const unitMonitor = createUnitStabilityMonitor(twin.machine)
+  const unitMonitor = createSystemdUnitStabilityMonitor(twin.machine)
   const onEvent = (event: DeployEvent) => {
     reportEvent(event)
     unitMonitor.onEvent(event)
@@ -90,7 +99,7 @@ export async function rollOutOnTwin(
     if (fault === null || progress.injected !== null || !steps.includes(fault.step) || fault.phase !== event.phase)
       return
     const host = fault.host ?? event.hosts[0] ?? ''
-    progress.injected = { fault, host, at, unit: findFaultTargetUnit(planned, fault.step, host) }
+    progress.injected = { fault, host, at, unit: findSystemdUnitToInjectFault(planned, fault.step, host) }
     reportStage(`injecting the fault ${describeRehearsalFault({ ...fault, host })}`)
     progress.injection = runFaultInjection(context, progress, progress.injected)
   }
@@ -103,14 +112,14 @@ export async function rollOutOnTwin(
     return await progress.run.outcome
   }
   // Use full soaks from the faulty step on, so that the fault is detected as it would be on real hosts.
-  const fullSoaksFrom = fault === null || fault.step === 0 ? shortenAllSoaks : fault.step
+  const fullSoaksFrom = fault === null || fault.step === 0 ? stepThresholdToShortenAllSoaks : fault.step
   let outcome = await deployChange(isBare ? guests : [], onEvent, fullSoaksFrom)
   if (isBare && outcome?.exit === 0 && guests.length > 0) {
     await twin.startGuests()
     outcome = await deployChange([], onEvent, fullSoaksFrom)
   }
   const isUndisturbed = outcome?.exit === 0 && progress.injected === null
-  const shortened = await finishShortenedSoaks(
+  const shortened = await waitOutShortenedSoakPeriods(
     progress.run?.shortened?.() ?? [],
     isUndisturbed ? unitMonitor : null,
     rollout,
@@ -139,20 +148,21 @@ export async function rollOutOnTwin(
  * After a run, waits out the rest of the shortened soaks and reports late failures. `unitMonitor` is null if units may
  * have restarted for other reasons.
  */
-export async function finishShortenedSoaks(
+export async function waitOutShortenedSoakPeriods(
   steps: readonly number[],
-  unitMonitor: Pick<UnitStabilityMonitor, 'collectProblems'> | null,
+  unitMonitor: Pick<SystemdUnitStabilityMonitor, 'collectProblems'> | null,
   rollout: Rollout | null,
   times: Map<number, { from: number; to: number }>,
   until: (moment: number) => Promise<unknown> = (moment) => sleep(Math.max(0, moment - Date.now())),
-): Promise<Pick<TwinRolloutResult, 'shortened'>> {
+): Promise<Pick<RehearsalRolloutResult, 'shortened'>> {
   if (steps.length === 0) return {}
   for (const { id, seconds = 0 } of rollout?.waves.flat() ?? []) {
     const time = times.get(id)
     // Extend the step to its real duration, because delayed effects on other hosts still belong to it.
     if (time !== undefined && steps.includes(id)) time.to = Math.max(time.to, time.from + seconds * 1000)
   }
-  // Wait, because a node that is killed during this period would count against the last steps.
+  // Wait until the extended steps have ended. If the rehearsal killed a node earlier, the outage would be blamed on the
+  // last steps.
   if (unitMonitor !== null) await until(Math.max(0, ...[...times.values()].map(({ to }) => to)))
   return { shortened: { steps, found: (await unitMonitor?.collectProblems(steps)) ?? [] } }
 }
@@ -161,7 +171,7 @@ interface FaultProgress {
   injected: InjectedFault | null
   faultError: string | null
   injection: Promise<void>
-  run: DeployerProcess | null
+  run: RehearsalDeploySubprocess | null
   /** The state of the targeted unit before the fault. */
   unitStateBefore: string
 }
@@ -188,11 +198,11 @@ async function runFaultInjection(
   const { run } = progress
   const { fault, host, unit } = injected
   // Suspend the deployer, so that the fault is in place before the unit is reloaded or restarted.
-  if (isUnitFault(fault.name)) run?.freeze()
+  if (isSystemdUnitFault(fault.name)) run?.freeze()
   await tryFaultAction(progress, injected, 'injected', async () => {
-    if (isUnitFault(fault.name) && unit !== null)
-      progress.unitStateBefore = await queryMachineUnitState(twin.machine(host), unit)
-    await injectFault(twin, injected, () => run?.kill())
+    if (isSystemdUnitFault(fault.name) && unit !== null)
+      progress.unitStateBefore = await querySystemdUnitStateOnMachine(twin.machine(host), unit)
+    await injectRehearsalFault(twin, injected, () => run?.kill())
   })
   run?.thaw()
 }
@@ -203,16 +213,16 @@ async function recoverFromFault(
   progress: FaultProgress,
   injected: InjectedFault,
   resume: (host: string) => void,
-): Promise<StateAfterFault> {
+): Promise<HostStateAfterInjectedFault> {
   const { fault, host, unit } = injected
   await sleep(settleMs)
-  let state: StateAfterFault['unit'] = null
-  if (isUnitFault(fault.name) && unit !== null && progress.faultError === null) {
-    await tryFaultAction(progress, injected, 'injected', () => waitForUnitFault(twin.machine(host), unit))
-    state = { was: progress.unitStateBefore, is: await queryMachineUnitState(twin.machine(host), unit) }
+  let state: HostStateAfterInjectedFault['unit'] = null
+  if (isSystemdUnitFault(fault.name) && unit !== null && progress.faultError === null) {
+    await tryFaultAction(progress, injected, 'injected', () => waitForSystemdUnitFault(twin.machine(host), unit))
+    state = { was: progress.unitStateBefore, is: await querySystemdUnitStateOnMachine(twin.machine(host), unit) }
   }
   reportStage(`fixing the fault ${describeRehearsalFault({ ...fault, host })}`)
-  await tryFaultAction(progress, injected, 'fixed', () => repairFault(twin, injected, resume))
+  await tryFaultAction(progress, injected, 'fixed', () => repairInjectedFault(twin, injected, resume))
   await waitForRollbackTimers(twin)
-  return { held: await classifyHostFiles(twin, sides), unit: state }
+  return { held: await classifyHostFilesAsOldOrNew(twin, sides), unit: state }
 }

@@ -1,4 +1,4 @@
-/** Runs the programs that are used to build a twin. */
+/** Runs the programs that are used to build a rehearsal environment. */
 import { spawn } from 'node:child_process'
 import { FailureError } from '../failure.ts'
 

@@ -1,16 +1,13 @@
 /**
- * Shortens soaks during a rehearsal. Each kind of step gets one full soak: on the first host, or on the last host if
- * that kind ends the rollout, because the end is always monitored. Other hosts get a shorter soak, and unit-monitor.ts
- * keeps checking their units while the rollout continues.
+ * Shortens soaks (the health watch after a step) during a rehearsal. Each kind of step gets one full soak, normally on
+ * its first host. The kind that ends the rollout gets it on the last host, because the end is monitored anyway. Other
+ * hosts get a shorter soak, and unit-monitor.ts keeps checking their units while the rollout continues.
  */
 import type { Clock } from '../deployment/clock.ts'
 import type { DeployEvent } from '../deployment/event.ts'
 
-export interface SoakShortener {
-  /**
-   * The clock for the deployment. It skips ahead while all running steps are in soaks that another host performs in
-   * full.
-   */
+export interface RehearsalSoakTimeShortener {
+  /** The clock for the deployment. It skips ahead while every running step is only waiting out a shortened soak. */
   readonly clock: Clock
   /** Must receive every event before any other listener. */
   onEvent(event: DeployEvent): void
@@ -21,8 +18,8 @@ export interface SoakShortener {
 /** How many times faster a shortened soak ends. */
 const speedUp = 8
 /**
- * Sleeps up to this length poll for daemons that are not up yet. Longer sleeps are soaks, which only check that healthy
- * daemons stay healthy.
+ * A sleep up to this length counts as polling for a daemon that is not up yet. A longer sleep counts as a soak, which
+ * only checks that healthy daemons stay healthy.
  */
 const maxPollMs = 1000
 /** The interval at which a soak checks whether other steps are busy. */
@@ -36,7 +33,7 @@ interface RunningStep {
 }
 
 /** Soaks are not shortened from step `fullSoaksFrom` on. */
-export function createSoakShortener(wall: Clock, fullSoaksFrom: number): SoakShortener {
+export function createRehearsalSoakTimeShortener(wall: Clock, fullSoaksFrom: number): RehearsalSoakTimeShortener {
   const kinds = new Map<number, string>()
   const completedKinds = new Set<string>()
   const running = new Map<number, RunningStep>()

@@ -1,57 +1,66 @@
 /**
- * A twin is the rehearsal environment. It runs every node and guest of a lab as a separate machine, networked as the
- * lab describes, inside the namespaces of this process.
+ * The rehearsal environment, called the twin for short. It runs every node and guest of a lab as a separate machine,
+ * networked as the lab describes, inside the namespaces of this process.
  */
 import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import pLimit from 'p-limit'
-import type { Bundle } from '../bundle/rendering.ts'
-import { initialGuestFiles, initialNodeFiles, type MachineFile } from './machines/initial-files.ts'
+import type { HostConfigBundle } from '../bundle/rendering.ts'
+import {
+  freshlyInstalledGuestFiles,
+  freshlyInstalledNodeFiles,
+  type RehearsalMachineFile,
+} from './machines/initial-files.ts'
 import { runProcessOrThrow, runProcess } from './run-process.ts'
 import { generateSshKeyPair } from './simulated/ssh-server.ts'
-import type { MachineImage } from './machines/image.ts'
-import type { CachedBaseMetadata, CachedBase } from './base-cache.ts'
-import { createTwinMachine, type TwinMachine } from './machines/machine.ts'
+import type { RehearsalRootfsImage } from './machines/image.ts'
+import type { RehearsalBaselineKeysAndSecrets, CachedRehearsalBaseline } from './base-cache.ts'
+import { createRehearsalMachine, type RehearsalMachine } from './machines/machine.ts'
 import { proxmoxTestDoubleFiles } from './machines/proxmox-doubles.ts'
 import {
-  uplinkStateCommands,
-  connectGuestCommands,
-  netemCommands,
-  linkStateCommands,
-  type TwinLinkState,
+  nodeUplinkUpDownIpCommands,
+  attachGuestToBridgeIpCommands,
+  netemLatencyAndLossCommands,
+  cutOrRestoreNodeLinkCommands,
+  type RehearsalNodeLinkState,
   createNetnsCommands,
-  nodeNetworkCommands,
-  nodeTeardownCommands,
-  testClientNamespace,
-  connectTestClientCommands,
-  disconnectTestClientCommands,
-  wanNamespace,
-  wanSetupCommands,
+  nodeNetnsSetupIpCommands,
+  nodeNetnsTeardownIpCommands,
+  testClientNetnsName,
+  attachTestClientIpCommands,
+  detachTestClientIpCommands,
+  simulatedWanNetnsName,
+  simulatedWanSetupIpCommands,
 } from './machines/network-commands.ts'
-import { waitForMachineBoot, waitForSshBanner, waitForTwinCondition } from './machines/wait.ts'
-import { containerAsMachine, findContainerInitPid } from './node-image/container.ts'
-import { prepareNestedGuestSupport } from './node-image/prepare-nested-guests.ts'
-import { nodeImageOverlayFiles, type NodeImageSetup } from './node-image/node-files.ts'
-import type { TwinGuestWiring, TwinNodeWiring, TwinTestClient, TwinTopology } from './machines/topology.ts'
+import { waitForMachineBoot, waitForSshBanner, pollRehearsalConditionOrThrow } from './machines/wait.ts'
+import { wrapLxcAsRehearsalMachine, findContainerInitPid } from './node-image/container.ts'
+import { prepareNestedGuestNspawnSettings } from './node-image/prepare-nested-guests.ts'
+import { pveNodeImageOverlayFiles, type RehearsalPveNodeImageSetup } from './node-image/node-files.ts'
+import type {
+  RehearsalGuestNetworkLayout,
+  RehearsalNodeNetworkLayout,
+  RehearsalTestClient,
+  RehearsalNetworkTopology,
+} from './machines/topology.ts'
 
-export interface TwinOptions {
-  readonly wiring: TwinTopology
+export interface RehearsalEnvironmentOptions {
+  readonly wiring: RehearsalNetworkTopology
   /** The bundles of both revisions, by host. The newer revision takes precedence. */
-  readonly bundles: Readonly<Record<string, Bundle>>
+  readonly bundles: Readonly<Record<string, HostConfigBundle>>
   /** Keyed by host. */
-  readonly images: Readonly<Record<string, MachineImage>>
+  readonly images: Readonly<Record<string, RehearsalRootfsImage>>
   /** The folder for the machines' files. It is on tmpfs, so that nothing is left behind. */
   readonly folder: string
   /** The parent of the machines' cgroups. */
   readonly cgroup: string
   /** The cached base to start from, or null to start with fresh machines. */
-  readonly cached: CachedBase | null
+  readonly cached: CachedRehearsalBaseline | null
   /** If undefined, Proxmox VE nodes use test doubles. */
-  readonly realNodes?: NodeImageSetup | undefined
+  readonly realNodes?: RehearsalPveNodeImageSetup | undefined
 }
 
-export interface Twin {
+export interface RehearsalEnvironment {
   /** known_hosts content for all addresses of all machines. */
   readonly knownHosts: string
   /** The only key that may log in. */
@@ -59,7 +68,7 @@ export interface Twin {
   readonly names: readonly string[]
   /** By node, the error that prevented applying the lab's latency and packet loss to its links. */
   readonly linkShapingErrors: ReadonlyMap<string, string>
-  machine(host: string): TwinMachine
+  machine(host: string): RehearsalMachine
   /** Returns the names of a node and of the guests on it. */
   nodeWithGuests(node: string): readonly string[]
   /** Boots the nodes and waits until they accept SSH connections. */
@@ -74,9 +83,9 @@ export interface Twin {
   powerOn(node: string, onUp?: (host: string) => void): Promise<void>
   setUplinks(node: string, state: 'down' | 'up'): Promise<void>
   /** Changes the link between two nodes without affecting their links to other nodes. */
-  setLinkState(ends: readonly [string, string], from: TwinLinkState, to: TwinLinkState): Promise<void>
+  setLinkState(ends: readonly [string, string], from: RehearsalNodeLinkState, to: RehearsalNodeLinkState): Promise<void>
   /** Writes every machine's disk into a folder, and returns the SSH keys that belong to those disks. */
-  copyDisks(folder: string): Promise<Pick<CachedBaseMetadata, 'client' | 'knownHosts'>>
+  copyDisks(folder: string): Promise<Pick<RehearsalBaselineKeysAndSecrets, 'client' | 'knownHosts'>>
   close(): Promise<void>
 }
 
@@ -86,24 +95,24 @@ const debianBootTimeoutMs = 30_000
 const proxmoxBootTimeoutMs = 360_000
 
 /**
- * Creates the twin's network and machines, all powered off. Needs private network and mount namespaces and an empty
+ * Creates the rehearsal network and machines, all powered off. Needs private network and mount namespaces and an empty
  * /run/netns.
  */
-export async function createTwin(options: TwinOptions): Promise<Twin> {
+export async function createRehearsalEnvironment(options: RehearsalEnvironmentOptions): Promise<RehearsalEnvironment> {
   const { wiring, bundles, images, folder, cgroup, cached, realNodes } = options
   const client = cached?.metadata.client ?? generateSshKeyPair()
   const authkey = randomBytes(256)
-  await runIpBatch(wanSetupCommands(wiring))
+  await runIpBatch(simulatedWanSetupIpCommands(wiring))
   const forwarding = ['net.ipv4.ip_forward=1', 'net.ipv6.conf.all.forwarding=1']
-  await runProcessOrThrow(['ip', 'netns', 'exec', wanNamespace, 'sysctl', '--quiet', '--write', ...forwarding])
-  const machines = new Map<string, TwinMachine>()
+  await runProcessOrThrow(['ip', 'netns', 'exec', simulatedWanNetnsName, 'sysctl', '--quiet', '--write', ...forwarding])
+  const machines = new Map<string, RehearsalMachine>()
   let knownHosts = cached?.metadata.knownHosts ?? ''
   const hypervisor =
-    realNodes === undefined ? null : await prepareNestedGuestSupport(realNodes, join(folder, '.shared'))
-  const nodeFiles = realNodes === undefined ? proxmoxTestDoubleFiles : nodeImageOverlayFiles(realNodes)
+    realNodes === undefined ? null : await prepareNestedGuestNspawnSettings(realNodes, join(folder, '.shared'))
+  const nodeFiles = realNodes === undefined ? proxmoxTestDoubleFiles : pveNodeImageOverlayFiles(realNodes)
   const prepareMachine = async (
     name: string,
-    createFiles: (install: Parameters<typeof initialNodeFiles>[1]) => readonly MachineFile[],
+    createFiles: (install: Parameters<typeof freshlyInstalledNodeFiles>[1]) => readonly RehearsalMachineFile[],
   ) => {
     const bundle = bundles[name]
     const { folder: system, packages } = hostImage(images, name)
@@ -117,7 +126,7 @@ export async function createTwin(options: TwinOptions): Promise<Twin> {
       chrony: packages.includes('chrony'),
       authkey: isMember && !isProxmox ? authkey : null,
     })
-    const machine = await createTwinMachine({
+    const machine = await createRehearsalMachine({
       name,
       image: system,
       folder: join(folder, name),
@@ -128,8 +137,8 @@ export async function createTwin(options: TwinOptions): Promise<Twin> {
     })
     machines.set(name, machine)
     if (cached !== null) return
-    // Debian's package ships an example that starts a one-node cluster. Proxmox VE's package has none, and an
-    // administrator would remove it before creating a cluster.
+    // Remove the example configuration from Debian's corosync package, which would start a one-node cluster. Proxmox
+    // VE's package has no such file, and an administrator would remove it before creating a cluster.
     if (isMember) await rm(join(machine.root, 'etc/corosync/corosync.conf'), { force: true })
     for (const address of bundle?.way.addresses ?? []) {
       const port = bundle?.way.port ?? 22
@@ -137,24 +146,28 @@ export async function createTwin(options: TwinOptions): Promise<Twin> {
     }
   }
   await Promise.all([
-    ...wiring.nodes.map((node) => prepareMachine(node.name, (install) => initialNodeFiles(node, install))),
-    ...wiring.guests.map((guest) => prepareMachine(guest.name, (install) => initialGuestFiles(guest, install))),
+    ...wiring.nodes.map((node) => prepareMachine(node.name, (install) => freshlyInstalledNodeFiles(node, install))),
+    ...wiring.guests.map((guest) =>
+      prepareMachine(guest.name, (install) => freshlyInstalledGuestFiles(guest, install)),
+    ),
   ])
-  for (const { network } of wiring.visitors) await runIpBatch(createNetnsCommands(testClientNamespace(network)))
+  for (const { network } of wiring.visitors) await runIpBatch(createNetnsCommands(testClientNetnsName(network)))
   for (const { name } of wiring.guests) await runIpBatch(createNetnsCommands(name))
 
   const nodes = wiring.nodes.flatMap(({ name }) => machines.get(name) ?? [])
-  const containers = new Map(wiring.containers?.map(({ name, vmid }) => [name, containerAsMachine(nodes, name, vmid)]))
+  const containers = new Map(
+    wiring.containers?.map(({ name, vmid }) => [name, wrapLxcAsRehearsalMachine(nodes, name, vmid)]),
+  )
   /** By node, the containers that were running when it lost power. */
   const stopped = new Map<string, readonly string[]>()
   const bootMs = realNodes === undefined ? debianBootTimeoutMs : proxmoxBootTimeoutMs
 
-  const machine = (host: string): TwinMachine => {
+  const machine = (host: string): RehearsalMachine => {
     const found = machines.get(host) ?? containers.get(host)
     if (found === undefined) throw new Error(`${host} is not a rehearsal host`)
     return found
   }
-  const nodeWiring = (name: string): TwinNodeWiring => {
+  const nodeWiring = (name: string): RehearsalNodeNetworkLayout => {
     const found = wiring.nodes.find((node) => node.name === name)
     if (found === undefined) throw new Error(`${name} is not a node of the rehearsal`)
     return found
@@ -162,8 +175,8 @@ export async function createTwin(options: TwinOptions): Promise<Twin> {
   const linkShapingErrors = new Map<string, string>()
   const startNode = async (name: string) => {
     const wired = nodeWiring(name)
-    await runIpBatch(nodeNetworkCommands(wired))
-    const shapingError = await runUntilError(netemCommands(wired))
+    await runIpBatch(nodeNetnsSetupIpCommands(wired))
+    const shapingError = await runUntilError(netemLatencyAndLossCommands(wired))
     if (shapingError !== null) linkShapingErrors.set(name, shapingError)
     await machine(name).boot()
     const route = bundles[name]?.way
@@ -171,36 +184,39 @@ export async function createTwin(options: TwinOptions): Promise<Twin> {
     if (realNodes !== undefined) await waitForMachineBoot(machine(name), bootMs)
   }
   const waitForGuestSshd = (guest: string) =>
-    waitForTwinCondition(`sshd on ${guest}`, bootMs, async () => {
+    pollRehearsalConditionOrThrow(`sshd on ${guest}`, bootMs, async () => {
       const { exit } = await machine(guest).exec(['systemctl', 'is-active', 'ssh'])
       return exit === 0
     })
-  const startGuest = async (guest: TwinGuestWiring) => {
+  const startGuest = async (guest: RehearsalGuestNetworkLayout) => {
     for (const port of guest.ports) {
       await waitForBridge(guest.node, port.bridge)
-      await runIpBatch(connectGuestCommands(guest.name, guest.node, port))
+      await runIpBatch(attachGuestToBridgeIpCommands(guest.name, guest.node, port))
     }
     await machine(guest.name).boot()
     await waitForGuestSshd(guest.name)
   }
   /** The node that each test client is connected to. */
-  const plugged = new Map<TwinTestClient, string>()
+  const plugged = new Map<RehearsalTestClient, string>()
   /**
    * Several nodes may power off or on at once. Test clients are moved for one node at a time, and never to a node that
    * is powering off.
    */
   const serialize = pLimit(1)
   const poweringOff = new Set<string>()
-  const plug = async (testClient: TwinTestClient, node: string) => {
+  const plug = async (testClient: RehearsalTestClient, node: string) => {
     await waitForBridge(node, testClient.bridge)
-    await runIpBatch(connectTestClientCommands({ ...testClient, node }, wiring.visitors.indexOf(testClient)))
+    await runIpBatch(attachTestClientIpCommands({ ...testClient, node }, wiring.visitors.indexOf(testClient)))
     plugged.set(testClient, node)
   }
-  const unplug = async (testClient: TwinTestClient) => {
-    await runIpBatch(disconnectTestClientCommands(testClient))
+  const unplug = async (testClient: RehearsalTestClient) => {
+    await runIpBatch(detachTestClientIpCommands(testClient))
     plugged.delete(testClient)
   }
-  /** A test client that went down with its node could not observe the remaining nodes. */
+  /**
+   * Moves the test clients off a node, because a client that went down with its node could not observe the remaining
+   * nodes.
+   */
   const moveTestClients = async (node: string) => {
     for (const [testClient, at] of plugged) {
       if (at !== node) continue
@@ -245,7 +261,7 @@ export async function createTwin(options: TwinOptions): Promise<Twin> {
       await Promise.all(all.map((target) => target.powerOff()))
       for (const [testClient, at] of plugged) if (at === node) await unplug(testClient)
       // Delete the namespace, which would otherwise keep the bridges and the virtual IP alive.
-      await runIpBatch(nodeTeardownCommands(nodeWiring(node)))
+      await runIpBatch(nodeNetnsTeardownIpCommands(nodeWiring(node)))
       for (const { name } of nodeGuests(node)) await runIpBatch([`netns del ${name}`, ...createNetnsCommands(name)])
     },
     async powerOn(node, onUp = () => {}) {
@@ -260,9 +276,9 @@ export async function createTwin(options: TwinOptions): Promise<Twin> {
             await plug(testClient, node)
       })
     },
-    setUplinks: (node, state) => runIpBatch(uplinkStateCommands(nodeWiring(node), state)),
+    setUplinks: (node, state) => runIpBatch(nodeUplinkUpDownIpCommands(nodeWiring(node), state)),
     setLinkState: ([one, other], from, to) =>
-      runIpBatch(linkStateCommands(nodeWiring(one), nodeWiring(other), from, to)),
+      runIpBatch(cutOrRestoreNodeLinkCommands(nodeWiring(one), nodeWiring(other), from, to)),
     async copyDisks(into) {
       await Promise.all([...machines].map(([name, target]) => target.copyDisk(join(into, `${name}.tar`))))
       return { client, knownHosts }
@@ -273,7 +289,7 @@ export async function createTwin(options: TwinOptions): Promise<Twin> {
   }
 }
 
-function hostImage(images: TwinOptions['images'], host: string): MachineImage {
+function hostImage(images: RehearsalEnvironmentOptions['images'], host: string): RehearsalRootfsImage {
   const image = images[host]
   if (image === undefined) throw new Error(`no image was built for ${host}`)
   return image
@@ -302,7 +318,9 @@ async function runUntilError(commands: readonly (readonly string[])[]): Promise<
 }
 
 async function waitForBridge(node: string, bridge: string): Promise<void> {
-  await waitForTwinCondition(`the bridge ${bridge} on ${node}`, debianBootTimeoutMs, () => hasBridge(node, bridge))
+  await pollRehearsalConditionOrThrow(`the bridge ${bridge} on ${node}`, debianBootTimeoutMs, () =>
+    hasBridge(node, bridge),
+  )
 }
 
 async function hasBridge(node: string, bridge: string): Promise<boolean> {

@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process'
 import { appendFileSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as wall } from 'node:timers/promises'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import type { Dice } from '../../rollout/simulator/dice.ts'
 import type { MessageInterceptor } from '../between.ts'
 import { killableDeployer } from './disturbance.ts'
@@ -79,7 +79,7 @@ export interface AccidentResult {
 export async function deployWithAccident(
   lab: WatchedLab,
   accident: Accident,
-  target: Rendering,
+  target: LabRendering,
 ): Promise<AccidentResult> {
   const { host, phase, at, kind } = accident
   const folder = lab.bench.lab.folder(host)
@@ -160,7 +160,7 @@ function readEnvironment(pid: string): string {
   }
 }
 
-function ignoreFileSizeSignal(connect: HostConnector): HostConnector {
+function ignoreFileSizeSignal(connect: SshHostConnector): SshHostConnector {
   return async (host, route) => {
     const remote = await connect(host, route)
     return {

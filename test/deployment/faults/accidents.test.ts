@@ -13,9 +13,9 @@ import { join } from 'node:path'
 import { env } from 'node:process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { mapConcurrently } from '../../../scripts/lib/deployment/map-concurrently.ts'
-import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
+import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
 import { seededDice } from '../../rollout/simulator/dice.ts'
 import {
   randomAccident,
@@ -120,7 +120,7 @@ async function programsOf(lab: WatchedLab): Promise<Programs> {
 }
 
 /** The side's files, with a probe that says no. */
-function failing(side: WatchedLabVersion): Rendering {
+function failing(side: WatchedLabVersion): LabRendering {
   return renderSmallLab({ body: side, tells: 'restart', more: side === 'two', asks: 'missing.service' })
 }
 
@@ -161,7 +161,7 @@ async function tryOut(
 
 /** Before anybody does anything about it. `edit`: what a person wrote. */
 async function atRest(lab: WatchedLab, edit: Accident | null): Promise<readonly string[]> {
-  const state = await queryLabStatus(watchedLabVersions.one, [], lab.bench.connect)
+  const state = await queryLabDriftStatus(watchedLabVersions.one, [], lab.bench.connect)
   return watchedHosts.flatMap((host) => {
     const { reachable, why, drift } = state.hosts[host] ?? { reachable: false, why: 'not asked', drift: [] }
     if (!reachable) return [`status does not know ${host}: ${why}`]
@@ -187,7 +187,7 @@ async function afterwards(lab: WatchedLab, old: WatchedLabVersion, edit: Acciden
     const override = [`${edit.host}:/${edit.edit.path}`]
     ;({ exit, failure } = await lab.bench.deploy(watchedLabVersions[side], { ...ordinary, override, adopt: true }))
   }
-  const state = await queryLabStatus(watchedLabVersions.one, [], connect)
+  const state = await queryLabDriftStatus(watchedLabVersions.one, [], connect)
   // What is half written in a generation goes with it.
   const found = watchedHosts.flatMap((host) =>
     [

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { hostFilePath, startTestBench } from '../bench.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { interceptMessages } from '../between.ts'
@@ -14,7 +14,7 @@ const two = renderSmallLab({ body: 'two' })
 const hosts = ['n1', 'n2', 'n3']
 
 /** From the second activation on every probe meets a defect. */
-function defective(connect: HostConnector): HostConnector {
+function defective(connect: SshHostConnector): SshHostConnector {
   let activations = 0
   return interceptMessages(connect, async ({ verb }, send) => {
     if (verb === 'activate') activations += 1

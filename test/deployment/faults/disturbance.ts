@@ -1,7 +1,7 @@
 /** Runs a deployment and injects a fault at a chosen message. */
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
-import type { HostConnector, RemoteHost } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector, RemoteHostConnection } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import { interceptMessages, neverSettles, type MessageInterceptor, type HostMessage } from '../between.ts'
 import { testLeaseSeconds, type WatchedLab } from '../labs/watched-lab.ts'
@@ -35,7 +35,7 @@ export type DisturbableLab = Pick<WatchedLab, 'bench' | 'clock' | 'note'>
 export async function deployWithDisturbance(
   lab: DisturbableLab,
   disturbance: Disturbance,
-  target: Rendering,
+  target: LabRendering,
   more: Partial<DeployRequest> = {},
 ): Promise<DisturbanceResult> {
   const { at } = disturbance
@@ -61,7 +61,7 @@ export async function deployWithDisturbance(
     message: HostMessage,
     { fault, when }: Extract<Disturbance, { readonly kind: 'fault' }>,
     send: () => Promise<T>,
-    remote: RemoteHost,
+    remote: RemoteHostConnection,
   ): Promise<T> => {
     if (when === 'after') await send()
     if (fault === 'killed') return deployer.die()
@@ -99,8 +99,8 @@ async function injectHostFault(
 }
 
 /** Wraps the connections of a deployer so that it can be killed. After that it sends and receives nothing. */
-export function killableDeployer(connect: HostConnector) {
-  const open: RemoteHost[] = []
+export function killableDeployer(connect: SshHostConnector) {
+  const open: RemoteHostConnection[] = []
   let isDead = false
   let signalDeath = () => {}
   const death = new Promise<null>((resolve) => (signalDeath = () => resolve(null)))
@@ -118,8 +118,8 @@ export function killableDeployer(connect: HostConnector) {
       signalDeath()
       return neverSettles
     },
-    connect(step: MessageInterceptor): HostConnector {
-      const connected: HostConnector = async (host, route) => {
+    connect(step: MessageInterceptor): SshHostConnector {
+      const connected: SshHostConnector = async (host, route) => {
         const remote = await connect(host, route)
         open.push(remote)
         if (isDead) remote.close()

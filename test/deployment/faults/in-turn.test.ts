@@ -3,15 +3,15 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
-import type { HostFacts, GenerationState } from '../../../scripts/lib/deployment/state/facts.ts'
-import { armLockstepTimers } from '../../../scripts/lib/deployment/step/rollback-timers.ts'
-import { finishKilledRun } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
+import type { HostFacts, ConfigGenerationState } from '../../../scripts/lib/deployment/state/facts.ts'
+import { armLockstepRollbackTimers } from '../../../scripts/lib/deployment/step/rollback-timers.ts'
+import { recoverFromKilledDeployment } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
 import { wallClock } from '../../../scripts/lib/deployment/wall-clock.ts'
-import type { StepContext } from '../../../scripts/lib/deployment/step/context.ts'
+import type { RolloutStepContext } from '../../../scripts/lib/deployment/step/context.ts'
 import { fakeSession, completeReply } from '../raw-calls.ts'
 
 /** What is told to whom where the hosts are found like this. */
-async function told(states: Readonly<Record<string, GenerationState>>): Promise<readonly string[]> {
+async function told(states: Readonly<Record<string, ConfigGenerationState>>): Promise<readonly string[]> {
   const calls: string[] = []
   const session = fakeSession((host, verb) => {
     calls.push(`${verb} ${host}`)
@@ -20,7 +20,7 @@ async function told(states: Readonly<Record<string, GenerationState>>): Promise<
   const facts = Object.entries(states).map(([host, state]) => {
     return { host, generations: [{ name: 'g1', state, timerSeconds: 0 }] } as unknown as HostFacts
   })
-  await finishKilledRun({ session, clock: wallClock, report: () => {} }, facts)
+  await recoverFromKilledDeployment({ session, clock: wallClock, report: () => {} }, facts)
   return calls
 }
 
@@ -46,8 +46,8 @@ test('hosts whose timers would be further apart than old and new bear each other
       at += seconds * 1000
       return Promise.resolve()
     }
-    const tools = { clock: { now: () => at } } as unknown as StepContext
-    return armLockstepTimers(tools, { inCharge: 'n1', stop: {}, apartSeconds: 2 }, arm)
+    const tools = { clock: { now: () => at } } as unknown as RolloutStepContext
+    return armLockstepRollbackTimers(tools, { inCharge: 'n1', stop: {}, apartSeconds: 2 }, arm)
   }
   await apart(1.9)
   const error = await apart(2.1).catch((thrown: unknown) => thrown)

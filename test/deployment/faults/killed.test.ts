@@ -4,7 +4,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
-import type { HostConnector, RemoteHost } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector, RemoteHostConnection } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { startDeployedBench, type TestBench } from '../bench.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -25,7 +25,10 @@ const gone = () =>
   new FailureError({ code: 'interrupted', what: 'killed', where: 'the deployer', now: 'dead', next: '-' }, 4)
 
 /** After the n-th message, whose answer it does not see, nothing of this deployer reaches any host. */
-function mortal(connect: HostConnector, at: number): { readonly connect: HostConnector; readonly dead: () => boolean } {
+function mortal(
+  connect: SshHostConnector,
+  at: number,
+): { readonly connect: SshHostConnector; readonly dead: () => boolean } {
   let messages = 0
   const guarded = async <T>(does: () => Promise<T>): Promise<T> => {
     messages += 1
@@ -34,10 +37,10 @@ function mortal(connect: HostConnector, at: number): { readonly connect: HostCon
     if (messages >= at) throw gone()
     return result
   }
-  const wrapped: HostConnector = async (host, way) => {
+  const wrapped: SshHostConnector = async (host, way) => {
     if (messages >= at) throw gone()
     const remote = await connect(host, way)
-    const dying: RemoteHost = {
+    const dying: RemoteHostConnection = {
       ...remote,
       exec: (command, stdin, ms, parts) => guarded(() => remote.exec(command, stdin, ms, parts)),
       put: (files, ms) => guarded(() => remote.put(files, ms)),

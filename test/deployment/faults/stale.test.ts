@@ -3,9 +3,9 @@ import { readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { interceptMessages } from '../between.ts'
 import { deployWithDisturbance } from './disturbance.ts'
 import { differingPaths, findLeftovers, fullInventory, pendingTimers } from '../remains.ts'
@@ -37,7 +37,7 @@ interface Situation {
   /** What the hosts have to be like, so that a run sends it. */
   readonly prepare?: (lab: WatchedLab, now: WatchedLabVersion) => Promise<void>
   /** What is deployed; the other side where it is not given. */
-  readonly target?: (now: WatchedLabVersion) => Rendering
+  readonly target?: (now: WatchedLabVersion) => LabRendering
 }
 
 const ordinary = ['fence', 'open', 'put', 'stage', 'arm', 'activate', 'confirm', 'lease renew', 'prune', 'lease drop']
@@ -83,7 +83,7 @@ for (const { verb, prepare, target = theOther } of sampleCases(situations, 2)) {
   })
 }
 
-function theOther(now: WatchedLabVersion): Rendering {
+function theOther(now: WatchedLabVersion): LabRendering {
   return watchedLabVersions[otherLabVersion(now)]
 }
 
@@ -102,7 +102,7 @@ test('woken between two nodes’ leases it takes nothing over from whoever has g
   })
   await stale.stopped
   await untilItMayBeTakenOver(lab)
-  const away: HostConnector = (host, way) => (host === 'n3' ? Promise.reject(lost) : bench.connect(host, way))
+  const away: SshHostConnector = (host, way) => (host === 'n3' ? Promise.reject(lost) : bench.connect(host, way))
   const successor = stopping(away, 'look')
   const without = { without: ['n3'], acceptOutage: ['web'] }
   const taken = bench.deploy(watchedLabVersions[side], {
@@ -132,7 +132,7 @@ function everything({ bench: { lab } }: WatchedLab) {
 }
 
 /** A deployer's connections. From the first message of this verb on, to any host or to one, nothing goes out until it is woken. */
-function stopping(connect: HostConnector, verb: string, host: string | null = null) {
+function stopping(connect: SshHostConnector, verb: string, host: string | null = null) {
   let isStopped = false
   let stop = () => {}
   let wake = () => {}
@@ -158,7 +158,7 @@ async function untilItMayBeTakenOver({ bench: { lab } }: WatchedLab): Promise<vo
 }
 
 /** The side's files, with another probe in the manifest. */
-function asking(side: WatchedLabVersion, asks: string): Rendering {
+function asking(side: WatchedLabVersion, asks: string): LabRendering {
   return renderSmallLab({ body: side, tells: 'restart', more: side === 'two', asks })
 }
 

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../../renderers/renderer.ts'
-import { stageGeneration } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { uploadAndStageHostFiles } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { callFencedVerb, minimalManifest, contentSha256, suiteWithHost, type LocalHost } from '../local-host.ts'
 import { decodeStuckRollback } from '../raw-calls.ts'
 
@@ -31,7 +31,7 @@ async function arm(
     renderHash: contentSha256(text),
     source: Buffer.from(text),
   }))
-  await stageGeneration(host.session, {
+  await uploadAndStageHostFiles(host.session, {
     host: 'host',
     generation: 'g1',
     files,

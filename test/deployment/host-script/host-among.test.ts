@@ -2,7 +2,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { stageGeneration, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
 
 const test = suite<{ host: LocalHost }>('among others')
@@ -27,7 +27,14 @@ test.before.each(async (context) => {
     serial: null,
   }
   const record = { manifest: minimalManifest, deployed: '{"commit":null}\n' }
-  await stageGeneration(host.session, { host: 'host', generation: 'g1', files: [file], acts: [], copied: [], record })
+  await uploadAndStageHostFiles(host.session, {
+    host: 'host',
+    generation: 'g1',
+    files: [file],
+    acts: [],
+    copied: [],
+    record,
+  })
   await callFencedVerb(host, 'arm', 'g1', '600')
 })
 test.after.each(({ host }) => host.close())

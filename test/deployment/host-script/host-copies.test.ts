@@ -2,7 +2,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { stageGeneration, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { contentSha256, createLocalHost, type LocalHost } from '../local-host.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { rawQuery, rawWrite } from '../raw-calls.ts'
@@ -34,7 +34,14 @@ const both = (host: LocalHost) => [host.read(shared), host.read(path)]
 
 async function armed(host: LocalHost, file: StagedFile = copy): Promise<void> {
   const copied = [{ unit: 'votes.service', do: 'restart' }] as const
-  await stageGeneration(host.session, { host: 'host', generation: 'g1', files: [file], acts: [], copied, record: null })
+  await uploadAndStageHostFiles(host.session, {
+    host: 'host',
+    generation: 'g1',
+    files: [file],
+    acts: [],
+    copied,
+    record: null,
+  })
   for (const verb of ['arm', 'activate'])
     await rawWrite(host.session, 'host', verb, verb === 'arm' ? ['g1', '600'] : ['g1'], [], 60_000)
 }

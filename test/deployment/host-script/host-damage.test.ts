@@ -4,13 +4,13 @@ import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { findDrift } from '../../../scripts/lib/deployment/state/assess.ts'
+import { findDriftedFiles } from '../../../scripts/lib/deployment/state/assess.ts'
 import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { rollBackStepHosts } from '../../../scripts/lib/deployment/step/roll-back-step.ts'
-import { stageGeneration, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { rollBackStepOnAllHosts } from '../../../scripts/lib/deployment/step/roll-back-step.ts'
+import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
-import type { StepJob } from '../../../scripts/lib/deployment/step/job.ts'
-import type { StepContext } from '../../../scripts/lib/deployment/step/context.ts'
+import type { PreparedRolloutStep } from '../../../scripts/lib/deployment/step/job.ts'
+import type { RolloutStepContext } from '../../../scripts/lib/deployment/step/context.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { sampleCases } from '../../tools/cases.ts'
 import { rawQuery } from '../raw-calls.ts'
@@ -46,7 +46,7 @@ async function activated(host: LocalHost, version: number): Promise<void> {
   const acts = [{ unit: 'web.service', do: 'restart' }] as const
   const record = { manifest: minimalManifest, deployed: `{"commit":null,"rollout":"${version}"}\n` }
   const generation = `00000${version}-s0001`
-  await stageGeneration(host.session, { host: 'host', generation, files, acts, copied: [], record })
+  await uploadAndStageHostFiles(host.session, { host: 'host', generation, files, acts, copied: [], record })
   await callFencedVerb(host, 'arm', generation, '600')
   await callFencedVerb(host, 'activate', generation)
 }
@@ -134,7 +134,7 @@ for (const [turn, [how, damage]] of Object.entries(damages).entries()) {
         host.write(pathOf('b'), 'by hand\n')
         damage(join(host.root, state, name))
         const after = await inspectHost('host', host.session)
-        const drift = findDrift(new Map([['host', after]]))
+        const drift = findDriftedFiles(new Map([['host', after]]))
         assert.equal(drift, [{ host: 'host', path: pathOf('b'), kind: 'edited' }], `${name} ${how}`)
         assert.equal([after.manifest, after.deployed], [before.manifest, before.deployed], `${name} ${how}`)
         host.write(pathOf('b'), text('b', 2))
@@ -165,13 +165,13 @@ test('where nobody has the old bytes any more the new file stays, and is named w
     await activated(host, 1)
     writeFileSync(join(host.root, state, 'generations/000001-s0001/old/1'), '')
     const clock = { now: () => 0, sleep: () => Promise.resolve() }
-    const tools = { session: host.session, clock, report: () => {} } as unknown as StepContext
+    const tools = { session: host.session, clock, report: () => {} } as unknown as RolloutStepContext
     const job = {
       step: { ids: [1] },
       steps: 1,
       stages: [{ host: 'host', generation: '000001-s0001' }],
-    } as unknown as StepJob
-    const { host: end } = await rollBackStepHosts(tools, job, 0)
+    } as unknown as PreparedRolloutStep
+    const { host: end } = await rollBackStepOnAllHosts(tools, job, 0)
     assert.is(end?.state, 'unknown')
     assert.match(end?.detail ?? '', `${pathOf('b')}: the saved previous content is damaged`)
     assert.match(end?.detail ?? '', `--override host:${pathOf('b')}`)
@@ -182,7 +182,7 @@ test('a confirmed step that is taken back lays nothing that is damaged', () =>
   useAndClose(deployed(2), async (host) => {
     writeFileSync(join(host.root, state, 'generations/000002-s0001/old/0'), '')
     const file = { ...put('a', text('a', 2), ''), hash: '-', source: '000002-s0001/old/0' } as StagedFile
-    await stageGeneration(host.session, {
+    await uploadAndStageHostFiles(host.session, {
       host: 'host',
       generation: '000002-b0001',
       files: [file],

@@ -7,13 +7,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../../renderers/renderer.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { hostScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
-import { formatScriptCall } from '../../../scripts/lib/deployment/host/script-call.ts'
-import { emptyInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { runBatchedCommands } from '../../../scripts/lib/deployment/host/probe.ts'
-import { finishKilledRun } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
-import { rollBackStepHosts } from '../../../scripts/lib/deployment/step/roll-back-step.ts'
-import { stageGeneration, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { fullHostShellScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
+import { formatHostScriptCall } from '../../../scripts/lib/deployment/host/script-call.ts'
+import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { runBatchedHostCommands } from '../../../scripts/lib/deployment/host/probe.ts'
+import { recoverFromKilledDeployment } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
+import { rollBackStepOnAllHosts } from '../../../scripts/lib/deployment/step/roll-back-step.ts'
+import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import {
   suiteWithHost,
   injectBeforeSwap,
@@ -22,8 +22,8 @@ import {
   minimalManifest,
   type LocalHost,
 } from '../local-host.ts'
-import type { StepJob } from '../../../scripts/lib/deployment/step/job.ts'
-import type { StepContext } from '../../../scripts/lib/deployment/step/context.ts'
+import type { PreparedRolloutStep } from '../../../scripts/lib/deployment/step/job.ts'
+import type { RolloutStepContext } from '../../../scripts/lib/deployment/step/context.ts'
 import { expectFailure } from '../../tools/failure-of.ts'
 import { rawWrite, rawQuery, fakeSession } from '../raw-calls.ts'
 import { runProbeCommands } from '../../../scripts/lib/deployment/host/client/commands.ts'
@@ -59,7 +59,7 @@ async function activated(host: LocalHost, files: readonly StagedFile[], acts: re
 }
 
 async function armed(host: LocalHost, files: readonly StagedFile[], acts: readonly HostAction[] = [restart]) {
-  await stageGeneration(host.session, {
+  await uploadAndStageHostFiles(host.session, {
     host: 'host',
     generation: 'g1',
     files,
@@ -85,18 +85,26 @@ async function releaseHosts(child: ChildProcess): Promise<void> {
   await once(child, 'exit')
 }
 
-function tools(host: LocalHost): StepContext {
+function tools(host: LocalHost): RolloutStepContext {
   let now = 0
   const pass = (ms: number) => Promise.resolve(void (now += ms))
-  return { session: host.session, clock: { now: () => now, sleep: pass } as StepContext['clock'], report: () => {} }
+  return {
+    session: host.session,
+    clock: { now: () => now, sleep: pass } as RolloutStepContext['clock'],
+    report: () => {},
+  }
 }
 
-const job = { step: { ids: [1] }, steps: 1, stages: [{ host: 'host', generation: 'g1' }] } as unknown as StepJob
+const job = {
+  step: { ids: [1] },
+  steps: 1,
+  stages: [{ host: 'host', generation: 'g1' }],
+} as unknown as PreparedRolloutStep
 
 test('a call that broke off on the way does nothing, wherever it broke off', async ({ host }) => {
   await activated(host, [web])
   await callFencedVerb(host, 'confirm', 'g1')
-  const whole = formatScriptCall(
+  const whole = formatHostScriptCall(
     'prune',
     [],
     [
@@ -108,7 +116,7 @@ test('a call that broke off on the way does nothing, wherever it broke off', asy
   // Right behind a quotation mark what came is a whole command, and everywhere else it is none.
   const lengths = Array.from({ length: whole.length - "'\n".length }, (_, index) => index)
   for (const length of lengths.filter((at) => at % 3 === 0 || whole[at - 1] === "'")) {
-    const script = `${hostScript}\n${whole.slice(0, length)}`
+    const script = `${fullHostShellScript}\n${whole.slice(0, length)}`
     const child = spawn('/bin/sh', ['-s'], {
       env: { ...process.env, QUORATE_ROOT: host.root },
       stdio: ['pipe', 'pipe', 'ignore'],
@@ -229,7 +237,7 @@ test('while a write to /etc/pve hangs, files on disk go back and their units are
 test('a step that is taken back while its write to /etc/pve hangs ends with the old bytes', async ({ host }) => {
   mounted(host)
   const files = [put('/etc/pve/shared.cfg', 'old\n', 'new\n', 'pmxcfs')]
-  await stageGeneration(host.session, {
+  await uploadAndStageHostFiles(host.session, {
     host: 'host',
     generation: 'g1',
     files,
@@ -252,13 +260,13 @@ test('a step that is taken back while its write to /etc/pve hangs ends with the 
 
 test('where nothing can be written down about a command, it did not succeed', async ({ host }) => {
   host.replace('timeout', 'rm -rf "$QUORATE_ROOT"/run/quorate.*')
-  const error = await expectFailure(runBatchedCommands('host', host.session, [['false']]))
+  const error = await expectFailure(runBatchedHostCommands('host', host.session, [['false']]))
   assert.match(error.message, 'is /run full?')
 })
 
 test('a command is the program of that name, and nothing that the shell itself can do', async ({ host }) => {
   host.replace('test', 'echo program')
-  const answers = await runBatchedCommands('host', host.session, [['test', '-e', '/'], ['exit'], ['cd', '/']])
+  const answers = await runBatchedHostCommands('host', host.session, [['test', '-e', '/'], ['exit'], ['cd', '/']])
   assert.is(answers[0]?.stdout, 'program\n')
   assert.equal(
     answers.slice(1).map(({ exit }) => exit),
@@ -292,7 +300,7 @@ test('two guests can be made at the same time, and leave the guard for the boot 
 }) => {
   await armed(host, [web])
   host.write('/var/lib/quorate/host.sh', 'of an earlier version\n')
-  const script = ['script', Buffer.from(hostScript).toString('base64')]
+  const script = ['script', Buffer.from(fullHostShellScript).toString('base64')]
   const make = (id: string) => rawWrite(host.session, 'host', 'make', [id], [script, ['name', 'wiki']], 60_000)
   const answers = await Promise.all([make('110'), make('111')])
   assert.equal(
@@ -359,7 +367,7 @@ test('an act that cannot be undone is not reverted: it is tried again, and those
   host.replace('ifreload', 'echo "Another instance of this program is already running." >&2; exit 89')
   host.replace('systemd-run', `echo "$*" >>"$QUORATE_ROOT/timers"`)
   const before = count(host, 'restart web.service')
-  const ends = await rollBackStepHosts(tools(host), job, 0)
+  const ends = await rollBackStepOnAllHosts(tools(host), job, 0)
   assert.is(ends['host']?.state, 'unknown')
   assert.match(ends['host']?.detail ?? '', 'Another instance')
   assert.is(await state(host), 'reverting')
@@ -396,7 +404,7 @@ test('a command that fails each time is given up, by name, once all else is back
   assert.equal((await generation())?.trouble, { what: 'ifreload -a (no such folder)', willRetry: true })
 
   const facts = await inspectHost('host', host.session)
-  const error = await finishKilledRun(tools(host), [facts]).catch((caught: unknown) => caught)
+  const error = await recoverFromKilledDeployment(tools(host), [facts]).catch((caught: unknown) => caught)
   assert.instance(error, FailureError)
   const { code, what, now, next } = (error as FailureError).failure
   assert.is(code, 'rollback-stuck')
@@ -407,7 +415,7 @@ test('a command that fails each time is given up, by name, once all else is back
   assert.is((await generation())?.trouble?.willRetry, false)
 
   host.replace('ifreload', 'exit 0')
-  assert.is(await finishKilledRun(tools(host), [facts]), true)
+  assert.is(await recoverFromKilledDeployment(tools(host), [facts]), true)
   assert.is(await state(host), 'reverted')
   assert.is(count(host, 'restart web.service'), before + 1, 'who did as told is left alone')
 })
@@ -450,7 +458,7 @@ test('where systemd takes no timer for another try, it starts the one that faile
   assert.is(records.find(([kind]) => kind === 'stuck')?.[3], '0')
   const timer = (generation: string) =>
     spawnSync('/bin/sh', ['-s'], {
-      input: `${hostScript}\n${formatScriptCall('timer', [generation], [])}`,
+      input: `${fullHostShellScript}\n${formatHostScriptCall('timer', [generation], [])}`,
       env: { PATH: `${join(host.root, '../bin')}:/usr/bin:/bin`, QUORATE_ROOT: host.root },
     }).status
   assert.is.not(timer('g1'), 0)
@@ -465,7 +473,7 @@ test('what a step has put in place that is not over is nobody’s edit', async (
   await callFencedVerb(host, 'confirm', 'g1')
   const next = put('/etc/web/web.conf', 'new\n', 'newer\n')
   const wanted = { host: 'host', generation: 'g2', files: [next], acts: [], copied: [] }
-  await stageGeneration(host.session, { ...wanted, record: { manifest: minimalManifest, deployed: '{}\n' } })
+  await uploadAndStageHostFiles(host.session, { ...wanted, record: { manifest: minimalManifest, deployed: '{}\n' } })
   for (const verb of ['arm', 'activate']) await callFencedVerb(host, verb, 'g2', ...(verb === 'arm' ? ['600'] : []))
   const intact = async () => (await inspectHost('host', host.session)).managed.map((each) => each.intact)
   assert.equal(await intact(), ['pending'])
@@ -479,7 +487,7 @@ test('a folder that units need and no package brings is there before they are to
   host.replace('ifreload', 'ls -d "$QUORATE_ROOT/etc/forgotten/by.d" >>"$QUORATE_ROOT/seen"')
   const acts = [{ run: ['ifreload', '-a'] }]
   const wanted = { host: 'host', generation: 'g1', files: [web], acts, copied: [], made: ['/etc/forgotten/by.d'] }
-  await stageGeneration(host.session, { ...wanted, record: { manifest: minimalManifest, deployed: '{}\n' } })
+  await uploadAndStageHostFiles(host.session, { ...wanted, record: { manifest: minimalManifest, deployed: '{}\n' } })
   await callFencedVerb(host, 'arm', 'g1', '600')
   await callFencedVerb(host, 'activate', 'g1')
   await callFencedVerb(host, 'revert', 'g1')
@@ -496,7 +504,7 @@ test('a revert that succeeds at its second try, on the host, counts as reverted'
     await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
     await clock.sleep(ms)
   }
-  const ends = await rollBackStepHosts({ ...rest, clock: { ...clock, sleep: timer } }, job, 0)
+  const ends = await rollBackStepOnAllHosts({ ...rest, clock: { ...clock, sleep: timer } }, job, 0)
   assert.is(ends['host']?.state, 'reverted')
 })
 
@@ -512,7 +520,7 @@ test('a deployer that comes in while the timer takes the step back waits for it,
   const before = count(host, 'restart web.service')
   const timer = rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
   while (!existsSync(join(host.root, 'slow'))) await sleep(20)
-  const ends = rollBackStepHosts(tools(host), job, 0)
+  const ends = rollBackStepOnAllHosts(tools(host), job, 0)
   await sleep(300)
   host.write('/gate', 'go on\n')
   const [{ refused }, { host: end }] = await Promise.all([timer, ends])
@@ -536,7 +544,7 @@ test('a deployer that cannot wait for the timer’s work any longer looks again'
     await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
     await clock.sleep(ms)
   }
-  const ends = await rollBackStepHosts({ ...rest, clock: { ...clock, sleep: goesOn } }, job, 0)
+  const ends = await rollBackStepOnAllHosts({ ...rest, clock: { ...clock, sleep: goesOn } }, job, 0)
   assert.equal(ends['host'], { state: 'reverted', detail: 'rolled back by its rollback timer after retrying' })
 })
 
@@ -550,7 +558,11 @@ test('bytes that we did not write are kept for good, however many deployments fo
     ['g2', 'new\n', 'newer\n'],
     ['g3', 'newer\n', 'newest\n'],
   ] as const) {
-    await stageGeneration(host.session, { ...next, generation, files: [put('/etc/web/web.conf', before, after)] })
+    await uploadAndStageHostFiles(host.session, {
+      ...next,
+      generation,
+      files: [put('/etc/web/web.conf', before, after)],
+    })
     await callFencedVerb(host, 'arm', generation, '600')
     await callFencedVerb(host, 'activate', generation)
     await callFencedVerb(host, 'confirm', generation)
@@ -572,7 +584,7 @@ for (const [title, before, line] of [
     host.write('/etc/web/web.conf', before)
     const prefix = '  config_version: '
     const facts = await inspectHost('host', host.session, {
-      ...emptyInspectionQuery,
+      ...emptyHostInspectionQuery,
       serials: [{ path: '/etc/web/web.conf', prefix }],
     })
     assert.is(facts.serials['/etc/web/web.conf'], 7)
@@ -588,7 +600,7 @@ test('a word that only begins like the one before the number is another one', as
   const at = async (prefix: string) =>
     (
       await inspectHost('host', host.session, {
-        ...emptyInspectionQuery,
+        ...emptyHostInspectionQuery,
         serials: [{ path: '/etc/web/web.conf', prefix }],
       })
     ).serials

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { hostScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
+import { fullHostShellScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
 import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { simulateHa, type SimulatedHa } from '../labs/ha-lab.ts'
 import { createLocalHost, type LocalHost } from '../local-host.ts'
@@ -18,7 +18,7 @@ interface Node {
 const test = suite<Node>('HA on a host')
 
 const step = '000001-s0002'
-const script = [['script', Buffer.from(hostScript).toString('base64')]]
+const script = [['script', Buffer.from(fullHostShellScript).toString('base64')]]
 
 async function freshNode(): Promise<Node> {
   const host = await createLocalHost()
@@ -73,7 +73,7 @@ test('before HA is disarmed there is a note that lasts, a timer that tries for a
   const words = ['--unit=quorate-arm-000001-s0002', '--on-active=300', 'Restart=on-failure', `timer-ha ${step}`]
   for (const word of words) assert.match(started()[0] ?? '', word)
   assert.ok(isNoted(node))
-  assert.is(node.host.read('/var/lib/quorate/host.sh'), hostScript)
+  assert.is(node.host.read('/var/lib/quorate/host.sh'), fullHostShellScript)
   assert.match(node.host.read('/etc/systemd/system/quorate-guard.service') ?? '', 'host.sh guard')
   assert.equal(node.ha.told(), [])
   await disarm(node)

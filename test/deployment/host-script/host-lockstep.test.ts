@@ -2,14 +2,14 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { HostRefusal } from '../../../scripts/lib/deployment/host/host-refusal.ts'
-import { stageGeneration, type StageRequest } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { HostRefusedCallError } from '../../../scripts/lib/deployment/host/host-refusal.ts'
+import { uploadAndStageHostFiles, type FileStagingRequest } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
 import { rawQuery } from '../raw-calls.ts'
 
 const test = suite<{ host: LocalHost }>('host side in lockstep')
 
-const wanted: StageRequest = {
+const wanted: FileStagingRequest = {
   host: 'host',
   generation: 'g1',
   files: [
@@ -48,7 +48,7 @@ async function armed(): Promise<LocalHost> {
   const host = await createLocalHost()
   host.write('/etc/web/web.conf', 'old\n')
   host.replace('systemctl', log)
-  await stageGeneration(host.session, wanted)
+  await uploadAndStageHostFiles(host.session, wanted)
   await callFencedVerb(host, 'arm', 'g1', '600')
   return host
 }
@@ -62,7 +62,7 @@ test('the unit is stopped before the file changes, and started after it; not wit
   host,
 }) => {
   const error = await callFencedVerb(host, 'activate', 'g1').catch((thrown: unknown) => thrown)
-  assert.instance(error, HostRefusal)
+  assert.instance(error, HostRefusedCallError)
   assert.is(file(host), 'old')
   await callFencedVerb(host, 'begin', 'g1')
   assert.is(file(host), 'old')
@@ -165,7 +165,7 @@ test('a run that is overtaken tells nobody to begin, to hold still or to wait fo
   await rawQuery(host.session, 'host', 'fence', [], [['raise', '2', 'other']], 10_000)
   for (const verb of ['begin', 'hold', 'prepare']) {
     const error = await callFencedVerb(host, verb, 'g1').catch((thrown: unknown) => thrown)
-    assert.is(error instanceof HostRefusal ? error.exit : error, 5, verb)
+    assert.is(error instanceof HostRefusedCallError ? error.exit : error, 5, verb)
   }
   assert.is(await state(host), 'armed')
   assert.is(said(host).length, 2)

@@ -4,9 +4,9 @@ import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
-import type { HostGeneratedKey } from '../../../scripts/lib/deployment/state/facts.ts'
-import { HostRefusal } from '../../../scripts/lib/deployment/host/host-refusal.ts'
-import { stageGeneration, type StageRequest } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import type { KeyPairGeneratedOnHost } from '../../../scripts/lib/deployment/state/facts.ts'
+import { HostRefusedCallError } from '../../../scripts/lib/deployment/host/host-refusal.ts'
+import { uploadAndStageHostFiles, type FileStagingRequest } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { suiteWithHost, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { rawWrite } from '../raw-calls.ts'
@@ -17,7 +17,7 @@ const id = 'tinc.mesh.n1'
 const place = `/var/lib/quorate/keys/${id}.pem`
 
 const make = (host: LocalHost, name = id) => rawWrite(host.session, 'host', 'keys', [], [['key', name]], 60_000)
-const known = async (host: LocalHost): Promise<HostGeneratedKey | undefined> =>
+const known = async (host: LocalHost): Promise<KeyPairGeneratedOnHost | undefined> =>
   (await inspectHost('host', host.session, { paths: [], needs: [], serials: [], keys: [id] })).keys[id]
 
 test('a key is made once, by whomever of two, and only its public half and a hash are told', async ({ host }) => {
@@ -80,12 +80,12 @@ test('a key that somebody made there by hand is taken over, unless it is too sho
 for (const name of ['../lease', '.x', 'a/b', 'a b']) {
   test(`${JSON.stringify(name)} is no name of a key`, async ({ host }) => {
     const refused = await make(host, name).catch((error: unknown) => error)
-    assert.instance(refused, HostRefusal)
+    assert.instance(refused, HostRefusedCallError)
     assert.match((refused as Error).message, 'invalid key name')
   })
 }
 
-const wanted = (hash: string): StageRequest => ({
+const wanted = (hash: string): FileStagingRequest => ({
   host: 'host',
   generation: 'g1',
   files: [
@@ -110,10 +110,10 @@ const wanted = (hash: string): StageRequest => ({
 test('its private half comes into a file on the host itself, and outlives what is discarded', async ({ host }) => {
   await make(host)
   const pem = host.read(place) ?? ''
-  await stageGeneration(host.session, wanted(contentSha256(pem)))
+  await uploadAndStageHostFiles(host.session, wanted(contentSha256(pem)))
   await rawWrite(host.session, 'host', 'discard', ['g1'], [], 10_000)
   assert.is(host.read(place), pem)
-  await stageGeneration(host.session, wanted(contentSha256(pem)))
+  await uploadAndStageHostFiles(host.session, wanted(contentSha256(pem)))
   for (const verb of ['arm', 'activate', 'confirm'])
     await rawWrite(host.session, 'host', verb, verb === 'arm' ? ['g1', '600'] : ['g1'], [], 60_000)
   assert.is(host.read('/etc/web/key.priv'), pem)
@@ -121,7 +121,9 @@ test('its private half comes into a file on the host itself, and outlives what i
 
 test('a key that is another one by the time it is staged is refused', async ({ host }) => {
   await make(host)
-  const refused = await stageGeneration(host.session, wanted(contentSha256('another'))).catch((error: unknown) => error)
+  const refused = await uploadAndStageHostFiles(host.session, wanted(contentSha256('another'))).catch(
+    (error: unknown) => error,
+  )
   assert.match((refused as Error).message, '/etc/web/key.priv was corrupted during the upload')
 })
 

@@ -1,6 +1,6 @@
 /** What hundreds of files on one host cost it: programs that are started, for nothing else there takes as long. */
 import * as assert from 'uvu/assert'
-import { stageGeneration, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { suiteWithHost, callFencedVerb, contentSha256, minimalManifest, type LocalHost } from '../local-host.ts'
 import { rawQuery } from '../raw-calls.ts'
 
@@ -45,7 +45,7 @@ function filesOf(host: LocalHost, generation: string, count: number): readonly S
 
 async function armed(host: LocalHost, generation: string, count: number): Promise<readonly StagedFile[]> {
   const files = filesOf(host, generation, count)
-  await stageGeneration(host.session, {
+  await uploadAndStageHostFiles(host.session, {
     host: 'host',
     generation,
     files,

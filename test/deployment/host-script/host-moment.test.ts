@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { stageGeneration, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import {
   injectBeforeSwap,
   callFencedVerb,
@@ -43,7 +43,7 @@ const files = names.map((name): StagedFile => {
 
 async function activated(host: LocalHost): Promise<void> {
   const record = { manifest: minimalManifest, deployed: '{}\n' }
-  await stageGeneration(host.session, { host: 'host', generation: 'g1', files, acts: [], copied: [], record })
+  await uploadAndStageHostFiles(host.session, { host: 'host', generation: 'g1', files, acts: [], copied: [], record })
   await callFencedVerb(host, 'arm', 'g1', '600')
   await callFencedVerb(host, 'activate', 'g1')
 }
@@ -183,7 +183,7 @@ test('when the step is killed before anybody has looked', async ({ host }) => {
 
 test('under a path that has no file yet: theirs stays, and the step goes back', async ({ host }) => {
   const added = { ...(files[0] as StagedFile & { op: 'put' }), path: pathOf('added'), expect: 'absent' }
-  await stageGeneration(host.session, {
+  await uploadAndStageHostFiles(host.session, {
     host: 'host',
     generation: 'g2',
     files: [added],

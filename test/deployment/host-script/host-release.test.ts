@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { stageGeneration } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { uploadAndStageHostFiles } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { rawQuery } from '../raw-calls.ts'
@@ -26,7 +26,14 @@ async function deployed(upTo: 'armed' | 'confirmed' = 'confirmed'): Promise<Loca
   }
   const file = { ...place, op: 'put', expect: contentSha256('somebody\n'), ...content } as const
   const record = { manifest: minimalManifest, deployed: '{"commit":null}\n' }
-  await stageGeneration(host.session, { host: 'host', generation: 'g1', files: [file], acts: [], copied: [], record })
+  await uploadAndStageHostFiles(host.session, {
+    host: 'host',
+    generation: 'g1',
+    files: [file],
+    acts: [],
+    copied: [],
+    record,
+  })
   await callFencedVerb(host, 'arm', 'g1', '600')
   if (upTo === 'armed') return host
   await callFencedVerb(host, 'activate', 'g1')

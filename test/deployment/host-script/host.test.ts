@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { emptyInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { HostRefusal } from '../../../scripts/lib/deployment/host/host-refusal.ts'
+import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { HostRefusedCallError } from '../../../scripts/lib/deployment/host/host-refusal.ts'
 import {
-  stageGeneration,
-  type StageRequest,
+  uploadAndStageHostFiles,
+  type FileStagingRequest,
   type StagedFile,
 } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { validateStagedFiles } from '../../../scripts/lib/deployment/step/files/validate.ts'
@@ -37,7 +37,7 @@ function put(path: string, content: string, expect: string): StagedFile {
   }
 }
 
-const wanted: StageRequest = {
+const wanted: FileStagingRequest = {
   host: 'host',
   generation: 'g1',
   files: [
@@ -82,7 +82,7 @@ async function recover(host: LocalHost): Promise<void> {
 }
 
 async function armed(host: LocalHost): Promise<void> {
-  await stageGeneration(host.session, wanted)
+  await uploadAndStageHostFiles(host.session, wanted)
   await callFencedVerb(host, 'arm', 'g1', '600')
 }
 
@@ -115,7 +115,7 @@ async function* alike(prepare: (host: LocalHost) => Promise<unknown>): AsyncGene
 const beforehand = {
   // It opens the generation, too.
   stage: () => Promise.resolve(),
-  arm: (host: LocalHost) => stageGeneration(host.session, wanted),
+  arm: (host: LocalHost) => uploadAndStageHostFiles(host.session, wanted),
   activate: armed,
   confirm: activated,
   revert: activated,
@@ -160,7 +160,7 @@ for (const verb of ['stage', 'arm', 'activate', 'confirm', 'revert'] as const) {
       host.killAt(at)
       const words = verb === 'arm' ? ['600'] : []
       const doing =
-        verb === 'stage' ? stageGeneration(host.session, wanted) : callFencedVerb(host, verb, 'g1', ...words)
+        verb === 'stage' ? uploadAndStageHostFiles(host.session, wanted) : callFencedVerb(host, verb, 'g1', ...words)
       await doing.catch((error: unknown) => {
         if (!(error instanceof FailureError)) throw error
       })
@@ -236,7 +236,7 @@ test('folders that were made for a file go with it, also where a step came betwe
   const there: boolean[] = []
   for (const [index, files] of steps.entries()) {
     const generation = `g${index + 1}`
-    await stageGeneration(host.session, { ...wanted, generation, files })
+    await uploadAndStageHostFiles(host.session, { ...wanted, generation, files })
     await callFencedVerb(host, 'arm', generation, '600')
     for (const verb of ['activate', 'confirm']) await callFencedVerb(host, verb, generation)
     there.push(existsSync(join(host.root, 'etc/web/deep')))
@@ -250,7 +250,7 @@ test('systemd reads its units anew where a step changes one, and only there', as
     ['g1', '/etc/web/other.conf', 0],
     ['g2', '/etc/systemd/system/web.service', 1],
   ] as const) {
-    await stageGeneration(host.session, { ...wanted, generation, files: [put(path, 'x\n', 'absent')] })
+    await uploadAndStageHostFiles(host.session, { ...wanted, generation, files: [put(path, 'x\n', 'absent')] })
     await callFencedVerb(host, 'arm', generation, '600')
     const before = reloads()
     for (const verb of ['activate', 'confirm']) await callFencedVerb(host, verb, generation)
@@ -260,7 +260,7 @@ test('systemd reads its units anew where a step changes one, and only there', as
 
 test('what would put or remove a file is not written down without a step', async ({ host }) => {
   for (const [index, file] of wanted.files.entries()) {
-    await stageGeneration(host.session, { ...wanted, files: [file] })
+    await uploadAndStageHostFiles(host.session, { ...wanted, files: [file] })
     assert.match((await expectFailure(callFencedVerb(host, 'record', 'g1'))).message, 'without a step', String(index))
     await callFencedVerb(host, 'discard', 'g1')
   }
@@ -297,7 +297,7 @@ test('the boot guard takes an armed generation back, and tells no unit that has 
 })
 
 test('an older fence is refused at every write', async ({ host }) => {
-  await stageGeneration(host.session, wanted)
+  await uploadAndStageHostFiles(host.session, wanted)
   await rawQuery(host.session, 'host', 'fence', [], [['raise', '2', 'other']], 10_000)
   for (const [verb, ...args] of [
     ['open', 'g2'],
@@ -330,7 +330,7 @@ test('a file that was edited after it was staged is not touched', async ({ host 
   await armed(host)
   host.write('/etc/web/changed.conf', 'edited meanwhile\n')
   const error = await expectFailure(callFencedVerb(host, 'activate', 'g1'))
-  assert.instance(error, HostRefusal)
+  assert.instance(error, HostRefusedCallError)
   assert.match(error.message, 'changed since it was staged')
   await callFencedVerb(host, 'revert', 'g1')
   assert.is(host.read('/etc/web/changed.conf'), 'edited meanwhile\n')
@@ -350,7 +350,7 @@ test('what does not arrive as it was sent is refused', async ({ host }) => {
     ...wanted,
     files: [{ ...(wanted.files[0] as StagedFile & { op: 'put' }), hash: contentSha256('something else') }],
   }
-  const error = await expectFailure(stageGeneration(host.session, lying))
+  const error = await expectFailure(uploadAndStageHostFiles(host.session, lying))
   assert.match(error.message, 'was corrupted during the upload')
 })
 
@@ -364,19 +364,19 @@ test('where there is no room to note what has to be looked at, nothing passes un
     'stat',
     `for each in ${host.root}/run/quorate.*; do mkdir -p "$each/expected"; done; exec /usr/bin/stat "$@"`,
   )
-  const error = await expectFailure(stageGeneration(host.session, lying))
+  const error = await expectFailure(uploadAndStageHostFiles(host.session, lying))
   assert.match(error.message, 'cannot write the list of files to check')
 })
 
 test('a link where a file should be is refused, and what it leads to stays', async ({ host }) => {
   const facts = await inspectHost('host', host.session, {
-    ...emptyInspectionQuery,
+    ...emptyHostInspectionQuery,
     paths: ['/etc/web/changed.conf', '/etc/web'],
   })
   assert.is(facts.paths['/etc/web']?.kind, 'other')
   mkdirSync(join(host.root, 'etc/web/changed.d'))
   const error = await expectFailure(
-    stageGeneration(host.session, { ...wanted, files: [put('/etc/web/changed.d', 'x\n', 'other')] }),
+    uploadAndStageHostFiles(host.session, { ...wanted, files: [put('/etc/web/changed.d', 'x\n', 'other')] }),
   )
   assert.match(error.message, 'not a regular file')
 })
@@ -390,7 +390,7 @@ const reading = (path: string) => ({
 const says = (path: string, text: string) => ({ ...reading(path), stdout: `^${text}$` })
 
 test('checkers see the staged bytes at their real paths, and nobody else does', async ({ host }) => {
-  await stageGeneration(host.session, wanted)
+  await uploadAndStageHostFiles(host.session, wanted)
   const absent = { ...reading('/etc/web/removed.conf'), exit: [1] }
   const checks = [says('/etc/web/changed.conf', 'new'), says('/etc/web/deep/er/added.conf', 'added'), absent]
   const { real } = await validateStagedFiles(host.session, 'host', 'g1', checks)
@@ -404,7 +404,7 @@ test('checkers see the staged bytes at their real paths, and nobody else does', 
 
 test('where mounts are denied they see a copy instead, of a file and of its folder', async ({ host }) => {
   host.replace('unshare', 'exit 1')
-  await stageGeneration(host.session, wanted)
+  await uploadAndStageHostFiles(host.session, wanted)
   const inFolder = {
     ...says('/etc/web', 'new'),
     run: ['sh', '-c', 'cat "$QUORATE_ROOT$1/changed.conf" "$QUORATE_ROOT$1/deep/er/added.conf"', 'x', '/etc/web'],
@@ -423,7 +423,7 @@ test('a number that may only rise is raised when its file is taken back', async 
   const before = host.read('/etc/web/changed.conf') ?? ''
   const content = 'totem {\n  config_version: 8\n  token: 2\n}\n'
   const file = put('/etc/web/changed.conf', content, contentSha256(before)) as StagedFile & { op: 'put' }
-  await stageGeneration(host.session, {
+  await uploadAndStageHostFiles(host.session, {
     ...wanted,
     files: [{ ...file, serial: { prefix: '  config_version: ', onRevert: 9 } }],
   })
@@ -443,13 +443,13 @@ test('what is back under a raised number is nobody’s edit, and what was edited
   const taken = async (generation: string, onRevert: number) => {
     const content = `totem {\n  config_version: ${onRevert - 1}\n  token: 2\n}\n`
     const expect = contentSha256(host.read('/etc/web/changed.conf') ?? '')
-    await stageGeneration(host.session, { ...wanted, generation, files: [numbered(content, onRevert, expect)] })
+    await uploadAndStageHostFiles(host.session, { ...wanted, generation, files: [numbered(content, onRevert, expect)] })
     await callFencedVerb(host, 'arm', generation, '600')
     await callFencedVerb(host, 'activate', generation)
     await callFencedVerb(host, 'revert', generation)
     return (await inspectHost('host', host.session)).managed.map(({ intact }) => intact)
   }
-  await stageGeneration(host.session, {
+  await uploadAndStageHostFiles(host.session, {
     ...wanted,
     files: [numbered(first, 3, contentSha256(host.read('/etc/web/changed.conf') ?? ''))],
   })

@@ -2,8 +2,14 @@
 import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { hostScript, partsForVerb } from '../../../scripts/lib/deployment/host-script/host-script.ts'
-import { alwaysSent, partDeclarations } from '../../../scripts/lib/deployment/host-script/parts.ts'
+import {
+  fullHostShellScript,
+  hostScriptSectionsForCommand,
+} from '../../../scripts/lib/deployment/host-script/host-script.ts'
+import {
+  alwaysSentHostScriptSections,
+  hostScriptSectionDeclarations,
+} from '../../../scripts/lib/deployment/host-script/parts.ts'
 
 /** From the name at the start of a line to the "}" at the end of that line, or else to the next "}" at the start of a line. */
 const functionDefinition = /^(\w+)\(\) \{(?:.*\}|(?:\n.*)*?\n\}(?: 2>\S+)?)\n/gm
@@ -26,7 +32,7 @@ function withoutStrings(script: string): string {
   return code
 }
 
-const parts = Object.entries(partDeclarations).map(([name, { file, verbs = [], requires = [] }]) => ({
+const parts = Object.entries(hostScriptSectionDeclarations).map(([name, { file, verbs = [], requires = [] }]) => ({
   name,
   text: file.text,
   verbs,
@@ -46,17 +52,17 @@ function usedParts(user: (typeof parts)[number]): readonly string[] {
   return parts
     .filter(({ functions, variables }) => functions.some(isCalled) || variables.some((name) => reads.includes(name)))
     .map(({ name }) => name)
-    .filter((name) => name !== user.name && !alwaysSent.includes(name))
+    .filter((name) => name !== user.name && !alwaysSentHostScriptSections.includes(name))
 }
 
 const verbPatterns = captures(
-  hostScript.slice(hostScript.lastIndexOf('\n  case $verb in\n')),
+  fullHostShellScript.slice(fullHostShellScript.lastIndexOf('\n  case $verb in\n')),
   /^ {2}([a-z][a-z |*-]+)\)/gm,
 )
 const verbs = verbPatterns.flatMap((patterns) => patterns.split(' | '))
 const functionOfVerb = (verb: string) => `verb_${/^cluster(?=-)|(?<=-)ha$/.exec(verb)?.[0] ?? verb}`
 const scriptFor = (verb: string) =>
-  partsForVerb(verb)
+  hostScriptSectionsForCommand(verb)
     .map(({ text }) => text)
     .join('')
 
@@ -89,10 +95,10 @@ test('a verb gets its function, and every function with a long name that its par
 
 test('these tests see every function and every call: no name is defined twice, and only two are built from a variable', () => {
   const functions = parts.flatMap((part) => part.functions)
-  assert.equal([...new Set(functions)], captures(hostScript, /^(\w+) *\(\)/gm))
+  assert.equal([...new Set(functions)], captures(fullHostShellScript, /^(\w+) *\(\)/gm))
   // "eval {" is how Perl catches an error.
-  assert.not.match(hostScript, /\beval\b(?! \{)/)
-  assert.equal([...new Set(captures(hostScript, /^ *("\w+\$\{?\w+)/gm))], ['"cluster_$1', '"verb_$verb'])
+  assert.not.match(fullHostShellScript, /\beval\b(?! \{)/)
+  assert.equal([...new Set(captures(fullHostShellScript, /^ *("\w+\$\{?\w+)/gm))], ['"cluster_$1', '"verb_$verb'])
 })
 
 test('a shell reads the parts of each verb without an error', () => {
@@ -108,11 +114,12 @@ test('a top-level variable is assigned by one part only, so a part that arrives 
 })
 
 test('the frequent read-only verbs together need less than a third of the script', () => {
-  const needed = new Set(['inspect', 'look', 'probe', 'lease'].flatMap(partsForVerb))
-  assert.ok([...needed].map(({ text }) => text).join('').length < hostScript.length / 3)
-  assert.ok(scriptFor('probe').length < hostScript.length / 10)
+  const needed = new Set(['inspect', 'look', 'probe', 'lease'].flatMap(hostScriptSectionsForCommand))
+  assert.ok([...needed].map(({ text }) => text).join('').length < fullHostShellScript.length / 3)
+  assert.ok(scriptFor('probe').length < fullHostShellScript.length / 10)
 })
 
-test('an unknown verb gets the whole script', () => assert.is(partsForVerb('dance').length, parts.length))
+test('an unknown verb gets the whole script', () =>
+  assert.is(hostScriptSectionsForCommand('dance').length, parts.length))
 
 test.run()

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { stageGeneration } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { uploadAndStageHostFiles } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { expectFailure } from '../../tools/failure-of.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { startKernelHost, kernelHostSkipReason, type KernelHost } from '../kernel-host.ts'
@@ -27,7 +27,7 @@ async function activate(
 ) {
   if (undoes.length === 0) host.write(script, old)
   const place = { path: script, mode: '0644', owner: 'root:root', store: 'disk', expect: contentSha256(old) } as const
-  await stageGeneration(host.session, {
+  await uploadAndStageHostFiles(host.session, {
     host: 'host',
     generation,
     files: [

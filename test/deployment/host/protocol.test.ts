@@ -3,12 +3,15 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { hostScript, partsForVerb } from '../../../scripts/lib/deployment/host-script/host-script.ts'
-import { partDeclarations } from '../../../scripts/lib/deployment/host-script/parts.ts'
+import {
+  fullHostShellScript,
+  hostScriptSectionsForCommand,
+} from '../../../scripts/lib/deployment/host-script/host-script.ts'
+import { hostScriptSectionDeclarations } from '../../../scripts/lib/deployment/host-script/parts.ts'
 import type { ReplyRecordLayout } from '../../../scripts/lib/deployment/host/protocol/records.ts'
-import { hostVerbs, type HostVerb } from '../../../scripts/lib/deployment/host/protocol/verbs.ts'
+import { hostScriptVerbs, type HostScriptVerb } from '../../../scripts/lib/deployment/host/protocol/verbs.ts'
 
-const verbs = Object.entries<HostVerb>(hostVerbs)
+const verbs = Object.entries<HostScriptVerb>(hostScriptVerbs)
 
 /** The script calls these itself, from a systemd unit or a mount namespace. */
 const internalVerbs = [
@@ -70,25 +73,25 @@ function acceptedRecords(kind: string, { fields }: ReplyRecordLayout): readonly 
 }
 
 const scriptOf = (verb: string) =>
-  partsForVerb(verb)
+  hostScriptSectionsForCommand(verb)
     .map(({ text }) => text)
     .join('')
 
 test('the client has every verb of the script, except the internal ones', () => {
-  const declared = Object.values(partDeclarations).flatMap((part) => part.verbs ?? [])
-  const cluster = Array.from(hostScript.matchAll(/^cluster_([a-z]+)\(\)/gm), ([, name]) => `cluster-${name}`)
+  const declared = Object.values(hostScriptSectionDeclarations).flatMap((part) => part.verbs ?? [])
+  const cluster = Array.from(fullHostShellScript.matchAll(/^cluster_([a-z]+)\(\)/gm), ([, name]) => `cluster-${name}`)
   const inScript = [...declared.filter((verb) => verb !== 'cluster-*'), ...cluster]
-  assert.equal([...Object.keys(hostVerbs), ...internalVerbs].toSorted(), inScript.toSorted())
+  assert.equal([...Object.keys(hostScriptVerbs), ...internalVerbs].toSorted(), inScript.toSorted())
 })
 
 test('every verb in the table has a function in client/', () => {
   const folder = join(import.meta.dirname, '../../../scripts/lib/deployment/host/client')
   const source = readdirSync(folder).map((name) => readFileSync(join(folder, name), 'utf8'))
   const called = Array.from(
-    source.join('').matchAll(/(?:call|tryCall)\(\s*session,\s*\w+,\s*'([a-z-]+)'/g),
+    source.join('').matchAll(/(?:call|try)HostScriptVerb\(\s*session,\s*\w+,\s*'([a-z-]+)'/g),
     ([, verb = '']) => verb,
   )
-  assert.equal([...new Set(called)].toSorted(), Object.keys(hostVerbs).toSorted())
+  assert.equal([...new Set(called)].toSorted(), Object.keys(hostScriptVerbs).toSorted())
 })
 
 test("every record that the client expects of a verb is printed by that verb's parts, with the same number of fields", () => {
@@ -104,12 +107,13 @@ test('every record that the script prints is decoded by the client, or listed as
   const decoded = verbs.flatMap(([, { reply }]) =>
     Object.entries(reply).flatMap(([kind, layout]) => acceptedRecords(kind, layout)),
   )
-  const rest = printedRecords(hostScript).filter((record) => !decoded.includes(record))
+  const rest = printedRecords(fullHostShellScript).filter((record) => !decoded.includes(record))
   assert.equal(rest.toSorted(), Object.values(undecoded).flat().toSorted())
 })
 
 test('the client sends the fence with every verb that checks it', () => {
-  const body = (name: string) => new RegExp(`^${name}\\(\\) \\{(?:\\n.*)*?\\n\\}`, 'm').exec(hostScript)?.[0] ?? ''
+  const body = (name: string) =>
+    new RegExp(`^${name}\\(\\) \\{(?:\\n.*)*?\\n\\}`, 'm').exec(fullHostShellScript)?.[0] ?? ''
   const checksFence = (verb: string) =>
     /check_fence|select_generation_in_state/.test(body(`verb_${/^cluster(?=-)|(?<=-)ha$/.exec(verb)?.[0] ?? verb}`))
   const unfenced = verbs.filter(([verb, { isFenced }]) => checksFence(verb) && !isFenced)

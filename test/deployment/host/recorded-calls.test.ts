@@ -1,7 +1,7 @@
 /** The calls that a deployment, a rollback and a lockstep step send to each host, compared with a recording. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { assertGolden } from '../../tools/golden.ts'
 import { startDeployedBench } from '../bench.ts'
 import { startRouterLab } from '../labs/router-lab.ts'
@@ -10,10 +10,10 @@ import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 /** How often a probe is sent depends on timing, so the recording lists each once. Renewals of the lease are left out for the same reason. */
 const repeated = /^probe/
 
-function recorder(connect: HostConnector) {
+function recorder(connect: SshHostConnector) {
   const calls = new Map<string, string[]>()
   const add = (host: string, call: string) => calls.set(host, [...(calls.get(host) ?? []), call])
-  const recording: HostConnector = async (host, route) => {
+  const recording: SshHostConnector = async (host, route) => {
     const remote = await connect(host, route)
     return {
       ...remote,

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/load-lab.ts'
-import { packageRoot } from '../../../scripts/lib/roots.ts'
+import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
+import { quoratePackageRoot } from '../../../scripts/lib/roots.ts'
 
 export type DemoLabCopy = ReturnType<typeof copyDemoLab>
 
@@ -32,7 +32,7 @@ export function copyDemoLab(...without: readonly string[]) {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-edited-'))
   folders.push(folder)
   const lab = join(folder, 'lab')
-  cpSync(join(packageRoot, 'scripts/demo/lab'), lab, { recursive: true })
+  cpSync(join(quoratePackageRoot, 'scripts/demo/lab'), lab, { recursive: true })
   const read = (path: string) => readFileSync(join(lab, path), 'utf8')
   const write = (path: string, text: string) => writeFileSync(join(lab, path), text)
   const remove = (...paths: readonly string[]) => {
@@ -61,6 +61,6 @@ export function copyDemoLab(...without: readonly string[]) {
       const third = read('nodes/pve3.yaml')
       write('nodes/pve4.yaml', third.replaceAll('.13', '.14').replaceAll('::13', '::14').replace('id: 3', 'id: 4'))
     },
-    rendered: () => requireRendering(lab, folder, renderers, { note: () => {}, colour: false, warnings: false }),
+    rendered: () => renderLabOrThrow(lab, folder, renderers, { note: () => {}, colour: false, warnings: false }),
   }
 }

@@ -1,8 +1,8 @@
 /** A lab for deployments that affect SSH access: three nodes with their interfaces, and sshd's ports. */
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 
 export interface SshAccessLabOptions {
   /** The addresses of n1. The default is `oldN1Address`. */
@@ -26,7 +26,7 @@ export function renderSshAccessLab({
   listens = [22],
   user = 'root',
   swappiness = 60,
-}: SshAccessLabOptions): Rendering {
+}: SshAccessLabOptions): LabRendering {
   const node = (id: number, ips: readonly string[], gateway: string) =>
     `id: ${id}\naddresses:\n  public: { port: eno1, address: [${ips.map((ip) => `${ip}/24`).join(', ')}], gateway: ${gateway} }\n`
   const sources = {
@@ -40,7 +40,7 @@ export function renderSshAccessLab({
     'services/sysctl.yaml': `values: { nodes: { vm.swappiness: ${swappiness} } }\n`,
     'files/nodes/etc/ssh/sshd_config.d/10-lab.conf': listens.map((listenPort) => `Port ${listenPort}\n`).join(''),
   }
-  const { lab, problems } = buildLabDefinition(
+  const { lab, problems } = parseAndValidateLab(
     Object.entries(sources).map(([path, text]) => ({ path, text })),
     'lab',
     renderers,

@@ -1,9 +1,9 @@
 /** A small lab of two nodes that runs every service that can be removed on its own. */
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
-import { stripUnsimulatedChecks } from '../../../scripts/demo/unsimulated-services.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
+import { stripChecksDemoCannotSimulate } from '../../../scripts/demo/unsimulated-services.ts'
 
 /** File contents by path relative to the lab's folder. Null removes a file. */
 export type LabFileOverrides = Readonly<Record<string, string | null>>
@@ -51,7 +51,7 @@ page: { title: A page, hosts: [nodes], layer: monitoring, files: [/etc/page] }
 }
 
 /** The nodes are n1, n2 and so on. The deployer uses port 2222, on which sshd listens only if it is configured to. */
-export function renderAllServicesLab(nodes: readonly number[] = [1, 2], files: LabFileOverrides = {}): Rendering {
+export function renderAllServicesLab(nodes: readonly number[] = [1, 2], files: LabFileOverrides = {}): LabRendering {
   const nodeFiles = nodes.map((id) => {
     const address = `public: { port: eno1, address: 192.0.2.${10 + id}/24, gateway: 192.0.2.1 }`
     return [`nodes/n${id}.yaml`, `id: ${id}\naddresses: { ${address}, services: 10.0.1.${10 + id} }\n`] as const
@@ -66,7 +66,7 @@ export function renderAllServicesLab(nodes: readonly number[] = [1, 2], files: L
     ...files,
   }
   const sources = Object.entries(texts).flatMap(([path, text]) => (text === null ? [] : [{ path, text }]))
-  const { lab, problems } = buildLabDefinition(sources, 'lab', renderers)
+  const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
   if (lab === null) throw new Error(JSON.stringify(problems, null, 1))
-  return stripUnsimulatedChecks(renderLab(lab, renderers, {}).rendering)
+  return stripChecksDemoCannotSimulate(renderLab(lab, renderers, {}).rendering)
 }

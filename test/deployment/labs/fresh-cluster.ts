@@ -1,8 +1,8 @@
 /** Three freshly installed Proxmox VE nodes that already have a VPN between them and are about to form a cluster. */
 import { renderers } from '../../../renderers/index.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { runBatchedCommands } from '../../../scripts/lib/deployment/host/probe.ts'
-import { openSession } from '../../../scripts/lib/deployment/host/session.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { runBatchedHostCommands } from '../../../scripts/lib/deployment/host/probe.ts'
+import { openMultiHostSshSession } from '../../../scripts/lib/deployment/host/session.ts'
 import { startDeployedBench, type TestBench } from '../bench.ts'
 import { renderInitLab } from './new-lab.ts'
 
@@ -11,7 +11,7 @@ export const freshClusterNodes = ['pve1', 'pve2', 'pve3']
 export interface FreshCluster {
   readonly bench: TestBench
   /** The lab including its cluster. */
-  readonly whole: Rendering
+  readonly whole: LabRendering
 }
 
 export async function startFreshCluster(pace: number): Promise<FreshCluster> {
@@ -23,12 +23,15 @@ export async function startFreshCluster(pace: number): Promise<FreshCluster> {
 }
 
 /** Returns the vote count and quorum state that each node reports. */
-export async function queryQuorumVotes({ connect, lab }: TestBench, { hosts }: Rendering): Promise<readonly string[]> {
+export async function queryQuorumVotes(
+  { connect, lab }: TestBench,
+  { hosts }: LabRendering,
+): Promise<readonly string[]> {
   const routes = Object.fromEntries(Object.values(hosts).map(({ host, way }) => [host, way]))
-  const session = openSession(connect, routes, 'asking', lab.clock)
+  const session = openMultiHostSshSession(connect, routes, 'asking', lab.clock)
   try {
     const results = await Promise.all(
-      freshClusterNodes.map((node) => runBatchedCommands(node, session, [['corosync-quorumtool', '-s']])),
+      freshClusterNodes.map((node) => runBatchedHostCommands(node, session, [['corosync-quorumtool', '-s']])),
     )
     return results.map(([result]) => {
       const field = (key: string) => new RegExp(`^${key}:\\s+(\\S+)`, 'm').exec(result?.stdout ?? '')?.[1] ?? '?'

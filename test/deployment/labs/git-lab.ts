@@ -2,11 +2,11 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { renderers } from '../../../renderers/index.ts'
-import { deploy, type DeployOptions } from '../../../scripts/deploy.ts'
-import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/load-lab.ts'
+import { runDeployCommand, type DeployCommandOptions } from '../../../scripts/deploy.ts'
+import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../../scripts/lib/twin/simulated/lab.ts'
 import { createTemporaryRepository, type TemporaryRepository } from '../../bundle/temporary-repository.ts'
 import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
@@ -15,13 +15,16 @@ import { recordingTerminal } from '../../tools/paper.ts'
 export interface GitLab {
   readonly repository: TemporaryRepository
   readonly hosts: SimulatedLab
-  readonly reach: HostTransport
+  readonly reach: HostConnectorAndClock
   /** The lab's folder. */
   readonly lab: string
   /** Replaces the lab with exactly these files and commits them. Returns the commit hash. */
   commit(files: GitLabFiles): Promise<string>
   /** Runs `quorate deploy`, by default with --apply. `through` wraps the connections. */
-  deploy(options?: Partial<DeployOptions>, through?: (connect: HostConnector) => HostConnector): Promise<CapturedRun>
+  deploy(
+    options?: Partial<DeployCommandOptions>,
+    through?: (connect: SshHostConnector) => SshHostConnector,
+  ): Promise<CapturedRun>
   /** Returns the commit of refs/quorate/deployed, or null if the ref does not exist. */
   deployed(): string | null
   /** Returns the content of a host's file, or null if it does not exist. */
@@ -74,12 +77,12 @@ export async function startGitLab(superset: GitLabFiles): Promise<GitLab> {
   }
   writeLab(superset)
   const silent = { note: (text: string) => process.stderr.write(text), colour: false, warnings: false }
-  const rendering = await requireRendering(lab, repository.folder, renderers, silent)
+  const rendering = await renderLabOrThrow(lab, repository.folder, renderers, silent)
   const folder = join(repository.folder, 'node_modules', 'hosts')
   const hosts = await startSimulatedLab({ rendering, folder, pace: 20 })
   const knownHosts = parseKnownHosts(hosts.knownHosts)
   const identity = { privateKey: hosts.privateKey }
-  const reach: HostTransport = {
+  const reach: HostConnectorAndClock = {
     connect: (ways) => Promise.resolve(createSshConnector({ routes: ways, knownHosts, identity, dial: hosts.dial })),
     clock: hosts.clock,
   }
@@ -95,8 +98,8 @@ export async function startGitLab(superset: GitLabFiles): Promise<GitLab> {
     async deploy(options = {}, through = (connect) => connect) {
       const { printed, terminal } = recordingTerminal({ columns: 120 })
       const allOptions = { ...plainDeployOptions, lab, apply: true, ...options }
-      const connect: HostTransport['connect'] = async (...input) => through(await reach.connect(...input))
-      const exit = await deploy(allOptions, terminal, { ...reach, connect })
+      const connect: HostConnectorAndClock['connect'] = async (...input) => through(await reach.connect(...input))
+      const exit = await runDeployCommand(allOptions, terminal, { ...reach, connect })
       return { exit, ...printed }
     },
     deployed() {

@@ -1,8 +1,8 @@
 /** A cluster of two Proxmox VE nodes, and a guest that quorate creates. */
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 
 export const guestLabYaml = 'name: guests\nplatform: proxmox\ndebian: 13\nmanagement: { network: public }\n'
 
@@ -17,11 +17,11 @@ const files = {
 }
 
 /** `changed` overrides files by path. Null removes a file. */
-export function renderGuestLab(changed: Readonly<Record<string, string | null>> = {}): Rendering {
+export function renderGuestLab(changed: Readonly<Record<string, string | null>> = {}): LabRendering {
   const sources = Object.entries({ ...files, ...changed }).flatMap(([path, text]) =>
     text === null ? [] : [{ path, text }],
   )
-  const { lab, problems, secrets } = buildLabDefinition(sources, 'lab', renderers)
+  const { lab, problems, secrets } = parseAndValidateLab(sources, 'lab', renderers)
   if (lab === null) throw new Error(problems.map(({ message }) => message).join('\n'))
   return renderLab(lab, renderers, secrets.fingerprints).rendering
 }

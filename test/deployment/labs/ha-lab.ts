@@ -1,7 +1,7 @@
 /** Simulates Proxmox VE HA with one state that all hosts share, which a fake ha-manager reads and changes. */
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 
 export type SimulatedHaState = 'armed' | 'disarming' | 'disarmed'
 export type HaDefect =
@@ -111,7 +111,7 @@ function writeShellScript(path: string, body: string): void {
 }
 
 /** Turns the small lab's pool into a quorum, which each step interrupts for up to `maxSeconds`. */
-export function withQuorumGroups(rendering: Rendering, maxSeconds: number): Rendering {
+export function withQuorumGroups(rendering: LabRendering, maxSeconds: number): LabRendering {
   const bundles = Object.values(rendering.hosts).map((bundle) => ({
     ...bundle,
     groups: bundle.groups.map((group) => ({ ...group, kind: 'quorum' as const })),

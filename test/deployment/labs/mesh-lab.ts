@@ -2,7 +2,7 @@
 import type { Json, Lab } from '../../../renderers/renderer.ts'
 import { tinc } from '../../../renderers/tinc/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { buildSmallLab } from './small-lab.ts'
 
 /**
@@ -12,7 +12,7 @@ export function renderMeshLab(
   hosts: readonly string[],
   fingerprints: Readonly<Record<string, string>>,
   network: Readonly<Record<string, Json>> = {},
-): Rendering {
+): LabRendering {
   const plain = buildSmallLab(hosts)
   const meshAddress = (index: number) => `10.9.0.${index + 1}`
   const entries = Object.values(plain.hosts).map((host, index) => {

@@ -1,10 +1,10 @@
 /** Renders the lab that `quorate init` writes for new servers. */
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
-import { collectInitAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
-import { generateLabFiles } from '../../../scripts/lib/repository/lab-files.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
+import { collectInitWizardAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
+import { generateNewLabYamlFiles } from '../../../scripts/lib/repository/lab-files.ts'
 
 const addresses = ['198.51.100.11/24', '203.0.113.12/24', '192.0.2.13/24', '198.51.100.14/24']
 
@@ -12,13 +12,16 @@ const addresses = ['198.51.100.11/24', '203.0.113.12/24', '192.0.2.13/24', '198.
 export async function renderInitLab(
   nodes: readonly string[],
   edit: (files: Readonly<Record<string, string>>) => Readonly<Record<string, string>> = (files) => files,
-): Promise<Rendering> {
+): Promise<LabRendering> {
   const node = nodes.map((name, index) => `${name}=${addresses[index]}`)
   const files = edit(
-    generateLabFiles(await collectInitAnswers({ node, guests: 'none' }, 'lab', renderers, null), renderers),
+    generateNewLabYamlFiles(
+      await collectInitWizardAnswers({ node, guests: 'none' }, 'lab', renderers, null),
+      renderers,
+    ),
   )
   const sources = Object.entries(files).map(([path, text]) => ({ path, text }))
-  const { lab, problems, secrets } = buildLabDefinition(sources, 'lab', renderers)
+  const { lab, problems, secrets } = parseAndValidateLab(sources, 'lab', renderers)
   if (lab === null) throw new Error(problems.map(({ message }) => message).join('\n'))
   return renderLab(lab, renderers, secrets.fingerprints).rendering
 }

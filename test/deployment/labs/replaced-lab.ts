@@ -6,16 +6,16 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { renderers } from '../../../renderers/index.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import {
   planNodeReplacement,
   prepareNodeReplacement,
-  type ReplacementPlan,
-  type ReplaceRequest,
+  type NodeReplacementPlan,
+  type NodeReplacementRequest,
 } from '../../../scripts/lib/deployment/replace-node.ts'
 import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
 import { startTestBench, startDeployedBench, type TestBench } from '../bench.ts'
 import { freshClusterNodes } from './fresh-cluster.ts'
@@ -25,7 +25,7 @@ import { removeHostFolders } from '../remove-hosts.ts'
 export interface NodeReplacementLab {
   readonly bench: TestBench
   /** The lab with the new server's address. */
-  readonly target: Rendering
+  readonly target: LabRendering
   close(): Promise<void>
 }
 
@@ -96,8 +96,8 @@ let runs = 0
 /** Runs the part of `quorate replace` that precedes the deployment. */
 export async function runReplacePreparation(
   { bench, target }: NodeReplacementLab,
-  more: Partial<ReplaceRequest> = {},
-): Promise<ReplacementPlan> {
+  more: Partial<NodeReplacementRequest> = {},
+): Promise<NodeReplacementPlan> {
   const request = {
     node: 'pve2',
     isOff: true,
@@ -121,7 +121,7 @@ export async function runReplacePreparation(
 /** Runs all of `quorate replace`. */
 export async function runNodeReplacement(
   lab: NodeReplacementLab,
-  connect: HostConnector = lab.bench.connect,
+  connect: SshHostConnector = lab.bench.connect,
 ): Promise<DeployOutcome> {
   const { without, otherKeys } = await runReplacePreparation(lab, { connect })
   return await lab.bench.deploy(lab.target, { without, acceptKey: otherKeys, connect })

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path'
 import { keepalived } from '../../../renderers/keepalived/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { Clock } from '../../../scripts/lib/deployment/clock.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
@@ -23,7 +23,7 @@ export type RouterLabVersion = keyof typeof routerPasswords
 export interface RouterLab {
   readonly bench: TestBench
   readonly clock: Clock
-  readonly sides: Readonly<Record<RouterLabVersion, Rendering>>
+  readonly sides: Readonly<Record<RouterLabVersion, LabRendering>>
   deploy(side: RouterLabVersion, more?: Partial<DeployRequest>): Promise<DeployOutcome>
   /** The options to deploy that version with, other than its rendering. */
   request(side: RouterLabVersion): Partial<DeployRequest>
@@ -88,7 +88,7 @@ diary=$line
 while read -r word password; do [ "$word" != auth_pass ] || diary="$diary $1 $password"; done <"$FILE"
 printf '%s\n' "$diary" >>"$LAB/.lab/told"`
 
-function renderRouterLab(fingerprint: string): Rendering {
+function renderRouterLab(fingerprint: string): LabRendering {
   const plain = buildSmallLab(routerLabHosts)
   const network = plain.networks['public']
   if (network === undefined) throw new Error('the small lab has another network now')

@@ -2,7 +2,7 @@
 import * as assert from 'uvu/assert'
 import { noEffect, type EntryOwnership, type Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { buildSmallLab } from './small-lab.ts'
 
 export interface SharedFileSettings {
@@ -48,7 +48,7 @@ export const sharedFileRenderer: Renderer = {
 export function renderSharedFileLab(
   sharedFile: SharedFileSettings | null,
   hosts: readonly string[] = ['n1', 'n2'],
-): Rendering {
+): LabRendering {
   const lab = buildSmallLab(hosts)
   const nodes = Object.entries(lab.hosts).map(([name, host]) => [name, { ...host, platform: 'proxmox' as const }])
   const services = sharedFile === null ? {} : { shared: JSON.parse(JSON.stringify(sharedFile)) }

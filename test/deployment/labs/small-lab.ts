@@ -1,7 +1,7 @@
 /** A small lab for deployment tests: hosts with one web service, of which two must be up at all times. */
 import type { Host, Lab, Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 
 export interface WebServiceSettings {
   /** The content of web.conf. */
@@ -96,7 +96,7 @@ export function renderSmallLab(
   byHost: Readonly<Record<string, Partial<WebServiceSettings>>> = {},
   hosts = ['n1', 'n2', 'n3'],
   user = 'root',
-): Rendering {
+): LabRendering {
   return renderLab({ ...buildSmallLab(hosts, user), services: { web: { ...settings, byHost } } }, [webRenderer], {})
     .rendering
 }
@@ -140,7 +140,7 @@ function smallLabNode(name: string, id: number): Host {
 }
 
 /** Replaces the probes of every part with one that never passes. */
-export function withUnhealthyProbes(rendering: Rendering): Rendering {
+export function withUnhealthyProbes(rendering: LabRendering): LabRendering {
   const probe = { title: 'it is as it should be', run: ['test', '-e', '/nowhere'], exit: [0], withinSeconds: 2 }
   const bundles = Object.entries(rendering.hosts).map(([host, bundle]) => {
     return [host, { ...bundle, parts: bundle.parts.map((part) => ({ ...part, probe: [probe] })) }] as const

@@ -4,9 +4,12 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group, GroupMember, Probe } from '../../../renderers/renderer.ts'
-import type { Bundle } from '../../../scripts/lib/bundle/rendering.ts'
-import { withDepartingNodes } from '../../../scripts/lib/deployment/state/departing.ts'
-import { buildGroupView, type RolloutPosition } from '../../../scripts/lib/deployment/groups/group-health.ts'
+import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
+import { addEmptyBundlesForRemovedNodes } from '../../../scripts/lib/deployment/state/departing.ts'
+import {
+  buildGroupHealthCheckSpec,
+  type RolloutProgressLookup,
+} from '../../../scripts/lib/deployment/groups/group-health.ts'
 import { startTestBench } from '../bench.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { unneededForNodeTests, copyDemoLab } from '../labs/demo-copy.ts'
@@ -25,12 +28,16 @@ function group(hosts: readonly string[]): Group {
   return { id: 'vpn', kind: 'pool', minimum: 1, soakSeconds: 0, members, agree: [] }
 }
 
-function bundles(hosts: readonly string[]): Readonly<Record<string, Bundle>> {
-  return Object.fromEntries(hosts.map((host) => [host, { host, groups: [group(hosts)] } as unknown as Bundle]))
+function bundles(hosts: readonly string[]): Readonly<Record<string, HostConfigBundle>> {
+  return Object.fromEntries(
+    hosts.map((host) => [host, { host, groups: [group(hosts)] } as unknown as HostConfigBundle]),
+  )
 }
 
-const asked = (world: RolloutPosition) =>
-  buildGroupView('vpn', world)?.members.map(({ host, up }) => `${host}: ${up.map(({ title }) => title).join(' ')}`)
+const asked = (world: RolloutProgressLookup) =>
+  buildGroupHealthCheckSpec('vpn', world)?.members.map(
+    ({ host, up }) => `${host}: ${up.map(({ title }) => title).join(' ')}`,
+  )
 
 const world = (before: readonly string[], after: readonly string[], updated: readonly string[], completed = false) => ({
   before: bundles(before),
@@ -50,7 +57,7 @@ test('what a change takes away is asked for until the member’s own first step,
   const withLinks = (numbers: readonly number[]) => {
     const up = numbers.map((number) => ping(`link${number}`))
     const members = ['a', 'b'].map((host) => ({ ...member(host, []), up: [...up, ping('quorum')] }))
-    const bundle = (host: string) => ({ host, groups: [{ ...group([]), members }] }) as unknown as Bundle
+    const bundle = (host: string) => ({ host, groups: [{ ...group([]), members }] }) as unknown as HostConfigBundle
     return { a: bundle('a'), b: bundle('b') }
   }
   const between = { ...world(['a', 'b'], ['a', 'b'], []), before: withLinks([0, 1]), after: withLinks([0, 2]) }
@@ -70,7 +77,7 @@ test('a host whose address changes is asked for at the one that it has', () => {
         .map(([peer, address]): Probe => ({ ...ping(address), peers: [peer], addressed: true }))
     const members = hosts.map(([host]) => ({ ...member(host, []), up: up(host) }))
     return Object.fromEntries(
-      hosts.map(([host]) => [host, { host, groups: [{ ...group([]), members }] } as unknown as Bundle]),
+      hosts.map(([host]) => [host, { host, groups: [{ ...group([]), members }] } as unknown as HostConfigBundle]),
     )
   }
   const [old, one, all] = [
@@ -116,10 +123,10 @@ test('a fourth node joins two VPNs step by step, leaves them again, one of them 
       ['applied', 'applied', 'applied', 'applied'],
     )
     assert.ok(outcome.steps.every(({ outcome: end }) => end === 'confirmed'))
-    const back = await expectSuccess(bench.deploy(withDepartingNodes(three, four.hosts)))
+    const back = await expectSuccess(bench.deploy(addEmptyBundlesForRemovedNodes(three, four.hosts)))
     assert.is(back.hosts['pve4']?.outcome, 'applied')
     assert.not.ok(existsSync(join(bench.lab.folder('pve4'), 'etc/tinc/cluster/tinc.conf')))
-    const same = await bench.deploy(withDepartingNodes(three, four.hosts))
+    const same = await bench.deploy(addEmptyBundlesForRemovedNodes(three, four.hosts))
     assert.equal([...new Set(Object.values(same.hosts).map(({ outcome: end }) => end))], ['unchanged'])
     await expectSuccess(bench.deploy(four))
     for (const node of [1, 2, 3, 4]) edit(`nodes/pve${node}.yaml`, / {2}services: .*\n/, '')

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { removeDeadNode } from '../../../scripts/lib/deployment/proxmox-cluster/leave-cluster.ts'
+import { removeDeadNodeFromCluster } from '../../../scripts/lib/deployment/proxmox-cluster/leave-cluster.ts'
 import { createLocalHost, type LocalHost } from '../local-host.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { rawWrite } from '../raw-calls.ts'
@@ -85,7 +85,7 @@ test('a dead node is forgotten where pvecm says that it could not end it, and no
   useAndClose(member(), async (host) => {
     const list = (...nodes: readonly string[]) => nodes.map((node) => `  node {\n    name: ${node}\n  }\n`).join('')
     const clock = { sleep: () => Promise.resolve() }
-    const forget = () => removeDeadNode({ session: host.session, clock }, 'gone', 'host')
+    const forget = () => removeDeadNodeFromCluster({ session: host.session, clock }, 'gone', 'host')
     mkdirSync(join(host.root, 'etc/pve'), { recursive: true })
     host.write('/etc/corosync/corosync.conf', list('host', 'gone'))
     host.replace('pvecm', 'echo "cluster not ready - no quorum?" >&2; exit 255')

@@ -7,10 +7,13 @@ import {
   pveConfigFileNames,
   type PveConfigFiles,
 } from '../../../scripts/lib/deployment/proxmox-cluster/config/config-files.ts'
-import { findPrunedBackups, parseRetention } from '../../../scripts/lib/deployment/proxmox-cluster/config/retention.ts'
 import {
-  planJoinCarryOver,
-  saveSettingsBeforeJoin,
+  predictPrunedBackups,
+  parseBackupRetention,
+} from '../../../scripts/lib/deployment/proxmox-cluster/config/retention.ts'
+import {
+  planSettingsKeptOnClusterJoin,
+  saveSettingsBeforeClusterJoin,
   type PveNodeSettings,
 } from '../../../scripts/lib/deployment/proxmox-cluster/join-settings.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -33,7 +36,10 @@ test('servers from one installer keep their storage, restricted to them, and los
       'storage.cfg': `${dir('local', '/var/lib/vz')}\n${zfs}`,
       'user.cfg': 'user:root@pam:1:0:::a@example.org:::\n',
     })
-  const { carried, objections } = planJoinCarryOver(settingsOf('pve1', {}), [installed('pve2'), installed('pve3')])
+  const { carried, objections } = planSettingsKeptOnClusterJoin(settingsOf('pve1', {}), [
+    installed('pve2'),
+    installed('pve3'),
+  ])
   assert.equal(objections, [])
   assert.equal(
     [...carried.values()].map((all) => all.map(({ text }) => text)),
@@ -49,7 +55,7 @@ test('an ID that the cluster uses otherwise, users, permissions and keys are lis
   )
   const users =
     'user:anna@pve:1:0::::::\nuser:carl@pve:1:0::::::\ntoken:carl@pve!ci:0:1::\nacl:1:/:anna@pve:Administrator:\n'
-  const { carried, objections } = planJoinCarryOver(cluster, [
+  const { carried, objections } = planSettingsKeptOnClusterJoin(cluster, [
     settingsOf('pve4', { 'storage.cfg': dir('four'), 'user.cfg': users }, ['ssh-rsa AAAA laptop', 'ssh-rsa CCCC carl']),
   ])
   assert.equal([carried.get('pve4'), objections[0]?.accept], [[], 'settings@pve4'])
@@ -86,11 +92,11 @@ case $1 in is-active) [ -e "units/$2" ] ;; stop) rm -f "units/$2" ;; start) : >"
 }
 
 const own = { 'storage.cfg': dir('four'), 'user.cfg': 'user:carl@pve:1:0::::::\n', 'priv/storage/four.enc': 'key\n' }
-const plan = planJoinCarryOver(settingsOf('pve1', {}), [settingsOf('host', own)])
+const plan = planSettingsKeptOnClusterJoin(settingsOf('pve1', {}), [settingsOf('host', own)])
 
 test('after the join the node adds its storage with its key, once', () =>
   useAndClose(member(own), async (host) => {
-    await saveSettingsBeforeJoin(host.session, 'host', plan)
+    await saveSettingsBeforeClusterJoin(host.session, 'host', plan)
     rmSync(join(host.root, 'etc/pve'), { recursive: true })
     host.write('/etc/pve/storage.cfg', zfs)
     writeFileSync(join(host.root, 'etc/pve/corosync.conf'), '')
@@ -102,7 +108,7 @@ test('after the join the node adds its storage with its key, once', () =>
 
 test('after a failed join the node has its own settings again', () =>
   useAndClose(member(own), async (host) => {
-    await saveSettingsBeforeJoin(host.session, 'host', plan)
+    await saveSettingsBeforeClusterJoin(host.session, 'host', plan)
     await call(host, 'cluster-leave', [['joined', 'host']])
     for (const [name, text] of Object.entries(own)) assert.is(host.read(`/etc/pve/${name}`), text)
   }))
@@ -147,9 +153,9 @@ test('each period of a retention counts only what the earlier ones do not cover'
   const day = (date: string) => Date.parse(`${date}T02:00:00Z`) / 1000
   // A Wednesday and a Tuesday, the Sunday and Saturday before, and earlier months.
   const dates = ['2026-03-11', '2026-03-10', '2026-03-08', '2026-03-07', '2026-02-20', '2026-02-01', '2026-01-05']
-  const pruned = findPrunedBackups(dates.map(day), parseRetention('keep-daily=1,keep-weekly=1,keep-monthly=1'))
+  const pruned = predictPrunedBackups(dates.map(day), parseBackupRetention('keep-daily=1,keep-weekly=1,keep-monthly=1'))
   assert.equal(pruned, ['2026-03-10', '2026-03-07', '2026-02-01', '2026-01-05'].map(day))
-  assert.equal(findPrunedBackups(dates.map(day), parseRetention('keep-all=1')), [])
+  assert.equal(predictPrunedBackups(dates.map(day), parseBackupRetention('keep-all=1')), [])
 })
 
 test.run()

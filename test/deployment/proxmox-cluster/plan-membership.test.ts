@@ -3,12 +3,12 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { Renderer } from '../../../renderers/renderer.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import {
   planClusterMembership,
-  refusePartialMembershipChange,
+  refusePartialClusterJoinOrLeave,
 } from '../../../scripts/lib/deployment/proxmox-cluster/plan-membership.ts'
-import type { PveFacts } from '../../../scripts/lib/deployment/state/pve-facts.ts'
+import type { PveNodeClusterFacts } from '../../../scripts/lib/deployment/state/pve-facts.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { renderInitLab } from '../labs/new-lab.ts'
@@ -16,12 +16,12 @@ import { renderInitLab } from '../labs/new-lab.ts'
 const nodes = ['pve1', 'pve2', 'pve3', 'pve4']
 const three = await renderInitLab(nodes.slice(0, 3))
 const four = await renderInitLab(nodes)
-const nothing: Rendering = { ...three, hosts: {} }
+const nothing: LabRendering = { ...three, hosts: {} }
 
-const alone: PveFacts = { isMounted: true, cluster: null, nodes: [], guests: {}, formed: null, move: 'none' }
-const inside = (...members: readonly string[]): PveFacts => ({ ...alone, cluster: 'K', nodes: members })
+const alone: PveNodeClusterFacts = { isMounted: true, cluster: null, nodes: [], guests: {}, formed: null, move: 'none' }
+const inside = (...members: readonly string[]): PveNodeClusterFacts => ({ ...alone, cluster: 'K', nodes: members })
 
-type Said = Readonly<Record<string, PveFacts | null>>
+type Said = Readonly<Record<string, PveNodeClusterFacts | null>>
 
 /** What hosts say: of themselves, and of HA. */
 function facts(said: Said, ha: HostFacts['ha'] = 'none'): ReadonlyMap<string, HostFacts> {
@@ -98,8 +98,11 @@ test('a cluster name that is too long for Proxmox VE is refused', () => {
 
 test('--only does not make half a cluster', () => {
   const formation = planClusterMembership(nothing, three, renderers, facts({ pve1: alone, pve2: alone, pve3: alone }))
-  assert.throws(() => refusePartialMembershipChange(formation, ['pve1']), /pve2, pve3 would join or leave the cluster/)
-  refusePartialMembershipChange(formation, ['pve1', 'pve2', 'pve3'])
+  assert.throws(
+    () => refusePartialClusterJoinOrLeave(formation, ['pve1']),
+    /pve2, pve3 would join or leave the cluster/,
+  )
+  refusePartialClusterJoinOrLeave(formation, ['pve1', 'pve2', 'pve3'])
 })
 
 test.run()

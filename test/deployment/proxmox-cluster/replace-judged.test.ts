@@ -1,25 +1,25 @@
 /** Who may take the place of a dead node, and what becomes of its guests: told by what the living ones say, before anything is touched. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { PveFacts } from '../../../scripts/lib/deployment/state/pve-facts.ts'
+import type { PveNodeClusterFacts } from '../../../scripts/lib/deployment/state/pve-facts.ts'
 import { parseCorosyncNodeAddresses } from '../../../scripts/lib/deployment/proxmox-cluster/old-server-check.ts'
 import {
-  classifyStrandedGuest,
-  type StrandedGuestFate,
+  classifyDeadNodeGuestRecovery,
+  type DeadNodeGuestRecoverability,
 } from '../../../scripts/lib/deployment/proxmox-cluster/stranded-guests.ts'
 import {
-  checkNodeReplacement,
-  type NodeReplacement,
+  checkNodeCanBeReplaced,
+  type ReplacedNodeMembership,
 } from '../../../scripts/lib/deployment/proxmox-cluster/check-node-replacement.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 
-const alone: PveFacts = { isMounted: true, cluster: null, nodes: [], guests: {}, formed: null, move: 'none' }
-const inside = (...nodes: readonly string[]): PveFacts => ({ ...alone, cluster: 'K', nodes })
+const alone: PveNodeClusterFacts = { isMounted: true, cluster: null, nodes: [], guests: {}, formed: null, move: 'none' }
+const inside = (...nodes: readonly string[]): PveNodeClusterFacts => ({ ...alone, cluster: 'K', nodes })
 const all = ['pve1', 'pve2', 'pve3']
 
 interface Said {
-  readonly pve?: Readonly<Record<string, PveFacts | null>>
+  readonly pve?: Readonly<Record<string, PveNodeClusterFacts | null>>
   readonly name?: string
   readonly online?: readonly string[]
   readonly quorate?: number
@@ -33,7 +33,7 @@ function judged({
   online = ['pve1', 'pve3'],
   quorate = 1,
   isMarked = false,
-}: Said = {}): NodeReplacement {
+}: Said = {}): ReplacedNodeMembership {
   const hosts = { pve1: inside(...all), pve2: alone, pve3: inside(...all), ...pve }
   const facts = new Map(Object.entries(hosts).map(([host, each]) => [host, { host, pve: each } as HostFacts]))
   const nodelist = Object.fromEntries(all.map((node) => [node, { online: online.includes(node) ? 1 : 0 }]))
@@ -43,7 +43,7 @@ function judged({
     ['pve2', JSON.stringify({ nodename: name, version: 1 })],
     ['pve3', living('pve3')],
   ])
-  return checkNodeReplacement('pve2', { facts, members, isMarked })
+  return checkNodeCanBeReplaced('pve2', { facts, members, isMarked })
 }
 
 function refused(said: Said): string {
@@ -112,7 +112,7 @@ const fates: readonly (readonly [
   id: string,
   kind: 'lxc' | 'qemu-server',
   definition: string,
-  fate: StrandedGuestFate,
+  fate: DeadNodeGuestRecoverability,
 ])[] = [
   [
     'a disk on the node',
@@ -152,16 +152,16 @@ const fates: readonly (readonly [
 
 for (const [why, id, kind, definition, fate] of fates) {
   test(`what becomes of a guest with ${why}`, () => {
-    assert.equal(classifyStrandedGuest({ id, kind }, definition, shared, living).fate, fate)
+    assert.equal(classifyDeadNodeGuestRecovery({ id, kind }, definition, shared, living).fate, fate)
   })
 }
 
 test('a guest has the name of its definition', () => {
   assert.is(
-    classifyStrandedGuest({ id: '1', kind: 'lxc' }, 'arch: amd64\nhostname: wiki\n', shared, living).name,
+    classifyDeadNodeGuestRecovery({ id: '1', kind: 'lxc' }, 'arch: amd64\nhostname: wiki\n', shared, living).name,
     'wiki',
   )
-  assert.is(classifyStrandedGuest({ id: '1', kind: 'qemu-server' }, 'name: db\n', shared, living).name, 'db')
+  assert.is(classifyDeadNodeGuestRecovery({ id: '1', kind: 'qemu-server' }, 'name: db\n', shared, living).name, 'db')
 })
 
 test.run()

@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { interceptMessages, neverSettles, type HostMessage } from '../between.ts'
 import { fullQuorumVotes, queryQuorumVotes } from '../labs/fresh-cluster.ts'
 import { runNodeReplacement, startNodeReplacementLab, type NodeReplacementLab } from '../labs/replaced-lab.ts'
@@ -42,7 +42,7 @@ async function messages(): Promise<readonly At[]> {
 async function killedAt(lab: NodeReplacementLab, at: At, when: 'before' | 'after'): Promise<void> {
   let isDead = false
   await new Promise<void>((resolve, reject) => {
-    const connect: HostConnector = interceptMessages(lab.bench.connect, async (message, send) => {
+    const connect: SshHostConnector = interceptMessages(lab.bench.connect, async (message, send) => {
       if (isDead) return neverSettles
       if (message.host !== at.host || message.verb !== at.verb || message.nth !== at.nth) {
         const answer = await send()

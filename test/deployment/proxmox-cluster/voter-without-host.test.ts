@@ -2,14 +2,14 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group, GroupMember } from '../../../renderers/renderer.ts'
-import type { Bundle } from '../../../scripts/lib/bundle/rendering.ts'
+import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
 import {
-  checkGroupMinimum,
-  checkGroupHealth,
+  checkGroupKeepsMinimumMembers,
+  probeAvailabilityGroupHealth,
   describeUnhealthyGroup,
-  buildGroupView,
+  buildGroupHealthCheckSpec,
 } from '../../../scripts/lib/deployment/groups/group-health.ts'
-import { omitAbsentMembers } from '../../../scripts/lib/deployment/step/omit-absent-members.ts'
+import { omitAbsentGroupMembers } from '../../../scripts/lib/deployment/step/omit-absent-members.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 
 const member = (id: string, host: string): GroupMember => ({ id, host, votes: 1, needs: [], provides: [], up: [] })
@@ -22,7 +22,9 @@ const quorum: Group = {
   members: [member('vote@a', 'a'), member('vote@b', 'b'), device],
   agree: [],
 }
-const bundles = Object.fromEntries(['a', 'b'].map((host) => [host, { host, groups: [quorum] } as unknown as Bundle]))
+const bundles = Object.fromEntries(
+  ['a', 'b'].map((host) => [host, { host, groups: [quorum] } as unknown as HostConfigBundle]),
+)
 const world = {
   before: bundles,
   after: bundles,
@@ -40,22 +42,25 @@ const well = {
 }
 
 test('it is in the view of its group, and nobody is called for it', async () => {
-  const view = buildGroupView('quorum', world)!
+  const view = buildGroupHealthCheckSpec('quorum', world)!
   assert.equal(
     view.members.map(({ id }) => id),
     ['vote@a', 'vote@b', 'device@far'],
   )
-  const health = await checkGroupHealth({ ...view, members: [device] }, nobody, new Set())
+  const health = await probeAvailabilityGroupHealth({ ...view, members: [device] }, nobody, new Set())
   assert.is(describeUnhealthyGroup({ ...view, members: [device] }, health, new Set()), null)
 })
 
 test('with a node lost it makes up the majority, and where a step takes it away it does not', () => {
   const lost = new Set(['b'])
-  const view = omitAbsentMembers(buildGroupView('quorum', world)!, { missing: [], gone: [], lost })
+  const view = omitAbsentGroupMembers(buildGroupHealthCheckSpec('quorum', world)!, { missing: [], gone: [], lost })
   const health = { ...well, down: new Map([['vote@b', 'assumed to be down']]) }
-  assert.is(checkGroupMinimum(view, health, []), null)
-  assert.is(checkGroupMinimum(view, health, ['device@far']), 'quorum would drop to 1, below its minimum of 2')
-  assert.is(checkGroupMinimum(view, health, ['vote@a']), 'quorum would drop to 1, below its minimum of 2')
+  assert.is(checkGroupKeepsMinimumMembers(view, health, []), null)
+  assert.is(
+    checkGroupKeepsMinimumMembers(view, health, ['device@far']),
+    'quorum would drop to 1, below its minimum of 2',
+  )
+  assert.is(checkGroupKeepsMinimumMembers(view, health, ['vote@a']), 'quorum would drop to 1, below its minimum of 2')
 })
 
 test.run()

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
 import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -20,10 +20,10 @@ const labWith = (guest: string) => (end: number) =>
 const container = labWith('type: lxc\ncreate: {}')
 const vm = labWith("type: vm\ncreate: { image: 'local:import/debian.qcow2' }")
 
-const from = ({ hosts }: Rendering) => ({ formerWays: { wiki: hosts['wiki']!.way } })
+const from = ({ hosts }: LabRendering) => ({ formerWays: { wiki: hosts['wiki']!.way } })
 const fileOn = ({ lab }: TestBench, host: string, path: string) => join(lab.folder(host), path)
 const read = (bench: TestBench, host: string, path: string) => readFileSync(fileOn(bench, host, path), 'utf8')
-const withGuest = (first: Rendering, does: (bench: TestBench) => Promise<void>) =>
+const withGuest = (first: LabRendering, does: (bench: TestBench) => Promise<void>) =>
   useAndClose(startTestBench(first, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), does)
 
 test('a container gets its files at its new address, and is found at one that no commit names', () =>
@@ -102,7 +102,7 @@ test('a VM keeps its host keys, and gets its address by a restart that can be ro
 
     const second = boot()
     await expectSuccess(bench.deploy(vm(125), { ...from(vm(120)), postponeRestarts: true }))
-    const { hosts } = await queryLabStatus(vm(125), [], bench.connect)
+    const { hosts } = await queryLabDriftStatus(vm(125), [], bench.connect)
     assert.equal(
       [boot(), hosts['wiki']?.reachable, hosts['pve1']?.pending],
       [second, true, ['VM 110 is running, so changes to ipconfig0 take effect at its next start: qm reboot 110']],

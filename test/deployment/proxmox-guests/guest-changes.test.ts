@@ -9,15 +9,15 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { normalizeGuestConfig } from '../../../scripts/lib/bundle/guest-config.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { openSession } from '../../../scripts/lib/deployment/host/session.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { openMultiHostSshSession } from '../../../scripts/lib/deployment/host/session.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import { mergeSshRoutes } from '../../../scripts/lib/deployment/ssh/routes.ts'
-import { inspectFiles } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/deployment/ssh/routes.ts'
+import { inspectFilesOnHost } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
 
-const test = suite<{ bench: TestBench; held: Rendering }>('changes to a guest')
+const test = suite<{ bench: TestBench; held: LabRendering }>('changes to a guest')
 
 interface Change {
   readonly what: string
@@ -290,9 +290,9 @@ const merged = (old: Readonly<Record<string, string>>, more: Readonly<Record<str
 
 test('an import sees its definition as the host side does', async ({ bench, held }) => {
   const path = '/etc/pve/nodes/pve1/lxc/110.conf'
-  const session = openSession(bench.connect, mergeSshRoutes(held, {}), 'asking', bench.lab.clock)
+  const session = openMultiHostSshSession(bench.connect, mergeOldAndNewSshRoutes(held, {}), 'asking', bench.lab.clock)
   try {
-    const { texts } = await inspectFiles('pve1', session, [], [path])
+    const { texts } = await inspectFilesOnHost('pve1', session, [], [path])
     assert.match(texts[path] ?? '', /^card\/vmbr0: ip=192\.0\.2\.110\/24\ndisk: 8G$/m)
     const lines = (text: string) => text.split('\n').toSorted()
     assert.equal(lines(normalizeGuestConfig(readFileSync(confOn(bench), 'utf8'))), lines(texts[path] ?? ''))

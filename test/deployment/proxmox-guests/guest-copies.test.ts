@@ -5,8 +5,8 @@ import fc from 'fast-check'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
 import { isExhaustiveRun } from '../../tools/cases.ts'
@@ -39,7 +39,7 @@ const jobs = (bench: TestBench) =>
     .filter((job) => job !== '' && !job.includes('remove_job'))
     .map((job) => ['local:', 'target', 'schedule'].map((key) => new RegExp(`${key} (.*)`).exec(job)?.[1]).join(' '))
 
-async function reaches(bench: TestBench, target: Rendering, override: readonly string[] = []): Promise<void> {
+async function reaches(bench: TestBench, target: LabRendering, override: readonly string[] = []): Promise<void> {
   await expectSuccess(bench.deploy(target, { override, acceptOutage: ['watchdog'] }))
   const again = await bench.deploy(target)
   assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure))
@@ -80,7 +80,7 @@ test('a job that a failover has not turned round yet is no drift', async ({ benc
   assert.match(config, 'source pve1')
   mkdirSync(at('pve2'), { recursive: true })
   renameSync(join(at('pve1'), '110.conf'), join(at('pve2'), '110.conf'))
-  const { hosts } = await queryLabStatus(living, ['pve1'], bench.connect)
+  const { hosts } = await queryLabDriftStatus(living, ['pve1'], bench.connect)
   renameSync(join(at('pve2'), '110.conf'), join(at('pve1'), '110.conf'))
   assert.not.match(JSON.stringify(hosts['pve1']), '110.conf')
 })
@@ -149,7 +149,7 @@ test('after any moves and edits it has one job to each other node, with a target
 test('status says what a node has found out', async ({ bench }) => {
   await reaches(bench, living)
   writeFileSync(join(bench.lab.folder('pve2'), 'run/quorate-health'), 'wiki has no backup\n')
-  const { hosts } = await queryLabStatus(living, ['pve1', 'pve2'], bench.connect)
+  const { hosts } = await queryLabDriftStatus(living, ['pve1', 'pve2'], bench.connect)
   assert.equal(hosts['pve2']?.troubles, ['wiki has no backup'])
   assert.match(hosts['pve1']?.troubles?.[0] ?? '', 'not been checked recently')
 })

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
+import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
 import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { renderSharedFileLab, sharedFileRenderer, type SharedFileSettings } from '../labs/shared-lab.ts'
@@ -68,7 +68,11 @@ test('a running one goes on as it is: what waits for its next start is said, and
   const said = await deployed(bench, options(202, 'onboot: 1\nvga: qxl\n'))
   const waits = 'VM 202 is running, so changes to vga take effect at its next start: qm reboot 202'
   assert.equal(said, [waits])
-  const { hosts } = await queryLabStatus(renderSharedFileLab(options(202, 'onboot: 1\nvga: qxl\n')), [], bench.connect)
+  const { hosts } = await queryLabDriftStatus(
+    renderSharedFileLab(options(202, 'onboot: 1\nvga: qxl\n')),
+    [],
+    bench.connect,
+  )
   assert.equal([hosts['n1']?.pending, hosts['n2']?.pending], [[waits], []], 'its node says so for as long as it waits')
   assert.is(read(bench, fileOf(202)), 'cores: 2\nonboot: 1\n\n[PENDING]\nvga: qxl\n')
   const again = await bench.deploy(renderSharedFileLab(options(202, 'onboot: 1\nvga: qxl\n')))

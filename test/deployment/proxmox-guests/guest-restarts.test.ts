@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { deployWithDisturbance, type MessageSelector } from '../faults/disturbance.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
@@ -29,7 +29,7 @@ const young = renderGuestLab({ 'guests/wiki.yaml': guest('cores: 1, features: [k
 const definition = ({ lab }: TestBench) =>
   readFileSync(join(lab.folder('pve1'), 'etc/pve/nodes/pve1/lxc/110.conf'), 'utf8')
 
-async function withGuest(does: (bench: TestBench) => Promise<void>, first: Rendering = old) {
+async function withGuest(does: (bench: TestBench) => Promise<void>, first: LabRendering = old) {
   await useAndClose(startTestBench(old, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
     await expectSuccess(bench.deploy(first))
     await does(bench)

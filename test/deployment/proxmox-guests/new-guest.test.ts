@@ -8,8 +8,8 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { interceptMessages } from '../between.ts'
 import { deployWithDisturbance, type MessageSelector } from '../faults/disturbance.ts'
@@ -34,7 +34,7 @@ async function onHosts(
     node: { read(path: string): string; write(path: string, text: string): void },
   ) => Promise<void>,
   unmade: readonly string[] = ['wiki'],
-  rendering: Rendering = lab,
+  rendering: LabRendering = lab,
 ) {
   await useAndClose(startTestBench(rendering, pace, renderers, { proxmox: 'clustered', unmade }), async (bench) => {
     const at = (path: string) => join(bench.lab.folder('pve1'), path)
@@ -283,13 +283,13 @@ test('a guest that leaves the lab goes on as it is, and status names it until so
     const without = withNodeFiles({ 'guests/wiki.yaml': null })
     await expectSuccess(bench.deploy(without))
     assert.is(read(definition), before)
-    const { hosts } = await queryLabStatus(without, [], bench.connect)
+    const { hosts } = await queryLabDriftStatus(without, [], bench.connect)
     assert.match(
       hosts['pve1']?.pending.join() ?? '',
       /^wiki \(container 110\) is no longer in the lab but keeps running/,
     )
     assert.equal(hosts['pve2']?.pending, [])
-    const whole = await queryLabStatus(lab, ['pve1'], bench.connect)
+    const whole = await queryLabDriftStatus(lab, ['pve1'], bench.connect)
     assert.equal(whole.hosts['pve1']?.pending, [])
   }))
 

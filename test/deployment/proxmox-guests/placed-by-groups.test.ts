@@ -4,16 +4,16 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import {
-  conflictingEntries,
-  desiredSharedContent,
-  isSharedFile,
+  findConflictingUnmanagedEntries,
+  mergeEntriesIntoCoManagedFile,
+  isCoManagedFile,
 } from '../../../scripts/lib/deployment/state/shared-entries.ts'
 import { withLabValue } from '../../renderers/changed.ts'
 import { loadTestLab } from '../../renderers/lab-folder.ts'
 
 const office = withLabValue(await loadTestLab('office'), ['services', 'proxmox', 'version'], 9)
 const files = renderLab(office, renderers, {}).rendering.hosts['rack1']?.parts.flatMap((part) => part.files) ?? []
-const rules = files.filter(isSharedFile).find(({ path }) => path === '/etc/pve/ha/rules.cfg')!
+const rules = files.filter(isCoManagedFile).find(({ path }) => path === '/etc/pve/ha/rules.cfg')!
 
 const rule = (id: string, resources: string) =>
   `node-affinity: ${id}\n\tcomment Generated from HA group 'disks'.\n\tnodes rack1,rack2:2\n\tresources ${resources}\n\tstrict 1\n\n`
@@ -21,19 +21,21 @@ const live = (text: string) => ({ text, names: new Set<string>() })
 
 test('the rule that was a group goes when the lab places its guests: of two rules for one guest neither is used', () => {
   const there = live(rule('ha-group-disks', 'ct:110') + rule('ha-group-others', 'vm:300'))
-  assert.equal(conflictingEntries(rules, there), [])
-  const text = desiredSharedContent(rules, there).toString()
+  assert.equal(findConflictingUnmanagedEntries(rules, there), [])
+  const text = mergeEntriesIntoCoManagedFile(rules, there).toString()
   assert.equal(text.match(/(?<=node-affinity: ).*/g)?.toSorted(), ['disks', 'ha-group-others'])
   assert.is(text.match(/ct:110/g)?.length, 1)
 })
 
 test('a rule that places other guests besides is not taken out unasked', () => {
-  assert.equal(conflictingEntries(rules, live(rule('ha-group-disks', 'ct:110,vm:300'))), ['ha-group-disks'])
+  assert.equal(findConflictingUnmanagedEntries(rules, live(rule('ha-group-disks', 'ct:110,vm:300'))), [
+    'ha-group-disks',
+  ])
 })
 
 test('when ours leave, rules of others stay', () => {
   const there = rule('ha-group-disks', 'ct:110')
-  assert.is(desiredSharedContent(rules, live(there), 'leaves').toString(), there)
+  assert.is(mergeEntriesIntoCoManagedFile(rules, live(there), 'leaves').toString(), there)
 })
 
 test.run()

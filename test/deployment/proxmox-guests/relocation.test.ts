@@ -3,22 +3,25 @@ import { readFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import type { ClusterGuest } from '../../../scripts/lib/deployment/proxmox-cluster/pvesh-api.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { PveClusterGuestSummary } from '../../../scripts/lib/deployment/proxmox-cluster/pvesh-api.ts'
 import {
   pveConfigFileNames,
   type PveConfigFiles,
 } from '../../../scripts/lib/deployment/proxmox-cluster/config/config-files.ts'
 import {
   findMigrationObstacles,
-  type MigrationFacts,
+  type GuestMigrationPrecheckFacts,
 } from '../../../scripts/lib/deployment/proxmox-migration/migration-obstacles.ts'
 import {
-  planGuestRelocations,
+  planGuestMigrationsAndRenames,
   migrateOrRenameGuest,
 } from '../../../scripts/lib/deployment/proxmox-migration/migrate-and-rename.ts'
 import type { DeploymentRun } from '../../../scripts/lib/deployment/run/run.ts'
-import { findGuestEdits, applyGuestRenames } from '../../../scripts/lib/deployment/state/guest-edits.ts'
+import {
+  findRenamedOrMovedGuests,
+  applyGuestRenamesToFacts,
+} from '../../../scripts/lib/deployment/state/guest-edits.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { applyMergePatch, type LabValues } from '../../keys/lab-files.ts'
 import { renderLabValues } from '../../keys/state.ts'
@@ -35,17 +38,17 @@ const edited = (edit: LabValues) => renderLabValues(applyMergePatch(everydayLab,
 const moved = edited({ [wiki]: { node: 'pve2' } })
 
 /** The hosts hold `held`, and wiki runs on `node`. */
-function factsOf(held: Rendering, target: Rendering, node = 'pve1'): ReadonlyMap<string, HostFacts> {
+function factsOf(held: LabRendering, target: LabRendering, node = 'pve1'): ReadonlyMap<string, HostFacts> {
   const guests = [{ vmid: 110, note: 'made', recordedName: 'wiki', name: 'wiki', node, tool: 'pct' }]
   const all = Object.values(held.hosts).map((manifest) => {
     const host = manifest.host === 'wiki' && !('wiki' in target.hosts) ? 'docs' : manifest.host
     return [host, { host, manifest, guests, texts: {} } as unknown as HostFacts] as const
   })
-  return applyGuestRenames(new Map(all), target)
+  return applyGuestRenamesToFacts(new Map(all), target)
 }
 
 test('a guest moves only if its node in the lab has changed since the last deployment', () => {
-  const moves = (held: Rendering, node: string) => findGuestEdits(factsOf(held, moved, node), moved).length
+  const moves = (held: LabRendering, node: string) => findRenamedOrMovedGuests(factsOf(held, moved, node), moved).length
   const first = { ...moved, hosts: {} }
   assert.equal(
     [moves(edited({}), 'pve1'), moves(edited({}), 'pve2'), moves(moved, 'pve3'), moves(first, 'pve1')],
@@ -53,7 +56,7 @@ test('a guest moves only if its node in the lab has changed since the last deplo
   )
 })
 
-const live: ClusterGuest = {
+const live: PveClusterGuestSummary = {
   vmid: 110,
   type: 'lxc',
   node: 'pve1',
@@ -75,7 +78,7 @@ const target = {
 test('each obstacle to a migration is found, and none where there is none', () => {
   const rule = 'node-affinity: near\n\tresources ct:110\n\tnodes pve1:2,pve2:1\n'
   const limit = { 'datacenter.cfg': 'bwlimit: default=10240\n' }
-  const cases: readonly (readonly [Partial<MigrationFacts>, RegExp])[] = [
+  const cases: readonly (readonly [Partial<GuestMigrationPrecheckFacts>, RegExp])[] = [
     [{}, /^$/],
     [{ guest: { ...live, lock: 'backup' } }, /^it is locked/],
     [{ target: { ...target, spareMemoryBytes: Number.NaN } }, /^pve2 does not have 1024 MiB/],
@@ -98,7 +101,7 @@ test('each obstacle to a migration is found, and none where there is none', () =
 })
 
 /** Its nodes say that wiki runs on pve1, and nothing else. */
-function runFor(rendering: Rendering, more: Partial<DeploymentRun> = {}): DeploymentRun {
+function runFor(rendering: LabRendering, more: Partial<DeploymentRun> = {}): DeploymentRun {
   const resources = JSON.stringify([{ vmid: 110, type: 'lxc', node: 'pve1', status: 'running' }])
   const ask = (_host: string, _verb: string, _words: unknown, input: readonly (readonly string[])[]) => {
     const text = JSON.stringify(input).includes('resources') ? resources : '[]'
@@ -116,26 +119,28 @@ function runFor(rendering: Rendering, more: Partial<DeploymentRun> = {}): Deploy
 }
 
 test('a guest does not migrate to a node that cannot take it', () =>
-  assertRefused(planGuestRelocations(runFor(moved), factsOf(edited({}), moved)), 'guest-migration-blocked', [
+  assertRefused(planGuestMigrationsAndRenames(runFor(moved), factsOf(edited({}), moved)), 'guest-migration-blocked', [
     'wiki',
     'pve2',
   ]))
 
 test('a guest does not migrate to a node that is left out', () => {
   const facts = new Map([...factsOf(edited({}), moved)].filter(([host]) => host !== 'pve2'))
-  return assertRefused(planGuestRelocations(runFor(moved), facts), 'node-excluded', ['pve1', 'pve2'])
+  return assertRefused(planGuestMigrationsAndRenames(runFor(moved), facts), 'node-excluded', ['pve1', 'pve2'])
 })
 
 test('a container does not migrate if its restart takes a group below its minimum', () => {
   const dns = { 'services/dnsmasq.yaml': { network: 'lan', servers: { wiki: {}, docker: {} } } }
   const next = edited({ ...dns, [wiki]: { node: 'pve2' } })
   const run = runFor(next, { without: ['docker'] })
-  return assertRefused(planGuestRelocations(run, factsOf(edited(dns), next)), 'group-below-minimum', ['dnsmasq'])
+  return assertRefused(planGuestMigrationsAndRenames(run, factsOf(edited(dns), next)), 'group-below-minimum', [
+    'dnsmasq',
+  ])
 })
 
 test('with --postpone-restarts a container stays, and the command is printed', async () => {
   const run = runFor(moved, { postponeRestarts: true })
-  const [relocation] = await planGuestRelocations(run, factsOf(edited({}), moved))
+  const [relocation] = await planGuestMigrationsAndRenames(run, factsOf(edited({}), moved))
   assert.is(relocation?.needsMove, false)
   assert.match(run.progress.notices?.warnings?.[0] ?? '', 'pct migrate 110 pve2 --restart')
 })
@@ -147,7 +152,11 @@ test('a migration that exits 0 and leaves the guest where it was is a failure', 
     query: () => Promise.resolve(answer),
     run: (_host: string, words: readonly string[]) => Promise.resolve((calls.push(words.join(' ')), answer)),
   }
-  const relocation = { ...findGuestEdits(facts, moved)[0]!, live: { ...live, isRunning: false }, restarts: false }
+  const relocation = {
+    ...findRenamedOrMovedGuests(facts, moved)[0]!,
+    live: { ...live, isRunning: false },
+    restarts: false,
+  }
   return assertRefused(migrateOrRenameGuest(runFor(moved), commands, facts, relocation), 'guest-relocation-timeout', [
     'wiki',
     'pve2',
@@ -160,7 +169,7 @@ test('a deployment does not rename a member of etcd', () => {
   })
   const next = edited({ [wiki]: null, 'guests/docs.yaml': everydayLab[wiki]!, ...members('docs') })
   return assertRefused(
-    planGuestRelocations(runFor(next), factsOf(edited(members('wiki')), next)),
+    planGuestMigrationsAndRenames(runFor(next), factsOf(edited(members('wiki')), next)),
     'guest-rename-refused',
   )
 })

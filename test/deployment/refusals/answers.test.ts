@@ -1,24 +1,24 @@
 /** An answer that is a refusal, or that cannot be parsed, is never taken for a fact about the host. */
 import { test } from 'uvu'
-import type { LineFields } from '../../../scripts/lib/deployment/host/script-call.ts'
+import type { TabSeparatedFields } from '../../../scripts/lib/deployment/host/script-call.ts'
 import * as assert from 'uvu/assert'
 import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'
-import { listClusterGuests, parseApiRows } from '../../../scripts/lib/deployment/proxmox-cluster/pvesh-api.ts'
-import { createCommandRunner, requireCommandSuccess } from '../../../scripts/lib/deployment/host/command-runner.ts'
-import { runBatchedCommands } from '../../../scripts/lib/deployment/host/probe.ts'
+import { listClusterGuests, parsePveApiRows } from '../../../scripts/lib/deployment/proxmox-cluster/pvesh-api.ts'
+import { createHostCommandRunner, requireCommandSuccess } from '../../../scripts/lib/deployment/host/command-runner.ts'
+import { runBatchedHostCommands } from '../../../scripts/lib/deployment/host/probe.ts'
 import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { validateStagedFiles } from '../../../scripts/lib/deployment/step/files/validate.ts'
 import { expectFailure } from '../../tools/failure-of.ts'
 import { encodeBase64Text, refusalReply, createScriptedHosts, type ReplyScript } from '../scripted-hosts.ts'
 import { fakeSession, completeReply } from '../raw-calls.ts'
-import { rollBackGeneration } from '../../../scripts/lib/deployment/host/client/generation.ts'
-import { releaseHost } from '../../../scripts/lib/deployment/host/client/host-state.ts'
+import { rollBackHostFileGeneration } from '../../../scripts/lib/deployment/host/client/generation.ts'
+import { removeQuorateStateFromHost } from '../../../scripts/lib/deployment/host/client/host-state.ts'
 import { queryAptJob } from '../../../scripts/lib/deployment/host/client/packages.ts'
 import { requestHaDisarm } from '../../../scripts/lib/deployment/host/client/proxmox-ha.ts'
 
 function commandsOn(script: ReplyScript) {
   const { session, clock, keepLease } = createScriptedHosts(script)
-  return createCommandRunner(session, clock, keepLease)
+  return createHostCommandRunner(session, clock, keepLease)
 }
 
 const inspected = (record: readonly string[]) => inspectHost('n1', createScriptedHosts({ inspect: [record] }).session)
@@ -58,7 +58,7 @@ test('a record that is not JSON is refused with the error of the parser', async 
 
 test('a length of output that is not a number is refused', () =>
   assertRefused(
-    runBatchedCommands('n1', createScriptedHosts({ probe: [['ran', '0', '0', 'many', '0']] }).session, [['true']]),
+    runBatchedHostCommands('n1', createScriptedHosts({ probe: [['ran', '0', '0', 'many', '0']] }).session, [['true']]),
     'malformed-reply',
     ['stdoutBytes', '"ran"', '"many"'],
   ))
@@ -71,7 +71,7 @@ test('new files are not accepted if the host refuses to check them', () => {
 
 test('a probe that the host refuses fails with the reason of the host', () => {
   const { session } = createScriptedHosts({ probe: refusalReply('no room') })
-  return assertRefused(runBatchedCommands('n1', session, [['true']]), 'host-refused', ['n1', 'no room'])
+  return assertRefused(runBatchedHostCommands('n1', session, [['true']]), 'host-refused', ['n1', 'no room'])
 })
 
 test('a command that the host refuses fails with the reason of the host', () =>
@@ -89,12 +89,12 @@ test('a long command that vanishes without a result has not succeeded', () =>
 
 test('a long command is given up after 12 hours', async () => {
   const { session, clock, keepLease } = createScriptedHosts({ tasked: [['running']] })
-  await assertRefused(createCommandRunner(session, clock, keepLease).run('n1', ['true']), 'command-timeout', ['12'])
+  await assertRefused(createHostCommandRunner(session, clock, keepLease).run('n1', ['true']), 'command-timeout', ['12'])
   assert.is(clock.now(), 12 * 3_600_000)
 })
 
 test('output of pvesh that is not JSON is refused', () =>
-  assertRefused(() => parseApiRows('n1', 'ipcc_send_rec'), 'malformed-reply', ['JSON']))
+  assertRefused(() => parsePveApiRows('n1', 'ipcc_send_rec'), 'malformed-reply', ['JSON']))
 
 test('a guest without a node is refused', () => {
   const commands = commandsOn({ ask: [['ended', '0', encodeBase64Text('[{"vmid":100,"type":"lxc"}]'), '']] })
@@ -102,7 +102,8 @@ test('a guest without a node is refused', () => {
 })
 
 /** A host that replies with exactly these records. */
-const replying = (...records: readonly LineFields[]) => fakeSession(() => Promise.resolve({ records, refused: null }))
+const replying = (...records: readonly TabSeparatedFields[]) =>
+  fakeSession(() => Promise.resolve({ records, refused: null }))
 
 test('a reply without a required record is refused', async () => {
   const complete = completeReply('inspect')
@@ -137,10 +138,10 @@ test('a greeting from the login shell is ignored', async () => {
 })
 
 test('a rollback without a result has not succeeded', () =>
-  assertRefused(rollBackGeneration(replying(), { host: 'n1', generation: 'g1' }), 'malformed-reply', ['n1']))
+  assertRefused(rollBackHostFileGeneration(replying(), { host: 'n1', generation: 'g1' }), 'malformed-reply', ['n1']))
 
 test('a release without a result has not succeeded', () =>
-  assertRefused(releaseHost(replying(['state']), 'n1'), 'malformed-reply', ['"released"']))
+  assertRefused(removeQuorateStateFromHost(replying(['state']), 'n1'), 'malformed-reply', ['"released"']))
 
 test('an installation without an exit code has not succeeded', () =>
   assertRefused(queryAptJob(replying(['installing', 'install']), 'n1', { skipLines: 0 }), 'malformed-reply', [

@@ -3,15 +3,18 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { renderers } from '../../../renderers/index.ts'
-import { findNewestBackups, listRunningVmids } from '../../../scripts/lib/deployment/proxmox-cluster/newest-backups.ts'
-import { recoverClusterJobs } from '../../../scripts/lib/deployment/proxmox-cluster/recover-cluster-jobs.ts'
-import { formCluster } from '../../../scripts/lib/deployment/proxmox-cluster/form-cluster.ts'
+import {
+  findNewestGuestBackups,
+  listRunningVmids,
+} from '../../../scripts/lib/deployment/proxmox-cluster/newest-backups.ts'
+import { recoverInterruptedClusterJoins } from '../../../scripts/lib/deployment/proxmox-cluster/recover-cluster-jobs.ts'
+import { formProxmoxCluster } from '../../../scripts/lib/deployment/proxmox-cluster/form-cluster.ts'
 import type { ClusterMembershipPlan } from '../../../scripts/lib/deployment/proxmox-cluster/plan-membership.ts'
-import { joinCluster } from '../../../scripts/lib/deployment/proxmox-cluster/join-cluster.ts'
+import { joinProxmoxCluster } from '../../../scripts/lib/deployment/proxmox-cluster/join-cluster.ts'
 import {
   planNodeReplacement,
   prepareNodeReplacement,
-  type ReplaceRequest,
+  type NodeReplacementRequest,
 } from '../../../scripts/lib/deployment/replace-node.ts'
 import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
@@ -57,7 +60,7 @@ const count = (verbs: readonly string[], verb: string) => verbs.filter((each) =>
 
 test('no node joins if pvecm exits with 0 but has not created the cluster', async () => {
   const hosts = createScriptedHosts({ ...pvecm('0', 'task failed'), inspect: [pve()] })
-  await assertRefused(formCluster({ ...hosts, begins() {} }, founding), 'cluster-create-failed', [
+  await assertRefused(formProxmoxCluster({ ...hosts, begins() {} }, founding), 'cluster-create-failed', [
     'n1',
     '"small"',
     'task failed',
@@ -67,13 +70,13 @@ test('no node joins if pvecm exits with 0 but has not created the cluster', asyn
 
 test('no node joins a new cluster that does not become quorate', async () => {
   const hosts = createScriptedHosts({ ...pvecm('0', 'done'), inspect: [pve('n1')] })
-  await assertRefused(formCluster({ ...hosts, begins() {} }, founding), 'cluster-not-quorate', ['300 s'])
+  await assertRefused(formProxmoxCluster({ ...hosts, begins() {} }, founding), 'cluster-not-quorate', ['300 s'])
   assert.is(count(hosts.verbs, 'cluster-move'), 1)
 })
 
 test('no node joins while /etc/pve is read-only on its peer', async () => {
   const hosts = createScriptedHosts({ look: [['text', '/etc/pve/.members', encodeBase64Text('{"quorate": 0}')]] })
-  const joining = formCluster({ ...hosts, begins() {} }, { ...founding, founder: null, inside: [n1] })
+  const joining = formProxmoxCluster({ ...hosts, begins() {} }, { ...founding, founder: null, inside: [n1] })
   await assertRefused(joining, 'pmxcfs-unavailable', ['n1', 'quorum'])
   assert.is(count(hosts.verbs, 'cluster-move'), 0)
 })
@@ -81,7 +84,11 @@ test('no node joins while /etc/pve is read-only on its peer', async () => {
 test('a node does not join if root cannot log in to its peer', async () => {
   const key = [['key', encodeBase64Text('ssh-rsa AAAA')]]
   const hosts = createScriptedHosts({ 'cluster-key': key, ask: askReply({ exit: 255, stderr: 'Permission denied' }) })
-  await assertRefused(joinCluster(hosts, n2, n1, ['n1']), 'cluster-login-failed', ['n2', 'n1', 'Permission denied'])
+  await assertRefused(joinProxmoxCluster(hosts, n2, n1, ['n1']), 'cluster-login-failed', [
+    'n2',
+    'n1',
+    'Permission denied',
+  ])
   assert.is(count(hosts.verbs, 'cluster-move'), 0)
 })
 
@@ -89,20 +96,24 @@ const canLogIn = { 'cluster-key': [['key', encodeBase64Text('ssh-rsa AAAA')]], i
 
 test('a join that is still running after five minutes is reported, and not rolled back', async () => {
   const hosts = createScriptedHosts({ ...canLogIn, ...pvecm('running', 'waiting for quorum') })
-  await assertRefused(joinCluster(hosts, n2, n1, ['n1']), 'cluster-join-timeout', ['n2', 'n1'])
+  await assertRefused(joinProxmoxCluster(hosts, n2, n1, ['n1']), 'cluster-join-timeout', ['n2', 'n1'])
   assert.is(count(hosts.verbs, 'cluster-leave'), 0)
 })
 
 test('a join that pvecm does not confirm is rolled back and reported', async () => {
   const hosts = createScriptedHosts({ ...canLogIn, ...pvecm('0', 'unable to copy ssh ID') })
-  await assertRefused(joinCluster(hosts, n2, n1, ['n1']), 'cluster-join-failed', ['n2', 'n1', 'unable to copy ssh ID'])
+  await assertRefused(joinProxmoxCluster(hosts, n2, n1, ['n1']), 'cluster-join-failed', [
+    'n2',
+    'n1',
+    'unable to copy ssh ID',
+  ])
   assert.is(count(hosts.verbs, 'cluster-leave'), 1)
 })
 
 test('a join of an earlier run that is still running stops the next run', async () => {
   const hosts = createScriptedHosts({ ...pvecm('running', 'waiting for quorum'), inspect: [pve(undefined, 'running')] })
   const facts = await inspectHost('n2', hosts.session)
-  await assertRefused(recoverClusterJobs(hosts, [facts]), 'host-busy', ['n2'])
+  await assertRefused(recoverInterruptedClusterJoins(hosts, [facts]), 'host-busy', ['n2'])
   assert.is(count(hosts.verbs, 'cluster-settled'), 0)
 })
 
@@ -120,7 +131,7 @@ function replacing(more: ReplyScript = {}) {
   })
   const run = { owner: 'test', run: 'by hand', token: 'token', without: [], apply: true }
   const target = renderSmallLab({ body: 'one' })
-  const request: ReplaceRequest = { ...hosts, ...run, target, renderers, node: 'n2', isOff: true }
+  const request: NodeReplacementRequest = { ...hosts, ...run, target, renderers, node: 'n2', isOff: true }
   return { request, verbs: hosts.verbs }
 }
 
@@ -152,7 +163,7 @@ test('a timeout of pvesh is not taken for a cluster without running guests or ba
     'exit 124',
     'timed out',
   ])
-  assert.equal((await findNewestBackups(session, ['n1'], ['110'])).queryErrors, ['n1: timed out'])
+  assert.equal((await findNewestGuestBackups(session, ['n1'], ['110'])).queryErrors, ['n1: timed out'])
 })
 
 test('a list of guests that is cut off is not taken for an empty one', () =>

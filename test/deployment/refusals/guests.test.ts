@@ -8,7 +8,7 @@ import { createAndStartGuest } from '../../../scripts/lib/deployment/proxmox-gue
 import type { HostCommandRunner } from '../../../scripts/lib/deployment/host/command-runner.ts'
 import { runRestoreTest } from '../../../scripts/lib/deployment/proxmox-restore-test/restore-test.ts'
 import { createGuestsOnDemand } from '../../../scripts/lib/deployment/run/new-guests.ts'
-import type { LockedRun } from '../../../scripts/lib/deployment/run/run.ts'
+import type { LockedDeploymentRun } from '../../../scripts/lib/deployment/run/run.ts'
 import type { RolloutState } from '../../../scripts/lib/deployment/step/rollout-state.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
@@ -39,7 +39,7 @@ test('a guest is not created on a node that is left out of the run', async () =>
   const hosts = createScriptedHosts({}, ['n1', 'wiki'])
   const facts = new Map([['wiki', { host: 'wiki', unmade: true }]])
   const course = { facts, target: { guests: { wiki } } } as unknown as RolloutState
-  const guests = createGuestsOnDemand({ ...hosts, only: [] } as unknown as LockedRun, course)
+  const guests = createGuestsOnDemand({ ...hosts, only: [] } as unknown as LockedDeploymentRun, course)
   await assertRefused(guests.createRemaining(), 'node-excluded', ['n1', 'wiki'])
   assert.equal(hosts.verbs, [])
 })
@@ -57,7 +57,7 @@ test('a new guest gets no files if its disk is full', () => {
     facts,
     target: { ...renderSmallLab({ body: 'one' }, {}, ['n1', 'wiki']), guests: { wiki } },
   } as unknown as RolloutState
-  const run = { ...hosts, only: [], raiseFence: () => Promise.resolve() } as unknown as LockedRun
+  const run = { ...hosts, only: [], raiseFence: () => Promise.resolve() } as unknown as LockedDeploymentRun
   return assertRefused(createGuestsOnDemand(run, course).createRemaining(), 'host-disk-full', ['wiki', '12 KiB'])
 })
 

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { loadSshConnector } from '../../../scripts/lib/deployment/trust/access.ts'
-import { parseTrustRequest } from '../../../scripts/lib/deployment/trust/trust-request.ts'
+import { createSshConnectorFromCliOptions } from '../../../scripts/lib/deployment/trust/access.ts'
+import { parseHostKeyTrustRequest } from '../../../scripts/lib/deployment/trust/trust-request.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 
@@ -18,54 +18,79 @@ test.before.each(async (context) => {
 test.after.each(({ lab }) => rm(lab, { recursive: true }))
 
 test('a lab without known_hosts is refused', ({ lab }) =>
-  assertRefused(loadSshConnector({}, { lab: join(lab, 'other') }, 'agent'), 'known-hosts-missing', [], 2))
+  assertRefused(
+    createSshConnectorFromCliOptions({}, { lab: join(lab, 'other') }, 'agent'),
+    'known-hosts-missing',
+    [],
+    2,
+  ))
 
 test('a known_hosts file with a malformed line is refused', ({ lab }) => {
   writeFileSync(join(lab, 'known_hosts'), 'n1\n')
-  return assertRefused(loadSshConnector({}, { lab }, 'agent'), 'known-hosts-malformed', ['line 1'], 2)
+  return assertRefused(createSshConnectorFromCliOptions({}, { lab }, 'agent'), 'known-hosts-malformed', ['line 1'], 2)
 })
 
 test('a known_hosts file with an unknown marker is refused', ({ lab }) => {
   writeFileSync(join(lab, 'known_hosts'), '@trusted n1 ssh-ed25519 AAAA\n')
-  return assertRefused(loadSshConnector({}, { lab }, 'agent'), 'known-hosts-malformed', ['"@trusted"'], 2)
+  return assertRefused(
+    createSshConnectorFromCliOptions({}, { lab }, 'agent'),
+    'known-hosts-malformed',
+    ['"@trusted"'],
+    2,
+  )
 })
 
 test('a run with neither --identity nor an agent is refused', ({ lab }) =>
-  assertRefused(loadSshConnector({}, { lab }, undefined), 'ssh-key-missing', [], 2))
+  assertRefused(createSshConnectorFromCliOptions({}, { lab }, undefined), 'ssh-key-missing', [], 2))
 
 test('an --identity that does not exist is refused', ({ lab }) =>
-  assertRefused(loadSshConnector({}, { lab, identity: join(lab, 'id') }, 'agent'), 'ssh-key-unreadable', ['ENOENT'], 2))
+  assertRefused(
+    createSshConnectorFromCliOptions({}, { lab, identity: join(lab, 'id') }, 'agent'),
+    'ssh-key-unreadable',
+    ['ENOENT'],
+    2,
+  ))
 
 test('a public key is refused as --identity', ({ lab }) => {
   writeFileSync(join(lab, 'id.pub'), 'ssh-ed25519 AAAA\n')
-  return assertRefused(loadSshConnector({}, { lab, identity: join(lab, 'id.pub') }, 'agent'), 'ssh-key-invalid', [], 2)
+  return assertRefused(
+    createSshConnectorFromCliOptions({}, { lab, identity: join(lab, 'id.pub') }, 'agent'),
+    'ssh-key-invalid',
+    [],
+    2,
+  )
 })
 
 test('a private key with a passphrase is refused as --identity', ({ lab }) => {
   const { privateKey } = generateKeyPairSync('ed25519')
   const encrypted = privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'secret' })
   writeFileSync(join(lab, 'id'), encrypted)
-  return assertRefused(loadSshConnector({}, { lab, identity: join(lab, 'id') }, 'agent'), 'ssh-key-encrypted', [], 2)
+  return assertRefused(
+    createSshConnectorFromCliOptions({}, { lab, identity: join(lab, 'id') }, 'agent'),
+    'ssh-key-encrypted',
+    [],
+    2,
+  )
 })
 
 const rendering = renderSmallLab({ body: 'one' })
 const fingerprint = `SHA256:${'A'.repeat(43)}`
 
 test('a host key is not replaced without a fingerprint', () =>
-  assertRefused(parseTrustRequest({ words: [], replace: ['n1'] }, rendering), 'usage', ['n1'], 2))
+  assertRefused(parseHostKeyTrustRequest({ words: [], replace: ['n1'] }, rendering), 'usage', ['n1'], 2))
 
 test('a host that is not in the lab is not trusted', () =>
-  assertRefused(parseTrustRequest({ words: ['n9'], replace: [] }, rendering), 'unknown-host', ['"n9"'], 2))
+  assertRefused(parseHostKeyTrustRequest({ words: ['n9'], replace: [] }, rendering), 'unknown-host', ['"n9"'], 2))
 
 test('--replace is refused for a host that is not in the lab', () =>
-  assertRefused(parseTrustRequest({ words: [], replace: ['n9'] }, rendering), 'unknown-host', ['"n9"'], 2))
+  assertRefused(parseHostKeyTrustRequest({ words: [], replace: ['n9'] }, rendering), 'unknown-host', ['"n9"'], 2))
 
 test('--fingerprint is refused for several hosts', () =>
-  assertRefused(parseTrustRequest({ words: ['n1', 'n2'], fingerprint, replace: [] }, rendering), 'usage', [], 2))
+  assertRefused(parseHostKeyTrustRequest({ words: ['n1', 'n2'], fingerprint, replace: [] }, rendering), 'usage', [], 2))
 
 test('a list of fingerprints that does not exist is refused', ({ lab }) =>
   assertRefused(
-    parseTrustRequest({ words: [], confirmed: join(lab, 'list'), replace: [] }, rendering),
+    parseHostKeyTrustRequest({ words: [], confirmed: join(lab, 'list'), replace: [] }, rendering),
     'file-unreadable',
     ['ENOENT'],
     2,

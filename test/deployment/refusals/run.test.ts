@@ -4,16 +4,16 @@ import * as assert from 'uvu/assert'
 import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'
 import { renderers } from '../../../renderers/index.ts'
 import { runDeployment } from '../../../scripts/lib/deployment/deploy.ts'
-import type { LineFields } from '../../../scripts/lib/deployment/host/script-call.ts'
-import { releaseHosts } from '../../../scripts/lib/deployment/release.ts'
+import type { TabSeparatedFields } from '../../../scripts/lib/deployment/host/script-call.ts'
+import { releaseHostsFromManagement } from '../../../scripts/lib/deployment/release.ts'
 import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import { finishKilledRun } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
-import { raiseFencingNumber } from '../../../scripts/lib/deployment/run/lease/lease.ts'
+import { recoverFromKilledDeployment } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
+import { fenceOutOlderDeployRuns } from '../../../scripts/lib/deployment/run/lease/lease.ts'
 import { withDeploymentLock } from '../../../scripts/lib/deployment/run/lease/with-lock.ts'
-import { deployedRendering } from '../../../scripts/lib/deployment/state/deployed-rendering.ts'
+import { rebuildDeployedStateFromManifests } from '../../../scripts/lib/deployment/state/deployed-rendering.ts'
 import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
-import { FailureError, nothingChanged } from '../../../scripts/lib/failure.ts'
+import { FailureError, nothingChangedMessage } from '../../../scripts/lib/failure.ts'
 import type { FailureCode } from '../../../scripts/lib/failure-codes.ts'
 import { cachedFakeSecrets } from '../../quick-secrets.ts'
 import { expectFailure } from '../../tools/failure-of.ts'
@@ -27,7 +27,7 @@ const pendingTimer = [['pending', '30'], ...refusalReply('a timer may fire')]
 
 /** Asserts that a deployment stops for this reason without staging anything. `said`: what the hosts say when inspected. */
 async function assertStops(
-  said: (host: string, hasLease: boolean) => readonly LineFields[],
+  said: (host: string, hasLease: boolean) => readonly TabSeparatedFields[],
   [code, data, exit]: readonly [FailureCode, readonly string[], number],
   more: Partial<DeployRequest> = {},
 ): Promise<void> {
@@ -112,20 +112,20 @@ test('a host that belongs to another lab is refused', () => {
   const facts = ['n1', 'n2'].map((host) => {
     return { host, manifest: { ...target.hosts[host], lab: host === 'n2' ? 'other' : 'small' } } as HostFacts
   })
-  return assertRefused(() => deployedRendering('small', facts), 'foreign-manifest', ['n2', '"other"'])
+  return assertRefused(() => rebuildDeployedStateFromManifests('small', facts), 'foreign-manifest', ['n2', '"other"'])
 })
 
 test('a run ends if a host refuses to raise its fence', () => {
   const { session } = createScriptedHosts({
     fence: [['refused', 'fenced', encodeBase64Text('another run has taken over')]],
   })
-  return assertRefused(raiseFencingNumber(session, 'n1', 1, holder), 'lease-lost', ['n1'], 5)
+  return assertRefused(fenceOutOlderDeployRuns(session, 'n1', 1, holder), 'lease-lost', ['n1'], 5)
 })
 
 test('a prepared step is neither confirmed nor rolled back without the host that decides it', async () => {
   const hosts = createScriptedHosts({ inspect: [['generation', 'g1', 'prepared', '0']] })
   const facts = await inspectHost('n1', hosts.session)
-  await assertRefused(finishKilledRun(hosts, [facts]), 'step-undecidable')
+  await assertRefused(recoverFromKilledDeployment(hosts, [facts]), 'step-undecidable')
   assert.equal(hosts.verbs, ['inspect'])
 })
 
@@ -145,7 +145,7 @@ function released(
   script: ReplyScript,
   connect = createScriptedHosts({ inspect: [['fence', '1']], ...script }).connect,
 ) {
-  return releaseHosts({ ...holder, rendering: target, hosts: ['n1'], apply: true, connect })
+  return releaseHostsFromManagement({ ...holder, rendering: target, hosts: ['n1'], apply: true, connect })
 }
 
 test('a host is not released while a rollback timer is pending', () =>
@@ -157,7 +157,7 @@ test('a host that refuses to list its state is not reported as empty', () =>
 test('a host that does not answer is not released', async () => {
   const down = new FailureError({ code: 'host-unreachable', what: 'timed out', where: 'n1', now: '-', next: '-' }, 4)
   const { failure } = await expectFailure(released({}, () => Promise.reject(down)))
-  assert.equal([failure.code, failure.what, failure.now], ['host-unreachable', 'timed out', nothingChanged])
+  assert.equal([failure.code, failure.what, failure.now], ['host-unreachable', 'timed out', nothingChangedMessage])
 })
 
 test.run()

@@ -9,7 +9,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { decryptSecretsFile } from '../../../scripts/lib/deployment/secrets/decrypt.ts'
 import { loadSopsSecrets } from '../../../scripts/lib/deployment/secrets/sources.ts'
-import { setSecret } from '../../../scripts/lib/deployment/secrets/set-secret.ts'
+import { setSecretInSopsFile } from '../../../scripts/lib/deployment/secrets/set-secret.ts'
 import { ageLines, writeSopsText } from '../../secrets/sops-writer.ts'
 import { installFakeSops } from '../../secrets/stand-in-sops.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
@@ -65,8 +65,8 @@ test('a secret that was not loaded has no value', async ({ folder }) => {
 test('no file of secrets is created if sops fails to encrypt', async ({ folder, file }) => {
   await rm(file)
   await installFakeSops(folder, { code: 1 })
-  const lab = { file, text: null, rule: {}, declared: {} } as unknown as Parameters<typeof setSecret>[0]
-  await assertRefused(setSecret(lab, 'password', 'hunter2secret'), 'sops-failed')
+  const lab = { file, text: null, rule: {}, declared: {} } as unknown as Parameters<typeof setSecretInSopsFile>[0]
+  await assertRefused(setSecretInSopsFile(lab, 'password', 'hunter2secret'), 'sops-failed')
   assert.not.ok(existsSync(file))
 })
 

@@ -4,13 +4,13 @@ import * as assert from 'uvu/assert'
 import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import type { RolloutState } from '../../../scripts/lib/deployment/step/rollout-state.ts'
-import { addLocalCopyStages } from '../../../scripts/lib/deployment/step/files/local-copies.ts'
-import { stageGeneration, type StageRequest } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { armLockstepTimers } from '../../../scripts/lib/deployment/step/rollback-timers.ts'
-import { endpointsToVerify } from '../../../scripts/lib/deployment/step/verify-ssh-access.ts'
-import { HostKeyError } from '../../../scripts/lib/deployment/ssh/connect-errors.ts'
+import { stageLocalCopiesOfPmxcfsFiles } from '../../../scripts/lib/deployment/step/files/local-copies.ts'
+import { uploadAndStageHostFiles, type FileStagingRequest } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { armLockstepRollbackTimers } from '../../../scripts/lib/deployment/step/rollback-timers.ts'
+import { sshEndpointsRequiredAfterStep } from '../../../scripts/lib/deployment/step/verify-ssh-access.ts'
+import { UntrustedSshHostKeyError } from '../../../scripts/lib/deployment/ssh/connect-errors.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import type { LockstepPlan } from '../../../scripts/lib/rollout/rollout.ts'
+import type { LockstepSwitchoverPlan } from '../../../scripts/lib/rollout/rollout.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { readHostFile, startDeployedBench } from '../bench.ts'
 import { interceptMessages } from '../between.ts'
@@ -20,7 +20,9 @@ import { createScriptedHosts } from '../scripted-hosts.ts'
 test('hosts that change in lockstep have to be armed within the time that the service allows', async () => {
   const hosts = createScriptedHosts({})
   const armedIn = (seconds: number) =>
-    armLockstepTimers(hosts, { apartSeconds: 30 } as LockstepPlan, () => hosts.clock.sleep(seconds * 1000))
+    armLockstepRollbackTimers(hosts, { apartSeconds: 30 } as LockstepSwitchoverPlan, () =>
+      hosts.clock.sleep(seconds * 1000),
+    )
   await armedIn(30)
   await assertRefused(armedIn(31), 'timer-skew', ['31.0 s'], 3)
 })
@@ -31,9 +33,9 @@ test('a file in /etc/pve is not changed while the local copy on a node differs f
   const n1 = { parts: [{ files: [{ path, copy: { path: local, acts: [] } }] }] }
   const course = { facts: new Map([['n1', { host: 'n1' }]]), lost: new Set(), target: { hosts: { n1 } }, before: {} }
   const file = { path, op: 'put', store: 'pmxcfs', expect: 'old bytes', serial: { prefix: 'version', onRevert: 3 } }
-  const staged = { host: 'n1', generation: 'g1', files: [file] } as unknown as StageRequest
+  const staged = { host: 'n1', generation: 'g1', files: [file] } as unknown as FileStagingRequest
   return assertRefused(
-    addLocalCopyStages(session, course as unknown as RolloutState, [staged]),
+    stageLocalCopiesOfPmxcfsFiles(session, course as unknown as RolloutState, [staged]),
     'shared-file-differs',
     [local, 'n1', path],
   )
@@ -50,20 +52,20 @@ test('a plan is refused if a new management address does not answer and no step 
 })
 
 test('a step does not open an address at which another host key answers', () => {
-  const otherKey = new HostKeyError(
+  const otherKey = new UntrustedSshHostKeyError(
     { code: 'host-key-unpinned', what: 'its key is not pinned', where: 'n1', now: '-', next: '-' },
     4,
   )
   const session: Session = { ...createScriptedHosts({}).session, testLogin: () => Promise.resolve(otherKey) }
   const opens = [{ address: '192.0.2.99', port: 22, user: 'root' }]
   const ways = [{ host: 'n1', keeps: [], opens, closes: [], carriers: [] }]
-  return assertRefused(endpointsToVerify(session, { ways }), 'host-key-unpinned')
+  return assertRefused(sshEndpointsRequiredAfterStep(session, { ways }), 'host-key-unpinned')
 })
 
 test('nothing is uploaded to a folder that is not the one of the generation', async () => {
   const { session, verbs } = createScriptedHosts({ open: [['folder', '/etc']] })
   const wanted = { host: 'n1', generation: 'g1', files: [], acts: [], copied: [], record: null }
-  const ended = await stageGeneration(session, wanted).then(() => 'staged', String)
+  const ended = await uploadAndStageHostFiles(session, wanted).then(() => 'staged', String)
   assert.match(ended, /n1 .*unexpected folder "\/etc".* g1/)
   assert.equal(verbs, ['open'])
 })

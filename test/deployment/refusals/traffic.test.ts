@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { optionalCommandOutput, requiredCommandOutput } from '../../../scripts/lib/deployment/traffic/command-output.ts'
 import { parseInterfaceAddresses } from '../../../scripts/lib/deployment/traffic/parse-addresses.ts'
-import { parseSockets } from '../../../scripts/lib/deployment/traffic/parse-sockets.ts'
+import { parseSsSocketTable } from '../../../scripts/lib/deployment/traffic/parse-sockets.ts'
 
 const sshd = 'tcp LISTEN 0 128 0.0.0.0:22 0.0.0.0:*\n'
 
@@ -24,15 +24,15 @@ test('a host without any address is not believed', () => {
 })
 
 test('a socket of an unknown protocol is not skipped', () => {
-  assert.throws(() => parseSockets(`${sshd}sctp ESTAB 0 0 192.0.2.11:5405 192.0.2.12:5405`), /cannot be parsed/)
+  assert.throws(() => parseSsSocketTable(`${sshd}sctp ESTAB 0 0 192.0.2.11:5405 192.0.2.12:5405`), /cannot be parsed/)
 })
 
 test('a socket in an unknown state is not skipped', () => {
-  assert.throws(() => parseSockets(`${sshd}tcp PAUSED 0 0 192.0.2.11:22 192.0.2.12:40000`), /cannot be parsed/)
+  assert.throws(() => parseSsSocketTable(`${sshd}tcp PAUSED 0 0 192.0.2.11:22 192.0.2.12:40000`), /cannot be parsed/)
 })
 
 test('a list of sockets without sshd is not believed', () => {
-  assert.throws(() => parseSockets(''), /lists no listening TCP socket/)
+  assert.throws(() => parseSsSocketTable(''), /lists no listening TCP socket/)
 })
 
 test.run()

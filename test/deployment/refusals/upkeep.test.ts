@@ -2,10 +2,10 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
-import { queryUpkeepStatus } from '../../../scripts/lib/deployment/upkeep/host-status.ts'
+import { queryUpdateAndKernelStatus } from '../../../scripts/lib/deployment/upkeep/host-status.ts'
 import { requireHostCanGoDown } from '../../../scripts/lib/deployment/upkeep/health-gates.ts'
 import { drainNode, listGuestsToDrain } from '../../../scripts/lib/deployment/upkeep/drain-node.ts'
-import type { UpkeepRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
+import type { RollingUpdateRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
 import { completeHostUpdate, beginHostUpdate } from '../../../scripts/lib/deployment/upkeep/update-and-trial-boot.ts'
 import { instantClock } from '../labs/stand-in-cluster.ts'
 import { buildSmallLab, renderSmallLab } from '../labs/small-lab.ts'
@@ -13,7 +13,7 @@ import { buildSmallLab, renderSmallLab } from '../labs/small-lab.ts'
 const running = 'boot 1\nkernel 1 1 kexec\ntime 0\n'
 
 /** Three healthy hosts on which nothing may be changed. They print `look` about themselves, and `pending` about their packages. */
-function hostsSaying(look: string, pending = '', without: readonly string[] = []): UpkeepRequest {
+function hostsSaying(look: string, pending = '', without: readonly string[] = []): RollingUpdateRequest {
   return {
     lab: buildSmallLab(['n1', 'n2', 'n3']),
     target: renderSmallLab({ body: 'one' }),
@@ -28,14 +28,14 @@ function hostsSaying(look: string, pending = '', without: readonly string[] = []
         Promise.resolve({ exit: 0, stdout: words.at(-1) === 'look' ? look : pending, stderr: '' }),
       run: () => assert.unreachable('a host was changed'),
     },
-  } as unknown as UpkeepRequest
+  } as unknown as RollingUpdateRequest
 }
 
 test('a host that does not name its boot and kernel is refused', () =>
-  assertRefused(queryUpkeepStatus(hostsSaying('time 0\n'), 'n1'), 'malformed-reply', ['n1']))
+  assertRefused(queryUpdateAndKernelStatus(hostsSaying('time 0\n'), 'n1'), 'malformed-reply', ['n1']))
 
 test('a damaged record of an update is not taken for an empty one', () =>
-  assertRefused(queryUpkeepStatus(hostsSaying(`${running}note {"turn":`), 'n1'), 'malformed-reply', [
+  assertRefused(queryUpdateAndKernelStatus(hostsSaying(`${running}note {"turn":`), 'n1'), 'malformed-reply', [
     '/var/lib/quorate/upkeep/note',
   ]))
 
@@ -70,7 +70,7 @@ test('a host is not rebooted if that takes a group below its minimum', async () 
 })
 
 /** A node whose guest 110 keeps this status. Every command exits 0. */
-function nodeWithGuest(status: string): UpkeepRequest {
+function nodeWithGuest(status: string): RollingUpdateRequest {
   const api: Record<string, unknown> = {
     '/cluster/resources': [{ vmid: 110, type: 'qemu', node: 'n1', status }],
     '/nodes/n1/tasks': [{ type: 'qmshutdown', status: 'VM quit/powerdown failed - got timeout' }],

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
-import { unitStabilitySeconds } from '../../../scripts/lib/rollout/duration.ts'
+import { systemdUnitMinUptimeSeconds } from '../../../scripts/lib/rollout/duration.ts'
 import { hostFilePath, startDeployedBench, type TestBench } from '../bench.ts'
 import { interceptMessages, type HostMessage } from '../between.ts'
 import { findLeftovers } from '../remains.ts'
@@ -69,7 +69,7 @@ test('the next step is staged and checked while one is watched, and begins only 
   const when = (what: string) => asked.find((each) => each.what === what)?.seconds ?? 0
   for (const host of ['n1', 'n2', 'n3']) {
     const watchedFor = when(`${host} confirm`) - when(`${host} activate`)
-    assert.ok(watchedFor >= unitStabilitySeconds, `${host} was watched for ${watchedFor} s`)
+    assert.ok(watchedFor >= systemdUnitMinUptimeSeconds, `${host} was watched for ${watchedFor} s`)
   }
   assert.equal(texts(bench), ['two', 'two', 'two'])
   assert.equal(remains(bench), [])

@@ -5,10 +5,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { openGitHistory } from '../../../scripts/cli/git-history.ts'
-import { driftDocument } from '../../../scripts/drift.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/load-lab.ts'
-import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
-import { mergeSshRoutes } from '../../../scripts/lib/deployment/ssh/routes.ts'
+import { buildDriftJsonOutput } from '../../../scripts/drift.ts'
+import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
+import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
+import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/deployment/ssh/routes.ts'
 import { driftSummaryMarkdown } from '../../../scripts/lib/review/github/announce-drift.ts'
 import { formatDriftReport } from '../../../scripts/lib/review/text/lab-state-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
@@ -23,9 +23,9 @@ const saying = (first: string, second: string) =>
   })
 
 async function stateOf({ lab, reach, repository }: GitLab) {
-  const rendering = await requireRendering(lab, repository.folder, renderers, { note() {}, colour: false })
-  const connect = await reach.connect(mergeSshRoutes(rendering, {}), { lab })
-  return await queryLabStatus(rendering, [], connect, await openGitHistory(lab, renderers))
+  const rendering = await renderLabOrThrow(lab, repository.folder, renderers, { note() {}, colour: false })
+  const connect = await reach.connect(mergeOldAndNewSshRoutes(rendering, {}), { lab })
+  return await queryLabDriftStatus(rendering, [], connect, await openGitHistory(lab, renderers))
 }
 
 test('a restored and a reinstalled host are behind, and one that the last commit did not change is not', () =>
@@ -42,7 +42,7 @@ test('a restored and a reinstalled host are behind, and one that the last commit
     rmSync(state, { recursive: true })
     const empty = await stateOf(lab)
     assert.match(formatDriftReport(empty), /^n2 +is behind: it has never been deployed to.*\n1 host is behind\n$/)
-    assertContract('drift', driftDocument(empty))
+    assertContract('drift', buildDriftJsonOutput(empty))
     assert.match(driftSummaryMarkdown(empty, null), '⚠️ 1 host differs')
 
     cpSync(backup, state, { recursive: true })

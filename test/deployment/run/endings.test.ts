@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
@@ -139,7 +139,7 @@ test('a host that was left out is not said to be up to date where there was noth
   }))
 
 /** n3, as a guest that is reached through n1. */
-function withGuest(rendering: Rendering): Rendering {
+function withGuest(rendering: LabRendering): LabRendering {
   const { n1, n2, n3 } = rendering.hosts
   return { ...rendering, hosts: { n1: n1!, n2: n2!, n3: { ...n3!, kind: 'guest', way: { ...n3!.way, via: ['n1'] } } } }
 }

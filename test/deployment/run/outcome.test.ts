@@ -1,20 +1,20 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { buildDeploymentOutcome } from '../../../scripts/lib/deployment/run/outcome.ts'
-import type { RunProgress, DeploymentRun } from '../../../scripts/lib/deployment/run/run.ts'
+import type { DeploymentRunProgress, DeploymentRun } from '../../../scripts/lib/deployment/run/run.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
-import type { StepResult } from '../../../scripts/lib/deployment/step/step-result.ts'
+import type { RolloutStepResult } from '../../../scripts/lib/deployment/step/step-result.ts'
 
 /** What a run says of n1, on which two steps write, after these ends. */
 function hostAfter(ends: Readonly<Record<number, 'confirmed' | 'reverted'>>) {
   const step = (id: number) => ({ id, writes: [{ host: 'n1', changes: [{}] }] })
   const all = Object.entries(ends).map(([id, end]) => ({ id: Number(id), end }))
   const back = all.filter(({ end }) => end === 'reverted').map(({ id }) => [id, 'reverted'] as const)
-  const progress: RunProgress = {
-    facts: new Map([['n1', {}]]) as unknown as RunProgress['facts'],
+  const progress: DeploymentRunProgress = {
+    facts: new Map([['n1', {}]]) as unknown as DeploymentRunProgress['facts'],
     rollout: { digest: '0', waves: [[step(1)], [step(2)]] } as unknown as Rollout,
-    stepResults: new Map(all.map(({ id }) => [id, { kind: 'confirmed' } as unknown as StepResult])),
+    stepResults: new Map(all.map(({ id }) => [id, { kind: 'confirmed' } as unknown as RolloutStepResult])),
     rollbackResults: new Map(back),
     recorded: new Set(),
     installed: [],

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitForHealthAndSoak } from '../../../scripts/lib/deployment/step/soak.ts'
+import { waitUntilGroupsStayHealthy } from '../../../scripts/lib/deployment/step/soak.ts'
 import { fakeSession } from '../raw-calls.ts'
 
 /** Seconds until a group is known to have been well for its soak, whose daemon answers after so many seconds. */
@@ -17,7 +17,7 @@ async function waited(answersAfter: number, soakSeconds: number): Promise<number
   const up = [{ title: 'web serves', run: ['web'], exit: [0], withinSeconds: 30 }]
   const members = [{ id: 'web@n1', host: 'n1', votes: 1, needs: [], provides: [], up }]
   const group = { id: 'web', kind: 'pool', minimum: 0, soakSeconds, members, agree: [] } as const
-  const why = await waitForHealthAndSoak(
+  const why = await waitUntilGroupsStayHealthy(
     { session, clock },
     { groups: [{ group, members }], lost: new Set(), until: 60_000 },
   )

@@ -1,13 +1,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { DeployEvent, StepPhase } from '../../../scripts/lib/deployment/event.ts'
-import { trackRunTime } from '../../../scripts/lib/deployment/run/time-spent.ts'
+import type { DeployEvent, RolloutStepPhase } from '../../../scripts/lib/deployment/event.ts'
+import { trackDeploymentTimeByActivity } from '../../../scripts/lib/deployment/run/time-spent.ts'
 
 /** What a run says that told these, each at its second. */
 function said(...told: readonly (readonly [at: number, event: DeployEvent])[]): string {
   let now = 0
   const clock = { now: () => now * 1000, sleep: () => Promise.resolve(), after: () => () => {} }
-  const spent = trackRunTime(clock, () => {})
+  const spent = trackDeploymentTimeByActivity(clock, () => {})
   for (const [at, event] of told) {
     now = at
     spent.report(event)
@@ -16,7 +16,7 @@ function said(...told: readonly (readonly [at: number, event: DeployEvent])[]): 
 }
 
 const planned: DeployEvent = { kind: 'planned', rollout: { format: 1, digest: '', lab: 'x', waves: [] }, steps: 2 }
-const phase = (name: StepPhase, step = 1): DeployEvent => {
+const phase = (name: RolloutStepPhase, step = 1): DeployEvent => {
   return { kind: 'phase', step, steps: 2, hosts: ['n1'], phase: name, detail: '', takingBack: false }
 }
 

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { startDeployedBench } from '../bench.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -14,7 +14,7 @@ const two = renderSmallLab({ body: 'two' })
 const hosts = ['n1', 'n2', 'n3']
 
 /** `before`: is told of every call before it is sent, and holds it up. */
-function spied(connect: HostConnector, before: (call: string) => Promise<void>): HostConnector {
+function spied(connect: SshHostConnector, before: (call: string) => Promise<void>): SshHostConnector {
   return async (host, way) => {
     const remote = await connect(host, way)
     return {

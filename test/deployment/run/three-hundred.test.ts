@@ -4,10 +4,10 @@ import { runInNewContext } from 'node:vm'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { generateSingleServiceLab } from '../../../scripts/lib/bench/synthetic-labs.ts'
+import { generateSingleServiceBenchmarkLab } from '../../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { startTestBench } from '../bench.ts'
 import { interceptMessages } from '../between.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -19,7 +19,11 @@ const addresses = Object.fromEntries(
 const slow = 'h0007'
 
 function rendered(edition: 0 | 1) {
-  const { lab, problems } = buildLabDefinition(generateSingleServiceLab(addresses, 'root', edition), 'lab', renderers)
+  const { lab, problems } = parseAndValidateLab(
+    generateSingleServiceBenchmarkLab(addresses, 'root', edition),
+    'lab',
+    renderers,
+  )
   if (lab === null) throw new Error(JSON.stringify(problems[0]))
   return renderLab(lab, renderers, {}).rendering
 }
@@ -34,7 +38,7 @@ function inUse(): number {
 }
 
 /** Notes how many connections there are, and how many were there at most. */
-function counted(connect: HostConnector) {
+function counted(connect: SshHostConnector) {
   const open = new Map<string, number>()
   let [opening, atOnce, perHost] = [0, 0, 0]
   const change = (host: string, by: number) => {
@@ -42,7 +46,7 @@ function counted(connect: HostConnector) {
     open.set(host, now)
     perHost = Math.max(perHost, now)
   }
-  const counting: HostConnector = async (host, way) => {
+  const counting: SshHostConnector = async (host, way) => {
     atOnce = Math.max(atOnce, (opening += 1))
     try {
       const remote = await connect(host, way)

@@ -1,15 +1,18 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { DeployEvent, StepPhase } from '../../../scripts/lib/deployment/event.ts'
-import { trackRunTime } from '../../../scripts/lib/deployment/run/time-spent.ts'
+import type { DeployEvent, RolloutStepPhase } from '../../../scripts/lib/deployment/event.ts'
+import { trackDeploymentTimeByActivity } from '../../../scripts/lib/deployment/run/time-spent.ts'
 
 test('steps that are watched at the same time are counted once', () => {
   let now = 0
   const heard: DeployEvent[] = []
-  const spent = trackRunTime({ now: () => now, sleep: () => Promise.resolve(), after: () => () => {} }, (event) => {
-    heard.push(event)
-  })
-  const tell = (at: number, step: number, phase: StepPhase) => {
+  const spent = trackDeploymentTimeByActivity(
+    { now: () => now, sleep: () => Promise.resolve(), after: () => () => {} },
+    (event) => {
+      heard.push(event)
+    },
+  )
+  const tell = (at: number, step: number, phase: RolloutStepPhase) => {
     now = at * 1000
     spent.report({ kind: 'phase', step, steps: 2, hosts: [`n${step}`], phase, detail: '', takingBack: false })
   }

@@ -3,9 +3,9 @@ import { createHash, generateKeyPairSync } from 'node:crypto'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { publicKeyToFingerprint } from '../../../scripts/lib/bundle/host-generated-keys.ts'
-import type { Bundle } from '../../../scripts/lib/bundle/rendering.ts'
+import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
-import { resolveGeneratedKeys } from '../../../scripts/lib/deployment/step/files/generated-keys.ts'
+import { loadOrGenerateHostKeyPairs } from '../../../scripts/lib/deployment/step/files/generated-keys.ts'
 import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import { renderMeshLab } from '../labs/mesh-lab.ts'
 import { expectFailure } from '../../tools/failure-of.ts'
@@ -24,8 +24,8 @@ const halves = { n1: newHalf(), n2: newHalf(), n3: newHalf() }
 const other = newHalf()
 
 /** What a host was deployed with. */
-function deployed(host: string, known: Readonly<Record<string, string>> = halves): Bundle {
-  const { parts, ...bundle } = target.hosts[host] as Bundle
+function deployed(host: string, known: Readonly<Record<string, string>> = halves): HostConfigBundle {
+  const { parts, ...bundle } = target.hosts[host] as HostConfigBundle
   const pins = Object.fromEntries(
     Object.entries(known).map(([peer, half]) => [idOf(peer), publicKeyToFingerprint(half)]),
   )
@@ -39,7 +39,11 @@ function deployed(host: string, known: Readonly<Record<string, string>> = halves
   }
 }
 
-function says(host: keyof typeof halves, half: string | null = halves[host], manifest: Bundle | null = deployed(host)) {
+function says(
+  host: keyof typeof halves,
+  half: string | null = halves[host],
+  manifest: HostConfigBundle | null = deployed(host),
+) {
   const keys = half === null ? {} : { [idOf(host)]: { hash: createHash('sha256').digest('hex'), publicHalf: half } }
   return [host, { host, manifest, keys } as unknown as HostFacts] as const
 }
@@ -48,7 +52,7 @@ const silent = fakeSession(() => Promise.reject(new Error('a host was written to
 
 async function asked(facts: readonly (readonly [string, HostFacts])[], more: Partial<DeployRequest> = {}) {
   const request = { ...defaultDeployOptions, target, secrets: null, apply: false, ...more } as DeployRequest
-  return resolveGeneratedKeys({ ...request, session: silent }, new Map(facts))
+  return loadOrGenerateHostKeyPairs({ ...request, session: silent }, new Map(facts))
 }
 
 function refusal(facts: readonly (readonly [string, HostFacts])[], more: Partial<DeployRequest> = {}) {

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { tinc } from '../../../renderers/tinc/index.ts'
-import type { SecretSource } from '../../../scripts/lib/bundle/fill-placeholders.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { SecretValueProvider } from '../../../scripts/lib/bundle/fill-placeholders.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { createFakeSecrets } from '../../../scripts/lib/deployment/secrets/sources.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { deployWithDisturbance, type Disturbance } from '../faults/disturbance.ts'
@@ -20,8 +20,8 @@ const key = 'tinc.mesh.n2'
 
 /** Before and after: the same lab, of which one key has another value. */
 interface Side {
-  readonly rendering: Rendering
-  readonly secrets: SecretSource
+  readonly rendering: LabRendering
+  readonly secrets: SecretValueProvider
 }
 
 const test = suite<{ bench: TestBench; sides: { old: Side; young: Side } }>('a new key')
@@ -116,7 +116,7 @@ test('killed or restarted at every message that counts, one more run makes all a
   }
 })
 
-function rendered(fingerprint: string, others = 'x'): Rendering {
+function rendered(fingerprint: string, others = 'x'): LabRendering {
   const ids = hosts.map((host) => [`tinc.mesh.${host}`, host === 'n2' ? fingerprint : others])
   return renderMeshLab(hosts, Object.fromEntries(ids))
 }

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { tinc } from '../../../renderers/tinc/index.ts'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { secretEncodings } from '../../../scripts/lib/deployment/secrets/secret-encodings.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { listEncodedFormsOfSecret } from '../../../scripts/lib/deployment/secrets/secret-encodings.ts'
 import { readHostFile, startTestBench, type TestBench } from '../bench.ts'
 import { deployWithDisturbance } from '../faults/disturbance.ts'
 import { renderMeshLab } from '../labs/mesh-lab.ts'
@@ -38,7 +38,7 @@ function assertMatching(bench: TestBench): void {
 }
 
 /** Keeps all that passes between the deployer and the hosts. */
-function overheard(connect: HostConnector, heard: string[]): HostConnector {
+function overheard(connect: SshHostConnector, heard: string[]): SshHostConnector {
   return async (host, way) => {
     const remote = await connect(host, way)
     return {
@@ -77,7 +77,7 @@ test('a plan makes no key; after a run that was killed between making and using 
     const lines = keyOf(bench, host).split('\n')
     const telling = lines.slice(8, -2).join('\n')
     assert.ok(all.includes(lines[3]?.slice(10, 40) ?? ''), 'what both halves have was heard')
-    for (const { text } of secretEncodings(telling))
+    for (const { text } of listEncodedFormsOfSecret(telling))
       assert.not.ok(all.includes(text), `the private half of ${host} went out`)
   }
 })

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { maskSecrets, createSecretMatcher } from '../../../scripts/lib/deployment/secrets/mask.ts'
-import { secretEncodings } from '../../../scripts/lib/deployment/secrets/secret-encodings.ts'
+import { maskSecrets, createSecretMasker } from '../../../scripts/lib/deployment/secrets/mask.ts'
+import { listEncodedFormsOfSecret } from '../../../scripts/lib/deployment/secrets/secret-encodings.ts'
 
 test('a value is taken out wherever it stands', () => {
   assert.is(maskSecrets('auth_pass s3cret12; again s3cret12', ['s3cret12']), 'auth_pass ***; again ***')
@@ -56,14 +56,14 @@ for (const [what, spell] of spelled) {
     fc.assert(
       fc.property(value, fc.constantFrom(...urls), (secret, around) => {
         const text = around.replace('%s', () => spell(secret))
-        const matcher = createSecretMatcher([{ id: 'a.b', value: secret }])
+        const matcher = createSecretMasker([{ id: 'a.b', value: secret }])
         assert.ok(
           matcher.find(text).some(({ id }) => id === 'a.b'),
           text,
         )
         const left = matcher.mask(text)
         assert.match(left, '***')
-        for (const form of secretEncodings(secret))
+        for (const form of listEncodedFormsOfSecret(secret))
           assert.not.ok(left.replaceAll('***', '\0').includes(form.text), left)
       }),
     )
@@ -72,7 +72,7 @@ for (const [what, spell] of spelled) {
 
 test('of a key in base64 no line is left, wherever it stands and however its lines are cut', () => {
   const text = Buffer.from(`# of pve1\nkey:\n${key}`).toString('base64')
-  const matcher = createSecretMatcher([{ id: 'key', value: key }])
+  const matcher = createSecretMasker([{ id: 'key', value: key }])
   for (const width of [text.length, 76, 64]) {
     const cut = text.replaceAll(new RegExp(`.{${width}}`, 'g'), '$&\n')
     assert.ok(matcher.find(cut).length > 0, `${width}`)
@@ -81,7 +81,7 @@ test('of a key in base64 no line is left, wherever it stands and however its lin
 })
 
 test('all RSA keys begin alike: another key is masked as far as it does, and is no leak', () => {
-  const matcher = createSecretMatcher([{ id: 'key', value: key }])
+  const matcher = createSecretMasker([{ id: 'key', value: key }])
   assert.equal(matcher.find('MIIEowIBAAKCAQEAzzzzzz'), [])
   assert.is(matcher.mask('MIIEowIBAAKCAQEAzzzzzz'), '***zzzzzz')
 })
@@ -98,7 +98,7 @@ test('a long text is gone through once, however many secrets there are', () => {
     id: `${index}`,
     value: Array.from({ length: 26 }, (__, line) => `line ${line} of the secret ${index * 7919}`).join('\n'),
   }))
-  const matcher = createSecretMatcher(many)
+  const matcher = createSecretMasker(many)
   const text = 'what a deployment says of itself, over and over; '.repeat(20_000)
   const begin = performance.now()
   assert.is(matcher.mask(text), text)

@@ -14,11 +14,11 @@ import { dirname, join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { deploy, type DeployOptions } from '../../../scripts/deploy.ts'
-import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
+import { runDeployCommand, type DeployCommandOptions } from '../../../scripts/deploy.ts'
+import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
 import type { RedactingTerminal } from '../../../scripts/cli/redacting-terminal.ts'
-import { runWithErrorHandling } from '../../../scripts/quorate.ts'
-import type { Terminal } from '../../../scripts/cli/terminal.ts'
+import { runCliCommandWithErrorHandling } from '../../../scripts/quorate.ts'
+import type { TerminalOutput } from '../../../scripts/cli/terminal.ts'
 import { ageLines, writeSopsText } from '../../secrets/sops-writer.ts'
 import { plainDeployOptions, startGitLab, type GitLab, type GitLabFiles } from '../labs/git-lab.ts'
 
@@ -95,12 +95,12 @@ interface Ran {
 /** The verb as `quorate deploy --debug` runs it. What it prints is kept as an artifact too; `then` has the last word. */
 async function ran(
   { lab, artifacts }: { lab: GitLab; artifacts: string },
-  options: Partial<DeployOptions> = {},
-  reach: HostTransport = lab.reach,
-  then: (quiet: RedactingTerminal, raw: Terminal) => void = () => {},
+  options: Partial<DeployCommandOptions> = {},
+  reach: HostConnectorAndClock = lab.reach,
+  then: (quiet: RedactingTerminal, raw: TerminalOutput) => void = () => {},
 ): Promise<Ran> {
   const printed = { out: '', note: '', leaks: 0 }
-  const raw: Terminal = {
+  const raw: TerminalOutput = {
     out: (text) => void (printed.out += text),
     note: (text) => void (printed.note += text),
     colour: false,
@@ -109,7 +109,7 @@ async function ran(
   }
   const verb = async (quiet: RedactingTerminal) => {
     const asked = { ...plainDeployOptions, lab: lab.lab, apply: true, artifacts: [artifacts], ...options }
-    const exit = await deploy(asked, quiet, reach)
+    const exit = await runDeployCommand(asked, quiet, reach)
     writeFileSync(join(artifacts, 'outcome.json'), printed.out)
     then(quiet, raw)
     return exit
@@ -119,7 +119,12 @@ async function ran(
       { name: 'standard output', text: printed.out },
       { name: 'standard error', text: printed.note },
     ])
-  const exit = await runWithErrorHandling(verb, raw, { written, onLeak: () => void (printed.leaks += 1) }, true)
+  const exit = await runCliCommandWithErrorHandling(
+    verb,
+    raw,
+    { written, onLeak: () => void (printed.leaks += 1) },
+    true,
+  )
   return { exit, ...printed }
 }
 
@@ -186,7 +191,7 @@ test('nor does an error that nobody expected, with its stack and its cause', asy
 
 const plants: readonly (readonly [
   where: string,
-  plant: (quiet: RedactingTerminal, raw: Terminal, artifacts: string) => void,
+  plant: (quiet: RedactingTerminal, raw: TerminalOutput, artifacts: string) => void,
 ])[] = [
   ['standard output', (_, raw) => raw.out(`{"auth_pass":${JSON.stringify(password)}}\n`)],
   ['standard error', (_, raw) => raw.note(`${keys['n2']!.split('\n')[9]}\n`)],

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { fillPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
+import { fillSecretAndSerialPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
 import { loadSopsSecrets, createFakeSecrets } from '../../../scripts/lib/deployment/secrets/sources.ts'
 import { ageLines, writeSopsText, type SopsEntries } from '../../secrets/sops-writer.ts'
 import { expectFailureMessage } from '../../tools/failure-of.ts'
@@ -62,7 +62,10 @@ test('a made-up certificate is one that OpenSSL reads, with its own key', () => 
   assert.ok(certificate.checkPrivateKey(createPrivateKey(pem)))
   assert.ok(certificate.verify(certificate.publicKey))
   const hole = { secret: 'x', kind: 'certificate-and-key', half: 'whole' } as const
-  assert.is(fillPlaceholders([hole], createFakeSecrets(new Map([['certificate-and-key x', pem]])), {}), pem)
+  assert.is(
+    fillSecretAndSerialPlaceholders([hole], createFakeSecrets(new Map([['certificate-and-key x', pem]])), {}),
+    pem,
+  )
 })
 
 test('made-up values stay the same within one run, differ between secrets and between runs, and fit their kinds', () => {
@@ -72,7 +75,7 @@ test('made-up values stay the same within one run, differ between secrets and be
     assert.is(secrets.value('a', kind, 'whole'), value)
     assert.is.not(secrets.value('b', kind, 'whole'), value)
     assert.is.not(createFakeSecrets().value('a', kind, 'whole'), value)
-    assert.is(fillPlaceholders([{ secret: 'a', kind, half: 'whole' }], secrets, {}), value)
+    assert.is(fillSecretAndSerialPlaceholders([{ secret: 'a', kind, half: 'whole' }], secrets, {}), value)
   }
 })
 

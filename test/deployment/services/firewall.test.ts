@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
+import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { startTestBench } from '../bench.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -21,7 +21,7 @@ const page = (port: number) => ({
 })
 
 /** So many servers with these services. */
-function rendered(hosts: number, services: Readonly<Record<string, string>>): Rendering {
+function rendered(hosts: number, services: Readonly<Record<string, string>>): LabRendering {
   const nodes = Array.from({ length: hosts }, (_, index) => {
     const address = `public: { port: eno1, address: 192.0.2.${11 + index}/24 }`
     return [`nodes/n${index + 1}.yaml`, `id: ${index + 1}\naddresses: { ${address} }\n`] as const
@@ -33,7 +33,7 @@ function rendered(hosts: number, services: Readonly<Record<string, string>>): Re
     ...services,
   }
   const files = Object.entries(sources).map(([path, text]) => ({ path, text }))
-  const { lab, problems } = buildLabDefinition(files, 'lab', renderers)
+  const { lab, problems } = parseAndValidateLab(files, 'lab', renderers)
   if (lab === null) throw new Error(JSON.stringify(problems))
   return renderLab(lab, renderers, {}).rendering
 }
@@ -41,7 +41,7 @@ function rendered(hosts: number, services: Readonly<Record<string, string>>): Re
 test('a flow is let in before anything else changes, and another one shut out after it, on one host first', () => {
   const [before, after] = [80, 81].map((port) => rendered(3, { ...firewall(port), ...page(port) }))
   assert.ok(before && after)
-  const planned = planRollout(before, after, compareRenderings(before, after), renderers, { last: [] })
+  const planned = planRollout(before, after, listRenderedFileChanges(before, after), renderers, { last: [] })
   const waves = planned.kind === 'rollout' ? planned.rollout.waves : []
   assert.equal(
     waves.map((wave) => wave.map(({ part, writes, ways }) => `${part}@${writes[0]?.host}: ${ways.length} ways in`)),

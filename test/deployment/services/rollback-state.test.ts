@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
@@ -38,7 +38,7 @@ function intercept(bench: TestBench, host: string, program: string, lines: strin
 }
 
 /** The small lab on one node, with these of its services. */
-function labWith(names: readonly string[], files: LabFileOverrides = {}): Rendering {
+function labWith(names: readonly string[], files: LabFileOverrides = {}): LabRendering {
   const others = Object.keys(removableServiceFiles).filter(
     (name) => !['interfaces', 'sshd', 'tinc', ...names].includes(name),
   )
@@ -50,7 +50,7 @@ function labWith(names: readonly string[], files: LabFileOverrides = {}): Render
   })
 }
 
-async function assertRolledBack(bench: TestBench, target: Rendering, observe: () => string): Promise<string> {
+async function assertRolledBack(bench: TestBench, target: LabRendering, observe: () => string): Promise<string> {
   const before = observe()
   const states = new Set<string>()
   const report: TestBench['events']['push'] = (event) => {

@@ -3,8 +3,8 @@ import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { callHostScript, formatScriptCall } from '../../../scripts/lib/deployment/host/script-call.ts'
-import type { RemoteHost } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { callHostScript, formatHostScriptCall } from '../../../scripts/lib/deployment/host/script-call.ts'
+import type { RemoteHostConnection } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 /** A main that prints the fields of every line, as sh sees them. */
@@ -19,7 +19,7 @@ test('whatever a field holds arrives as it is, and nothing of it is run', () => 
     fc.property(fc.array(field, { minLength: 1, maxLength: 4 }), (fields) => {
       const script =
         echo +
-        formatScriptCall(
+        formatHostScriptCall(
           'probe',
           [],
           [
@@ -37,18 +37,18 @@ test('whatever a field holds arrives as it is, and nothing of it is run', () => 
 
 for (const value of ['', 'a\nb', 'a\u001fb', 'a\u0000b', '\u007f', 'a\tb', 'a\rb']) {
   test(`the field ${JSON.stringify(value)} is refused, not escaped`, () => {
-    assert.throws(() => formatScriptCall('probe', [], [['run', value]]), /cannot be sent/)
+    assert.throws(() => formatHostScriptCall('probe', [], [['run', value]]), /cannot be sent/)
   })
 }
 
 for (const word of ['', 'A', 'a b', '$(id)', '../x', 'a;b', "a'", 'ä']) {
   test(`the word ${JSON.stringify(word)} is refused`, () => {
-    assert.throws(() => formatScriptCall('revert', [word], []), /not a valid argument/)
-    assert.throws(() => formatScriptCall(word, [], []), /not a valid argument/)
+    assert.throws(() => formatHostScriptCall('revert', [word], []), /not a valid argument/)
+    assert.throws(() => formatHostScriptCall(word, [], []), /not a valid argument/)
   })
 }
 
-const answering = (stdout: string, exit: number | null = 0): RemoteHost => ({
+const answering = (stdout: string, exit: number | null = 0): RemoteHostConnection => ({
   entry: { address: 'x', port: 22, user: 'root' },
   exec: () => Promise.resolve({ exit, stdout, stderr: 'sh: 3: syntax\nerror' }),
   put: () => Promise.resolve(),

@@ -7,14 +7,14 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runDeployment } from '../../../scripts/lib/deployment/deploy.ts'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import type { ConnectOptions } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshConnectOptions } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import { cachedFakeSecrets } from '../../quick-secrets.ts'
 import { openSshSkipReason } from '../openssh-skip.ts'
 import {
-  assertSandboxRoot,
-  startOpenSshServers,
-  type OpenSshServers,
+  assertSshServerUsesSandboxRoot,
+  startBenchmarkSshServers,
+  type BenchmarkSshServers,
 } from '../../../scripts/lib/bench/openssh-servers.ts'
 import { generateSshKeyPair } from '../../../scripts/lib/twin/simulated/ssh-server.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
@@ -24,7 +24,7 @@ import { testUnlessSkipped } from '../../tools/unless.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
-const test = suite<{ lab: OpenSshServers }>('deploy over OpenSSH')
+const test = suite<{ lab: BenchmarkSshServers }>('deploy over OpenSSH')
 const real = testUnlessSkipped(openSshSkipReason, test)
 
 const addresses = { n1: '192.0.2.11', n2: '192.0.2.12', n3: '192.0.2.13' }
@@ -34,11 +34,11 @@ const rendering = (body: string, asks = 'web.service') =>
 
 if (openSshSkipReason === null) {
   test.before(async (context) => {
-    context.lab = await startOpenSshServers(addresses, ['etc/web', 'usr/sbin'])
+    context.lab = await startBenchmarkSshServers(addresses, ['etc/web', 'usr/sbin'])
     for (const host of Object.keys(addresses)) writeFileSync(join(context.lab.root(host), 'usr/sbin/web'), '')
   })
   // No lab, where the start failed: the error that tells why would be lost behind another.
-  test.after(async ({ lab }: { lab?: OpenSshServers }) => {
+  test.after(async ({ lab }: { lab?: BenchmarkSshServers }) => {
     await lab?.close()
   })
 }
@@ -46,7 +46,7 @@ if (openSshSkipReason === null) {
 const ways = Object.fromEntries(Object.values(rendering('x').hosts).map(({ host, way }) => [host, way]))
 const secrets = cachedFakeSecrets()
 
-function options(lab: OpenSshServers, more: Partial<ConnectOptions> = {}): ConnectOptions {
+function options(lab: BenchmarkSshServers, more: Partial<SshConnectOptions> = {}): SshConnectOptions {
   return {
     routes: ways,
     knownHosts: parseKnownHosts(lab.knownHosts),
@@ -57,7 +57,7 @@ function options(lab: OpenSshServers, more: Partial<ConnectOptions> = {}): Conne
 }
 
 let now = 0
-function request(lab: OpenSshServers, target: DeployRequest['target']): DeployRequest {
+function request(lab: BenchmarkSshServers, target: DeployRequest['target']): DeployRequest {
   return {
     target,
     renderers: [webRenderer],
@@ -79,7 +79,7 @@ function request(lab: OpenSshServers, target: DeployRequest['target']): DeployRe
 const ends = (outcome: { hosts: Readonly<Record<string, { outcome: string }>> }) =>
   Object.values(outcome.hosts).map(({ outcome: end }) => end)
 
-real('puts files in place, then finds nothing to do', async ({ lab }: { lab: OpenSshServers }) => {
+real('puts files in place, then finds nothing to do', async ({ lab }: { lab: BenchmarkSshServers }) => {
   const first = await expectSuccess(runDeployment(request(lab, rendering('one'))))
   assert.equal(ends(first), ['applied', 'applied', 'applied'])
   const file = join(lab.root('n2'), 'etc/web/key.priv')
@@ -91,7 +91,7 @@ real('puts files in place, then finds nothing to do', async ({ lab }: { lab: Ope
   assert.is(lab.systemctlCalls('n2').length, told)
 })
 
-real('takes a change back that fails its probe', async ({ lab }: { lab: OpenSshServers }) => {
+real('takes a change back that fails its probe', async ({ lab }: { lab: BenchmarkSshServers }) => {
   const outcome = await runDeployment(request(lab, rendering('two', 'missing.service')))
   assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
   for (const host of Object.keys(addresses))
@@ -100,7 +100,7 @@ real('takes a change back that fails its probe', async ({ lab }: { lab: OpenSshS
 
 real(
   'refuses a host whose key is not pinned, and one whose key changed, before anything is sent',
-  async ({ lab }: { lab: OpenSshServers }) => {
+  async ({ lab }: { lab: BenchmarkSshServers }) => {
     const way = ways['n1']
     if (way === undefined) throw new Error('n1 has no way')
     const unknown = await expectFailure(
@@ -119,7 +119,7 @@ real(
   },
 )
 
-real('says in plain words that the key is refused', async ({ lab }: { lab: OpenSshServers }) => {
+real('says in plain words that the key is refused', async ({ lab }: { lab: BenchmarkSshServers }) => {
   const way = ways['n1']
   if (way === undefined) throw new Error('n1 has no way')
   const { privateKey: stranger } = generateSshKeyPair()
@@ -129,7 +129,7 @@ real('says in plain words that the key is refused', async ({ lab }: { lab: OpenS
 
 real(
   'a second address is tried when the first does not answer, and a deadline ends every call',
-  async ({ lab }: { lab: OpenSshServers }) => {
+  async ({ lab }: { lab: BenchmarkSshServers }) => {
     const way = ways['n1']
     if (way === undefined) throw new Error('n1 has no way')
     const known = `${lab.knownHosts}${lab.knownHosts.split('\n')[0]?.replace('192.0.2.11', '192.0.2.99')}\n`
@@ -144,13 +144,16 @@ real(
   },
 )
 
-real('no server is used whose commands have another root', ({ lab }: { lab: OpenSshServers }) => {
+real('no server is used whose commands have another root', ({ lab }: { lab: BenchmarkSshServers }) => {
   const port = lab.port(addresses.n1)
-  assertSandboxRoot(port, lab.identity, lab.root('n1'))
-  assert.throws(() => assertSandboxRoot(port, lab.identity, lab.root('n2')), /n1 as their root instead of .*n2$/)
+  assertSshServerUsesSandboxRoot(port, lab.identity, lab.root('n1'))
+  assert.throws(
+    () => assertSshServerUsesSandboxRoot(port, lab.identity, lab.root('n2')),
+    /n1 as their root instead of .*n2$/,
+  )
 })
 
-real('a guest is reached through a node', async ({ lab }: { lab: OpenSshServers }) => {
+real('a guest is reached through a node', async ({ lab }: { lab: BenchmarkSshServers }) => {
   const way = ways['n2']
   if (way === undefined) throw new Error('n2 has no way')
   // sshd itself opens the way on, so the jump leads to a real port: the one that n2's address stands for.
@@ -168,7 +171,7 @@ real('a guest is reached through a node', async ({ lab }: { lab: OpenSshServers 
 
 real(
   'only who brings files comes in a second time, by the same way, and then for all of them',
-  async ({ lab }: { lab: OpenSshServers }) => {
+  async ({ lab }: { lab: BenchmarkSshServers }) => {
     const way = ways['n1']
     if (way === undefined) throw new Error('n1 has no way')
     const sockets: Duplex[] = []
@@ -195,7 +198,7 @@ real(
 
 real(
   'an upload does not overwrite, and leaves the state folder to root alone',
-  async ({ lab }: { lab: OpenSshServers }) => {
+  async ({ lab }: { lab: BenchmarkSshServers }) => {
     const way = ways['n1']
     if (way === undefined) throw new Error('n1 has no way')
     const remote = await createSshConnector(options(lab))('n1', way)

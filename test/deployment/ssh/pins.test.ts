@@ -2,7 +2,10 @@ import { createHmac } from 'node:crypto'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import { removePins, addPins } from '../../../scripts/lib/deployment/trust/edit-known-hosts.ts'
+import {
+  removeKeysFromKnownHosts,
+  addKeysToKnownHosts,
+} from '../../../scripts/lib/deployment/trust/edit-known-hosts.ts'
 import { fakePublicKeyBlob } from '../public-key.ts'
 
 const [old, young, other] = [fakePublicKeyBlob('old'), fakePublicKeyBlob('young'), fakePublicKeyBlob('other')]
@@ -15,13 +18,13 @@ const pin = { host: 'pve1', place: '192.0.2.1', key: old }
 
 test('a pin is a line of its own at the end, and what was there stays byte for byte', () => {
   const before = `# caf\u00e9 of mine\n\n${hashed('192.0.2.9')}  ssh-ed25519 ${other.toString('base64')}\t me\n@revoked ${line('*', other)}`
-  assert.is(addPins(before, [pin]), before + line('192.0.2.1', old, ' pve1'))
+  assert.is(addKeysToKnownHosts(before, [pin]), before + line('192.0.2.1', old, ' pve1'))
 })
 
 test('a file whose last line has no end gets one, and Windows lines stay Windows lines', () => {
-  assert.is(addPins('# x', [pin]), `# x\n${line('192.0.2.1', old, ' pve1')}`)
-  assert.is(addPins('# x\r\n', [pin]), `# x\r\n${line('192.0.2.1', old, ' pve1').replace('\n', '\r\n')}`)
-  assert.is(addPins('# x', []), '# x')
+  assert.is(addKeysToKnownHosts('# x', [pin]), `# x\n${line('192.0.2.1', old, ' pve1')}`)
+  assert.is(addKeysToKnownHosts('# x\r\n', [pin]), `# x\r\n${line('192.0.2.1', old, ' pve1').replace('\n', '\r\n')}`)
+  assert.is(addKeysToKnownHosts('# x', []), '# x')
 })
 
 const removals: readonly (readonly [what: string, before: string, after: string])[] = [
@@ -41,13 +44,13 @@ for (const [what, before, after] of removals) {
   test(`a pin that is taken out: ${what}`, () => {
     const around = (text: string) =>
       `# first\n${line('192.0.2.7')}${text}${line('192.0.2.8')}last`.replace(/last$/, '# last')
-    assert.is(removePins(around(before), [pin]), around(after))
+    assert.is(removeKeysFromKnownHosts(around(before), [pin]), around(after))
   })
 }
 
 test('a pattern that pins the old key is shown, for nobody knows whom else it is for', () => {
   assert.throws(
-    () => removePins(`\n${line('192.0.2.*,pve1')}`, [pin]),
+    () => removeKeysFromKnownHosts(`\n${line('192.0.2.*,pve1')}`, [pin]),
     (error: Error) =>
       error.message === 'known_hosts line 2 pins the old key for 192.0.2.1 with the wildcard pattern "192.0.2.*"',
   )
@@ -56,7 +59,7 @@ test('a pattern that pins the old key is shown, for nobody knows whom else it is
 test('what is written is what a deployer reads: IPv6, and another port', () => {
   const places = ['2001:db8::1', '[2001:db8::1]:2222', '[192.0.2.1]:2222']
   const known = parseKnownHosts(
-    addPins(
+    addKeysToKnownHosts(
       '',
       places.map((place) => ({ ...pin, place })),
     ),

@@ -1,9 +1,9 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import type { LineFields } from '../../../scripts/lib/deployment/host/script-call.ts'
-import { matchWithTimeout } from '../../../scripts/lib/deployment/host/regex-timeout.ts'
-import { runBatchedCommands } from '../../../scripts/lib/deployment/host/probe.ts'
+import type { TabSeparatedFields } from '../../../scripts/lib/deployment/host/script-call.ts'
+import { matchRegexWithTimeout } from '../../../scripts/lib/deployment/host/regex-timeout.ts'
+import { runBatchedHostCommands } from '../../../scripts/lib/deployment/host/probe.ts'
 import { describeProbeFailure } from '../../../scripts/lib/deployment/host/probe-failure.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import { createLocalHost } from '../local-host.ts'
@@ -35,7 +35,7 @@ for (const [title, records] of [
 ] as const) {
   test(`an answer with ${title} is a failure to be told, and no success`, async () => {
     try {
-      await runBatchedCommands(
+      await runBatchedHostCommands(
         'n1',
         fakeSession(() => Promise.resolve({ records, refused: null })),
         [['true']],
@@ -59,7 +59,7 @@ test('what a command said is cut between two words, so that no half of a secret 
 /** Answers every command with its own words, and keeps what it was asked. */
 function echo(): { readonly session: Session; readonly calls: (readonly [string, number])[] } {
   const calls: (readonly [string, number])[] = []
-  const ask = (host: string, _verb: string, _args: LineFields, input: readonly LineFields[]) => {
+  const ask = (host: string, _verb: string, _args: TabSeparatedFields, input: readonly TabSeparatedFields[]) => {
     calls.push([host, input.length])
     const words = input.map((line) => line.slice(1).join(' '))
     const records = words.map((said, index) => ['ran', String(index), '0', String(said.length), '0'])
@@ -73,7 +73,7 @@ test('what is asked of a host in the same moment goes in one call, each command 
   const { session, calls } = echo()
   const said = async (host: string, ...runs: readonly string[]) =>
     (
-      await runBatchedCommands(
+      await runBatchedHostCommands(
         host,
         session,
         runs.map((run) => run.split(' ')),
@@ -114,7 +114,7 @@ test('a probe that knows which words tell has those quoted, whatever its exit co
 test('every word of a command arrives as it is, also one that is empty or has several lines', () =>
   useAndClose(createLocalHost(), async (host) => {
     const words = ['', 'a\tb', 'two\nlines\n', 'base64:', 'base64:eA==', '$HOME "\'', '']
-    const [plain, odd] = await runBatchedCommands('host', host.session, [
+    const [plain, odd] = await runBatchedHostCommands('host', host.session, [
       ['printf', '<%s>', 'plain'],
       ['printf', '<%s>', ...words],
     ])
@@ -127,8 +127,8 @@ test('a pattern with nothing to choose from is not ended, however long a busy ma
     return 'done'
   }
   const long = 'x'.repeat(1000)
-  assert.is(matchWithTimeout('comment "lets in 6e77"', 'm', long, busy), 'done')
-  assert.is(matchWithTimeout('comment "(lets|keeps) in"', 'm', long, busy), null)
+  assert.is(matchRegexWithTimeout('comment "lets in 6e77"', 'm', long, busy), 'done')
+  assert.is(matchRegexWithTimeout('comment "(lets|keeps) in"', 'm', long, busy), null)
 })
 
 test.run()

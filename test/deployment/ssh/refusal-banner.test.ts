@@ -3,13 +3,13 @@ import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import type { ConnectOptions } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshConnectOptions } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import {
   generateSshKeyPair,
   createSshServer,
   type SshRequestHandlers,
 } from '../../../scripts/lib/twin/simulated/ssh-server.ts'
-import { createKeyScanner } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
+import { createSshHostKeyScanner } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
 import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
 import { expectFailure } from '../../tools/failure-of.ts'
 
@@ -23,7 +23,7 @@ const turnAway = (line: string) => (socket: Socket) =>
 /** `answer`: what becomes of each connection, by its number from 0. */
 async function withServer<T>(
   answer: (socket: Socket, number: number) => void,
-  use: (options: ConnectOptions, way: ConnectOptions['routes'][string]) => Promise<T>,
+  use: (options: SshConnectOptions, way: SshConnectOptions['routes'][string]) => Promise<T>,
 ): Promise<{ readonly result: T; readonly connections: number }> {
   let connections = 0
   const server = createServer((socket) => answer(socket, connections++))
@@ -54,7 +54,9 @@ for (const line of ['Not allowed at this time\r\n', 'Exceeded MaxStartups\r\n'])
     assert.match(connect.result.what, /^pve1 cannot be reached: .*PerSourcePenalties.*MaxStartups/)
     assert.is(connect.result.next, 'wait a minute and run again')
     assert.is(connect.connections, 8)
-    const keys = await withServer(turnAway(line), (options, way) => whyNot(createKeyScanner(options)('pve1', way)))
+    const keys = await withServer(turnAway(line), (options, way) =>
+      whyNot(createSshHostKeyScanner(options)('pve1', way)),
+    )
     assert.match(keys.result.what, 'PerSourcePenalties')
   })
 }
@@ -114,7 +116,9 @@ test('who asked for the keys too often is let in again by the time that trust gi
     (await createSshConnector({ ...options, pause })('pve1', way)).close(),
   )
   waited = 0
-  const { result } = await withServer(answer, (options, way) => createKeyScanner({ ...options, pause })('pve1', way))
+  const { result } = await withServer(answer, (options, way) =>
+    createSshHostKeyScanner({ ...options, pause })('pve1', way),
+  )
   assert.equal(
     result.map(({ keys }) => keys.length),
     [1],

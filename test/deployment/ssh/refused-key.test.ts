@@ -5,9 +5,9 @@ import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitForSshdPort, findFreePort, sshdPath } from '../../../scripts/lib/bench/openssh-servers.ts'
-import { loadSshConnector } from '../../../scripts/lib/deployment/trust/access.ts'
-import { ReachableHostError } from '../../../scripts/lib/deployment/ssh/reachable-host-error.ts'
+import { waitForSshdPort, findFreePort, localSshdBinaryPath } from '../../../scripts/lib/bench/openssh-servers.ts'
+import { createSshConnectorFromCliOptions } from '../../../scripts/lib/deployment/trust/access.ts'
+import { HostRespondedButUnusableError } from '../../../scripts/lib/deployment/ssh/reachable-host-error.ts'
 import { openSshSkipReason } from '../openssh-skip.ts'
 import { expectFailure } from '../../tools/failure-of.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
@@ -30,7 +30,7 @@ for (const format of [[], ['-m', 'PEM'], ['-m', 'PKCS8']]) {
     const knownHosts = join(folder, 'nobody')
     writeFileSync(knownHosts, '')
     const { failure, exit } = await expectFailure(() =>
-      loadSshConnector({}, { lab: folder, identity, knownHosts }, undefined),
+      createSshConnectorFromCliOptions({}, { lab: folder, identity, knownHosts }, undefined),
     )
     assert.equal([exit, failure.code], [2, 'ssh-key-encrypted'])
     assert.match(failure.next, `ssh-add ${identity}`)
@@ -43,16 +43,20 @@ real('a server that looks at no more keys has answered, and its reason is told',
   const settings = [`Port ${port}`, 'ListenAddress 127.0.0.1', `HostKey ${host}`, 'AuthorizedKeysFile none']
   const config = [...settings, 'PasswordAuthentication no', 'UsePAM no', 'PidFile none', 'MaxAuthTries 1', '']
   writeFileSync(join(folder, 'config'), config.join('\n'))
-  const child = spawn(sshdPath ?? '', ['-D', '-f', join(folder, 'config')], { stdio: 'ignore' })
+  const child = spawn(localSshdBinaryPath ?? '', ['-D', '-f', join(folder, 'config')], { stdio: 'ignore' })
   const gone = new Promise((resolve) => child.once('close', resolve))
   try {
     await waitForSshdPort(port, () => 'see its configuration')
     const knownHosts = join(folder, 'known')
     writeFileSync(knownHosts, `[127.0.0.1]:${port} ${readFileSync(`${host}.pub`, 'utf8')}`)
     const way = { addresses: ['127.0.0.1'], port, user: userInfo().username, via: [], carriers: [] }
-    const connect = await loadSshConnector({ n1: way }, { lab: folder, identity, knownHosts }, undefined)
+    const connect = await createSshConnectorFromCliOptions(
+      { n1: way },
+      { lab: folder, identity, knownHosts },
+      undefined,
+    )
     const error = await expectFailure(() => connect('n1', way))
-    assert.instance(error, ReachableHostError)
+    assert.instance(error, HostRespondedButUnusableError)
     assertFailure(error.failure, 'ssh-too-many-keys', ['MaxAuthTries'])
     assert.match(error.failure.next, '--identity')
   } finally {

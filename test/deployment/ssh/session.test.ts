@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { openSession } from '../../../scripts/lib/deployment/host/session.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { openMultiHostSshSession } from '../../../scripts/lib/deployment/host/session.ts'
 import { wallClock } from '../../../scripts/lib/deployment/wall-clock.ts'
 import { rawQuery, rawWrite } from '../raw-calls.ts'
 
@@ -11,7 +11,7 @@ const turn = () => new Promise((resolve) => setImmediate(resolve))
 /** Connections whose calls end when they are told to, and never once they are closed. */
 function bench() {
   const connections: { closed: boolean; readonly waiting: (() => void)[] }[] = []
-  const connect: HostConnector = () => {
+  const connect: SshHostConnector = () => {
     const own = { closed: false, waiting: [] as (() => void)[] }
     connections.push(own)
     return Promise.resolve({
@@ -24,7 +24,7 @@ function bench() {
       },
     })
   }
-  return { connections, session: openSession(connect, ways, 'token', wallClock) }
+  return { connections, session: openMultiHostSshSession(connect, ways, 'token', wallClock) }
 }
 
 test('a connection that is renewed is closed only when nobody is at work on it any more', async () => {
@@ -49,7 +49,7 @@ test('a connection that is renewed is closed only when nobody is at work on it a
 test('however many hosts there are, few connections wait for their turn', async () => {
   const names = Array.from({ length: 300 }, (_, index) => `n${index}`)
   let [opened, now, most] = [0, 0, 0]
-  const connect: HostConnector = () => {
+  const connect: SshHostConnector = () => {
     opened += 1
     now += 1
     most = Math.max(most, now)
@@ -61,7 +61,12 @@ test('however many hosts there are, few connections wait for their turn', async 
       close: () => void (now -= 1),
     })
   }
-  const session = openSession(connect, Object.fromEntries(names.map((name) => [name, ways.n1])), 'token', wallClock)
+  const session = openMultiHostSshSession(
+    connect,
+    Object.fromEntries(names.map((name) => [name, ways.n1])),
+    'token',
+    wallClock,
+  )
   for (const name of names) await rawQuery(session, name, 'probe', [], [], 1000)
   for (const name of names.slice(-60)) await rawQuery(session, name, 'probe', [], [], 1000)
   assert.is(opened, names.length, 'those that were used last are kept')
@@ -77,7 +82,7 @@ test('however many hosts there are, few connections wait for their turn', async 
 
 test('the way in for files is begun when a generation is opened, and not before', async () => {
   const begun: string[] = []
-  const connect: HostConnector = () =>
+  const connect: SshHostConnector = () =>
     Promise.resolve({
       entry: { address: '192.0.2.1', port: 22, user: 'root' },
       exec: (_, text) => {
@@ -89,7 +94,7 @@ test('the way in for files is begun when a generation is opened, and not before'
       keys: () => Promise.resolve([]),
       close: () => {},
     })
-  const session = openSession(connect, ways, 'token', wallClock)
+  const session = openMultiHostSshSession(connect, ways, 'token', wallClock)
   await rawQuery(session, 'n1', 'inspect', [], [], 1000)
   await rawWrite(session, 'n1', 'open', ['g1'], [], 1000)
   await rawWrite(session, 'n1', 'stage', ['g1'], [], 1000)

@@ -2,13 +2,13 @@ import { spawn } from 'node:child_process'
 import { Duplex } from 'node:stream'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { createShellPool, type ExecChannel } from '../../../scripts/lib/deployment/ssh/shell-pool.ts'
+import { createRemoteShellPool, type SshExecChannel } from '../../../scripts/lib/deployment/ssh/shell-pool.ts'
 
 const started: (() => void)[] = []
 test.after(() => started.forEach((end) => end()))
 
 /** A real shell, as sshd would have begun it. */
-function local(command: string): Promise<ExecChannel> {
+function local(command: string): Promise<SshExecChannel> {
   const child = spawn('/bin/sh', ['-c', command])
   started.push(() => child.stdin.end())
   child.stdin.on('error', () => {})
@@ -25,12 +25,12 @@ function local(command: string): Promise<ExecChannel> {
 const say = { name: 'say', text: 'name=host\nsay() { printf "%s\\n" "$1"; }\n' }
 
 function shells() {
-  const run = createShellPool(local, 1000)
+  const run = createRemoteShellPool(local, 1000)
   return (command: string, text: string) => run(command, text, [say])
 }
 
 test('a shell gets each part once, before the first call that needs it, and a new shell gets it again', async () => {
-  const run = createShellPool(local, 1000)
+  const run = createRemoteShellPool(local, 1000)
   const part = (name: string) => ({ name, text: `got="$got ${name}"\n` })
   const got = async (...names: readonly string[]) => (await run('sh -s', 'echo $got\n', names.map(part))).stdout
   assert.equal([await got('a'), await got('a', 'b'), await got('b')], ['a\n', 'a b\n', 'a b\n'])

@@ -7,20 +7,20 @@ import * as assert from 'uvu/assert'
 import {
   waitForSshdPort,
   findFreePort,
-  startOpenSshServers,
-  sshdPath,
-  type OpenSshServers,
+  startBenchmarkSshServers,
+  localSshdBinaryPath,
+  type BenchmarkSshServers,
 } from '../../../scripts/lib/bench/openssh-servers.ts'
 import { runDeployment } from '../../../scripts/lib/deployment/deploy.ts'
 import { sshKeyFingerprint, parseKnownHosts, sshKeyType } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
 import { defaultDeployOptions } from '../../../scripts/lib/deployment/request.ts'
 import { createFakeSecrets } from '../../../scripts/lib/deployment/secrets/sources.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { trust, type TrustOptions } from '../../../scripts/trust.ts'
+import { runTrustHostKeysCommand, type TrustHostKeysCommandOptions } from '../../../scripts/trust.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { openSshSkipReason } from '../openssh-skip.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
-import { createKeyScanner } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
+import { createSshHostKeyScanner } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
 import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { recordingTerminal } from '../../tools/paper.ts'
@@ -28,7 +28,7 @@ import { expectSuccess } from '../../tools/succeeded.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 interface Context {
-  readonly lab: OpenSshServers
+  readonly lab: BenchmarkSshServers
   /** A definition of the same hosts. */
   readonly folder: string
 }
@@ -41,7 +41,7 @@ const { username } = userInfo()
 
 if (openSshSkipReason === null) {
   test.before(async (context) => {
-    const lab = await startOpenSshServers(addresses, ['etc/web', 'usr/sbin'])
+    const lab = await startBenchmarkSshServers(addresses, ['etc/web', 'usr/sbin'])
     const folder = join(mkdtempSync(join(tmpdir(), 'quorate-trust-')), 'lab')
     Object.assign(context, { lab, folder })
     mkdirSync(join(folder, 'nodes'), { recursive: true })
@@ -61,12 +61,16 @@ if (openSshSkipReason === null) {
 }
 
 /** Calls the verb, and gives what it printed. */
-async function called({ lab, folder }: Context, words: readonly string[], more: Partial<TrustOptions> = {}) {
+async function called(
+  { lab, folder }: Context,
+  words: readonly string[],
+  more: Partial<TrustHostKeysCommandOptions> = {},
+) {
   const { printed, terminal } = recordingTerminal()
   const options = { lab: folder, json: false, words, replace: [], ...more }
-  const exit = await trust(options, terminal, (ways, knownHosts) =>
+  const exit = await runTrustHostKeysCommand(options, terminal, (ways, knownHosts) =>
     Promise.resolve(
-      createKeyScanner({ routes: ways, knownHosts, identity: { privateKey: lab.privateKey }, dial: lab.dial }),
+      createSshHostKeyScanner({ routes: ways, knownHosts, identity: { privateKey: lab.privateKey }, dial: lab.dial }),
     ),
   )
   return { exit, out: printed.out }
@@ -173,7 +177,7 @@ real('a guest is asked through a node, once that node is pinned', async ({ lab }
   const ways = { n1: { ...way, addresses: [addresses.n1], port: 22, via: [] } }
   const identity = { privateKey: lab.privateKey }
   const read = (pins: string) =>
-    createKeyScanner({ routes: ways, knownHosts: parseKnownHosts(pins), identity, dial: lab.dial })
+    createSshHostKeyScanner({ routes: ways, knownHosts: parseKnownHosts(pins), identity, dial: lab.dial })
   const [shown] = await read(lab.knownHosts)('guest', way)
   const key = lab.knownHosts.split('\n')[1]?.split(' ')[2]
   assert.equal(
@@ -193,7 +197,7 @@ real('sees every key that ssh-keyscan sees, and ssh accepts what is pinned for a
       stdio: ['ignore', 'pipe', 'ignore'],
     })
     const way = { addresses: ['127.0.0.1'], port, user: username, via: [], carriers: [] }
-    const read = createKeyScanner({ routes: {}, knownHosts: parseKnownHosts(''), identity: { agent: '' } })
+    const read = createSshHostKeyScanner({ routes: {}, knownHosts: parseKnownHosts(''), identity: { agent: '' } })
     const [shown] = await read('here', way)
     const lines = (shown?.keys ?? []).map((key) => `[127.0.0.1]:${port} ${sshKeyType(key)} ${key.toString('base64')}`)
     assert.is(lines.length, 3)
@@ -219,7 +223,7 @@ async function withKeyServer(does: (port: number, folder: string) => Promise<voi
   const settings = [`Port ${port}`, 'ListenAddress 127.0.0.1', 'AuthorizedKeysFile none', 'PasswordAuthentication no']
   const config = [...settings, 'UsePAM no', 'PidFile none', ...keys.map((key) => `HostKey ${key}`), ''].join('\n')
   writeFileSync(join(folder, 'config'), config)
-  const child = spawn(sshdPath ?? '', ['-D', '-f', join(folder, 'config')], { stdio: 'ignore' })
+  const child = spawn(localSshdBinaryPath ?? '', ['-D', '-f', join(folder, 'config')], { stdio: 'ignore' })
   const gone = new Promise((resolve) => child.once('close', resolve))
   try {
     await waitForSshdPort(port, () => 'see its configuration')

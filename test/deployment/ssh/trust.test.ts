@@ -6,7 +6,7 @@ import { parseFingerprintArgs, parseFingerprintFile } from '../../../scripts/lib
 import type { FailureCode } from '../../../scripts/lib/failure-codes.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { fakePublicKeyBlob } from '../public-key.ts'
-import type { KeyScanResult } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
+import type { SshKeyScanResult } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 const [young, old] = [fakePublicKeyBlob('young'), fakePublicKeyBlob('old')]
@@ -14,8 +14,12 @@ const rsa = fakePublicKeyBlob('more', 'ssh-rsa')
 const line = (names: string, key = old) =>
   `${names} ${key === rsa ? 'ssh-rsa' : 'ssh-ed25519'} ${key.toString('base64')}\n`
 const entry = (address: string, port = 22) => ({ address, port, user: 'root' })
-const at = (address: string, ...keys: readonly Buffer[]): KeyScanResult => ({ entry: entry(address), keys, why: null })
-const silent = (address: string): KeyScanResult => ({ entry: entry(address), keys: [], why: 'connect ETIMEDOUT' })
+const at = (address: string, ...keys: readonly Buffer[]): SshKeyScanResult => ({
+  entry: entry(address),
+  keys,
+  why: null,
+})
+const silent = (address: string): SshKeyScanResult => ({ entry: entry(address), keys: [], why: 'connect ETIMEDOUT' })
 
 interface Given {
   readonly keys?: readonly Buffer[]
@@ -25,7 +29,7 @@ interface Given {
 }
 
 /** What trusting pve1 comes to; null where no key is confirmed by the person. */
-function trustPve1(shown: readonly KeyScanResult[], { keys = [young], text = '', replace = [], from }: Given = {}) {
+function trustPve1(shown: readonly SshKeyScanResult[], { keys = [young], text = '', replace = [], from }: Given = {}) {
   const known = { known: parseKnownHosts(from ?? ''), file: 'mine' }
   const confirmed = from === undefined ? new Map([['pve1', keys.map(sshKeyFingerprint)]]) : new Map()
   const request = { hosts: ['pve1'], confirmed, from: from === undefined ? null : known, replace }
@@ -71,87 +75,91 @@ interface Refusal {
   readonly next: string
 }
 
-const refusals: readonly (readonly [why: string, shown: readonly KeyScanResult[], given: Given, expected: Refusal])[] =
+const refusals: readonly (readonly [
+  why: string,
+  shown: readonly SshKeyScanResult[],
+  given: Given,
+  expected: Refusal,
+])[] = [
   [
-    [
-      'a fingerprint that no key has',
-      [at('192.0.2.1', old)],
-      {},
-      {
-        code: 'fingerprint-mismatch',
-        data: [`no host key ${sshKeyFingerprint(young)}`, `presents ${sshKeyFingerprint(old)} (ssh-ed25519)`],
-        where: 'pve1',
-        next: 'ssh-keygen -lf',
-      },
-    ],
-    [
-      'another key than the pinned one',
-      [at('192.0.2.1', young)],
-      { text: line('192.0.2.1') },
-      {
-        code: 'host-key-changed',
-        data: [
-          `${sshKeyFingerprint(old)} (ssh-ed25519) at 192.0.2.1`,
-          `presents ${sshKeyFingerprint(young)} (ssh-ed25519)`,
-        ],
-        where: 'pve1',
-        next: '--replace pve1',
-      },
-    ],
-    [
-      'somebody else at one of its addresses',
-      [at('192.0.2.1', young), at('192.0.2.2', old)],
-      {},
-      {
-        code: 'host-key-changed',
-        data: [
-          '192.0.2.2',
-          `${sshKeyFingerprint(old)} (ssh-ed25519) instead of ${sshKeyFingerprint(young)} (ssh-ed25519)`,
-        ],
-        where: 'pve1',
-        next: '192.0.2.2 is an address of pve1',
-      },
-    ],
-    [
-      'a host that does not answer',
-      [silent('192.0.2.1')],
-      {},
-      { code: 'host-unreachable', data: ['192.0.2.1: connect ETIMEDOUT'], where: 'pve1', next: 'sshd' },
-    ],
-    [
-      'a key that is revoked',
-      [at('192.0.2.1', young)],
-      { text: `@revoked ${line('*', young)}` },
-      {
-        code: 'host-key-revoked',
-        data: [`${sshKeyFingerprint(young)}`],
-        where: 'pve1',
-        next: 'rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh',
-      },
-    ],
-    [
-      'an old key that a pattern pins',
-      [at('192.0.2.1', young)],
-      { text: line('192.0.2.*'), replace: ['pve1'] },
-      {
-        code: 'known-hosts-malformed',
-        data: ['line 1', '192.0.2.1', '"192.0.2.*"'],
-        where: 'known_hosts',
-        next: 'remove that line',
-      },
-    ],
-    [
-      'another key in the file that keys are taken over from',
-      [at('192.0.2.1', young)],
-      { from: line('192.0.2.1') },
-      {
-        code: 'host-key-changed',
-        data: ['mine', 'pve1 (192.0.2.1)', `presents ${sshKeyFingerprint(young)}`],
-        where: 'pve1',
-        next: 'quorate trust pve1=SHA256:…',
-      },
-    ],
-  ]
+    'a fingerprint that no key has',
+    [at('192.0.2.1', old)],
+    {},
+    {
+      code: 'fingerprint-mismatch',
+      data: [`no host key ${sshKeyFingerprint(young)}`, `presents ${sshKeyFingerprint(old)} (ssh-ed25519)`],
+      where: 'pve1',
+      next: 'ssh-keygen -lf',
+    },
+  ],
+  [
+    'another key than the pinned one',
+    [at('192.0.2.1', young)],
+    { text: line('192.0.2.1') },
+    {
+      code: 'host-key-changed',
+      data: [
+        `${sshKeyFingerprint(old)} (ssh-ed25519) at 192.0.2.1`,
+        `presents ${sshKeyFingerprint(young)} (ssh-ed25519)`,
+      ],
+      where: 'pve1',
+      next: '--replace pve1',
+    },
+  ],
+  [
+    'somebody else at one of its addresses',
+    [at('192.0.2.1', young), at('192.0.2.2', old)],
+    {},
+    {
+      code: 'host-key-changed',
+      data: [
+        '192.0.2.2',
+        `${sshKeyFingerprint(old)} (ssh-ed25519) instead of ${sshKeyFingerprint(young)} (ssh-ed25519)`,
+      ],
+      where: 'pve1',
+      next: '192.0.2.2 is an address of pve1',
+    },
+  ],
+  [
+    'a host that does not answer',
+    [silent('192.0.2.1')],
+    {},
+    { code: 'host-unreachable', data: ['192.0.2.1: connect ETIMEDOUT'], where: 'pve1', next: 'sshd' },
+  ],
+  [
+    'a key that is revoked',
+    [at('192.0.2.1', young)],
+    { text: `@revoked ${line('*', young)}` },
+    {
+      code: 'host-key-revoked',
+      data: [`${sshKeyFingerprint(young)}`],
+      where: 'pve1',
+      next: 'rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh',
+    },
+  ],
+  [
+    'an old key that a pattern pins',
+    [at('192.0.2.1', young)],
+    { text: line('192.0.2.*'), replace: ['pve1'] },
+    {
+      code: 'known-hosts-malformed',
+      data: ['line 1', '192.0.2.1', '"192.0.2.*"'],
+      where: 'known_hosts',
+      next: 'remove that line',
+    },
+  ],
+  [
+    'another key in the file that keys are taken over from',
+    [at('192.0.2.1', young)],
+    { from: line('192.0.2.1') },
+    {
+      code: 'host-key-changed',
+      data: ['mine', 'pve1 (192.0.2.1)', `presents ${sshKeyFingerprint(young)}`],
+      where: 'pve1',
+      next: 'quorate trust pve1=SHA256:…',
+    },
+  ],
+]
 for (const [why, shown, given, { code, data, where, next }] of refusals) {
   test(`refused, and nothing is pinned: ${why}`, () => {
     const error = failureOf(() => trustPve1(shown, given))

@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { FileSyntax } from '../../../renderers/renderer.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/load-lab.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { loadRenderers } from '../../../scripts/lib/definition/load-renderers.ts'
-import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
-import { packageRoot } from '../../../scripts/lib/roots.ts'
+import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { loadServiceRenderers } from '../../../scripts/lib/definition/load-renderers.ts'
+import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
+import { quoratePackageRoot } from '../../../scripts/lib/roots.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
 import { hostFilePath, disruptiveActions, startTestBench, type TestBench } from '../bench.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -31,14 +31,14 @@ function reworded({ order, blocks, indents, inline, between }: FileSyntax, text:
   return [...script, "# mine, don't touch", '', ...said, ...(key === -1 ? [''] : rest.slice(key))].join('\n')
 }
 
-function filesOn(bench: TestBench, rendering: Rendering) {
+function filesOn(bench: TestBench, rendering: LabRendering) {
   return Object.values(rendering.hosts).flatMap(({ host, parts }) =>
     parts.flatMap((part) => part.files.map((file) => ({ ...file, at: hostFilePath(bench, host, file.path) }))),
   )
 }
 
 /** Rewrites what is there; the paths. */
-function byHand(bench: TestBench, rendering: Rendering): readonly string[] {
+function byHand(bench: TestBench, rendering: LabRendering): readonly string[] {
   const files = filesOn(bench, rendering)
   const worded = new Map(files.flatMap(({ at, syntax }) => (syntax === undefined ? [] : [[realpathSync(at), syntax]])))
   for (const [at, syntax] of worded) writeFileSync(at, reworded(syntax, readFileSync(at, 'utf8')))
@@ -56,11 +56,11 @@ function runs(bench: TestBench, hosts: readonly string[]): readonly string[] {
 }
 
 test('one deployment takes a lab over that somebody wrote by hand, no unit is told to reload or restart, and a change reaches all', async () => {
-  const renderers = await loadRenderers(packageRoot)
+  const renderers = await loadServiceRenderers(quoratePackageRoot)
   const quiet = { note: () => {}, colour: false, warnings: false }
   const lab = createMemoryFolder('quorate-adopted-lab-')
-  cpSync(join(packageRoot, 'scripts/demo/lab'), lab, { recursive: true })
-  const render = () => requireRendering(lab, packageRoot, renderers, quiet)
+  cpSync(join(quoratePackageRoot, 'scripts/demo/lab'), lab, { recursive: true })
+  const render = () => renderLabOrThrow(lab, quoratePackageRoot, renderers, quiet)
   const rendering = await render()
   const hosts = Object.keys(rendering.hosts)
   const bench = await startTestBench(rendering, 6, renderers, { configured: true })
@@ -80,7 +80,7 @@ test('one deployment takes a lab over that somebody wrote by hand, no unit is to
     assert.equal(texts(), before)
     assert.equal(runs(bench, hosts), running)
     for (const { at } of filesOn(bench, rendering)) assert.ok(existsSync(at), at)
-    const { hosts: states } = await queryLabStatus(rendering, [], bench.connect)
+    const { hosts: states } = await queryLabDriftStatus(rendering, [], bench.connect)
     assert.equal(
       Object.values(states).flatMap(({ drift }) => drift),
       [],

@@ -3,11 +3,11 @@ import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/load-lab.ts'
-import { loadRenderers } from '../../../scripts/lib/definition/load-renderers.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
+import { loadServiceRenderers } from '../../../scripts/lib/definition/load-renderers.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
-import { packageRoot } from '../../../scripts/lib/roots.ts'
+import { quoratePackageRoot } from '../../../scripts/lib/roots.ts'
 import { hostFilePath, startTestBench, type TestBench } from '../bench.ts'
 import { enableUnitAtBoot } from '../enabled-unit.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
@@ -106,11 +106,11 @@ test('bare hosts have nothing to lose, and nothing is gated', async () => {
 })
 
 test('a cluster that runs with two of three votes is not touched by adopting it', async () => {
-  const renderers = await loadRenderers(packageRoot)
+  const renderers = await loadServiceRenderers(quoratePackageRoot)
   const quiet = { note: () => {}, colour: false, warnings: false }
-  const rendering: Rendering = await requireRendering(
-    join(packageRoot, 'scripts/demo/lab'),
-    packageRoot,
+  const rendering: LabRendering = await renderLabOrThrow(
+    join(quoratePackageRoot, 'scripts/demo/lab'),
+    quoratePackageRoot,
     renderers,
     quiet,
   )

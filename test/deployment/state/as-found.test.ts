@@ -4,7 +4,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { handConfiguredFiles } from '../../inventory/hand-made.ts'
 import { importFromFiles } from '../../inventory/found-lab.ts'
 import { readHostFile, hostFilePath, disruptiveActions, startTestBench, type TestBench } from '../bench.ts'
@@ -15,7 +15,7 @@ const { lab } = inventory.definition
 const nodes = ['pve1', 'pve2', 'pve3']
 
 /** With what the services write, in place of these files that were found. */
-function without(isOut: (name: string) => boolean): Rendering {
+function without(isOut: (name: string) => boolean): LabRendering {
   assert.ok(lab !== null && lab.asFound !== undefined)
   const asFound = Object.fromEntries(Object.entries(lab.asFound).filter(([name]) => !isOut(name)))
   const { rendering, findings } = renderLab({ ...lab, asFound }, renderers, {})

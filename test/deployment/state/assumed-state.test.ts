@@ -1,22 +1,22 @@
 /** What counts as being there though no manifest names it. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Bundle, Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { withAssumedParts } from '../../../scripts/lib/deployment/state/assumed-state.ts'
+import type { HostConfigBundle, LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { addAssumedServiceParts } from '../../../scripts/lib/deployment/state/assumed-state.ts'
 
 /** A host with these parts, and one group for each router of its keepalived. */
-function labWith(parts: readonly string[], routers: readonly string[]): Rendering {
+function labWith(parts: readonly string[], routers: readonly string[]): LabRendering {
   const groups = routers.map((name) => ({
     id: `keepalived.${name}`,
     members: [{ id: `keepalived.${name}@n1`, host: 'n1' }],
   }))
   const own = parts.map((id) => ({ id, service: id, files: [] }))
-  const bundle = { host: 'n1', parts: own, groups, services: {} } as unknown as Bundle
+  const bundle = { host: 'n1', parts: own, groups, services: {} } as unknown as HostConfigBundle
   return { format: 1, lab: 'small', hosts: { n1: bundle }, contents: {}, secrets: {} }
 }
 
-const groupsOf = (held: Rendering, target: Rendering, running: readonly string[]) =>
-  withAssumedParts(held, target, new Map([['n1', new Set(running)]]), []).hosts['n1']?.groups.map(({ id }) => id)
+const groupsOf = (held: LabRendering, target: LabRendering, running: readonly string[]) =>
+  addAssumedServiceParts(held, target, new Map([['n1', new Set(running)]]), []).hosts['n1']?.groups.map(({ id }) => id)
 
 test('what runs on an adopted host is there with its group', () => {
   const target = labWith(['hosts', 'keepalived'], ['web'])

@@ -1,11 +1,14 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { AgreementCheck, Probe } from '../../../renderers/renderer.ts'
-import type { Bundle } from '../../../scripts/lib/bundle/rendering.ts'
+import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
-import { intermediateBundle, deployedRendering } from '../../../scripts/lib/deployment/state/deployed-rendering.ts'
+import {
+  buildMidRolloutHostBundle,
+  rebuildDeployedStateFromManifests,
+} from '../../../scripts/lib/deployment/state/deployed-rendering.ts'
 import { renderSshAccessLab, oldN1Address, newN1Address } from '../labs/door-lab.ts'
 
 const bundle = (addresses: readonly string[]) => {
@@ -18,7 +21,7 @@ test('a host is written down to be reached as before until the last of its steps
   const [before, after] = [bundle([oldN1Address]), bundle([oldN1Address, newN1Address])]
   const changed = new Set(['custom.sshd', 'interfaces'])
   const addresses = (done: readonly string[], was: typeof before | null = before) =>
-    intermediateBundle(was, after, changed, new Set(done)).way.addresses
+    buildMidRolloutHostBundle(was, after, changed, new Set(done)).way.addresses
   assert.equal(addresses([]), [oldN1Address])
   assert.equal(addresses(['custom.sshd']), [oldN1Address])
   assert.equal(addresses(['custom.sshd', 'interfaces']), [oldN1Address, newN1Address])
@@ -29,7 +32,7 @@ test('a host that has nothing of a service yet is not written down with its sett
   const after = bundle([oldN1Address])
   const changed = new Set(after.parts.map(({ id }) => id))
   const services = (done: readonly string[]) =>
-    Object.keys(intermediateBundle(null, after, changed, new Set(done)).services).toSorted()
+    Object.keys(buildMidRolloutHostBundle(null, after, changed, new Set(done)).services).toSorted()
   assert.equal(services(['custom.sshd']), ['custom'])
   assert.equal(services(['custom.sshd', 'interfaces']), ['custom', 'interfaces'])
 })
@@ -37,7 +40,7 @@ test('a host that has nothing of a service yet is not written down with its sett
 test('a member whose own step is through is not asked any more for what the step took away', () => {
   const answers = (ip: string): Probe => ({ title: ip, run: ['dig', `@${ip}`], exit: [0], withinSeconds: 0 })
   const active: Probe = { title: 'active', run: ['systemctl', 'is-active', 'dnsmasq'], exit: [0], withinSeconds: 0 }
-  const withNames = (ip: string): Bundle => {
+  const withNames = (ip: string): HostConfigBundle => {
     const members = ['n1', 'n2'].map((host) => {
       return { id: `dnsmasq@${host}`, host, votes: 1, needs: [], provides: [], up: [active, answers(ip)] }
     })
@@ -45,8 +48,12 @@ test('a member whose own step is through is not asked any more for what the step
     return { ...bundle([ip]), groups: [{ id: 'dnsmasq', kind: 'pool', minimum: 1, soakSeconds: 0, members, agree }] }
   }
   const groupAfter = (done: readonly string[]) =>
-    intermediateBundle(withNames(oldN1Address), withNames(newN1Address), new Set(['dnsmasq', 'time']), new Set(done))
-      .groups[0]
+    buildMidRolloutHostBundle(
+      withNames(oldN1Address),
+      withNames(newN1Address),
+      new Set(['dnsmasq', 'time']),
+      new Set(done),
+    ).groups[0]
   const asked = (done: readonly string[]) => groupAfter(done)?.members.map(({ up }) => up.map(({ title }) => title))
   assert.equal(asked(['time']), [
     ['active', oldN1Address],
@@ -60,7 +67,7 @@ test('a member whose own step is through is not asked any more for what the step
 })
 
 test('a member that has left is not asked any more, whatever its host still has to do', () => {
-  const withRouters = (names: readonly string[]): Bundle => {
+  const withRouters = (names: readonly string[]): HostConfigBundle => {
     const groups = names.map((name) => {
       const members = ['n1', 'n2'].map((host) => {
         return { id: `keepalived.${name}@${host}`, host, votes: 1, needs: [], provides: [], up: [] }
@@ -70,7 +77,7 @@ test('a member that has left is not asked any more, whatever its host still has 
     return { ...bundle([oldN1Address]), groups }
   }
   const membersAfter = (done: readonly string[]) =>
-    intermediateBundle(
+    buildMidRolloutHostBundle(
       withRouters(['web', 'wiki']),
       withRouters(['web']),
       new Set(['keepalived', 'time']),
@@ -88,7 +95,7 @@ test('hosts of a lab that got another name are let go for it, all at once', () =
     (host) => ({ host, manifest: { format: 1, host, lab: 'old' } }) as unknown as HostFacts,
   )
   try {
-    deployedRendering('young', facts)
+    rebuildDeployedStateFromManifests('young', facts)
     assert.unreachable()
   } catch (error) {
     if (!(error instanceof FailureError)) throw error

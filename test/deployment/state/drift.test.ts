@@ -2,11 +2,11 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { driftDocument } from '../../../scripts/drift.ts'
-import { statusDocument } from '../../../scripts/status.ts'
-import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
+import { buildDriftJsonOutput } from '../../../scripts/drift.ts'
+import { buildStatusJsonOutput } from '../../../scripts/status.ts'
+import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
 import { formatDriftReport, formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
-import { liveHostsTable } from '../../../scripts/lib/site/live-state.ts'
+import { liveHostStatusHtmlTable } from '../../../scripts/lib/site/live-state.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
@@ -22,36 +22,39 @@ test.after(async ({ bench }) => {
 })
 
 test('bare hosts have no drift, and nothing was deployed to them', async ({ bench }) => {
-  const state = await queryLabStatus(one, [], bench.connect)
-  assertContract('status', statusDocument(state, null, null))
+  const state = await queryLabDriftStatus(one, [], bench.connect)
+  assertContract('status', buildStatusJsonOutput(state, null, null))
   const ahead = [{ commit: 'b'.repeat(40), subject: 'a change' }]
-  assertContract('status', statusDocument(state, { deployed: 'a'.repeat(40), ahead, behind: [] }, 'c'.repeat(40)))
-  assertContract('drift', driftDocument(state))
+  assertContract(
+    'status',
+    buildStatusJsonOutput(state, { deployed: 'a'.repeat(40), ahead, behind: [] }, 'c'.repeat(40)),
+  )
+  assertContract('drift', buildDriftJsonOutput(state))
   assert.match(formatLabStatus(state, Date.now()), 'n1  nothing deployed yet · no drift')
 })
 
 test('every edited or removed file is named, and no content of it', async ({ bench }) => {
   assert.is((await bench.deploy(one)).exit, 0)
-  assert.match(formatDriftReport(await queryLabStatus(one, [], bench.connect)), 'no drift on 3 hosts')
+  assert.match(formatDriftReport(await queryLabDriftStatus(one, [], bench.connect)), 'no drift on 3 hosts')
   writeFileSync(join(bench.lab.folder('n1'), 'etc/web/key.priv'), 'another value\n')
   rmSync(join(bench.lab.folder('n3'), 'etc/web/web.conf'))
-  const state = await queryLabStatus(one, [], bench.connect)
-  assertContract('status', statusDocument(state, null, null))
-  assertContract('drift', driftDocument(state))
+  const state = await queryLabDriftStatus(one, [], bench.connect)
+  assertContract('status', buildStatusJsonOutput(state, null, null))
+  assertContract('drift', buildDriftJsonOutput(state))
   assert.is(
     formatDriftReport(state),
     'n1  /etc/web/key.priv  edited\nn3  /etc/web/web.conf  removed\n2 files differ from what was deployed\n',
   )
   assert.not.match(JSON.stringify(state), 'another value')
-  const shown = liveHostsTable({ at: '2026-12-18T21:00:00Z', state }).toString()
+  const shown = liveHostStatusHtmlTable({ at: '2026-12-18T21:00:00Z', state }).toString()
   assert.match(shown, /host-n1\.html.*>yes<.*>1 file</s)
   assert.match(shown, /host-n2\.html.*>yes<.*>none</s)
 })
 
 test('a host that does not answer is not known, and never taken for well', async ({ bench }) => {
   await bench.lab.node('n2').kill()
-  const state = await queryLabStatus(one, ['n2'], bench.connect)
-  assertContract('status', statusDocument(state, null, null))
+  const state = await queryLabDriftStatus(one, ['n2'], bench.connect)
+  assertContract('status', buildStatusJsonOutput(state, null, null))
   assert.is(state.hosts['n2']?.reachable, false)
   assert.match(formatDriftReport(state), /n2 {2}unknown: .*\nno drift on 0 hosts, 1 host unreachable/)
 })

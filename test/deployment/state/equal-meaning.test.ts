@@ -4,8 +4,8 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
 import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { readHostFile, hostFilePath, startTestBench, type TestBench } from '../bench.ts'
@@ -26,7 +26,7 @@ const worded: Renderer = {
     })),
 }
 
-function rendered(settings: WebServiceSettings): Rendering {
+function rendered(settings: WebServiceSettings): LabRendering {
   const lab = { ...buildSmallLab(['n1', 'n2', 'n3']), services: { web: { ...settings } } }
   return renderLab(lab, [worded], {}).rendering
 }
@@ -48,7 +48,7 @@ test.after.each(async ({ bench }) => {
 
 const write = (bench: TestBench, host: string, text: string) => writeFileSync(hostFilePath(bench, host), text)
 const driftOn = async (bench: TestBench) =>
-  Object.values((await queryLabStatus(one, [], bench.connect)).hosts).flatMap(({ drift }) => drift)
+  Object.values((await queryLabDriftStatus(one, [], bench.connect)).hosts).flatMap(({ drift }) => drift)
 
 async function adopt(bench: TestBench): Promise<void> {
   const outcome = await expectSuccess(bench.deploy(one))

@@ -3,9 +3,9 @@ import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { SecretSource } from '../../../scripts/lib/bundle/fill-placeholders.ts'
-import { withDepartingNodes } from '../../../scripts/lib/deployment/state/departing.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { SecretValueProvider } from '../../../scripts/lib/bundle/fill-placeholders.ts'
+import { addEmptyBundlesForRemovedNodes } from '../../../scripts/lib/deployment/state/departing.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { readHostFile, hostFilePath, startTestBench, startDeployedBench, type TestBench } from '../bench.ts'
@@ -39,12 +39,12 @@ const kept = (bench: TestBench) =>
   bench.events.flatMap((event) => (event.kind === 'kept' ? [{ host: event.host, path: event.path, at: event.at }] : []))
 
 /** Deploys for the first time. */
-async function deployed(bench: TestBench, rendering: Rendering): Promise<void> {
+async function deployed(bench: TestBench, rendering: LabRendering): Promise<void> {
   await expectSuccess(bench.deploy(rendering))
 }
 
 /** The same values, as a run of its own has them: none was handed out yet. */
-function unasked(secrets: SecretSource): SecretSource {
+function unasked(secrets: SecretValueProvider): SecretValueProvider {
   const seen = new Set<string>()
   return {
     value(...hole) {
@@ -57,7 +57,7 @@ function unasked(secrets: SecretSource): SecretSource {
 }
 
 /** n3 leaves the lab. */
-const gone = withDepartingNodes(renderSmallLab({ body: 'one' }, {}, ['n1', 'n2']), one.hosts)
+const gone = addEmptyBundlesForRemovedNodes(renderSmallLab({ body: 'one' }, {}, ['n1', 'n2']), one.hosts)
 
 later('an edit blocks its host and is shown, line by line; the others can go on', async ({ bench }) => {
   writeFileSync(hostFilePath(bench, 'n1'), 'edited by hand\n')

@@ -1,9 +1,9 @@
 /** What hosts run, held against what the lab says. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { emptyInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
-import { describeReleaseMismatches } from '../../../scripts/lib/deployment/run/debian-release-mismatch.ts'
+import { describeDebianReleaseMismatches } from '../../../scripts/lib/deployment/run/debian-release-mismatch.ts'
 import { renderEdited } from '../../twin/edited-lab.ts'
 import { createLocalHost } from '../local-host.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -13,7 +13,7 @@ const runs = (all: Readonly<Record<string, string>>) =>
 
 test('a host says what it runs, and one without the file says nothing', () =>
   useAndClose(createLocalHost(), async (host) => {
-    const questions = emptyInspectionQuery
+    const questions = emptyHostInspectionQuery
     assert.is((await inspectHost('host', host.session, questions)).debian, '')
     host.write('/etc/debian_version', '13.2\n')
     assert.is((await inspectHost('host', host.session, questions)).debian, '13.2')
@@ -21,9 +21,9 @@ test('a host says what it runs, and one without the file says nothing', () =>
 
 test('hosts that run another release than the lab says are named, with what to write', async () => {
   const { hosts } = (await renderEdited('test/labs/trio', [['nodes/n3.yaml', 'id: 3', 'id: 3\ndebian: 13']])).rendering
-  assert.is(describeReleaseMismatches(runs({ n1: '12.9', n2: '', n3: '13.2' }), hosts), null)
+  assert.is(describeDebianReleaseMismatches(runs({ n1: '12.9', n2: '', n3: '13.2' }), hosts), null)
   assert.match(
-    describeReleaseMismatches(runs({ n1: '13.2', n2: 'trixie/sid', n3: '12.9' }), hosts) ?? '',
+    describeDebianReleaseMismatches(runs({ n1: '13.2', n2: 'trixie/sid', n3: '12.9' }), hosts) ?? '',
     /^n1 runs Debian 13 \(the lab says 12\), n3 runs Debian 12 \(the lab says 13\).*"debian:" in lab.yaml/,
   )
 })

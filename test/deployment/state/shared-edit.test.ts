@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Bundle, Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { startTestBench } from '../bench.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -12,9 +12,9 @@ import { useAndClose } from '../../tools/closing.ts'
 const path = '/etc/pve/web.conf'
 
 /** The small lab's file on pmxcfs, written by n1; nothing else anywhere. */
-function shared(body: string): Rendering {
+function shared(body: string): LabRendering {
   const rendering = renderSmallLab({ body })
-  const bundles = Object.values(rendering.hosts).map((bundle): Bundle => {
+  const bundles = Object.values(rendering.hosts).map((bundle): HostConfigBundle => {
     const parts = bundle.parts.map((part) => ({
       ...part,
       files: part.files.map((file) => ({

@@ -1,14 +1,14 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Probe } from '../../../renderers/renderer.ts'
-import { computeStepDeadline } from '../../../scripts/lib/deployment/step/deadline.ts'
-import type { GroupView } from '../../../scripts/lib/deployment/groups/group-health.ts'
-import { buildHostHealthView } from '../../../scripts/lib/deployment/groups/host-health.ts'
+import { computeStepRollbackDeadline } from '../../../scripts/lib/deployment/step/deadline.ts'
+import type { GroupHealthCheckSpec } from '../../../scripts/lib/deployment/groups/group-health.ts'
+import { buildHostHealthCheckSpec } from '../../../scripts/lib/deployment/groups/host-health.ts'
 import type { Step } from '../../../scripts/lib/rollout/rollout.ts'
 
 const probe = (withinSeconds: number): Probe => ({ title: 'well', run: ['true'], exit: [0], withinSeconds })
 
-const view = (id: string, host: string, withinSeconds: number, soakSeconds: number): GroupView => {
+const view = (id: string, host: string, withinSeconds: number, soakSeconds: number): GroupHealthCheckSpec => {
   const members = [{ id: `${id}@${host}`, host, votes: 1, needs: [], provides: [], up: [probe(withinSeconds)] }]
   return { group: { id, kind: 'quorum', minimum: 1, soakSeconds, members, agree: [] }, members }
 }
@@ -35,50 +35,50 @@ const step = (more: Partial<Step> = {}): Step => ({
 const views = [view('votes', 'a', 60, 15), view('names', 'b', 90, 2)]
 
 test('the deadline is the units’ time, the longest wait that applies, the soak and a reserve of 15 s', () => {
-  const options = { views: [buildHostHealthView('a', [probe(10), probe(2)]), ...views], fencing: [], pace: 1 }
-  assert.equal(computeStepDeadline(step(), options), { kind: 'armed', seconds: 5 + 60 + 15 + 15, soak: 15 })
+  const options = { views: [buildHostHealthCheckSpec('a', [probe(10), probe(2)]), ...views], fencing: [], pace: 1 }
+  assert.equal(computeStepRollbackDeadline(step(), options), { kind: 'armed', seconds: 5 + 60 + 15 + 15, soak: 15 })
   const apart = step({ interrupts: [], writes: [{ host: 'c', changes: [], acts: [] }], maxSeconds: 0, groups: [] })
-  const own = buildHostHealthView('c', [probe(10), probe(2)])
-  assert.equal(computeStepDeadline(apart, { ...options, views: [own, ...views] }), {
+  const own = buildHostHealthCheckSpec('c', [probe(10), probe(2)])
+  assert.equal(computeStepRollbackDeadline(apart, { ...options, views: [own, ...views] }), {
     kind: 'armed',
     seconds: 10 + 15 + 15,
     soak: 15,
   })
   const completing = step({ completes: ['names'] })
-  assert.equal(computeStepDeadline(completing, options), { kind: 'armed', seconds: 5 + 90 + 15 + 15, soak: 15 })
+  assert.equal(computeStepRollbackDeadline(completing, options), { kind: 'armed', seconds: 5 + 90 + 15 + 15, soak: 15 })
 })
 
 test('where HA is armed a step that interrupts a quorum is over within 24 s', () => {
   const options = { views, fencing: ['a'], pace: 1 }
-  assert.equal(computeStepDeadline(step(), options), { kind: 'armed', seconds: 24, soak: 15 })
-  assert.equal(computeStepDeadline(step({ maxSeconds: 6 }), options), { kind: 'armed', seconds: 24, soak: 15 })
+  assert.equal(computeStepRollbackDeadline(step(), options), { kind: 'armed', seconds: 24, soak: 15 })
+  assert.equal(computeStepRollbackDeadline(step({ maxSeconds: 6 }), options), { kind: 'armed', seconds: 24, soak: 15 })
 })
 
 test('where HA is armed so is a change of the membership itself, though nothing is away while it is right', () => {
   const groups = [{ group: 'votes', kind: 'quorum', before: 3, during: 3, needs: 2, margin: 1 }] as const
   const membership = step({ layer: 8, interrupts: [], maxSeconds: 0, groups })
   const options = { views, fencing: ['a'], pace: 1 }
-  assert.equal(computeStepDeadline(membership, options), { kind: 'armed', seconds: 24, soak: 15 })
+  assert.equal(computeStepRollbackDeadline(membership, options), { kind: 'armed', seconds: 24, soak: 15 })
   const slow = [view('votes', 'a', 60, 22)]
-  assert.is(computeStepDeadline(membership, { ...options, views: slow }).kind, 'refused')
+  assert.is(computeStepRollbackDeadline(membership, { ...options, views: slow }).kind, 'refused')
 })
 
 test('it is refused with the numbers when it needs longer, and only then', () => {
   const options = { views, fencing: ['a', 'b'], pace: 1 }
-  const refused = computeStepDeadline(step({ maxSeconds: 30 }), options)
+  const refused = computeStepRollbackDeadline(step({ maxSeconds: 30 }), options)
   assert.is(refused.kind, 'refused')
   const why = refused.kind === 'refused' ? refused.why : ''
   assert.match(why, 'HA is armed on a, b')
   assert.match(why, 'within 24 s, but this step needs 48 s (units 30 s, soak 15 s, confirmation 3 s)')
-  assert.is(computeStepDeadline(step({ maxSeconds: 30 }), { ...options, fencing: [] }).kind, 'armed')
+  assert.is(computeStepRollbackDeadline(step({ maxSeconds: 30 }), { ...options, fencing: [] }).kind, 'armed')
 })
 
 test('a step that costs no quorum is not hurried', () => {
   const options = { views, fencing: ['a'], pace: 1 }
   const pool = step({ groups: [{ group: 'votes', kind: 'pool', before: 3, during: 2, needs: 2, margin: 0 }] })
-  assert.equal(computeStepDeadline(pool, options), { kind: 'armed', seconds: 95, soak: 15 })
+  assert.equal(computeStepRollbackDeadline(pool, options), { kind: 'armed', seconds: 95, soak: 15 })
   const steady = step({ groups: [{ group: 'votes', kind: 'quorum', before: 3, during: 3, needs: 2, margin: 0 }] })
-  assert.equal(computeStepDeadline(steady, options), { kind: 'armed', seconds: 95, soak: 15 })
+  assert.equal(computeStepRollbackDeadline(steady, options), { kind: 'armed', seconds: 95, soak: 15 })
 })
 
 test.run()

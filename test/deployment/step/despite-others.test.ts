@@ -2,9 +2,9 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { retryOnConcurrentWrite } from '../../../scripts/lib/deployment/step/files/concurrent-writes.ts'
-import type { StepResult } from '../../../scripts/lib/deployment/step/step-result.ts'
+import type { RolloutStepResult } from '../../../scripts/lib/deployment/step/step-result.ts'
 
-const undone = (more: Partial<Extract<StepResult, { readonly kind: 'undone' }>> = {}): StepResult => ({
+const undone = (more: Partial<Extract<RolloutStepResult, { readonly kind: 'undone' }>> = {}): RolloutStepResult => ({
   kind: 'undone',
   code: 'concurrent-change',
   why: 'somebody else is changing it',
@@ -16,7 +16,9 @@ const undone = (more: Partial<Extract<StepResult, { readonly kind: 'undone' }>> 
 })
 
 /** How often it was tried, for how many seconds, and how it ended. */
-async function tried(end: (before: number) => StepResult): Promise<readonly [number, number, StepResult['kind']]> {
+async function tried(
+  end: (before: number) => RolloutStepResult,
+): Promise<readonly [number, number, RolloutStepResult['kind']]> {
   let [now, count] = [0, 0]
   const clock = { now: () => now, sleep: async (ms: number) => void (now += ms), after: () => () => {} }
   const last = await retryOnConcurrentWrite({ clock, report: () => {} }, async (before) => {
@@ -29,7 +31,7 @@ async function tried(end: (before: number) => StepResult): Promise<readonly [num
 }
 
 test('it is tried again until it goes through', async () => {
-  const end = (before: number): StepResult => (before < 2 ? undone() : { kind: 'confirmed', generation: 'g' })
+  const end = (before: number): RolloutStepResult => (before < 2 ? undone() : { kind: 'confirmed', generation: 'g' })
   assert.equal(await tried(end), [3, 30, 'confirmed'])
 })
 

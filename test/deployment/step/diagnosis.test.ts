@@ -1,14 +1,17 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { diagnoseFailures } from '../../../scripts/lib/deployment/groups/diagnosis.ts'
-import type { GroupHealth, GroupView } from '../../../scripts/lib/deployment/groups/group-health.ts'
-import { buildHostHealthView } from '../../../scripts/lib/deployment/groups/host-health.ts'
+import { diagnoseProbeFailures } from '../../../scripts/lib/deployment/groups/diagnosis.ts'
+import type {
+  AvailabilityGroupHealth,
+  GroupHealthCheckSpec,
+} from '../../../scripts/lib/deployment/groups/group-health.ts'
+import { buildHostHealthCheckSpec } from '../../../scripts/lib/deployment/groups/host-health.ts'
 
 const hosts = ['a', 'b', 'c']
-const well: GroupHealth = { down: new Map(), away: new Map(), disagree: [], common: new Map() }
+const well: AvailabilityGroupHealth = { down: new Map(), away: new Map(), disagree: [], common: new Map() }
 const gone = 'b cannot be reached: 192.0.2.2: no answer within 10 s'
 
-function view(id: string): GroupView {
+function view(id: string): GroupHealthCheckSpec {
   const members = hosts.map((host) => ({ id: `${id}@${host}`, host, votes: 1, needs: [], provides: [], up: [] }))
   return { group: { id, kind: 'pool', minimum: 2, soakSeconds: 0, members, agree: [] }, members }
 }
@@ -29,18 +32,18 @@ const missing = (id: string) =>
   ] as const
 
 const own = [
-  buildHostHealthView('b', []),
+  buildHostHealthCheckSpec('b', []),
   { ...well, away: new Map([['b', gone]]), down: new Map([['b', gone]]) },
 ] as const
 
 test('a host that is away is said once, and then which groups are unhealthy', () => {
-  const found = diagnoseFailures([own], [missing('vpn'), missing('votes')], new Set())
+  const found = diagnoseProbeFailures([own], [missing('vpn'), missing('votes')], new Set())
   assert.is(found?.text, `${gone}; also unhealthy: vpn, votes`)
   assert.is(found?.text.split('cannot be reached').length, 2)
 })
 
 test('the full list holds every fault once', () => {
-  const found = diagnoseFailures([own], [missing('vpn')], new Set())
+  const found = diagnoseProbeFailures([own], [missing('vpn')], new Set())
   assert.equal(found?.faults, [
     gone,
     'vpn@a: a does not reach b',
@@ -50,32 +53,35 @@ test('the full list holds every fault once', () => {
 })
 
 test('a written host’s own probe comes before what follows from it', () => {
-  const failed = [buildHostHealthView('b', []), { ...well, down: new Map([['b', 'vpn is active: failed']]) }] as const
+  const failed = [
+    buildHostHealthCheckSpec('b', []),
+    { ...well, down: new Map([['b', 'vpn is active: failed']]) },
+  ] as const
   const group = [view('vpn'), { ...well, down: new Map([['vpn@a', 'a does not reach b']]) }] as const
-  assert.is(diagnoseFailures([failed], [group], new Set())?.text, 'vpn is active: failed; also unhealthy: vpn')
+  assert.is(diagnoseProbeFailures([failed], [group], new Set())?.text, 'vpn is active: failed; also unhealthy: vpn')
 })
 
 test('without either the first group that is unhealthy is told of', () => {
   const group = [view('vpn'), { ...well, down: new Map([['vpn@a', 'a does not reach b']]) }] as const
   const other = [view('votes'), { ...well, disagree: ['the ring id: not the same everywhere'] }] as const
-  const found = diagnoseFailures([], [group, other], new Set())
+  const found = diagnoseProbeFailures([], [group, other], new Set())
   assert.is(found?.text, 'vpn@a: a does not reach b; also unhealthy: votes')
 })
 
 test('more than three causes are counted', () => {
   const down = new Map(['1', '2', '3', '4', '5'].map((name) => [name, `${name} fails`]))
-  const members = [...down.keys()].map((host) => ({ ...buildHostHealthView(host, []).members[0]! }))
+  const members = [...down.keys()].map((host) => ({ ...buildHostHealthCheckSpec(host, []).members[0]! }))
   const many = [
     { ...view('vpn'), members },
     { ...well, down },
   ] as const
-  assert.is(diagnoseFailures([many], [], new Set())?.text, '1 fails; 2 fails; 3 fails; and 2 more problems')
+  assert.is(diagnoseProbeFailures([many], [], new Set())?.text, '1 fails; 2 fails; 3 fails; and 2 more problems')
 })
 
 test('hosts that count as lost are no fault, and where all is well there is none', () => {
   const lone = [view('vpn'), { ...well, away: new Map([['b', gone]]), down: new Map([['vpn@b', gone]]) }] as const
-  assert.is(diagnoseFailures([], [lone], new Set(['b'])), null)
-  assert.is(diagnoseFailures([], [[view('vpn'), well]], new Set()), null)
+  assert.is(diagnoseProbeFailures([], [lone], new Set(['b'])), null)
+  assert.is(diagnoseProbeFailures([], [[view('vpn'), well]], new Set()), null)
 })
 
 test.run()

@@ -3,12 +3,15 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
-import { createProgressFormatter, formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
+import {
+  createDeployProgressFormatter,
+  formatDeploymentOutcome,
+} from '../../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { startDeployedBench, type TestBench } from '../bench.ts'
 import { interceptMessages } from '../between.ts'
@@ -79,7 +82,7 @@ test('a step that is too slow for the watchdog is carried out with HA disarmed, 
   assert.ok(deadlines(bench.events).every((each) => Number.parseInt(each) > 24))
   assert.equal(has(outcome), ['armed-again', 'armed-again', 'armed-again'])
   assertClosed(bench, ha)
-  const text = createProgressFormatter({ now: () => 0, groups: false })
+  const text = createDeployProgressFormatter({ now: () => 0, groups: false })
   const lines = bench.events.flatMap((event) => (event.kind === 'ha' ? [text.lines(event)] : []))
   assert.match(
     lines[0] ?? '',
@@ -232,7 +235,7 @@ test('a step is not begun if a member goes away while HA is being disarmed, and 
 })
 
 test('steps that could go side by side have HA disarmed one after the other', async ({ bench, ha }) => {
-  const apart = (rendering: Rendering): Rendering => ({
+  const apart = (rendering: LabRendering): LabRendering => ({
     ...rendering,
     hosts: Object.fromEntries(
       Object.values(rendering.hosts).map((bundle) => {

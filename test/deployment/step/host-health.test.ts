@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../../renderers/renderer.ts'
-import { unitActiveProbe } from '../../../renderers/shared/units/unit-active-probe.ts'
+import { systemdUnitActiveProbe } from '../../../renderers/shared/units/unit-active-probe.ts'
 import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
-import { extractAgreementValue } from '../../../scripts/lib/deployment/groups/group-health.ts'
-import { buildHostHealthView } from '../../../scripts/lib/deployment/groups/host-health.ts'
+import { extractValueMembersMustAgreeOn } from '../../../scripts/lib/deployment/groups/group-health.ts'
+import { buildHostHealthCheckSpec } from '../../../scripts/lib/deployment/groups/host-health.ts'
 import { describeProbeFailure } from '../../../scripts/lib/deployment/host/probe-failure.ts'
 import { startDeployedBench, type TestBench } from '../bench.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
@@ -19,7 +19,7 @@ const asked = suite('what a host is asked of the units that were told something'
 
 asked('of a unit that was started, restarted or reloaded it is asked once whether it is up', () => {
   for (const told of [acts('start'), acts('restart'), acts('reload'), acts('enable', 'start', 'reload')]) {
-    const { group, members } = buildHostHealthView('a', [], told)
+    const { group, members } = buildHostHealthCheckSpec('a', [], told)
     assert.is(members[0]?.up.length, 2)
     assert.is(group.agree.length, 1)
     assert.is(group.soakSeconds, 12)
@@ -27,7 +27,7 @@ asked('of a unit that was started, restarted or reloaded it is asked once whethe
 })
 
 asked('of one that was enabled or stopped nothing is asked, and nothing is waited for', () => {
-  const { group, members } = buildHostHealthView(
+  const { group, members } = buildHostHealthCheckSpec(
     'a',
     [],
     [...acts('enable', 'stop'), { run: ['corosync-cfgtool', '-R'] }],
@@ -36,13 +36,16 @@ asked('of one that was enabled or stopped nothing is asked, and nothing is waite
 })
 
 asked('where the part’s own probe wants it to be active it is not asked twice', () => {
-  const { group, members } = buildHostHealthView('a', [unitActiveProbe('x.service', 10)], acts('restart'))
+  const { group, members } = buildHostHealthCheckSpec('a', [systemdUnitActiveProbe('x.service', 10)], acts('restart'))
   assert.equal([members[0]?.up.length, group.agree.length, group.soakSeconds], [1, 1, 12])
-  assert.is(buildHostHealthView('a', [unitActiveProbe('y.service', 10)], acts('restart')).members[0]?.up.length, 3)
+  assert.is(
+    buildHostHealthCheckSpec('a', [systemdUnitActiveProbe('y.service', 10)], acts('restart')).members[0]?.up.length,
+    3,
+  )
 })
 
 asked('on a bare host it only has to be up', () => {
-  const { group, members } = buildHostHealthView('a', [], acts('start'), true)
+  const { group, members } = buildHostHealthCheckSpec('a', [], acts('start'), true)
   assert.equal([members[0]?.up.length, group.agree, group.soakSeconds], [2, [], 0])
 })
 
@@ -67,30 +70,30 @@ for (const [what, exit, state, shown, well] of states) {
       { exit, stdout: `${state}\n`, stderr: '' },
       { exit: 0, stdout: shown, stderr: '' },
     ]
-    const up = buildHostHealthView('a', [], acts('start')).members[0]?.up ?? []
+    const up = buildHostHealthCheckSpec('a', [], acts('start')).members[0]?.up ?? []
     const faults = up.flatMap((probe, index) => describeProbeFailure(probe, answers[index]!) ?? [])
     assert.is(faults.length === 0, well, faults.join('\n'))
   })
 }
 
 asked('another invocation is another run', () => {
-  const [run] = buildHostHealthView('a', [], acts('start')).group.agree
+  const [run] = buildHostHealthCheckSpec('a', [], acts('start')).group.agree
   assert.is(
-    extractAgreementValue(run!, { exit: 0, stdout: said('notify', 'active'), stderr: '' }),
+    extractValueMembersMustAgreeOn(run!, { exit: 0, stdout: said('notify', 'active'), stderr: '' }),
     'Type=notify InvocationID=1f',
   )
 })
 
 asked('only where every unit does its work once, nothing is left to be watched', () => {
   const told = ['x', 'y'].map((name): HostAction => ({ unit: `${name}.service`, do: 'restart' }))
-  const { group, isFinished } = buildHostHealthView('a', [], told)
+  const { group, isFinished } = buildHostHealthCheckSpec('a', [], told)
   const over = (...types: readonly string[]) =>
     isFinished?.(new Map(types.map((type, index) => [group.agree[index]!.title, `${type}InvocationID=1f`])))
   assert.equal(
     [over('Type=oneshot ', 'Type=oneshot '), over('Type=oneshot ', 'Type=notify '), over('Type=oneshot ', ''), over()],
     [true, false, false, false],
   )
-  assert.is(buildHostHealthView('a', []).isFinished?.(new Map()), false)
+  assert.is(buildHostHealthCheckSpec('a', []).isFinished?.(new Map()), false)
 })
 asked.run()
 

@@ -5,7 +5,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { startTestBench, startDeployedBench, type TestBench } from '../bench.ts'
 import { interceptMessages } from '../between.ts'
 import { buildSmallLab, renderSmallLab, webRenderer } from '../labs/small-lab.ts'
@@ -52,7 +52,7 @@ const notes: Renderer = {
   transition: () => ({ kind: 'rolling' }),
 }
 
-function side(text: string, asks = ''): Rendering {
+function side(text: string, asks = ''): LabRendering {
   return renderLab({ ...buildSmallLab(['n1', 'n2']), services: { notes: { text, asks } } }, [notes], {}).rendering
 }
 

@@ -6,8 +6,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -16,7 +16,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 const somebody = `ssh-ed25519 ${Buffer.from(`\0\0\0\x0bssh-ed25519\0\0\0 ${'x'.repeat(32)}`).toString('base64')} anna`
 
 /** By user: the keys that the lab gives two hosts. */
-function withKeys(keys: Readonly<Record<string, readonly string[]>>, platform = 'debian'): Rendering {
+function withKeys(keys: Readonly<Record<string, readonly string[]>>, platform = 'debian'): LabRendering {
   const node = (id: number) =>
     `id: ${id}\naddresses: { public: { port: eno1, address: 192.0.2.1${id}/24, gateway: 192.0.2.1 } }\n`
   const sources = {
@@ -27,7 +27,7 @@ function withKeys(keys: Readonly<Record<string, readonly string[]>>, platform = 
     'services/sshd.yaml': JSON.stringify({ hosts: ['nodes'], keys }),
   }
   const texts = Object.entries(sources).map(([path, text]) => ({ path, text }))
-  const { lab, problems } = buildLabDefinition(texts, 'lab', renderers)
+  const { lab, problems } = parseAndValidateLab(texts, 'lab', renderers)
   if (lab === null) throw new Error(JSON.stringify(problems))
   return renderLab(lab, renderers, {}).rendering
 }

@@ -1,19 +1,22 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { requireHealthyGroups, UnhealthyGroupError } from '../../../scripts/lib/deployment/step/quorum-gate.ts'
+import {
+  requireHealthyAvailabilityGroups,
+  UnhealthyAvailabilityGroupError,
+} from '../../../scripts/lib/deployment/step/quorum-gate.ts'
 import { fakeRingMember } from './ring-member.ts'
 
 /** Why no step begins, or null, and after how many seconds that is known. `pauses`: of each group, how long its member may be out of its ring. */
 async function gated(rings: readonly string[], ...pauses: readonly number[]) {
   const { session, clock } = fakeRingMember(rings)
   const gate = pauses.map((each) => fakeRingMember(rings, { pauses: each }).view)
-  const why = await requireHealthyGroups(
+  const why = await requireHealthyAvailabilityGroups(
     { session, clock, report: () => {} },
     { gateViews: gate, lost: new Set() },
   ).then(
     () => null,
     (error: unknown) => {
-      if (!(error instanceof UnhealthyGroupError)) throw error
+      if (!(error instanceof UnhealthyAvailabilityGroupError)) throw error
       return error.failure.what
     },
   )

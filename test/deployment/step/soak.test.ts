@@ -1,12 +1,12 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitForHealthAndSoak } from '../../../scripts/lib/deployment/step/soak.ts'
+import { waitUntilGroupsStayHealthy } from '../../../scripts/lib/deployment/step/soak.ts'
 import { fakeRingMember } from './ring-member.ts'
 
 /** What the soak came to, and how long it took. */
 async function soaked(rings: readonly string[], untilSeconds: number, how?: Parameters<typeof fakeRingMember>[1]) {
   const { session, clock, view } = fakeRingMember(rings, how)
-  const unwell = await waitForHealthAndSoak(
+  const unwell = await waitUntilGroupsStayHealthy(
     { session, clock },
     { groups: [view], lost: new Set(), until: untilSeconds * 1000 },
   )

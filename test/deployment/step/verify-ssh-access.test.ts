@@ -4,7 +4,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { SshEndpoint } from '../../../scripts/lib/bundle/ssh-endpoint.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { renderSshAccessLab, oldN1Address, newN1Address } from '../labs/door-lab.ts'
@@ -17,7 +17,7 @@ interface Doors {
   /** Where n1 was come in at, each once, in order. */
   readonly entered: SshEndpoint[]
   /** Deploys to hosts that were reached as `former` says. */
-  deploy(target: Rendering, former: Rendering, more?: Partial<DeployRequest>): ReturnType<TestBench['deploy']>
+  deploy(target: LabRendering, former: LabRendering, more?: Partial<DeployRequest>): ReturnType<TestBench['deploy']>
 }
 
 const test = suite<Doors>('ways in')
@@ -37,7 +37,7 @@ test.before.each(async (context) => {
   Object.assign(context, {
     bench,
     entered,
-    deploy: (target: Rendering, former: Rendering, more: Partial<DeployRequest> = {}) =>
+    deploy: (target: LabRendering, former: LabRendering, more: Partial<DeployRequest> = {}) =>
       bench.deploy(target, {
         formerWays: Object.fromEntries(Object.values(former.hosts).map(({ host, way }) => [host, way])),
         connect: async (host, way) => {

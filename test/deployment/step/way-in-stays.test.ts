@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { withDepartingNodes } from '../../../scripts/lib/deployment/state/departing.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { addEmptyBundlesForRemovedNodes } from '../../../scripts/lib/deployment/state/departing.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { renderAllServicesLab, removableServiceFiles, type LabFileOverrides } from '../labs/every-service.ts'
 import { isExhaustiveRun } from '../../tools/cases.ts'
@@ -69,7 +69,7 @@ function hostOf({ lab }: TestBench, name: string): Host {
 const groups = Object.values(renderAllServicesLab().hosts).flatMap((bundle) => bundle.groups.map(({ id }) => id))
 
 /** What is away meanwhile is not the question here. */
-async function deploy(bench: TestBench, target: Rendering): Promise<void> {
+async function deploy(bench: TestBench, target: LabRendering): Promise<void> {
   const { exit, failure } = await bench.deploy(target, { acceptOutage: [...new Set(groups)] })
   assert.is(exit, 0, JSON.stringify(failure))
 }
@@ -111,7 +111,7 @@ test('a node with all of them leaves: it is reached as before, and what it did f
   forgetMarks(bench, 'n2')
   // Somebody has been there since.
   appendFileSync(join(bench.lab.folder('n2'), 'etc/hosts'), '192.0.2.99 other\n')
-  await deploy(bench, withDepartingNodes(renderAllServicesLab([1]), whole.hosts))
+  await deploy(bench, addEmptyBundlesForRemovedNodes(renderAllServicesLab([1]), whole.hosts))
   await restarts(bench, 'n2')
   for (const check of Object.values(afterwards)) check(hostOf(bench, 'n2'))
   assert.match(hostOf(bench, 'n2').read('etc/hosts'), 'other')

@@ -1,10 +1,10 @@
 /** Which connections stop a firewall step, which give a warning, and which are no finding. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { LineFields } from '../../../scripts/lib/deployment/host/script-call.ts'
+import type { TabSeparatedFields } from '../../../scripts/lib/deployment/host/script-call.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import { checkClosedPorts } from '../../../scripts/lib/deployment/traffic/check-closed-ports.ts'
-import type { TrafficFindings } from '../../../scripts/lib/deployment/traffic/findings.ts'
+import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deployment/traffic/check-closed-ports.ts'
+import type { FirewallCheckFindings } from '../../../scripts/lib/deployment/traffic/findings.ts'
 import {
   ipAddressRecord,
   trafficCheckArguments,
@@ -21,14 +21,14 @@ interface Case {
   readonly sockets?: Readonly<Record<string, readonly string[]>>
   readonly addresses?: Readonly<Record<string, readonly string[]>>
   /** More records of every node. They come first, so they replace the others. */
-  readonly records?: readonly LineFields[]
+  readonly records?: readonly TabSeparatedFields[]
   readonly isStopped?: boolean
   readonly request?: Partial<DeployRequest>
   readonly asked?: string[]
 }
 
-async function check(given: Case): Promise<TrafficFindings> {
-  const answer = (host: string, verb: string): readonly LineFields[] => {
+async function check(given: Case): Promise<FirewallCheckFindings> {
+  const answer = (host: string, verb: string): readonly TabSeparatedFields[] => {
     given.asked?.push(verb)
     if (verb === 'probe') {
       const table = given.isStopped === true ? '' : 'counter drop comment "shuts out 0123"\n'
@@ -51,10 +51,10 @@ async function check(given: Case): Promise<TrafficFindings> {
     answer,
     request: given.request ?? {},
   }
-  return (await checkClosedPorts(...trafficCheckArguments(scene))).findings
+  return (await checkFirewallClosesPortsInUse(...trafficCheckArguments(scene))).findings
 }
 
-function verdict({ blockers, warnings }: TrafficFindings): string {
+function verdict({ blockers, warnings }: FirewallCheckFindings): string {
   return blockers.length > 0 ? 'stop' : warnings.length > 0 ? 'warning' : 'nothing'
 }
 

@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { outcomeMarkdownBlocks } from '../../../scripts/lib/review/markdown/outcome-markdown.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { deployOutcomeMarkdownBlocks } from '../../../scripts/lib/review/markdown/outcome-markdown.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { buildGitLabFiles, startGitLab, type GitLab, type GitLabFiles } from '../labs/git-lab.ts'
@@ -40,7 +40,7 @@ test('a port in use stops the run before anything changes, and the printed flow 
     const outcome = JSON.parse(preview.out) as DeployOutcome
     assertContract('outcome', outcome)
     assert.is(outcome.exit, 4)
-    assert.match(outcomeMarkdownBlocks(outcome, 'the log').join('\n'), /n1 closes TCP 80[^]*\n {2}tcp-2049: /)
+    assert.match(deployOutcomeMarkdownBlocks(outcome, 'the log').join('\n'), /n1 closes TCP 80[^]*\n {2}tcp-2049: /)
 
     const refused = await lab.deploy()
     assert.is(refused.exit, 4)
@@ -60,7 +60,7 @@ test('a connection that appears during the run stops the closing step, and the e
   useAndClose(startGitLab(withFirewall()), async (lab) => {
     await lab.commit(withFirewall())
     const connectLate =
-      (connect: HostConnector): HostConnector =>
+      (connect: SshHostConnector): SshHostConnector =>
       async (host, way) => {
         if (lab.read('n1', 'etc/quorate/firewall.nft') !== null) write(lab, 'n1', 'run/sim/sockets', sockets)
         return connect(host, way)

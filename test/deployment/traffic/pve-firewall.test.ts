@@ -1,10 +1,10 @@
 /** Which of the lab's flows Proxmox VE's own firewall drops, and which of those a run introduces. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { LineFields } from '../../../scripts/lib/deployment/host/script-call.ts'
+import type { TabSeparatedFields } from '../../../scripts/lib/deployment/host/script-call.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import type { TrafficFindings } from '../../../scripts/lib/deployment/traffic/findings.ts'
-import { checkPveFirewall } from '../../../scripts/lib/deployment/traffic/proxmox-firewall/check-pve-firewall.ts'
+import type { FirewallCheckFindings } from '../../../scripts/lib/deployment/traffic/findings.ts'
+import { checkFlowsPassPveFirewall } from '../../../scripts/lib/deployment/traffic/proxmox-firewall/check-pve-firewall.ts'
 import {
   ipAddressRecord,
   trafficCheckArguments,
@@ -19,7 +19,7 @@ interface Case {
   readonly cluster?: string
   /** pve1's host.fw. */
   readonly host?: string
-  readonly records?: readonly LineFields[]
+  readonly records?: readonly TabSeparatedFields[]
   readonly before?: TrafficLabFiles
   readonly after?: TrafficLabFiles
   readonly request?: Partial<DeployRequest>
@@ -36,15 +36,15 @@ function check({
   before = firewallServiceFile(),
   after = database,
   request = {},
-}: Case): Promise<TrafficFindings> {
-  const answer = (node: string): readonly LineFields[] => [
+}: Case): Promise<FirewallCheckFindings> {
+  const answer = (node: string): readonly TabSeparatedFields[] => [
     ...records,
     ipAddressRecord(node),
     commandOutputRecord('services', 'ssh\t22/tcp\npostgresql\t5432/tcp\tpostgres\n'),
     commandOutputRecord('/etc/pve/firewall/cluster.fw', `[OPTIONS]\nenable: 1\n${cluster}\n`),
     commandOutputRecord('/etc/pve/nodes/pve1/host.fw', host),
   ]
-  return checkPveFirewall(
+  return checkFlowsPassPveFirewall(
     ...trafficCheckArguments({
       before: renderTrafficLab(before),
       after: renderTrafficLab(after),
@@ -55,7 +55,7 @@ function check({
   )
 }
 
-function verdict({ blockers, warnings }: TrafficFindings): string {
+function verdict({ blockers, warnings }: FirewallCheckFindings): string {
   return blockers.length > 0 ? 'stop' : warnings.length > 0 ? 'warning' : 'passes'
 }
 

@@ -6,12 +6,12 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { textWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
-import { hostScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
-import { formatScriptCall, type LineFields } from '../../../scripts/lib/deployment/host/script-call.ts'
-import { checkClosedPorts } from '../../../scripts/lib/deployment/traffic/check-closed-ports.ts'
-import type { TrafficFindings } from '../../../scripts/lib/deployment/traffic/findings.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
+import { fullHostShellScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
+import { formatHostScriptCall, type TabSeparatedFields } from '../../../scripts/lib/deployment/host/script-call.ts'
+import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deployment/traffic/check-closed-ports.ts'
+import type { FirewallCheckFindings } from '../../../scripts/lib/deployment/traffic/findings.ts'
 import {
   ipAddressRecord,
   trafficCheckArguments,
@@ -21,8 +21,8 @@ import {
 } from './traffic-lab.ts'
 
 export interface RealSocketResults {
-  readonly first: TrafficFindings
-  readonly second: TrafficFindings
+  readonly first: FirewallCheckFindings
+  readonly second: FirewallCheckFindings
   /** The ports that accept a new connection with the first rules, and with the suggested flows. */
   readonly open: readonly (readonly number[])[]
 }
@@ -48,24 +48,24 @@ Promise.all(attempts).then((ports) => {
 })`
 const farClient = ['--net=/mnt/far', process.execPath, '-e', client]
 
-function answer(host: string, verb: string): readonly LineFields[] {
+function answer(host: string, verb: string): readonly TabSeparatedFields[] {
   if (host !== 'pve1') return [commandOutputRecord('sockets', 'tcp LISTEN 0 0 *:22 *:*\n'), ipAddressRecord(host)]
   const env = { ...process.env, QUORATE_ROOT: '/mnt/root' }
   const printed = execFileSync('sh', ['-s'], {
-    input: `${hostScript}\n${formatScriptCall(verb, [], [])}`,
+    input: `${fullHostShellScript}\n${formatHostScriptCall(verb, [], [])}`,
     env,
     encoding: 'utf8',
   })
   return printed.split('\n').map((line) => line.split('\t'))
 }
 
-async function check(after: Rendering): Promise<TrafficFindings> {
-  return (await checkClosedPorts(...trafficCheckArguments({ before: null, after, answer }))).findings
+async function check(after: LabRendering): Promise<FirewallCheckFindings> {
+  return (await checkFirewallClosesPortsInUse(...trafficCheckArguments({ before: null, after, answer }))).findings
 }
 
-function openPorts({ hosts, contents }: Rendering): readonly number[] {
+function openPorts({ hosts, contents }: LabRendering): readonly number[] {
   for (const { path, content } of hosts['pve1']?.parts.flatMap(({ files }) => files) ?? []) {
-    const text = textWithPlaceholders(contents[content] ?? []).replace(
+    const text = formatTextWithPlaceholderNames(contents[content] ?? []).replace(
       'counter drop',
       'meta l4proto tcp reject with tcp reset',
     )

@@ -1,10 +1,10 @@
 /** A small lab for the traffic checks, and helpers to run those checks against hosts with scripted responses. */
 import { renderers } from '../../../renderers/index.ts'
-import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
-import { emptyRendering, renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
-import type { LineFields, HostScriptResponse } from '../../../scripts/lib/deployment/host/script-call.ts'
+import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
+import { emptyLabDesiredState, renderLab } from '../../../scripts/lib/bundle/render.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
+import type { TabSeparatedFields, HostScriptResponse } from '../../../scripts/lib/deployment/host/script-call.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import type { RolloutState } from '../../../scripts/lib/deployment/step/rollout-state.ts'
@@ -16,7 +16,7 @@ export type TrafficLabFiles = Readonly<Record<string, string>>
 export const trafficLabNodes = ['pve1', 'pve2', 'pve3']
 
 /** Three nodes and the guest "app" on pve1, in one network with IPv4, IPv6 and a virtual router. */
-export function renderTrafficLab(files: TrafficLabFiles): Rendering {
+export function renderTrafficLab(files: TrafficLabFiles): LabRendering {
   const nodeFiles = trafficLabNodes.map((name, index) => {
     const address = `[192.0.2.1${index + 1}/24, '2001:db8::1${index + 1}/64']`
     return [`nodes/${name}.yaml`, `id: ${index + 1}\naddresses:\n  lan: { port: eno1, address: ${address} }\n`] as const
@@ -28,7 +28,7 @@ export function renderTrafficLab(files: TrafficLabFiles): Rendering {
     ...Object.fromEntries(nodeFiles),
     ...files,
   }
-  const { lab, problems, secrets } = buildLabDefinition(
+  const { lab, problems, secrets } = parseAndValidateLab(
     Object.entries(sources).map(([path, text]) => ({ path, text })),
     'lab',
     renderers,
@@ -42,12 +42,12 @@ export function firewallServiceFile(flows = '', more = ''): TrafficLabFiles {
 }
 
 /** Returns the record that host-script/traffic.sh prints for a command. */
-export function commandOutputRecord(name: string, text: string, exit = 0): LineFields {
+export function commandOutputRecord(name: string, text: string, exit = 0): TabSeparatedFields {
   return ['output', name, String(exit), Buffer.from(text).toString('base64') || '-', '-']
 }
 
 /** Returns the output of `ip -o addr show` on a node. Each entry of `more` is "interface address/prefix". */
-export function ipAddressRecord(node: string, more: readonly string[] = []): LineFields {
+export function ipAddressRecord(node: string, more: readonly string[] = []): TabSeparatedFields {
   const id = node.slice(3)
   const all = ['lo 127.0.0.1/8', `vmbr0 192.0.2.1${id}/24`, `vmbr0 2001:db8::1${id}/64`, ...more]
   const lines = all.map(
@@ -59,9 +59,9 @@ export function ipAddressRecord(node: string, more: readonly string[] = []): Lin
 
 export interface TrafficScenario {
   /** Null if nothing has been deployed yet. */
-  readonly before: Rendering | null
-  readonly after: Rendering
-  answer(host: string, verb: string): readonly LineFields[]
+  readonly before: LabRendering | null
+  readonly after: LabRendering
+  answer(host: string, verb: string): readonly TabSeparatedFields[]
   readonly request?: Partial<DeployRequest>
   readonly hasPveFirewall?: boolean
 }
@@ -71,8 +71,8 @@ export function trafficCheckArguments(
   scenario: TrafficScenario,
 ): readonly [DeployRequest & { readonly session: Session }, RolloutState] {
   const { after: target, hasPveFirewall = false } = scenario
-  const before = scenario.before ?? emptyRendering(target.lab)
-  const planned = planRollout(before, target, compareRenderings(before, target), renderers, {
+  const before = scenario.before ?? emptyLabDesiredState(target.lab)
+  const planned = planRollout(before, target, listRenderedFileChanges(before, target), renderers, {
     last: [],
     acceptOutage: ['keepalived.lan'],
   })

@@ -3,10 +3,10 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/load-lab.ts'
-import { releaseHosts } from '../../../scripts/lib/deployment/release.ts'
-import { mergeSshRoutes } from '../../../scripts/lib/deployment/ssh/routes.ts'
-import { keepUp, type UpkeepOptions } from '../../../scripts/upkeep.ts'
+import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
+import { releaseHostsFromManagement } from '../../../scripts/lib/deployment/release.ts'
+import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/deployment/ssh/routes.ts'
+import { runHostUpdatesCommand, type HostUpdatesCommandOptions } from '../../../scripts/upkeep.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { recordingTerminal } from '../../tools/paper.ts'
@@ -19,18 +19,22 @@ const banner = 'banner: { title: A banner, hosts: [nodes], layer: monitoring, fi
 const saying = (text: string) => buildGitLabFiles(['n1'], banner, { 'nodes/etc/motd.d/banner': `${text}\n` })
 
 function update({ lab, reach }: GitLab, terminal = recordingTerminal().terminal) {
-  return keepUp({ ...plainDeployOptions, lab, apply: true, json: true } as unknown as UpkeepOptions, terminal, reach)
+  return runHostUpdatesCommand(
+    { ...plainDeployOptions, lab, apply: true, json: true } as unknown as HostUpdatesCommandOptions,
+    terminal,
+    reach,
+  )
 }
 
 async function release({ lab, reach, repository }: GitLab) {
-  const rendering = await requireRendering(lab, repository.folder, renderers, {
+  const rendering = await renderLabOrThrow(lab, repository.folder, renderers, {
     note() {},
     colour: false,
     warnings: false,
   })
-  const connect = await reach.connect(mergeSshRoutes(rendering, {}), { lab })
+  const connect = await reach.connect(mergeOldAndNewSshRoutes(rendering, {}), { lab })
   const who = { owner: 'test', run: 'test', token: 'token', isInHistory: () => Promise.resolve(false) }
-  return await releaseHosts({ rendering, hosts: ['n1'], apply: true, connect, ...who })
+  return await releaseHostsFromManagement({ rendering, hosts: ['n1'], apply: true, connect, ...who })
 }
 
 test("another lab's host, and a host that is ahead of the clone, are neither updated nor released", () =>

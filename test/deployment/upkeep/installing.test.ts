@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { readlinkSync } from 'node:fs'
 import * as assert from 'uvu/assert'
-import { hostScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
+import { fullHostShellScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
 import { suiteWithHost, type LocalHost } from '../local-host.ts'
 import { rawQuery } from '../raw-calls.ts'
 
@@ -41,7 +41,7 @@ test('the units of a new package are masked before dpkg runs, unless the host ha
   host.write('/tree/DEBIAN/control', control)
   for (const unit of ['app.service', 'app.socket', 'app@.service', 'old.service'])
     host.write(`/tree/usr/lib/systemd/system/${unit}`, '')
-  host.write('/host.sh', hostScript)
+  host.write('/host.sh', fullHostShellScript)
   host.replace('systemctl', 'case $* in *old.service) echo loaded ;; show*) echo not-found ;; esac')
   const env = { PATH: `${host.root}/../bin:/usr/bin:/bin`, QUORATE_ROOT: host.root }
   const script = 'chmod 0755 tree/DEBIAN; dpkg-deb -Znone --build tree app.deb; echo app.deb | sh host.sh holding'

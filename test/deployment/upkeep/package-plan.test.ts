@@ -1,11 +1,11 @@
 /** What apt would do, read from its own words, and who comes after whom. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { findInstallRisk } from '../../../scripts/lib/deployment/packages/install-safety.ts'
+import { findUnsafeAptInstallReason } from '../../../scripts/lib/deployment/packages/install-safety.ts'
 import { parseAptSimulation } from '../../../scripts/lib/deployment/packages/parse-apt-simulation.ts'
-import { buildInstallQueues } from '../../../scripts/lib/deployment/run/install-packages.ts'
-import { startHeldBackUnits } from '../../../scripts/lib/deployment/step/first-start.ts'
-import { addNeededPackages } from '../../../scripts/lib/rollout/needed-packages.ts'
+import { buildPackageInstallQueues } from '../../../scripts/lib/deployment/run/install-packages.ts'
+import { addFirstStartUnitActions } from '../../../scripts/lib/deployment/step/first-start.ts'
+import { addNeededAptPackagesToPlan } from '../../../scripts/lib/rollout/needed-packages.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 
 /** Nothing runs by what changes, and nobody has asked for how much room there is. */
@@ -25,25 +25,32 @@ Conf ntpsec (1.2.2 Debian:12.15/oldstable [amd64])
 test('new, changed and removed packages are told apart', () => {
   const seen = parseAptSimulation(words)
   assert.equal(seen, { installed: ['python3-ntp', 'ntpsec'], upgraded: ['libssl3'], removed: ['chrony'] })
-  assert.is(findInstallRisk(seen, ['ntpsec'], quiet), 'would remove chrony')
-  assert.is(findInstallRisk(seen, ['ntpsec'], quiet, ['chrony']), null, 'unless that is what it takes the place of')
+  assert.is(findUnsafeAptInstallReason(seen, ['ntpsec'], quiet), 'would remove chrony')
+  assert.is(
+    findUnsafeAptInstallReason(seen, ['ntpsec'], quiet, ['chrony']),
+    null,
+    'unless that is what it takes the place of',
+  )
 })
 
 test('another version is taken of what nothing runs by, and of nothing else', () => {
   const seen = { installed: ['curl'], upgraded: ['libcurl4'], removed: [] }
-  assert.is(findInstallRisk(seen, ['curl'], quiet), null)
+  assert.is(findUnsafeAptInstallReason(seen, ['curl'], quiet), null)
   const why = 'would also upgrade libcurl4, which the host is running'
-  assert.is(findInstallRisk(seen, ['curl'], { ...quiet, running: ['libcurl4'] }), why)
+  assert.is(findUnsafeAptInstallReason(seen, ['curl'], { ...quiet, running: ['libcurl4'] }), why)
   const platform = { ...seen, upgraded: ['libpve-common-perl'] }
-  assert.match(findInstallRisk(platform, ['curl'], quiet) ?? '', 'upgrade libpve-common-perl')
+  assert.match(findUnsafeAptInstallReason(platform, ['curl'], quiet) ?? '', 'upgrade libpve-common-perl')
 })
 
 test('what only brings new packages is installed; what brings another one than was asked for is not', () => {
   const only = { installed: ['libnew', 'tinc'], upgraded: [], removed: [] }
-  assert.is(findInstallRisk(only, ['tinc'], { ...quiet, room: { neededKib: 1000, freeKib: 1_000_000 } }), null)
-  assert.is(findInstallRisk(only, ['tinc', 'mta'], quiet), 'would install libnew, tinc instead of mta')
+  assert.is(
+    findUnsafeAptInstallReason(only, ['tinc'], { ...quiet, room: { neededKib: 1000, freeKib: 1_000_000 } }),
+    null,
+  )
+  assert.is(findUnsafeAptInstallReason(only, ['tinc', 'mta'], quiet), 'would install libnew, tinc instead of mta')
   assert.match(
-    findInstallRisk(only, ['tinc'], { ...quiet, room: { neededKib: 1000, freeKib: 2000 } }) ?? '',
+    findUnsafeAptInstallReason(only, ['tinc'], { ...quiet, room: { neededKib: 1000, freeKib: 2000 } }) ?? '',
     'of the 2 MiB of free disk space',
   )
 })
@@ -53,31 +60,31 @@ test('hosts that share a group come one after the other, as the rollout has them
   const alone = { ...hosts['n1'], host: 'alone', groups: [] } as (typeof hosts)[string]
   const step = (host: string) => ({ writes: [{ host, changes: [], acts: [] }] })
   const waves = [[step('n3')], [step('n1'), step('alone')]] as unknown as Parameters<
-    typeof buildInstallQueues
+    typeof buildPackageInstallQueues
   >[2]['waves']
-  const turns = buildInstallQueues(['alone', 'n1', 'n2', 'n3'], { hosts: { ...hosts, alone } }, { waves })
+  const turns = buildPackageInstallQueues(['alone', 'n1', 'n2', 'n3'], { hosts: { ...hosts, alone } }, { waves })
   assert.equal(turns, [['n3', 'n1', 'n2'], ['alone']])
 })
 
 test('a unit that never ran is enabled and started, whatever it would be told otherwise', () => {
   const unit = 'web.service'
   const reload = [{ run: ['daemon-reload'] }, { unit, do: 'reload' }] as const
-  assert.equal(startHeldBackUnits(reload, [unit]), [reload[0], { unit, do: 'enable' }, { unit, do: 'start' }])
-  assert.equal(startHeldBackUnits(reload, ['other.service']), reload)
+  assert.equal(addFirstStartUnitActions(reload, [unit]), [reload[0], { unit, do: 'enable' }, { unit, do: 'start' }])
+  assert.equal(addFirstStartUnitActions(reload, ['other.service']), reload)
   const whole = [
     { unit, do: 'enable' },
     { unit, do: 'restart' },
   ] as const
-  assert.equal(startHeldBackUnits(whole, [unit]), whole)
-  assert.equal(startHeldBackUnits([{ unit, do: 'stop' }], [unit]), [{ unit, do: 'stop' }])
+  assert.equal(addFirstStartUnitActions(whole, [unit]), whole)
+  assert.equal(addFirstStartUnitActions([{ unit, do: 'stop' }], [unit]), [{ unit, do: 'stop' }])
 })
 
 test('a plan names the packages that hosts come to need, where the lab has them installed', () => {
   const after = renderSmallLab({ body: 'one' })
   const { n1, ...others } = after.hosts
   const plan = { kind: 'rollout', rollout: { format: 1, digest: '', lab: 'small', waves: [] } } as const
-  assert.is(addNeededPackages(plan, {}, after), plan)
-  const { rollout } = addNeededPackages(plan, others, { ...after, packages: 'install' })
+  assert.is(addNeededAptPackagesToPlan(plan, {}, after), plan)
+  const { rollout } = addNeededAptPackagesToPlan(plan, others, { ...after, packages: 'install' })
   assert.equal((rollout as { readonly packages?: unknown }).packages, [{ host: 'n1', packages: ['web'] }])
   assert.ok(n1)
 })

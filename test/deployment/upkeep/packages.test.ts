@@ -4,7 +4,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
-import { outcomeMarkdownBlocks } from '../../../scripts/lib/review/markdown/outcome-markdown.ts'
+import { deployOutcomeMarkdownBlocks } from '../../../scripts/lib/review/markdown/outcome-markdown.ts'
 import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { hostFilePath, startTestBench, type TestBench } from '../bench.ts'
@@ -111,7 +111,10 @@ test('what a run has installed stays when it is taken back: without its files th
     assert.is(back.exit, 3, JSON.stringify(back.failure))
     assert.equal(back.packages, [{ host: 'n1', state: 'installed', packages: ['web'], off: ['web.service'] }])
     assert.match(formatDeploymentOutcome(back, true), 'undone, except that new packages remain installed')
-    assert.match(outcomeMarkdownBlocks(back, '').join('\n'), '`web installed; web.service is stopped and disabled')
+    assert.match(
+      deployOutcomeMarkdownBlocks(back, '').join('\n'),
+      '`web installed; web.service is stopped and disabled',
+    )
     assert.match(formatDeploymentOutcome(back, true), 'n1  web installed; web.service is stopped and disabled')
     assert.not.ok(existsSync(hostFilePath(bench, 'n1', 'etc/web/web.conf')))
     assert.equal([isActive(bench, 'n1'), isEnabled(bench, 'n1')], [false, false])

@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { describeAptSourceErrors } from '../../../scripts/lib/deployment/packages/apt-source-errors.ts'
-import { parsePendingUpdates } from '../../../scripts/lib/deployment/upkeep/pending-updates.ts'
+import { parsePendingAptUpdates } from '../../../scripts/lib/deployment/upkeep/pending-updates.ts'
 import { testWithAptHost } from './apt-host.ts'
 
 testWithAptHost(
@@ -20,7 +20,7 @@ testWithAptHost(
 testWithAptHost('held and kept-back updates are listed', ({ install, publish, call }) => {
   install('openssl 1; Status: hold ok installed', 'app 1', 'tool 1')
   publish('stable', 'main', 'openssl 2', 'app 2; Depends: absent', 'tool 2')
-  const { packages, held = [] } = parsePendingUpdates(call('pending_now').stdout)
+  const { packages, held = [] } = parsePendingAptUpdates(call('pending_now').stdout)
   assert.equal(
     [packages.map(({ name }) => name), held.map(({ name, from, to, reason }) => `${name} ${from} ${to} ${reason}`)],
     [['tool'], ['app 1 2 kept-back', 'openssl 1 2 held']],

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import * as assert from 'uvu/assert'
-import { commonProxmoxRepository, findProxmoxAptSources } from '../../../renderers/proxmox/read/read-repository.ts'
+import { proxmoxAptRepoUsedByAllNodes, findProxmoxAptSources } from '../../../renderers/proxmox/read/read-repository.ts'
 import type { RunningHost } from '../../../renderers/renderer.ts'
 import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -85,7 +85,7 @@ test('import takes the repository that all nodes agree on', () => {
     } as unknown as RunningHost)
   const [onlyFree, onlyPaid] = [node(free, `${paidPve}Enabled: false\n`), node(`#${free}`, paidPve)]
   const clusters = [[onlyFree, onlyFree], [onlyPaid], [onlyFree, onlyPaid], [node(free, paidPve)], [node('', debian)]]
-  assert.equal(clusters.map(commonProxmoxRepository), ['no-subscription', 'enterprise', null, null, null])
+  assert.equal(clusters.map(proxmoxAptRepoUsedByAllNodes), ['no-subscription', 'enterprise', null, null, null])
 })
 
 const installed = givenFile(`${folder}/pve-enterprise.sources`, paidPve)

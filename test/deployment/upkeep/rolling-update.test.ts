@@ -2,13 +2,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
-import type { UpkeepOutcome } from '../../../scripts/lib/deployment/upkeep/rolling-update.ts'
+import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
+import type { RollingUpdateOutcome } from '../../../scripts/lib/deployment/upkeep/rolling-update.ts'
 import { isInMaintenanceWindow } from '../../../scripts/lib/deployment/upkeep/maintenance-window.ts'
 import { createGitHubClient } from '../../../scripts/lib/review/github/github-api.ts'
-import { fetchTokenLogin } from '../../../scripts/lib/review/github/post-comment.ts'
-import { announceUpkeep } from '../../../scripts/lib/review/github/announce-upkeep.ts'
-import { formatUpkeepOutcome } from '../../../scripts/lib/review/text/upkeep-text.ts'
+import { fetchGitHubTokenUsername } from '../../../scripts/lib/review/github/post-comment.ts'
+import { reportUpdatesInGitHubIssue } from '../../../scripts/lib/review/github/announce-upkeep.ts'
+import { formatHostUpdateRunOutcome } from '../../../scripts/lib/review/text/upkeep-text.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { assertContract } from '../../contracts/contract.ts'
@@ -20,7 +20,7 @@ import { useAndClose } from '../../tools/closing.ts'
 const everything = { corosync: '2', 'linux-image-2': '2', tinc: '2' }
 const dayMs = 86_400_000
 /** Of pve3, pve2 and pve1. */
-const states = ({ hosts }: UpkeepOutcome) =>
+const states = ({ hosts }: RollingUpdateOutcome) =>
   hosts
     .slice(2)
     .map(({ state }) => state)
@@ -32,7 +32,7 @@ test('without --apply it says what is pending, security first, and writes nothin
   const outcome = await run({ apply: false })
   assertContract('upkeep', outcome)
   assert.match(
-    formatUpkeepOutcome(outcome),
+    formatHostUpdateRunOutcome(outcome),
     /^pve3 {2}pending · 3 packages, 1 security update · about \d+ min\n +tinc 1 → 2 \(security\)\n[^]*corosync 3 → 2, needs 2/m,
   )
 })
@@ -42,7 +42,7 @@ test('plan and upkeep agree on what goes with the VPNs of a node', async () => {
   const planned = planRollout(
     upkeepDemoLab.rendering,
     rendering,
-    compareRenderings(upkeepDemoLab.rendering, rendering),
+    listRenderedFileChanges(upkeepDemoLab.rendering, rendering),
     renderers,
     {
       last: [],
@@ -117,7 +117,7 @@ test('a kernel that did not boot leaves the old one pinned, and goes to no other
   assertFailure((await run()).failure, 'kernel-boot-failed', ['pve3', 'kernel 1'])
   assert.is(states(await run()), 'up-to-date refused refused')
   assert.ok(hosts['pve3']?.isPinned)
-  assert.match(formatUpkeepOutcome(await run({ apply: false })), /kernel 2 failed to boot.*--retry-kernel/)
+  assert.match(formatHostUpdateRunOutcome(await run({ apply: false })), /kernel 2 failed to boot.*--retry-kernel/)
   hosts['pve3'].boots = true
   assert.is(states(await run({ retryKernel: true })), 'updated updated updated')
   assert.equal([hosts['pve3'].kernel, hosts['pve3'].isPinned], ['2', false])
@@ -151,10 +151,10 @@ test('a held security update, a kept configuration file and a missing Proxmox so
   const outcome = await run()
   assertContract('upkeep', outcome)
   assert.match(
-    formatUpkeepOutcome(outcome),
+    formatHostUpdateRunOutcome(outcome),
     /pve3 +updated, except for 2 packages[^]*\(security\) is held by apt-mark\n +app 1 → 2 is kept back[^]*dpkg kept \/etc\/app\.conf;/,
   )
-  assert.match(formatUpkeepOutcome(outcome), /dns1 +waiting\n +it has no package source/)
+  assert.match(formatHostUpdateRunOutcome(outcome), /dns1 +waiting\n +it has no package source/)
 })
 
 test('an HA guest is not moved while its replication fails', async () => {
@@ -167,7 +167,7 @@ test('an HA guest is not moved while its replication fails', async () => {
 test('no node restarts without a way back from its kernel, nor under the run itself', async () => {
   const { run, hosts } = createFakeUpkeepHosts(everything)
   hosts['pve3']!.way = 'none'
-  assert.match(formatUpkeepOutcome(await run({ own: ['pve1'] })), '--power-switch-tried')
+  assert.match(formatHostUpdateRunOutcome(await run({ own: ['pve1'] })), '--power-switch-tried')
   assert.equal([hosts['pve3']?.boot, hosts['pve2']?.boot, hosts['pve1']?.boot], [0, 1, 0])
   assert.is(states(await run({ powerSwitchTried: true })), 'updated up-to-date updated')
 })
@@ -228,14 +228,14 @@ test('a program that no package brings comes in its own order, which --only does
 test('one issue is open while updates are pending', () =>
   useAndClose(startFakeGithub('ghs_token'), async (server) => {
     const github = createGitHubClient(server.url, 'ghs_token')
-    const audience = { github, repository: 'o/r', author: await fetchTokenLogin(github) }
+    const audience = { github, repository: 'o/r', author: await fetchGitHubTokenUsername(github) }
     const { run } = createFakeUpkeepHosts(everything)
     for (const [apply, expected] of [
       [false, 'open'],
       [false, 'open'],
       [true, 'closed'],
     ] as const) {
-      await announceUpkeep(await run({ apply }), null, audience)
+      await reportUpdatesInGitHubIssue(await run({ apply }), null, audience)
       assert.equal(
         server.afterMerge.issues.map(({ state }) => state),
         [expected],

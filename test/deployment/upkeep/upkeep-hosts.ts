@@ -2,8 +2,8 @@
  * In-memory hosts of the demo lab that respond to upkeep's commands, to test its ordering and saved state. Tests with
  * real hosts are in test/twin/machines/inside/upkeep.ts.
  */
-import type { UpkeepRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
-import { runUpkeep } from '../../../scripts/lib/deployment/upkeep/rolling-update.ts'
+import type { RollingUpdateRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
+import { runRollingHostUpdate } from '../../../scripts/lib/deployment/upkeep/rolling-update.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { instantClock } from '../labs/stand-in-cluster.ts'
 
@@ -100,8 +100,8 @@ export function createFakeUpkeepHosts(archive: Versions) {
     const stdout = `${respond(host, args)}${more === undefined ? '' : `\n${more}`}`
     return Promise.resolve({ exit: more?.startsWith('E: ') === true ? 100 : 0, stdout, stderr: '' })
   }
-  const run = (more: Partial<UpkeepRequest> = {}) =>
-    runUpkeep({
+  const run = (more: Partial<RollingUpdateRequest> = {}) =>
+    runRollingHostUpdate({
       lab: upkeepDemoLab.lab,
       target: upkeepDemoLab.rendering,
       clock,

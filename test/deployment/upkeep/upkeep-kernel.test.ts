@@ -1,7 +1,7 @@
 /** What a host tells its boot loader for a new kernel. The loaders are stand-ins that print what they are told: no kernel boots here. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { upkeepScript } from '../../../scripts/lib/deployment/upkeep/upkeep-script.ts'
+import { updateAndRebootShellScript } from '../../../scripts/lib/deployment/upkeep/upkeep-script.ts'
 import { testWithFakeCluster, type FakeProxmoxCluster } from '../labs/stand-in-cluster.ts'
 
 function hostWith({ write, on }: FakeProxmoxCluster, ...programs: readonly string[]) {
@@ -9,7 +9,7 @@ function hostWith({ write, on }: FakeProxmoxCluster, ...programs: readonly strin
   for (const path of ['boot/vmlinuz-6.9', 'boot/vmlinuz-6.10', 'var/lib/quorate/upkeep/note']) write(path, '')
   write('bin/uname', '#!/bin/sh\necho 6.9\n')
   for (const name of ['systemd-detect-virt', 'systemctl']) write(`bin/${name}`, '#!/bin/sh\nexit 1\n')
-  return (...words: readonly string[]) => on('pve1', ['sh', '-c', upkeepScript, 'sh', ...words]).stdout
+  return (...words: readonly string[]) => on('pve1', ['sh', '-c', updateAndRebootShellScript, 'sh', ...words]).stdout
 }
 
 testWithFakeCluster(

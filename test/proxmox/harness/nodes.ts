@@ -9,9 +9,9 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLabFolder } from '../../../scripts/lib/bundle/load-lab.ts'
 import type { ProcessResult } from '../../../scripts/lib/twin/run-process.ts'
-import { buildTwinTopology } from '../../../scripts/lib/twin/machines/topology.ts'
-import { mountTwinFolders } from '../../../scripts/lib/twin/rehearsal-context.ts'
-import { createTwin, type Twin } from '../../../scripts/lib/twin/twin.ts'
+import { buildRehearsalNetworkTopology } from '../../../scripts/lib/twin/machines/topology.ts'
+import { mountRehearsalTmpfsFolders } from '../../../scripts/lib/twin/rehearsal-context.ts'
+import { createRehearsalEnvironment, type RehearsalEnvironment } from '../../../scripts/lib/twin/twin.ts'
 import { readTestBedSettings } from './settings.ts'
 
 export const templateVolume = 'local:vztmpl/debian-13-standard_99.0-1_amd64.tar.gz'
@@ -27,7 +27,7 @@ zfspool: local-zfs
 `
 
 export interface ProxmoxNodes {
-  readonly twin: Twin
+  readonly twin: RehearsalEnvironment
   readonly names: readonly string[]
   /** Runs a shell script as root, without using the network. */
   run(node: string, script: string, input?: string): Promise<ProcessResult>
@@ -42,7 +42,7 @@ let isMounted = false
 /** Creates a directory that is removed when the test file ends. */
 export async function createScratchFolder(name: string): Promise<string> {
   const { folder } = readTestBedSettings()
-  if (!isMounted) await mountTwinFolders(folder)
+  if (!isMounted) await mountRehearsalTmpfsFolders(folder)
   isMounted = true
   mkdirSync(join(folder, `.${name}`))
   return join(folder, `.${name}`)
@@ -53,10 +53,10 @@ export async function bootLab(labFolder: string): Promise<ProxmoxNodes> {
   const { image, template, folder, cgroup } = readTestBedSettings()
   const { definition, rendering } = await renderLabFolder(labFolder, dirname(labFolder), renderers)
   assert.ok(definition.lab !== null && rendering !== null, JSON.stringify(definition.problems))
-  const wiring = { ...buildTwinTopology([definition.lab]), guests: [], visitors: [] }
+  const wiring = { ...buildRehearsalNetworkTopology([definition.lab]), guests: [], visitors: [] }
   const names = wiring.nodes.map(({ name }) => name)
   const files = { [`/var/lib/vz/template/cache/${templateVolume.split('/')[1]}`]: template }
-  const twin = await createTwin({
+  const twin = await createRehearsalEnvironment({
     wiring,
     bundles: rendering.hosts,
     images: Object.fromEntries(names.map((name) => [name, image])),

@@ -1,8 +1,8 @@
 /** The settings that run.ts passes to a test file inside its namespaces. */
-import type { NodeImage } from '../../../scripts/lib/twin/node-image/read-node-image.ts'
+import type { PveNodeRootfsImage } from '../../../scripts/lib/twin/node-image/read-node-image.ts'
 
 export interface TestBedSettings {
-  readonly image: NodeImage
+  readonly image: PveNodeRootfsImage
   /** A Debian container template with dnsmasq and busybox. */
   readonly template: string
   /** A scratch folder that is removed afterwards. */

@@ -5,8 +5,8 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { FileContent } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { PartManifest, Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { runDaemonChecks } from '../../../scripts/lib/deployment/daemon-checks.ts'
+import type { ServicePartManifest, LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { runDaemonConfigCheckersLocally } from '../../../scripts/lib/deployment/daemon-checks.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { cachedFakeSecrets } from '../../quick-secrets.ts'
@@ -147,7 +147,7 @@ const cases: readonly Case[] = [
 ]
 
 /** A test that asks the checkers of these parts: skipped where one of them is not installed. */
-function real(parts: readonly PartManifest[], name: string, run: () => Promise<void>): void {
+function real(parts: readonly ServicePartManifest[], name: string, run: () => Promise<void>): void {
   const packages = parts.filter(({ check }) => check.length > 0).flatMap(({ needs }) => Object.entries(needs.packages))
   const absent = packages.filter(([, path]) => !existsSync(path)).map(([each]) => each)
   const why = absent.length > 0 ? `${[...new Set(absent)].join(', ')} not installed` : daemonSkipReason('ip')
@@ -155,12 +155,12 @@ function real(parts: readonly PartManifest[], name: string, run: () => Promise<v
   else test.skip(`${name} (skipped: ${why})`, run)
 }
 
-const partsIn = ({ hosts }: Rendering) => Object.values(hosts).flatMap(({ parts }) => parts)
+const partsIn = ({ hosts }: LabRendering) => Object.values(hosts).flatMap(({ parts }) => parts)
 
 for (const name of [...Object.values(labFolders), 'lab']) {
   const { lab, rendering } = await renderVariant({}, name)
   real(partsIn(rendering), `every checker accepts the files of ${name}`, async () => {
-    assert.equal(await runDaemonChecks(lab, rendering, true, secrets), [])
+    assert.equal(await runDaemonConfigCheckersLocally(lab, rendering, true, secrets), [])
   })
 }
 
@@ -172,8 +172,8 @@ for (const [turn, { lab: name, host, files }] of cases.entries()) {
       const wrong = spoiled(rendering, host, path, edit)
       real(partsIn(wrong), `its checker finds ${what} in ${host}:${path} of the lab "${name}"`, async () => {
         // One checker that finds it is enough, and the tests of alerts take long.
-        const named = await runDaemonChecks(lab, withCheckersOf(path, wrong), true, secrets)
-        const found = named.length > 0 ? named : await runDaemonChecks(lab, wrong, true, secrets)
+        const named = await runDaemonConfigCheckersLocally(lab, withCheckersOf(path, wrong), true, secrets)
+        const found = named.length > 0 ? named : await runDaemonConfigCheckersLocally(lab, wrong, true, secrets)
         assert.ok(found.length > 0)
         assert.equal(
           found.map(({ rule }) => rule),
@@ -193,7 +193,7 @@ real(
     const before = process.env['TMPDIR']
     process.env['TMPDIR'] = import.meta.filename
     try {
-      const failure = await runDaemonChecks(lab, rendering, true, secrets).then(
+      const failure = await runDaemonConfigCheckersLocally(lab, rendering, true, secrets).then(
         () => null,
         (error: unknown) => error,
       )
@@ -208,7 +208,7 @@ real(
 )
 
 /** With only those checkers that name the file. */
-function withCheckersOf(path: string, rendering: Rendering): Rendering {
+function withCheckersOf(path: string, rendering: LabRendering): LabRendering {
   const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => {
     const parts = bundle.parts.map((part) => ({ ...part, check: part.check.filter(({ run }) => run.includes(path)) }))
     return [host, { ...bundle, parts }] as const
@@ -218,11 +218,11 @@ function withCheckersOf(path: string, rendering: Rendering): Rendering {
 
 /** The one host, with the services that the file is of, and the fault in it. */
 function spoiled(
-  rendering: Rendering,
+  rendering: LabRendering,
   host: string,
   path: string,
   [from, to = '']: readonly [RegExp?, string?],
-): Rendering {
+): LabRendering {
   const bundle = rendering.hosts[host]
   const part = bundle?.parts.find(({ files }) => files.some((file) => file.path === path))
   const file = part?.files.find((each) => each.path === path)

@@ -2,10 +2,10 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderK3sConfig } from '../../../renderers/k3s/config.ts'
-import { k3sProgram } from '../../../renderers/k3s/upgrade.ts'
-import { k3sReader } from '../../../renderers/k3s/read.ts'
-import { k3sSettings } from '../../../renderers/k3s/settings.ts'
-import { k3sTransition } from '../../../renderers/k3s/transition.ts'
+import { k3sBinaryUpgradeSpec } from '../../../renderers/k3s/upgrade.ts'
+import { k3sImportReader } from '../../../renderers/k3s/read.ts'
+import { k3sSettingsByHost } from '../../../renderers/k3s/settings.ts'
+import { k3sRolloutStrategy } from '../../../renderers/k3s/transition.ts'
 import { sha256 } from '../../../scripts/lib/bundle/canonical.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { testWithFakeCluster } from '../../deployment/labs/stand-in-cluster.ts'
@@ -14,7 +14,7 @@ import { withLabValue } from '../changed.ts'
 const binary = (version: string) => `#!/bin/sh\necho 'k3s version ${version} (0a)'\n`
 const release = { version: 'v1.34.1+k3s1', sha256: [sha256(binary('v1.34.1+k3s1'))] }
 const { lab } = await renderVariant({}, 'lab')
-const k3s = k3sProgram(
+const k3s = k3sBinaryUpgradeSpec(
   withLabValue(withLabValue(lab, ['services', 'k3s', 'release'], release), ['services', 'k3s', 'agents'], ['dns1']),
 )!
 const servers = ['kube1', 'kube2', 'kube3']
@@ -28,7 +28,7 @@ function read(textOf: (host: string) => string, unit = '') {
     enabled: ['k3s.service'],
     files: { '/etc/rancher/k3s/config.yaml': file(textOf(name)), '/etc/systemd/system/k3s.service': file(unit) },
   }))
-  return k3sReader.service(
+  return k3sImportReader.service(
     hosts,
     lab,
     () => true,
@@ -37,8 +37,8 @@ function read(textOf: (host: string) => string, unit = '') {
 }
 
 test('what the lab wrote is read back to the same settings', () => {
-  const { service } = read((host) => renderK3sConfig(k3sSettings(lab)[host]!))
-  assert.equal(k3sSettings(withLabValue(lab, ['services', 'k3s'], service)), k3sSettings(lab))
+  const { service } = read((host) => renderK3sConfig(k3sSettingsByHost(lab)[host]!))
+  assert.equal(k3sSettingsByHost(withLabValue(lab, ['services', 'k3s'], service)), k3sSettingsByHost(lab))
 })
 
 test('of files by hand, the server that began the cluster comes first; options that would be lost leave it as it is', () => {
@@ -57,7 +57,10 @@ test('of files by hand, the server that began the cluster comes first; options t
 
 test('other members of the same etcd are a restart; another etcd is refused', () => {
   const to = (...urls: readonly string[]) =>
-    k3sTransition(k3sSettings(lab), k3sSettings(withLabValue(lab, ['services', 'k3s', 'datastore'], urls))).kind
+    k3sRolloutStrategy(
+      k3sSettingsByHost(lab),
+      k3sSettingsByHost(withLabValue(lab, ['services', 'k3s', 'datastore'], urls)),
+    ).kind
   assert.equal(
     [to('http://10.0.1.41:2379', 'http://10.0.1.44:2379'), to('http://10.0.1.44:2379')],
     ['rolling', 'refuse'],

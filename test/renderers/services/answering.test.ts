@@ -5,7 +5,7 @@ import { renderers } from '../../../renderers/index.ts'
 import { keepalived } from '../../../renderers/keepalived/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { addServiceFlows } from '../../../scripts/lib/definition/flows.ts'
+import { addServiceNetworkFlowsToLab } from '../../../scripts/lib/definition/flows.ts'
 import { expectRollout } from '../../rollout/lab.ts'
 import { withLabValue } from '../changed.ts'
 import { loadTestLab } from '../lab-folder.ts'
@@ -33,7 +33,7 @@ test('what the lab says of a daemon of its own is asked for, too', () => {
 
 test('a proxy comes before its address is asked for, and stops only once nobody asks any more', () => {
   const { haproxy: _, ...services } = front.services
-  const without = addServiceFlows({ ...front, services }, renderers)
+  const without = addServiceNetworkFlowsToLab({ ...front, services }, renderers)
   const order = (before: Lab, after: Lab) =>
     expectRollout(rendered(before), rendered(after), {}, renderers)
       .waves.flat()

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { changeChecksByKey } from '../../../renderers/corosync/setting-changes.ts'
+import { corosyncReloadChecksByKey } from '../../../renderers/corosync/setting-changes.ts'
 import schema from '../../../renderers/corosync/schema.json' with { type: 'json' }
 import { corosync } from '../../../renderers/corosync/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
@@ -34,7 +34,7 @@ function moved(lab: Lab, keepsOld: boolean): Lab {
 }
 
 test('every key of the schema is judged: a new one has to be taken by a reload, or refused', () => {
-  assert.equal(Object.keys(changeChecksByKey).toSorted(), Object.keys(schema.properties).toSorted())
+  assert.equal(Object.keys(corosyncReloadChecksByKey).toSorted(), Object.keys(schema.properties).toSorted())
 })
 
 test('a link goes to other addresses under another number, the old address kept until corosync has let go of it', () => {

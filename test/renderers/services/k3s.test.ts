@@ -5,7 +5,7 @@ import { parse } from 'yaml'
 import { k3s } from '../../../renderers/k3s/index.ts'
 import type { Json, Lab, RolloutTransition } from '../../../renderers/renderer.ts'
 import { withLabValue } from '../changed.ts'
-import { textWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
+import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { expectRollout } from '../../rollout/lab.ts'
 import { loadTestLab } from '../lab-folder.ts'
@@ -17,7 +17,7 @@ const own = (...path: readonly string[]) => ['services', 'k3s', ...path]
 function configs(lab: Lab): Readonly<Record<string, Record<string, Json>>> {
   const files = Object.entries(k3s.settings(lab)).map(([host, mine]) => {
     const [config] = k3s.parts(host, mine)[0]!.files
-    return [host, parse(textWithPlaceholders(config!.text)) as Record<string, Json>] as const
+    return [host, parse(formatTextWithPlaceholderNames(config!.text)) as Record<string, Json>] as const
   })
   return Object.fromEntries(files)
 }

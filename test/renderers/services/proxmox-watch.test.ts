@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { healthAndRescueParts } from '../../../renderers/proxmox/health-and-rescue.ts'
+import { renderHealthCheckAndRescueUnits } from '../../../renderers/proxmox/health-and-rescue.ts'
 import { haWatchdogRisk } from '../../../renderers/proxmox/ha/watchdog-risk.ts'
 import { testWithFakeCluster, type FakeProxmoxCluster } from '../../deployment/labs/stand-in-cluster.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
@@ -12,7 +12,7 @@ const conf = 'etc/pve/nodes/pve1/lxc/110.conf'
 
 function healthy(cluster: FakeProxmoxCluster): void {
   const wiki = { name: 'wiki', vmid: 110, copies: ['pve1', 'pve2'], lossMinutes: 15, backupHours: 36 }
-  for (const { path, text } of healthAndRescueParts('pve1', { backups: 'safe', guests: [wiki] }).flatMap(
+  for (const { path, text } of renderHealthCheckAndRescueUnits('pve1', { backups: 'safe', guests: [wiki] }).flatMap(
     ({ files }) => files,
   ))
     cluster.write(path, text[0] as string)

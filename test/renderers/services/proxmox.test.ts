@@ -3,10 +3,13 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
-import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
-import { parseConfigEntries, sharedFileFormat } from '../../../scripts/lib/bundle/entries/format.ts'
-import { emptyRendering, renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { textWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
+import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
+import {
+  parseSharedConfigFileEntries,
+  selectSharedConfigFileFormat,
+} from '../../../scripts/lib/bundle/entries/format.ts'
+import { emptyLabDesiredState, renderLab } from '../../../scripts/lib/bundle/render.ts'
+import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { withLabValue } from '../changed.ts'
 import { loadTestLab } from '../lab-folder.ts'
@@ -24,7 +27,12 @@ function read(lab: Lab, path: string): readonly string[] {
   const { hosts, contents } = rendered(lab)
   const file = hosts['rack1']?.parts.flatMap(({ files }) => files).find((each) => each.path === `/etc/pve/${path}`)
   if (file?.own === undefined) return []
-  return [...parseConfigEntries(sharedFileFormat(file.own), textWithPlaceholders(contents[file.content] ?? [])).keys()]
+  return [
+    ...parseSharedConfigFileEntries(
+      selectSharedConfigFileFormat(file.own),
+      formatTextWithPlaceholderNames(contents[file.content] ?? []),
+    ).keys(),
+  ]
 }
 
 test('what is rendered is read back, entry by entry', () => {
@@ -46,8 +54,8 @@ test('nothing is written below /etc/pve before there is the quorum that it needs
   const corosync = { cluster: 'office', links: ['storage'], twoNode: true }
   const lab = withLabValue(office, ['services', 'corosync'], corosync)
   const target = rendered(lab)
-  const bare = emptyRendering(lab.name)
-  const result = planRollout(bare, target, compareRenderings(bare, target), renderers, { last: [] })
+  const bare = emptyLabDesiredState(lab.name)
+  const result = planRollout(bare, target, listRenderedFileChanges(bare, target), renderers, { last: [] })
   assert.is(result.kind, 'rollout')
   if (result.kind !== 'rollout') return
   const parts = result.rollout.waves.flat().map(({ part }) => part)

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { corosync } from '../../../renderers/corosync/index.ts'
 import type { Json, Lab } from '../../../renderers/renderer.ts'
 import { renderers } from '../../../renderers/index.ts'
-import type { BaseComparison } from '../../../scripts/lib/bundle/revisions/compare-with-base.ts'
+import type { BaseRevisionComparison } from '../../../scripts/lib/bundle/revisions/compare-with-base.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { buildRehearsalRequest } from '../../../scripts/lib/twin/build-request.ts'
@@ -79,7 +79,7 @@ test('what is kept about it on the hosts is what the contract says, and a lab wi
   const tool = { quorate: [], imageFolder: '/nonexistent', onImageBuild: () => {} }
   const asked = buildRehearsalRequest(
     { lab: 'test/labs/duo', fault: [], eachNode: false, acceptOutage: [], keep: false },
-    sides as unknown as BaseComparison,
+    sides as unknown as BaseRevisionComparison,
     tool,
   )
   const failure = await asked.then(

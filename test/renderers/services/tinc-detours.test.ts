@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
+import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import { acceptAllOutagesHint } from '../../../scripts/lib/rollout/refusals.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { renderVariant, type VariantEdits } from '../../analysis/variant.ts'
@@ -20,7 +20,7 @@ const second: VariantEdits = {
 
 async function planned(before: VariantEdits, after: VariantEdits, acceptOutage: readonly string[] = []) {
   const [old, young] = [(await renderVariant(before)).rendering, (await renderVariant(after)).rendering]
-  return planRollout(old, young, compareRenderings(old, young), renderers, { last: [], acceptOutage })
+  return planRollout(old, young, listRenderedFileChanges(old, young), renderers, { last: [], acceptOutage })
 }
 
 test('where it is the only way between the votes, somebody has to accept that they are apart', async () => {

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { tinc } from '../../../renderers/tinc/index.ts'
-import { tincConnectTargets } from '../../../renderers/tinc/settings.ts'
+import { chooseTincConnectToPeers } from '../../../renderers/tinc/settings.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
 import { withLabValue } from '../changed.ts'
 import { loadTestLab } from '../lab-folder.ts'
@@ -12,19 +12,19 @@ test('of three hosts and more every pair is connected by one of the two, and eve
     fc.property(fc.integer({ min: 3, max: 40 }), (count) => {
       const hosts = Array.from({ length: count }, (_, index) => `node-${index}`)
       const ways = hosts.flatMap((host) =>
-        tincConnectTargets(hosts, host).map((other) => [host, other].toSorted().join(' ')),
+        chooseTincConnectToPeers(hosts, host).map((other) => [host, other].toSorted().join(' ')),
       )
       assert.is(new Set(ways).size, (count * (count - 1)) / 2)
       assert.is(ways.length, new Set(ways).size, 'no pair by both')
-      for (const host of hosts) assert.ok(tincConnectTargets(hosts, host).length > 0, host)
+      for (const host of hosts) assert.ok(chooseTincConnectToPeers(hosts, host).length > 0, host)
     }),
   )
 })
 
 test('two hosts look for each other, and one alone for nobody', () => {
-  assert.equal(tincConnectTargets(['a', 'b'], 'a'), ['b'])
-  assert.equal(tincConnectTargets(['a', 'b'], 'b'), ['a'])
-  assert.equal(tincConnectTargets(['a'], 'a'), [])
+  assert.equal(chooseTincConnectToPeers(['a', 'b'], 'a'), ['b'])
+  assert.equal(chooseTincConnectToPeers(['a', 'b'], 'b'), ['a'])
+  assert.equal(chooseTincConnectToPeers(['a'], 'a'), [])
 })
 
 const example = await loadTestLab('example')

@@ -4,12 +4,12 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { RunningHost } from '../../../renderers/renderer.ts'
 import { wireguard } from '../../../renderers/wireguard/index.ts'
-import { wireguardReader } from '../../../renderers/wireguard/read.ts'
-import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
-import { fillPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
+import { wireguardImportReader } from '../../../renderers/wireguard/read.ts'
+import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
+import { fillSecretAndSerialPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
 import { createSecretSource, createFakeSecrets } from '../../../scripts/lib/deployment/secrets/sources.ts'
-import { collectInitAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
-import { generateRepositoryFiles } from '../../../scripts/lib/repository/repository-files.ts'
+import { collectInitWizardAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
+import { generateNewLabRepositoryFiles } from '../../../scripts/lib/repository/repository-files.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { renderEdited, type LabEdit } from '../../twin/edited-lab.ts'
 import { withLabValue } from '../changed.ts'
@@ -20,13 +20,13 @@ const labWith = (...edits: readonly LabEdit[]) =>
 
 async function planned(...edits: readonly LabEdit[]) {
   const [{ rendering: before }, { rendering: after }] = [await labWith(), await labWith(...edits)]
-  return planRollout(before, after, compareRenderings(before, after), renderers, { last: [] })
+  return planRollout(before, after, listRenderedFileChanges(before, after), renderers, { last: [] })
 }
 
 async function textOf(host: string, path: string, ...edits: readonly LabEdit[]): Promise<string> {
   const { hosts, contents } = (await labWith(...edits)).rendering
   const file = hosts[host]?.parts.flatMap(({ files }) => files).find((each) => each.path === path)
-  return fillPlaceholders(contents[file?.content ?? ''] ?? [], createFakeSecrets(), {})
+  return fillSecretAndSerialPlaceholders(contents[file?.content ?? ''] ?? [], createFakeSecrets(), {})
 }
 
 test('the public half of a key is that of RFC 7748, section 6.1', () => {
@@ -115,7 +115,10 @@ test('the votes do not move from one carrier to the other in place', async () =>
 
 test('a new lab may have it between the nodes, and keeps its guests on tinc', async () => {
   const given = { node: ['a=192.0.2.11/24', 'b=192.0.2.12/24', 'c=192.0.2.13/24'], carrier: 'wireguard' }
-  const files = await generateRepositoryFiles(await collectInitAnswers(given, 'lab', renderers, null), renderers)
+  const files = await generateNewLabRepositoryFiles(
+    await collectInitWizardAnswers(given, 'lab', renderers, null),
+    renderers,
+  )
   assert.match(String(files['lab/networks.yaml']), /cluster:[^]*carrier: wireguard[^]*services:[^]*carrier: tinc/)
 })
 
@@ -139,7 +142,7 @@ test('import takes a mesh of the nodes, and names a tunnel that has more', async
         },
       }
     })
-    return wireguardReader.service(
+    return wireguardImportReader.service(
       hosts,
       lab,
       () => true,

@@ -1,6 +1,6 @@
 /** The simulator's view of a lab before and after a change, derived naively from the two renderings alone. */
 import type { Group, Id, GroupMember } from '../../../renderers/renderer.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { type SimulatedCascade, createSimulatedCascade, idsLostWithHost } from './cascade.ts'
 import { type SimulatorJob, deriveJobs } from './job.ts'
 import type { PlannerCase } from './lab-case.ts'
@@ -72,7 +72,7 @@ function uniqueMemberDefinitions(groups: readonly Group[]): readonly GroupMember
   ]
 }
 
-function groupsById({ hosts }: Rendering): ReadonlyMap<Id, Group> {
+function groupsById({ hosts }: LabRendering): ReadonlyMap<Id, Group> {
   return new Map(Object.values(hosts).flatMap((bundle) => bundle.groups.map((group) => [group.id, group] as const)))
 }
 
@@ -110,7 +110,8 @@ function presentMemberIds(
   const kinds = [...new Set(all.map(({ id }) => id))]
   const isPresent = ({ id, host }: GroupMember) => {
     if (!kinds.some((part) => makes(part, id))) return true
-    const makers = (rendering: Rendering) => (rendering.hosts[host]?.parts ?? []).filter((part) => makes(part.id, id))
+    const makers = (rendering: LabRendering) =>
+      (rendering.hosts[host]?.parts ?? []).filter((part) => makes(part.id, id))
     const current = makers(lab[side])
     if (side === 'after' || current.length === 0) return current.length > 0
     const next = makers(lab.after)

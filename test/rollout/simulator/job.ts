@@ -1,7 +1,7 @@
 /** Splits a change into indivisible jobs: one part on one host, or on all hosts that share the part. */
 import type { HostEffect, Id, GroupMember, LockstepMove } from '../../../renderers/renderer.ts'
 import type { FileChange } from '../../../scripts/lib/bundle/file-change.ts'
-import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
+import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import type { SimulatedCascade } from './cascade.ts'
 import type { CreatesMember, GroupPair } from './facts.ts'
 import type { PlannerCase } from './lab-case.ts'
@@ -37,7 +37,7 @@ export function deriveJobs(
   makes: CreatesMember,
 ): readonly SimulatorJob[] {
   const pieces = new Map<string, FileChange[]>()
-  for (const change of compareRenderings(lab.before, lab.after)) {
+  for (const change of listRenderedFileChanges(lab.before, lab.after)) {
     const wide = findPart(lab, change.host, change.part)?.reach === 'cluster'
     const activeHost = findCaseMove(lab, change.part, change.host)?.inCharge
     const key = wide ? change.part : `${change.part}@${activeHost ?? change.host}`

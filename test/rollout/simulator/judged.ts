@@ -1,5 +1,5 @@
 /** Runs a planner on a lab, and returns its result with all errors that the simulator finds. */
-import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
+import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import type { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { transitionOnlyRenderer } from '../lab.ts'
 import type { PlannerCase } from './lab-case.ts'
@@ -12,6 +12,6 @@ export function planAndSimulate(planner: typeof planRollout, lab: PlannerCase) {
   const lockstepRenderers = services.map((service) =>
     transitionOnlyRenderer(service, { kind: 'lockstep', moves: moves.filter(({ part }) => part === service) }),
   )
-  const result = planner(before, after, compareRenderings(before, after), lockstepRenderers, lab)
+  const result = planner(before, after, listRenderedFileChanges(before, after), lockstepRenderers, lab)
   return { result, faults: findPlanErrors(lab, result) }
 }

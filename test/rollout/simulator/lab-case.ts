@@ -1,10 +1,10 @@
 /** The input of the simulator: a lab before and after, and the planner's options. */
 import type { LockstepMove } from '../../../renderers/renderer.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 
 export interface PlannerCase {
-  readonly before: Rendering
-  readonly after: Rendering
+  readonly before: LabRendering
+  readonly after: LabRendering
   readonly last: readonly string[]
   /** Hosts that count as failed. Nothing changes on them. */
   readonly lost: readonly string[]
@@ -16,7 +16,7 @@ export interface PlannerCase {
 
 /** Formats a case for debugging, with one line per part and per group. */
 export function formatPlannerCase({ before, after, last, lost, acceptOutage, moves = [] }: PlannerCase): string {
-  const side = (rendering: Rendering) =>
+  const side = (rendering: LabRendering) =>
     [...formatParts(rendering), ...formatGroups(rendering)].map((line) => `  ${line}`)
   return [
     `last ${last.join()}; lost ${lost.join()}; outage accepted ${acceptOutage.join()}`,
@@ -33,7 +33,7 @@ export function formatPlannerCase({ before, after, last, lost, acceptOutage, mov
   ].join('\n')
 }
 
-function formatParts({ hosts }: Rendering): readonly string[] {
+function formatParts({ hosts }: LabRendering): readonly string[] {
   return Object.values(hosts).flatMap(({ host, parts: hostParts }) =>
     hostParts.map(({ id, layer, reach, files }) => {
       const [file] = files
@@ -42,7 +42,7 @@ function formatParts({ hosts }: Rendering): readonly string[] {
   )
 }
 
-function formatGroups({ hosts }: Rendering): readonly string[] {
+function formatGroups({ hosts }: LabRendering): readonly string[] {
   const lines = Object.values(hosts).flatMap((bundle) =>
     bundle.groups.map(({ id, kind, minimum, members }) => {
       const list = members.map((member) => `${member.id}*${member.votes} needs ${JSON.stringify(member.needs)}`)

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { collectInitAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
-import { generateLabFiles } from '../../../scripts/lib/repository/lab-files.ts'
+import { collectInitWizardAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
+import { generateNewLabYamlFiles } from '../../../scripts/lib/repository/lab-files.ts'
 import { repositoryRoot } from '../../house/source-tree.ts'
 import type { FreshInstallResult } from './inside/fresh.ts'
 import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
@@ -17,7 +17,10 @@ twinTest(
     const folder = mkdtempSync(join(tmpdir(), 'quorate-fresh-'))
     try {
       for (const [path, text] of Object.entries(
-        generateLabFiles(await collectInitAnswers({ node, guests: 'none' }, 'lab', renderers, null), renderers),
+        generateNewLabYamlFiles(
+          await collectInitWizardAnswers({ node, guests: 'none' }, 'lab', renderers, null),
+          renderers,
+        ),
       )) {
         mkdirSync(dirname(join(folder, path)), { recursive: true })
         // So it says what is lacking; packages come later.

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { removeTwinSandbox, createTwinSandbox } from '../../../scripts/lib/twin/machines/sandbox.ts'
+import { removeRehearsalSandbox, createRehearsalSandbox } from '../../../scripts/lib/twin/machines/sandbox.ts'
 import { withLabRepository, rehearsalLeftovers, runningMachines, startRehearsal, twinTest } from './rehearse.ts'
 
 twinTest('a rehearsal that is killed leaves no machine, and the next one removes the rest', () =>
@@ -24,7 +24,7 @@ twinTest('a rehearsal that is killed leaves no machine, and the next one removes
       await new Promise((resolve) => void setTimeout(resolve, 100))
     assert.equal(runningMachines(child.pid), [])
     // What is left but machines goes when another one is opened, which another test may have done.
-    await removeTwinSandbox(await createTwinSandbox(join(folder, 'lab')))
+    await removeRehearsalSandbox(await createRehearsalSandbox(join(folder, 'lab')))
     assert.equal(rehearsalLeftovers(), [])
   }),
 )

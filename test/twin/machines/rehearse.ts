@@ -4,12 +4,12 @@ import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import {
-  removeTwinSandbox,
-  createTwinSandbox,
-  runInTwinSandbox,
-  checkTwinPrerequisites,
+  removeRehearsalSandbox,
+  createRehearsalSandbox,
+  runInRehearsalSandbox,
+  checkRehearsalPrerequisites,
 } from '../../../scripts/lib/twin/machines/sandbox.ts'
-import { ensureHostImages } from '../../../scripts/lib/twin/machines/image.ts'
+import { ensureRootfsImageForEachHost } from '../../../scripts/lib/twin/machines/image.ts'
 import type { RehearsalReport } from '../../../scripts/lib/twin/report.ts'
 import { repositoryRoot } from '../../house/source-tree.ts'
 import { applyLabEdit, debianReleaseEdit, renderEdited, type LabEdit } from '../edited-lab.ts'
@@ -19,7 +19,7 @@ import { withTempFolder } from '../../tools/folders.ts'
 
 const isInstalled = (program: string) =>
   Promise.resolve(spawnSync('/bin/sh', ['-c', 'command -v "$1"', 'sh', program]).status === 0)
-const skipReason = await checkTwinPrerequisites(isInstalled)
+const skipReason = await checkRehearsalPrerequisites(isInstalled)
 /** Defines a test that is skipped if this machine cannot run a twin. */
 export const twinTest: typeof test = Object.assign(
   (name: string, run: Parameters<typeof test>[1]) =>
@@ -97,8 +97,11 @@ export async function runTwinProgram(
 ): Promise<string> {
   const edits = [debianReleaseEdit(lab), ...baseEdits]
   const { rendering } = await renderEdited(lab, [...edits, ...change])
-  const images = await ensureHostImages([rendering], { folder: '/var/cache/quorate/images', making: () => {} })
-  const enclosure = await createTwinSandbox(join(repositoryRoot, lab))
+  const images = await ensureRootfsImageForEachHost([rendering], {
+    folder: '/var/cache/quorate/images',
+    making: () => {},
+  })
+  const enclosure = await createRehearsalSandbox(join(repositoryRoot, lab))
   const lines: string[] = []
   const order: TwinProgramInput = {
     lab,
@@ -113,9 +116,9 @@ export async function runTwinProgram(
     ...nodeTypeScriptArgs(join(import.meta.dirname, 'inside', program), JSON.stringify(order)),
   ]
   try {
-    await runInTwinSandbox(enclosure, argv, '', (line) => lines.push(line), new AbortController().signal)
+    await runInRehearsalSandbox(enclosure, argv, '', (line) => lines.push(line), new AbortController().signal)
   } finally {
-    await removeTwinSandbox(enclosure)
+    await removeRehearsalSandbox(enclosure)
   }
   return lines.at(-1) ?? ''
 }

@@ -4,12 +4,18 @@ import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from
 import { dirname, join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { listSimulatedComponents } from '../../../scripts/lib/twin/limitations.ts'
+import { listRehearsalTestDoubles } from '../../../scripts/lib/twin/limitations.ts'
 import { nestedGuestNspawnArgs } from '../../../scripts/lib/twin/machines/nested-guests.ts'
-import { removeMachinePaths, writeMachineFiles } from '../../../scripts/lib/twin/machines/write-files.ts'
-import { readNodeImage } from '../../../scripts/lib/twin/node-image/read-node-image.ts'
-import { adaptGuestsToNodeImage, zfsDatasetsByStorage } from '../../../scripts/lib/twin/node-image/adapt-guests.ts'
-import { nodeImageOverlayFiles } from '../../../scripts/lib/twin/node-image/node-files.ts'
+import {
+  removePathsFromMachineRootfs,
+  writeFilesIntoMachineRootfs,
+} from '../../../scripts/lib/twin/machines/write-files.ts'
+import { inspectPveNodeRootfsImage } from '../../../scripts/lib/twin/node-image/read-node-image.ts'
+import {
+  adaptGuestsForRealPveRehearsal,
+  zfsDatasetsByStorage,
+} from '../../../scripts/lib/twin/node-image/adapt-guests.ts'
+import { pveNodeImageOverlayFiles } from '../../../scripts/lib/twin/node-image/node-files.ts'
 import type { RehearsalRequest } from '../../../scripts/lib/twin/request.ts'
 import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 import { repositoryRoot } from '../../house/source-tree.ts'
@@ -50,25 +56,27 @@ test('one that nodes cannot boot from is refused with exit 2, and the reason', a
     [imageIn(join(folder, 'whole')), ['haproxy', 'keepalived', 'tinc'], 'needs (haproxy, keepalived)'],
   ] as const
   for (const [path, packages, reason] of cases) {
-    const { exit, failure } = await failureOf(readNodeImage(path, packages))
+    const { exit, failure } = await failureOf(inspectPveNodeRootfsImage(path, packages))
     assert.is(exit, 2)
     assert.match(failure.what, reason)
   }
 })
 
 test('only a program that it lacks gets a test double, and the report names it', async ({ folder }) => {
-  const image = await readNodeImage(imageIn(folder, ['sbin/qm']), ['tinc'])
+  const image = await inspectPveNodeRootfsImage(imageIn(folder, ['sbin/qm']), ['tinc'])
   assert.is(image.version, '9.2.11')
   const realNodes = { image, storage: '', datasets: [], files: {} }
-  const paths = nodeImageOverlayFiles(realNodes).map(({ path }) => path)
+  const paths = pveNodeImageOverlayFiles(realNodes).map(({ path }) => path)
   assert.equal(
     paths.filter((path) => /\/(qm|pct|pvecm|pvesh|pveam|pve-cluster\.service)$/.test(path)),
     ['/usr/sbin/qm'],
   )
   const lab = renderGuestLab()
-  const simulated = listSimulatedComponents({ before: lab, after: lab, realNodes } as unknown as RehearsalRequest).join(
-    '\n',
-  )
+  const simulated = listRehearsalTestDoubles({
+    before: lab,
+    after: lab,
+    realNodes,
+  } as unknown as RehearsalRequest).join('\n')
   assert.match(simulated, 'qm: not in the node image')
   assert.not.match(simulated, 'pvecm')
 })
@@ -88,10 +96,10 @@ test('a symbolic link in it never leads to a write outside', async ({ folder }) 
   mkdirSync(join(root, 'root/.ssh'), { recursive: true })
   symlinkSync(join(outside, 'authorized_keys'), join(root, 'root/.ssh/authorized_keys'))
   symlinkSync(outside, join(root, 'etc'))
-  await writeMachineFiles(root, [{ path: '/root/.ssh/authorized_keys', mode: 0o600, content: 'ours\n' }])
+  await writeFilesIntoMachineRootfs(root, [{ path: '/root/.ssh/authorized_keys', mode: 0o600, content: 'ours\n' }])
   assert.is(readFileSync(join(root, 'root/.ssh/authorized_keys'), 'utf8'), 'ours\n')
-  await failureOf(writeMachineFiles(root, [{ path: '/etc/ssh/key', mode: 0o600, content: '' }]))
-  await failureOf(removeMachinePaths(root, ['/etc/authorized_*']))
+  await failureOf(writeFilesIntoMachineRootfs(root, [{ path: '/etc/ssh/key', mode: 0o600, content: '' }]))
+  await failureOf(removePathsFromMachineRootfs(root, ['/etc/authorized_*']))
   assert.equal(readdirSync(outside), ['authorized_keys'])
   assert.is(readFileSync(join(outside, 'authorized_keys'), 'utf8'), 'mine\n')
 })
@@ -105,7 +113,7 @@ test('containers keep a ZFS storage and get a directory for any other, and VMs a
     'guests/blog.yaml': guest('lxc', 111, 'storage: tank'),
     'guests/app.yaml': guest('vm', 120, 'image: "local:import/debian.qcow2"'),
   })
-  const { guests = {}, hosts } = adaptGuestsToNodeImage(lab, [])
+  const { guests = {}, hosts } = adaptGuestsForRealPveRehearsal(lab, [])
   assert.equal([...zfsDatasetsByStorage(lab)], [['tank', 'tank/guests']])
   assert.equal(Object.keys(guests), ['blog', 'wiki'])
   assert.match(guests['wiki']?.commands[0]?.join(' ') ?? '', '--rootfs rehearsal:8 --mp0 rehearsal:1,mp=/data')
@@ -113,7 +121,7 @@ test('containers keep a ZFS storage and get a directory for any other, and VMs a
   assert.is(hosts['app']?.way.guest, undefined)
   assert.match(JSON.stringify(lab.hosts['pve1']?.parts), '120.conf')
   assert.not.match(JSON.stringify(hosts['pve1']?.parts), '120.conf')
-  assert.equal(adaptGuestsToNodeImage(lab, ['pct', 'qm']), lab)
+  assert.equal(adaptGuestsForRealPveRehearsal(lab, ['pct', 'qm']), lab)
 })
 
 test('npm run test:proxmox says that it needs one, and fails', () => {

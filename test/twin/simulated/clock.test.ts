@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { trackBusyProgram } from '../../../scripts/lib/twin/simulated/track-busy.ts'
+import { markSimulatedClockBusyForProgram } from '../../../scripts/lib/twin/simulated/track-busy.ts'
 import { createSimulatedClock } from '../../../scripts/lib/twin/simulated/clock.ts'
 
 const wall = (ms: number) => new Promise((resolve) => void setTimeout(resolve, ms))
@@ -67,7 +67,7 @@ test('a program that waits for others does not hold the time, until it goes on o
     while (!is()) await wall(10)
   }
   try {
-    const over = trackBusyProgram(clock, sim)
+    const over = markSimulatedClockBusyForProgram(clock, sim)
     assert.is(works, 1)
     writeFileSync(join(sim, 'waits'), `${process.pid}\n`)
     await until(() => works === 0)

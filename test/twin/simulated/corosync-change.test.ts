@@ -3,10 +3,10 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import type { StepPhase } from '../../../scripts/lib/deployment/event.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { RolloutStepPhase } from '../../../scripts/lib/deployment/event.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
-import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { startTestBench, type TestBench } from '../../deployment/bench.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -16,16 +16,16 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 
 interface Context {
   /** What the nodes hold, with corosync's default token. */
-  base: Rendering
+  base: LabRendering
   /** With a token of 1000 ms. */
-  hasty: Rendering
+  hasty: LabRendering
   bench: TestBench
 }
 
 const test = suite<Context>('a change of corosync.conf on Proxmox VE')
 const nodes = ['pve1', 'pve2', 'pve3']
 /** How the nodes are reached. */
-let reached: Pick<Rendering, 'hosts'> = { hosts: {} }
+let reached: Pick<LabRendering, 'hosts'> = { hosts: {} }
 
 test.before(async (context) => {
   const lab = copyDemoLab()
@@ -100,7 +100,7 @@ test('the last confirmation gets lost: who had let go already has what was put b
   hasty,
 }) => {
   let lost = false
-  const connect: HostConnector = async (host, way) => {
+  const connect: SshHostConnector = async (host, way) => {
     const remote = await bench.connect(host, way)
     return {
       ...remote,
@@ -213,7 +213,7 @@ test('a copy that is not what /etc/pve holds: nothing is begun', async ({ bench,
 })
 
 /** The rendering with one probe more for corosync.conf. */
-function withProbe(rendering: Rendering, run: readonly string[]): Rendering {
+function withProbe(rendering: LabRendering, run: readonly string[]): LabRendering {
   const probe = { title: 'it works', run, exit: [0], withinSeconds: 0 }
   const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => {
     const parts = bundle.parts.map((part) => (part.id === 'corosync' ? { ...part, probe: [probe] } : part))
@@ -228,7 +228,7 @@ function latency({ lab }: TestBench, hosts: readonly string[], ms: number): void
 }
 
 /** A deployment whose deployer is cut off from every host as soon as it says so; `then`: what happens at that moment. */
-async function abandoned(bench: TestBench, target: Rendering, at: StepPhase, then = () => {}): Promise<void> {
+async function abandoned(bench: TestBench, target: LabRendering, at: RolloutStepPhase, then = () => {}): Promise<void> {
   let dead = false
   const gone = () =>
     new FailureError({ code: 'interrupted', what: 'killed', where: 'the deployer', now: 'dead', next: '-' }, 4)
@@ -236,7 +236,7 @@ async function abandoned(bench: TestBench, target: Rendering, at: StepPhase, the
     if (dead) throw gone()
     return does()
   }
-  const connect: HostConnector = async (host, way) => {
+  const connect: SshHostConnector = async (host, way) => {
     const remote = await alive(() => bench.connect(host, way))
     return {
       ...remote,
@@ -260,7 +260,7 @@ async function abandoned(bench: TestBench, target: Rendering, at: StepPhase, the
 }
 
 /** The next run finds nothing to do, nothing that drifted, and all nodes in one quorum. */
-async function isAsBefore(bench: TestBench, base: Rendering): Promise<void> {
+async function isAsBefore(bench: TestBench, base: LabRendering): Promise<void> {
   let outcome = await bench.deploy(base)
   while (outcome.exit === 5) {
     await bench.lab.clock.sleep(2000)

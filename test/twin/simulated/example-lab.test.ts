@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Renderer } from '../../../renderers/renderer.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/load-lab.ts'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { loadRenderers } from '../../../scripts/lib/definition/load-renderers.ts'
+import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { loadServiceRenderers } from '../../../scripts/lib/definition/load-renderers.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
-import { packageRoot } from '../../../scripts/lib/roots.ts'
+import { quoratePackageRoot } from '../../../scripts/lib/roots.ts'
 import { applyDemoEdits, type DemoLabEdit } from '../../../scripts/demo/demo-folder.ts'
 import { startTestBench, type TestBench } from '../../deployment/bench.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -19,7 +19,7 @@ interface Context {
   renderers: readonly Renderer[]
   bench: TestBench
   /** What the hosts hold by now. */
-  held: Rendering
+  held: LabRendering
 }
 
 const test = suite<Context>('the example lab')
@@ -37,8 +37,8 @@ const wrongPort: readonly DemoLabEdit[] = [{ file: 'nodes/pve2.yaml', from: 'por
 
 test.before(async (context) => {
   context.folder = mkdtempSync(join(tmpdir(), 'quorate-example-'))
-  cpSync(join(packageRoot, 'scripts/demo/lab'), join(context.folder, 'lab'), { recursive: true })
-  context.renderers = await loadRenderers(packageRoot)
+  cpSync(join(quoratePackageRoot, 'scripts/demo/lab'), join(context.folder, 'lab'), { recursive: true })
+  context.renderers = await loadServiceRenderers(quoratePackageRoot)
   context.held = await rendered(context)
   context.bench = await startTestBench(context.held, 12, context.renderers)
 })
@@ -130,8 +130,8 @@ test('a host that lacks a package is named with the command that installs it, an
 })
 
 /** The lab's folder as it is edited by now. */
-function rendered({ folder, renderers }: Context): Promise<Rendering> {
-  return requireRendering(join(folder, 'lab'), folder, renderers, { note: () => {}, colour: false, warnings: false })
+function rendered({ folder, renderers }: Context): Promise<LabRendering> {
+  return renderLabOrThrow(join(folder, 'lab'), folder, renderers, { note: () => {}, colour: false, warnings: false })
 }
 
 function ends({ hosts }: DeployOutcome) {
@@ -159,7 +159,7 @@ function contents(files: Readonly<Record<string, string>>) {
 }
 
 /** Every node's own count of votes; 0 where it is not quorate or cannot be asked. */
-async function votes({ connect, lab }: TestBench, ways: Rendering): Promise<readonly number[]> {
+async function votes({ connect, lab }: TestBench, ways: LabRendering): Promise<readonly number[]> {
   return Promise.all(
     nodes.map(async (node) => {
       const { way } = ways.hosts[node]!
@@ -173,7 +173,7 @@ async function votes({ connect, lab }: TestBench, ways: Rendering): Promise<read
   )
 }
 
-function watchQuorum(bench: TestBench, ways: Rendering) {
+function watchQuorum(bench: TestBench, ways: LabRendering) {
   const samples: (readonly number[])[] = []
   const watching = { on: true }
   const ended = (async () => {

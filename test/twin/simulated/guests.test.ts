@@ -4,10 +4,10 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { packageRoot } from '../../../scripts/lib/roots.ts'
+import { quoratePackageRoot } from '../../../scripts/lib/roots.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
 
-const bin = join(packageRoot, 'scripts/lib/twin/simulated/bin')
+const bin = join(quoratePackageRoot, 'scripts/lib/twin/simulated/bin')
 
 /** A node called n1 with a VM 201 and a container 110. */
 function withNode(does: (tell: (words: string) => string, read: (path: string) => string, runs: () => void) => void) {

@@ -2,7 +2,12 @@
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { rmSync } from 'node:fs'
-import type { Bundle, FileManifest, Rendering, SshRoute } from '../../../scripts/lib/bundle/rendering.ts'
+import type {
+  HostConfigBundle,
+  ManagedFileMetadata,
+  LabRendering,
+  SshRoute,
+} from '../../../scripts/lib/bundle/rendering.ts'
 import { noEffect, type HostAction } from '../../../renderers/renderer.ts'
 import {
   startSimulatedLab,
@@ -54,9 +59,9 @@ const units = [
   'tinc@services.service',
 ]
 
-function createBundle(host: string, way: SshRoute, texts: Readonly<Record<string, string>>): Bundle {
+function createBundle(host: string, way: SshRoute, texts: Readonly<Record<string, string>>): HostConfigBundle {
   const acts: readonly HostAction[] = [...units, 'nftables.service'].map((unit) => ({ unit, do: 'restart' }))
-  const file = (path: string): FileManifest => ({
+  const file = (path: string): ManagedFileMetadata => ({
     path,
     mode: '0644',
     owner: 'root:root',
@@ -97,7 +102,7 @@ function digest(text: string): string {
 }
 
 /** pve1 to pve3 on three public networks, and the guest dns1 behind pve1 and pve2. */
-export function smallRendering(): Rendering {
+export function smallRendering(): LabRendering {
   const servers = Object.entries(publicAddress).map(([name, address]) =>
     createBundle(
       name,

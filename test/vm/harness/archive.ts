@@ -1,7 +1,7 @@
 /** A local apt archive with Debian's own libc6, systemd and a second kernel. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { resolveImageAptSources } from '../../../scripts/lib/twin/machines/apt-sources.ts'
+import { resolveRehearsalImageAptSources } from '../../../scripts/lib/twin/machines/apt-sources.ts'
 import { execute } from './execute.ts'
 
 /** Its name sorts after that of the installed kernel, so it counts as the newer one. It is also the smallest. */
@@ -13,7 +13,7 @@ const index = String.raw`for deb in *.deb; do
 done >Packages`
 
 export async function createArchive(folder: string): Promise<void> {
-  const { suite, sources } = await resolveImageAptSources(13)
+  const { suite, sources } = await resolveRehearsalImageAptSources(13)
   const keep = `--extract-hook=cd "$1"/var/cache/apt/archives && cp libc6_* systemd_* linux-image-* '${folder}'`
   await mkdir(folder)
   const download = ['--variant=extract', '--architectures=amd64', `--include=libc6,systemd,${secondKernel}`, keep]

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { canonicalJson, sha256 } from '../../../scripts/lib/bundle/canonical.ts'
-import { resolveImageAptSources } from '../../../scripts/lib/twin/machines/apt-sources.ts'
+import { resolveRehearsalImageAptSources } from '../../../scripts/lib/twin/machines/apt-sources.ts'
 import { execute } from './execute.ts'
 
 const cache = '/var/cache/quorate/vm'
@@ -32,7 +32,7 @@ const recipe = [
 
 /** Returns the folder of the system, which must not be changed. The first call installs it, in a few minutes. */
 export async function debianSystem(): Promise<string> {
-  const { suite, sources } = await resolveImageAptSources(13)
+  const { suite, sources } = await resolveRehearsalImageAptSources(13)
   const system = join(cache, sha256(canonicalJson({ suite, recipe })).slice(0, 16))
   if (existsSync(system)) return system
   await mkdir(cache, { recursive: true })

@@ -1,7 +1,10 @@
-/** The structure of a field's value, so that each of its settings can have its own owner. */
+/**
+ * Describes the structure of a field's value. This lets quorate manage some settings within the value and leave the
+ * rest to other writers.
+ */
 import { sortCommaList } from './sort-comma-list.ts'
 
-export type FieldLayout = ScalarLayout | ListLayout
+export type ConfigFieldValueFormat = ScalarLayout | ConfigListValueFormat
 
 interface ScalarLayout {
   readonly kind: 'scalar'
@@ -12,7 +15,7 @@ interface ScalarLayout {
 }
 
 /** A list, or a property string such as "order=1,up=30". */
-export interface ListLayout {
+export interface ConfigListValueFormat {
   readonly kind: 'list'
   /** Default: a comma. */
   readonly separator?: ';'
@@ -20,16 +23,17 @@ export interface ListLayout {
   readonly assign?: '=' | ':'
   /** The name of an item that is written as a bare value: "secure" means "type=secure". */
   readonly defaultKey?: string
-  /** When our items are removed, the field and its entry remain if they have items from other writers. */
+  /** If set, removing quorate's items keeps the field and its entry, as long as items from other writers remain. */
   readonly keepsForeignItems?: true
   /**
-   * Items that quorate manages from the first deployment on, because a lab that sets the field specifies all of them.
+   * Items that quorate manages even before it has deployed them, because a lab that sets this field specifies all of
+   * these items.
    */
   readonly implied?: string
 }
 
-export const scalarLayout: FieldLayout = { kind: 'scalar' }
-export const flagLayout: FieldLayout = { kind: 'scalar', default: '0' }
+export const scalarConfigValueFormat: ConfigFieldValueFormat = { kind: 'scalar' }
+export const booleanConfigValueFormat: ConfigFieldValueFormat = { kind: 'scalar', default: '0' }
 
 interface Item {
   readonly value: string
@@ -37,7 +41,10 @@ interface Item {
 }
 
 /** Returns the items by name. */
-export function parseListItems({ assign, defaultKey }: ListLayout, text: string): ReadonlyMap<string, Item> {
+export function parseConfigListItems(
+  { assign, defaultKey }: ConfigListValueFormat,
+  text: string,
+): ReadonlyMap<string, Item> {
   const all = text.split(assign === '=' ? ',' : /[,;\s]+/).map((item) => item.trim())
   const named = all.filter(Boolean).map((item): readonly [string, Item] => {
     const at = assign === undefined ? -1 : item.indexOf(assign)
@@ -48,7 +55,7 @@ export function parseListItems({ assign, defaultKey }: ListLayout, text: string)
 }
 
 /** Returns a form that is equal for equivalent values. A flag without a value is enabled. */
-export function normalizeScalar(layout: ScalarLayout, value: string | undefined): string | undefined {
+export function normalizeScalarConfigValue(layout: ScalarLayout, value: string | undefined): string | undefined {
   if (value === undefined) return layout.default
   return value === '' && layout.default === '0' ? '1' : sortCommaList(value)
 }

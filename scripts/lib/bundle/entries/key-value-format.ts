@@ -2,9 +2,9 @@
  * The "key: value" format of datacenter.cfg and guest configurations. Everything from the first "[snapshot]" section on
  * is left to Proxmox VE.
  */
-import type { SharedFileFormat, ConfigChunk } from './format.ts'
+import type { SharedConfigFileFormat, SharedConfigFileTextSpan } from './format.ts'
 import { sortCommaList } from './sort-comma-list.ts'
-import { scalarLayout, type FieldLayout } from './field-layout.ts'
+import { scalarConfigValueFormat, type ConfigFieldValueFormat } from './field-layout.ts'
 import { splitLinesKeepEnds } from './split-lines.ts'
 
 const keyValueLine = /^[ \t]*([^ \t\r\n:#[][^ \t\r\n:]*)[ \t]*:[ \t]*([^\n]*?)[ \t\r]*\n?$/
@@ -12,10 +12,10 @@ const keyValueLine = /^[ \t]*([^ \t\r\n:#[][^ \t\r\n:]*)[ \t]*:[ \t]*([^\n]*?)[ 
 const propertyString = { kind: 'list', assign: '=', keepsForeignItems: true } as const
 
 /**
- * Indexed by key, without its number or anything after a slash. Sources: pve-cluster (DataCenterConfig.pm), qemu-server
- * and pve-container.
+ * The value format of each configuration key. Keys are looked up without their number and without anything after a
+ * slash, so "net0" is found as "net". Sources: pve-cluster (DataCenterConfig.pm), qemu-server and pve-container.
  */
-const layouts = new Map<string, FieldLayout>([
+const layouts = new Map<string, ConfigFieldValueFormat>([
   ['audio', { kind: 'list', assign: '=' }],
   ['bwlimit', propertyString],
   ['card', { kind: 'list', assign: '=' }],
@@ -30,7 +30,7 @@ const layouts = new Map<string, FieldLayout>([
   ['vga', { ...propertyString, defaultKey: 'type' }],
 ])
 
-export const keyValueFormat: SharedFileFormat = {
+export const pveKeyValueConfigFormat: SharedConfigFileFormat = {
   split(text) {
     const lines = splitLinesKeepEnds(text)
     const end = lines.findIndex((line) => /^[ \t]*\[/.test(line))
@@ -48,12 +48,12 @@ export const keyValueFormat: SharedFileFormat = {
     return new Map([[key, value]])
   },
   withFields: (_text, changes) => [...changes].map(([key, value = '']) => `${key}: ${value}\n`).join(''),
-  layout: (key) => layouts.get(key.replace(/\d*$|\/.*/, '')) ?? scalarLayout,
+  layout: (key) => layouts.get(key.replace(/\d*$|\/.*/, '')) ?? scalarConfigValueFormat,
   // Proxmox VE writes the keys in sorted order.
   follows: (name, other) => other < name,
 }
 
-function parseLine(raw: string): ConfigChunk {
+function parseLine(raw: string): SharedConfigFileTextSpan {
   const key = keyValueLine.exec(raw)?.[1]
   return { raw, entries: key === undefined ? [] : [[key, raw.endsWith('\n') ? raw : `${raw}\n`]] }
 }

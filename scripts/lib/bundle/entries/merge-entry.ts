@@ -1,16 +1,21 @@
 /** Three-way merge of one entry, from its current text, the version deployed before and the version to deploy now. */
-import type { SharedFileFormat } from './format.ts'
-import { normalizeScalar, parseListItems, type FieldLayout, type ListLayout } from './field-layout.ts'
+import type { SharedConfigFileFormat } from './format.ts'
+import {
+  normalizeScalarConfigValue,
+  parseConfigListItems,
+  type ConfigFieldValueFormat,
+  type ConfigListValueFormat,
+} from './field-layout.ts'
 
 /** The field that holds a section's type. */
-export const sectionTypeField = ':type'
+export const pveSectionTypeFieldName = ':type'
 
 /**
  * Applies the settings of `wanted` to the entry, and removes those of `previous` that are no longer wanted. All other
  * keys, options and list items are kept. Returns undefined if the entry is removed.
  */
-export function mergeConfigEntry(
-  format: SharedFileFormat,
+export function threeWayMergeConfigEntry(
+  format: SharedConfigFileFormat,
   current: string,
   previous: readonly string[],
   wanted: string | undefined,
@@ -28,7 +33,7 @@ export function mergeConfigEntry(
     return kept.length === 0 ? undefined : format.withFields(current, new Map(kept))
   }
   const desired = format.fields(wanted)
-  if (existing.get(sectionTypeField) !== desired.get(sectionTypeField)) return wanted
+  if (existing.get(pveSectionTypeFieldName) !== desired.get(pveSectionTypeFieldName)) return wanted
   const changes = new Map<string, string | undefined>()
   for (const key of new Set([...desired.keys(), ...old.flatMap((fields) => [...fields.keys()])])) {
     const value = mergeValue(format.layout(key), existing.get(key), oldValues(key), desired.get(key))
@@ -44,7 +49,7 @@ export function mergeConfigEntry(
 
 /** Whether two versions of an entry are equal in every setting that appears in one of `ours`. */
 export function haveSameManagedFields(
-  format: SharedFileFormat,
+  format: SharedConfigFileFormat,
   one: string,
   other: string,
   ours: readonly string[],
@@ -53,9 +58,13 @@ export function haveSameManagedFields(
   return ours.every((text) =>
     [...format.fields(text)].every(([key, value]) => {
       const layout = format.layout(key)
-      if (layout.kind === 'scalar') return normalizeScalar(layout, a.get(key)) === normalizeScalar(layout, b.get(key))
-      const [itemsA, itemsB] = [parseListItems(layout, a.get(key) ?? ''), parseListItems(layout, b.get(key) ?? '')]
-      return [...parseListItems(layout, value).keys()].every(
+      if (layout.kind === 'scalar')
+        return normalizeScalarConfigValue(layout, a.get(key)) === normalizeScalarConfigValue(layout, b.get(key))
+      const [itemsA, itemsB] = [
+        parseConfigListItems(layout, a.get(key) ?? ''),
+        parseConfigListItems(layout, b.get(key) ?? ''),
+      ]
+      return [...parseConfigListItems(layout, value).keys()].every(
         (name) => itemsA.get(name)?.value === itemsB.get(name)?.value,
       )
     }),
@@ -63,7 +72,7 @@ export function haveSameManagedFields(
 }
 
 function mergeValue(
-  layout: FieldLayout,
+  layout: ConfigFieldValueFormat,
   current: string | undefined,
   previous: readonly string[],
   wanted: string | undefined,
@@ -74,28 +83,29 @@ function mergeValue(
     const ours = previous.length === 0 && layout.implied !== undefined ? [layout.implied] : previous
     return mergeList(layout, current, ours, wanted ?? '') ?? wanted
   }
-  const normalized = normalizeScalar(layout, current)
-  if (wanted !== undefined) return normalized === normalizeScalar(layout, wanted) ? current : wanted
+  const normalized = normalizeScalarConfigValue(layout, current)
+  if (wanted !== undefined) return normalized === normalizeScalarConfigValue(layout, wanted) ? current : wanted
   const isOurs =
-    normalized !== layout.default && previous.some((value) => normalizeScalar(layout, value) === normalized)
+    normalized !== layout.default && previous.some((value) => normalizeScalarConfigValue(layout, value) === normalized)
   return isOurs ? undefined : current
 }
 
 /** Returns undefined if no item is left. */
 function mergeList(
-  layout: ListLayout,
+  layout: ConfigListValueFormat,
   current: string,
   previous: readonly string[],
   wanted: string,
 ): string | undefined {
-  const [existing, desired] = [parseListItems(layout, current), parseListItems(layout, wanted)]
-  const ours = new Set(previous.flatMap((text) => [...parseListItems(layout, text).keys()]))
+  const [existing, desired] = [parseConfigListItems(layout, current), parseConfigListItems(layout, wanted)]
+  const ours = new Set(previous.flatMap((text) => [...parseConfigListItems(layout, text).keys()]))
   const others = [...existing].filter(([name]) => !ours.has(name) && !desired.has(name))
   if (others.length + desired.size === 0) return undefined
   const isSame = [...desired].every(([name, { value }]) => existing.get(name)?.value === value)
   if (isSame && others.length + desired.size === existing.size) return current
   if (others.length === 0) return wanted
-  // Proxmox VE sorts a guest's tags and a NIC's options, and the host compares the result with this text.
+  // Sort the items as Proxmox VE sorts a guest's tags and a NIC's options. The host later compares what Proxmox VE
+  // wrote with this text, so the order must match.
   const rank = (name: string) => (name === layout.defaultKey ? '' : name)
   return [...desired, ...others]
     .toSorted(([a], [b]) => (rank(a) < rank(b) ? -1 : 1))

@@ -1,34 +1,39 @@
 /** Merges the entries that quorate manages into a file shared with other writers. */
-import { parseConfigEntries, type ConfigEntry, type SharedFileFormat, type ConfigChunk } from './format.ts'
-import { mergeConfigEntry } from './merge-entry.ts'
+import {
+  parseSharedConfigFileEntries,
+  type SharedConfigFileEntry,
+  type SharedConfigFileFormat,
+  type SharedConfigFileTextSpan,
+} from './format.ts'
+import { threeWayMergeConfigEntry } from './merge-entry.ts'
 
 /**
  * The deployed versions of each entry, by name. There can be several, because nodes may have recorded different ones.
  */
-export type DeployedEntryVersions = ReadonlyMap<string, readonly string[]>
+export type DeployedConfigEntryVersions = ReadonlyMap<string, readonly string[]>
 
 /**
- * Merges `ours` into the text, and removes the entries that are in `names` but not in `ours`. `previous` determines
- * which of their settings quorate managed. Everything else is preserved byte for byte, including our settings if only
- * their spelling differs. The text has one character per byte.
+ * Merges quorate's entries (`ours`) into the text, and removes the entries that are in `names` but not in `ours`.
+ * `previous` says which settings of those entries quorate managed before. Everything else is preserved byte for byte. A
+ * managed setting is also left alone if only its spelling differs. The text has one character per byte.
  */
-export function mergeSharedFile(
-  format: SharedFileFormat,
+export function mergeIntoSharedConfigFile(
+  format: SharedConfigFileFormat,
   text: string,
   names: ReadonlySet<string>,
   ours: ReadonlyMap<string, string>,
-  previous: DeployedEntryVersions = new Map(),
+  previous: DeployedConfigEntryVersions = new Map(),
 ): string {
   const placed = new Set<string>()
-  const mergeExisting = ([name, current]: ConfigEntry): readonly ConfigEntry[] => {
+  const mergeExisting = ([name, current]: SharedConfigFileEntry): readonly SharedConfigFileEntry[] => {
     const wanted = ours.get(name)
     if (wanted === undefined && !names.has(name)) return [[name, current]]
     if (placed.has(name)) return []
     placed.add(name)
-    const result = mergeConfigEntry(format, current, previous.get(name) ?? [], wanted)
+    const result = threeWayMergeConfigEntry(format, current, previous.get(name) ?? [], wanted)
     return result === undefined ? [] : [[name, result]]
   }
-  const chunks = format.split(text).map((chunk): ConfigChunk => {
+  const chunks = format.split(text).map((chunk): SharedConfigFileTextSpan => {
     const entries = chunk.entries.flatMap(mergeExisting)
     const same =
       entries.length === chunk.entries.length && entries.every(([, current], at) => current === chunk.entries[at]?.[1])
@@ -39,21 +44,33 @@ export function mergeSharedFile(
 }
 
 /** Reverts the change from `before` to `after` in `text`. Later changes by other writers to other entries are kept. */
-export function revertSharedFile(format: SharedFileFormat, text: string, before: string, after: string): string {
+export function revertSharedConfigFileChange(
+  format: SharedConfigFileFormat,
+  text: string,
+  before: string,
+  after: string,
+): string {
   if (text === after) return before
-  const [old, written] = [parseConfigEntries(format, before), parseConfigEntries(format, after)]
+  const [old, written] = [parseSharedConfigFileEntries(format, before), parseSharedConfigFileEntries(format, after)]
   const changed = new Set([...old.keys(), ...written.keys()].filter((name) => old.get(name) !== written.get(name)))
   const restored = new Map([...old].filter(([name]) => changed.has(name)))
-  return mergeSharedFile(format, text, changed, restored, new Map([...written].map(([name, entry]) => [name, [entry]])))
+  return mergeIntoSharedConfigFile(
+    format,
+    text,
+    changed,
+    restored,
+    new Map([...written].map(([name, entry]) => [name, [entry]])),
+  )
 }
 
 function insertNewEntries(
-  format: SharedFileFormat,
-  chunks: readonly ConfigChunk[],
-  newEntries: readonly ConfigEntry[],
+  format: SharedConfigFileFormat,
+  chunks: readonly SharedConfigFileTextSpan[],
+  newEntries: readonly SharedConfigFileEntry[],
 ): string {
-  const insertions = new Map<number, ConfigEntry[]>()
-  const order = ([a]: ConfigEntry, [b]: ConfigEntry) => Number(format.follows(a, b)) - Number(format.follows(b, a))
+  const insertions = new Map<number, SharedConfigFileEntry[]>()
+  const order = ([a]: SharedConfigFileEntry, [b]: SharedConfigFileEntry) =>
+    Number(format.follows(a, b)) - Number(format.follows(b, a))
   for (const entry of newEntries.toSorted(order)) {
     const position =
       chunks.findLastIndex(({ entries }) => entries.some(([other]) => format.follows(entry[0], other))) + 1

@@ -1,11 +1,12 @@
 /**
- * The format of user.cfg: lines of colon-separated fields. Each list item is a separate entry, so adding a user to one
- * of our groups does not change our entries. Proxmox VE combines several lines about the same object
- * (pve-access-control, AccessControl.pm parse_user_config), so our entries never need to share a line with others.
+ * The format of user.cfg: lines of colon-separated fields. Each list item counts as a separate entry, so an
+ * administrator can add a user to a group that quorate manages without changing quorate's entries. Those entries never
+ * need to share a line with others, because Proxmox VE combines several lines about the same object
+ * (pve-access-control, AccessControl.pm parse_user_config).
  */
 import type { RecordLayout } from '../../../../renderers/renderer.ts'
-import type { ConfigEntry, SharedFileFormat } from './format.ts'
-import { scalarLayout } from './field-layout.ts'
+import type { SharedConfigFileEntry, SharedConfigFileFormat } from './format.ts'
+import { scalarConfigValueFormat } from './field-layout.ts'
 import { splitLinesKeepEnds } from './split-lines.ts'
 
 type Kinds = Readonly<Record<string, RecordLayout>>
@@ -14,7 +15,7 @@ type Fields = readonly string[]
 const privilegesField = 'role.2'
 
 /** `kinds` is in the order that the file requires: a record comes before the records that refer to it. */
-export function createRecordFormat(kinds: Kinds): SharedFileFormat {
+export function createPveUserCfgFormat(kinds: Kinds): SharedConfigFileFormat {
   const order = Object.keys(kinds)
   const rank = (name: string) => order.indexOf(name.split(' ')[0] ?? '')
   return {
@@ -41,7 +42,7 @@ export function createRecordFormat(kinds: Kinds): SharedFileFormat {
       for (const [key, value = ''] of changes) all[Number(key.slice(key.lastIndexOf('.') + 1))] = value
       return formatLine(all.at(-1) === '' ? all : [...all, ''])
     },
-    layout: (key) => (key === privilegesField ? { kind: 'list' } : scalarLayout),
+    layout: (key) => (key === privilegesField ? { kind: 'list' } : scalarConfigValueFormat),
     follows: (name, other) => rank(other) <= rank(name),
   }
 }
@@ -59,7 +60,7 @@ function splitList(field: string): readonly string[] {
   return field.split(/[,;\s]+/).filter((item) => item !== '')
 }
 
-function recordEntries(kinds: Kinds, fields: Fields): readonly ConfigEntry[] {
+function recordEntries(kinds: Kinds, fields: Fields): readonly SharedConfigFileEntry[] {
   const [recordType = ''] = fields
   const kind = Object.hasOwn(kinds, recordType) ? kinds[recordType] : undefined
   if (kind === undefined) return []
@@ -79,7 +80,7 @@ function recordEntries(kinds: Kinds, fields: Fields): readonly ConfigEntry[] {
   const items = lists.flatMap((list) => splitList(fields[list] ?? '').map((item) => ({ list, item })))
   return [
     [named, formatLine(bare)],
-    ...items.map(({ list, item }): ConfigEntry => {
+    ...items.map(({ list, item }): SharedConfigFileEntry => {
       const alone = fields.map((_, index) =>
         index === 0 || index === name ? (fields[index] ?? '') : index === list ? item : '',
       )

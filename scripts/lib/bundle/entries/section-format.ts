@@ -3,11 +3,11 @@
  * parse_config). A "type: id" header is followed by indented properties. Only a completely empty line ends a section,
  * so a header without an empty line before it is swallowed by the previous section.
  */
-import type { SharedFileFormat, ConfigChunk } from './format.ts'
+import type { SharedConfigFileFormat, SharedConfigFileTextSpan } from './format.ts'
 import { sortCommaList } from './sort-comma-list.ts'
-import { flagLayout, scalarLayout, type FieldLayout } from './field-layout.ts'
+import { booleanConfigValueFormat, scalarConfigValueFormat, type ConfigFieldValueFormat } from './field-layout.ts'
 import { splitLinesKeepEnds } from './split-lines.ts'
-import { sectionTypeField } from './merge-entry.ts'
+import { pveSectionTypeFieldName } from './merge-entry.ts'
 
 // The character classes match Perl's \s and \S on bytes.
 const header = /^([^ \t\r\f\v\n]+):[ \t\r\f\v]*([^ \t\r\f\v\n]+)[ \t\r\f\v]*\n?$/
@@ -15,12 +15,12 @@ const property = /^[ \t\r\f\v]+([^ \t\r\f\v\n]+)(?:[ \t\r\f\v]+([^\n]*[^ \t\r\f\
 
 const flags = ['default', 'disable', 'restricted', 'shared', 'sparse', 'strict', 'verify']
 
-const layouts = new Map<string, FieldLayout>([
-  ...flags.map((key) => [key, flagLayout] as const),
+const layouts = new Map<string, ConfigFieldValueFormat>([
+  ...flags.map((key) => [key, booleanConfigValueFormat] as const),
   ['content', { kind: 'list' }],
   ['mountpoint', { kind: 'scalar', derivedFrom: 'pool' }],
-  // A storage without this list is available on all nodes, so the list must not be left with only another writer's
-  // item.
+  // keepsForeignItems is not set here. A storage without "nodes" is available on all nodes, so keeping only another
+  // writer's item would restrict the storage to that one node.
   ['nodes', { kind: 'list', assign: ':' }],
   ['prune-backups', { kind: 'list', assign: '=' }],
   ['resources', { kind: 'list', keepsForeignItems: true }],
@@ -28,9 +28,9 @@ const layouts = new Map<string, FieldLayout>([
   ['vmid', { kind: 'list', keepsForeignItems: true }],
 ])
 
-export const sectionFormat: SharedFileFormat = {
+export const pveSectionConfigFormat: SharedConfigFileFormat = {
   split(text) {
-    const pieces: ConfigChunk[] = []
+    const pieces: SharedConfigFileTextSpan[] = []
     let section: { readonly id: string; raw: string } | null = null
     const close = (end: string) => {
       if (section === null) return
@@ -64,7 +64,7 @@ export const sectionFormat: SharedFileFormat = {
       const [, key, value = ''] = isComment(line) ? [] : (property.exec(line) ?? [])
       return key === undefined ? [] : [[key, value] as const]
     })
-    return new Map([[sectionTypeField, header.exec(first)?.[1] ?? ''], ...properties])
+    return new Map([[pveSectionTypeFieldName, header.exec(first)?.[1] ?? ''], ...properties])
   },
   withFields(text, changes) {
     const formatProperty = (key: string) => (changes.get(key) === undefined ? '' : `\t${key} ${changes.get(key)}\n`)
@@ -76,7 +76,7 @@ export const sectionFormat: SharedFileFormat = {
     })
     return [...lines, ...[...unplaced].map(formatProperty)].join('')
   },
-  layout: (key) => layouts.get(key) ?? scalarLayout,
+  layout: (key) => layouts.get(key) ?? scalarConfigValueFormat,
   // New sections go to the beginning, to keep them apart from those that the web interface appends at the end.
   follows: () => false,
 }

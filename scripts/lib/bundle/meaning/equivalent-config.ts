@@ -2,14 +2,15 @@
  * Decides whether two versions of a configuration file are equivalent, so that a hand-written file is not rewritten
  * because of a comment.
  */
-import { configNormalizers } from '../../../../renderers/shared/formats/normalizers.ts'
-import { normalizeInterfaces } from '../../../../renderers/shared/formats/normalize-interfaces.ts'
+import { configFileNormalizers } from '../../../../renderers/shared/formats/normalizers.ts'
+import { normalizeIfupdownConfig } from '../../../../renderers/shared/formats/normalize-interfaces.ts'
 import type { FileSyntax } from '../../../../renderers/renderer.ts'
-import { parseConfigStatements, type ConfigStatement } from './statements.ts'
+import { parseConfigStatements, type NormalizedConfigStatement } from './statements.ts'
 
 /**
- * Without a `syntax`, only identical texts are equivalent. Returns false if in doubt, because the user can be asked,
- * while a false match would lose a configuration. The texts must both have one character per byte, or both be UTF-8.
+ * Without a `syntax`, only identical texts are equivalent. Returns false if in doubt. A false mismatch only means that
+ * the user is asked, while a false match would lose a configuration. Both texts must use the same encoding: one
+ * character per byte, or UTF-8.
  */
 export function isEquivalentConfig(syntax: FileSyntax | undefined, one: string, other: string): boolean {
   if (one === other) return true
@@ -21,19 +22,19 @@ export function isEquivalentConfig(syntax: FileSyntax | undefined, one: string, 
 /** Returns a string that is equal for equivalent texts, or null if the text cannot be parsed safely. */
 function normalForm(syntax: FileSyntax, text: string): string | null {
   if (syntax.stanzas === true) {
-    const form = normalizeInterfaces(text)
+    const form = normalizeIfupdownConfig(text)
     return form === null ? null : JSON.stringify([...form])
   }
-  if (syntax.form !== undefined) return configNormalizers[syntax.form](text)
+  if (syntax.form !== undefined) return configFileNormalizers[syntax.form](text)
   const statements = parseConfigStatements(syntax, text)
   if (statements === null) return null
   return syntax.blocks === true ? normalizeBlocks(syntax, statements) : normalizeOrder(syntax, statements)
 }
 
 /** Normalizes each block separately. A nested block counts as one statement of its parent. */
-function normalizeBlocks(syntax: FileSyntax, statements: readonly ConfigStatement[]): string | null {
+function normalizeBlocks(syntax: FileSyntax, statements: readonly NormalizedConfigStatement[]): string | null {
   const { idle = [], naming = [] } = syntax
-  const open: { readonly head: ConfigStatement; readonly inner: ConfigStatement[] }[] = [
+  const open: { readonly head: NormalizedConfigStatement; readonly inner: NormalizedConfigStatement[] }[] = [
     { head: { key: '', text: '' }, inner: [] },
   ]
   for (const statement of statements) {
@@ -56,10 +57,13 @@ function normalizeBlocks(syntax: FileSyntax, statements: readonly ConfigStatemen
   return open.length === 1 ? normalizeOrder(syntax, open[0]?.inner ?? []) : null
 }
 
-/** Statements with the same key keep their order, unless the key is a set. */
-function normalizeOrder({ order, sets = [] }: FileSyntax, statements: readonly ConfigStatement[]): string {
-  const texts = (some: readonly ConfigStatement[]) => some.map(({ text }) => text).join('\n')
+/**
+ * Statements with the same key keep their order, unless the syntax lists that key in `sets`, meaning that their order
+ * does not matter.
+ */
+function normalizeOrder({ order, sets = [] }: FileSyntax, statements: readonly NormalizedConfigStatement[]): string {
+  const texts = (some: readonly NormalizedConfigStatement[]) => some.map(({ text }) => text).join('\n')
   if (order === 'lines') return texts(statements)
-  const rank = ({ key, text }: ConfigStatement) => (sets.includes(key) ? `${key}\n${text}` : key)
+  const rank = ({ key, text }: NormalizedConfigStatement) => (sets.includes(key) ? `${key}\n${text}` : key)
   return texts(statements.toSorted((a, b) => (rank(a) === rank(b) ? 0 : rank(a) < rank(b) ? -1 : 1)))
 }

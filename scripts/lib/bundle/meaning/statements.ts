@@ -1,7 +1,7 @@
 /** Parses the significant lines of a configuration file into normalized statements. */
 import type { FileSyntax } from '../../../../renderers/renderer.ts'
 
-export interface ConfigStatement {
+export interface NormalizedConfigStatement {
   /** The name of the setting, in lower case if the file's keys are case-insensitive. */
   readonly key: string
   readonly text: string
@@ -20,11 +20,11 @@ const quoteOrEscape = /["'`\\]/
  * Returns null if only the daemon's own parser can handle the text: continued or unterminated lines, multi-line
  * strings, or non-ASCII characters outside comments. A PEM block is kept verbatim as one statement.
  */
-export function parseConfigStatements(syntax: FileSyntax, text: string): readonly ConfigStatement[] | null {
+export function parseConfigStatements(syntax: FileSyntax, text: string): readonly NormalizedConfigStatement[] | null {
   const lines = text.split('\n')
   const isUnreadable = (line: string) => line.length > maxLineLength || /\\[ \t\r]*$/.test(line) || line.includes('\0')
   if (lines.at(-1) !== '' || lines.some(isUnreadable)) return null
-  const statements: ConfigStatement[] = []
+  const statements: NormalizedConfigStatement[] = []
   let pem: string[] | null = null
   for (const [index, raw] of lines.entries()) {
     if (pem !== null || raw.startsWith('-----BEGIN ')) {
@@ -71,7 +71,7 @@ function hasUnclosedQuote(line: string): boolean {
   return ['"', "'", '`'].some((mark) => line.split(mark).length % 2 === 0)
 }
 
-function parseStatement({ between, foldsKeys }: FileSyntax, line: string): ConfigStatement {
+function parseStatement({ between, foldsKeys }: FileSyntax, line: string): NormalizedConfigStatement {
   const fold = (key: string) => (foldsKeys === true ? key.toLowerCase() : key)
   const [, first = '', rest = ''] = /^([^ \t=:]*)(.*)$/.exec(line) ?? []
   const key = fold(first)

@@ -1,8 +1,8 @@
 /** Provides the base lab that a change is compared with. */
 import { relative, resolve } from 'node:path'
 import type { Lab, Renderer } from '../../../../renderers/renderer.ts'
-import { requireValidLab } from '../load-lab.ts'
-import { tryRenderRevision, type RevisionRenderRequest } from './render-revision.ts'
+import { loadValidLabOrThrow } from '../load-lab.ts'
+import { tryRenderLabAtGitRevision, type RevisionRenderRequest } from './render-revision.ts'
 
 /** Reads the lab with the running quorate. Returns null if the revision has no lab or the lab has errors. */
 export async function readLabAtRevision(
@@ -12,11 +12,11 @@ export async function readLabAtRevision(
   let lab: Lab | null = null
   const render = async (folder: string) => {
     const repoRoot = resolve(folder, relative(request.labPath, '.'))
-    const loaded = await requireValidLab(folder, repoRoot, renderers, { note: () => {}, colour: false })
+    const loaded = await loadValidLabOrThrow(folder, repoRoot, renderers, { note: () => {}, colour: false })
     lab = loaded.lab
     return loaded.rendering
   }
-  await tryRenderRevision({ ...request, render })
+  await tryRenderLabAtGitRevision({ ...request, render })
   return lab
 }
 

@@ -1,10 +1,11 @@
 /**
- * Finds the security-sensitive files in a change: code, which runs during review and later with access to the hosts'
- * keys, and files that define trust.
+ * Finds the security-sensitive files in a change. There are two kinds:
+ * - Code, which runs during review and later with access to the hosts' keys.
+ * - Trust files, which pin SSH host keys or say who can decrypt the secrets.
  */
 import { resolve } from 'node:path'
 import { findRepoRoot } from '../../roots.ts'
-import { openGit } from './git.ts'
+import { openGitRepository } from './git.ts'
 
 /** Matches at any depth, because quorate may be in a sub-folder. */
 const codeFolders = /(?:^|\/)(?:renderers|scripts|node_modules|\.github|\.ci)\//
@@ -18,12 +19,12 @@ const templates = /\.njk$/
 const trustFiles = /(?:^|\/)(?:known_hosts|\.sops\.yaml)$/
 
 /** `path` is relative to the repository root and uses "/". */
-export function isTrustFile(path: string): boolean {
+export function isKnownHostsOrSopsConfig(path: string): boolean {
   return trustFiles.test(path)
 }
 
 /** `path` is relative to the repository root and uses "/". */
-export function isCodeFile(path: string): boolean {
+export function isCodeOrBuildFilePath(path: string): boolean {
   return codeFolders.test(path) || buildFiles.test(path) || templates.test(path)
 }
 
@@ -31,8 +32,13 @@ export function isCodeFile(path: string): boolean {
  * Lists the code and trust files that differ between a commit and the working tree. The paths are sorted and relative
  * to the repository root.
  */
-export async function changedCodeAndTrustFiles(labFolder: string, commit: string | null): Promise<readonly string[]> {
-  const git = await openGit(findRepoRoot(resolve(labFolder)))
+export async function listChangedSecuritySensitiveFiles(
+  labFolder: string,
+  commit: string | null,
+): Promise<readonly string[]> {
+  const git = await openGitRepository(findRepoRoot(resolve(labFolder)))
   if (git === null || commit === null) return []
-  return (await git.changedAnywhere(commit)).filter((path) => isCodeFile(path) || isTrustFile(path)).toSorted()
+  return (await git.changedAnywhere(commit))
+    .filter((path) => isCodeOrBuildFilePath(path) || isKnownHostsOrSopsConfig(path))
+    .toSorted()
 }

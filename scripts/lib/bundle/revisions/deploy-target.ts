@@ -4,18 +4,18 @@ import { join, relative, resolve, sep } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Lab, Renderer } from '../../../../renderers/renderer.ts'
-import { loadRenderers } from '../../definition/load-renderers.ts'
-import { usageError, FailureError } from '../../failure.ts'
-import { packageRoot, findRepoRoot } from '../../roots.ts'
-import { doSourcesMatchCommit } from './matches-commit.ts'
-import { compareRenderings } from '../compare.ts'
-import { openGit, type GitRepository } from './git.ts'
-import { requireValidLab, requireRendering, type ProblemReporter } from '../load-lab.ts'
-import type { Rendering } from '../rendering.ts'
-import { renderRevision, rendererCodePaths, type RevisionRenderRequest } from './render-revision.ts'
+import { loadServiceRenderers } from '../../definition/load-renderers.ts'
+import { createCliUsageError, FailureError } from '../../failure.ts'
+import { quoratePackageRoot, findRepoRoot } from '../../roots.ts'
+import { doLabFilesMatchCommit } from './matches-commit.ts'
+import { listRenderedFileChanges } from '../compare.ts'
+import { openGitRepository, type GitRepository } from './git.ts'
+import { loadValidLabOrThrow, renderLabOrThrow, type LabProblemReporter } from '../load-lab.ts'
+import type { LabRendering } from '../rendering.ts'
+import { renderLabAtGitRevision, codePathsAffectingRendering, type RevisionRenderRequest } from './render-revision.ts'
 
-export interface DeployTarget {
-  readonly rendering: Rendering
+export interface RenderedRevisionToDeploy {
+  readonly rendering: LabRendering
   /** The working tree's lab. Absent if another revision is deployed. */
   readonly lab?: Lab
   /** Null if the lab is not in a repository. */
@@ -34,30 +34,30 @@ export interface DeployTarget {
  * lab cannot be rendered. Also throws (exit 2) if `apply` would deploy uncommitted changes, because there would be no
  * record of what the hosts have.
  */
-export async function loadDeployTarget(
+export async function loadRevisionToDeploy(
   options: { readonly lab: string; readonly at?: string; readonly apply: boolean },
-  out: ProblemReporter,
-): Promise<DeployTarget> {
+  out: LabProblemReporter,
+): Promise<RenderedRevisionToDeploy> {
   const lab = resolve(options.lab)
   const repoRoot = findRepoRoot(lab)
-  const opened = openGit(repoRoot)
+  const opened = openGitRepository(repoRoot)
   const checkoutState = readCheckoutState(opened)
   checkoutState.catch(() => {})
-  const renderers = await loadRenderers(repoRoot)
-  // git runs as a separate process, so once started it works in parallel with reading the lab.
+  const renderers = await loadServiceRenderers(repoRoot)
+  // git runs as a separate process, so it can work in parallel while this process reads the lab.
   const repository = await opened.catch(() => null)
   await setImmediate()
   const labPath = relative(repoRoot, lab).split(sep).join('/')
   const report = { note: (text: string) => out.note(text), colour: out.colour, warnings: false }
-  const createRender = (to: ProblemReporter) => (folder: string) =>
-    requireRendering(folder, resolve(folder, relative(labPath, '.')), renderers, to)
+  const createRender = (to: LabProblemReporter) => (folder: string) =>
+    renderLabOrThrow(folder, resolve(folder, relative(labPath, '.')), renderers, to)
   const buildRevisionRequest = (name: string) => {
     const render = createRender({ ...report, note: () => {} })
-    return { repoRoot, git: repository, labPath, packageRoot, lab: name, render }
+    return { repoRoot, git: repository, labPath, packageRoot: quoratePackageRoot, lab: name, render }
   }
   if (options.at !== undefined) {
     // The working tree is not rendered, because it may contain the very error that is being rolled back.
-    const old = await renderRevision({
+    const old = await renderLabAtGitRevision({
       ...buildRevisionRequest(''),
       revision: options.at,
       render: createRender(report),
@@ -73,32 +73,33 @@ export async function loadDeployTarget(
         renderers,
         revisionRequest: buildRevisionRequest(rendering.lab),
       }
-    throw usageError(
+    throw createCliUsageError(
       'revision-unrenderable',
       `there is nothing to deploy at ${options.at}: ${note}`,
       '--at',
       'specify a commit that contains the lab',
     )
   }
-  const { rendering, sources, lab: current } = await requireValidLab(lab, repoRoot, renderers, report)
+  const { rendering, sources, lab: current } = await loadValidLabOrThrow(lab, repoRoot, renderers, report)
   const revisionRequest = buildRevisionRequest(rendering.lab)
   const { git, commit, uncommitted } = await checkoutState
   if (!options.apply || git === null)
     return { rendering, lab: current, git, commit, uncommitted, renderers, revisionRequest }
   if (commit === null) throw notCommittedError('nothing is committed yet', repoRoot)
-  // The lab's own renderers were loaded after git reported its status, so they are checked again.
+  // Check the lab's custom renderers for uncommitted changes again, because they were loaded after git reported its
+  // status.
   const hasCode = existsSync(join(repoRoot, 'renderers', 'index.ts'))
   const isSame =
     !uncommitted &&
-    (await doSourcesMatchCommit(git, commit, labPath, sources)) &&
-    (!hasCode || (await git.changedPaths(commit, rendererCodePaths)).length === 0)
+    (await doLabFilesMatchCommit(git, commit, labPath, sources)) &&
+    (!hasCode || (await git.changedPaths(commit, codePathsAffectingRendering)).length === 0)
   if (!isSame) await refuseUncommittedChanges(rendering, revisionRequest, { commit, uncommitted })
   return { rendering, git, commit, uncommitted: false, renderers, revisionRequest }
 }
 
 async function readCheckoutState(
   opened: Promise<GitRepository | null>,
-): Promise<Pick<DeployTarget, 'git' | 'commit' | 'uncommitted'>> {
+): Promise<Pick<RenderedRevisionToDeploy, 'git' | 'commit' | 'uncommitted'>> {
   const git = await opened
   return { git, ...((await git?.current()) ?? { commit: null, uncommitted: false }) }
 }
@@ -109,13 +110,13 @@ async function readCheckoutState(
  * files that git ignores or assumes unchanged.
  */
 async function refuseUncommittedChanges(
-  current: Rendering,
+  current: LabRendering,
   revisionRequest: Omit<RevisionRenderRequest, 'revision'>,
   { commit, uncommitted }: { readonly commit: string; readonly uncommitted: boolean },
 ): Promise<void> {
-  const { rendering } = await renderRevision({ ...revisionRequest, revision: commit })
+  const { rendering } = await renderLabAtGitRevision({ ...revisionRequest, revision: commit })
   if (isDeepStrictEqual(rendering, current)) return
-  const [first, ...more] = compareRenderings(rendering, current).map(({ host, path }) => `${host}:${path}`)
+  const [first, ...more] = listRenderedFileChanges(rendering, current).map(({ host, path }) => `${host}:${path}`)
   const others = more.length === 0 ? '' : ` and ${more.length} more`
   const what = first === undefined ? 'has different host settings' : 'renders different files'
   const example = first === undefined ? '' : ` (${first}${others})`
@@ -128,5 +129,5 @@ async function refuseUncommittedChanges(
 
 function notCommittedError(what: string, where: string): FailureError {
   const next = 'commit first, or deploy a specific commit with --at REV (--at HEAD ignores uncommitted changes)'
-  return usageError('rendering-differs', what, where, next)
+  return createCliUsageError('rendering-differs', what, where, next)
 }

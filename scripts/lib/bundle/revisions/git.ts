@@ -19,8 +19,8 @@ export interface GitRepository {
   /** Returns the blob IDs of a commit's files at and below these paths, by path relative to the folder. */
   blobs(commit: string, paths: readonly string[]): Promise<ReadonlyMap<string, string>>
   /**
-   * Returns those of the given existing files that the commit could not restore as they are: modified, ignored and
-   * assume-unchanged files. Paths are relative to the folder.
+   * Returns the files among `paths` whose current content could not be restored from the commit: modified, ignored and
+   * assume-unchanged files. The files must exist, and paths are relative to the folder.
    */
   unrecoverableFiles(commit: string, paths: readonly string[]): Promise<readonly string[]>
   /** Returns the full hash of a revision. Throws a FailureError (exit 2) if there is no such commit. */
@@ -86,10 +86,10 @@ export interface CommitSummary {
 }
 
 /** Outside refs/heads, so it is not a branch and a clone does not fetch it. */
-export const deployedRef = 'refs/quorate/deployed'
+export const lastDeployedCommitGitRef = 'refs/quorate/deployed'
 
 /** While this ref exists, deploying a different commit needs the user's explicit consent. */
-export const unfinishedRef = 'refs/quorate/unfinished'
+export const unfinishedDeploymentGitRef = 'refs/quorate/unfinished'
 
 /** Candidates for the main branch, in order of preference. */
 const mainBranches = [
@@ -104,7 +104,7 @@ const mainBranches = [
  * Opens the repository that contains the folder. Returns null if there is none or git is not installed. Throws a
  * FailureError (exit 2) if git refuses the folder.
  */
-export async function openGit(folder: string): Promise<GitRepository | null> {
+export async function openGitRepository(folder: string): Promise<GitRepository | null> {
   const git = createClient(await realpath(folder))
   const output = await git.raw('rev-parse', '--is-inside-work-tree', '--show-prefix').catch((error: unknown) => {
     const message = error instanceof Error ? error.message.trim() : String(error)
@@ -130,15 +130,19 @@ export async function openGit(folder: string): Promise<GitRepository | null> {
     unrecoverableFiles: (commit, paths) => unrecoverableFiles(git, commit, paths),
     resolve: (revision) => resolveRevision(git, revision),
     mergeBase: () => mergeBase(git),
-    deployed: () => findCommit(git, deployedRef),
+    deployed: () => findCommit(git, lastDeployedCommitGitRef),
     moveDeployed: (to, from) => moveDeployed(git, to, from),
     unfinished: async () => {
-      // for-each-ref reports the ref even if its target cannot be read, which must still block a deployment.
-      const ref = await git.raw('for-each-ref', '--format=%(objectname)', unfinishedRef)
+      // for-each-ref is used because it lists the ref even if its commit cannot be read. Such a ref must still block a
+      // deployment.
+      const ref = await git.raw('for-each-ref', '--format=%(objectname)', unfinishedDeploymentGitRef)
       return ref.trim() === '' ? null : ref.trim()
     },
     setUnfinished: async (commit) => {
-      await git.raw('update-ref', ...(commit === null ? ['-d', unfinishedRef] : [unfinishedRef, commit]))
+      await git.raw(
+        'update-ref',
+        ...(commit === null ? ['-d', unfinishedDeploymentGitRef] : [unfinishedDeploymentGitRef, commit]),
+      )
     },
     isInHistory(commit, to) {
       const result = historyCache.get(`${commit} ${to}`) ?? isInHistory(git, commit, to)
@@ -172,9 +176,11 @@ export async function initGitRepository(folder: string): Promise<boolean> {
 }
 
 /**
- * Emits an empty chunk at the end of each command's output, because simple-git waits an extra 50 ms for a command that
- * printed nothing. Disables the repository's hooks, and drops variables such as GIT_DIR, which inside a hook would
- * point to another repository.
+ * Creates the git client, with three adjustments:
+ * - It emits an empty chunk after each command's output, because simple-git waits an extra 50 ms for a command that
+ * printed nothing.
+ * - It disables the repository's hooks.
+ * - It drops variables such as GIT_DIR, which inside a hook would point to another repository.
  */
 function createClient(folder: string): SimpleGit {
   const git = simpleGit(folder, { config: ['core.hooksPath=/dev/null'], unsafe: { allowUnsafeHooksPath: true } })
@@ -262,13 +268,13 @@ function isHash(text: string): boolean {
 async function moveDeployed(git: SimpleGit, to: string, from: string | null): Promise<boolean> {
   try {
     // For a ref that does not exist yet, git expects all zeros as the old value.
-    await git.raw('update-ref', deployedRef, to, from ?? '0'.repeat(to.length))
+    await git.raw('update-ref', lastDeployedCommitGitRef, to, from ?? '0'.repeat(to.length))
     return true
   } catch (error) {
-    const now = await git.raw('for-each-ref', '--format=%(objectname)', deployedRef).catch(() => '')
+    const now = await git.raw('for-each-ref', '--format=%(objectname)', lastDeployedCommitGitRef).catch(() => '')
     if (now.trim() !== (from ?? '')) return false
-    const what = `git could not update ${deployedRef}: ${error instanceof Error ? error.message.trim() : String(error)}`
-    const next = `fix the error that git reports, then run: git update-ref ${deployedRef} ${to}`
+    const what = `git could not update ${lastDeployedCommitGitRef}: ${error instanceof Error ? error.message.trim() : String(error)}`
+    const next = `fix the error that git reports, then run: git update-ref ${lastDeployedCommitGitRef} ${to}`
     throw new FailureError({ code: 'git-failed', what, where: 'git', now: `all hosts are at ${to}`, next }, 4, {
       cause: error,
     })

@@ -1,16 +1,16 @@
 import { createHash } from 'node:crypto'
-import { isLabSourcePath, type LabSource } from '../../definition/read-sources.ts'
+import { isLabSourcePath, type LabSourceFile } from '../../definition/read-sources.ts'
 import type { GitRepository } from './git.ts'
 
 /**
- * Whether a commit contains exactly the files that the lab was read from, in which case it renders the same. Also false
- * if that cannot be determined, because git converts a file on checkout or the file is a symlink.
+ * Whether a commit contains exactly the files that the lab was read from, so that both render the same. Returns false
+ * if this cannot be determined, which happens if git converts a file on checkout or a file is a symlink.
  */
-export async function doSourcesMatchCommit(
+export async function doLabFilesMatchCommit(
   git: GitRepository,
   commit: string,
   labPath: string,
-  sources: readonly LabSource[],
+  sources: readonly LabSourceFile[],
 ): Promise<boolean> {
   const folder = labPath === '' ? '' : `${labPath}/`
   const blobs = await git.blobs(commit, labPath === '' ? ['.'] : [labPath])

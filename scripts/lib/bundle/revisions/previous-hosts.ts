@@ -1,12 +1,12 @@
 /** Finds the hosts of earlier revisions that may still be deployed, because their files have to be removed. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import { FailureError } from '../../failure.ts'
-import type { Bundle } from '../rendering.ts'
+import type { HostConfigBundle } from '../rendering.ts'
 import type { GitRepository } from './git.ts'
-import { renderRevision, type RevisionRenderRequest } from './render-revision.ts'
+import { renderLabAtGitRevision, type RevisionRenderRequest } from './render-revision.ts'
 
 /** The commits that describe a lab's deployment state. */
-export interface DeploymentCommits {
+export interface TargetHeadAndDeployedCommits {
   /** The commit to deploy. Null if the deployment is not from a commit. */
   readonly commit: string | null
   /** The checked-out commit. Null before the first commit. */
@@ -16,18 +16,20 @@ export interface DeploymentCommits {
 }
 
 /**
- * Returns the hosts of the last fully deployed commit by name, with all addresses they have had. Unless that commit is
- * the one being deployed, the hosts of HEAD's parent are included, because its run may have stopped halfway and it is
- * the best guess if no deployed commit is known. If a commit other than HEAD is being deployed, the hosts of HEAD are
- * included too. Throws a FailureError if the deployed commit cannot be rendered.
+ * Returns the hosts that may still have deployed files, by name, with all addresses they have had. They come from:
+ * - The last fully deployed commit.
+ * - HEAD's parent, unless the last deployed commit is being deployed again. The parent's run may have stopped halfway,
+ * and the parent is the best guess if no deployed commit is known.
+ * - HEAD, if another commit is being deployed.
+ * Throws a FailureError if the deployed commit cannot be rendered.
  */
-export async function loadPreviousHosts(
+export async function loadHostsFromEarlierRevisions(
   request: Omit<RevisionRenderRequest, 'revision'>,
   git: GitRepository,
-  { commit, head, deployed }: DeploymentCommits,
-): Promise<PerHost<Bundle>> {
-  const hostsAt = async (revision: string) => (await renderRevision({ ...request, revision })).rendering.hosts
-  const hostsIfRenderable = async (revision: string | null): Promise<PerHost<Bundle>> => {
+  { commit, head, deployed }: TargetHeadAndDeployedCommits,
+): Promise<PerHost<HostConfigBundle>> {
+  const hostsAt = async (revision: string) => (await renderLabAtGitRevision({ ...request, revision })).rendering.hosts
+  const hostsIfRenderable = async (revision: string | null): Promise<PerHost<HostConfigBundle>> => {
     if (revision === null || revision === deployed) return {}
     try {
       return await hostsAt(revision)
@@ -46,8 +48,8 @@ export async function loadPreviousHosts(
 }
 
 /** Later definitions take precedence. Addresses are combined, with the later ones first. */
-function mergeHosts(definitions: readonly PerHost<Bundle>[]): PerHost<Bundle> {
-  return definitions.reduce<PerHost<Bundle>>((all, hosts) => {
+function mergeHosts(definitions: readonly PerHost<HostConfigBundle>[]): PerHost<HostConfigBundle> {
+  return definitions.reduce<PerHost<HostConfigBundle>>((all, hosts) => {
     const later = Object.entries(hosts).map(([host, bundle]) => {
       const addresses = new Set([...bundle.way.addresses, ...(all[host]?.way.addresses ?? [])])
       return [host, { ...bundle, way: { ...bundle.way, addresses: [...addresses] } }] as const

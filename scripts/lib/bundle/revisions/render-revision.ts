@@ -3,10 +3,10 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import { FailureError } from '../../failure.ts'
-import { openGit, type GitRepository } from './git.ts'
-import { renderWithOwnVersion } from './render-with-own-version.ts'
-import { emptyRendering } from '../render.ts'
-import type { Rendering } from '../rendering.ts'
+import { openGitRepository, type GitRepository } from './git.ts'
+import { renderWorktreeWithItsQuorateVersion } from './render-with-own-version.ts'
+import { emptyLabDesiredState } from '../render.ts'
+import type { LabRendering } from '../rendering.ts'
 
 export interface RevisionRenderRequest {
   /** The absolute path of the repository that contains the lab. */
@@ -24,11 +24,11 @@ export interface RevisionRenderRequest {
   /** The lab's name, used for an empty rendering. */
   readonly lab: string
   /** Renders a lab folder with the renderers of the running quorate. Throws if the definition has errors. */
-  readonly render: (labFolder: string) => Promise<Rendering>
+  readonly render: (labFolder: string) => Promise<LabRendering>
 }
 
-export interface RevisionRendering {
-  readonly rendering: Rendering
+export interface LabRenderingAtGitRevision {
+  readonly rendering: LabRendering
   /** The full hash. Null if there is nothing to compare with. */
   readonly commit: string | null
   /** A sentence that explains why the rendering is empty. Null if the commit was rendered. */
@@ -36,22 +36,29 @@ export interface RevisionRendering {
 }
 
 /**
- * The paths that determine how a lab is rendered. If none of them differs, the running quorate gives the same result.
+ * The paths that determine how a lab is rendered. If none of them differs in another revision, the running quorate
+ * renders that revision just as its own version would.
  */
-export const rendererCodePaths = ['renderers', 'scripts', 'package.json', 'package-lock.json', 'lab.schema.json']
+export const codePathsAffectingRendering = [
+  'renderers',
+  'scripts',
+  'package.json',
+  'package-lock.json',
+  'lab.schema.json',
+]
 
 /**
  * Renders the lab at a revision, in a temporary worktree below node_modules/.cache/quorate/base. Throws a FailureError
  * if the revision does not exist (exit 2) or cannot be rendered (exit 1).
  */
-export async function renderRevision(request: RevisionRenderRequest): Promise<RevisionRendering> {
-  const git = request.git ?? (await openGit(request.repoRoot))
+export async function renderLabAtGitRevision(request: RevisionRenderRequest): Promise<LabRenderingAtGitRevision> {
+  const git = request.git ?? (await openGitRepository(request.repoRoot))
   if (git === null) return emptyResult(request, null, `${request.repoRoot} is not in a git repository`)
   const { revision } = request
   const commit = revision === undefined ? await git.mergeBase() : await git.resolve(revision)
   if (commit === null) return emptyResult(request, null, 'nothing is committed yet')
   const unchanged =
-    request.useRunningVersion === true || (await git.changedPaths(commit, rendererCodePaths)).length === 0
+    request.useRunningVersion === true || (await git.changedPaths(commit, codePathsAffectingRendering)).length === 0
   const worktree = await newWorktreePath(request.repoRoot, git, commit)
   // If the running quorate does the rendering, only the lab has to be checked out.
   await git.addWorktree(worktree, commit, unchanged ? posix.join(git.prefix, request.labPath) : undefined)
@@ -65,9 +72,9 @@ export async function renderRevision(request: RevisionRenderRequest): Promise<Re
 /**
  * Renders the revision with the running quorate. Returns null if the clone lacks the revision or its lab has errors.
  */
-export async function tryRenderRevision(request: RevisionRenderRequest): Promise<Rendering | null> {
+export async function tryRenderLabAtGitRevision(request: RevisionRenderRequest): Promise<LabRendering | null> {
   try {
-    const { rendering, note } = await renderRevision({ ...request, useRunningVersion: true })
+    const { rendering, note } = await renderLabAtGitRevision({ ...request, useRunningVersion: true })
     return note === null ? rendering : null
   } catch (error) {
     if (error instanceof FailureError) return null
@@ -80,12 +87,12 @@ async function renderWorktree(
   root: string,
   commit: string,
   unchanged: boolean,
-): Promise<RevisionRendering> {
+): Promise<LabRenderingAtGitRevision> {
   const short = commit.slice(0, 7)
   const lab = join(root, request.labPath)
   if (!existsSync(lab)) return emptyResult(request, commit, `${short} has no ${request.labPath}/`)
   if (unchanged) return { rendering: await request.render(lab), commit, note: null }
-  const rendering = await renderWithOwnVersion({ ...request, root, lab, commit })
+  const rendering = await renderWorktreeWithItsQuorateVersion({ ...request, root, lab, commit })
   if (rendering === null) return emptyResult(request, commit, `${short} does not depend on quorate`)
   return { rendering, commit, note: null }
 }
@@ -112,6 +119,6 @@ function isProcessAlive(pid: number): boolean {
   }
 }
 
-function emptyResult({ lab }: RevisionRenderRequest, commit: string | null, reason: string): RevisionRendering {
-  return { rendering: emptyRendering(lab), commit, note: `${reason}, so an empty lab is used for comparison` }
+function emptyResult({ lab }: RevisionRenderRequest, commit: string | null, reason: string): LabRenderingAtGitRevision {
+  return { rendering: emptyLabDesiredState(lab), commit, note: `${reason}, so an empty lab is used for comparison` }
 }

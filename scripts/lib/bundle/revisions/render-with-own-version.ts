@@ -10,7 +10,7 @@ import { isAbsolute, join, normalize } from 'node:path'
 import { promisify } from 'node:util'
 import { FailureError } from '../../failure.ts'
 import { sha256 } from '../canonical.ts'
-import type { Rendering } from '../rendering.ts'
+import type { LabRendering } from '../rendering.ts'
 import { isRecord } from '../../definition/is-record.ts'
 
 export interface WorktreeRenderRequest {
@@ -35,7 +35,9 @@ const maxOutputBytes = 256 * 1024 * 1024
  * Returns null if the worktree is not quorate itself and does not depend on it. Throws a FailureError (exit 1) if
  * rendering fails.
  */
-export async function renderWithOwnVersion(request: WorktreeRenderRequest): Promise<Rendering | null> {
+export async function renderWorktreeWithItsQuorateVersion(
+  request: WorktreeRenderRequest,
+): Promise<LabRendering | null> {
   const tool = await findLauncher(request.root)
   if (tool === null) return null
   await provideNodeModules(request)
@@ -71,7 +73,10 @@ async function findLauncher(root: string): Promise<string | null> {
   return Object.hasOwn(all, 'quorate') ? join('node_modules', 'quorate', launcher) : null
 }
 
-/** If the lock files differ, links the worktree to its own packages, which are installed once per lock file. */
+/**
+ * Gives the worktree its own node_modules if its lock file differs from the repository's. The packages are installed
+ * once per lock file and linked into the worktree.
+ */
 async function provideNodeModules({ repoRoot, root, commit }: WorktreeRenderRequest): Promise<void> {
   const [worktreeLock, currentLock] = await Promise.all([root, repoRoot].map(readLockFile))
   if (worktreeLock === null || worktreeLock === undefined || worktreeLock === currentLock) return
@@ -122,7 +127,7 @@ async function readLockFile(folder: string): Promise<string | null> {
   return existsSync(file) ? await readFile(file, 'utf8') : null
 }
 
-function parseRendering(request: WorktreeRenderRequest, text: string): Rendering {
+function parseRendering(request: WorktreeRenderRequest, text: string): LabRendering {
   const next = 'specify another base with --base REV'
   let value: unknown
   try {
@@ -135,9 +140,9 @@ function parseRendering(request: WorktreeRenderRequest, text: string): Rendering
   throw renderError(request, `its version of quorate uses output format ${JSON.stringify(format)} instead of 1`, next)
 }
 
-function isRendering(value: unknown): value is Rendering {
+function isRendering(value: unknown): value is LabRendering {
   if (!isRecord(value)) return false
-  const { format, lab, hosts, contents, secrets }: Partial<Record<keyof Rendering, unknown>> = value
+  const { format, lab, hosts, contents, secrets }: Partial<Record<keyof LabRendering, unknown>> = value
   return format === 1 && typeof lab === 'string' && [hosts, contents, secrets].every(isRecord)
 }
 

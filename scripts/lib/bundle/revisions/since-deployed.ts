@@ -1,7 +1,7 @@
 /** Lists the commits between the deployed commit and another one. */
 import { relative, resolve, sep } from 'node:path'
 import { findRepoRoot } from '../../roots.ts'
-import { openGit, type CommitSummary, type GitRepository } from './git.ts'
+import { openGitRepository, type CommitSummary, type GitRepository } from './git.ts'
 
 export interface CommitsSinceDeployment {
   /** The last commit deployed to all hosts. Null if refs/quorate/deployed does not exist. */
@@ -23,7 +23,7 @@ export async function commitsSinceDeployment(
 ): Promise<CommitsSinceDeployment | null> {
   const lab = resolve(labFolder)
   const repoRoot = findRepoRoot(lab)
-  const git = opened === undefined ? await openGit(repoRoot) : opened
+  const git = opened === undefined ? await openGitRepository(repoRoot) : opened
   if (git === null || commit === null) return null
   const deployed = await git.deployed()
   if (deployed === null || deployed === commit) return { deployed, ahead: [], behind: [] }

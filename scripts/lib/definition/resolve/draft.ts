@@ -3,21 +3,21 @@ import type { InterfaceAddress, Lab, LabPath } from '../../../../renderers/share
 import type { Finding } from '../../../../renderers/renderer.ts'
 import type { IpRange } from '../ip-address.ts'
 
-export interface DraftLab {
-  /** Excludes everything that is unresolved. */
+export interface PartiallyResolvedLab {
+  /** The lab without the items that could not be resolved. */
   readonly lab: Lab
   /** All addresses of all hosts in `lab`. */
-  readonly addresses: readonly LocatedAddress[]
-  readonly gateways: readonly LocatedGateway[]
-  readonly routers: readonly LocatedVirtualIp[]
+  readonly addresses: readonly IpAddressWithSourceLocation[]
+  readonly gateways: readonly GatewayWithSourceLocation[]
+  readonly routers: readonly VirtualIpWithSourceLocation[]
   /** Every address that appears in any file, including range limits and unresolved items. None of them is free. */
   readonly mentioned: ReadonlySet<string>
   /** Every address range that appears in any file, such as a DHCP pool. No address within them is free. */
   readonly leased: readonly IpRange[]
-  readonly unresolved: UnresolvedNames
+  readonly unresolved: UnresolvedLabItemNames
 }
 
-export interface LocatedAddress {
+export interface IpAddressWithSourceLocation {
   readonly host: string
   readonly network: string
   readonly address: InterfaceAddress
@@ -26,7 +26,7 @@ export interface LocatedAddress {
   readonly at: LabPath
 }
 
-export interface LocatedGateway {
+export interface GatewayWithSourceLocation {
   readonly host: string
   readonly network: string
   readonly ip: string
@@ -35,7 +35,7 @@ export interface LocatedGateway {
 }
 
 /** A virtual IP, which moves between hosts. */
-export interface LocatedVirtualIp {
+export interface VirtualIpWithSourceLocation {
   readonly network: string
   /** Null for the network's virtual router. */
   readonly name: string | null
@@ -44,10 +44,10 @@ export interface LocatedVirtualIp {
 }
 
 /**
- * Items that exist but could not be resolved. Referring to them is not an error, and neither is anything that is
- * missing because of them.
+ * Items that the lab declares but that could not be resolved. A reference to such an item is not reported as an error.
+ * Neither is anything that is missing only because of such an item.
  */
-export interface UnresolvedNames {
+export interface UnresolvedLabItemNames {
   readonly hosts: ReadonlySet<string>
   /** Null if networks.yaml itself is unreadable, in which case any name may be a network. */
   readonly networks: ReadonlySet<string> | null
@@ -59,18 +59,21 @@ export interface UnresolvedNames {
 }
 
 /** Checks the whole draft and returns all violations. */
-export type LabRule = (draft: DraftLab) => readonly Finding[]
+export type LabValidationRule = (draft: PartiallyResolvedLab) => readonly Finding[]
 
-/** Whether the name is that of a resolved network, or may be that of an unresolved one. */
-export function isDeclaredNetwork(draft: Pick<DraftLab, 'lab' | 'unresolved'>, name: string): boolean {
+/**
+ * Whether a network with this name is declared. Also true if the name may belong to a network that could not be
+ * resolved.
+ */
+export function isDeclaredNetwork(draft: Pick<PartiallyResolvedLab, 'lab' | 'unresolved'>, name: string): boolean {
   return Object.hasOwn(draft.lab.networks, name) || isUnresolvedNetwork(draft.unresolved, name)
 }
 
-export function isUnresolvedNetwork(unresolved: UnresolvedNames, name: string): boolean {
+export function isUnresolvedNetwork(unresolved: UnresolvedLabItemNames, name: string): boolean {
   return unresolved.networks === null || unresolved.networks.has(name)
 }
 
-/** For example "a, b and c". */
+/** Joins words as in "a, b and c". */
 export function joinWithAnd(words: readonly string[]): string {
   return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} and ${words.at(-1)!}`
 }

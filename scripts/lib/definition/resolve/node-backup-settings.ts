@@ -1,6 +1,6 @@
 /** The interval and retention of node backups, from `keep:` in lab.yaml. */
 import { labFile } from '../../../../renderers/shared/model/lab.ts'
-import type { LabSource } from '../read-sources.ts'
+import type { LabSourceFile } from '../read-sources.ts'
 import { parseYaml } from '../yaml/parse-yaml.ts'
 
 export interface NodeBackupSettings {
@@ -10,7 +10,7 @@ export interface NodeBackupSettings {
 }
 
 /** The lab must have no errors. */
-export function readNodeBackupSettings(sources: readonly LabSource[]): NodeBackupSettings {
+export function readNodeBackupSettings(sources: readonly LabSourceFile[]): NodeBackupSettings {
   const root = parseYaml(sources.find(({ path }) => path === labFile)?.text ?? '').toOrderedValue()
   const keep: unknown = root instanceof Map ? root.get('keep') : undefined
   const readNumber = (key: string, fallback: number) => {

@@ -4,19 +4,19 @@ import { sortEntriesByKey } from '../definition-file.ts'
 import { parseMebibytes, formatMebibytes } from './mebibytes.ts'
 
 /** The `create` section after schema validation. */
-export interface RawGuestCreation extends Omit<GuestCreateOptions, 'diskGiB' | 'swapMiB' | 'mounts'> {
+export interface RawGuestCreateSection extends Omit<GuestCreateOptions, 'diskGiB' | 'swapMiB' | 'mounts'> {
   readonly disk?: string
   readonly swap?: string
   readonly mounts?: Readonly<Record<string, { readonly disk: string; readonly backup?: boolean }>>
 }
 
-export function resolveGuestCreation({
+export function resolveGuestCreateOptions({
   disk,
   swap,
   features,
   mounts = {},
   ...plain
-}: RawGuestCreation): GuestCreateOptions {
+}: RawGuestCreateSection): GuestCreateOptions {
   const mountEntries = sortEntriesByKey(Object.entries(mounts)).map(([folder, { disk: size, ...rest }]) => {
     return [folder, { diskGiB: parseGibibytes(size), ...rest }] as const
   })
@@ -33,8 +33,8 @@ function parseGibibytes(text: string): number {
   return parseMebibytes(text) / 1024
 }
 
-/** The inverse of `resolveGuestCreation`. */
-export function serializeGuestCreation({ diskGiB, swapMiB, mounts, ...plain }: GuestCreateOptions): Json {
+/** The inverse of `resolveGuestCreateOptions`. */
+export function serializeGuestCreateOptions({ diskGiB, swapMiB, mounts, ...plain }: GuestCreateOptions): Json {
   const mountEntries = Object.entries(mounts ?? {}).map(([folder, { diskGiB: size, ...rest }]) => {
     return [folder, { disk: formatMebibytes(size * 1024), ...rest }] as const
   })

@@ -12,15 +12,15 @@ import { hostDefinitionFile, hostLabPath } from '../../../../renderers/shared/mo
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { isIpInSubnet, parseIpAddress } from '../ip-address.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { LocatedAddress, LocatedGateway } from './draft.ts'
+import type { IpAddressWithSourceLocation, GatewayWithSourceLocation } from './draft.ts'
 import { sortEntriesByKey } from '../definition-file.ts'
 import { parseMebibytes } from './mebibytes.ts'
-import { resolveGuestCreation, type RawGuestCreation } from './resolve-creation.ts'
-import { invalidAddressError } from './resolve-networks.ts'
+import { resolveGuestCreateOptions, type RawGuestCreateSection } from './resolve-creation.ts'
+import { invalidIpAddressError } from './resolve-networks.ts'
 import { sortKeysDeep } from '../sort-keys.ts'
 
 /** A host's file after schema validation. A node has an id, and a guest has a type, vmid and node. */
-export interface RawHost {
+export interface RawHostDefinition {
   readonly title?: string
   readonly id?: number
   readonly platform?: Platform
@@ -29,7 +29,7 @@ export interface RawHost {
   readonly vmid?: number
   readonly node?: string
   readonly work?: string
-  readonly create?: RawGuestCreation
+  readonly create?: RawGuestCreateSection
   readonly survives?: { readonly node: string }
   readonly backup?: 'daily' | 'weekly'
   readonly memory?: string
@@ -39,7 +39,7 @@ export interface RawHost {
 }
 
 /** Defaults from lab.yaml for hosts that do not set these keys. */
-export interface HostDefaults {
+export interface LabWideHostDefaults {
   readonly platform: Platform
   readonly debian?: DebianRelease
 }
@@ -56,24 +56,24 @@ type RawAttachment =
       readonly line?: { readonly latency?: number; readonly loss?: number }
     }
 
-export interface ResolvedHost {
+export interface HostDefinitionResult {
   readonly host: Host
-  readonly addresses: readonly LocatedAddress[]
-  readonly gateways: readonly LocatedGateway[]
-  /** Any finding makes the host unresolved. */
+  readonly addresses: readonly IpAddressWithSourceLocation[]
+  readonly gateways: readonly GatewayWithSourceLocation[]
+  /** If there is any finding, the host counts as unresolved. */
   readonly findings: readonly Finding[]
 }
 
 /**
- * `findNetwork` looks up a network by name. It returns null for an unresolved network, whose attachment is then
- * omitted.
+ * `findNetwork` looks up a network by name, and returns null if the network could not be resolved. The host's addresses
+ * in such a network are omitted.
  */
-export function resolveHost(
+export function resolveHostDefinition(
   identity: Pick<Host, 'name' | 'kind'>,
-  raw: RawHost,
-  defaults: HostDefaults,
+  raw: RawHostDefinition,
+  defaults: LabWideHostDefaults,
   findNetwork: (name: string) => Network | null,
-): ResolvedHost {
+): HostDefinitionResult {
   const findings: Finding[] = []
   const attachments = sortEntriesByKey(Object.entries(raw.addresses)).flatMap(([name, attachment]) => {
     const network = findNetwork(name)
@@ -82,7 +82,7 @@ export function resolveHost(
   const debian = raw.debian ?? defaults.debian
   const reachedAtIp = parseIpAddress(raw.reachedAt ?? '')?.ip ?? null
   if (raw.reachedAt !== undefined && reachedAtIp === null)
-    findings.push(invalidAddressError(raw.reachedAt, hostLabPath(identity, 'reachedAt')))
+    findings.push(invalidIpAddressError(raw.reachedAt, hostLabPath(identity, 'reachedAt')))
   // Sorted now, so that later stages reuse this object instead of sorting a copy.
   const host = sortKeysDeep<Host>({
     ...identity,
@@ -104,7 +104,7 @@ export function resolveHost(
   }
 }
 
-function resolveGuest(identity: Pick<Host, 'name' | 'kind'>, raw: RawHost): Host['guest'] {
+function resolveGuest(identity: Pick<Host, 'name' | 'kind'>, raw: RawHostDefinition): Host['guest'] {
   if (identity.kind === 'node') return null
   const { type, vmid, node, work, create, survives, backup } = raw
   if (type === undefined || vmid === undefined || node === undefined) {
@@ -115,7 +115,7 @@ function resolveGuest(identity: Pick<Host, 'name' | 'kind'>, raw: RawHost): Host
     vmid,
     node,
     ...(work === undefined ? {} : { work }),
-    ...(create === undefined ? {} : { create: resolveGuestCreation(create) }),
+    ...(create === undefined ? {} : { create: resolveGuestCreateOptions(create) }),
     ...(survives === undefined ? {} : { lossMinutes: parseMinutes(survives.node) }),
     ...(backup === undefined ? {} : { backup }),
   }
@@ -128,8 +128,8 @@ function parseMinutes(text: string): number {
 
 interface ResolvedAttachment {
   readonly attachment: Attachment
-  readonly addresses: readonly LocatedAddress[]
-  readonly gateways: readonly LocatedGateway[]
+  readonly addresses: readonly IpAddressWithSourceLocation[]
+  readonly gateways: readonly GatewayWithSourceLocation[]
 }
 
 function resolveAttachment(
@@ -152,7 +152,7 @@ function resolveAttachment(
   const hops = longForm?.gateway === undefined ? [] : locateTexts(longForm.gateway, childPath(at, 'gateway'))
   const gateways = hops.flatMap(({ text, at: location }) => {
     const gateway = parseIpAddress(text)
-    if (gateway === null) findings.push(invalidAddressError(text, location))
+    if (gateway === null) findings.push(invalidIpAddressError(text, location))
     return gateway === null ? [] : [{ ...owner, ip: gateway.ip, family: gateway.family, at: location }]
   })
   const attachment = {
@@ -188,10 +188,10 @@ function resolveAddress(
   { text, at }: LocatedText,
   network: Network,
   findings: Finding[],
-): readonly Pick<LocatedAddress, 'address' | 'prefixWritten' | 'at'>[] {
+): readonly Pick<IpAddressWithSourceLocation, 'address' | 'prefixWritten' | 'at'>[] {
   const parsed = parseIpAddress(text)
   if (parsed === null) {
-    findings.push(invalidAddressError(text, at))
+    findings.push(invalidIpAddressError(text, at))
     return []
   }
   const prefix = parsed.prefix ?? inferPrefix(network, parsed)

@@ -3,32 +3,37 @@ import type { Host } from '../../../../renderers/shared/model/lab.ts'
 import { hostLabPath } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import { nameFromYamlPath } from '../file-kind.ts'
-import { isValidDefinitionFile, validTopLevelEntries, type DefinitionFile } from '../definition-file.ts'
-import { suggestValidName } from '../../../../renderers/shared/did-you-mean.ts'
-import { resolveHost, type ResolvedHost, type HostDefaults, type RawHost } from './resolve-host.ts'
-import type { ResolvedNetworks } from './resolve-networks.ts'
-import { displayValue } from '../display-value.ts'
+import { hostOrServiceNameFromYamlPath } from '../file-kind.ts'
+import { isValidLabYamlFile, errorFreeTopLevelYamlEntries, type ParsedLabYamlFile } from '../definition-file.ts'
+import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
+import {
+  resolveHostDefinition,
+  type HostDefinitionResult,
+  type LabWideHostDefaults,
+  type RawHostDefinition,
+} from './resolve-host.ts'
+import type { ResolvedNetworkDefinitions } from './resolve-networks.ts'
+import { formatUntrustedValueForMessage } from '../display-value.ts'
 
-export interface ResolvedHosts {
-  readonly valid: readonly ResolvedHost[]
+export interface ResolvedHostDefinitions {
+  readonly valid: readonly HostDefinitionResult[]
   readonly unresolved: ReadonlySet<string>
   readonly findings: readonly Finding[]
 }
 
 /** Resolves every host that it can, and lists the others in `unresolved`. */
-export function resolveHosts(
-  files: readonly DefinitionFile[],
-  defaults: HostDefaults,
-  networks: ResolvedNetworks,
-): ResolvedHosts {
+export function resolveAllHostDefinitions(
+  files: readonly ParsedLabYamlFile[],
+  defaults: LabWideHostDefaults,
+  networks: ResolvedNetworkDefinitions,
+): ResolvedHostDefinitions {
   const findings: Finding[] = []
   const unresolved = new Set<string>()
-  const valid: ResolvedHost[] = []
+  const valid: HostDefinitionResult[] = []
   for (const file of files.filter(({ kind }) => kind.of === 'node' || kind.of === 'guest')) {
-    const identity = { name: nameFromYamlPath(file.path), kind: file.kind.of as Host['kind'] }
+    const identity = { name: hostOrServiceNameFromYamlPath(file.path), kind: file.kind.of as Host['kind'] }
     const raw = salvageHost(file, valid.length)
-    const resolved = raw && resolveHost(identity, raw, defaults, (name) => networks.networks[name] ?? null)
+    const resolved = raw && resolveHostDefinition(identity, raw, defaults, (name) => networks.networks[name] ?? null)
     const hostFindings = [
       ...hostNameErrors(identity),
       ...unknownNetworkErrors(identity, file.value, networks),
@@ -42,28 +47,28 @@ export function resolveHosts(
 }
 
 /**
- * Returns the valid parts of the file, or null if too little is left. A host with an invalid title or ID still has its
- * addresses, so the rest of the lab can be checked against it. Its substitute ID is negative, and such a lab is never
- * returned to callers.
+ * Returns the valid parts of a host's file, or null if too little is left. A host with an invalid title or ID keeps its
+ * addresses, so that the rest of the lab can be checked against them. An invalid ID is replaced by a negative one. A
+ * lab with such a host is never returned to callers.
  */
-function salvageHost(file: DefinitionFile, index: number): RawHost | null {
-  if (isValidDefinitionFile(file)) return file.value as RawHost
-  const raw = Object.fromEntries(validTopLevelEntries(file)) as Partial<RawHost>
+function salvageHost(file: ParsedLabYamlFile, index: number): RawHostDefinition | null {
+  if (isValidLabYamlFile(file)) return file.value as RawHostDefinition
+  const raw = Object.fromEntries(errorFreeTopLevelYamlEntries(file)) as Partial<RawHostDefinition>
   const { addresses, node } = raw
   if (addresses === undefined) return null
   if (file.kind.of === 'node') return { id: -1 - index, ...raw, addresses }
   return node === undefined ? null : { type: 'lxc', vmid: -1 - index, ...raw, addresses, node }
 }
 
-/** Reported even if the host has other errors. */
+/** Unknown networks are reported even if the host has other errors. */
 function unknownNetworkErrors(
   identity: Pick<Host, 'name' | 'kind'>,
   value: unknown,
-  networks: ResolvedNetworks,
+  networks: ResolvedNetworkDefinitions,
 ): readonly Finding[] {
-  const raw = (value as Partial<RawHost> | null | undefined)?.addresses
+  const raw = (value as Partial<RawHostDefinition> | null | undefined)?.addresses
   if (raw === undefined || raw === null || typeof raw !== 'object') return []
-  // An empty entry means that its keys are under-indented and only look like network names.
+  // If a network's entry is empty, its keys were not indented enough and only look like network names.
   if (Object.values<unknown>(raw).includes(null)) return []
   const names = Object.keys(raw).filter((name) => /^[a-z][a-z0-9_-]*$/.test(name))
   const isKnown = (name: string) => Object.hasOwn(networks.networks, name)
@@ -71,11 +76,11 @@ function unknownNetworkErrors(
     (name) => !isKnown(name) && !(networks.unresolved === null || networks.unresolved.has(name)),
   )
   return unknown.toSorted().map((name) => {
-    const help = suggestValidName(name, Object.keys(networks.networks), 'network in networks.yaml')
+    const help = formatDidYouMeanHelp(name, Object.keys(networks.networks), 'network in networks.yaml')
     return keyErrorFinding(
       'unknown-network',
       hostLabPath(identity, 'addresses', name),
-      `there is no network ${displayValue(name)}`,
+      `there is no network ${formatUntrustedValueForMessage(name)}`,
       help,
     )
   })
@@ -86,7 +91,7 @@ function hostNameErrors(identity: Pick<Host, 'name' | 'kind'>): readonly Finding
   const { name } = identity
   const at = hostLabPath(identity)
   if (!/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(name) || /^\d+$/.test(name)) {
-    const message = `${displayValue(name)} is not a valid host name`
+    const message = `${formatUntrustedValueForMessage(name)} is not a valid host name`
     const help = `rename the file, using at most 63 lower-case letters, digits and hyphens (not only digits)${suggestFileName(name)}`
     return [errorFinding('host-name', at, message, help)]
   }
@@ -103,10 +108,10 @@ function suggestFileName(name: string): string {
 }
 
 function rejectDuplicateNames(
-  hosts: readonly ResolvedHost[],
+  hosts: readonly HostDefinitionResult[],
   unresolved: ReadonlySet<string>,
   findings: Finding[],
-): Pick<ResolvedHosts, 'valid' | 'unresolved'> {
+): Pick<ResolvedHostDefinitions, 'valid' | 'unresolved'> {
   const sorted = hosts.toSorted((a, b) => (a.host.name < b.host.name ? -1 : 1))
   const nodes = new Set(sorted.filter(({ host }) => host.kind === 'node').map(({ host }) => host.name))
   const valid = sorted.filter(({ host }) => {

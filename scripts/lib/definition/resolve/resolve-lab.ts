@@ -2,37 +2,38 @@
 import type { Json, Lab, ManagementAccess, Platform, DebianRelease } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { parseIpAddress, parseIpRange } from '../ip-address.ts'
-import type { DraftLab } from './draft.ts'
-import { nameFromYamlPath } from '../file-kind.ts'
+import type { PartiallyResolvedLab } from './draft.ts'
+import { hostOrServiceNameFromYamlPath } from '../file-kind.ts'
 import {
-  isValidDefinitionFile,
+  isValidLabYamlFile,
   sortEntriesByKey,
-  validTopLevelEntries,
-  type DefinitionFile,
+  errorFreeTopLevelYamlEntries,
+  type ParsedLabYamlFile,
 } from '../definition-file.ts'
-import { resolveHosts } from './resolve-hosts.ts'
-import { resolveNetworks } from './resolve-networks.ts'
+import { resolveAllHostDefinitions } from './resolve-hosts.ts'
+import { resolveNetworkDefinitions } from './resolve-networks.ts'
 import { sortKeysDeep } from '../sort-keys.ts'
 
 /**
- * `texts` are the lab's non-YAML files. `knownServices` lists all available services, and `capable` those that can
- * carry a network. Anything that cannot be resolved is left out of the draft and listed in `unresolved`.
+ * `texts` are the lab's non-YAML files. `knownServices` lists all available services, and `capable` lists those that
+ * can provide a network, such as VPNs. Anything that cannot be resolved is left out of the draft and listed in
+ * `unresolved`.
  */
-export function resolveDraftLab(
-  files: readonly DefinitionFile[],
+export function resolveLabFilesToDraft(
+  files: readonly ParsedLabYamlFile[],
   texts: Pick<Lab, 'files' | 'asFound'>,
   knownServices: readonly string[],
   capable: readonly string[],
-): { readonly draft: DraftLab; readonly findings: readonly Finding[] } {
+): { readonly draft: PartiallyResolvedLab; readonly findings: readonly Finding[] } {
   const services = files.filter(({ kind }) => kind.of === 'service')
-  const enabled = services.map(({ path }) => nameFromYamlPath(path))
+  const enabled = services.map(({ path }) => hostOrServiceNameFromYamlPath(path))
   const carriers = { services: enabled, complete: enabled.every((service) => knownServices.includes(service)), capable }
-  const networks = resolveNetworks(
+  const networks = resolveNetworkDefinitions(
     files.find(({ kind }) => kind.of === 'networks'),
     carriers,
   )
   const general = resolveLabSettings(files.find(({ kind }) => kind.of === 'lab'))
-  const hosts = resolveHosts(files, general, networks)
+  const hosts = resolveAllHostDefinitions(files, general, networks)
   const lab: Lab = {
     name: general.name,
     domain: general.domain,
@@ -41,11 +42,11 @@ export function resolveDraftLab(
     ...(general.packages === undefined ? {} : { packages: general.packages }),
     networks: networks.networks,
     hosts: Object.fromEntries(hosts.valid.map(({ host }) => [host.name, host])),
-    services: serviceValues(services.filter(isValidDefinitionFile)),
+    services: serviceValues(services.filter(isValidLabYamlFile)),
     ...texts,
   }
   const strings = files.flatMap(({ value }) => collectStrings(value))
-  const draft: DraftLab = {
+  const draft: PartiallyResolvedLab = {
     lab,
     addresses: hosts.valid.flatMap(({ addresses }) => addresses),
     gateways: hosts.valid.flatMap(({ gateways }) => gateways),
@@ -56,10 +57,12 @@ export function resolveDraftLab(
       hosts: hosts.unresolved,
       networks: networks.unresolved,
       services: new Set(
-        services.filter((file) => !isValidDefinitionFile(file)).map(({ path }) => nameFromYamlPath(path)),
+        services.filter((file) => !isValidLabYamlFile(file)).map(({ path }) => hostOrServiceNameFromYamlPath(path)),
       ),
-      tags: new Set(files.filter((file) => hosts.unresolved.has(nameFromYamlPath(file.path))).flatMap(rawTags)),
-      files: new Set(files.filter((file) => !isValidDefinitionFile(file)).map(({ path }) => path)),
+      tags: new Set(
+        files.filter((file) => hosts.unresolved.has(hostOrServiceNameFromYamlPath(file.path))).flatMap(rawTags),
+      ),
+      files: new Set(files.filter((file) => !isValidLabYamlFile(file)).map(({ path }) => path)),
     },
   }
   return { draft, findings: [...networks.findings, ...hosts.findings] }
@@ -80,8 +83,8 @@ interface RawManagement extends Partial<Omit<ManagementAccess, 'port' | 'otherPo
 }
 
 /** If lab.yaml has errors, fallback values let the other rules run. Such a lab is never returned to callers. */
-function resolveLabSettings(file: DefinitionFile | undefined): LabSettings {
-  const raw = Object.fromEntries(file === undefined ? [] : validTopLevelEntries(file)) as Partial<
+function resolveLabSettings(file: ParsedLabYamlFile | undefined): LabSettings {
+  const raw = Object.fromEntries(file === undefined ? [] : errorFreeTopLevelYamlEntries(file)) as Partial<
     Omit<LabSettings, 'management'> & { readonly management: RawManagement }
   >
   const [port = 22, ...otherPorts] = [raw.management?.port ?? []].flat()
@@ -101,7 +104,7 @@ function resolveLabSettings(file: DefinitionFile | undefined): LabSettings {
   }
 }
 
-function rawTags({ value }: DefinitionFile): readonly string[] {
+function rawTags({ value }: ParsedLabYamlFile): readonly string[] {
   const tags = (value as { readonly tags?: unknown } | null | undefined)?.tags
   return Array.isArray(tags) ? tags.filter((tag) => typeof tag === 'string') : []
 }
@@ -116,8 +119,10 @@ function extractAddresses(text: string): readonly string[] {
   return text.split(/[\s,-]+/).flatMap((word) => parseIpAddress(word)?.ip ?? [])
 }
 
-function serviceValues(files: readonly DefinitionFile[]): Lab['services'] {
+function serviceValues(files: readonly ParsedLabYamlFile[]): Lab['services'] {
   return Object.fromEntries(
-    sortEntriesByKey(files.map(({ path, value }) => [nameFromYamlPath(path), sortKeysDeep(value as Json)] as const)),
+    sortEntriesByKey(
+      files.map(({ path, value }) => [hostOrServiceNameFromYamlPath(path), sortKeysDeep(value as Json)] as const),
+    ),
   )
 }

@@ -2,32 +2,37 @@
 import type { Network } from '../../../../renderers/shared/model/lab.ts'
 import { networkLabPath } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { parseIpAddress, containingSubnet } from '../ip-address.ts'
+import { parseIpAddress, subnetOfInterfaceAddress } from '../ip-address.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { LocatedVirtualIp, UnresolvedNames } from './draft.ts'
-import { closestMatch } from '../../../../renderers/shared/did-you-mean.ts'
-import { validTopLevelEntries, sortEntriesByKey, type DefinitionFile } from '../definition-file.ts'
+import type { VirtualIpWithSourceLocation, UnresolvedLabItemNames } from './draft.ts'
+import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
+import { errorFreeTopLevelYamlEntries, sortEntriesByKey, type ParsedLabYamlFile } from '../definition-file.ts'
 
-export interface ResolvedNetworks {
+export interface ResolvedNetworkDefinitions {
   readonly networks: Readonly<Record<string, Network>>
-  readonly routers: readonly LocatedVirtualIp[]
-  readonly unresolved: UnresolvedNames['networks']
+  readonly routers: readonly VirtualIpWithSourceLocation[]
+  readonly unresolved: UnresolvedLabItemNames['networks']
   readonly findings: readonly Finding[]
 }
 
 /** The services that the lab runs. `complete` is false if a file in services/ matches no known service. */
-export interface CarrierServices {
+export interface NetworkCarrierServices {
   readonly services: readonly string[]
   readonly complete: boolean
-  /** All services that can carry a network, whether or not the lab runs them. */
+  /** All services that can provide a network, such as VPNs, whether or not the lab runs them. */
   readonly capable: readonly string[]
 }
 
 /** Resolves every network that it can, and lists the others in `unresolved`. */
-export function resolveNetworks(file: DefinitionFile | undefined, carriers: CarrierServices): ResolvedNetworks {
+export function resolveNetworkDefinitions(
+  file: ParsedLabYamlFile | undefined,
+  carriers: NetworkCarrierServices,
+): ResolvedNetworkDefinitions {
   if (file === undefined || file.invalidKeys === null)
     return { networks: {}, routers: [], unresolved: null, findings: [] }
-  const all = sortEntriesByKey(validTopLevelEntries(file)).map(([name, raw]) => resolveNetwork(name, raw as RawNetwork))
+  const all = sortEntriesByKey(errorFreeTopLevelYamlEntries(file)).map(([name, raw]) =>
+    resolveNetwork(name, raw as RawNetwork),
+  )
   const isCarried = ({ carrier }: Network) => carrier === 'physical' || carriers.services.includes(carrier)
   const valid = all.filter(({ network, findings }) => findings.length === 0 && isCarried(network))
   const uncarried = carriers.complete ? all.filter(({ network }) => !isCarried(network)) : []
@@ -35,7 +40,8 @@ export function resolveNetworks(file: DefinitionFile | undefined, carriers: Carr
   return {
     networks: Object.fromEntries(valid.map(({ network }) => [network.name, network])),
     routers: valid.flatMap(({ routers }) => routers),
-    // If a key is not a valid name, any name may have been intended.
+    // A key that is not a valid network name may be a typo of any name, so null marks every name as possibly
+    // unresolved.
     unresolved: names.every((name) => isNetworkName(name)) ? new Set(names) : null,
     findings: [
       ...all.flatMap(({ findings }) => findings),
@@ -49,10 +55,10 @@ function isNetworkName(name: string): boolean {
 }
 
 /** A network's carrier must be a physical port or a service that the lab runs. */
-function unknownCarrierError({ name, carrier }: Network, { services, capable }: CarrierServices): Finding {
+function unknownCarrierError({ name, carrier }: Network, { services, capable }: NetworkCarrierServices): Finding {
   const help = capable.includes(carrier)
     ? `add services/${carrier}.yaml, or choose another carrier`
-    : carrierHelp(closestMatch(carrier, ['physical', ...services, ...capable]), capable)
+    : carrierHelp(closestNameByEditDistance(carrier, ['physical', ...services, ...capable]), capable)
   const message = `the network "${name}" has the carrier "${carrier}", but the lab has no such service`
   return errorFinding('unknown-carrier', networkLabPath(name, 'carrier'), message, help)
 }
@@ -79,8 +85,8 @@ interface RawNetwork {
 
 interface ResolvedNetwork {
   readonly network: Network
-  readonly routers: readonly LocatedVirtualIp[]
-  /** Any finding makes the network unresolved. */
+  readonly routers: readonly VirtualIpWithSourceLocation[]
+  /** If there is any finding, the network counts as unresolved. */
   readonly findings: readonly Finding[]
 }
 
@@ -123,7 +129,7 @@ function parseSubnet(text: string, report: ReportError): string {
     )
     return text
   }
-  const subnet = containingSubnet({ ip: address.ip, prefix: address.prefix })
+  const subnet = subnetOfInterfaceAddress({ ip: address.ip, prefix: address.prefix })
   if (subnet !== `${address.ip}/${address.prefix}`) {
     report('subnet-has-host-bits', `${text} is a host address, not a subnet`, `write ${subnet}`)
   }
@@ -135,19 +141,19 @@ function resolveVirtualIps(
   name: string | null,
   raw: string | readonly string[] | undefined,
   findings: Finding[],
-): readonly LocatedVirtualIp[] {
+): readonly VirtualIpWithSourceLocation[] {
   const texts = raw === undefined ? [] : [raw].flat()
   const key = name === null ? ['router'] : ['virtual', name]
   return texts.map((text, index) => {
     const at = networkLabPath(network, ...key, ...(typeof raw === 'string' ? [] : [index]))
     const address = parseIpAddress(text)
-    if (address === null) findings.push(invalidAddressError(text, at))
+    if (address === null) findings.push(invalidIpAddressError(text, at))
     return { network, name, ip: address?.ip ?? text, at }
   })
 }
 
 /** The error for text that looks like an IP address but is not valid. */
-export function invalidAddressError(text: string, at: Finding['at']): Finding {
+export function invalidIpAddressError(text: string, at: Finding['at']): Finding {
   const help =
     'write an IPv4 address like 10.0.0.1 (no leading zeros, each part 0 to 255) or an IPv6 address like 2001:db8::1'
   return errorFinding('not-an-address', at, `${text} is not a valid IP address`, help)

@@ -1,24 +1,24 @@
 /** Checks that every address is usable, inside its network and unique. */
 import type { Network } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { nextFreeAddress, isIpInSubnet, containingSubnet, unusableAddressReason } from '../ip-address.ts'
+import { nextFreeIpInSubnet, isIpInSubnet, subnetOfInterfaceAddress, unassignableIpReason } from '../ip-address.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { DraftLab, LocatedAddress } from '../resolve/draft.ts'
+import type { PartiallyResolvedLab, IpAddressWithSourceLocation } from '../resolve/draft.ts'
 
 /** Checks each address against its network's subnets and the reserved addresses of its family. */
-export function checkHostAddresses(draft: DraftLab): readonly Finding[] {
+export function validateHostIpAddresses(draft: PartiallyResolvedLab): readonly Finding[] {
   return draft.addresses.flatMap((located) => checkAddress(draft, located))
 }
 
-function checkAddress(draft: DraftLab, located: LocatedAddress): readonly Finding[] {
+function checkAddress(draft: PartiallyResolvedLab, located: IpAddressWithSourceLocation): readonly Finding[] {
   const { address, at } = located
   const network = draft.lab.networks[located.network]!
   const subnet = network.subnets.find((candidate) => isIpInSubnet(address.ip, candidate))
   if (network.subnets.length > 0 && subnet === undefined) {
     const message = `${address.ip} is not in network "${network.name}" (${network.subnets.join(', ')})`
-    return [errorFinding('address-outside-network', at, message, suggestFreeAddress(draft, network, address.family))]
+    return [errorFinding('address-outside-network', at, message, suggestFreeIpAddress(draft, network, address.family))]
   }
-  if (subnet !== undefined && containingSubnet(address) !== subnet) {
+  if (subnet !== undefined && subnetOfInterfaceAddress(address) !== subnet) {
     const message = `the prefix length of ${address.ip}/${address.prefix} does not match the network "${network.name}" (${subnet})`
     return [
       errorFinding(
@@ -29,18 +29,18 @@ function checkAddress(draft: DraftLab, located: LocatedAddress): readonly Findin
       ),
     ]
   }
-  const reason = unusableAddressReason(address)
+  const reason = unassignableIpReason(address)
   if (reason === null) return []
   const help =
     network.subnets.length > 0
-      ? suggestFreeAddress(draft, network, address.family)
+      ? suggestFreeIpAddress(draft, network, address.family)
       : "write the host's own address in this network"
   return [errorFinding('address-unusable', at, `${address.ip} ${reason} and cannot be assigned to a host`, help)]
 }
 
 /** Returns help text that suggests an unused address of this family in one of the network's subnets. */
-export function suggestFreeAddress(
-  draft: DraftLab,
+export function suggestFreeIpAddress(
+  draft: PartiallyResolvedLab,
   { name, subnets }: Pick<Network, 'name' | 'subnets'>,
   family: 4 | 6,
 ): string {
@@ -48,24 +48,25 @@ export function suggestFreeAddress(
   if (subnet === undefined) return `add an IPv${family} subnet to the network in networks.yaml, or remove the address`
   const free = cachedFreeAddress(draft, subnet)
   if (free === null) return `add a subnet in networks.yaml, because ${subnet} has no free address`
-  // The command does not apply to a network without subnets, in which each host has its own subnet.
+  // The command that the help text suggests only works for a network with declared subnets. In other networks each host
+  // has its own subnet.
   const isNetworkSubnet = draft.lab.networks[name]?.subnets.includes(subnet) ?? false
   return `use a free address, for example ${free}${isNetworkSubnet ? ` (quorate next address ${name})` : ''}`
 }
 
-const freeAddressCache = new WeakMap<DraftLab, Map<string, string | null>>()
+const freeAddressCache = new WeakMap<PartiallyResolvedLab, Map<string, string | null>>()
 
 /** Cached per subnet, because thousands of errors may need the same suggestion. */
-function cachedFreeAddress(draft: DraftLab, subnet: string): string | null {
+function cachedFreeAddress(draft: PartiallyResolvedLab, subnet: string): string | null {
   const bySubnet = freeAddressCache.get(draft) ?? new Map<string, string | null>()
   freeAddressCache.set(draft, bySubnet)
-  const free = bySubnet.has(subnet) ? bySubnet.get(subnet)! : nextFreeAddress(subnet, draft.mentioned, draft.leased)
+  const free = bySubnet.has(subnet) ? bySubnet.get(subnet)! : nextFreeIpInSubnet(subnet, draft.mentioned, draft.leased)
   bySubnet.set(subnet, free)
   return free
 }
 
 /** Checks that no address is used twice among hosts, virtual routers and other virtual IPs. */
-export function checkUniqueAddresses(draft: DraftLab): readonly Finding[] {
+export function checkUniqueIpAddresses(draft: PartiallyResolvedLab): readonly Finding[] {
   const owners = new Map<string, string>()
   const virtualIps = draft.routers.map((one) => ({
     ...one,
@@ -81,7 +82,7 @@ export function checkUniqueAddresses(draft: DraftLab): readonly Finding[] {
       at,
       owner: `"${host}"`,
       family: address.family,
-      subnet: containingSubnet(address),
+      subnet: subnetOfInterfaceAddress(address),
     }
   })
   return [...virtualIps, ...hostIps].flatMap(({ network, ip, at, owner, family, subnet }) => {
@@ -92,7 +93,7 @@ export function checkUniqueAddresses(draft: DraftLab): readonly Finding[] {
     }
     const { subnets } = draft.lab.networks[network]!
     const searched = subnets.length > 0 || subnet === null ? subnets : [subnet]
-    const help = suggestFreeAddress(draft, { name: network, subnets: searched }, family)
+    const help = suggestFreeIpAddress(draft, { name: network, subnets: searched }, family)
     return [errorFinding('address-taken', at, `${ip} is already used by ${other}`, help)]
   })
 }

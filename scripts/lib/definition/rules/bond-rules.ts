@@ -2,10 +2,10 @@
 import { hostLabPath, type Host } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { DraftLab } from '../resolve/draft.ts'
+import type { PartiallyResolvedLab } from '../resolve/draft.ts'
 
 /** A bond must have its own name, be in a physical network, and use ports that nothing else uses. */
-export function checkBonds({ lab }: DraftLab): readonly Finding[] {
+export function validateNicBondDefinitions({ lab }: PartiallyResolvedLab): readonly Finding[] {
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
   return nodes.flatMap((node) =>
     Object.values(node.addresses).flatMap(({ network, port, bond }) => {
@@ -33,8 +33,8 @@ export function checkBonds({ lab }: DraftLab): readonly Finding[] {
 }
 
 /**
- * Describes what else uses a port: a network directly, or another network's bond. A VLAN on the same bond may list the
- * bond's ports again.
+ * Describes what else uses a port: another network directly, or another network's bond. A VLAN on the same bond may
+ * list the bond's ports again.
  */
 function findPortOwner(node: Host, port: string, bond: string): string | null {
   for (const { network, port: attachedPort, bond: other } of Object.values(node.addresses)) {

@@ -2,15 +2,15 @@
 import { hostLabPath, labFile } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
-import { isDeclaredNetwork, type DraftLab } from '../resolve/draft.ts'
-import { suggestValidName } from '../../../../renderers/shared/did-you-mean.ts'
-import { displayValue } from '../display-value.ts'
+import { isDeclaredNetwork, type PartiallyResolvedLab } from '../resolve/draft.ts'
+import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
+import { formatUntrustedValueForMessage } from '../display-value.ts'
 
 /**
  * The management network must be physical. If it were one of the lab's own VPNs, an error in that VPN would cut the
  * connection needed to fix it.
  */
-export function checkManagementNetwork(draft: DraftLab): readonly Finding[] {
+export function validateManagementNetwork(draft: PartiallyResolvedLab): readonly Finding[] {
   const { lab, unresolved } = draft
   const name = lab.management.network
   // An empty name means that lab.yaml has an error that is already reported.
@@ -18,12 +18,12 @@ export function checkManagementNetwork(draft: DraftLab): readonly Finding[] {
   const at = { file: labFile, path: ['management', 'network'] }
   const physical = Object.values(lab.networks).filter(({ carrier }) => carrier === 'physical')
   if (!isDeclaredNetwork(draft, name)) {
-    const help = suggestValidName(
+    const help = formatDidYouMeanHelp(
       name,
       physical.map((network) => network.name),
       'physical network in networks.yaml',
     )
-    return [errorFinding('unknown-network', at, `there is no network ${displayValue(name)}`, help)]
+    return [errorFinding('unknown-network', at, `there is no network ${formatUntrustedValueForMessage(name)}`, help)]
   }
   const network = Object.hasOwn(lab.networks, name) ? lab.networks[name] : undefined
   if (network === undefined || unresolved.networks === null) return []
@@ -48,7 +48,7 @@ export function checkManagementNetwork(draft: DraftLab): readonly Finding[] {
     })
 }
 
-export function checkLabHasNodes({ lab, unresolved }: DraftLab): readonly Finding[] {
+export function checkLabHasNodes({ lab, unresolved }: PartiallyResolvedLab): readonly Finding[] {
   // An unresolved host may be a node.
   if (unresolved.hosts.size > 0 || Object.values(lab.hosts).some(({ kind }) => kind === 'node')) return []
   const at = { file: labFile, path: [] }

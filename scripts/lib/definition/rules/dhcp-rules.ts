@@ -2,13 +2,13 @@
 import { hostLabPath } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { DraftLab } from '../resolve/draft.ts'
+import type { PartiallyResolvedLab } from '../resolve/draft.ts'
 
 /**
- * Such a server only exists in a physical network, and the attachment cannot have another address besides the leased
- * one. See the transition of the interfaces renderer.
+ * An external DHCP server can only exist in a physical network. A node that uses DHCP in a network cannot have a second
+ * address there. See transition.ts of the interfaces renderer.
  */
-export function checkDhcpAddresses({ lab }: DraftLab): readonly Finding[] {
+export function validateNodeDhcpAddresses({ lab }: PartiallyResolvedLab): readonly Finding[] {
   return Object.values(lab.hosts).flatMap((host) =>
     Object.values(host.addresses).flatMap(({ network, addresses, byDhcp }) => {
       if (byDhcp === undefined) return []

@@ -1,8 +1,8 @@
 /** Checks that default gateways are reachable, and that a host has at most one per address family. */
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { isIpInSubnet, containingSubnet } from '../ip-address.ts'
+import { isIpInSubnet, subnetOfInterfaceAddress } from '../ip-address.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { DraftLab, LocatedGateway } from '../resolve/draft.ts'
+import type { PartiallyResolvedLab, GatewayWithSourceLocation } from '../resolve/draft.ts'
 
 /**
  * Link-local addresses are reachable on every link, regardless of its subnets (RFC 4291). Hosting providers use fe80::1
@@ -15,14 +15,14 @@ const linkLocal = 'fe80::/10'
  * an address with a gateway outside it, which ifupdown2 then treats as "onlink" (measured with 3.0.0). A second default
  * route would make outbound routing unpredictable.
  */
-export function checkGateways(draft: DraftLab): readonly Finding[] {
-  const first = new Map<string, LocatedGateway>()
+export function validateDefaultGateways(draft: PartiallyResolvedLab): readonly Finding[] {
+  const first = new Map<string, GatewayWithSourceLocation>()
   return draft.gateways.flatMap((gateway) => {
     const { host, ip, family, at } = gateway
     const hostAddresses = draft.lab.hosts[host]!.addresses[gateway.network]!.addresses
     const findings: Finding[] = []
     const sameFamily = hostAddresses.filter((address) => address.family === family)
-    const subnets = sameFamily.map(containingSubnet)
+    const subnets = sameFamily.map(subnetOfInterfaceAddress)
     const hasHostPrefix = sameFamily.some(({ prefix }) => prefix === (family === 4 ? 32 : 128))
     if (hostAddresses.some((address) => address.ip === ip)) {
       const help = "write the router's address"

@@ -2,12 +2,12 @@
 import { hostLabPath, type Host } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import { isUnresolvedNetwork, type DraftLab } from '../resolve/draft.ts'
-import { suggestValidName } from '../../../../renderers/shared/did-you-mean.ts'
-import { displayValue } from '../display-value.ts'
+import { isUnresolvedNetwork, type PartiallyResolvedLab } from '../resolve/draft.ts'
+import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
+import { formatUntrustedValueForMessage } from '../display-value.ts'
 
 /** The guest's node must exist and be attached to the guest's networks, and those networks must have a bridge. */
-export function checkGuestPlacement(draft: DraftLab): readonly Finding[] {
+export function validateGuestNodeAndBridges(draft: PartiallyResolvedLab): readonly Finding[] {
   const { lab, unresolved } = draft
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
   return Object.values(lab.hosts).flatMap((guest) => {
@@ -15,19 +15,23 @@ export function checkGuestPlacement(draft: DraftLab): readonly Finding[] {
     const home = nodes.find(({ name }) => name === guest.guest!.node)
     if (home !== undefined) return checkGuestAttachments(draft, guest, home)
     if (unresolved.hosts.has(guest.guest.node)) return checkGuestAttachments(draft, guest, null)
-    const help = suggestValidName(guest.guest.node, [...nodes.map(({ name }) => name), ...unresolved.hosts], 'node')
+    const help = formatDidYouMeanHelp(guest.guest.node, [...nodes.map(({ name }) => name), ...unresolved.hosts], 'node')
     return [
       errorFinding(
         'unknown-node',
         hostLabPath(guest, 'node'),
-        `there is no node ${displayValue(guest.guest.node)}`,
+        `there is no node ${formatUntrustedValueForMessage(guest.guest.node)}`,
         help,
       ),
     ]
   })
 }
 
-function checkGuestAttachments({ lab, unresolved }: DraftLab, guest: Host, home: Host | null): readonly Finding[] {
+function checkGuestAttachments(
+  { lab, unresolved }: PartiallyResolvedLab,
+  guest: Host,
+  home: Host | null,
+): readonly Finding[] {
   return Object.keys(guest.addresses).flatMap((name) => {
     const at = hostLabPath(guest, 'addresses', name)
     if (home !== null && !Object.hasOwn(home.addresses, name) && !isUnresolvedNetwork(unresolved, name)) {

@@ -2,10 +2,10 @@
 import { builtinHostGroups, hostLabPath, type Host } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { DraftLab } from '../resolve/draft.ts'
+import type { PartiallyResolvedLab } from '../resolve/draft.ts'
 
 /** Node IDs and VMIDs must be unique. */
-export function checkUniqueHostIds(draft: DraftLab): readonly Finding[] {
+export function checkUniqueHostIds(draft: PartiallyResolvedLab): readonly Finding[] {
   const hosts = Object.values(draft.lab.hosts)
   return [
     ...duplicateIdErrors(hosts, 'id', ({ id }) => id),
@@ -33,7 +33,7 @@ function duplicateIdErrors(
 }
 
 /** A tag must not equal a host name or a built-in group, because lists of hosts and groups would be ambiguous. */
-export function checkTagNameConflicts(draft: DraftLab): readonly Finding[] {
+export function checkHostTagNameConflicts(draft: PartiallyResolvedLab): readonly Finding[] {
   const { lab, unresolved } = draft
   const isTaken = (tag: string) => Object.hasOwn(lab.hosts, tag) || unresolved.hosts.has(tag)
   return Object.values(lab.hosts).flatMap((host) =>

@@ -1,19 +1,19 @@
 /** Checks the networks and the conflicts between them. */
 import { networkLabPath, type Network } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { isIpInSubnet, doIpRangesOverlap, subnetToRange, containingSubnet } from '../ip-address.ts'
+import { isIpInSubnet, doIpRangesOverlap, subnetToIpRange, subnetOfInterfaceAddress } from '../ip-address.ts'
 import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { DraftLab } from '../resolve/draft.ts'
-import { suggestFreeAddress } from './address-rules.ts'
+import type { PartiallyResolvedLab } from '../resolve/draft.ts'
+import { suggestFreeIpAddress } from './address-rules.ts'
 
 /** No address may belong to two networks, because routing would be unpredictable. */
-export function checkSubnetOverlaps(draft: DraftLab): readonly Finding[] {
+export function checkSubnetOverlaps(draft: PartiallyResolvedLab): readonly Finding[] {
   const networks = Object.values(draft.lab.networks)
   const declared = networks.flatMap(({ name, subnets }) =>
     subnets.map((subnet, index) => ({
       network: name,
       subnet,
-      range: subnetToRange(subnet),
+      range: subnetToIpRange(subnet),
       at: networkLabPath(name, 'subnets', index),
     })),
   )
@@ -21,8 +21,8 @@ export function checkSubnetOverlaps(draft: DraftLab): readonly Finding[] {
   const used = draft.addresses
     .filter(({ network }) => draft.lab.networks[network]!.subnets.length === 0)
     .map(({ network, address, at }) => {
-      const subnet = containingSubnet(address)
-      return { network, subnet, range: subnetToRange(subnet), at }
+      const subnet = subnetOfInterfaceAddress(address)
+      return { network, subnet, range: subnetToIpRange(subnet), at }
     })
   const overlapCache = new Map<string, (typeof declared)[number] | undefined>()
   return [...declared, ...used].flatMap((current, index) => {
@@ -47,7 +47,7 @@ export function checkSubnetOverlaps(draft: DraftLab): readonly Finding[] {
 }
 
 /** A virtual IP must be in a subnet of its network. */
-export function checkVirtualIpSubnets(draft: DraftLab): readonly Finding[] {
+export function checkVirtualIpsInsideSubnets(draft: PartiallyResolvedLab): readonly Finding[] {
   return draft.routers.flatMap((one) => {
     const { network, ip, at } = one
     const { subnets } = draft.lab.networks[network]!
@@ -65,14 +65,14 @@ export function checkVirtualIpSubnets(draft: DraftLab): readonly Finding[] {
         'router-outside-network',
         at,
         message,
-        suggestFreeAddress(draft, { name: network, subnets }, family),
+        suggestFreeIpAddress(draft, { name: network, subnets }, family),
       ),
     ]
   })
 }
 
 /** The names of interfaces and bridges must be unique on a node and short enough for Linux. */
-export function checkInterfaceNames(draft: DraftLab): readonly Finding[] {
+export function validateNetworkInterfaceNames(draft: PartiallyResolvedLab): readonly Finding[] {
   const owners = new Map<string, string>()
   return Object.values(draft.lab.networks).flatMap((network) => [
     ...checkNetworkInterface(network),
@@ -116,7 +116,7 @@ function claimInterfaceNames(
 }
 
 /** IPv6 requires an MTU of at least 1280 bytes (RFC 8200). */
-export function checkIpv6Mtus(draft: DraftLab): readonly Finding[] {
+export function checkIpv6MinimumMtu(draft: PartiallyResolvedLab): readonly Finding[] {
   return Object.values(draft.lab.networks).flatMap(({ name, mtu, subnets }) => {
     if (mtu === null || mtu >= 1280 || !subnets.some((subnet) => subnet.includes(':'))) return []
     const message = `"${name}" has an IPv6 subnet, but an MTU of ${mtu} is too small for IPv6`

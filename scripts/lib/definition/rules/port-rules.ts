@@ -2,13 +2,13 @@
 import { hostLabPath, networkLabPath } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { DraftLab } from '../resolve/draft.ts'
+import type { PartiallyResolvedLab } from '../resolve/draft.ts'
 
 /**
  * A node needs a `port` in each physical network, and must not use a port twice. `port` and `line` are not allowed in
  * other networks.
  */
-export function checkNodePorts(draft: DraftLab): readonly Finding[] {
+export function validateNodeNicAssignments(draft: PartiallyResolvedLab): readonly Finding[] {
   const nodes = Object.values(draft.lab.hosts).filter(({ kind }) => kind === 'node')
   const taken = new Map(generatedInterfaceNames(draft))
   return nodes.flatMap((node) => {
@@ -31,8 +31,8 @@ export function checkNodePorts(draft: DraftLab): readonly Finding[] {
           keyErrorFinding('port-missing', attachmentAt, message, 'add "port:", for example { port: eno1, address: … }'),
         ]
       }
-      // A bridge without a port only serves guests. If the node has a gateway or is managed in this network, the name
-      // must be an error.
+      // A bridge without a physical port can only connect guests to each other. That cannot be intended if the node has
+      // a gateway in this network or is managed through it.
       const isForGuests = gateways.length === 0 && network !== draft.lab.management.network
       if (port === draft.lab.networks[network]!.bridge && isForGuests) return []
       const owner = taken.get(port) ?? owners.get(port)
@@ -51,7 +51,7 @@ export function checkNodePorts(draft: DraftLab): readonly Finding[] {
 }
 
 /** The interface and bridge names that the lab creates on every node. */
-function generatedInterfaceNames(draft: DraftLab): readonly (readonly [string, string])[] {
+function generatedInterfaceNames(draft: PartiallyResolvedLab): readonly (readonly [string, string])[] {
   return Object.values(draft.lab.networks).flatMap(({ name, carrier, interface: interfaceName, bridge }) => [
     ...(interfaceName === null || carrier === 'physical'
       ? []

@@ -1,45 +1,50 @@
 /** The rules that every lab must satisfy beyond the schema, regardless of its services. */
 import type { Finding } from '../../../../renderers/renderer.ts'
-import type { DraftLab, LabRule } from '../resolve/draft.ts'
-import { checkUniqueAddresses, checkHostAddresses } from './address-rules.ts'
-import { checkBonds } from './bond-rules.ts'
-import { checkManagementNetwork, checkLabHasNodes } from './cluster-rules.ts'
-import { checkDhcpAddresses } from './dhcp-rules.ts'
-import { checkGateways } from './gateway-rules.ts'
-import { checkGuestPlacement } from './guest-rules.ts'
-import { checkUniqueHostIds, checkTagNameConflicts } from './host-rules.ts'
-import { checkInterfaceNames, checkIpv6Mtus, checkSubnetOverlaps, checkVirtualIpSubnets } from './network-rules.ts'
-import { checkNodePorts } from './port-rules.ts'
+import type { PartiallyResolvedLab, LabValidationRule } from '../resolve/draft.ts'
+import { checkUniqueIpAddresses, validateHostIpAddresses } from './address-rules.ts'
+import { validateNicBondDefinitions } from './bond-rules.ts'
+import { validateManagementNetwork, checkLabHasNodes } from './cluster-rules.ts'
+import { validateNodeDhcpAddresses } from './dhcp-rules.ts'
+import { validateDefaultGateways } from './gateway-rules.ts'
+import { validateGuestNodeAndBridges } from './guest-rules.ts'
+import { checkUniqueHostIds, checkHostTagNameConflicts } from './host-rules.ts'
+import {
+  validateNetworkInterfaceNames,
+  checkIpv6MinimumMtu,
+  checkSubnetOverlaps,
+  checkVirtualIpsInsideSubnets,
+} from './network-rules.ts'
+import { validateNodeNicAssignments } from './port-rules.ts'
 import {
   checkMemoryOvercommit,
-  checkLoopbackInterfaces,
+  checkLoopbackNotUsedAsNic,
   checkUnattendedRebootWindow,
-  checkVlanMtus,
+  checkVlanMtuFitsParentPort,
 } from './sanity-rules.ts'
 
-const rules: readonly LabRule[] = [
-  checkUniqueAddresses,
-  checkHostAddresses,
-  checkBonds,
-  checkGateways,
-  checkGuestPlacement,
-  checkInterfaceNames,
-  checkDhcpAddresses,
-  checkManagementNetwork,
+const rules: readonly LabValidationRule[] = [
+  checkUniqueIpAddresses,
+  validateHostIpAddresses,
+  validateNicBondDefinitions,
+  validateDefaultGateways,
+  validateGuestNodeAndBridges,
+  validateNetworkInterfaceNames,
+  validateNodeDhcpAddresses,
+  validateManagementNetwork,
   checkMemoryOvercommit,
-  checkIpv6Mtus,
+  checkIpv6MinimumMtu,
   checkSubnetOverlaps,
   checkLabHasNodes,
-  checkLoopbackInterfaces,
+  checkLoopbackNotUsedAsNic,
   checkUniqueHostIds,
-  checkNodePorts,
-  checkVirtualIpSubnets,
-  checkTagNameConflicts,
+  validateNodeNicAssignments,
+  checkVirtualIpsInsideSubnets,
+  checkHostTagNameConflicts,
   checkUnattendedRebootWindow,
-  checkVlanMtus,
+  checkVlanMtuFitsParentPort,
 ]
 
 /** Runs all rules and returns their findings. */
-export function checkLabRules(draft: DraftLab): readonly Finding[] {
+export function runLabValidationRules(draft: PartiallyResolvedLab): readonly Finding[] {
   return rules.flatMap((rule) => rule(draft))
 }

@@ -5,10 +5,10 @@
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { hostLabPath, labFile, networkLabPath, listNodes } from '../../../../renderers/shared/model/lab.ts'
 import { warningFinding, errorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { DraftLab } from '../resolve/draft.ts'
+import type { PartiallyResolvedLab } from '../resolve/draft.ts'
 import { formatMebibytes } from '../resolve/mebibytes.ts'
 
-export function checkMemoryOvercommit({ lab }: DraftLab): readonly Finding[] {
+export function checkMemoryOvercommit({ lab }: PartiallyResolvedLab): readonly Finding[] {
   const needed = new Map<string, number>()
   for (const { guest, memoryMiB = 0 } of Object.values(lab.hosts))
     if (guest !== null) needed.set(guest.node, (needed.get(guest.node) ?? 0) + memoryMiB)
@@ -27,7 +27,7 @@ export function checkMemoryOvercommit({ lab }: DraftLab): readonly Finding[] {
   })
 }
 
-export function checkLoopbackInterfaces({ lab }: DraftLab): readonly Finding[] {
+export function checkLoopbackNotUsedAsNic({ lab }: PartiallyResolvedLab): readonly Finding[] {
   const message = '"lo" is the loopback interface, which cannot reach other hosts'
   const networkErrors = Object.values(lab.networks).flatMap((network) =>
     (['interface', 'bridge'] as const)
@@ -50,7 +50,7 @@ export function checkLoopbackInterfaces({ lab }: DraftLab): readonly Finding[] {
 }
 
 /** A VLAN cannot have a larger MTU than its parent port. */
-export function checkVlanMtus({ lab }: DraftLab): readonly Finding[] {
+export function checkVlanMtuFitsParentPort({ lab }: PartiallyResolvedLab): readonly Finding[] {
   const mtuOf = (network: string) => lab.networks[network]?.mtu ?? 1500
   const pairs = listNodes(lab).flatMap((node) => {
     const all = Object.values(node.addresses)
@@ -65,7 +65,7 @@ export function checkVlanMtus({ lab }: DraftLab): readonly Finding[] {
   })
 }
 
-export function checkUnattendedRebootWindow({ lab: { upkeep } }: DraftLab): readonly Finding[] {
+export function checkUnattendedRebootWindow({ lab: { upkeep } }: PartiallyResolvedLab): readonly Finding[] {
   if (upkeep?.restart !== 'unattended' || upkeep.window !== undefined) return []
   const message = 'unattended reboots need a maintenance window, but none is set'
   return [

@@ -1,7 +1,7 @@
 /** Prevents text from the lab from injecting lines into configuration files. */
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import { displayValue } from '../display-value.ts'
+import { formatUntrustedValueForMessage } from '../display-value.ts'
 
 // Control characters, line and paragraph separators, and the private-use characters that mark placeholders during
 // rendering.
@@ -22,7 +22,7 @@ export function checkControlCharacters(file: string, value: unknown, path: reado
 }
 
 function controlCharacterError(file: string, path: readonly string[], text: string, isKey: boolean): Finding {
-  const message = `${displayValue(text)} contains a line break, a tab or another control character`
+  const message = `${formatUntrustedValueForMessage(text)} contains a line break, a tab or another control character`
   const help = 'write it on one line, without control characters'
   return (isKey ? keyErrorFinding : errorFinding)('control-character', { file, path }, message, help)
 }

@@ -8,13 +8,13 @@ import type { ErrorObject } from 'ajv/dist/2020.js'
  * ajv reports the errors of every branch of an anyOf or oneOf in order, followed by the error of the anyOf itself.
  * Behind a $ref, no path shows which branch an error belongs to, so the branches are inferred from the order.
  */
-export function keepBestBranchErrors(errors: readonly ErrorObject[]): readonly ErrorObject[] {
+export function keepBestSchemaBranchErrors(errors: readonly ErrorObject[]): readonly ErrorObject[] {
   const kept: ErrorObject[] = []
   for (const error of errors) {
-    // The key's own error, with its pattern, is reported separately.
+    // Skipped, because ajv also reports a separate error for the invalid key, which includes the pattern.
     if (error.keyword === 'propertyNames' || error.keyword === 'if') continue
     if (error.keyword !== 'anyOf' && error.keyword !== 'oneOf') kept.push(error)
-    // Pushed one by one, because a long list can have more errors than a call can take arguments.
+    // Pushed one by one, because spreading a very long list would exceed the limit on function arguments.
     else for (const one of bestBranchErrors(error, popNestedErrors(kept, error))) kept.push(one)
   }
   return kept
@@ -42,7 +42,8 @@ function bestBranchErrors(choice: ErrorObject, nested: readonly ErrorObject[]): 
   const types = new Set(
     nested.filter(isWrongType).flatMap((error) => (error.params as { type: string | string[] }).type),
   )
-  // Either several branches of a oneOf match or no branch gives a reason, so the error of the choice itself is kept.
+  // Keep the anyOf or oneOf error itself, because no branch explains the failure. This also happens if several branches
+  // of a oneOf match.
   if (types.size === 0) return [choice]
   return [{ ...choice, keyword: 'type', params: { type: [...types] } }]
 }
@@ -53,9 +54,11 @@ function countTopLevelErrors(choice: ErrorObject, errors: readonly ErrorObject[]
 }
 
 /**
- * Within a branch, ajv reports errors about the value first and then those about its contents. A new branch therefore
- * starts at an error about the value that follows a nested error or comes from another schema, or at an error about a
- * key that the previous branch rejected.
+ * Within a branch, ajv reports errors about the value first, and then errors about its contents. So a new branch starts
+ * at:
+ * - an error about the value that follows an error about its contents
+ * - an error about the value that comes from another schema
+ * - an error about a key that the previous branch rejected
  */
 function groupByBranch(choice: ErrorObject, errors: readonly ErrorObject[]): ErrorObject[][] {
   const groups: ErrorObject[][] = []

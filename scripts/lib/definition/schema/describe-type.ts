@@ -1,7 +1,7 @@
-import { resolveSchemaRef, type SchemaDefs, type JsonSchemaNode } from './schema-keys.ts'
+import { resolveSchemaRef, type JsonSchemaDefinitions, type JsonSchemaNode } from './schema-keys.ts'
 
 /** Briefly describes the values that a schema allows: "text", "1–65535", "http or tcp", "list", "map by name". */
-export function describeSchemaType(schema: JsonSchemaNode, defs: SchemaDefs): string {
+export function describeSchemaType(schema: JsonSchemaNode, defs: JsonSchemaDefinitions): string {
   const inlined = resolveSchemaRef(schema, defs)
   const forms = [...(inlined.anyOf ?? []), ...(inlined.oneOf ?? [])]
   if (forms.length > 0) return joinWithOr(forms.map((form) => describeSchemaType(form, defs)))
@@ -12,7 +12,7 @@ export function describeSchemaType(schema: JsonSchemaNode, defs: SchemaDefs): st
   )
 }
 
-const describersByType: Readonly<Record<string, (schema: JsonSchemaNode, defs: SchemaDefs) => string>> = {
+const describersByType: Readonly<Record<string, (schema: JsonSchemaNode, defs: JsonSchemaDefinitions) => string>> = {
   string: () => 'text',
   boolean: () => 'true or false',
   integer: describeNumber,

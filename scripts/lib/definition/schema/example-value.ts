@@ -1,6 +1,6 @@
 /** Finds a value that a schema accepts, for the help text of an error. */
 import { isRecord } from '../is-record.ts'
-import { resolveSchemaRef, type JsonSchemaNode, type SchemaDefs } from './schema-keys.ts'
+import { resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-keys.ts'
 
 /** Tried in order if the schema offers no example that matches its pattern. */
 const commonValues = [
@@ -28,7 +28,11 @@ const commonValues = [
  * `known` are the values that the file's example has under the same key. Returns undefined if no example can be
  * derived.
  */
-export function findExampleValue(node: JsonSchemaNode, defs: SchemaDefs, known: readonly unknown[] = []): unknown {
+export function findExampleValue(
+  node: JsonSchemaNode,
+  defs: JsonSchemaDefinitions,
+  known: readonly unknown[] = [],
+): unknown {
   const schema = resolveSchemaRef(node, defs)
   const declared = schema.examples?.[0] ?? schema.const ?? schema.enum?.[0] ?? schema.default
   if (declared !== undefined) return declared

@@ -1,5 +1,5 @@
 /** The topics of `quorate explain`: the lab's files and services. */
-import type { LabSchema } from './schema.ts'
+import type { LabJsonSchema } from './schema.ts'
 
 const fileTopics: Readonly<Record<string, { readonly def: string; readonly file: string }>> = {
   lab: { def: 'lab', file: 'lab.yaml' },
@@ -9,15 +9,15 @@ const fileTopics: Readonly<Record<string, { readonly def: string; readonly file:
   requirements: { def: 'requirements', file: 'requirements.yaml' },
 }
 
-/** Lists the topics of `quorate explain`, files before services. Takes the result of `assembleSchema`. */
-export function explainTopicNames({ $defs }: Pick<LabSchema, '$defs'>): readonly string[] {
+/** Lists the topics of `quorate explain`, files before services. Takes the result of `assembleLabJsonSchema`. */
+export function listExplainCommandTopics({ $defs }: Pick<LabJsonSchema, '$defs'>): readonly string[] {
   const taken = Object.values(fileTopics).map(({ def }) => def)
   const services = Object.keys($defs).filter((name) => !name.includes('.') && !taken.includes(name))
   return [...Object.keys(fileTopics), ...services.toSorted()]
 }
 
 /** Returns the topic's entry in $defs and its file, relative to the lab's folder. */
-export function resolveExplainTopic(topic: string): { readonly def: string; readonly file: string } {
+export function resolveExplainCommandTopic(topic: string): { readonly def: string; readonly file: string } {
   return fileTopics[topic] ?? { def: topic, file: `services/${topic}.yaml` }
 }
 

@@ -1,7 +1,7 @@
 /** Extracts readable documentation of the lab's files, services and keys from the schema. */
-import { listSchemaKeys, resolveSchemaRef, type SchemaDefs, type JsonSchemaNode } from './schema-keys.ts'
-import type { LabSchema } from './schema.ts'
-import { resolveExplainTopic, explainTopicNames } from './explain-topics.ts'
+import { listSchemaKeys, resolveSchemaRef, type JsonSchemaDefinitions, type JsonSchemaNode } from './schema-keys.ts'
+import type { LabJsonSchema } from './schema.ts'
+import { resolveExplainCommandTopic, listExplainCommandTopics } from './explain-topics.ts'
 import { describeSchemaType } from './describe-type.ts'
 import { formatYaml } from '../yaml/format-yaml.ts'
 import { isRecord } from '../is-record.ts'
@@ -25,10 +25,10 @@ export interface SchemaKeyDoc {
 }
 
 /** Documents the whole schema, with one entry per file and service. */
-export function buildSchemaDocs(schema: LabSchema): readonly SchemaKeyDoc[] {
-  const defs = schema.$defs as SchemaDefs
-  return explainTopicNames(schema).map((name) => {
-    const { def, file } = resolveExplainTopic(name)
+export function buildSchemaDocs(schema: LabJsonSchema): readonly SchemaKeyDoc[] {
+  const defs = schema.$defs as JsonSchemaDefinitions
+  return listExplainCommandTopics(schema).map((name) => {
+    const { def, file } = resolveExplainCommandTopic(name)
     const topic = resolveSchemaRef(defs[def] ?? {}, defs)
     const examples = topic.examples ?? []
     const example = examples[0] === undefined ? null : formatYaml(examples[0])
@@ -46,7 +46,7 @@ function documentNestedKeys(
   key: string,
   file: string,
   examples: readonly unknown[],
-  defs: SchemaDefs,
+  defs: JsonSchemaDefinitions,
   ancestors: readonly JsonSchemaNode[],
 ): readonly SchemaKeyDoc[] {
   return listSchemaKeys(schema, examples, defs).map((found) => {

@@ -4,7 +4,7 @@
  */
 import type { Renderer } from '../../../../renderers/renderer.ts'
 
-export interface PrecompiledValidators {
+export interface PrecompiledSchemaValidators {
   /** The renderers whose schema was compiled. A custom service changes the schema, which is then compiled on demand. */
   readonly renderers: readonly Renderer[]
   /** For each entry of $defs, a function that returns whether a value is valid. */
@@ -12,4 +12,4 @@ export interface PrecompiledValidators {
 }
 
 /** Null when quorate runs from source. */
-export const preparedChecks: PrecompiledValidators | null = null
+export const preparedChecks: PrecompiledSchemaValidators | null = null

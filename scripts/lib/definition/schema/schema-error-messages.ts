@@ -2,14 +2,14 @@
 import type { ErrorObject } from 'ajv/dist/2020.js'
 import { stringify } from 'yaml'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { closestMatch } from '../../../../renderers/shared/did-you-mean.ts'
-import { displayValue } from '../display-value.ts'
+import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
+import { formatUntrustedValueForMessage } from '../display-value.ts'
 import { findYamlTypoInLine } from '../yaml/yaml-typo.ts'
 import { joinWithOr } from './describe-type.ts'
 import { findExampleValue, valuesUnderKey } from './example-value.ts'
 import { findExplainTopic } from './explain-topics.ts'
-import { resolveSchemaRef, type JsonSchemaNode, type SchemaDefs } from './schema-keys.ts'
-import { suggestValidSpelling } from './suggest-spelling.ts'
+import { resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-keys.ts'
+import { suggestSizeOrTimeSpelling } from './suggest-spelling.ts'
 
 interface ErrorText {
   readonly rule: string
@@ -26,7 +26,7 @@ export function schemaErrorToFinding(
   root: unknown,
   error: ErrorObject,
   def: string,
-  defs: SchemaDefs,
+  defs: JsonSchemaDefinitions,
 ): Finding {
   const path = parseJsonPointer(error.instancePath)
   const text = describeError(error, path, root, def, defs)
@@ -48,9 +48,9 @@ export function schemaErrorToFinding(
 }
 
 /** For an unknown-key error, returns the known key that was probably intended. */
-export function suggestKnownKey({ params, parentSchema }: ErrorObject): string | null {
+export function suggestKeyForSchemaTypo({ params, parentSchema }: ErrorObject): string | null {
   const key = (params as { additionalProperty: string }).additionalProperty
-  return closestMatch(key, Object.keys((parentSchema as JsonSchemaNode).properties ?? {}))
+  return closestNameByEditDistance(key, Object.keys((parentSchema as JsonSchemaNode).properties ?? {}))
 }
 
 function describeError(
@@ -58,7 +58,7 @@ function describeError(
   path: readonly string[],
   root: unknown,
   def: string,
-  defs: SchemaDefs,
+  defs: JsonSchemaDefinitions,
 ): ErrorText {
   const context: ErrorContext = {
     schema: error.parentSchema as JsonSchemaNode,
@@ -70,7 +70,7 @@ function describeError(
     defs,
   }
   if (Object.hasOwn(describersByKeyword, error.keyword)) return describersByKeyword[error.keyword]!(context)
-  const message = `${displayValue(context.value)} is not allowed here: it ${error.message ?? 'does not match the schema'}`
+  const message = `${formatUntrustedValueForMessage(context.value)} is not allowed here: it ${error.message ?? 'does not match the schema'}`
   return { rule: 'not-allowed', message, help: schemaHelp(context) }
 }
 
@@ -85,7 +85,7 @@ interface ErrorContext {
   /** The key of the value or of its list. Undefined for a whole file, and if the value is itself a key. */
   readonly key: string | undefined
   readonly def: string
-  readonly defs: SchemaDefs
+  readonly defs: JsonSchemaDefinitions
 }
 
 const describersByKeyword: Readonly<Record<string, (found: ErrorContext) => ErrorText>> = {
@@ -98,7 +98,7 @@ const describersByKeyword: Readonly<Record<string, (found: ErrorContext) => Erro
   const: (context) => notInEnum(context, [String(context.params['allowedValue'])]),
   pattern: (context) => ({
     rule: 'malformed',
-    message: `${displayValue(context.value)} is not valid here`,
+    message: `${formatUntrustedValueForMessage(context.value)} is not valid here`,
     help: helpForPattern(context),
   }),
   minimum: (context) => outOfRange(context, 'is less than the minimum of'),
@@ -113,7 +113,7 @@ const describersByKeyword: Readonly<Record<string, (found: ErrorContext) => Erro
   maxProperties: tooManyKeys,
   uniqueItems: ({ value, params }) => ({
     rule: 'duplicate-entry',
-    message: `${displayValue((value as unknown[])[Number(params['i'])])} is listed twice`,
+    message: `${formatUntrustedValueForMessage((value as unknown[])[Number(params['i'])])} is listed twice`,
     help: 'remove one of the two',
   }),
 }
@@ -121,14 +121,14 @@ const describersByKeyword: Readonly<Record<string, (found: ErrorContext) => Erro
 function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
   const key = String(params['additionalProperty'] ?? params['unevaluatedProperty'])
   const known = Object.keys(schema.properties ?? {})
-  const suggestion = closestMatch(key, known)
+  const suggestion = closestNameByEditDistance(key, known)
   const help =
     suggestion === null ? `use one of these keys: ${known.toSorted().join(', ')}` : `did you mean "${suggestion}"?`
-  return { rule: 'unknown-key', message: `unknown key ${displayValue(key)} in ${where}`, help }
+  return { rule: 'unknown-key', message: `unknown key ${formatUntrustedValueForMessage(key)} in ${where}`, help }
 }
 
 function helpForPattern(context: ErrorContext): string {
-  const spelling = suggestValidSpelling(context.value, context.schema.pattern)
+  const spelling = suggestSizeOrTimeSpelling(context.value, context.schema.pattern)
   return spelling === null ? schemaHelp(context) : `write ${spelling}`
 }
 
@@ -147,7 +147,11 @@ function wrongType(context: ErrorContext): ErrorText {
   const matchesPattern = schema.pattern === undefined || new RegExp(schema.pattern, 'u').test(String(value))
   // Quoting would not help if the value lacks a unit: "30" is as wrong as 30.
   if (isNumber && types.includes('string') && !matchesPattern)
-    return { rule: 'wrong-type', message: `${displayValue(value)} is not valid here`, help: helpForPattern(context) }
+    return {
+      rule: 'wrong-type',
+      message: `${formatUntrustedValueForMessage(value)} is not valid here`,
+      help: helpForPattern(context),
+    }
   const typo = typeof value === 'string' && types.includes('object') ? findYamlTypoInLine(value, 0) : null
   if (typo !== null) return { rule: 'wrong-type', message: typo.message, help: typo.help }
   const quotes =
@@ -161,7 +165,7 @@ function wrongType(context: ErrorContext): ErrorText {
     rule: 'wrong-type',
     message: isEmpty
       ? `${where} is empty, but must be ${wanted}`
-      : `${typeof value === 'number' ? 'the number ' : ''}${displayValue(value)} is not ${wanted}`,
+      : `${typeof value === 'number' ? 'the number ' : ''}${formatUntrustedValueForMessage(value)} is not ${wanted}`,
     help: `${quotes}${schemaHelp(context)}`,
   }
 }
@@ -186,16 +190,17 @@ const typeNames: Readonly<Record<string, string>> = {
 }
 
 function notInEnum({ value, where }: ErrorContext, allowed: readonly string[]): ErrorText {
-  const suggestion = typeof value === 'string' && allowed.length > 1 ? closestMatch(value, allowed) : null
+  const suggestion = typeof value === 'string' && allowed.length > 1 ? closestNameByEditDistance(value, allowed) : null
   const choices = joinWithOr(allowed)
   const help = suggestion === null ? `write ${choices}` : `did you mean "${suggestion}"? Write ${choices}`
-  const message = (value ?? '') === '' ? `${where} is empty` : `${displayValue(value)} is not allowed here`
+  const message =
+    (value ?? '') === '' ? `${where} is empty` : `${formatUntrustedValueForMessage(value)} is not allowed here`
   return { rule: 'not-allowed', message, help }
 }
 
 function outOfRange(context: ErrorContext, comparison: string): ErrorText {
   const { minimum, maximum } = context.schema
-  const message = `${displayValue(context.value)} ${comparison} ${String(context.params['limit'])}`
+  const message = `${formatUntrustedValueForMessage(context.value)} ${comparison} ${String(context.params['limit'])}`
   const isBounded = minimum !== undefined && maximum !== undefined
   return {
     rule: 'out-of-range',
@@ -207,7 +212,7 @@ function outOfRange(context: ErrorContext, comparison: string): ErrorText {
 function wrongLength(context: ErrorContext, bound: 'minimum' | 'maximum', [one, many]: Noun): ErrorText {
   const { value, params, where, key } = context
   const length = typeof value === 'string' ? Array.from(value).length : Object.keys(value as object).length
-  const subject = typeof value === 'string' && key === undefined ? displayValue(value) : where
+  const subject = typeof value === 'string' && key === undefined ? formatUntrustedValueForMessage(value) : where
   const message =
     length === 0
       ? `${subject} is empty`
@@ -260,10 +265,10 @@ function formatExample(value: unknown): string {
 function describeContainer(path: readonly string[], root: unknown): string {
   const last = path.at(-1)
   if (last === undefined) return 'this file'
-  if (!/^\d+$/.test(last)) return displayValue(last)
+  if (!/^\d+$/.test(last)) return formatUntrustedValueForMessage(last)
   const list: unknown = path.slice(0, -1).reduce((value, step) => (value as Record<string, unknown>)[step], root)
-  const listName = path.at(-2) === undefined ? 'the list' : displayValue(path.at(-2))
-  return Array.isArray(list) ? `entry ${Number(last) + 1} of ${listName}` : displayValue(last)
+  const listName = path.at(-2) === undefined ? 'the list' : formatUntrustedValueForMessage(path.at(-2))
+  return Array.isArray(list) ? `entry ${Number(last) + 1} of ${listName}` : formatUntrustedValueForMessage(last)
 }
 
 /** Splits a JSON Pointer (RFC 6901) such as "/servers/dns1" into its segments. */

@@ -22,9 +22,9 @@ export interface JsonSchemaNode {
   readonly oneOf?: readonly JsonSchemaNode[]
 }
 
-export type SchemaDefs = Readonly<Record<string, JsonSchemaNode>>
+export type JsonSchemaDefinitions = Readonly<Record<string, JsonSchemaNode>>
 
-export interface SchemaKey {
+export interface SchemaKeyWithExamples {
   /** For example "port", or "NAME.port" below a user-chosen name. */
   readonly path: string
   readonly schema: JsonSchemaNode
@@ -34,7 +34,7 @@ export interface SchemaKey {
 }
 
 /** Inlines a schema's $ref. The schema's own keywords take precedence. */
-export function resolveSchemaRef(schema: JsonSchemaNode, defs: SchemaDefs): JsonSchemaNode {
+export function resolveSchemaRef(schema: JsonSchemaNode, defs: JsonSchemaDefinitions): JsonSchemaNode {
   const { $ref, ...local } = schema
   const target = $ref === undefined ? undefined : defs[$ref.replace('#/$defs/', '')]
   return target === undefined ? local : { ...resolveSchemaRef(target, defs), ...local }
@@ -44,8 +44,8 @@ export function resolveSchemaRef(schema: JsonSchemaNode, defs: SchemaDefs): Json
 export function listSchemaKeys(
   schema: JsonSchemaNode,
   examples: readonly unknown[],
-  defs: SchemaDefs,
-): readonly SchemaKey[] {
+  defs: JsonSchemaDefinitions,
+): readonly SchemaKeyWithExamples[] {
   const {
     properties = {},
     required = [],

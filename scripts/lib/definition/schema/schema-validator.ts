@@ -3,18 +3,18 @@ import { createRequire } from 'node:module'
 import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js'
 import type { Finding, Renderer } from '../../../../renderers/renderer.ts'
 import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import { keepBestBranchErrors } from './best-branch-errors.ts'
-import { schemaErrorToFinding, suggestKnownKey, parseJsonPointer } from './schema-error-messages.ts'
+import { keepBestSchemaBranchErrors } from './best-branch-errors.ts'
+import { schemaErrorToFinding, suggestKeyForSchemaTypo, parseJsonPointer } from './schema-error-messages.ts'
 import { wrapScalarsInLists } from './wrap-scalars.ts'
 import { preparedChecks } from './prepared-checks.ts'
-import { findUnderIndentedKeys, type UnderIndentedKeys } from './under-indented-keys.ts'
-import { assembleSchema, type LabSchema } from './schema.ts'
-import type { SchemaDefs } from './schema-keys.ts'
-import { displayValue } from '../display-value.ts'
+import { findUnderIndentedYamlKeys, type UnderIndentedYamlKeys } from './under-indented-keys.ts'
+import { assembleLabJsonSchema, type LabJsonSchema } from './schema.ts'
+import type { JsonSchemaDefinitions } from './schema-keys.ts'
+import { formatUntrustedValueForMessage } from '../display-value.ts'
 
 /**
- * Validates one file's value against one entry of $defs and returns all errors. A scalar in place of a list is wrapped
- * in a list, in place.
+ * Validates one file's value against one entry of $defs and returns all errors. Modifies the value: a scalar that
+ * should be a list is wrapped in a list.
  */
 export type SchemaValidator = (def: string, file: string, value: unknown) => readonly Finding[]
 
@@ -32,16 +32,16 @@ export function getSchemaValidator(renderers: readonly Pick<Renderer, 'service' 
 
 function createValidator(renderers: readonly Pick<Renderer, 'service' | 'schema'>[]): SchemaValidator {
   const prepared = preparedChecks !== null && preparedChecks.renderers === renderers ? preparedChecks.checks : {}
-  let assembled: LabSchema | null = null
+  let assembled: LabJsonSchema | null = null
   let compileDef: ReturnType<typeof createDefCompiler> | null = null
   return (def, file, value) => {
     if (prepared[def]?.(value) === true) return []
-    const validate = (compileDef ??= createDefCompiler((assembled ??= assembleSchema(renderers))))(def)
+    const validate = (compileDef ??= createDefCompiler((assembled ??= assembleLabJsonSchema(renderers))))(def)
     if (validate === undefined) throw new Error(`lab.schema.json has no $defs/${def}`)
     if (validate(value)) return []
     const errors = validate.errors ?? []
     if (wrapScalarsInLists(value, errors) && validate(value)) return []
-    const { $defs } = (assembled ??= assembleSchema(renderers)) as { readonly $defs: SchemaDefs }
+    const { $defs } = (assembled ??= assembleLabJsonSchema(renderers)) as { readonly $defs: JsonSchemaDefinitions }
     return errorsToFindings(file, value, validate.errors ?? [], def, $defs)
   }
 }
@@ -71,13 +71,13 @@ function errorsToFindings(
   value: unknown,
   errors: readonly ErrorObject[],
   def: string,
-  defs: SchemaDefs,
+  defs: JsonSchemaDefinitions,
 ): readonly Finding[] {
-  const misplaced = findUnderIndentedKeys(value, defs[def]!, defs)
+  const misplaced = findUnderIndentedYamlKeys(value, defs[def]!, defs)
   const findings = new Map<string, Finding>()
   const found = misplaced.map((keys) => ({ at: JSON.stringify(keys.path), finding: underIndentedError(file, keys) }))
   for (const { at, finding } of found) findings.set(at, finding)
-  for (const error of dropTypoFollowUps(keepBestBranchErrors(errors))) {
+  for (const error of dropTypoFollowUps(keepBestSchemaBranchErrors(errors))) {
     if (misplaced.some((keys) => isCausedByIndentation(keys, error))) continue
     const finding = schemaErrorToFinding(file, value, error, def, defs)
     const key = JSON.stringify([finding.at.path, finding.onKey ?? false, finding.message])
@@ -86,15 +86,18 @@ function errorsToFindings(
   return [...findings.values()]
 }
 
-function underIndentedError(file: string, { path, owner, keys: [first = ''] }: UnderIndentedKeys): Finding {
-  const message = `${displayValue(first)} belongs under ${displayValue(owner)}, but is not indented far enough`
-  const help = `indent it two spaces further than ${displayValue(owner)}`
+function underIndentedError(file: string, { path, owner, keys: [first = ''] }: UnderIndentedYamlKeys): Finding {
+  const message = `${formatUntrustedValueForMessage(first)} belongs under ${formatUntrustedValueForMessage(owner)}, but is not indented far enough`
+  const help = `indent it two spaces further than ${formatUntrustedValueForMessage(owner)}`
   return keyErrorFinding('indented-too-little', { file, path: [...path, first] }, message, help)
 }
 
-/** Whether the error is about an under-indented key, or about the owner that lacks it. */
+/**
+ * Whether the error is caused by a key that is not indented enough. The error may be about that key, or about the
+ * intended parent, which now lacks the key.
+ */
 function isCausedByIndentation(
-  { path, owner, keys }: UnderIndentedKeys,
+  { path, owner, keys }: UnderIndentedYamlKeys,
   { instancePath, keyword, params }: ErrorObject,
 ): boolean {
   const at = parseJsonPointer(instancePath)
@@ -110,7 +113,7 @@ function dropTypoFollowUps(errors: readonly ErrorObject[]): readonly ErrorObject
   if (!errors.some(({ keyword }) => keyword === 'required')) return errors
   const errorId = (path: string, key: string | null) => JSON.stringify([path, key])
   const misspelt = errors.filter(({ keyword }) => keyword === 'additionalProperties')
-  const suggested = new Set(misspelt.map((error) => errorId(error.instancePath, suggestKnownKey(error))))
+  const suggested = new Set(misspelt.map((error) => errorId(error.instancePath, suggestKeyForSchemaTypo(error))))
   return errors.filter(({ keyword, instancePath, params }) => {
     const missing = (params as { missingProperty: string }).missingProperty
     return keyword !== 'required' || !suggested.has(errorId(instancePath, missing))

@@ -5,14 +5,16 @@ import base from './base.schema.json' with { type: 'json' }
 type JsonObject = { readonly [key: string]: unknown }
 
 /** A schema document that only contains definitions. */
-export type LabSchema = JsonObject & { readonly $defs: JsonObject }
+export type LabJsonSchema = JsonObject & { readonly $defs: JsonObject }
 
 /**
  * Returns a JSON Schema 2020-12 document with one $defs entry per kind of file: "lab", "networks", "node", "guest" and
  * each service's name. A service's own $defs are renamed to "<service>.<name>" to avoid collisions. The services'
  * requirement checks are added to the built-in ones.
  */
-export function assembleSchema(renderers: readonly Pick<Renderer, 'service' | 'schema' | 'checks'>[]): LabSchema {
+export function assembleLabJsonSchema(
+  renderers: readonly Pick<Renderer, 'service' | 'schema' | 'checks'>[],
+): LabJsonSchema {
   const defs: Record<string, unknown> = { ...base.$defs, 'base.check': requirementCheckSchema(renderers) }
   for (const { service, schema } of renderers.toSorted((a, b) => (a.service < b.service ? -1 : 1))) {
     if (Object.hasOwn(defs, service)) {

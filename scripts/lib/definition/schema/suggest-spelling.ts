@@ -4,7 +4,7 @@
  */
 
 /** Returns null if no alternative spelling matches the pattern. */
-export function suggestValidSpelling(value: unknown, pattern: string | undefined): string | null {
+export function suggestSizeOrTimeSpelling(value: unknown, pattern: string | undefined): string | null {
   if (pattern === undefined || (typeof value !== 'string' && typeof value !== 'number')) return null
   return listSpellings(String(value)).find((text) => new RegExp(pattern, 'u').test(text)) ?? null
 }

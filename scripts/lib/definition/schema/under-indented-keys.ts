@@ -1,27 +1,27 @@
 /** Detects under-indented keys, which are siblings of the key that they should be nested in. */
-import { closestMatch } from '../../../../renderers/shared/did-you-mean.ts'
-import { resolveSchemaRef, type SchemaDefs, type JsonSchemaNode } from './schema-keys.ts'
+import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
+import { resolveSchemaRef, type JsonSchemaDefinitions, type JsonSchemaNode } from './schema-keys.ts'
 import { isRecord } from '../is-record.ts'
 
-export interface UnderIndentedKeys {
-  /** The path of the map that contains both the owner and the keys. */
+export interface UnderIndentedYamlKeys {
+  /** The path of the map that contains both the under-indented keys and their intended parent, `owner`. */
   readonly path: readonly string[]
-  /** The key that they should be nested in. */
+  /** The key that the under-indented keys should be nested in. */
   readonly owner: string
-  /** In file order, and never empty. */
+  /** The under-indented keys in file order. Never empty. */
   readonly keys: readonly string[]
 }
 
 /** Only call this for a value that failed schema validation. */
-export function findUnderIndentedKeys(
+export function findUnderIndentedYamlKeys(
   value: unknown,
   schema: JsonSchemaNode,
-  defs: SchemaDefs,
+  defs: JsonSchemaDefinitions,
   path: readonly string[] = [],
-): readonly UnderIndentedKeys[] {
+): readonly UnderIndentedYamlKeys[] {
   if (!isRecord(value)) return []
   const shape = mapShape(schema, defs)
-  const found: UnderIndentedKeys[] = []
+  const found: UnderIndentedYamlKeys[] = []
   let owner: string | null = null
   let keys: string[] = []
   for (const [key, item] of Object.entries(value)) {
@@ -31,19 +31,19 @@ export function findUnderIndentedKeys(
     }
     ;[owner, keys] = [key, []]
     const inner = findProperty(shape.properties, key) ?? shape.named
-    if (inner !== null) found.push(...findUnderIndentedKeys(item, inner, defs, [...path, key]))
+    if (inner !== null) found.push(...findUnderIndentedYamlKeys(item, inner, defs, [...path, key]))
   }
   return found
 }
 
 type Entry = readonly [key: string, value: unknown]
 
-/** Whether a key that follows the owner belongs inside the owner and is not valid at its current level. */
+/** Whether a key is invalid at its current level and belongs inside the preceding key, its owner. */
 function belongsUnderOwner(
   { properties, named }: MapShape,
   [owner, ownerValue]: Entry,
   [key, item]: Entry,
-  defs: SchemaDefs,
+  defs: JsonSchemaDefinitions,
 ): boolean {
   const isEmpty = ownerValue === null
   if (!isEmpty && (!isRecord(ownerValue) || Object.hasOwn(ownerValue, key))) return false
@@ -52,12 +52,12 @@ function belongsUnderOwner(
     const ownerShape = mapShape(ownerSchema, defs)
     if (Object.hasOwn(properties, key)) return false
     if (Object.hasOwn(ownerShape.properties, key)) return true
-    // After an empty owner, a user-chosen name is more likely than two typos in one word: "services" is not a typo of
-    // "survives".
-    return isEmpty && ownerShape.named !== null && closestMatch(key, Object.keys(properties), 1) === null
+    // If the intended parent is empty, the key is more likely a user-chosen name than a known key with two typos. For
+    // example, "services" is not a typo of "survives".
+    return isEmpty && ownerShape.named !== null && closestNameByEditDistance(key, Object.keys(properties), 1) === null
   }
-  // In a map of user-chosen names, a key that matches a property of the owner counts as that property, unless its value
-  // would be valid for a name.
+  // The key is in a map of user-chosen names, but also matches a property of the intended parent. It counts as that
+  // property, unless its value would be a valid entry of the map.
   if (named === null || isRecord(item)) return false
   return Object.hasOwn(mapShape(named, defs).properties, key) && (isEmpty || !acceptsString(named, defs))
 }
@@ -68,7 +68,7 @@ interface MapShape {
   readonly named: JsonSchemaNode | null
 }
 
-function mapShape(schema: JsonSchemaNode, defs: SchemaDefs): MapShape {
+function mapShape(schema: JsonSchemaNode, defs: JsonSchemaDefinitions): MapShape {
   const { properties = {}, additionalProperties: others, anyOf = [], oneOf = [] } = resolveSchemaRef(schema, defs)
   const forms = [...anyOf, ...oneOf].map((form) => mapShape(form, defs))
   return {
@@ -79,7 +79,7 @@ function mapShape(schema: JsonSchemaNode, defs: SchemaDefs): MapShape {
   }
 }
 
-function acceptsString(schema: JsonSchemaNode, defs: SchemaDefs): boolean {
+function acceptsString(schema: JsonSchemaNode, defs: JsonSchemaDefinitions): boolean {
   const { type, anyOf = [], oneOf = [] } = resolveSchemaRef(schema, defs)
   return [type].flat().includes('string') || [...anyOf, ...oneOf].some((form) => acceptsString(form, defs))
 }

@@ -2,15 +2,20 @@
 import { Composer, Parser } from 'yaml'
 import type { CST, Document } from 'yaml'
 import { sanitizeForDisplay } from '../display-value.ts'
-import { findAliasErrors, findAliasTargets, firstAliasSpan, type YamlAliasTargets } from './yaml-alias.ts'
+import {
+  findYamlAliasErrors,
+  findYamlAliasTargets,
+  firstYamlAliasTextSpan,
+  type YamlAliasTargets,
+} from './yaml-alias.ts'
 import {
   findDuplicateYamlKeys,
   findYamlSyntaxError,
-  yamlLimitError,
+  yamlSizeLimitError,
   type TextSpan,
   type YamlProblem,
 } from './yaml-errors.ts'
-import { findExcessiveNesting, checkExpandedYamlSize } from './yaml-limits.ts'
+import { findExcessiveYamlNesting, checkExpandedYamlSize } from './yaml-limits.ts'
 import { locateYamlPath } from './yaml-locate.ts'
 
 export interface ParsedYaml {
@@ -31,19 +36,19 @@ const options = {
   stringKeys: true,
   resolveKnownTags: false,
   prettyErrors: false,
-  // findDuplicateYamlKeys() does this check, because yaml compares each key with all others and takes minutes for a
-  // hundred thousand keys.
+  // findDuplicateYamlKeys() checks for duplicate keys instead. The yaml library compares each key with all others,
+  // which takes minutes for a hundred thousand keys.
   uniqueKeys: false,
   logLevel: 'error',
 } as const
 
-/** In UTF-16 units. Composing takes seconds per MiB. */
+/** In UTF-16 units. The length is limited because the yaml library needs seconds per MiB to build a document. */
 const maxTextLength = 512 * 1024
 
 /** Parses a single YAML 1.2 document with merge keys. Never throws, whatever the text. */
 export function parseYaml(text: string): ParsedYaml {
   if (text.length > maxTextLength)
-    return invalidYaml(yamlLimitError(`the file is longer than ${maxTextLength} characters`, { start: 0, end: 1 }))
+    return invalidYaml(yamlSizeLimitError(`the file is longer than ${maxTextLength} characters`, { start: 0, end: 1 }))
   const conflict = text.search(/^<{7}(?: |\r?$)/m)
   if (conflict >= 0) {
     const conflictText = {
@@ -53,17 +58,17 @@ export function parseYaml(text: string): ParsedYaml {
     return invalidYaml({ rule: 'yaml-syntax', at: { start: conflict, end: conflict + 7 }, ...conflictText })
   }
   const tokens = [...new Parser().parse(text)]
-  const tooDeepOffset = findExcessiveNesting(tokens)
+  const tooDeepOffset = findExcessiveYamlNesting(tokens)
   if (tooDeepOffset !== null)
     return invalidYaml(
-      yamlLimitError('lists and maps are nested more than 64 levels deep', {
+      yamlSizeLimitError('lists and maps are nested more than 64 levels deep', {
         start: tooDeepOffset,
         end: tooDeepOffset + 1,
       }),
     )
   const [document, second] = [...new Composer(options).compose(tokens, true, text.length)]
   if (document === undefined)
-    return invalidYaml(yamlLimitError('the file contains no YAML document', { start: 0, end: 1 }))
+    return invalidYaml(yamlSizeLimitError('the file contains no YAML document', { start: 0, end: 1 }))
   if (second === undefined) return fromDocument(document, tokens, text)
   const at = { start: second.range[0], end: second.range[0] + 3 }
   const help = 'remove this "---" and everything after it'
@@ -80,8 +85,8 @@ function fromDocument(document: Document.Parsed, tokens: readonly CST.Token[], t
   if (syntax !== null) return invalidYaml(syntax)
   // Few files have aliases, and searching for them takes a third of the time.
   const hasAliases = text.includes('*') || text.includes('<<')
-  const targets: YamlAliasTargets = hasAliases ? findAliasTargets(document) : new Map()
-  const faults = [...findDuplicateYamlKeys(document), ...(hasAliases ? findAliasErrors(document, targets) : [])]
+  const targets: YamlAliasTargets = hasAliases ? findYamlAliasTargets(document) : new Map()
+  const faults = [...findDuplicateYamlKeys(document), ...(hasAliases ? findYamlAliasErrors(document, targets) : [])]
   if (faults.length > 0) return invalidYaml(...faults)
   let value: unknown
   try {
@@ -92,10 +97,10 @@ function fromDocument(document: Document.Parsed, tokens: readonly CST.Token[], t
       error instanceof ReferenceError
         ? 'the file has too many values once its aliases (*NAME) are expanded'
         : firstMessageLine(error)
-    return invalidYaml(yamlLimitError(message, firstAliasSpan(document)))
+    return invalidYaml(yamlSizeLimitError(message, firstYamlAliasTextSpan(document)))
   }
   const limitMessage = checkExpandedYamlSize(value)
-  if (limitMessage !== null) return invalidYaml(yamlLimitError(limitMessage, firstAliasSpan(document)))
+  if (limitMessage !== null) return invalidYaml(yamlSizeLimitError(limitMessage, firstYamlAliasTextSpan(document)))
   return {
     value,
     faults: [],

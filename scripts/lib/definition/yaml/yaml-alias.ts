@@ -11,7 +11,7 @@ import { yamlNodeSpan, type TextSpan, type YamlProblem } from './yaml-errors.ts'
 export type YamlAliasTargets = ReadonlyMap<Alias, Node>
 
 /** Aliases without an anchor are omitted. */
-export function findAliasTargets(document: Document.Parsed): YamlAliasTargets {
+export function findYamlAliasTargets(document: Document.Parsed): YamlAliasTargets {
   const anchors = new Map<string, Node>()
   const targets = new Map<Alias, Node>()
   visit(document, {
@@ -31,7 +31,7 @@ export function findAliasTargets(document: Document.Parsed): YamlAliasTargets {
  * Finds aliases without an anchor, and aliases inside their own target. The yaml library gives no position for the
  * former and does not report the latter.
  */
-export function findAliasErrors(document: Document.Parsed, targets: YamlAliasTargets): YamlProblem[] {
+export function findYamlAliasErrors(document: Document.Parsed, targets: YamlAliasTargets): YamlProblem[] {
   const errors: YamlProblem[] = []
   const addError = (at: Node, message: string, help: string) => {
     errors.push({ rule: 'yaml-alias', at: yamlNodeSpan(at), message, help })
@@ -52,7 +52,8 @@ export function findAliasErrors(document: Document.Parsed, targets: YamlAliasTar
     },
     Map(_key, map) {
       for (const pair of map.items) {
-        if (!isMergeKey(pair) || mergeKeySources(targets, pair).every((source) => isMap(source))) continue
+        if (!isYamlMergeKey(pair) || resolveYamlMergeKeySources(targets, pair).every((source) => isMap(source)))
+          continue
         addError(pair.key as Node, '"<<:" can only merge maps', 'write a map after "<<:", or a list of maps')
       }
     },
@@ -61,7 +62,7 @@ export function findAliasErrors(document: Document.Parsed, targets: YamlAliasTar
 }
 
 /** Falls back to the start of the file if there is no alias. */
-export function firstAliasSpan(document: Document.Parsed): TextSpan {
+export function firstYamlAliasTextSpan(document: Document.Parsed): TextSpan {
   let found: TextSpan | null = null
   visit(document, {
     Alias(_key, alias) {
@@ -73,12 +74,12 @@ export function firstAliasSpan(document: Document.Parsed): TextSpan {
 }
 
 /** Whether the pair's key is an unquoted <<. */
-export function isMergeKey(pair: Pair): boolean {
+export function isYamlMergeKey(pair: Pair): boolean {
   return isScalar(pair.key) && pair.key.source === '<<' && pair.key.type === 'PLAIN'
 }
 
 /** Returns the nodes that a merge key refers to, either one map or a list of maps. */
-export function mergeKeySources(targets: YamlAliasTargets, pair: Pair): (Node | null)[] {
+export function resolveYamlMergeKeySources(targets: YamlAliasTargets, pair: Pair): (Node | null)[] {
   const source = resolveYamlAlias(targets, pair.value as Node | null)
   return isSeq(source) ? (source.items as Node[]).map((item) => resolveYamlAlias(targets, item)) : [source]
 }

@@ -1,9 +1,9 @@
 /** Errors that make a file invalid as YAML. */
 import { isScalar, visit } from 'yaml'
 import type { CST, Document, Node, YAMLError } from 'yaml'
-import { sanitizeForDisplay, displayValue } from '../display-value.ts'
-import { findUnclosedDelimiter, findMismatchedBracket } from './yaml-unclosed.ts'
-import { findOverIndentedLine, findYamlTypoAtOffset } from './yaml-typo.ts'
+import { sanitizeForDisplay, formatUntrustedValueForMessage } from '../display-value.ts'
+import { findUnclosedYamlQuoteOrBracket, findMismatchedBracket } from './yaml-unclosed.ts'
+import { findOverIndentedYamlLine, findYamlTypoAtOffset } from './yaml-typo.ts'
 
 export interface YamlProblem {
   readonly rule: 'yaml-syntax' | 'yaml-duplicate-key' | 'yaml-alias' | 'yaml-tag' | 'yaml-version' | 'yaml-too-much'
@@ -33,11 +33,11 @@ export function findYamlSyntaxError(
   const [first] = errors
   if (first === undefined) return null
   const missingCharOffsets = errors.filter(({ code }) => code === 'MISSING_CHAR').map(({ pos }) => pos[0])
-  const unclosed = findUnclosedDelimiter(tokens, missingCharOffsets)
+  const unclosed = findUnclosedYamlQuoteOrBracket(tokens, missingCharOffsets)
   if (unclosed !== null) return unclosedError(findMismatchedBracket(text, unclosed))
   const typo =
     findYamlTypoAtOffset(text, first.pos[0]) ??
-    (first.code === 'BLOCK_AS_IMPLICIT_KEY' ? findOverIndentedLine(text, first.pos[0]) : null)
+    (first.code === 'BLOCK_AS_IMPLICIT_KEY' ? findOverIndentedYamlLine(text, first.pos[0]) : null)
   return typo === null ? fromParserError(first) : { rule: 'yaml-syntax', ...typo }
 }
 
@@ -85,7 +85,7 @@ export function findDuplicateYamlKeys(document: Document.Parsed): YamlProblem[] 
         const name = String(key.value)
         if (seen.has(name)) {
           const help = 'remove one of the two'
-          const message = `the key ${displayValue(name)} appears twice`
+          const message = `the key ${formatUntrustedValueForMessage(name)} appears twice`
           errors.push({ rule: 'yaml-duplicate-key', at: yamlNodeSpan(key), message, help })
         }
         seen.add(name)
@@ -96,7 +96,7 @@ export function findDuplicateYamlKeys(document: Document.Parsed): YamlProblem[] 
 }
 
 /** The error for a file that exceeds a size or complexity limit. */
-export function yamlLimitError(message: string, at: TextSpan): YamlProblem {
+export function yamlSizeLimitError(message: string, at: TextSpan): YamlProblem {
   return { rule: 'yaml-too-much', at, message, help: 'use less nesting and fewer aliases' }
 }
 

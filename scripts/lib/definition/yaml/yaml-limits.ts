@@ -9,17 +9,17 @@ const maxValues = 100_000
  * 2.9.1 are not recursive, but its composer is. Two deep documents, in flow or block style, crash the process with the
  * uncatchable "RegExpCompiler Allocation failed".
  */
-export function findExcessiveNesting(tokens: readonly CST.Token[]): number | null {
+export function findExcessiveYamlNesting(tokens: readonly CST.Token[]): number | null {
   const pending = tokens.map((token) => ({ token, depth: 0 }))
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     if (next.depth > maxDepth) return next.token.offset
-    for (const token of childTokens(next.token)) pending.push({ token, depth: next.depth + 1 })
+    for (const token of listYamlChildTokens(next.token)) pending.push({ token, depth: next.depth + 1 })
   }
   return null
 }
 
 /** Returns the keys and values directly below a token. */
-export function childTokens(token: CST.Token): CST.Token[] {
+export function listYamlChildTokens(token: CST.Token): CST.Token[] {
   if (token.type === 'document') return token.value === undefined ? [] : [token.value]
   if (!('items' in token)) return []
   return token.items.flatMap((item) => [item.key, item.value].filter((child) => child !== undefined && child !== null))

@@ -1,7 +1,7 @@
 /** Maps a path in a YAML value back to its position in the text. */
 import { isCollection, isMap, isScalar, isSeq } from 'yaml'
 import type { Document, Node, Pair, ParsedNode, YAMLMap } from 'yaml'
-import { isMergeKey, mergeKeySources, resolveYamlAlias, type YamlAliasTargets } from './yaml-alias.ts'
+import { isYamlMergeKey, resolveYamlMergeKeySources, resolveYamlAlias, type YamlAliasTargets } from './yaml-alias.ts'
 import { yamlNodeSpan, type TextSpan } from './yaml-errors.ts'
 
 /** Locates a value or its key. A missing value is located at its parent. */
@@ -38,7 +38,7 @@ function findChild(targets: YamlAliasTargets, parent: Node | null, step: string)
   if (!isMap(node)) return null
   const direct = pairsByKey(node).get(step)
   if (direct !== undefined) return { key: direct.key, value: direct.value }
-  const merged = node.items.filter(isMergeKey).flatMap((pair) => mergeKeySources(targets, pair))
+  const merged = node.items.filter(isYamlMergeKey).flatMap((pair) => resolveYamlMergeKeySources(targets, pair))
   return merged.map((source) => findChild(targets, source, step)).find((found) => found !== null) ?? null
 }
 
@@ -58,7 +58,7 @@ function pairsByKey(map: YAMLMap): Pairs {
   return byKey
 }
 
-/** A block or an empty value is clearer when shown at its key. */
+/** An error about a block or an empty value is clearer if it points at the key. */
 function isBlockOrEmpty(node: Node | null): boolean {
   if (isCollection(node)) return node.flow !== true
   return node?.range === undefined || node.range === null || node.range[0] === node.range[1]

@@ -34,7 +34,7 @@ const typos: readonly {
   },
 ]
 
-/** For a line that has no other colon that YAML would accept after the key. Returns null if there is no typo. */
+/** Call this only for a line in which YAML finds no valid colon after the key. Returns null if there is no typo. */
 export function findYamlTypoInLine(line: string, start: number): YamlTypo | null {
   for (const { pattern, describe } of typos) {
     const [, before = '', name = '', character = ''] = pattern.exec(line) ?? []
@@ -51,8 +51,11 @@ export function findYamlTypoAtOffset(text: string, offset: number): YamlTypo | n
   return findYamlTypoInLine(text.slice(start).split('\n', 1)[0] ?? '', start)
 }
 
-/** Reports the line after the offset if it is indented further than the offset's line, which already has a value. */
-export function findOverIndentedLine(text: string, offset: number): YamlTypo | null {
+/**
+ * The line at `offset` already has a value, so the next line must not be indented further. Reports that next line if it
+ * is.
+ */
+export function findOverIndentedYamlLine(text: string, offset: number): YamlTypo | null {
   const start = text.lastIndexOf('\n', offset - 1) + 1
   const [currentLine = '', nextLine = ''] = text.slice(start).split('\n', 2)
   if (/:(?:\s|$)/.test(currentLine.slice(offset - start)) || indentWidth(nextLine) <= indentWidth(currentLine))

@@ -3,13 +3,13 @@
  * of the file.
  */
 import type { CST } from 'yaml'
-import { childTokens } from './yaml-limits.ts'
+import { listYamlChildTokens } from './yaml-limits.ts'
 
 /**
  * Returns the offset of the first unclosed quote or bracket, or null. `missingQuoteOffsets` are the offsets at which
  * the composer expected a closing quote.
  */
-export function findUnclosedDelimiter(
+export function findUnclosedYamlQuoteOrBracket(
   tokens: readonly CST.Token[],
   missingQuoteOffsets: readonly number[],
 ): number | null {
@@ -17,8 +17,8 @@ export function findUnclosedDelimiter(
   const pending = [...tokens]
   for (let token = pending.pop(); token !== undefined; token = pending.pop()) {
     if (isUnclosed(token, missingQuoteOffsets) && (first === null || token.offset < first)) first = token.offset
-    // Pushed one by one, because a file can have more tokens than a call can take arguments.
-    for (const child of childTokens(token)) pending.push(child)
+    // Pushed one by one, because spreading a very long list would exceed the limit on function arguments.
+    for (const child of listYamlChildTokens(token)) pending.push(child)
   }
   return first
 }

@@ -1,8 +1,8 @@
 /** Summarizes why a step's probes failed, with the root cause first and each host's failure listed once. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import type { GroupHealth, GroupView } from './group-health.ts'
+import type { AvailabilityGroupHealth, GroupHealthCheckSpec } from './group-health.ts'
 
-export interface FailureDiagnosis {
+export interface ProbeFailureDiagnosis {
   /** A summary for the user: what to check first, followed briefly by its consequences. */
   readonly text: string
   /** Every failure, one per probe and group. */
@@ -20,11 +20,11 @@ interface GroupFailure {
  * `groupResults` those of the groups. Unreachable hosts are listed first, then failed host probes. Without either, the
  * first unhealthy group is the cause.
  */
-export function diagnoseFailures(
-  hostResults: readonly (readonly [GroupView, GroupHealth])[],
-  groupResults: readonly (readonly [GroupView, GroupHealth])[],
+export function diagnoseProbeFailures(
+  hostResults: readonly (readonly [GroupHealthCheckSpec, AvailabilityGroupHealth])[],
+  groupResults: readonly (readonly [GroupHealthCheckSpec, AvailabilityGroupHealth])[],
   lost: ReadonlySet<string>,
-): FailureDiagnosis | null {
+): ProbeFailureDiagnosis | null {
   const unreachable = new Map(
     [...hostResults, ...groupResults].flatMap(([, health]) => [...health.away]).filter(([host]) => !lost.has(host)),
   )
@@ -46,7 +46,7 @@ export function diagnoseFailures(
 }
 
 function listGroupFailures(
-  [view, health]: readonly [GroupView, GroupHealth],
+  [view, health]: readonly [GroupHealthCheckSpec, AvailabilityGroupHealth],
   lost: ReadonlySet<string>,
 ): readonly GroupFailure[] {
   const group = view.group.id

@@ -1,59 +1,71 @@
 /** Checks whether a group is healthy by running probes on each member's host. */
 import type { AgreementCheck, Group, Id, GroupMember, PerHost } from '../../../../renderers/renderer.ts'
-import type { Bundle } from '../../bundle/rendering.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import { updatePeerAddressProbes } from './peer-address-probes.ts'
-import { intermediateMember } from '../state/intermediate-member.ts'
-import { matchWithTimeout } from '../host/regex-timeout.ts'
-import { runBatchedCommands } from '../host/probe.ts'
+import { buildMidRolloutGroupMember } from '../state/intermediate-member.ts'
+import { matchRegexWithTimeout } from '../host/regex-timeout.ts'
+import { runBatchedHostCommands } from '../host/probe.ts'
 import { describeProbeFailure, type CommandResult } from '../host/probe-failure.ts'
 import type { Session } from '../host/session.ts'
 
 /** How far a rollout has progressed between the old and the new state of the lab. */
-export interface RolloutPosition {
-  readonly before: PerHost<Bundle>
-  readonly after: PerHost<Bundle>
-  /** Whether every change to this host is confirmed, so that its members are those of `after`. */
+export interface RolloutProgressLookup {
+  readonly before: PerHost<HostConfigBundle>
+  readonly after: PerHost<HostConfigBundle>
+  /** Whether every change to this host is confirmed, so that the new lab (`after`) defines its group members. */
   isUpdated(host: string): boolean
   /** Whether at least one change to this host is confirmed. */
   isTouched(host: string): boolean
   /** Whether a change to the member itself is confirmed or about to be. */
   hasBegun(member: Pick<GroupMember, 'id' | 'host'>): boolean
-  /** Whether all new members of the group are present, so that its definition in `after` applies. */
+  /**
+   * Whether all new members of the group are present, so that the group's definition in the new lab (`after`) applies.
+   */
   isCompleted(group: Id): boolean
 }
 
-export interface GroupView {
+export interface GroupHealthCheckSpec {
   readonly group: Group
   readonly members: readonly GroupMember[]
-  /** The agreement checks of hosts that have not changed yet, by host. All other hosts run the group's checks. */
+  /**
+   * An agreement check requires all members to report the same value. These are the old checks, for each host that has
+   * not changed yet. All other hosts run the group's checks.
+   */
   readonly agree?: PerHost<readonly AgreementCheck[]>
-  /** Whether the agreed values show that nothing is still running that could fail, so that no soak is needed. */
-  isFinished?(common: GroupHealth['common']): boolean
+  /**
+   * Whether the values that the members report show that nothing is still running that could fail. The group then needs
+   * no further monitoring.
+   */
+  isFinished?(common: AvailabilityGroupHealth['common']): boolean
   /** Called with each result as it arrives. */
-  onResult?(health: GroupHealth): void
+  onResult?(health: AvailabilityGroupHealth): void
 }
 
-export interface GroupHealth {
+export interface AvailabilityGroupHealth {
   /** Unhealthy members, with the reason. */
   readonly down: ReadonlyMap<Id, string>
   /** Unreachable hosts of members, with the reason. */
   readonly away: ReadonlyMap<string, string>
   /** The agreement checks that failed, as messages. */
   readonly disagree: readonly string[]
-  /** The values that the members agree on, by check title. They must not change during a soak. */
+  /**
+   * The values that all members report identically, by check title. The values must not change while the group is
+   * monitored after a step.
+   */
   readonly common: ReadonlyMap<string, string>
   /** How long the current failures may be tolerated while the group is monitored. Absent if they are not tolerated. */
   readonly pausesSeconds?: number
 }
 
 /**
- * Returns a group with the members to probe at this point of the rollout. Once the group is completed these are all new
- * members. Until then they are the remaining old ones, because a new member cannot be up before its peers know it. A
- * probe that comes only from a host's own manifest runs on that host alone, so that one host cannot make another run a
+ * Returns the group with the members to probe at this point of the rollout. Until all new members are present, only the
+ * remaining old members are probed, because a new member cannot be up before its peers know it. After that, the members
+ * of the new definition are probed.
+ * A probe that only one host's manifest defines runs on that host alone, so that one host cannot make another run a
  * command.
  */
-export function buildGroupView(id: Id, position: RolloutPosition): GroupView | null {
+export function buildGroupHealthCheckSpec(id: Id, position: RolloutProgressLookup): GroupHealthCheckSpec | null {
   const next = findGroup(position.after, id)
   const old = findGroup(position.before, id)
   const group = next ?? old
@@ -85,9 +97,10 @@ function currentMemberDefinition(
   before: GroupMember,
   after: GroupMember | undefined,
   grows: boolean,
-  position: RolloutPosition,
+  position: RolloutProgressLookup,
 ): GroupMember | null {
-  if (!position.isUpdated(before.host)) return position.hasBegun(before) ? intermediateMember(before, after) : before
+  if (!position.isUpdated(before.host))
+    return position.hasBegun(before) ? buildMidRolloutGroupMember(before, after) : before
   if (after === undefined) return null
   return grows ? withCommonProbes(after, before) : after
 }
@@ -98,7 +111,7 @@ function currentMemberDefinition(
  */
 function previousAgreementChecks(
   id: Id,
-  position: RolloutPosition,
+  position: RolloutProgressLookup,
   members: readonly GroupMember[],
 ): PerHost<readonly AgreementCheck[]> {
   const waiting = members.filter(
@@ -112,17 +125,20 @@ function previousAgreementChecks(
   )
 }
 
-/** While members are still to join, runs only the probes that both definitions share, and expects the old results. */
+/**
+ * While new members are still to join the group, keeps only the probes that the old and new definitions share, and
+ * expects the old results.
+ */
 function withCommonProbes(after: GroupMember, before: GroupMember): GroupMember {
   const commands = new Set(after.up.map(({ run }) => JSON.stringify(run)))
   return { ...after, up: before.up.filter(({ run }) => commands.has(JSON.stringify(run))) }
 }
 
-function findGroup(bundles: PerHost<Bundle>, id: Id): Group | null {
+function findGroup(bundles: PerHost<HostConfigBundle>, id: Id): Group | null {
   return Object.values(bundles).flatMap((bundle) => bundle.groups.filter((group) => group.id === id))[0] ?? null
 }
 
-function findMember(bundle: Bundle | undefined, group: Id, member: Id): GroupMember | undefined {
+function findMember(bundle: HostConfigBundle | undefined, group: Id, member: Id): GroupMember | undefined {
   return bundle?.groups.find((each) => each.id === group)?.members.find((each) => each.id === member)
 }
 
@@ -130,11 +146,11 @@ function findMember(bundle: Bundle | undefined, group: Id, member: Id): GroupMem
  * Runs the probes and agreement checks of every member. Members on an unreachable host count as down, and hosts in
  * `lost` are not contacted. A member on an unmanaged host is covered by the other members' probes.
  */
-export async function checkGroupHealth(
-  view: GroupView,
+export async function probeAvailabilityGroupHealth(
+  view: GroupHealthCheckSpec,
   session: Session,
   lost: ReadonlySet<string>,
-): Promise<GroupHealth> {
+): Promise<AvailabilityGroupHealth> {
   const agreementChecks = ({ host }: GroupMember) => view.agree?.[host] ?? view.group.agree
   const members = view.members.filter(({ host }) => host !== '')
   const results = await Promise.all(
@@ -142,7 +158,7 @@ export async function checkGroupHealth(
       const agreements = agreementChecks(member)
       if (lost.has(member.host)) return { member, fault: 'assumed to be down', picks: null }
       try {
-        const outputs = await runBatchedCommands(
+        const outputs = await runBatchedHostCommands(
           member.host,
           session,
           [...member.up, ...agreements].map((each) => each.run),
@@ -156,7 +172,7 @@ export async function checkGroupHealth(
         const picks = new Map(
           agreements.map((agreement, index) => [
             agreement.title,
-            extractAgreementValue(agreement, outputs[member.up.length + index] as CommandResult),
+            extractValueMembersMustAgreeOn(agreement, outputs[member.up.length + index] as CommandResult),
           ]),
         )
         return { member, fault: faults.length > 0 ? faults.join('; ') : null, picks, pauses }
@@ -199,14 +215,22 @@ export async function checkGroupHealth(
 }
 
 /** Returns why the group is unhealthy, or null if it is healthy. Members on lost hosts are ignored. */
-export function describeUnhealthyGroup(view: GroupView, health: GroupHealth, lost: ReadonlySet<string>): string | null {
+export function describeUnhealthyGroup(
+  view: GroupHealthCheckSpec,
+  health: AvailabilityGroupHealth,
+  lost: ReadonlySet<string>,
+): string | null {
   const down = view.members.filter((member) => !lost.has(member.host) && health.down.has(member.id))
   const reasons = [...down.map((member) => `${member.id}: ${health.down.get(member.id)}`), ...health.disagree]
   return reasons.length === 0 ? null : reasons.join('; ')
 }
 
 /** Returns a message if the group would fall below its minimum without the `interrupted` members, otherwise null. */
-export function checkGroupMinimum(view: GroupView, health: GroupHealth, interrupted: readonly Id[]): string | null {
+export function checkGroupKeepsMinimumMembers(
+  view: GroupHealthCheckSpec,
+  health: AvailabilityGroupHealth,
+  interrupted: readonly Id[],
+): string | null {
   const remaining = view.members.filter((member) => !health.down.has(member.id) && !interrupted.includes(member.id))
   const count =
     view.group.kind === 'quorum' ? remaining.reduce((sum, member) => sum + member.votes, 0) : remaining.length
@@ -215,10 +239,10 @@ export function checkGroupMinimum(view: GroupView, health: GroupHealth, interrup
 }
 
 /** Returns an empty string if the pattern does not match or times out. */
-export function extractAgreementValue(agreement: AgreementCheck, result: CommandResult): string {
+export function extractValueMembersMustAgreeOn(agreement: AgreementCheck, result: CommandResult): string {
   const found = (expression: RegExp, text: string) =>
     [...text.matchAll(expression)].map((match) => match[1] ?? match[0]).join(' ')
-  return matchWithTimeout(agreement.pick, 'gm', result.stdout, found) ?? ''
+  return matchRegexWithTimeout(agreement.pick, 'gm', result.stdout, found) ?? ''
 }
 
 function describeDisagreement(

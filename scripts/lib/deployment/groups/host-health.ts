@@ -1,22 +1,22 @@
 /**
- * Builds the health checks for a single host that a step changes: the part's own probes, and whether the affected
- * systemd units are stable.
+ * Builds the health checks for a single host that a step changes: the changed service's own probes, and whether the
+ * affected systemd units are stable.
  */
 import type { HostAction, AgreementCheck, Probe } from '../../../../renderers/renderer.ts'
-import { unitStabilitySeconds } from '../../rollout/duration.ts'
-import type { GroupView } from './group-health.ts'
+import { systemdUnitMinUptimeSeconds } from '../../rollout/duration.ts'
+import type { GroupHealthCheckSpec } from './group-health.ts'
 
 /**
- * Models the host as a group with one member. A unit that was started, restarted or reloaded must be up and keep the
- * same invocation for `unitStabilitySeconds`. If `isFreshHost` is set, nothing of the lab has run there yet and the unit only
- * has to be up, because there is nothing to roll back to. Oneshot units are not monitored.
+ * Models the host as a group with one member. A unit that was started, restarted or reloaded must be up, and must not
+ * restart for `systemdUnitMinUptimeSeconds`. `isFreshHost` means that nothing of the lab has run on the host yet. The unit
+ * then only has to be up, because there is nothing to roll back to. Oneshot units are not monitored.
  */
-export function buildHostHealthView(
+export function buildHostHealthCheckSpec(
   host: string,
   probes: readonly Probe[],
   acts: readonly HostAction[] = [],
   isFreshHost = false,
-): GroupView {
+): GroupHealthCheckSpec {
   const units = startedOrReloadedUnits(acts)
   const up = [
     ...probes,
@@ -25,7 +25,7 @@ export function buildHostHealthView(
     ),
   ]
   const member = { id: host, host, votes: 0, needs: [], provides: [], up }
-  const soakSeconds = isFreshHost || units.length === 0 ? 0 : unitStabilitySeconds
+  const soakSeconds = isFreshHost || units.length === 0 ? 0 : systemdUnitMinUptimeSeconds
   const agree = isFreshHost ? [] : units.map(sameInvocationCheck)
   return {
     group: { id: host, kind: 'pool', minimum: 0, soakSeconds, members: [member], agree },
@@ -35,7 +35,7 @@ export function buildHostHealthView(
   }
 }
 
-/** Whether one of the part's own probes already requires the unit to be active, which is the stricter check. */
+/** Whether one of the service's own probes already requires the unit to be active, which is the stricter check. */
 function isProbedAsActive(unit: string, probes: readonly Probe[]): boolean {
   return probes.some(
     ({ run, exit }) => run.join(' ') === `systemctl is-active ${unit}` && exit.every((code) => code === 0),
@@ -48,8 +48,8 @@ function startedOrReloadedUnits(acts: readonly HostAction[]): readonly string[] 
 }
 
 /**
- * "activating" is rejected because the unit action has finished by now, so that state means systemd is waiting to
- * restart a crashed unit.
+ * Also rejects the state "activating". The start or restart has finished by now, so "activating" means that systemd is
+ * waiting to restart a crashed unit.
  */
 function unitNotFailedProbe(unit: string): Probe {
   return {

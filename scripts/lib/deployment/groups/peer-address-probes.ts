@@ -3,18 +3,18 @@
  * current address.
  */
 import type { GroupMember, Probe } from '../../../../renderers/renderer.ts'
-import type { RolloutPosition } from './group-health.ts'
+import type { RolloutProgressLookup } from './group-health.ts'
 
 /**
- * Returns `member` with the probes that match its peers' current addresses. `before` and `after` are its old and new
- * definitions. A peer that is partly updated, or updated before the member, is not probed from here, because that peer
- * probes this host itself.
+ * Returns `member` with the probes that match its peers' current addresses. `before` and `after` are the member's old
+ * and new definitions. The member does not probe a peer that is partly updated or was updated first, because that peer
+ * probes the member instead.
  */
 export function updatePeerAddressProbes(
   member: GroupMember,
   before: GroupMember | undefined,
   after: GroupMember | undefined,
-  position: Pick<RolloutPosition, 'isUpdated' | 'isTouched'>,
+  position: Pick<RolloutProgressLookup, 'isUpdated' | 'isTouched'>,
 ): GroupMember {
   const [old, next] = [addressProbesByPeer(before), addressProbesByPeer(after)]
   const moved = [...old].filter(

@@ -1,18 +1,20 @@
-/** Wraps group views to record their latest health, so that a failure can be reported with its cause. */
-import type { GroupHealth, GroupView } from './group-health.ts'
+/** Records the latest health check result of each group, so that a failure can be reported with its cause. */
+import type { AvailabilityGroupHealth, GroupHealthCheckSpec } from './group-health.ts'
 
-export interface HealthRecorder {
-  readonly views: readonly GroupView[]
-  /** The latest result of each given view that has been checked. */
-  lastResults(selected: readonly GroupView[]): readonly (readonly [GroupView, GroupHealth])[]
+export interface GroupHealthRecorder {
+  readonly views: readonly GroupHealthCheckSpec[]
+  /** The latest result of each selected group. Groups that were never checked are omitted. */
+  lastResults(
+    selected: readonly GroupHealthCheckSpec[],
+  ): readonly (readonly [GroupHealthCheckSpec, AvailabilityGroupHealth])[]
 }
 
 /** `onResult` is called with each result as it arrives. */
 export function recordGroupHealth(
-  views: readonly GroupView[],
-  onResult: (health: GroupHealth) => void,
-): HealthRecorder {
-  const lastResults = new Map<GroupView, GroupHealth>()
+  views: readonly GroupHealthCheckSpec[],
+  onResult: (health: AvailabilityGroupHealth) => void,
+): GroupHealthRecorder {
+  const lastResults = new Map<GroupHealthCheckSpec, AvailabilityGroupHealth>()
   return {
     views: views.map((view) => ({
       ...view,

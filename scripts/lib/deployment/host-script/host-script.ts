@@ -1,23 +1,24 @@
-/** The shell script that runs on hosts: as a whole, or the parts that one verb needs. */
-import type { ScriptPart } from '../ssh/remote.ts'
-import { alwaysSent, partDeclarations } from './parts.ts'
+/** The shell script that runs on hosts: as a whole, or only the parts that one of its commands (verbs) needs. */
+import type { ShellScriptFragment } from '../ssh/remote.ts'
+import { alwaysSentHostScriptSections, hostScriptSectionDeclarations } from './parts.ts'
 
-const declarations = Object.entries(partDeclarations)
-const allParts: readonly ScriptPart[] = declarations.map(([name, { file }]) => ({ name, text: file.text }))
+const declarations = Object.entries(hostScriptSectionDeclarations)
+const allParts: readonly ShellScriptFragment[] = declarations.map(([name, { file }]) => ({ name, text: file.text }))
 
-/** The whole script. Hosts store it as host.sh for their timers and the boot guard. */
-export const hostScript = allParts.map(({ text }) => text).join('\n')
+/** The whole script. Hosts store it as host.sh, for their timers and for the check at boot. */
+export const fullHostShellScript = allParts.map(({ text }) => text).join('\n')
 
 /**
- * The parts that a shell must have read to run `verb`, in reading order. The whole script would take several round trips to arrive on a new connection.
- * An unknown verb gets all parts, and the script refuses it.
+ * The script parts that a shell must read to run the command `verb`, in reading order. Sending only these saves several
+ * round trips on a new connection. For an unknown command all parts are sent, and the script then refuses the command.
  */
-export function partsForVerb(verb: string): readonly ScriptPart[] {
+export function hostScriptSectionsForCommand(verb: string): readonly ShellScriptFragment[] {
   const pattern = verb.startsWith('cluster-') ? 'cluster-*' : verb
   const [owner] = declarations.find(([, { verbs }]) => verbs?.includes(pattern) === true) ?? []
   if (owner === undefined) return allParts
-  const needed = new Set([...alwaysSent, owner])
+  const needed = new Set([...alwaysSentHostScriptSections, owner])
   // The loop also visits the names that it adds.
-  for (const name of needed) for (const required of partDeclarations[name]?.requires ?? []) needed.add(required)
+  for (const name of needed)
+    for (const required of hostScriptSectionDeclarations[name]?.requires ?? []) needed.add(required)
   return allParts.filter(({ name }) => needed.has(name))
 }

@@ -59,21 +59,24 @@ import writeFiles from './write-files.sh'
 
 interface PartDeclaration {
   readonly file: { readonly text: string }
-  /** The verbs that this part implements, as `dispatch` in main.sh spells them. */
+  /** The commands that this script part implements, as `dispatch` in main.sh spells them. */
   readonly verbs?: readonly string[]
-  /** The parts whose functions or variables it uses, except those in `alwaysSent`. */
+  /** The script parts whose functions or variables this part uses, except those in `alwaysSentHostScriptSections`. */
   readonly requires?: readonly string[]
 }
 
-export const alwaysSent = ['base', 'journal', 'main']
+export const alwaysSentHostScriptSections = ['base', 'journal', 'main']
 
-/** In the order in which a shell reads them. That order only matters to top-level assignments that use another part's variable. */
+/**
+ * The script parts, in the order in which a shell reads them. The order only matters to top-level assignments that use
+ * another part's variable.
+ */
 // prettier-ignore
-export const partDeclarations: Readonly<Record<string, PartDeclaration>> = {
-  // Always sent, like main.
+export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclaration>> = {
+  // The parts base and journal are sent with every call. So is main, at the end of this table.
   base: { file: base },
   journal: { file: journal },
-  // Shared by many verbs.
+  // Helpers that many commands share.
   'managed-files': { file: managedFiles },
   'file-status': { file: fileStatus },
   serials: { file: serials },
@@ -83,7 +86,7 @@ export const partDeclarations: Readonly<Record<string, PartDeclaration>> = {
   plan: { file: plan, requires: ['guest-config'] },
   'pmxcfs-locks': { file: pmxcfsLocks, requires: ['generations'] },
   task: { file: task, verbs: ['ask', 'task', 'tasked'], requires: ['lease'] },
-  // Reading the state of a host.
+  // Parts that read the state of a host.
   'package-status': { file: packageStatus },
   'guest-status': { file: guestStatus, requires: ['guest-config'] },
   'ha-status': { file: haStatus, verbs: ['fencing'] },
@@ -94,7 +97,7 @@ export const partDeclarations: Readonly<Record<string, PartDeclaration>> = {
   probe: { file: probe, verbs: ['probe'] },
   traffic: { file: traffic, verbs: ['sockets', 'pvefirewall'], requires: ['guest-config'] },
   'cluster-config': { file: clusterConfig, verbs: ['volumes', 'parse'] },
-  // A step.
+  // Parts that carry out a rollout step.
   stage: { file: stage, verbs: ['open', 'stage', 'discard'], requires: ['file-status', 'generations', 'guest-config', 'lease', 'plan', 'pmxcfs-locks', 'serials', 'task', 'unit-state'] },
   validate: { file: validate, verbs: ['validate', 'inside', 'copied'], requires: ['generations', 'plan', 'probe'] },
   'boot-guard': { file: bootGuard },
@@ -107,7 +110,7 @@ export const partDeclarations: Readonly<Record<string, PartDeclaration>> = {
   confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'plan', 'rollback-timer', 'write-files'] },
   lockstep: { file: lockstep, verbs: ['hold'], requires: ['generations', 'lease', 'plan', 'rollback-units'] },
   record: { file: record, verbs: ['record', 'failed'], requires: ['confirm', 'generations', 'lease', 'plan'] },
-  // Rollback.
+  // Parts that roll a step back.
   rollback: { file: rollback, verbs: ['revert', 'timer'], requires: ['generations', 'lease', 'lockstep', 'plan', 'rollback-at-boot', 'rollback-files', 'rollback-local-copies', 'rollback-timer', 'rollback-units', 'state-restore'] },
   'rollback-files': { file: rollbackFiles, requires: ['file-status', 'guest-config', 'plan', 'pmxcfs-locks', 'serials', 'swap-files', 'update-guest', 'write-files'] },
   'rollback-units': { file: rollbackUnits, requires: ['plan', 'restart-guest', 'unit-state'] },
@@ -115,13 +118,13 @@ export const partDeclarations: Readonly<Record<string, PartDeclaration>> = {
   'rollback-at-boot': { file: rollbackAtBoot, verbs: ['early', 'guard'], requires: ['generations', 'ha-status', 'lockstep', 'plan', 'rollback', 'rollback-files', 'rollback-timer', 'rollback-units'] },
   'state-differences': { file: stateDifferences },
   'state-restore': { file: stateRestore, requires: ['plan', 'rollback-units', 'state-differences', 'state-snapshot'] },
-  // Guests.
+  // Parts that manage guests.
   'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['container-mtu', 'guest-config', 'guest-status', 'lease', 'rollback-timer', 'update-guest'] },
   'update-guest': { file: updateGuest, requires: ['container-mtu', 'guest-config', 'plan', 'pmxcfs-locks', 'replication', 'write-files'] },
   'restart-guest': { file: restartGuest, requires: ['guest-config'] },
   replication: { file: replication },
   'container-mtu': { file: containerMtu, requires: ['guest-config'] },
-  // The cluster.
+  // Parts that manage the Proxmox VE cluster.
   'high-availability': { file: highAvailability, verbs: ['note-ha', 'disarm-ha', 'arm-ha', 'drop-ha', 'forget-ha', 'timer-ha'], requires: ['boot-guard', 'ha-status', 'lease', 'rollback-timer'] },
   cluster: { file: cluster, verbs: ['moving', 'cluster-*'], requires: ['boot-guard', 'cluster-leave', 'cluster-replace-node', 'cluster-settings', 'cluster-ssh-keys', 'cluster-status', 'lease', 'quorum-device', 'rollback-timer'] },
   'cluster-ssh-keys': { file: clusterSshKeys, requires: ['pmxcfs-locks'] },
@@ -129,11 +132,11 @@ export const partDeclarations: Readonly<Record<string, PartDeclaration>> = {
   'cluster-leave': { file: clusterLeave, requires: ['cluster-settings', 'cluster-status', 'lease'] },
   'cluster-replace-node': { file: clusterReplaceNode, requires: ['cluster-ssh-keys', 'pmxcfs-locks'] },
   'quorum-device': { file: quorumDevice },
-  // Other changes outside of steps.
+  // Parts that change a host outside of a rollout step.
   keys: { file: keys, verbs: ['keys'], requires: ['file-status', 'lease'] },
   packages: { file: packages, verbs: ['packages', 'installing', 'installer', 'holding', 'held'], requires: ['lease', 'package-status'] },
   repository: { file: repository, verbs: ['repository'], requires: ['lease'] },
   release: { file: release, verbs: ['release'], requires: ['boot-guard', 'ha-status', 'lease', 'stage'] },
-  // Last, because it runs the verb if the script is called as a file.
+  // main comes last, because it runs the requested command if the script is executed as a file.
   main: { file: main },
 }

@@ -3,22 +3,22 @@ import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Clock } from '../clock.ts'
 import { truncateOutput } from './truncate-output.ts'
-import type { LineFields } from './script-call.ts'
+import type { TabSeparatedFields } from './script-call.ts'
 import type { CommandResult } from './probe-failure.ts'
-import { HostRefusal } from './host-refusal.ts'
+import { HostRefusedCallError } from './host-refusal.ts'
 import type { Session } from './session.ts'
-import { queryTask, runQueryCommand, startTask } from './client/commands.ts'
-import { MalformedReplyError } from './malformed-reply.ts'
+import { queryHostBackgroundTask, runReadOnlyHostCommand, startHostBackgroundTask } from './client/commands.ts'
+import { MalformedHostReplyError } from './malformed-reply.ts'
 
 /** Both methods throw a FailureError if the host does not report the command's result. */
 export interface HostCommandRunner {
   /** Runs a read-only command. */
-  query(host: string, argv: LineFields): Promise<CommandResult>
+  query(host: string, argv: TabSeparatedFields): Promise<CommandResult>
   /**
    * Runs a command that changes the host. It requires the lease, and keeps running if the connection breaks or this run
    * is killed. All its output is in `stdout`.
    */
-  run(host: string, argv: LineFields): Promise<CommandResult>
+  run(host: string, argv: TabSeparatedFields): Promise<CommandResult>
 }
 
 const taskTimeoutMs = 12 * 3_600_000
@@ -26,15 +26,19 @@ const taskTimeoutMs = 12 * 3_600_000
 const maxUnreachableMs = 300_000
 
 /** `onPoll` is called repeatedly while a command runs. */
-export function createCommandRunner(session: Session, clock: Clock, onPoll: () => Promise<void>): HostCommandRunner {
+export function createHostCommandRunner(
+  session: Session,
+  clock: Clock,
+  onPoll: () => Promise<void>,
+): HostCommandRunner {
   let count = 0
   return {
-    query: (host, argv) => runQueryCommand(session, host, argv),
+    query: (host, argv) => runReadOnlyHostCommand(session, host, argv),
     async run(host, argv) {
       const name = `${session.fence}-${(count += 1)}`
-      await startTask(session, host, { name, command: argv }).catch((error: unknown) => {
+      await startHostBackgroundTask(session, host, { name, command: argv }).catch((error: unknown) => {
         // The command may have started even if the response was lost.
-        if (error instanceof HostRefusal || !(error instanceof FailureError)) throw error
+        if (error instanceof HostRefusedCallError || !(error instanceof FailureError)) throw error
       })
       const end = await waitForHostTask(session, clock, onPoll, host, name)
       if (end === undefined) throw unfinishedTaskError('command-unfinished', host, 'a command did not finish')
@@ -57,11 +61,11 @@ export async function waitForHostTask(
   let lastResponseAt = startedAt
   for (let pause = 100; clock.now() < startedAt + taskTimeoutMs; pause = Math.min(2 * pause, 3000)) {
     try {
-      const status = await queryTask(session, host, name)
+      const status = await queryHostBackgroundTask(session, host, name)
       if (status.kind !== 'running') return status.kind === 'ended' ? status.result : undefined
       lastResponseAt = clock.now()
     } catch (error) {
-      if (error instanceof HostRefusal || error instanceof MalformedReplyError) throw error
+      if (error instanceof HostRefusedCallError || error instanceof MalformedHostReplyError) throw error
       if (!(error instanceof FailureError) || clock.now() > lastResponseAt + maxUnreachableMs) throw error
     }
     await onPoll()

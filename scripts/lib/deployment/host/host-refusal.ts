@@ -1,14 +1,14 @@
-import { ReachableHostError } from '../ssh/reachable-host-error.ts'
+import { HostRespondedButUnusableError } from '../ssh/reachable-host-error.ts'
 import type { Failure } from '../../failure.ts'
 
 /** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */
-export class HostRefusal extends ReachableHostError {
+export class HostRefusedCallError extends HostRespondedButUnusableError {
   /** The host script's word for the kind of reason, such as "busy" or "fenced". */
   readonly reason: string
   /** The host script's message. */
   readonly detail: string
 
-  constructor({ code, text }: ScriptRefusal, ...error: ConstructorParameters<typeof ReachableHostError>) {
+  constructor({ code, text }: ScriptRefusal, ...error: ConstructorParameters<typeof HostRespondedButUnusableError>) {
     super(...error)
     this.reason = code
     this.detail = text
@@ -20,8 +20,15 @@ interface ScriptRefusal {
   readonly text: string
 }
 
-/** `purpose` completes "pve1 refuses to …". The exit code is 5 if another run has raised the fence. */
-export function hostRefusal(host: string, purpose: string, refused: ScriptRefusal): HostRefusal {
+/**
+ * `purpose` completes the message "pve1 refuses to …". The exit code is 5 if a newer run has locked this run out with a
+ * higher fencing number.
+ */
+export function createHostRefusedCallError(
+  host: string,
+  purpose: string,
+  refused: ScriptRefusal,
+): HostRefusedCallError {
   const isFenced = refused.code === 'fenced'
   const failure: Failure = {
     code: isFenced ? 'lease-lost' : 'host-refused',
@@ -32,5 +39,5 @@ export function hostRefusal(host: string, purpose: string, refused: ScriptRefusa
       ? 'run "quorate status" to see which run holds the lock'
       : 'fix the reported problem and deploy again',
   }
-  return new HostRefusal(refused, failure, isFenced ? 5 : 4)
+  return new HostRefusedCallError(refused, failure, isFenced ? 5 : 4)
 }

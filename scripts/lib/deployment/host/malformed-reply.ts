@@ -1,10 +1,15 @@
-import { ReachableHostError } from '../ssh/reachable-host-error.ts'
+import { HostRespondedButUnusableError } from '../ssh/reachable-host-error.ts'
 
-export class MalformedReplyError extends ReachableHostError {}
+export class MalformedHostReplyError extends HostRespondedButUnusableError {}
 
 /** The error for a reply that cannot be decoded. `next` says how to fix it, if that is known. */
-export function malformedReply(host: string, what: string, cause?: unknown, next?: string): MalformedReplyError {
-  return new MalformedReplyError(
+export function createMalformedHostReplyError(
+  host: string,
+  what: string,
+  cause?: unknown,
+  next?: string,
+): MalformedHostReplyError {
+  return new MalformedHostReplyError(
     {
       code: 'malformed-reply',
       what: `cannot parse the response from ${host}: ${what}`,

@@ -1,7 +1,7 @@
 /** Evaluates the result of a probe's command and describes a failure. */
 import type { Probe } from '../../../../renderers/renderer.ts'
 import { truncateOutput } from './truncate-output.ts'
-import { matchWithTimeout } from './regex-timeout.ts'
+import { matchRegexWithTimeout } from './regex-timeout.ts'
 
 export interface CommandResult {
   readonly exit: number
@@ -12,7 +12,10 @@ export interface CommandResult {
 /** The limit for one command. A probe that waits for a condition is retried instead of blocking. */
 export const probeTimeoutSeconds = 10
 
-/** Why a probe is not well; null where it is. `command`: what the message calls the probe's command. */
+/**
+ * Returns why the probe failed, or null if it passed. `command` is the name that the message uses for the probe's
+ * command.
+ */
 export function describeProbeFailure(
   probe: Probe,
   result: CommandResult,
@@ -22,13 +25,13 @@ export function describeProbeFailure(
   if (result.exit === 124 || result.exit === 137) return `${title}: ${command} timed out after ${probeTimeoutSeconds} s`
   if (!probe.exit.includes(result.exit))
     return `${title}: ${command} exited with ${result.exit}${outputExcerpt(probe, result)}`
-  const hasExpectedOutput = stdout === undefined || matchWithTimeout(stdout, 'm', result.stdout, isMatch)
+  const hasExpectedOutput = stdout === undefined || matchRegexWithTimeout(stdout, 'm', result.stdout, isMatch)
   if (hasExpectedOutput === null) return describeSlowPattern(title, command, stdout)
   if (!hasExpectedOutput) {
     const mismatch = probe.quote === undefined ? `did not print /${stdout}/` : 'reports otherwise'
     return `${title}: ${command} ${mismatch}${outputExcerpt(probe, result)}`
   }
-  const hasForbiddenOutput = stderrNot !== undefined && matchWithTimeout(stderrNot, 'mi', result.stderr, isMatch)
+  const hasForbiddenOutput = stderrNot !== undefined && matchRegexWithTimeout(stderrNot, 'mi', result.stderr, isMatch)
   if (hasForbiddenOutput === null) return describeSlowPattern(title, command, stderrNot)
   return hasForbiddenOutput ? `${title}: ${command} reported a problem${outputExcerpt(probe, result)}` : null
 }
@@ -48,7 +51,7 @@ function outputExcerpt({ quote }: Probe, { stdout, stderr }: CommandResult): str
 }
 
 function extractMatches(pattern: string, output: string): string | null {
-  const matches = matchWithTimeout(pattern, 'gm', output, (expression, text) => text.match(expression)) ?? []
+  const matches = matchRegexWithTimeout(pattern, 'gm', output, (expression, text) => text.match(expression)) ?? []
   // Collapse the padding between table columns.
   const text = matches.map((match) => match.trim().replaceAll(/\s+/g, ' ')).join('; ')
   return text === '' ? null : truncateOutput(text, 400)

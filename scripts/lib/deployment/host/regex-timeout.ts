@@ -7,7 +7,7 @@ import { createContext, Script } from 'node:vm'
 const matchTimeoutMs = 1000
 
 /** Compiles `pattern` with `flags` and returns the result of `match`, or null if that takes longer than a second. */
-export function matchWithTimeout<R>(
+export function matchRegexWithTimeout<R>(
   pattern: string,
   flags: string,
   text: string,
@@ -31,8 +31,9 @@ let context: Record<string, unknown> | undefined
 const script = new Script('run()')
 
 /**
- * A pattern with few quantifiers cannot backtrack much on a short text, and one without quantifiers or alternatives
- * cannot backtrack at all. A timeout could then fire only because the machine is busy.
+ * Whether the match is safe without a timeout, which could otherwise fire just because the machine is busy. A pattern
+ * without quantifiers or alternatives cannot backtrack. A pattern with few quantifiers cannot backtrack much on a short
+ * text.
  */
 function isCheapToMatch(pattern: string, text: string): boolean {
   const simplified = pattern.replaceAll(/\\.|\[(?:\\.|[^\]\\])*\]/g, 'x').replaceAll('(?', '(')

@@ -4,16 +4,16 @@
  */
 import { FailureError } from '../../failure.ts'
 import { truncateOutput } from './truncate-output.ts'
-import { partsForVerb } from '../host-script/host-script.ts'
-import type { RemoteHost } from '../ssh/remote.ts'
+import { hostScriptSectionsForCommand } from '../host-script/host-script.ts'
+import type { RemoteHostConnection } from '../ssh/remote.ts'
 import { rootShellCommand } from '../ssh/root-shell.ts'
 
 /** The tab-separated fields of one input or response line. */
-export type LineFields = readonly string[]
+export type TabSeparatedFields = readonly string[]
 
 export interface HostScriptResponse {
-  /** In order, without the closing "end". */
-  readonly records: readonly LineFields[]
+  /** The response lines in order, without the closing "end". */
+  readonly records: readonly TabSeparatedFields[]
   /** Why the host script refused the call, or null if it accepted it. */
   readonly refused: { readonly code: string; readonly text: string } | null
 }
@@ -28,17 +28,17 @@ const endMarker = 'end'
  */
 export async function callHostScript(
   host: string,
-  remote: RemoteHost,
+  remote: RemoteHostConnection,
   verb: string,
-  args: LineFields,
-  input: readonly LineFields[],
+  args: TabSeparatedFields,
+  input: readonly TabSeparatedFields[],
   ms: number,
 ): Promise<HostScriptResponse> {
   const result = await remote.exec(
     rootShellCommand(remote.entry),
-    formatScriptCall(verb, args, input),
+    formatHostScriptCall(verb, args, input),
     ms,
-    partsForVerb(verb),
+    hostScriptSectionsForCommand(verb),
   )
   const lines = result.stdout.split('\n').filter((line) => line !== '')
   if (lines.at(-1) !== 'end') {
@@ -61,8 +61,12 @@ export async function callHostScript(
   }
 }
 
-/** The shell text that follows the script and passes it the call and its input. */
-export function formatScriptCall(verb: string, args: LineFields, input: readonly LineFields[]): string {
+/** Returns the shell code that is sent after the host script, to invoke one command with its input. */
+export function formatHostScriptCall(
+  verb: string,
+  args: TabSeparatedFields,
+  input: readonly TabSeparatedFields[],
+): string {
   for (const word of [verb, ...args]) {
     if (!/^[a-z0-9-]+$/.test(word)) throw new Error(`"${word}" is not a valid argument for the host script`)
   }

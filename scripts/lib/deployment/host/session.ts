@@ -1,15 +1,15 @@
 /** The SSH connections of one run. Each host has one, which is opened on first use and reopened after it is lost. */
 import { FailureError } from '../../failure.ts'
-import { type SshEndpoint, filterEndpoints, routeEndpoints } from '../../bundle/ssh-endpoint.ts'
+import { type SshEndpoint, intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
 import type { Clock } from '../clock.ts'
 import { callHostScript } from './script-call.ts'
-import type { HostConnector, RemoteHost, FileUpload } from '../ssh/remote.ts'
+import type { SshHostConnector, RemoteHostConnection, SftpFileUpload } from '../ssh/remote.ts'
 import type { OrderedSshRoute } from '../ssh/routes.ts'
-import { sendRawCall, type RawCallSender } from './protocol/raw-call.ts'
+import { sendRawHostScriptCall, type RawHostScriptCallSender } from './protocol/raw-call.ts'
 
 /** The functions in client/ send the calls. */
-export interface Session extends RawCallSender {
-  put(host: string, files: readonly FileUpload[], ms: number): Promise<void>
+export interface Session extends RawHostScriptCallSender {
+  put(host: string, files: readonly SftpFileUpload[], ms: number): Promise<void>
   /** The public keys that this run may log in with, in authorized_keys encoding. */
   loginKeys(host: string): Promise<readonly string[]>
   /**
@@ -27,35 +27,38 @@ export interface Session extends RawCallSender {
   close(): void
 }
 
-/** How long a connection failure is reused for further calls to the host, because dialling again would take longer. */
+/**
+ * For this long after a connection fails, further calls to the host fail with the same error instead of waiting for
+ * another attempt.
+ */
 const unreachableCacheMs = 3000
 
 /** Above this limit the least recently used connection is closed. It is reopened when needed. */
 const maxIdleConnections = 64
 
 /** `token` distinguishes this run from others with the same fencing number. */
-export function openSession(
-  connect: HostConnector,
+export function openMultiHostSshSession(
+  connect: SshHostConnector,
   routes: Readonly<Record<string, OrderedSshRoute>>,
   token: string,
   clock: Pick<Clock, 'now'>,
 ): Session {
-  const open = new Map<string, Promise<RemoteHost>>()
+  const open = new Map<string, Promise<RemoteHostConnection>>()
   const unreachable = new Map<string, { readonly until: number; readonly error: unknown }>()
-  const activeCalls = new WeakMap<Promise<RemoteHost>, number>()
-  const retired = new Set<Promise<RemoteHost>>()
+  const activeCalls = new WeakMap<Promise<RemoteHostConnection>, number>()
+  const retired = new Set<Promise<RemoteHostConnection>>()
   /** Hosts whose connection has no active call, least recently used first. */
   const idle = new Set<string>()
   /** Preferred SSH endpoints per host: the last one that worked, or those passed to `reconnect`. */
   const preferred = new Map<string, readonly SshEndpoint[]>()
   /**
-   * Nodes that hold the lease stay connected, because they are called constantly and logging in to hundreds of them
-   * each time would leave no time for steps.
+   * Nodes that granted the deployment lease stay connected. They are called constantly, and logging in to hundreds of
+   * nodes each time would leave no time for the rollout.
    */
   const leased = new Set<string>()
   let fence = 0
 
-  const getConnection = (host: string): Promise<RemoteHost> => {
+  const getConnection = (host: string): Promise<RemoteHostConnection> => {
     const existing = open.get(host)
     if (existing !== undefined) return existing
     const lastFailure = unreachable.get(host)
@@ -74,12 +77,12 @@ export function openSession(
     return fresh
   }
   /** A retired connection is closed only after its last call ends, because the steps of one wave may share a host. */
-  const retire = (host: string, old: Promise<RemoteHost>) => {
+  const retire = (host: string, old: Promise<RemoteHostConnection>) => {
     if (open.get(host) === old) open.delete(host)
     retired.add(old)
     closeIfIdle(old)
   }
-  const closeIfIdle = (old: Promise<RemoteHost>) => {
+  const closeIfIdle = (old: Promise<RemoteHostConnection>) => {
     if (!retired.has(old) || (activeCalls.get(old) ?? 0) > 0) return
     retired.delete(old)
     closeNow(old)
@@ -91,7 +94,10 @@ export function openSession(
     if (old !== undefined) retire(host, old)
   }
   /** A connection is not reused after an error. The caller decides whether to retry. */
-  const withConnection = async <T>(host: string, use: (getConnection: RemoteHost) => Promise<T>): Promise<T> => {
+  const withConnection = async <T>(
+    host: string,
+    use: (getConnection: RemoteHostConnection) => Promise<T>,
+  ): Promise<T> => {
     const opened = getConnection(host)
     idle.delete(host)
     activeCalls.set(opened, (activeCalls.get(opened) ?? 0) + 1)
@@ -117,9 +123,10 @@ export function openSession(
   }
 
   return {
-    [sendRawCall](host, { verb, args, input, timeoutMs, isFenced }) {
+    [sendRawHostScriptCall](host, { verb, args, input, timeoutMs, isFenced }) {
       if (verb === 'lease') leased.add(host)
-      // An upload follows "open", and its SFTP connection takes longer to set up than this call.
+      // The command "open" is always followed by an upload. The SFTP connection for that upload takes longer to set up
+      // than this call, so it is started now.
       const uploading = verb === 'open' ? open.get(host) : undefined
       uploading?.then(
         (current) => current.prepareUploads?.(),
@@ -157,12 +164,12 @@ export function openSession(
 
 /** Moves the endpoints in `first` to the front. A route with a single endpoint is returned unchanged. */
 function preferEndpoints(route: OrderedSshRoute, first: readonly SshEndpoint[]): OrderedSshRoute {
-  const entries = route.entries ?? routeEndpoints(route)
+  const entries = route.entries ?? listSshRouteEndpoints(route)
   if (entries.length < 2 || first.length === 0) return route
-  return { ...route, entries: [...first, ...filterEndpoints(entries, 'not', first)] }
+  return { ...route, entries: [...first, ...intersectOrSubtractSshEndpoints(entries, 'not', first)] }
 }
 
-function closeNow(connection: Promise<RemoteHost>): void {
+function closeNow(connection: Promise<RemoteHostConnection>): void {
   connection.then(
     (opened) => opened.close(),
     () => {},

@@ -5,7 +5,7 @@ import type { Clock } from '../clock.ts'
  * Polls `findBlocker` until it returns null or `seconds` have passed. Returns the remaining blocker, or null. An
  * unreachable host counts as a blocker.
  */
-export async function waitUntilUnblocked(
+export async function pollUntilNoBlockerRemains(
   clock: Clock,
   seconds: number,
   findBlocker: () => Promise<string | null>,

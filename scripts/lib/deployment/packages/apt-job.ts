@@ -2,10 +2,10 @@
 import { FailureError, type Failure } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
 import type { DeployEventListener } from '../event.ts'
-import { HostRefusal } from '../host/host-refusal.ts'
+import { HostRefusedCallError } from '../host/host-refusal.ts'
 import type { Session } from '../host/session.ts'
 import { queryAptJob, startAptJob, type AptJob, type AptJobResult } from '../host/client/packages.ts'
-import { MalformedReplyError } from '../host/malformed-reply.ts'
+import { MalformedHostReplyError } from '../host/malformed-reply.ts'
 
 export interface PackageInstallContext {
   readonly session: Session
@@ -27,7 +27,7 @@ const unreachableTimeoutMs = 90_000
 export async function runAptJob(tools: PackageInstallContext, host: string, job: AptJob): Promise<FinishedAptJob> {
   const start = () => startAptJob(tools.session, host, job)
   await start().catch(async (error: unknown) => {
-    if (!(error instanceof HostRefusal) || error.reason !== 'busy') throw error
+    if (!(error instanceof HostRefusedCallError) || error.reason !== 'busy') throw error
     // Wait for the job of a killed run to end first.
     await waitForAptJob(tools, host)
     await start()
@@ -45,7 +45,11 @@ export async function waitForAptJob(
   for (;;) {
     await keepLease()
     const status = await queryAptJob(session, host, { skipLines: log.length }).catch((error: unknown) => {
-      if (error instanceof HostRefusal || error instanceof MalformedReplyError || !(error instanceof FailureError))
+      if (
+        error instanceof HostRefusedCallError ||
+        error instanceof MalformedHostReplyError ||
+        !(error instanceof FailureError)
+      )
         throw error
       if (clock.now() > lastResponseAt + unreachableTimeoutMs) throw hostUnreachableError(host, error)
       return null

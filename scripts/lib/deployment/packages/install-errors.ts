@@ -8,7 +8,7 @@ import { describeAptSourceErrors } from './apt-source-errors.ts'
 const updateFailedMarker = 'W: some package lists could not be updated'
 
 /** `objection` describes what the installation would do, for example "would remove exim4". */
-export function installRefusedError(host: string, wanted: readonly string[], objection: string): FailureError {
+export function packageInstallRefusedError(host: string, wanted: readonly string[], objection: string): FailureError {
   const what = `${host} needs ${wanted.join(', ')}, but installing ${wanted.length === 1 ? 'it' : 'them'} ${objection}`
   return installError(
     'package-plan-refused',
@@ -20,7 +20,11 @@ export function installRefusedError(host: string, wanted: readonly string[], obj
 }
 
 /** The cause is read from `log`, apt's output, because apt exits with 100 for every error. */
-export function installFailedError(host: string, wanted: readonly string[], log: readonly string[]): FailureError {
+export function packageInstallFailedError(
+  host: string,
+  wanted: readonly string[],
+  log: readonly string[],
+): FailureError {
   const errors = log.filter((line) => /^(?:E|Err|dpkg): ?/.test(line))
   const aptErrors = truncateOutput([...new Set(errors)].slice(-3).join(' | '), 600)
   const names = wanted.join(', ') || 'the packages of an earlier run'

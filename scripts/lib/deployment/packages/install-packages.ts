@@ -2,10 +2,10 @@
  * Installs the packages that a host's services need. If that is not safe, reports the reason and the command to run by
  * hand.
  */
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { packagesToInstall } from '../state/needs.ts'
-import { packageFilesMissingError, installFailedError, installRefusedError } from './install-errors.ts'
-import { findInstallRisk } from './install-safety.ts'
+import { packageFilesMissingError, packageInstallFailedError, packageInstallRefusedError } from './install-errors.ts'
+import { findUnsafeAptInstallReason } from './install-safety.ts'
 import { parseAptSimulation } from './parse-apt-simulation.ts'
 import { runAptJob, type FinishedAptJob, waitForAptJob, type PackageInstallContext } from './apt-job.ts'
 import { queryFileStatus } from '../host/client/inspection.ts'
@@ -31,7 +31,7 @@ const planChangedExitCode = 7
  */
 export async function installMissingPackages(
   tools: PackageInstallContext,
-  target: Rendering,
+  target: LabRendering,
   host: string,
 ): Promise<PackageInstallResult | null> {
   const bundle = target.hosts[host]
@@ -48,7 +48,11 @@ export async function installMissingPackages(
   return installed
 }
 
-async function queryMissingPackages({ session }: PackageInstallContext, target: Rendering, { host, parts }: Bundle) {
+async function queryMissingPackages(
+  { session }: PackageInstallContext,
+  target: LabRendering,
+  { host, parts }: HostConfigBundle,
+) {
   const paths = new Set(parts.flatMap(({ needs }) => Object.values(needs.packages)))
   const status = await queryFileStatus(session, host, { needs: [...paths] })
   const missing = status.missing.map(({ path }) => path)
@@ -60,30 +64,33 @@ async function queryMissingPackages({ session }: PackageInstallContext, target: 
 
 async function planAndInstall(
   tools: PackageInstallContext,
-  bundle: Bundle,
+  bundle: HostConfigBundle,
   wanted: readonly string[],
 ): Promise<PackageInstallResult> {
   const { host } = bundle
   for (let attemptsLeft = maxAttempts; ; attemptsLeft -= 1) {
     const planned = await runAptJob(tools, host, { action: 'plan', packages: wanted })
-    if (planned.exit !== 0) throw installFailedError(host, wanted, planned.log)
+    if (planned.exit !== 0) throw packageInstallFailedError(host, wanted, planned.log)
     const simulation = parseAptSimulation(planned.plan)
     const objection =
-      wanted.length === 0 ? null : findInstallRisk(simulation, wanted, planned, replacedPackages(bundle, wanted))
-    if (objection !== null) throw installRefusedError(host, wanted, objection)
+      wanted.length === 0
+        ? null
+        : findUnsafeAptInstallReason(simulation, wanted, planned, replacedPackages(bundle, wanted))
+    if (objection !== null) throw packageInstallRefusedError(host, wanted, objection)
     const result: FinishedAptJob = await runAptJob(tools, host, {
       action: 'install',
       packages: wanted,
       ...managedUnitsAndPaths(bundle),
     })
     if (result.exit === 0) return { host, packages: simulation.installed, heldBack: result.heldBack }
-    if (result.exit !== planChangedExitCode || attemptsLeft <= 1) throw installFailedError(host, wanted, result.log)
+    if (result.exit !== planChangedExitCode || attemptsLeft <= 1)
+      throw packageInstallFailedError(host, wanted, result.log)
   }
 }
 
-/** Returns the packages that the wanted ones replace. */
-function replacedPackages({ parts }: Bundle, wanted: readonly string[]): readonly string[] {
-  const isWanted = ({ needs }: Bundle['parts'][number]) =>
+/** Returns the old packages that the requested packages replace. */
+function replacedPackages({ parts }: HostConfigBundle, wanted: readonly string[]): readonly string[] {
+  const isWanted = ({ needs }: HostConfigBundle['parts'][number]) =>
     Object.keys(needs.packages).some((name) => wanted.includes(name))
   return parts.filter(isWanted).flatMap(({ needs }) => needs.replaces ?? [])
 }
@@ -92,9 +99,10 @@ function replacedPackages({ parts }: Bundle, wanted: readonly string[]): readonl
  * Returns the units and files that the lab manages and that a package may also ship. Instances of template units are
  * skipped, because no package knows about them.
  */
-function managedUnitsAndPaths({ parts }: Bundle): Pick<AptJob, 'startAtOnce' | 'units' | 'paths'> {
+function managedUnitsAndPaths({ parts }: HostConfigBundle): Pick<AptJob, 'startAtOnce' | 'units' | 'paths'> {
   const acts = parts
-    // A replacement package must take over from the old one immediately, so its units are not held back.
+    // A replacement package must take over from the old one immediately, so its units are allowed to start during the
+    // installation.
     .filter(({ needs }) => needs.replaces === undefined)
     .flatMap((part) => [part.onRemove, ...part.files.map(({ onChange }) => onChange)].flatMap((effect) => effect.acts))
   const units = acts.flatMap((act) => ('unit' in act && !act.unit.includes('@') ? [act.unit] : []))

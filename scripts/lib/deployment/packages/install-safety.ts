@@ -9,7 +9,7 @@ const networkPackages =
 /** Proxmox packages restart each other's daemons on upgrade, even packages that have no daemon of their own. */
 const platformPackages = /^(?:lib)?(?:pve|proxmox)/
 
-/** Further facts that the host reports with the plan. See apt-job.ts. */
+/** Facts that the host reports along with apt's simulated installation. See apt-job.ts. */
 type HostState = Pick<FinishedAptJob, 'running' | 'room'>
 
 /**
@@ -18,7 +18,7 @@ type HostState = Pick<FinishedAptJob, 'running' | 'room'>
  * upgraded if no daemon from its source package is present, because apt has no other way to install packages that were
  * built against the new version.
  */
-export function findInstallRisk(
+export function findUnsafeAptInstallReason(
   { installed, upgraded, removed }: AptSimulation,
   wanted: readonly string[],
   { running, room }: HostState,
@@ -33,7 +33,7 @@ export function findInstallRisk(
   const notInstalled = wanted.filter((name) => !installed.includes(name))
   if (notInstalled.length > 0)
     return `would install ${formatNames(installed) || 'nothing'} instead of ${formatNames(notInstalled)}`
-  // Headroom for what dpkg and the daemons write in addition.
+  // Extra free disk space to require, for files that dpkg and the daemons write.
   const reserveKib = 64 * 1024
   if (room !== null && room.freeKib < room.neededKib + reserveKib)
     return `would use ${kibToMib(room.neededKib)} MiB of the ${kibToMib(room.freeKib)} MiB of free disk space`

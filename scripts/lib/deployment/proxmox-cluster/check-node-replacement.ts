@@ -1,11 +1,11 @@
 /** Checks whether a new server can replace a permanently dead node. Pure. */
-import { runRefusedError } from '../../failure.ts'
+import { createRunRefusedError } from '../../failure.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { parseMembersFile } from './members-file.ts'
+import { parsePmxcfsMembersFile } from './members-file.ts'
 
-export interface NodeReplacement {
+export interface ReplacedNodeMembership {
   readonly node: string
-  /** The other members that are online. They are quorate. */
+  /** The other cluster members that are online. Together they have quorum. */
   readonly onlineNodes: readonly string[]
   /**
    * taken: the cluster still lists the old server. free: the old server has been deleted. joined: the new server is a
@@ -26,35 +26,40 @@ export interface NodeReplacementFacts {
  * Throws a FailureError, before anything is changed, if the new server is not suitable or the old node is still
  * running.
  */
-export function checkNodeReplacement(
+export function checkNodeCanBeReplaced(
   node: string,
   { facts, members, isMarked }: NodeReplacementFacts,
-): NodeReplacement {
+): ReplacedNodeMembership {
   const pve = facts.get(node)?.pve ?? null
   if (pve === null) {
     const next = `install Proxmox VE on it with the host name ${node} and run again`
-    throw runRefusedError('host-unsupported', `Proxmox VE is not installed on the new server for ${node}`, node, next)
+    throw createRunRefusedError(
+      'host-unsupported',
+      `Proxmox VE is not installed on the new server for ${node}`,
+      node,
+      next,
+    )
   }
   const clustered = [...facts.values()].filter((each) => each.host !== node && (each.pve?.cluster ?? null) !== null)
   const onlineNodes = clustered.map(({ host }) => host)
   const names = onlineNodes.join(', ')
   if (onlineNodes.length === 0)
-    throw runRefusedError(
+    throw createRunRefusedError(
       'cluster-mismatch',
       'no other node is in a cluster',
       node,
       'run "quorate deploy --apply" to create a cluster from all nodes',
     )
   if (new Set(clustered.map((each) => each.pve?.cluster)).size > 1)
-    throw runRefusedError(
+    throw createRunRefusedError(
       'cluster-mismatch',
       `${names} are in different clusters`,
       names,
       'keep one cluster and reinstall the nodes of the other',
     )
-  const memberFiles = onlineNodes.map((host) => parseMembersFile(members.get(host)))
+  const memberFiles = onlineNodes.map((host) => parsePmxcfsMembersFile(members.get(host)))
   if (!memberFiles.every(({ isQuorate }) => isQuorate))
-    throw runRefusedError(
+    throw createRunRefusedError(
       'cluster-not-quorate',
       `${names} ${onlineNodes.length === 1 ? 'has' : 'have'} no quorum`,
       names,
@@ -62,7 +67,7 @@ export function checkNodeReplacement(
     )
   if (pve.cluster !== null) {
     if (pve.cluster !== clustered[0]?.pve?.cluster)
-      throw runRefusedError(
+      throw createRunRefusedError(
         'cluster-mismatch',
         `the new server for ${node} is in another cluster`,
         node,
@@ -70,7 +75,7 @@ export function checkNodeReplacement(
       )
     if (isMarked) return { node, onlineNodes, place: 'joined' }
     const next = `specify the node that is permanently lost, or power off ${node} and set up a new server in its place`
-    throw runRefusedError(
+    throw createRunRefusedError(
       'node-still-running',
       `${node} is in the cluster and reachable, so there is nothing to replace`,
       node,
@@ -79,17 +84,17 @@ export function checkNodeReplacement(
   }
   if (memberFiles.some(({ online }) => online.includes(node))) {
     const next = "power off the old server permanently (on site or in your provider's console) and run again"
-    throw runRefusedError(
+    throw createRunRefusedError(
       'node-still-running',
       `the old ${node} is still running: corosync on ${names} reports it as online`,
       node,
       next,
     )
   }
-  const { name } = parseMembersFile(members.get(node))
+  const { name } = parsePmxcfsMembersFile(members.get(node))
   if (name !== node) {
     const next = `reinstall the server with the host name ${node}, because Proxmox VE cannot rename a node`
-    throw runRefusedError(
+    throw createRunRefusedError(
       'node-identity-mismatch',
       `the new server for ${node} has the host name ${JSON.stringify(name)} and would join under that name`,
       node,
@@ -99,7 +104,7 @@ export function checkNodeReplacement(
   if (Object.keys(pve.guests).length > 0) {
     const next =
       'back up the guests, remove them from the server and run again; Proxmox VE does not let a node with guests join a cluster'
-    throw runRefusedError('node-has-guests', `the new server for ${node} already has guests`, node, next)
+    throw createRunRefusedError('node-has-guests', `the new server for ${node} already has guests`, node, next)
   }
   const listed = new Set(clustered.flatMap((each) => each.pve?.nodes ?? []))
   if (!listed.has(node)) return { node, onlineNodes, place: 'free' }
@@ -108,14 +113,14 @@ export function checkNodeReplacement(
 }
 
 /**
- * Requires a real majority, because a manually forced quorum ends when the node list changes, and the new server raises
- * the expected votes before it can vote.
+ * Requires a real majority of the votes. A manually forced quorum is not enough, because it ends when the node list
+ * changes. The new server also raises the expected votes before it can vote.
  */
 function refuseQuorumLoss(node: string, onlineNodes: readonly string[], listed: number): void {
   const needed = listed === 2 ? 1 : Math.floor(listed / 2) + 1
   if (onlineNodes.length >= needed) return
   const names = onlineNodes.join(', ')
-  throw runRefusedError(
+  throw createRunRefusedError(
     'quorum-at-risk',
     `of the ${listed - 1} other nodes, only ${names} ${onlineNodes.length === 1 ? 'is' : 'are'} online, so the cluster would lose its quorum without the old ${node} and no node could join`,
     names,

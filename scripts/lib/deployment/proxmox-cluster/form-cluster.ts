@@ -4,18 +4,22 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import type { DeployEventListener } from '../event.ts'
 import { inspectHost } from '../state/inspect.ts'
 import type { ClusterMembershipPlan } from './plan-membership.ts'
-import { joinCluster, pvecmNodeArgs, type ClusterJoinContext } from './join-cluster.ts'
-import { saveSettingsBeforeJoin } from './join-settings.ts'
-import { leaveCluster } from './leave-cluster.ts'
-import { startClusterJob, closeClusterJob, preserveDeployerKey } from '../host/client/proxmox-cluster.ts'
-import { waitForClusterJob } from './wait-for-cluster-job.ts'
+import { joinProxmoxCluster, pvecmNodeArgs, type ClusterJoinContext } from './join-cluster.ts'
+import { saveSettingsBeforeClusterJoin } from './join-settings.ts'
+import { leaveProxmoxCluster } from './leave-cluster.ts'
+import {
+  startPvecmCreateOrJoin,
+  finalizePvecmCreateOrJoin,
+  preserveDeployerSshAccess,
+} from '../host/client/proxmox-cluster.ts'
+import { waitForPvecmCreateOrJoin } from './wait-for-cluster-job.ts'
 import { findReadOnlyPmxcfsNodes } from './pmxcfs-read-only.ts'
 import { waitForStableQuorum } from './wait-for-quorum.ts'
 
 const quorumTimeoutMs = 300_000
 
 /** Throws a FailureError that lists the members so far. The next run continues from there. */
-export async function formCluster(
+export async function formProxmoxCluster(
   tools: ClusterJoinContext & { readonly report: DeployEventListener; readonly begins: () => void },
   formation: ClusterMembershipPlan,
 ): Promise<void> {
@@ -23,7 +27,7 @@ export async function formCluster(
   const { cluster, founder, peer, joins, inside, leaves } = formation
   // Do this first, so that replacing /etc/pve cannot lock the deployer out.
   await mapConcurrently([peer.host, ...joins.map(({ host }) => host), ...leaves], (host) =>
-    preserveDeployerKey(session, host),
+    preserveDeployerSshAccess(session, host),
   )
   tools.begins()
   if (founder !== null) {
@@ -39,15 +43,15 @@ export async function formCluster(
       kind: 'waiting',
       detail: `${node.host} is joining ${members.join(', ')} in the cluster "${cluster.name}"`,
     })
-    if (formation.joinPlan !== undefined) await saveSettingsBeforeJoin(session, node.host, formation.joinPlan)
-    await joinCluster(tools, node, peer, members)
+    if (formation.joinPlan !== undefined) await saveSettingsBeforeClusterJoin(session, node.host, formation.joinPlan)
+    await joinProxmoxCluster(tools, node, peer, members)
     members.push(node.host)
     await requireStableQuorum(tools, members, Math.max(0, otherNodeCount))
-    await mapConcurrently(members, (host) => closeClusterJob(session, host))
+    await mapConcurrently(members, (host) => finalizePvecmCreateOrJoin(session, host))
   }
   for (const host of leaves) {
     report({ kind: 'waiting', detail: `${host} is leaving the cluster "${cluster.name}"` })
-    await leaveCluster(tools, host, { peer: peer.host, inside: members, as: 'member' })
+    await leaveProxmoxCluster(tools, host, { peer: peer.host, inside: members, as: 'member' })
     await requireStableQuorum(tools, members, Math.max(0, otherNodeCount))
   }
   const are = members.length === 1 ? 'is' : 'are'
@@ -56,13 +60,13 @@ export async function formCluster(
 
 async function createCluster(tools: ClusterJoinContext, { cluster, peer }: ClusterMembershipPlan): Promise<void> {
   const { session, clock, keepLease } = tools
-  await startClusterJob(session, peer.host, [
+  await startPvecmCreateOrJoin(session, peer.host, [
     'pvecm',
     'create',
     cluster.name,
     ...addLinkPriorities(pvecmNodeArgs(peer), peer),
   ])
-  const { output } = await waitForClusterJob(session, clock, peer.host, keepLease)
+  const { output } = await waitForPvecmCreateOrJoin(session, clock, peer.host, keepLease)
   // Check the result, because pvecm exits with 0 even if its task failed.
   const { pve } = await inspectHost(peer.host, session)
   if (pve === null || pve.cluster === null) {
@@ -78,7 +82,7 @@ async function createCluster(tools: ClusterJoinContext, { cluster, peer }: Clust
     )
   }
   await requireStableQuorum(tools, [peer.host], 0)
-  await closeClusterJob(session, peer.host)
+  await finalizePvecmCreateOrJoin(session, peer.host)
 }
 
 /** Link priorities are passed only to "pvecm create", not to "pvecm add". */

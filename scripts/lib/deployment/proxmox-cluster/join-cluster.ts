@@ -2,12 +2,17 @@
 import type { ProxmoxClusterMember } from '../../../../renderers/renderer.ts'
 import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
-import { inspectFiles } from '../state/inspect.ts'
+import { inspectFilesOnHost } from '../state/inspect.ts'
 import type { Session } from '../host/session.ts'
-import { runPveQuery } from './run-pve-query.ts'
-import { startClusterJob, authorizeRootKey, ensureRootKey, setJoinHostKeys } from '../host/client/proxmox-cluster.ts'
-import { waitForClusterJob } from './wait-for-cluster-job.ts'
-import { leaveCluster } from './leave-cluster.ts'
+import { runReadOnlyPveCommand } from './run-pve-query.ts'
+import {
+  startPvecmCreateOrJoin,
+  authorizeRootSshKey,
+  ensureRootSshKey,
+  setKnownHostsForClusterJoin,
+} from '../host/client/proxmox-cluster.ts'
+import { waitForPvecmCreateOrJoin } from './wait-for-cluster-job.ts'
+import { leaveProxmoxCluster } from './leave-cluster.ts'
 
 export interface ClusterJoinContext {
   readonly session: Session
@@ -19,7 +24,7 @@ export interface ClusterJoinContext {
  * `inside` lists the current members, and `peer` is the member to join through. Throws a FailureError on failure; the
  * node is then standalone again, unless the message says otherwise.
  */
-export async function joinCluster(
+export async function joinProxmoxCluster(
   { session, clock, keepLease }: ClusterJoinContext,
   node: ProxmoxClusterMember,
   peer: ProxmoxClusterMember,
@@ -27,11 +32,11 @@ export async function joinCluster(
 ): Promise<void> {
   const address = peer.links[0]?.address ?? ''
   await setUpRootLogin({ session, clock }, node.host, peer.host, address)
-  await startClusterJob(session, node.host, ['pvecm', 'add', address, '--use_ssh', '1', ...pvecmNodeArgs(node)])
-  const { move, output } = await waitForClusterJob(session, clock, node.host, keepLease)
+  await startPvecmCreateOrJoin(session, node.host, ['pvecm', 'add', address, '--use_ssh', '1', ...pvecmNodeArgs(node)])
+  const { move, output } = await waitForPvecmCreateOrJoin(session, clock, node.host, keepLease)
   if (move === 'running') throw joinTimeoutError(node.host, peer.host)
-  if (!isJoinSuccessOutput(output)) {
-    await leaveCluster({ session, clock }, node.host, { peer: peer.host, inside, as: 'joined' })
+  if (!isPvecmJoinSuccessOutput(output)) {
+    await leaveProxmoxCluster({ session, clock }, node.host, { peer: peer.host, inside, as: 'joined' })
     throw new FailureError(
       {
         code: 'cluster-join-failed',
@@ -47,7 +52,7 @@ export async function joinCluster(
 }
 
 /** Checks pvecm's final message, because pvecm exits with 0 even if its task failed (PVE/CLI/pvecm.pm). */
-export function isJoinSuccessOutput(output: string): boolean {
+export function isPvecmJoinSuccessOutput(output: string): boolean {
   return output.includes('successfully added node')
 }
 
@@ -75,16 +80,16 @@ async function setUpRootLogin(
   peer: string,
   address: string,
 ): Promise<void> {
-  const key = await ensureRootKey(session, node)
+  const key = await ensureRootSshKey(session, node)
   const hostKeys = (await readHostKeys(session, peer)).map(([type, hostKey]) => ({ address, type, key: hostKey }))
-  await setJoinHostKeys(session, node, hostKeys)
+  await setKnownHostsForClusterJoin(session, node, hostKeys)
   const login = ['ssh', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=8', '-i', '/root/.ssh/id_rsa', `root@${address}`]
   let output = ''
   for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
     if (attempt > 0) await clock.sleep(retryDelayMs)
     // Authorize the key on every attempt, because writes can be lost while the peer's /etc/pve is coming back.
-    await authorizeRootKey(session, peer, key)
-    const result = await runPveQuery(session, node, [...login, 'pvecm', 'apiver'])
+    await authorizeRootSshKey(session, peer, key)
+    const result = await runReadOnlyPveCommand(session, node, [...login, 'pvecm', 'apiver'])
     if (result.exit === 0) return
     output = result.stderr.trim().split('\n').at(-1) ?? ''
   }
@@ -105,7 +110,7 @@ const keyFiles = ['ed25519', 'ecdsa', 'rsa'].map((kind) => `/etc/ssh/ssh_host_${
 
 /** Returns the type and public key of each SSH host key, read on the host itself. */
 async function readHostKeys(session: Session, host: string): Promise<readonly (readonly [string, string])[]> {
-  const { texts } = await inspectFiles(host, session, [], keyFiles)
+  const { texts } = await inspectFilesOnHost(host, session, [], keyFiles)
   return keyFiles.flatMap((file) => {
     const [kind, key] = (texts[file] ?? '').trim().split(/\s+/)
     return kind === undefined || key === undefined ? [] : [[kind, key] as const]
@@ -113,7 +118,7 @@ async function readHostKeys(session: Session, host: string): Promise<readonly (r
 }
 
 async function clearJoinHostKeys(session: Session, node: string): Promise<void> {
-  await setJoinHostKeys(session, node, [])
+  await setKnownHostsForClusterJoin(session, node, [])
 }
 
 function joinTimeoutError(node: string, peer: string): FailureError {

@@ -2,21 +2,21 @@
  * Determines which settings a joining node carries over and which it loses. A join replaces the node's /etc/pve with
  * the cluster's (pve-cluster 9.1.6, Setup.pm finish_join).
  */
-import { sectionFormat } from '../../bundle/entries/section-format.ts'
+import { pveSectionConfigFormat } from '../../bundle/entries/section-format.ts'
 import type { Session } from '../host/session.ts'
-import { inspectFiles } from '../state/inspect.ts'
+import { inspectFilesOnHost } from '../state/inspect.ts'
 import {
   formatTruncatedList,
   parseUserCfgRecords,
   parsePveSectionsById,
   readPveConfigFiles,
-  splitPveList,
+  splitPveListValue,
   type PveConfigFiles,
-  type PveConfigObjection,
-  type ClusterConfigSection,
+  type PveConfigProblem,
+  type PveConfigFileSection,
 } from './config/config-files.ts'
-import { isStorageOnNode, parseStorages, storageLocation } from './config/storages.ts'
-import { saveNodeSettings } from '../host/client/proxmox-cluster.ts'
+import { isStorageOnNode, parsePveStorageCfg, storageDataLocationKey } from './config/storages.ts'
+import { saveEtcPveOnJoiningNode } from '../host/client/proxmox-cluster.ts'
 
 /** The settings in a node's /etc/pve. */
 export interface PveNodeSettings {
@@ -28,16 +28,16 @@ export interface PveNodeSettings {
   readonly files: readonly string[]
 }
 
-export interface JoinCarryOverPlan {
+export interface SettingsKeptOnClusterJoin {
   /** By node, the storages that it adds to the cluster after joining, with their new storage.cfg sections. */
-  readonly carried: ReadonlyMap<string, readonly Pick<ClusterConfigSection, 'id' | 'text'>[]>
-  readonly objections: readonly PveConfigObjection[]
+  readonly carried: ReadonlyMap<string, readonly Pick<PveConfigFileSection, 'id' | 'text'>[]>
+  readonly objections: readonly PveConfigProblem[]
 }
 
 const backupPathPattern = '/var/lib/quorate/adopted/before-join.*'
 const [keyFile, nodeKeyFile] = ['/etc/pve/priv/authorized_keys', '/root/.ssh/id_rsa.pub']
 
-export async function readNodeSettings(session: Session, node: string): Promise<PveNodeSettings> {
+export async function readPveNodeSettings(session: Session, node: string): Promise<PveNodeSettings> {
   const otherFiles = [
     '/etc/pve/firewall/cluster.fw',
     `/etc/pve/nodes/${node}/host.fw`,
@@ -45,7 +45,7 @@ export async function readNodeSettings(session: Session, node: string): Promise<
     '/etc/pve/notifications.cfg',
   ]
   const config = await readPveConfigFiles(session, node)
-  const { texts, paths } = await inspectFiles(node, session, otherFiles, [keyFile, nodeKeyFile])
+  const { texts, paths } = await inspectFilesOnHost(node, session, otherFiles, [keyFile, nodeKeyFile])
   // These keys survive the join. The deployer's key is kept in authorized_keys2, and Proxmox VE adds the node's own key
   // to the cluster.
   const kept = [...(await session.loginKeys(node)), parseKeyBlob(texts[nodeKeyFile] ?? '')]
@@ -59,10 +59,13 @@ function parseKeyBlob(line: string): string {
 }
 
 /** `cluster` has the cluster's settings, including the changes that the lab is about to write. Pure. */
-export function planJoinCarryOver(cluster: PveNodeSettings, joining: readonly PveNodeSettings[]): JoinCarryOverPlan {
-  const clusterStorages = new Map(parseStorages(cluster.config['storage.cfg']))
-  const carried = new Map<string, readonly Pick<ClusterConfigSection, 'id' | 'text'>[]>()
-  const objections = joining.flatMap((settings): readonly PveConfigObjection[] => {
+export function planSettingsKeptOnClusterJoin(
+  cluster: PveNodeSettings,
+  joining: readonly PveNodeSettings[],
+): SettingsKeptOnClusterJoin {
+  const clusterStorages = new Map(parsePveStorageCfg(cluster.config['storage.cfg']))
+  const carried = new Map<string, readonly Pick<PveConfigFileSection, 'id' | 'text'>[]>()
+  const objections = joining.flatMap((settings): readonly PveConfigProblem[] => {
     const { node } = settings
     const storages = nodeStorages(settings)
     const newStorages = storages
@@ -85,34 +88,39 @@ export function planJoinCarryOver(cluster: PveNodeSettings, joining: readonly Pv
   return { carried, objections }
 }
 
-function nodeStorages({ node, config }: PveNodeSettings): readonly ClusterConfigSection[] {
+function nodeStorages({ node, config }: PveNodeSettings): readonly PveConfigFileSection[] {
   return [...parsePveSectionsById(config['storage.cfg']).values()].filter((storage) => isStorageOnNode(storage, node))
 }
 
 /**
- * Restricts a storage to the joining nodes that define the same storage under this ID, as servers set up by the same
- * installer do.
+ * Restricts a storage to the joining nodes that have the same definition under its ID. Servers set up by the same
+ * installer have such identical definitions.
  */
-function restrictToNodes(storage: ClusterConfigSection, joining: readonly PveNodeSettings[]): ClusterConfigSection {
+function restrictToNodes(storage: PveConfigFileSection, joining: readonly PveNodeSettings[]): PveConfigFileSection {
   const nodes = joining.filter((settings) => nodeStorages(settings).some((other) => isSameStorage(other, storage)))
-  const text = sectionFormat.withFields(storage.text, new Map([['nodes', nodes.map(({ node }) => node).join(',')]]))
+  const text = pveSectionConfigFormat.withFields(
+    storage.text,
+    new Map([['nodes', nodes.map(({ node }) => node).join(',')]]),
+  )
   return parsePveSectionsById(text).get(storage.id) ?? storage
 }
 
-function isSameStorage(one: ClusterConfigSection, other: ClusterConfigSection): boolean {
+function isSameStorage(one: PveConfigFileSection, other: PveConfigFileSection): boolean {
   return (
-    one.id === other.id && storageLocation(one) === storageLocation(other) && one.get('server') === other.get('server')
+    one.id === other.id &&
+    storageDataLocationKey(one) === storageDataLocationKey(other) &&
+    one.get('server') === other.get('server')
   )
 }
 
 function describeLostStorage(
-  storage: ClusterConfigSection,
-  inCluster: ClusterConfigSection | undefined,
+  storage: PveConfigFileSection,
+  inCluster: PveConfigFileSection | undefined,
   node: string,
 ): readonly string[] {
   if (inCluster === undefined) return []
-  const prefix = `the storage "${storage.id}" (${storageLocation(storage)}; in the cluster this ID is`
-  if (!isSameStorage(storage, inCluster)) return [`${prefix} ${storageLocation(inCluster)})`]
+  const prefix = `the storage "${storage.id}" (${storageDataLocationKey(storage)}; in the cluster this ID is`
+  if (!isSameStorage(storage, inCluster)) return [`${prefix} ${storageDataLocationKey(inCluster)})`]
   return isStorageOnNode(inCluster, node) ? [] : [`${prefix} only for ${inCluster.list('nodes').join(', ')})`]
 }
 
@@ -122,8 +130,8 @@ function listAccessEntries({ config }: PveNodeSettings): readonly string[] {
     parseUserCfgRecords(users, kind).flatMap(([name]) => (name === 'root@pam' ? [] : [`the ${kind} ${name}`])),
   )
   const permissions = parseUserCfgRecords(users, 'acl').flatMap(([, path, members = '', roles = '']) =>
-    splitPveList(members).flatMap((member) =>
-      splitPveList(roles).map((role) => `the role ${role} of ${member} on ${path}`),
+    splitPveListValue(members).flatMap((member) =>
+      splitPveListValue(roles).map((role) => `the role ${role} of ${member} on ${path}`),
     ),
   )
   const realms = [...parsePveSectionsById(config['domains.cfg']).keys()].filter((id) => id !== 'pam' && id !== 'pve')
@@ -137,10 +145,10 @@ function describeKey(line: string): string {
 }
 
 /** Makes the node back up its /etc/pve and record the storages that it will add to the cluster once it is a member. */
-export async function saveSettingsBeforeJoin(
+export async function saveSettingsBeforeClusterJoin(
   session: Session,
   node: string,
-  { carried }: JoinCarryOverPlan,
+  { carried }: SettingsKeptOnClusterJoin,
 ): Promise<void> {
-  await saveNodeSettings(session, node, carried.get(node) ?? [])
+  await saveEtcPveOnJoiningNode(session, node, carried.get(node) ?? [])
 }

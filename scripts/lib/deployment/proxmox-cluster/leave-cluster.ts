@@ -4,9 +4,14 @@
  */
 import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
-import { inspectHost, inspectFiles } from '../state/inspect.ts'
+import { inspectHost, inspectFilesOnHost } from '../state/inspect.ts'
 import type { Session } from '../host/session.ts'
-import { closeClusterJob, revokeNodeKey, runPvecm, separateNode } from '../host/client/proxmox-cluster.ts'
+import {
+  finalizePvecmCreateOrJoin,
+  revokeNodeRootSshKey,
+  runPvecm,
+  makeClusterNodeStandalone,
+} from '../host/client/proxmox-cluster.ts'
 
 export interface ClusterLeaveContext {
   readonly session: Session
@@ -19,8 +24,8 @@ export interface ClusterLeaveOptions {
   /** The members of the cluster. */
   readonly inside: readonly string[]
   /**
-   * 'joined' means that the node was added by a join that failed. Any guests under its name in /etc/pve then belong to
-   * the server that it replaces.
+   * 'joined' means that the node was added by a join that failed. Any guests listed under the node's name in /etc/pve
+   * then belong to the old server that the node replaces.
    */
   readonly as: 'member' | 'joined'
 }
@@ -29,7 +34,7 @@ export interface ClusterLeaveOptions {
  * First makes the node standalone, which proves that its corosync is stopped, and only then deletes it from the
  * cluster. The order matters because a deleted node must never reconnect.
  */
-export async function leaveCluster(
+export async function leaveProxmoxCluster(
   tools: ClusterLeaveContext,
   node: string,
   { peer, inside, as }: ClusterLeaveOptions,
@@ -37,7 +42,7 @@ export async function leaveCluster(
   const { session } = tools
   const { pve } = await inspectHost(node, session)
   if (pve === null || pve.cluster !== null || pve.nodes.length > 0 || !pve.isMounted)
-    await separateNode(session, node, { afterFailedJoin: as === 'joined' })
+    await makeClusterNodeStandalone(session, node, { afterFailedJoin: as === 'joined' })
   if (peer !== null && (await isInNodeList(session, peer, node))) {
     const now = `${node} is standalone and its corosync is stopped, but ${peer} still lists it as a member`
     // The remaining node has one of two votes, so /etc/pve would be read-only. With more members, lowering the expected
@@ -46,14 +51,14 @@ export async function leaveCluster(
     await revokeRootKey(session, node, peer)
     await deleteNode(tools, peer, node, now)
   }
-  await closeClusterJob(session, node)
+  await finalizePvecmCreateOrJoin(session, node)
 }
 
 /**
  * Deletes a node that is permanently off. The node cannot be checked, so this relies on the user's word. The other
  * members must be quorate without it.
  */
-export async function removeDeadNode(tools: ClusterLeaveContext, node: string, peer: string): Promise<void> {
+export async function removeDeadNodeFromCluster(tools: ClusterLeaveContext, node: string, peer: string): Promise<void> {
   await deleteNode(tools, peer, node, `the cluster of ${peer} is unchanged and still lists ${node} as a member`)
 }
 
@@ -63,8 +68,8 @@ export async function removeDeadNode(tools: ClusterLeaveContext, node: string, p
  */
 async function revokeRootKey(session: Session, node: string, peer: string): Promise<void> {
   const path = '/root/.ssh/id_rsa.pub'
-  const key = (await inspectFiles(node, session, [], [path])).texts[path]?.split(/\s+/)[1] ?? ''
-  await revokeNodeKey(session, peer, { node, rootKey: /^[A-Za-z0-9+/=]+$/.test(key) ? key : null })
+  const key = (await inspectFilesOnHost(node, session, [], [path])).texts[path]?.split(/\s+/)[1] ?? ''
+  await revokeNodeRootSshKey(session, peer, { node, rootKey: /^[A-Za-z0-9+/=]+$/.test(key) ? key : null })
 }
 
 async function isInNodeList(session: Session, peer: string, node: string): Promise<boolean> {

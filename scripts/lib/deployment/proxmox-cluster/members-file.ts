@@ -1,6 +1,6 @@
 /** Reads and parses /etc/pve/.members, in the format of pmxcfs 9.1.6 (status.c). */
 import type { Session } from '../host/session.ts'
-import { inspectFiles } from '../state/inspect.ts'
+import { inspectFilesOnHost } from '../state/inspect.ts'
 
 export interface PmxcfsMembers {
   /** The node's own host name. Empty if the file cannot be parsed. */
@@ -13,12 +13,12 @@ export interface PmxcfsMembers {
 
 const membersPath = '/etc/pve/.members'
 
-export async function readMembersFile(session: Session, node: string): Promise<string> {
-  return (await inspectFiles(node, session, [], [membersPath])).texts[membersPath] ?? ''
+export async function readPmxcfsMembersFile(session: Session, node: string): Promise<string> {
+  return (await inspectFilesOnHost(node, session, [], [membersPath])).texts[membersPath] ?? ''
 }
 
 /** A file that cannot be parsed counts as not quorate. */
-export function parseMembersFile(text = ''): PmxcfsMembers {
+export function parsePmxcfsMembersFile(text = ''): PmxcfsMembers {
   try {
     const { nodename, cluster, nodelist } = JSON.parse(text) as {
       readonly nodename?: unknown

@@ -1,20 +1,20 @@
 /** Queries the online nodes for the newest backup of each guest, and for the guests that are running. */
 import { truncateOutput } from '../host/truncate-output.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
-import { malformedReply } from '../host/malformed-reply.ts'
+import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
 import type { Session } from '../host/session.ts'
-import { runPveQuery } from './run-pve-query.ts'
+import { runReadOnlyPveCommand } from './run-pve-query.ts'
 
-export interface BackupLocation {
+export interface GuestBackupLocation {
   /** The volume ID, for example "pbs1:backup/ct/110/2026-12-01T02:30:00Z". */
   readonly volume: string
   /** The node whose local storage has the backup. Null if the storage is shared. */
   readonly on: string | null
 }
 
-export interface NewestBackups {
+export interface NewestGuestBackups {
   /** The newest backup of each guest, by VMID. */
-  readonly newest: ReadonlyMap<string, BackupLocation>
+  readonly newest: ReadonlyMap<string, GuestBackupLocation>
   /** The nodes and storages that could not be queried, each with the reason. They may have more backups. */
   readonly queryErrors: readonly string[]
 }
@@ -26,16 +26,16 @@ interface BackupStorage {
 }
 
 /** Searches all enabled backup storages of the given nodes. Written for the pvesh of pve-manager 9.2. */
-export async function findNewestBackups(
+export async function findNewestGuestBackups(
   session: Session,
   onlineNodes: readonly string[],
   vmids: readonly string[],
-): Promise<NewestBackups> {
+): Promise<NewestGuestBackups> {
   if (vmids.length === 0) return { newest: new Map(), queryErrors: [] }
   const queryErrors: string[] = []
   const queryStorage = async (node: string, path: string, args: readonly string[]): Promise<readonly JsonObject[]> => {
     const command = ['pvesh', 'get', `/nodes/${node}/storage${path}`, '--content', 'backup', ...args]
-    const result = await runPveQuery(session, node, [...command, '--output-format', 'json'])
+    const result = await runReadOnlyPveCommand(session, node, [...command, '--output-format', 'json'])
     const list = result.exit === 0 ? parseObjectList(result.stdout) : null
     if (list === null)
       queryErrors.push(
@@ -52,7 +52,7 @@ export async function findNewestBackups(
         backupStorages.push({ node, storage, isShared })
     }
   }
-  const newest = new Map<string, BackupLocation & { readonly at: number }>()
+  const newest = new Map<string, GuestBackupLocation & { readonly at: number }>()
   for (const { node, storage, isShared } of backupStorages) {
     for (const id of vmids) {
       for (const { volid, ctime } of await queryStorage(node, `/${storage}/content`, ['--vmid', id])) {
@@ -70,9 +70,9 @@ export async function findNewestBackups(
 export async function listRunningVmids(session: Session, node: string): Promise<ReadonlySet<string>> {
   const command = ['pvesh', 'get', '/cluster/resources', '--type', 'vm', '--output-format', 'json']
   const guests = parseObjectList(
-    requireCommandSuccess(node, 'pvesh get /cluster/resources', await runPveQuery(session, node, command)),
+    requireCommandSuccess(node, 'pvesh get /cluster/resources', await runReadOnlyPveCommand(session, node, command)),
   )
-  if (guests === null) throw malformedReply(node, 'its list of guests is not a JSON list')
+  if (guests === null) throw createMalformedHostReplyError(node, 'its list of guests is not a JSON list')
   return new Set(guests.flatMap(({ vmid, status }) => (status === 'running' ? [String(vmid)] : [])))
 }
 

@@ -2,12 +2,12 @@
  * Detects that a supposedly dead server is still up. Its corosync may be stopped or disconnected while its guests keep
  * running.
  */
-import { runRefusedError } from '../../failure.ts'
-import { inspectFiles } from '../state/inspect.ts'
-import { runBatchedCommands } from '../host/probe.ts'
+import { createRunRefusedError } from '../../failure.ts'
+import { inspectFilesOnHost } from '../state/inspect.ts'
+import { runBatchedHostCommands } from '../host/probe.ts'
 import type { CommandResult } from '../host/probe-failure.ts'
 import type { Session } from '../host/session.ts'
-import type { NodeReplacement } from './check-node-replacement.ts'
+import type { ReplacedNodeMembership } from './check-node-replacement.ts'
 
 const corosyncConfPath = '/etc/pve/corosync.conf'
 
@@ -16,17 +16,17 @@ const corosyncConfPath = '/etc/pve/corosync.conf'
  * is identified by the SSH host key that Proxmox VE has stored. `newServerAddresses` are skipped, because the new
  * server may have been given the old key.
  */
-export async function refuseIfOldServerRuns(
+export async function refuseIfReplacedNodeStillRuns(
   session: Session,
-  { node, onlineNodes }: Pick<NodeReplacement, 'node' | 'onlineNodes'>,
+  { node, onlineNodes }: Pick<ReplacedNodeMembership, 'node' | 'onlineNodes'>,
   newServerAddresses: readonly string[],
 ): Promise<void> {
-  const { texts } = await inspectFiles(onlineNodes[0] ?? '', session, [], [corosyncConfPath])
+  const { texts } = await inspectFilesOnHost(onlineNodes[0] ?? '', session, [], [corosyncConfPath])
   const addresses = parseCorosyncNodeAddresses(texts[corosyncConfPath] ?? '', node).filter(
     (address) => !newServerAddresses.includes(address),
   )
   const attempts = onlineNodes.map(async (peer) => {
-    const results = await runBatchedCommands(
+    const results = await runBatchedHostCommands(
       peer,
       session,
       addresses.map((address) => sshLoginCommand(node, address)),
@@ -35,7 +35,7 @@ export async function refuseIfOldServerRuns(
   })
   const [first] = (await Promise.all(attempts)).flat()
   if (first === undefined) return
-  throw runRefusedError(
+  throw createRunRefusedError(
     'node-still-running',
     `the old ${node} is still running: ${first.peer} reached it at ${first.address} and recognised its SSH host key`,
     first.address,
@@ -69,9 +69,9 @@ function sshLoginCommand(node: string, address: string): readonly string[] {
 }
 
 /**
- * ssh(1) attempts a login only after it has verified the host key, and ConnectTimeout covers everything before that. A
- * command that hits the probe timeout (exit 124) has therefore reached a server with a slow login, for example one
- * whose /etc/pve hangs.
+ * ssh(1) attempts a login only after it has verified the host key, and ConnectTimeout limits everything before that. So
+ * a command that hits the longer probe timeout (exit 124) has reached the server. Its login is just slow, for example
+ * because /etc/pve hangs.
  */
 function hasReachedServer(result: CommandResult | undefined): boolean {
   return result !== undefined && ([0, 124].includes(result.exit) || result.stderr.includes('Permission denied'))

@@ -3,11 +3,11 @@
  * nodes report, not from the lab. Pure.
  */
 import type { ProxmoxClusterMember, ProxmoxCluster, Renderer } from '../../../../renderers/renderer.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
-import { runRefusedError, FailureError } from '../../failure.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { createRunRefusedError, FailureError } from '../../failure.ts'
 import type { HostFacts } from '../state/facts.ts'
-import type { PveFacts } from '../state/pve-facts.ts'
-import type { JoinCarryOverPlan } from './join-settings.ts'
+import type { PveNodeClusterFacts } from '../state/pve-facts.ts'
+import type { SettingsKeptOnClusterJoin } from './join-settings.ts'
 
 export interface ClusterMembershipPlan {
   /** The service whose files define the cluster's membership. */
@@ -24,11 +24,11 @@ export interface ClusterMembershipPlan {
   /** The members that the lab has removed from the cluster, in the order in which they leave. */
   readonly leaves: readonly string[]
   /** The settings that the joining nodes carry over. Absent until their settings have been read. */
-  readonly joinPlan?: JoinCarryOverPlan
+  readonly joinPlan?: SettingsKeptOnClusterJoin
 }
 
 /** A cluster member of the lab, with the state that the node reports. */
-interface NodeState extends PveFacts {
+interface NodeState extends PveNodeClusterFacts {
   readonly member: ProxmoxClusterMember
 }
 
@@ -37,8 +37,8 @@ interface NodeState extends PveFacts {
  * the hosts. Throws a FailureError, before anything is changed, if the nodes cannot form one cluster.
  */
 export function planClusterMembership(
-  before: Rendering,
-  target: Rendering,
+  before: LabRendering,
+  target: LabRendering,
   renderers: readonly Renderer[],
   facts: ReadonlyMap<string, HostFacts>,
 ): ClusterMembershipPlan | null {
@@ -58,14 +58,14 @@ export function planClusterMembership(
 }
 
 /** Throws a FailureError (exit 2) if --only excludes a node that would join or leave. */
-export function refusePartialMembershipChange(plan: ClusterMembershipPlan | null, only: readonly string[]): void {
+export function refusePartialClusterJoinOrLeave(plan: ClusterMembershipPlan | null, only: readonly string[]): void {
   if (plan === null || only.length === 0) return
   const { founder, joins, leaves } = plan
   const affected = [...(founder === null ? [] : [founder.host]), ...joins.map(({ host }) => host), ...leaves]
   const excluded = affected.filter((host) => !only.includes(host))
   if (excluded.length === 0) return
   const names = excluded.join(', ')
-  throw runRefusedError(
+  throw createRunRefusedError(
     'node-excluded',
     `${names} would join or leave the cluster, but --only excludes ${excluded.length === 1 ? 'it' : 'them'}`,
     '--only',
@@ -92,7 +92,7 @@ function findLeavingNodes(
   const unreachable = removed.filter((host) => !facts.has(host))
   if (unreachable.length > 0) {
     const names = unreachable.join(', ')
-    throw runRefusedError(
+    throw createRunRefusedError(
       'node-excluded',
       `${names} would leave the cluster but cannot be contacted, and a removed node must never come back online with its old corosync configuration`,
       names,
@@ -102,7 +102,7 @@ function findLeavingNodes(
   const nodesWithGuests = removed.filter((host) => (facts.get(host)?.pve?.guests[host] ?? 0) > 0)
   if (nodesWithGuests.length > 0) {
     const names = nodesWithGuests.join(', ')
-    throw runRefusedError(
+    throw createRunRefusedError(
       'node-has-guests',
       `${names} would leave the cluster but still ${nodesWithGuests.length === 1 ? 'has' : 'have'} guests, which would end up outside the cluster`,
       names,
@@ -113,13 +113,13 @@ function findLeavingNodes(
 }
 
 /**
- * Returns the services whose cluster membership has changed since the last deployment and already matches the lab,
- * because quorate or a person following its instructions changed it. The files of these services have changed as a
- * result.
+ * Returns the services whose cluster has already gained or lost the nodes that the lab asks for since the last
+ * deployment. Either quorate made that change, or a person following its instructions did. The change has also modified
+ * these services' files.
  */
-export function servicesWithAppliedMembership(
-  before: Rendering,
-  target: Rendering,
+export function servicesWithClusterChangeDone(
+  before: LabRendering,
+  target: LabRendering,
   renderers: readonly Renderer[],
   facts: ReadonlyMap<string, HostFacts>,
 ): readonly string[] {
@@ -142,7 +142,7 @@ function isEqualSet(one: readonly string[], other: readonly string[]): boolean {
   return one.length === other.length && one.every((name) => other.includes(name))
 }
 
-function renderedCluster({ hosts }: Rendering, { service, cluster }: Renderer): ProxmoxCluster | null {
+function renderedCluster({ hosts }: LabRendering, { service, cluster }: Renderer): ProxmoxCluster | null {
   const settings = Object.entries(hosts).flatMap(([host, { services }]) =>
     services[service] === undefined ? [] : [[host, services[service].settings] as const],
   )
@@ -184,7 +184,7 @@ function refuseUninspectedNodes(
   const missing = nodes.filter(({ host }) => !known.includes(host))
   if (missing.length === 0) return
   const names = missing.map(({ host }) => host).join(', ')
-  throw runRefusedError(
+  throw createRunRefusedError(
     'node-excluded',
     `${names} should be in the cluster, but ${missing.length === 1 ? 'was' : 'were'} not contacted or ${missing.length === 1 ? 'does' : 'do'} not run Proxmox VE`,
     names,
@@ -196,7 +196,7 @@ function refuseUnreadyNodes(nodeStates: readonly NodeState[], inside: readonly N
   const down = nodeStates.filter(({ isMounted }) => !isMounted)
   if (down.length > 0) {
     const names = formatNodeNames(down)
-    throw runRefusedError(
+    throw createRunRefusedError(
       'pmxcfs-unavailable',
       `/etc/pve is not mounted on ${names}`,
       names,
@@ -206,7 +206,7 @@ function refuseUnreadyNodes(nodeStates: readonly NodeState[], inside: readonly N
   const clusters = new Set(inside.map(({ cluster }) => cluster))
   if (clusters.size > 1) {
     const descriptions = inside.map(({ member, nodes }) => `${member.host} with ${nodes.join(', ')}`).join('; ')
-    throw runRefusedError(
+    throw createRunRefusedError(
       'cluster-mismatch',
       `the nodes are in different clusters (${descriptions}), and a node cannot move to another cluster`,
       formatNodeNames(inside),
@@ -218,7 +218,7 @@ function refuseUnreadyNodes(nodeStates: readonly NodeState[], inside: readonly N
   const withStrayConf = nodeStates.filter(({ cluster, nodes }) => cluster === null && nodes.length > 0)
   if (withStrayConf.length > 0) {
     const names = formatNodeNames(withStrayConf)
-    throw runRefusedError(
+    throw createRunRefusedError(
       'cluster-mismatch',
       `${names} ${withStrayConf.length === 1 ? 'is not in a cluster but has' : 'are not in a cluster but have'} a corosync.conf in /etc/pve that lists ${withStrayConf[0]?.nodes.join(', ')}, so /etc/pve would be read-only after the next restart`,
       names,
@@ -227,7 +227,9 @@ function refuseUnreadyNodes(nodeStates: readonly NodeState[], inside: readonly N
   }
 }
 
-/** Refuses if HA is active, because the first node has only one of two votes while the second node joins. */
+/**
+ * Refuses if HA is active. While the second node joins, the first node has only one of two votes, so HA could fence it.
+ */
 function refuseFencingRisk(
   { member, nodes }: NodeState,
   inside: readonly NodeState[],
@@ -236,7 +238,7 @@ function refuseFencingRisk(
   const ha = facts.get(member.host)?.ha
   if (inside.length > 0 && nodes.length > 1) return
   if (ha === undefined || ha === 'none' || ha === 'idle' || ha === 'disarmed') return
-  throw runRefusedError(
+  throw createRunRefusedError(
     'quorum-at-risk',
     `HA is ${ha} on ${member.host}, which has no quorum while the second node joins, and the watchdog resets a node after a minute without quorum`,
     member.host,
@@ -253,7 +255,7 @@ function refuseQuorumLoss(inside: readonly NodeState[], joins: readonly NodeStat
   if (listed < 2 || joins.length === 0) return
   const needed = Math.floor((listed + 1) / 2) + 1
   if (inside.length >= needed) return
-  throw runRefusedError(
+  throw createRunRefusedError(
     'quorum-at-risk',
     `only ${inside.length} of ${listed} nodes are online, but the cluster needs ${needed} to keep its quorum while ${joins[0]?.member.host} joins`,
     formatNodeNames(inside),
@@ -266,7 +268,7 @@ const maxClusterNameLength = 15
 
 function refuseLongClusterName({ name }: ProxmoxCluster): void {
   if (name.length <= maxClusterNameLength) return
-  throw runRefusedError(
+  throw createRunRefusedError(
     'cluster-name-invalid',
     `the cluster name "${name}" has ${name.length} characters, but Proxmox VE allows at most ${maxClusterNameLength}`,
     'services/corosync.yaml',
@@ -277,7 +279,7 @@ function refuseLongClusterName({ name }: ProxmoxCluster): void {
 function nodesHaveGuestsError(nodesWithGuests: readonly NodeState[], first: NodeState): FailureError {
   const names = formatNodeNames(nodesWithGuests)
   const counts = nodesWithGuests.map((node) => `${countGuests(node)} on ${node.member.host}`).join(', ')
-  return runRefusedError(
+  return createRunRefusedError(
     'node-has-guests',
     `${names} cannot join the cluster of ${first.member.host}: Proxmox VE does not accept a node that has guests (${counts}), because joining replaces the node's /etc/pve`,
     names,

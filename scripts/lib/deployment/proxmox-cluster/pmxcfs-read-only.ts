@@ -1,7 +1,7 @@
 /** Checks whether /etc/pve is writable. A node without quorum keeps its files but rejects all writes. */
 import type { Clock } from '../clock.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import { inspectFiles } from '../state/inspect.ts'
+import { inspectFilesOnHost } from '../state/inspect.ts'
 import type { HostFacts } from '../state/facts.ts'
 import type { Session } from '../host/session.ts'
 import { hostsSharingPmxcfs } from '../state/pmxcfs-sharing.ts'
@@ -17,7 +17,7 @@ export function nodesSharingPmxcfs(
   writers: readonly string[],
 ): readonly string[] {
   const all = writers.flatMap((host) => hostsSharingPmxcfs(facts, host)).filter(({ pve }) => pve !== null)
-  // If pmxcfs is not mounted on any of them, there is nothing to check.
+  // If pmxcfs is not mounted on any of the nodes, there is nothing to check.
   return all.some(({ pve }) => pve?.isMounted === true) ? [...new Set(all.map(({ host }) => host))] : []
 }
 
@@ -44,14 +44,14 @@ export async function findReadOnlyPmxcfsNodes(
 }
 
 async function queryReadOnlyReason(session: Session, node: string): Promise<string | null> {
-  const { paths, texts } = await inspectFiles(node, session, [corosyncConfPath], [membersPath])
+  const { paths, texts } = await inspectFilesOnHost(node, session, [corosyncConfPath], [membersPath])
   return pmxcfsReadOnlyReason(texts[membersPath] ?? '', paths[corosyncConfPath]?.kind === 'file')
 }
 
 /**
- * `text` is /etc/pve/.members in the format of pmxcfs 9.1.6 (status.c). The file has no quorum field on a standalone
- * node, which needs no quorum, nor on a cluster member until pmxcfs has connected to corosync. Returns null if /etc/pve
- * is writable.
+ * Returns null if /etc/pve is writable. `text` is /etc/pve/.members in the format of pmxcfs 9.1.6 (status.c). That file
+ * has no quorum field in two cases: on a standalone node, which needs no quorum, and on a cluster member whose pmxcfs
+ * has not connected to corosync yet.
  */
 export function pmxcfsReadOnlyReason(text: string, isInCluster: boolean): string | null {
   if (text === '') return 'pve-cluster.service is not running'

@@ -6,7 +6,7 @@ import type { HostFacts } from '../state/facts.ts'
 import type { ClusterMembershipPlan } from './plan-membership.ts'
 
 /** Used to plan a rollout before the cluster has been formed. */
-export function predictFactsAfterJoin(
+export function predictHostFactsAfterClusterJoin(
   facts: ReadonlyMap<string, HostFacts>,
   formation: ClusterMembershipPlan | null,
 ): ReadonlyMap<string, HostFacts> {

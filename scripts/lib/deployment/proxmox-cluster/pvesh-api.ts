@@ -1,10 +1,10 @@
 /** Queries the Proxmox VE API by running pvesh(1) on a node. */
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
-import { malformedReply } from '../host/malformed-reply.ts'
+import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
 
 export type PveApiRow = Readonly<Record<string, unknown>>
 
-export interface ClusterGuest {
+export interface PveClusterGuestSummary {
   readonly vmid: number
   readonly type: 'lxc' | 'qemu'
   readonly node: string
@@ -25,23 +25,23 @@ export async function queryPveApi(
   ...args: readonly string[]
 ): Promise<readonly PveApiRow[]> {
   const result = await commands.query(node, ['pvesh', 'get', path, ...args, '--output-format', 'json'])
-  return parseApiRows(node, requireCommandSuccess(node, `pvesh get ${path}`, result))
+  return parsePveApiRows(node, requireCommandSuccess(node, `pvesh get ${path}`, result))
 }
 
-export function parseApiRows(host: string, json: string): readonly PveApiRow[] {
+export function parsePveApiRows(host: string, json: string): readonly PveApiRow[] {
   try {
     return [JSON.parse(json) as unknown]
       .flat()
       .filter((row): row is PveApiRow => typeof row === 'object' && row !== null)
   } catch (error) {
-    throw malformedReply(host, 'it is not JSON', error)
+    throw createMalformedHostReplyError(host, 'it is not JSON', error)
   }
 }
 
 /**
  * Converts a string or number to a string, because the Perl API mixes up the two types. Returns '' for any other value.
  */
-export function apiValueToString(value: unknown): string {
+export function pveApiValueToString(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : ''
 }
 
@@ -51,23 +51,23 @@ export function apiValueToString(value: unknown): string {
 export async function listClusterGuests(
   commands: HostCommandRunner,
   queriedNode: string,
-): Promise<readonly ClusterGuest[]> {
+): Promise<readonly PveClusterGuestSummary[]> {
   const rows = await queryPveApi(commands, queriedNode, '/cluster/resources', '--type', 'vm')
   return rows.map(({ vmid, type, node, status, hastate, lock, tags, maxmem }) => {
     if (
       (type !== 'lxc' && type !== 'qemu') ||
-      !/^\d+ \w[\w.-]*$/.test(`${apiValueToString(vmid)} ${apiValueToString(node)}`)
+      !/^\d+ \w[\w.-]*$/.test(`${pveApiValueToString(vmid)} ${pveApiValueToString(node)}`)
     )
-      throw malformedReply(queriedNode, 'a guest has no VMID, type or node')
+      throw createMalformedHostReplyError(queriedNode, 'a guest has no VMID, type or node')
     return {
       vmid: Number(vmid),
       type,
-      node: apiValueToString(node),
+      node: pveApiValueToString(node),
       memoryBytes: Number(maxmem ?? 0),
       isRunning: status === 'running',
-      ha: hastate === 'ignored' ? '' : apiValueToString(hastate),
-      lock: apiValueToString(lock),
-      tags: apiValueToString(tags).split(';'),
+      ha: hastate === 'ignored' ? '' : pveApiValueToString(hastate),
+      lock: pveApiValueToString(lock),
+      tags: pveApiValueToString(tags).split(';'),
     }
   })
 }
@@ -86,7 +86,7 @@ export async function querySpareMemoryBytes(commands: HostCommandRunner, node: s
  * Returns the --bwlimit option that keeps a migration, backup or restore from saturating the link that corosync uses.
  * The limit is the datacenter's default, or 10 MiB/s if none is set.
  */
-export async function bandwidthLimitArgs(commands: HostCommandRunner, node: string): Promise<readonly string[]> {
+export async function queryPveBwlimitArgs(commands: HostCommandRunner, node: string): Promise<readonly string[]> {
   const [{ bwlimit } = {}] = await queryPveApi(commands, node, '/cluster/options')
   return ['--bwlimit', /default\W+([1-9]\d*)/.exec(JSON.stringify(bwlimit ?? ''))?.[1] ?? '10240']
 }

@@ -3,14 +3,14 @@ import { FailureError } from '../../failure.ts'
 import type { DeployEventListener } from '../event.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { inspectHost } from '../state/inspect.ts'
-import { isJoinSuccessOutput, type ClusterJoinContext } from './join-cluster.ts'
-import { waitForClusterJob } from './wait-for-cluster-job.ts'
-import { closeClusterJob, restartClusterServices } from '../host/client/proxmox-cluster.ts'
-import { leaveCluster } from './leave-cluster.ts'
+import { isPvecmJoinSuccessOutput, type ClusterJoinContext } from './join-cluster.ts'
+import { waitForPvecmCreateOrJoin } from './wait-for-cluster-job.ts'
+import { finalizePvecmCreateOrJoin, restartCorosyncAndPveCluster } from '../host/client/proxmox-cluster.ts'
+import { leaveProxmoxCluster } from './leave-cluster.ts'
 import { waitForStableQuorum } from './wait-for-quorum.ts'
 
 /** Returns whether there was anything to recover. Throws a FailureError if a job cannot be completed. */
-export async function recoverClusterJobs(
+export async function recoverInterruptedClusterJoins(
   tools: ClusterJoinContext & { readonly report: DeployEventListener },
   facts: readonly HostFacts[],
 ): Promise<boolean> {
@@ -22,8 +22,8 @@ export async function recoverClusterJobs(
   return interrupted.length > 0
 }
 
-/** Describes the cluster jobs that a killed run left behind. Used by read-only runs. */
-export function describeInterruptedClusterJobs(facts: readonly HostFacts[]): readonly string[] {
+/** Describes each "pvecm create" or "pvecm add" that a killed run left unfinished. Used by read-only runs. */
+export function describeInterruptedClusterJoins(facts: readonly HostFacts[]): readonly string[] {
   return facts.flatMap(({ host, pve }) =>
     pve === null || pve.move === 'none'
       ? []
@@ -37,7 +37,7 @@ async function recoverNode(
   facts: readonly HostFacts[],
 ): Promise<void> {
   const { session, clock, report, keepLease } = tools
-  const { move, output } = await waitForClusterJob(session, clock, host, keepLease)
+  const { move, output } = await waitForPvecmCreateOrJoin(session, clock, host, keepLease)
   if (move === 'running') throw jobStillRunningError(host)
   const { pve } = await inspectHost(host, session)
   if (pve === null) return
@@ -47,8 +47,8 @@ async function recoverNode(
   if (peer === null && pve.nodes.length <= 1) {
     // This node was creating the cluster and is its only member. Once corosync.conf is written, only the restart of the
     // services remains.
-    if (pve.nodes.length === 1 && pve.cluster === null) await restartClusterServices(session, host)
-    await closeClusterJob(session, host)
+    if (pve.nodes.length === 1 && pve.cluster === null) await restartCorosyncAndPveCluster(session, host)
+    await finalizePvecmCreateOrJoin(session, host)
     reportRecovery(
       pve.nodes.length === 1
         ? 'finished creating the cluster, which an earlier run had started'
@@ -57,13 +57,14 @@ async function recoverNode(
     return
   }
   const inside = others.map((each) => each.host)
-  // If pvecm completed, the node is a member, however long it takes to vote. Only a node whose join was interrupted is
-  // removed again.
+  // If pvecm completed, the node counts as a member even if it has no vote yet. Only a node whose join was interrupted
+  // is removed again.
   const isMember =
     pve.cluster !== null &&
-    (isJoinSuccessOutput(output) || (await waitForStableQuorum(session, clock, [...inside, host], 0, 60_000)) === null)
-  if (isMember) await closeClusterJob(session, host)
-  else await leaveCluster(tools, host, { peer: peer?.host ?? null, inside, as: 'joined' })
+    (isPvecmJoinSuccessOutput(output) ||
+      (await waitForStableQuorum(session, clock, [...inside, host], 0, 60_000)) === null)
+  if (isMember) await finalizePvecmCreateOrJoin(session, host)
+  else await leaveProxmoxCluster(tools, host, { peer: peer?.host ?? null, inside, as: 'joined' })
   reportRecovery(
     isMember
       ? 'finished joining the cluster, which an earlier run had started'

@@ -1,13 +1,14 @@
 /** Handles a new or reinstalled server that has the name of a node that the cluster still lists. */
-import { runRefusedError } from '../../failure.ts'
+import { createRunRefusedError } from '../../failure.ts'
 import type { HostFacts } from '../state/facts.ts'
 import type { DeployRequest } from '../request.ts'
 
 /**
- * Throws a FailureError if there is such a server. Must run before other checks, because the server would look like a
- * host that has lost its keys and files. Interrupted joins are recovered before this check.
+ * Throws a FailureError if a new or reinstalled server has the name of a node that the cluster still lists. Must run
+ * before other checks, because the server would look like a host that has lost its keys and files. Interrupted joins
+ * are recovered before this check.
  */
-export function refuseReinstalledMember(
+export function refuseReinstalledClusterNode(
   facts: ReadonlyMap<string, HostFacts>,
   { target, renderers }: Pick<DeployRequest, 'target' | 'renderers'>,
 ): void {
@@ -24,7 +25,7 @@ export function refuseReinstalledMember(
   )
   if (reinstalled === undefined) return
   const others = clustered.map(({ host }) => host)
-  throw runRefusedError(
+  throw createRunRefusedError(
     'node-needs-replace',
     `${others.join(', ')} ${others.length === 1 ? 'lists' : 'list'} ${reinstalled.host} as a member, but that server is not in a cluster, so it is new or was reinstalled`,
     reinstalled.host,
@@ -45,8 +46,8 @@ export function predictFactsAfterNodeRemoval(
 }
 
 /**
- * Does not count the quorum device's certificates as missing on the new server if a member has them, because `replace`
- * copies them.
+ * If another cluster member has the quorum device's certificates, treats them as present on the new server too, because
+ * `replace` copies them there.
  */
 export function assumeQdeviceCertificatesCopied(
   facts: ReadonlyMap<string, HostFacts>,

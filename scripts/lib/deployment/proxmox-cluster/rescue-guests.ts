@@ -1,22 +1,26 @@
 /** Finds the guests of a dead node, and moves their configuration files to where they can be used. */
-import { inspectFiles } from '../state/inspect.ts'
+import { inspectFilesOnHost } from '../state/inspect.ts'
 import type { Session } from '../host/session.ts'
-import { findNewestBackups, listRunningVmids, type BackupLocation } from './newest-backups.ts'
-import { classifyStrandedGuest, type StrandedGuestFate, type StrandedGuest } from './stranded-guests.ts'
-import type { NodeReplacement } from './check-node-replacement.ts'
-import { rescueGuestConfigs } from '../host/client/proxmox-cluster.ts'
+import { findNewestGuestBackups, listRunningVmids, type GuestBackupLocation } from './newest-backups.ts'
+import {
+  classifyDeadNodeGuestRecovery,
+  type DeadNodeGuestRecoverability,
+  type GuestOnDeadNode,
+} from './stranded-guests.ts'
+import type { ReplacedNodeMembership } from './check-node-replacement.ts'
+import { moveGuestConfigsOffDeadNode } from '../host/client/proxmox-cluster.ts'
 
-export interface GuestRescue extends StrandedGuest {
+export interface StrandedGuestConfigMove extends GuestOnDeadNode {
   /** The current path of the guest's configuration file, relative to /etc/pve. */
   readonly from: string
   /** The path that the file must be moved to. Equal to `from` if the file stays. */
   readonly to: string
   /** The newest backup, if the guest's disks are lost. Null if none was found. */
-  readonly backup: BackupLocation | null
+  readonly backup: GuestBackupLocation | null
 }
 
-export interface GuestRescuePlan {
-  readonly guests: readonly GuestRescue[]
+export interface DeadNodeGuestRescuePlan {
+  readonly guests: readonly StrandedGuestConfigMove[]
   /** The nodes and storages whose backups could not be listed, each with the reason. */
   readonly queryErrors: readonly string[]
 }
@@ -24,15 +28,18 @@ export interface GuestRescuePlan {
 const clusterFiles = { storages: 'storage.cfg', jobs: 'replication.cfg', resources: 'ha/resources.cfg' }
 const vmlistFile = '.vmlist'
 
-/** Queries the online nodes. Guests whose configuration an earlier run archived are included until they exist again. */
-export async function planGuestRescue(
+/**
+ * Finds the dead node's guests by querying the online nodes. Includes guests whose configuration an earlier run
+ * archived, until those guests exist again.
+ */
+export async function planDeadNodeGuestRescue(
   session: Session,
-  { node, onlineNodes, place }: NodeReplacement,
+  { node, onlineNodes, place }: ReplacedNodeMembership,
   archivedPaths: readonly string[],
-): Promise<GuestRescuePlan> {
+): Promise<DeadNodeGuestRescuePlan> {
   const peer = onlineNodes[0] ?? ''
   const read = async (paths: readonly string[]) => {
-    const { texts } = await inspectFiles(
+    const { texts } = await inspectFilesOnHost(
       peer,
       session,
       [],
@@ -52,7 +59,7 @@ export async function planGuestRescue(
     const existsAgain = all.some((guest) => guest.id === id)
     return kind === undefined || existsAgain || !path.startsWith(`${node}/`)
       ? []
-      : [{ id, kind: kind as StrandedGuest['kind'], from: `replaced/${path}` }]
+      : [{ id, kind: kind as GuestOnDeadNode['kind'], from: `replaced/${path}` }]
   })
   const recorded = await parseRecordedGuests(session, peer, shared(notes), all)
   const configText = await read([...onDeadNode, ...archived].map(({ from }) => from))
@@ -62,17 +69,17 @@ export async function planGuestRescue(
     resources: shared(clusterFiles.resources),
   }
   const found = [...onDeadNode, ...archived].map(({ id, kind, from }) => {
-    const stranded = classifyStrandedGuest({ id, kind }, configText(from), texts, onlineNodes)
+    const stranded = classifyDeadNodeGuestRecovery({ id, kind }, configText(from), texts, onlineNodes)
     return { ...stranded, from, to: targetConfigPath(stranded, node, from) }
   })
   const others = recorded.filter(({ id }) => !found.some((guest) => guest.id === id))
   const guests = [...found, ...others].toSorted((a, b) => Number(a.id) - Number(b.id))
   const lost = guests.filter(({ fate }) => fate.kind === 'lost').map(({ id }) => id)
-  const { newest, queryErrors } = await findNewestBackups(session, onlineNodes, lost)
+  const { newest, queryErrors } = await findNewestGuestBackups(session, onlineNodes, lost)
   return { guests: guests.map((guest) => ({ ...guest, backup: newest.get(guest.id) ?? null })), queryErrors }
 }
 
-type GuestConfigMove = Omit<GuestRescue, 'backup'>
+type GuestConfigMove = Omit<StrandedGuestConfigMove, 'backup'>
 
 /** Returns the guests that an earlier run recorded, that need no restore, and that have not been started yet. */
 async function parseRecordedGuests(
@@ -87,14 +94,14 @@ async function parseRecordedGuests(
     const [id = '', name = '', kind = '', replicaNode = ''] = line.split(' ')
     const guest = all.find((each) => each.id === id)
     if (guest === undefined || running.has(id)) return []
-    const fate: StrandedGuestFate =
+    const fate: DeadNodeGuestRecoverability =
       kind === 'copied' ? { kind, node: replicaNode } : kind === 'managed' ? { kind } : { kind: 'whole' }
     const from = `nodes/${guest.node}/${guest.kind}/${id}.conf`
     return [{ id, kind: guest.kind, name: name === '-' ? '' : name, fate, from, to: from }]
   })
 }
 
-function formatGuestRecord({ id, name, fate }: GuestRescue): readonly string[] {
+function formatGuestRecord({ id, name, fate }: StrandedGuestConfigMove): readonly string[] {
   if (fate.kind === 'lost') return []
   return [`${id} ${name === '' ? '-' : name} ${fate.kind}${fate.kind === 'copied' ? ` ${fate.node}` : ''}`]
 }
@@ -103,7 +110,7 @@ function formatGuestRecord({ id, name, fate }: GuestRescue): readonly string[] {
  * The configuration of a guest without disks is archived, because it would block a restore to the same VMID. "pct
  * restore --force" fails on missing disks (pve-container 6.1, destroy_lxc_container).
  */
-function targetConfigPath({ id, kind, fate }: StrandedGuest, node: string, from: string): string {
+function targetConfigPath({ id, kind, fate }: GuestOnDeadNode, node: string, from: string): string {
   if (fate.kind === 'lost') return `replaced/${node}/${kind}/${id}.conf`
   return fate.kind === 'copied' ? `nodes/${fate.node}/${kind}/${id}.conf` : from
 }
@@ -112,19 +119,23 @@ function targetConfigPath({ id, kind, fate }: StrandedGuest, node: string, from:
  * Makes an online node move each configuration file, record that the node is being replaced, and revoke the old
  * server's root key, which is still on that server's disks.
  */
-export async function rescueStrandedGuests(
+export async function rescueGuestsFromDeadNode(
   session: Session,
-  { node, onlineNodes }: NodeReplacement,
-  guests: readonly GuestRescue[],
+  { node, onlineNodes }: ReplacedNodeMembership,
+  guests: readonly StrandedGuestConfigMove[],
 ): Promise<void> {
   const moves = guests.filter(({ from, to }) => from !== to)
-  await rescueGuestConfigs(session, onlineNodes[0] ?? '', { node, notes: guests.flatMap(formatGuestRecord), moves })
+  await moveGuestConfigsOffDeadNode(session, onlineNodes[0] ?? '', {
+    node,
+    notes: guests.flatMap(formatGuestRecord),
+    moves,
+  })
 }
 
-const configFolders: Readonly<Record<string, StrandedGuest['kind']>> = { lxc: 'lxc', qemu: 'qemu-server' }
+const configFolders: Readonly<Record<string, GuestOnDeadNode['kind']>> = { lxc: 'lxc', qemu: 'qemu-server' }
 
 /** Parses /etc/pve/.vmlist, in the format of pmxcfs 9.1.6 (status.c). */
-function parseVmlist(text: string): readonly (Pick<StrandedGuest, 'id' | 'kind'> & { readonly node: string })[] {
+function parseVmlist(text: string): readonly (Pick<GuestOnDeadNode, 'id' | 'kind'> & { readonly node: string })[] {
   const { ids = {} } = (text === '' ? {} : JSON.parse(text)) as {
     readonly ids?: Readonly<Record<string, { readonly node: string; readonly type: string }>>
   }

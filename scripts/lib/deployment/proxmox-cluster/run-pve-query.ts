@@ -2,13 +2,17 @@
  * Runs a read-only Proxmox VE command. Each needs about a second of CPU time, so the timeout for probes would be too
  * short on a busy node.
  */
-import type { LineFields } from '../host/script-call.ts'
+import type { TabSeparatedFields } from '../host/script-call.ts'
 import type { CommandResult } from '../host/probe-failure.ts'
 import type { Session } from '../host/session.ts'
-import { runQueryCommand } from '../host/client/commands.ts'
+import { runReadOnlyHostCommand } from '../host/client/commands.ts'
 
 /** A timeout is reported in `stderr`. Throws a FailureError if the node does not respond. */
-export async function runPveQuery(session: Session, node: string, args: LineFields): Promise<CommandResult> {
-  const result = await runQueryCommand(session, node, args)
+export async function runReadOnlyPveCommand(
+  session: Session,
+  node: string,
+  args: TabSeparatedFields,
+): Promise<CommandResult> {
+  const result = await runReadOnlyHostCommand(session, node, args)
   return result.exit === 124 ? { ...result, stderr: 'timed out' } : result
 }

@@ -1,19 +1,19 @@
 /** Determines from the cluster-wide configuration what happens to the guests of a permanently dead node. Pure. */
-import { parseConfigEntries } from '../../bundle/entries/format.ts'
-import { sectionFormat } from '../../bundle/entries/section-format.ts'
-import { isSharedStorageSection, parseStorages } from './config/storages.ts'
+import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
+import { pveSectionConfigFormat } from '../../bundle/entries/section-format.ts'
+import { isSharedStorageSection, parsePveStorageCfg } from './config/storages.ts'
 
-export interface StrandedGuest {
+export interface GuestOnDeadNode {
   /** The VMID. */
   readonly id: string
   /** The folder under /etc/pve/nodes/NODE that contains the guest's configuration file. */
   readonly kind: 'lxc' | 'qemu-server'
   /** Empty if the configuration has no name. */
   readonly name: string
-  readonly fate: StrandedGuestFate
+  readonly fate: DeadNodeGuestRecoverability
 }
 
-export type StrandedGuestFate =
+export type DeadNodeGuestRecoverability =
   /** The guest's disks were lost with the node. `storage` is the storage of the first local disk. */
   | { readonly kind: 'lost'; readonly storage: string | null }
   /** Another node has a replica of the guest's disks. */
@@ -24,22 +24,22 @@ export type StrandedGuestFate =
   | { readonly kind: 'managed' }
 
 /** The contents of files under /etc/pve, one character per byte. Empty if a file does not exist. */
-export interface ClusterFileTexts {
-  /** storage.cfg */
+export interface PveClusterConfigTexts {
+  /** The contents of storage.cfg. */
   readonly storages: string
-  /** replication.cfg */
+  /** The contents of replication.cfg. */
   readonly jobs: string
-  /** ha/resources.cfg */
+  /** The contents of ha/resources.cfg. */
   readonly resources: string
 }
 
 /** `text` is the guest's configuration file. */
-export function classifyStrandedGuest(
-  guest: Pick<StrandedGuest, 'id' | 'kind'>,
+export function classifyDeadNodeGuestRecovery(
+  guest: Pick<GuestOnDeadNode, 'id' | 'kind'>,
   text: string,
-  clusterFiles: ClusterFileTexts,
+  clusterFiles: PveClusterConfigTexts,
   onlineNodes: readonly string[],
-): StrandedGuest {
+): GuestOnDeadNode {
   // Snapshots and pending changes follow the first section header.
   const currentConfig = text.split(/^\[/m)[0] ?? ''
   const name = /^(?:hostname|name):[ \t]*(\S+)/m.exec(currentConfig)?.[1] ?? ''
@@ -49,12 +49,12 @@ export function classifyStrandedGuest(
 const diskKeyPatterns = { lxc: /^(?:rootfs|mp\d+)$/, 'qemu-server': /^(?:ide|sata|scsi|virtio|efidisk|tpmstate)\d+$/ }
 
 function determineFate(
-  { id, kind }: Pick<StrandedGuest, 'id' | 'kind'>,
+  { id, kind }: Pick<GuestOnDeadNode, 'id' | 'kind'>,
   text: string,
-  clusterFiles: ClusterFileTexts,
+  clusterFiles: PveClusterConfigTexts,
   onlineNodes: readonly string[],
-): StrandedGuestFate {
-  if (parseConfigEntries(sectionFormat, clusterFiles.resources).has(id)) return { kind: 'managed' }
+): DeadNodeGuestRecoverability {
+  if (parseSharedConfigFileEntries(pveSectionConfigFormat, clusterFiles.resources).has(id)) return { kind: 'managed' }
   const disks = text.split('\n').flatMap((line) => {
     const [, key = '', value = ''] = /^([a-z]+\d*):[ \t]*(.+)$/.exec(line) ?? []
     const [volume = '', ...options] = value.split(',')
@@ -62,7 +62,7 @@ function determineFate(
       ? []
       : [{ volume, options }]
   })
-  const storages = parseStorages(clusterFiles.storages)
+  const storages = parsePveStorageCfg(clusterFiles.storages)
   const isShared = (storage: string | null) => [storages.get(storage ?? '') ?? []].flat().some(isSharedStorageSection)
   const local = disks.filter(({ volume }) => !isShared(parseStorageId(volume)))
   if (local.length === 0) return { kind: 'whole' }
@@ -84,7 +84,7 @@ function parseStorageId(volume: string): string | null {
  * deletes their replicas.
  */
 function findReplicaNode(id: string, jobs: string, onlineNodes: readonly string[]): string | null {
-  const targets = [...parseConfigEntries(sectionFormat, jobs)].flatMap(([job, text]) =>
+  const targets = [...parseSharedConfigFileEntries(pveSectionConfigFormat, jobs)].flatMap(([job, text]) =>
     job.replace(/-\d+$/, '') === id && sectionProperty(text, 'remove_job') === null
       ? [sectionProperty(text, 'target') ?? '']
       : [],

@@ -4,12 +4,12 @@
  */
 import type { Clock } from '../clock.ts'
 import type { Session } from '../host/session.ts'
-import type { PvecmStatus } from '../state/pve-facts.ts'
-import { queryClusterJob } from '../host/client/proxmox-cluster.ts'
+import type { PvecmCommandStatus } from '../state/pve-facts.ts'
+import { queryPvecmCreateOrJoin } from '../host/client/proxmox-cluster.ts'
 
 /** The last known state of the job and the end of its output. */
-export interface ClusterJobResult {
-  readonly move: PvecmStatus
+export interface PvecmCreateOrJoinResult {
+  readonly move: PvecmCommandStatus
   readonly output: string
 }
 
@@ -23,15 +23,15 @@ const timeoutMs = 300_000
  * Polls until the job has ended. Gives up after five minutes and returns the state `running`. `onPoll` is called
  * between polls.
  */
-export async function waitForClusterJob(
+export async function waitForPvecmCreateOrJoin(
   session: Session,
   clock: Clock,
   host: string,
   onPoll: () => Promise<void>,
-): Promise<ClusterJobResult> {
+): Promise<PvecmCreateOrJoinResult> {
   const deadline = clock.now() + timeoutMs
   for (;;) {
-    const { state, output } = await queryClusterJob(session, host)
+    const { state, output } = await queryPvecmCreateOrJoin(session, host)
     const result = { move: state, output: output.trim() }
     if (result.move !== 'running' || clock.now() > deadline) return result
     await onPoll()

@@ -1,7 +1,7 @@
 /** Waits until the members of a cluster see each other and are quorate. */
 import type { Clock } from '../clock.ts'
-import { inspectFiles } from '../state/inspect.ts'
-import { runBatchedCommands } from '../host/probe.ts'
+import { inspectFilesOnHost } from '../state/inspect.ts'
+import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 
 const pollIntervalMs = 1000
@@ -46,8 +46,8 @@ const corosyncConfPaths = ['/etc/pve/corosync.conf', '/etc/corosync/corosync.con
 /** Parses the output of "corosync-quorumtool -s" (version 3.1). */
 async function queryQuorumStatus(session: Session, host: string): Promise<QuorumStatus> {
   const [[result], { paths }] = await Promise.all([
-    runBatchedCommands(host, session, [['corosync-quorumtool', '-s']]),
-    inspectFiles(host, session, corosyncConfPaths),
+    runBatchedHostCommands(host, session, [['corosync-quorumtool', '-s']]),
+    inspectFilesOnHost(host, session, corosyncConfPaths),
   ])
   const text = result?.stdout ?? ''
   return {

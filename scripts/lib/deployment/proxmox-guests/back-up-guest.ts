@@ -3,9 +3,9 @@ import { FailureError } from '../../failure.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
 import {
   queryPveApi,
-  bandwidthLimitArgs,
+  queryPveBwlimitArgs,
   listClusterGuests,
-  apiValueToString,
+  pveApiValueToString,
   type PveApiRow,
 } from '../proxmox-cluster/pvesh-api.ts'
 
@@ -21,8 +21,8 @@ export async function backUpGuest(commands: HostCommandRunner, node: string, vmi
     const next = "first deploy  backup: daily  in the guest's file, or omit --backup-first"
     throw new FailureError({ code: 'backup-job-missing', what, where: node, now: 'the guest was not changed', next }, 4)
   }
-  const options = ['--storage', apiValueToString(job['storage']) || 'local', '--mode', 'snapshot', '--remove', '0']
-  const args = ['vzdump', String(vmid), ...options, ...(await bandwidthLimitArgs(commands, node))]
+  const options = ['--storage', pveApiValueToString(job['storage']) || 'local', '--mode', 'snapshot', '--remove', '0']
+  const args = ['vzdump', String(vmid), ...options, ...(await queryPveBwlimitArgs(commands, node))]
   const log = requireCommandSuccess(guest.node, `the backup of guest ${vmid}`, await commands.run(guest.node, args))
   // vzdump skips a guest that has just migrated, and still exits with 0.
   if (!log.includes(`Finished Backup of VM ${vmid} `))
@@ -34,6 +34,6 @@ export async function backUpGuest(commands: HostCommandRunner, node: string, vmi
 }
 
 function coversGuest({ vmid, all, exclude }: PveApiRow, id: string): boolean {
-  const isListed = (list: unknown) => apiValueToString(list).split(',').includes(id)
+  const isListed = (list: unknown) => pveApiValueToString(list).split(',').includes(id)
   return Number(all) === 1 ? !isListed(exclude) : isListed(vmid)
 }

@@ -4,8 +4,8 @@ import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Clock } from '../clock.ts'
 import type { DeployEventListener } from '../event.ts'
-import { createCommandRunner, type HostCommandRunner } from '../host/command-runner.ts'
-import { runBatchedCommands } from '../host/probe.ts'
+import { createHostCommandRunner, type HostCommandRunner } from '../host/command-runner.ts'
+import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import { disableHostKeyRegeneration } from './vm-host-keys.ts'
 import { formatGuestLabel } from './missing-guests.ts'
@@ -14,7 +14,7 @@ import {
   queryGuestCreation,
   shutDownNewGuest,
   startGuestCreation,
-  type GuestRecord,
+  type GuestCreationRecord,
 } from '../host/client/proxmox-guests.ts'
 
 export interface GuestCreationContext {
@@ -43,7 +43,7 @@ export async function createAndStartGuest(
   const { node } = guest
   const startedAt = tools.clock.now()
   if (!exists) {
-    const commands = createCommandRunner(session, tools.clock, tools.keepLease)
+    const commands = createHostCommandRunner(session, tools.clock, tools.keepLease)
     await refuseLeftoverVolumes(commands, host, guest)
     await refuseLargeImage(commands, host, guest)
     await tools.keepLease()
@@ -99,14 +99,14 @@ function creationFailedError(
   host: string,
   guest: GuestCreationPlan,
   output: string,
-  found: GuestRecord | undefined,
+  found: GuestCreationRecord | undefined,
 ): FailureError {
   const what = `${guest.node} failed to create ${host} (${formatGuestLabel(guest)}): ${output}; ${describeGuestState(guest, found)}`
   const next = `fix the problem in guests/${host}.yaml or on ${guest.node}, then deploy again`
   return guestError('guest-create-failed', host, what, `nothing was deployed to ${host}`, next)
 }
 
-function describeGuestState(guest: GuestCreationPlan, fact: GuestRecord | undefined): string {
+function describeGuestState(guest: GuestCreationPlan, fact: GuestCreationRecord | undefined): string {
   if (fact === undefined)
     return `it is not known whether ${formatGuestLabel(guest)} exists, because /etc/pve is not mounted on ${guest.node}`
   if (fact.node === null) return `${formatGuestLabel(guest)} does not exist`
@@ -137,8 +137,8 @@ async function refuseLargeImage(
 }
 
 /**
- * Refuses volumes left by an earlier guest with the same VMID, because restoring or deleting the new guest would treat
- * them as its own.
+ * Refuses if an earlier guest with the same VMID left volumes behind. Restoring or deleting the new guest would treat
+ * those volumes as the new guest's.
  */
 async function refuseLeftoverVolumes(
   commands: HostCommandRunner,
@@ -168,7 +168,7 @@ async function waitForSsh(
   const startedAt = clock.now()
   for (;;) {
     try {
-      await runBatchedCommands(host, session, [['true']])
+      await runBatchedHostCommands(host, session, [['true']])
       return
     } catch (error) {
       if (!(error instanceof FailureError)) throw error

@@ -1,36 +1,44 @@
 /** Determines from the cluster's state which guests a deployment still has to create. */
 import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
-import type { Rendering, SshRoute } from '../../bundle/rendering.ts'
-import { runRefusedError, FailureError } from '../../failure.ts'
-import type { NewestBackups } from '../proxmox-cluster/newest-backups.ts'
-import type { GuestFact } from '../state/guest-facts.ts'
+import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
+import { createRunRefusedError, FailureError } from '../../failure.ts'
+import type { NewestGuestBackups } from '../proxmox-cluster/newest-backups.ts'
+import type { GuestCreationStatus } from '../state/guest-facts.ts'
 import type { HostFacts } from '../state/facts.ts'
-import type { HostSurvey } from '../state/survey.ts'
+import type { HostInspectionResults } from '../state/survey.ts'
 
 /** A guest that the lab can create, with what the cluster reports about it. */
 interface DeclaredGuest {
   readonly host: string
   readonly guest: GuestCreationPlan
-  /** The report of a node that has the guest, or else of any node. Null if no node was queried. */
-  readonly fact: GuestFact | null
+  /**
+   * What the guest's node reports about the guest. If no node has the guest, any node's report is used. Null if no node
+   * was queried.
+   */
+  readonly fact: GuestCreationStatus | null
 }
 
-export interface GuestCheckInput {
-  readonly target: Rendering
+export interface GuestExistenceCheckInput {
+  readonly target: LabRendering
   /** The hosts that are excluded from the run. */
   readonly without: readonly string[]
   /** The SSH routes of the hosts before this run. */
   readonly former: PerHost<SshRoute>
   /** The newest backups of lost guests. Absent if no node was queried. */
-  readonly backups?: NewestBackups
+  readonly backups?: NewestGuestBackups
 }
 
 /**
- * Returns the survey with the guests that are yet to be created listed as empty hosts instead of unreachable ones.
- * Throws a FailureError (exit 4) if a guest has been lost, if its VMID belongs to another guest, or if it is half
- * created or its existence is unknown.
+ * Returns the survey with each guest that is yet to be created listed as an empty host, instead of as unreachable.
+ * Throws a FailureError (exit 4) if:
+ * - a guest that once existed is gone
+ * - a guest's VMID belongs to another guest
+ * - a guest is half created, or its existence is unknown
  */
-export function addUncreatedGuests(survey: HostSurvey, input: GuestCheckInput): HostSurvey {
+export function addUncreatedGuestsToHostSurvey(
+  survey: HostInspectionResults,
+  input: GuestExistenceCheckInput,
+): HostInspectionResults {
   const declared = declaredGuests(survey, input)
   const undetermined = declared.filter(
     ({ host, guest, fact }) => fact === null && survey.facts.has(guest.node) && !survey.facts.has(host),
@@ -63,12 +71,18 @@ export function addUncreatedGuests(survey: HostSurvey, input: GuestCheckInput): 
 }
 
 /** Returns the guests that once existed and that no node has any more. */
-export function findLostGuests(survey: HostSurvey, input: GuestCheckInput): PerHost<GuestCreationPlan> {
+export function findGuestsMissingFromCluster(
+  survey: HostInspectionResults,
+  input: GuestExistenceCheckInput,
+): PerHost<GuestCreationPlan> {
   const lost = declaredGuests(survey, input).filter((each) => isLost(each, input.former))
   return Object.fromEntries(lost.map(({ host, guest }) => [host, guest]))
 }
 
-function declaredGuests({ facts }: HostSurvey, { target, without }: GuestCheckInput): readonly DeclaredGuest[] {
+function declaredGuests(
+  { facts }: HostInspectionResults,
+  { target, without }: GuestExistenceCheckInput,
+): readonly DeclaredGuest[] {
   const reported = [...facts.values()].flatMap(({ guests = [] }) => guests)
   return Object.entries(target.guests ?? {}).flatMap(([host, guest]) => {
     if (without.includes(host)) return []
@@ -79,13 +93,13 @@ function declaredGuests({ facts }: HostSurvey, { target, without }: GuestCheckIn
   })
 }
 
-function isCreationUnfinished({ note }: GuestFact): boolean {
+function isCreationUnfinished({ note }: GuestCreationStatus): boolean {
   return note === 'making' || note === 'stopped'
 }
 
 /**
- * A guest without a record also counts as lost if the previous lab had no instructions to create it, because it must
- * have existed.
+ * A missing guest counts as lost even without a creation record, if the previous lab listed it without instructions to
+ * create it. Such a guest must have existed.
  */
 function isLost({ host, fact }: DeclaredGuest, former: PerHost<SshRoute>): boolean {
   const previous = former[host]
@@ -96,8 +110,8 @@ function isLost({ host, fact }: DeclaredGuest, former: PerHost<SshRoute>): boole
 /** Whether the lab changes the guest's VMID or type. Either change would create a second guest next to the old one. */
 function hasChangedIdentity(
   { host, guest, fact }: DeclaredGuest,
-  survey: HostSurvey,
-  { former, without }: GuestCheckInput,
+  survey: HostInspectionResults,
+  { former, without }: GuestExistenceCheckInput,
 ): boolean {
   const previous = former[host]?.guest
   const differs = previous !== undefined && (previous.vmid !== guest.vmid || previous.tool !== guest.tool)
@@ -106,7 +120,7 @@ function hasChangedIdentity(
 }
 
 /** True if an earlier run was refused before it created the guest. The lab may then still change the VMID. */
-function wasNeverCreated(host: string, vmid: number, { facts }: HostSurvey): boolean {
+function wasNeverCreated(host: string, vmid: number, { facts }: HostInspectionResults): boolean {
   const guests = [...facts.values()].flatMap((each) => each.guests ?? [])
   return !facts.has(host) && !guests.some((fact) => fact.vmid === vmid && fact.note !== null)
 }
@@ -117,7 +131,7 @@ function identityChangedError(changed: readonly DeclaredGuest[], former: PerHost
     return `${host} is ${formatGuestLabel(previous)} and cannot be changed to ${formatGuestLabel(guest)}`
   })
   const names = changed.map(({ host }) => host).join(', ')
-  return runRefusedError(
+  return createRunRefusedError(
     'guest-conflict',
     messages.join('; '),
     names,
@@ -126,7 +140,8 @@ function identityChangedError(changed: readonly DeclaredGuest[], former: PerHost
 }
 
 /**
- * Compares names only for guests without a record, because a guest that quorate created may have been renamed since.
+ * Compares names only for guests that have no creation record, because a guest that quorate created may have been
+ * renamed since.
  */
 function isVmidTaken({ host, fact }: DeclaredGuest): boolean {
   if (fact === null || fact.node === null || fact.note !== null) return false
@@ -139,7 +154,7 @@ function isVmidTaken({ host, fact }: DeclaredGuest): boolean {
 function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureError {
   const nodes = [...new Set(undetermined.map(({ guest }) => guest.node))].join(', ')
   const names = undetermined.map(({ host }) => host).join(', ')
-  return runRefusedError(
+  return createRunRefusedError(
     'pmxcfs-unavailable',
     `${names} cannot be reached and may not exist; quorate cannot check, because /etc/pve is not mounted on ${nodes}`,
     nodes,
@@ -147,11 +162,11 @@ function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureE
   )
 }
 
-function lostGuestsError(lost: readonly DeclaredGuest[], backups: NewestBackups): FailureError {
+function lostGuestsError(lost: readonly DeclaredGuest[], backups: NewestGuestBackups): FailureError {
   const names = lost.map(({ host }) => host).join(', ')
   const ids = lost.map(({ guest }) => guest.vmid)
   const restore = lost.map(({ guest }) => restoreInstructions(guest, backups))
-  return runRefusedError(
+  return createRunRefusedError(
     'guest-missing',
     `${lost.map(({ host, guest }) => `${host} (${formatGuestLabel(guest)})`).join(', ')} no longer ${lost.length === 1 ? 'exists' : 'exist'} on any node, and quorate does not replace a lost guest with an empty one`,
     names,
@@ -165,7 +180,7 @@ function lostGuestsError(lost: readonly DeclaredGuest[], backups: NewestBackups)
  */
 function restoreInstructions(
   { tool, vmid, node, storage }: GuestCreationPlan,
-  { newest, queryErrors }: NewestBackups,
+  { newest, queryErrors }: NewestGuestBackups,
 ): string {
   const backup = newest.get(String(vmid))
   const queryErrorNote =
@@ -185,7 +200,7 @@ function restoreInstructions(
  */
 export function listExistingGuests(
   facts: ReadonlyMap<string, HostFacts>,
-  { guests = {} }: Rendering,
+  { guests = {} }: LabRendering,
 ): readonly string[] {
   const all = [...facts.values()].flatMap((each) => each.guests ?? [])
   const vmids = new Set(all.filter((fact) => fact.node !== null && !isCreationUnfinished(fact)).map(({ vmid }) => vmid))
@@ -198,7 +213,7 @@ function vmidTakenError(taken: readonly DeclaredGuest[]): FailureError {
     ({ host, guest, fact }) =>
       `${host} should be ${formatGuestLabel(guest)}, but that VMID belongs to ${fact?.name === undefined || fact.name === null ? 'an unnamed guest' : `"${fact.name}"`} on ${fact?.node}`,
   )
-  return runRefusedError(
+  return createRunRefusedError(
     'guest-conflict',
     messages.join('; '),
     names,
@@ -211,7 +226,7 @@ function halfCreatedError(halfCreated: readonly DeclaredGuest[]): FailureError {
   const commands = halfCreated.map(
     ({ guest: { tool, vmid }, fact }) => `on ${fact?.node}: ${tool} unlock ${vmid} && ${tool} destroy ${vmid}`,
   )
-  return runRefusedError(
+  return createRunRefusedError(
     'guest-half-created',
     `the creation of ${names} is incomplete, because the node went down in the middle of it`,
     names,
@@ -227,14 +242,14 @@ export function formatGuestLabel({ tool, vmid }: Pick<GuestCreationPlan, 'tool' 
  * Refuses new guests that need packages unless quorate may install them. The user cannot install packages before the
  * guest exists, so the run would fail halfway.
  */
-function refuseManualPackages(uncreated: readonly DeclaredGuest[], { hosts, packages }: Rendering): void {
+function refuseManualPackages(uncreated: readonly DeclaredGuest[], { hosts, packages }: LabRendering): void {
   if (packages === 'install') return
   const needingPackages = uncreated.flatMap(({ host }) => {
     const names = hosts[host]?.parts.flatMap(({ needs }) => Object.keys(needs.packages)) ?? []
     return names.length === 0 ? [] : [{ host, names: [...new Set(names)].toSorted() }]
   })
   if (needingPackages.length === 0) return
-  throw runRefusedError(
+  throw createRunRefusedError(
     'prerequisite-missing',
     needingPackages.map(({ host, names }) => `${host} would be created and needs ${names.join(', ')}`).join('; '),
     needingPackages.map(({ host }) => host).join(', '),
@@ -243,7 +258,7 @@ function refuseManualPackages(uncreated: readonly DeclaredGuest[], { hosts, pack
 }
 
 /** Returns the facts to assume for a guest that does not exist yet. */
-function emptyHostFacts({ hosts }: Rendering, host: string): HostFacts {
+function emptyHostFacts({ hosts }: LabRendering, host: string): HostFacts {
   const bundle = hosts[host]
   const paths = bundle?.parts.flatMap(({ files }) => files.map(({ path }) => path)) ?? []
   return {

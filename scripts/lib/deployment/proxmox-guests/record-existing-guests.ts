@@ -1,17 +1,17 @@
 /**
- * Records existing guests that no deployment created, so that quorate never recreates one of them empty after it is
- * lost.
+ * Records existing guests that no deployment created. If such a guest is lost later, the record stops quorate from
+ * replacing it with an empty one.
  */
-import type { Rendering } from '../../bundle/rendering.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { Session } from '../host/session.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { recordExistingGuests } from '../host/client/proxmox-guests.ts'
+import { markGuestsAsCreated } from '../host/client/proxmox-guests.ts'
 
 /** Returns, by node, the VMID and name of each guest that has no record yet or is recorded under an old name. */
-export function findUnrecordedGuests(
+export function findGuestsWithoutCreationRecord(
   facts: ReadonlyMap<string, HostFacts>,
-  { guests = {} }: Pick<Rendering, 'guests'>,
+  { guests = {} }: Pick<LabRendering, 'guests'>,
 ): ReadonlyMap<string, readonly (readonly [vmid: number, name: string])[]> {
   const found = Object.entries(guests).flatMap(([name, { vmid }]) => {
     const reported = [...facts.values()].flatMap((fact) => fact.guests ?? []).filter((each) => each.vmid === vmid)
@@ -30,9 +30,9 @@ export function findUnrecordedGuests(
   )
 }
 
-export async function recordGuestsOnNodes(
+export async function writeGuestCreationRecords(
   session: Session,
-  unrecorded: ReturnType<typeof findUnrecordedGuests>,
+  unrecorded: ReturnType<typeof findGuestsWithoutCreationRecord>,
 ): Promise<void> {
-  await mapConcurrently([...unrecorded], ([node, guests]) => recordExistingGuests(session, node, guests))
+  await mapConcurrently([...unrecorded], ([node, guests]) => markGuestsAsCreated(session, node, guests))
 }

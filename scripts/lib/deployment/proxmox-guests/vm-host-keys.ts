@@ -5,7 +5,7 @@
  */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
-import { runBatchedCommands } from '../host/probe.ts'
+import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 
 const keepKeysScript = [
@@ -22,7 +22,7 @@ const keepKeysScript = [
  * written.
  */
 export async function disableHostKeyRegeneration(session: Session, vm: string): Promise<void> {
-  for (const result of await runBatchedCommands(vm, session, [['sh', '-ec', keepKeysScript]]))
+  for (const result of await runBatchedHostCommands(vm, session, [['sh', '-ec', keepKeysScript]]))
     requireCommandSuccess(vm, `writing /etc/cloud/cloud.cfg.d/99-quorate-host-keys.cfg on ${vm}`, result)
 }
 
@@ -34,17 +34,17 @@ const saveKeysScript =
  * Saves the VM's public host keys on its node, because a manually pinned key is tied to the old address. Throws a
  * FailureError on failure.
  */
-export async function saveVmHostKeys(
+export async function saveVmSshHostKeysOnNode(
   session: Session,
   vm: string,
   { node, vmid }: Pick<GuestCreationPlan, 'node' | 'vmid'>,
 ): Promise<void> {
-  const [read] = await runBatchedCommands(vm, session, [
+  const [read] = await runBatchedHostCommands(vm, session, [
     ['sh', '-c', 'cat "${QUORATE_ROOT-}"/etc/ssh/ssh_host_*_key.pub'],
   ])
   const keys = read?.stdout.match(/^(?:ssh|ecdsa)-[\w-]+ [\w+/=]+/gm) ?? []
   if (keys.length === 0) return
-  for (const result of await runBatchedCommands(node, session, [
+  for (const result of await runBatchedHostCommands(node, session, [
     ['sh', '-ec', saveKeysScript, 'sh', String(vmid), ...keys],
   ]))
     requireCommandSuccess(node, `saving the SSH host keys of ${vm}`, result)

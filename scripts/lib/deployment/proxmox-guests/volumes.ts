@@ -5,7 +5,7 @@
 import pLimit from 'p-limit'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
-import { queryPveApi, apiValueToString } from '../proxmox-cluster/pvesh-api.ts'
+import { queryPveApi, pveApiValueToString } from '../proxmox-cluster/pvesh-api.ts'
 
 /**
  * Returns the volume IDs of a VMID's disks and backups on all online storages, for example
@@ -17,7 +17,7 @@ export async function listVmidVolumes(
   vmid: number,
 ): Promise<readonly string[]> {
   const storages = await queryPveApi(commands, node, `/nodes/${node}/storage`, '--enabled', '1')
-  const online = storages.filter(({ active }) => apiValueToString(active) !== '0')
+  const online = storages.filter(({ active }) => pveApiValueToString(active) !== '0')
   // Limit concurrency, because each call starts a Perl process that uses 130 MiB.
   const limit = pLimit(4)
   const contents = await mapConcurrently(online, ({ storage }) =>
@@ -25,15 +25,15 @@ export async function listVmidVolumes(
       queryPveApi(
         commands,
         node,
-        `/nodes/${node}/storage/${apiValueToString(storage)}/content`,
+        `/nodes/${node}/storage/${pveApiValueToString(storage)}/content`,
         '--vmid',
         String(vmid),
       ),
     ),
   )
   // Proxmox VE lists the content types "import" and "snippets" for every VMID (pve-storage 9.1.7).
-  const matching = contents.flat().filter((row) => apiValueToString(row['vmid']) === String(vmid))
-  return matching.map(({ volid }) => apiValueToString(volid))
+  const matching = contents.flat().filter((row) => pveApiValueToString(row['vmid']) === String(vmid))
+  return matching.map(({ volid }) => pveApiValueToString(volid))
 }
 
 /** Returns the virtual size of a disk image, or 0 if the storage does not report it. */

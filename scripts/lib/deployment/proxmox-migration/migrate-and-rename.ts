@@ -1,49 +1,56 @@
-/** Renames and migrates guests before the first step. No rollback timer runs meanwhile, and no rollback undoes it. */
-import { listGroups } from '../../bundle/list-groups.ts'
-import { FailureError, runRefusedError } from '../../failure.ts'
+/**
+ * Renames and migrates guests before the first rollout step. These changes run without a rollback timer and are never
+ * rolled back.
+ */
+import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
+import { FailureError, createRunRefusedError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { findRenameRefusals } from '../../rollout/rename-refusals.ts'
+import { findGuestRenameRefusals } from '../../rollout/rename-refusals.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
 import {
   queryPveApi,
-  bandwidthLimitArgs,
+  queryPveBwlimitArgs,
   listClusterGuests,
   querySpareMemoryBytes,
-  type ClusterGuest,
+  type PveClusterGuestSummary,
 } from '../proxmox-cluster/pvesh-api.ts'
 import { readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
 import { disableHostKeyRegeneration } from '../proxmox-guests/vm-host-keys.ts'
-import { createCommandRunner, requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
-import { waitUntilUnblocked } from '../host/wait-until-clear.ts'
-import { isSelectedByOnly } from '../host-selection.ts'
-import { reportWarnings } from '../run/report-warnings.ts'
-import type { LockedRun, DeploymentRun } from '../run/run.ts'
-import { findGuestEdits, guestRenames, type GuestEdit } from '../state/guest-edits.ts'
-import { deployedRendering } from '../state/deployed-rendering.ts'
+import { createHostCommandRunner, requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
+import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
+import { isHostSelectedByOnlyOption } from '../host-selection.ts'
+import { reportDeploymentWarningsOnce } from '../run/report-warnings.ts'
+import type { LockedDeploymentRun, DeploymentRun } from '../run/run.ts'
+import { findRenamedOrMovedGuests, collectGuestRenames, type GuestRenameOrMove } from '../state/guest-edits.ts'
+import { rebuildDeployedStateFromManifests } from '../state/deployed-rendering.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { createGroupHealthCheck } from '../upkeep/health-gates.ts'
-import { findMigrationObstacles, type MigrationFacts } from './migration-obstacles.ts'
+import { findMigrationObstacles, type GuestMigrationPrecheckFacts } from './migration-obstacles.ts'
 
-export interface GuestRelocation extends GuestEdit {
-  readonly live: ClusterGuest
+export interface GuestMigrationOrRename extends GuestRenameOrMove {
+  readonly live: PveClusterGuestSummary
   readonly restarts: boolean
 }
 
 /** A read-only run does not hold the lease. */
-type MaybeLockedRun = DeploymentRun & Partial<Pick<LockedRun, 'keepLease'>>
+type MaybeLockedRun = DeploymentRun & Partial<Pick<LockedDeploymentRun, 'keepLease'>>
 type AllFacts = ReadonlyMap<string, HostFacts>
 
 /** Changes nothing. Throws a FailureError (exit 4) if a migration or rename is not safe. */
-export async function planGuestRelocations(run: MaybeLockedRun, facts: AllFacts): Promise<readonly GuestRelocation[]> {
-  const renames = guestRenames(facts)
-  const [refusal] = renames.size === 0 ? [] : findRenameRefusals(renames, deployedLab(run, facts).hosts, run.renderers)
+export async function planGuestMigrationsAndRenames(
+  run: MaybeLockedRun,
+  facts: AllFacts,
+): Promise<readonly GuestMigrationOrRename[]> {
+  const renames = collectGuestRenames(facts)
+  const [refusal] =
+    renames.size === 0 ? [] : findGuestRenameRefusals(renames, deployedLab(run, facts).hosts, run.renderers)
   if (refusal !== undefined)
-    throw runRefusedError('guest-rename-refused', refusal.why, refusal.host, refusal.waysOut.join('; or '))
-  const edits = run.relocatesGuests === true ? findGuestEdits(facts, run.target) : []
-  const commands = createCommandRunner(run.session, run.clock, () => Promise.resolve())
-  const relocations: GuestRelocation[] = []
+    throw createRunRefusedError('guest-rename-refused', refusal.why, refusal.host, refusal.waysOut.join('; or '))
+  const edits = run.relocatesGuests === true ? findRenamedOrMovedGuests(facts, run.target) : []
+  const commands = createHostCommandRunner(run.session, run.clock, () => Promise.resolve())
+  const relocations: GuestMigrationOrRename[] = []
   const selected = edits.filter(({ host, node, guest }) =>
-    [host, node, guest.node].some((name) => isSelectedByOnly(run, name)),
+    [host, node, guest.node].some((name) => isHostSelectedByOnlyOption(run, name)),
   )
   for (const edit of selected) {
     await run.keepLease?.()
@@ -52,7 +59,7 @@ export async function planGuestRelocations(run: MaybeLockedRun, facts: AllFacts)
       ? await findClusterGuest(commands, node, edit)
       : undefined
     if (live === undefined)
-      throw runRefusedError(
+      throw createRunRefusedError(
         'node-excluded',
         `${host} cannot be migrated or renamed without ${node} and ${guest.node}`,
         host,
@@ -67,18 +74,18 @@ export async function planGuestRelocations(run: MaybeLockedRun, facts: AllFacts)
 }
 
 function deployedLab({ target }: DeploymentRun, facts: AllFacts) {
-  return deployedRendering(target.lab, facts.values())
+  return rebuildDeployedStateFromManifests(target.lab, facts.values())
 }
 
 async function findClusterGuest(
   commands: HostCommandRunner,
   node: string,
-  { guest }: GuestEdit,
-): Promise<ClusterGuest | undefined> {
+  { guest }: GuestRenameOrMove,
+): Promise<PveClusterGuestSummary | undefined> {
   return (await listClusterGuests(commands, node)).find(({ vmid }) => vmid === guest.vmid)
 }
 
-function migrateCommand({ guest: { tool, vmid, node } }: GuestEdit): readonly string[] {
+function migrateCommand({ guest: { tool, vmid, node } }: GuestRenameOrMove): readonly string[] {
   return [tool, 'migrate', String(vmid), node, ...(tool === 'pct' ? ['--restart'] : ['--online', '--with-local-disks'])]
 }
 
@@ -86,29 +93,37 @@ function migrateCommand({ guest: { tool, vmid, node } }: GuestEdit): readonly st
  * Skips the restart, with a warning, if restarts are postponed or the guest must keep running. A container needs a
  * restart to migrate, and a VM needs one to get its new name.
  */
-function applyRestartPolicy(run: DeploymentRun, edit: GuestEdit, live: ClusterGuest): GuestRelocation {
+function applyRestartPolicy(
+  run: DeploymentRun,
+  edit: GuestRenameOrMove,
+  live: PveClusterGuestSummary,
+): GuestMigrationOrRename {
   const { host, guest, node } = edit
   const restarts = live.isRunning && (guest.tool === 'pct' ? edit.needsMove : edit.needsRename)
   if (!restarts || (run.postponeRestarts !== true && guest.keepsRunning !== true)) return { ...edit, live, restarts }
   const command = guest.tool === 'pct' ? migrateCommand(edit).join(' ') : `qm reboot ${guest.vmid}`
   const what = guest.tool === 'pct' ? `stays on ${node}` : 'keeps its old host name'
-  reportWarnings(run, [
+  reportDeploymentWarningsOnce(run, [
     `${host} will not be restarted, so it ${what}. At a convenient time, run on ${node}: ${command}`,
   ])
   return { ...edit, live, restarts: false, needsMove: edit.needsMove && guest.tool === 'qm' }
 }
 
-function listGroupMargins(run: DeploymentRun, facts: AllFacts, { host, node }: GuestEdit) {
-  return createHostDowntimeModel(listGroups(deployedLab(run, facts)), { [host]: node }, run.without)(host).groups
+function listGroupMargins(run: DeploymentRun, facts: AllFacts, { host, node }: GuestRenameOrMove) {
+  return createHostDowntimeModel(
+    listRenderedAvailabilityGroups(deployedLab(run, facts)),
+    { [host]: node },
+    run.without,
+  )(host).groups
 }
 
-function refuseOutage(run: DeploymentRun, facts: AllFacts, relocation: GuestRelocation): void {
+function refuseOutage(run: DeploymentRun, facts: AllFacts, relocation: GuestMigrationOrRename): void {
   const { host, restarts } = relocation
   const margins = restarts ? listGroupMargins(run, facts, relocation) : []
   const belowMin = margins.filter(({ group, during, needs }) => during < needs && !run.acceptOutage.includes(group))
   if (belowMin.length === 0) return
   const groups = belowMin.map(({ group }) => group).join(' ')
-  throw runRefusedError(
+  throw createRunRefusedError(
     'group-below-minimum',
     `restarting ${host} would take ${groups} below its minimum`,
     host,
@@ -120,8 +135,8 @@ function refuseOutage(run: DeploymentRun, facts: AllFacts, relocation: GuestRelo
 async function refuseObstacles(
   { session }: DeploymentRun,
   commands: HostCommandRunner,
-  { host, guest, node, live }: GuestRelocation,
-  earlier: readonly GuestRelocation[],
+  { host, guest, node, live }: GuestMigrationOrRename,
+  earlier: readonly GuestMigrationOrRename[],
 ): Promise<void> {
   const read = async (on: string, script: string, path: string) =>
     requireCommandSuccess(
@@ -132,7 +147,7 @@ async function refuseObstacles(
   const arriving = earlier.filter((each) => each.needsMove && each.guest.node === guest.node && each.live.isRunning)
   const reservedBytes = arriving.reduce((sum, each) => sum + each.live.memoryBytes, 0)
   const folder = guest.tool === 'pct' ? 'lxc' : 'qemu-server'
-  const facts: MigrationFacts = {
+  const facts: GuestMigrationPrecheckFacts = {
     guest: live,
     definition: await read(node, 'cat', `/etc/pve/nodes/${node}/${folder}/${guest.vmid}.conf`),
     config: await readPveConfigFiles(session, node),
@@ -147,7 +162,7 @@ async function refuseObstacles(
   const obstacles = findMigrationObstacles(facts)
   if (obstacles.length === 0) return
   const next = `restore  node: ${node}  in guests/${host}.yaml, fix the problem in a separate deployment, then migrate the guest`
-  throw runRefusedError(
+  throw createRunRefusedError(
     'guest-migration-blocked',
     `${host} cannot migrate to ${guest.node}: ${obstacles.join('; ')}`,
     host,
@@ -156,12 +171,12 @@ async function refuseObstacles(
 }
 
 /** Records the relocation for the run's outcome. */
-export function recordGuestRelocation({ progress }: DeploymentRun, relocation: GuestRelocation): void {
+export function recordGuestMigrationOrRename({ progress }: DeploymentRun, relocation: GuestMigrationOrRename): void {
   if (!relocation.needsMove && !relocation.needsRename) return
   progress.relocated = { ...progress.relocated, [relocation.host]: describeRelocation(relocation) }
 }
 
-function describeRelocation({ host, guest, node, needsMove, needsRename, restarts }: GuestRelocation): string {
+function describeRelocation({ host, guest, node, needsMove, needsRename, restarts }: GuestMigrationOrRename): string {
   const actions = [
     ...(needsRename ? [`is renamed to ${host} in Proxmox VE`] : []),
     ...(needsMove ? [`migrates from ${node} to ${guest.node}`] : []),
@@ -177,14 +192,14 @@ export async function migrateOrRenameGuest(
   run: DeploymentRun,
   commands: HostCommandRunner,
   facts: AllFacts,
-  relocation: GuestRelocation,
+  relocation: GuestMigrationOrRename,
 ): Promise<void> {
   const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
   if (!needsMove && !needsRename) return
   const call = async (...args: readonly string[]) =>
     requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
   const touched = new Set(listGroupMargins(run, facts, relocation).map(({ group }) => group))
-  const groups = listGroups(deployedLab(run, facts)).filter(
+  const groups = listRenderedAvailabilityGroups(deployedLab(run, facts)).filter(
     ({ id }) => touched.has(id) && !run.acceptOutage.includes(id),
   )
   const waitForHealth = (what: string, seconds: number) =>
@@ -203,7 +218,7 @@ export async function migrateOrRenameGuest(
   // A container with an unknown status counts as stopped. If it is running after all, pct refuses to migrate it without
   // --restart.
   const migration = migrateCommand(relocation).filter((word) => restarts || word !== '--restart')
-  if (needsMove) await call(...migration, ...(await bandwidthLimitArgs(commands, node)))
+  if (needsMove) await call(...migration, ...(await queryPveBwlimitArgs(commands, node)))
   const destination = needsMove ? guest.node : node
   // For an HA guest the command only queues the migration.
   await waitOrFail(
@@ -220,7 +235,7 @@ export async function migrateOrRenameGuest(
         : `it is on ${now?.node ?? 'no node'}; check the task log of ${node}`
     },
   )
-  recordGuestRelocation(run, relocation)
+  recordGuestMigrationOrRename(run, relocation)
   run.session.reconnect(host)
   if (facts.has(host) && live.isRunning) await waitForLogin(run, commands, host)
   await waitForHealth(`the services of ${host} are not healthy on ${destination}`, 180)
@@ -247,7 +262,7 @@ async function waitOrFail(
   seconds: number,
   obstacle: () => Promise<string | null>,
 ): Promise<void> {
-  const reason = await waitUntilUnblocked(run.clock, seconds, async () => {
+  const reason = await pollUntilNoBlockerRemains(run.clock, seconds, async () => {
     await run.keepLease?.()
     return await obstacle()
   })

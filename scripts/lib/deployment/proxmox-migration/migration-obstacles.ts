@@ -1,11 +1,11 @@
 /** Finds the reasons why a guest cannot migrate to a node. Pure. */
-import { apiValueToString, type ClusterGuest, type PveApiRow } from '../proxmox-cluster/pvesh-api.ts'
+import { pveApiValueToString, type PveClusterGuestSummary, type PveApiRow } from '../proxmox-cluster/pvesh-api.ts'
 import { parsePveSectionsById, type PveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
-import { isSharedStorageSection, parseStorages } from '../proxmox-cluster/config/storages.ts'
+import { isSharedStorageSection, parsePveStorageCfg } from '../proxmox-cluster/config/storages.ts'
 
 /** What the source and target nodes report right before the migration. */
-export interface MigrationFacts {
-  readonly guest: ClusterGuest
+export interface GuestMigrationPrecheckFacts {
+  readonly guest: PveClusterGuestSummary
   /** The contents of the guest's configuration file. */
   readonly definition: string
   readonly config: PveConfigFiles
@@ -19,7 +19,7 @@ export interface MigrationFacts {
   }
 }
 
-export function findMigrationObstacles(facts: MigrationFacts): readonly string[] {
+export function findMigrationObstacles(facts: GuestMigrationPrecheckFacts): readonly string[] {
   const { guest, definition, target } = facts
   const lines = (definition.split(/^\[/m)[0] ?? '').matchAll(/^([a-z_]+\d*): *(.*)$/gm)
   const settings = [...lines].map(([, key = '', value = '']) => ({ key, value }))
@@ -34,7 +34,7 @@ export function findMigrationObstacles(facts: MigrationFacts): readonly string[]
     ...findStorageObstacles(facts, settings),
     ...findHaObstacles(facts),
     ...targetReplicationJobs(facts).flatMap((job) =>
-      hasReplica(job) ? [] : [`its replication job ${apiValueToString(job['id'])} is not healthy`],
+      hasReplica(job) ? [] : [`its replication job ${pveApiValueToString(job['id'])} is not healthy`],
     ),
   ]
 }
@@ -53,7 +53,7 @@ function isLocalDevice({ key, value }: Setting): boolean {
   )
 }
 
-function targetReplicationJobs({ guest, jobs, target }: MigrationFacts): readonly PveApiRow[] {
+function targetReplicationJobs({ guest, jobs, target }: GuestMigrationPrecheckFacts): readonly PveApiRow[] {
   return jobs.filter((job) => Number(job['guest']) === guest.vmid && job['target'] === target.name)
 }
 
@@ -61,9 +61,9 @@ function hasReplica(job: PveApiRow): boolean {
   return Number(job['last_sync']) > 0 && Number(job['fail_count']) === 0 && Number(job['disable']) !== 1
 }
 
-function findStorageObstacles(facts: MigrationFacts, settings: readonly Setting[]): readonly string[] {
+function findStorageObstacles(facts: GuestMigrationPrecheckFacts, settings: readonly Setting[]): readonly string[] {
   const { config, target } = facts
-  const storages = parseStorages(config['storage.cfg'])
+  const storages = parsePveStorageCfg(config['storage.cfg'])
   const needed = new Map<string, number>()
   for (const { key, value } of settings) {
     const id = diskKey.test(key) ? /^([\w.-]+):/.exec(value)?.[1] : undefined
@@ -82,7 +82,7 @@ function findStorageObstacles(facts: MigrationFacts, settings: readonly Setting[
   })
 }
 
-function findHaObstacles({ guest, config, target }: MigrationFacts): readonly string[] {
+function findHaObstacles({ guest, config, target }: GuestMigrationPrecheckFacts): readonly string[] {
   if (guest.ha === '') return []
   const id = `${guest.type === 'lxc' ? 'ct' : 'vm'}:${guest.vmid}`
   const group = parsePveSectionsById(config['ha/resources.cfg']).get(String(guest.vmid))?.get('group')

@@ -7,12 +7,12 @@ import type { FailureCode } from '../../failure-codes.ts'
 import {
   queryPveApi,
   querySpareMemoryBytes,
-  apiValueToString,
-  type ClusterGuest,
+  pveApiValueToString,
+  type PveClusterGuestSummary,
   type PveApiRow,
 } from '../proxmox-cluster/pvesh-api.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
-import { parseGuestConfigEntries, restoreRequirements, type GuestConfigEntries } from './guest-config.ts'
+import { parseGuestConfigEntries, resourcesNeededToRestoreGuest, type GuestConfigEntries } from './guest-config.ts'
 
 export interface RestorableBackup {
   /** The volume ID, for example "safe:backup/ct/110/2026-01-04T02:30:00Z". */
@@ -30,21 +30,21 @@ const gibibyte = 2 ** 30
 /** Throws a FailureError if there is no backup, or not enough memory or disk space. */
 export async function findRestorableBackup(
   commands: HostCommandRunner,
-  { node, vmid }: ClusterGuest,
+  { node, vmid }: PveClusterGuestSummary,
 ): Promise<RestorableBackup> {
   const refusal = (code: FailureCode, what: string, next: string) =>
     new FailureError({ code, what, where: node, now: 'nothing was restored', next }, 4)
   const storages = await queryPveApi(commands, node, `/nodes/${node}/storage`, '--enabled', '1')
   const found: PveApiRow[] = []
-  const backupStorages = storages.filter(({ content }) => apiValueToString(content).includes('backup'))
+  const backupStorages = storages.filter(({ content }) => pveApiValueToString(content).includes('backup'))
   const offline = backupStorages
-    .filter(({ active }) => apiValueToString(active) === '0')
-    .map(({ storage }) => apiValueToString(storage))
-  for (const { storage } of backupStorages.filter((each) => !offline.includes(apiValueToString(each['storage'])))) {
-    const path = `/nodes/${node}/storage/${apiValueToString(storage)}/content`
+    .filter(({ active }) => pveApiValueToString(active) === '0')
+    .map(({ storage }) => pveApiValueToString(storage))
+  for (const { storage } of backupStorages.filter((each) => !offline.includes(pveApiValueToString(each['storage'])))) {
+    const path = `/nodes/${node}/storage/${pveApiValueToString(storage)}/content`
     found.push(...(await queryPveApi(commands, node, path, '--content', 'backup', '--vmid', String(vmid))))
   }
-  const volume = apiValueToString(found.toSorted((a, b) => Number(b['ctime']) - Number(a['ctime']))[0]?.['volid'])
+  const volume = pveApiValueToString(found.toSorted((a, b) => Number(b['ctime']) - Number(a['ctime']))[0]?.['volid'])
   if (volume === '' && offline.length > 0)
     throw refusal(
       'backup-not-found',
@@ -56,7 +56,7 @@ export async function findRestorableBackup(
   const config = parseGuestConfigEntries(
     requireCommandSuccess(node, `reading ${volume}`, await commands.query(node, ['pvesm', 'extractconfig', volume])),
   )
-  const { diskBytes, memoryBytes, storage } = restoreRequirements(config)
+  const { diskBytes, memoryBytes, storage } = resourcesNeededToRestoreGuest(config)
   if (Number.isNaN(diskBytes))
     throw refusal(
       'backup-unusable',

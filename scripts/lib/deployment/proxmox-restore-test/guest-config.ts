@@ -31,7 +31,7 @@ export function parseGuestConfigEntries(text: string): GuestConfigEntries {
  * Returns the keys that could give access outside the guest: NICs, bind mounts, raw LXC options, hook scripts, devices,
  * `args`, disks of other guests, and all unknown options. `vmid` is the VMID of the restored guest.
  */
-export function findNonIsolatedKeys(config: GuestConfigEntries, vmid: number): readonly string[] {
+export function findGuestOptionsBreakingIsolation(config: GuestConfigEntries, vmid: number): readonly string[] {
   const ownDisk = new RegExp(String.raw`^[\w.-]+:(${vmid}/)?(vm|subvol)-${vmid}-disk-`)
   const isIsolated = ([key, value]: GuestConfigEntries[number]) =>
     diskKey.test(key) ? ownDisk.test(value) : isolatedOptions.has(key) || (/^serial\d$/.test(key) && value === 'socket')
@@ -42,7 +42,7 @@ export function findNonIsolatedKeys(config: GuestConfigEntries, vmid: number): r
  * Returns the full size of all disks, the memory size, and the storage of the first disk. `diskBytes` is NaN if a disk
  * has no size.
  */
-export function restoreRequirements(config: GuestConfigEntries): {
+export function resourcesNeededToRestoreGuest(config: GuestConfigEntries): {
   readonly diskBytes: number
   readonly memoryBytes: number
   readonly storage: string

@@ -3,12 +3,12 @@
  * no network.
  */
 import type { Host, Probe } from '../../../../renderers/renderer.ts'
-import type { Bundle } from '../../bundle/rendering.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
-import { parseApiRows, apiValueToString } from '../proxmox-cluster/pvesh-api.ts'
+import { parsePveApiRows, pveApiValueToString } from '../proxmox-cluster/pvesh-api.ts'
 import { describeProbeFailure, type CommandResult } from '../host/probe-failure.ts'
-import { waitUntilUnblocked } from '../host/wait-until-clear.ts'
-import type { LockedContext } from '../run/lease/with-lock.ts'
+import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
+import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
 import type { RestoreTestGuest } from './test-guest.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
 
@@ -28,7 +28,7 @@ const localRoutesScript = [
 ].join('; ')
 
 /** The titles of the probes, by result. */
-export interface RestoreProbeResult {
+export interface RestoredGuestProbeResults {
   readonly passed: readonly string[]
   /** The probes that were not run, because the VM has no guest agent. Absent if commands could be run in the guest. */
   readonly skipped?: readonly string[]
@@ -36,26 +36,26 @@ export interface RestoreProbeResult {
 
 /** Throws a FailureError if the restored guest does not become healthy in time. */
 export async function probeRestoredGuest(
-  { commands, clock }: LockedContext,
+  { commands, clock }: DeploymentLockContext,
   testGuest: RestoreTestGuest,
   host: Host,
-  parts: Bundle['parts'],
-): Promise<RestoreProbeResult> {
+  parts: HostConfigBundle['parts'],
+): Promise<RestoredGuestProbeResults> {
   const { node, type } = testGuest
   const vmid = String(testGuest.vmid)
   const runInGuest = async (args: readonly string[]): Promise<CommandResult> => {
     if (type === 'lxc') return await commands.query(node, ['pct', 'exec', vmid, '--', ...args])
     const result = await commands.query(node, ['qm', 'guest', 'exec', vmid, '--', ...args])
     if (result.exit !== 0) return result
-    const [execResult = {}] = parseApiRows(node, result.stdout)
+    const [execResult = {}] = parsePveApiRows(node, result.stdout)
     return {
       exit: Number(execResult['exitcode'] ?? 124),
-      stdout: apiValueToString(execResult['out-data']),
-      stderr: apiValueToString(execResult['err-data']),
+      stdout: pveApiValueToString(execResult['out-data']),
+      stderr: pveApiValueToString(execResult['err-data']),
     }
   }
   const requireProbe = async (probe: Probe, runProbe: () => Promise<CommandResult>, next: string) => {
-    const why = await waitUntilUnblocked(clock, bootTimeoutSeconds, async () =>
+    const why = await pollUntilNoBlockerRemains(clock, bootTimeoutSeconds, async () =>
       describeProbeFailure(probe, await runProbe()),
     )
     if (why !== null)
@@ -77,7 +77,7 @@ export async function probeRestoredGuest(
     const result = await commands.query(node, run)
     if (result.exit === 0 || type === 'lxc' || !(await showsLoginPrompt(commands, testGuest))) return result
     hasAgent =
-      (await waitUntilUnblocked(clock, agentTimeoutSeconds, async () =>
+      (await pollUntilNoBlockerRemains(clock, agentTimeoutSeconds, async () =>
         describeProbeFailure(bootProbe, await commands.query(node, run)),
       )) === null
     return { exit: 0, stdout: '', stderr: '' }
@@ -106,7 +106,9 @@ export async function probeRestoredGuest(
 const pressEnter =
   '{ echo; sleep 3; } | timeout 20 socat - "UNIX-CONNECT:/var/run/qemu-server/$1.serial0" | tail -c 4096'
 
-/** Also returns false if the VM has no serial port, or is in an emergency shell, which has no login prompt. */
+/**
+ * Whether the VM's serial console shows a login prompt. False if the VM has no serial port or is in an emergency shell.
+ */
 async function showsLoginPrompt(commands: HostCommandRunner, { node, vmid }: RestoreTestGuest): Promise<boolean> {
   const { stdout } = await commands.query(node, ['sh', '-c', pressEnter, 'sh', String(vmid)])
   return /\S login: /.test(stdout)

@@ -1,21 +1,21 @@
 /** Tests that the newest backup of a guest can be restored, that it boots, and that its services work. */
 import type { Host } from '../../../../renderers/renderer.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import { FailureError, type Failure } from '../../failure.ts'
-import { listClusterGuests, type ClusterGuest } from '../proxmox-cluster/pvesh-api.ts'
-import type { LockedContext } from '../run/lease/with-lock.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox-cluster/pvesh-api.ts'
+import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
 import {
   restoreTestTagPrefix,
-  destroyTestGuest,
+  destroyRestoreTestGuest,
   restoreBackupAsTestGuest,
   isolateAndStartTestGuest,
-  guestCliTool,
+  guestCliToolName,
 } from './test-guest.ts'
 import { findRestorableBackup } from './find-backup.ts'
 import { probeRestoredGuest } from './probe-test-guest.ts'
 
-export interface RestoreTestRequest extends LockedContext {
-  readonly target: Rendering
+export interface RestoreTestRequest extends DeploymentLockContext {
+  readonly target: LabRendering
   readonly apply: boolean
   /** A random value that is unique to this run. */
   readonly token: string
@@ -60,7 +60,7 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
         ...(await probeRestoredGuest(request, testGuest, host, target.hosts[host.name]?.parts ?? [])),
       }
     } finally {
-      await destroyTestGuest(commands, testGuest)
+      await destroyRestoreTestGuest(commands, testGuest)
     }
   } catch (error) {
     if (!(error instanceof FailureError) || error.exit === 5) throw error
@@ -68,11 +68,15 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
   }
 }
 
-function findOriginalGuest(host: Host, clusterGuests: readonly ClusterGuest[], { hosts }: Rendering): ClusterGuest {
+function findOriginalGuest(
+  host: Host,
+  clusterGuests: readonly PveClusterGuestSummary[],
+  { hosts }: LabRendering,
+): PveClusterGuestSummary {
   const now = 'nothing was restored'
   const leftover = clusterGuests.find(({ tags }) => tags.some((tag) => tag.startsWith(restoreTestTagPrefix)))
   if (leftover !== undefined) {
-    const next = `if you no longer need it: ${guestCliTool(leftover)} stop ${leftover.vmid}; ${guestCliTool(leftover)} destroy ${leftover.vmid}`
+    const next = `if you no longer need it: ${guestCliToolName(leftover)} stop ${leftover.vmid}; ${guestCliToolName(leftover)} destroy ${leftover.vmid}`
     throw new FailureError(
       {
         code: 'restore-unsafe',

@@ -3,26 +3,26 @@
  * ever destroys.
  */
 import { FailureError } from '../../failure.ts'
-import { bandwidthLimitArgs, type ClusterGuest } from '../proxmox-cluster/pvesh-api.ts'
+import { queryPveBwlimitArgs, type PveClusterGuestSummary } from '../proxmox-cluster/pvesh-api.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
-import { parseGuestConfigEntries, findNonIsolatedKeys, type GuestConfigEntries } from './guest-config.ts'
+import { parseGuestConfigEntries, findGuestOptionsBreakingIsolation, type GuestConfigEntries } from './guest-config.ts'
 import type { RestorableBackup } from './find-backup.ts'
 
-export interface RestoreTestGuest extends Pick<ClusterGuest, 'node' | 'type' | 'vmid'> {
+export interface RestoreTestGuest extends Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'> {
   /** A Proxmox VE tag that is unique to this run. */
   readonly tag: string
 }
 
 export const restoreTestTagPrefix = 'quorate-restore-test-'
 
-export function guestCliTool({ type }: Pick<ClusterGuest, 'type'>): string {
+export function guestCliToolName({ type }: Pick<PveClusterGuestSummary, 'type'>): string {
   return type === 'lxc' ? 'pct' : 'qm'
 }
 
 /**
- * Omits --force, so the restore fails if the VMID has been taken in the meantime. For a container, --unique would
- * discard the NICs given here, and without --rootfs its bind mounts would be restored into the original's directories
- * (pve-container 6.1.10, API2/LXC.pm).
+ * Omits --force, so the restore fails if the VMID has been taken in the meantime. For a container, omits --unique,
+ * which would discard the NICs given here. A container also needs --rootfs, or its bind mounts would be restored into
+ * the original's directories (pve-container 6.1.10, API2/LXC.pm).
  */
 export async function restoreBackupAsTestGuest(
   commands: HostCommandRunner,
@@ -50,7 +50,7 @@ export async function restoreBackupAsTestGuest(
     '0',
     '--tags',
     tag,
-    ...(await bandwidthLimitArgs(commands, node)),
+    ...(await queryPveBwlimitArgs(commands, node)),
   ]
   const result = await commands.run(node, args)
   if (result.exit !== 0 && !result.stdout.includes(`${vmid} already exists`))
@@ -88,14 +88,17 @@ export async function isolateAndStartTestGuest(
   const { node, vmid } = testGuest
   const config = parseGuestConfigEntries(await readTaggedConfig(commands, testGuest))
   await deleteCloudInitDrive(commands, testGuest, config)
-  const keys = findNonIsolatedKeys(config, vmid)
+  const keys = findGuestOptionsBreakingIsolation(config, vmid)
   const pattern = `^[[:space:]]*(${['parent', ...keys].join('|').replaceAll('.', '[.]')})[[:space:]]*[:=]`
   requireCommandSuccess(
     node,
     'isolating the restored guest',
     await commands.run(node, ['sh', '-c', deleteLinesScript, 'sh', configPath(testGuest), pattern]),
   )
-  const remaining = findNonIsolatedKeys(parseGuestConfigEntries(await readTaggedConfig(commands, testGuest)), vmid)
+  const remaining = findGuestOptionsBreakingIsolation(
+    parseGuestConfigEntries(await readTaggedConfig(commands, testGuest)),
+    vmid,
+  )
   if (remaining.length > 0)
     throw testGuestError(
       testGuest,
@@ -105,7 +108,7 @@ export async function isolateAndStartTestGuest(
   requireCommandSuccess(
     node,
     'starting the restored guest',
-    await commands.run(node, [guestCliTool(testGuest), 'start', String(vmid)]),
+    await commands.run(node, [guestCliToolName(testGuest), 'start', String(vmid)]),
   )
 }
 
@@ -125,14 +128,14 @@ async function deleteCloudInitDrive(
   requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
 }
 
-export async function destroyTestGuest(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<void> {
+export async function destroyRestoreTestGuest(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<void> {
   const { node, vmid } = testGuest
   // A failed restore leaves nothing to destroy.
   if ((await commands.query(node, ['test', '-e', configPath(testGuest)])).exit === 1) return
   await readTaggedConfig(commands, testGuest)
   // Ignore the result, because stopping fails for a stopped guest, and destroying fails for a running one anyway.
-  await commands.run(node, [guestCliTool(testGuest), 'stop', String(vmid)])
-  const args = [guestCliTool(testGuest), 'destroy', String(vmid)]
+  await commands.run(node, [guestCliToolName(testGuest), 'stop', String(vmid)])
+  const args = [guestCliToolName(testGuest), 'destroy', String(vmid)]
   requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
 }
 

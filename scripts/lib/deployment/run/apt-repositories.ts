@@ -1,34 +1,34 @@
 /** Configures Proxmox's package repositories before any package is installed. */
 import { mapConcurrently } from '../map-concurrently.ts'
-import { isSelectedByOnly } from '../host-selection.ts'
+import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import type { DeployRequest } from '../request.ts'
 import type { HostFacts } from '../state/facts.ts'
-import type { LockedRun } from './run.ts'
+import type { LockedDeploymentRun } from './run.ts'
 import { setProxmoxRepository } from '../host/client/packages.ts'
 
-export interface RepositoryChange {
+export interface AptRepositoryChange {
   readonly host: string
   readonly repository: string
   /** The apt configuration files that change. */
   readonly files: readonly string[]
 }
 
-export function findRepositoryChanges(
+export function findAptRepositoryChanges(
   facts: ReadonlyMap<string, HostFacts>,
   request: Pick<DeployRequest, 'target' | 'only'>,
-): readonly RepositoryChange[] {
+): readonly AptRepositoryChange[] {
   return [...facts.values()].flatMap(({ host, repositoryFiles: files }) => {
     const repository = request.target.repositories?.[host]
-    return files === undefined || repository === undefined || !isSelectedByOnly(request, host)
+    return files === undefined || repository === undefined || !isHostSelectedByOnlyOption(request, host)
       ? []
       : [{ host, repository, files }]
   })
 }
 
-/** Like installed packages, these changes remain if the run is rolled back. */
-export async function applyRepositoryChanges(
-  { session, report, progress }: LockedRun,
-  changes: readonly RepositoryChange[],
+/** Repository changes remain if the run is rolled back, as installed packages do. */
+export async function applyAptRepositoryChanges(
+  { session, report, progress }: LockedDeploymentRun,
+  changes: readonly AptRepositoryChange[],
 ): Promise<void> {
   await mapConcurrently(changes, async ({ host, repository, files }) => {
     await setProxmoxRepository(session, host, repository)

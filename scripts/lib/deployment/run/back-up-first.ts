@@ -1,16 +1,16 @@
 /** Implements `deploy --backup-first`: backs up the guests whose disks the rollout changes. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import type { Bundle } from '../../bundle/rendering.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { backUpGuest } from '../proxmox-guests/back-up-guest.ts'
-import { createCommandRunner } from '../host/command-runner.ts'
+import { createHostCommandRunner } from '../host/command-runner.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
-import type { LockedRun } from './run.ts'
+import type { LockedDeploymentRun } from './run.ts'
 
 export async function backUpGuestsBeforeDiskChanges(
-  run: LockedRun,
+  run: LockedDeploymentRun,
   { before, target, facts }: RolloutState,
 ): Promise<void> {
-  const commands = createCommandRunner(run.session, run.clock, run.keepLease)
+  const commands = createHostCommandRunner(run.session, run.clock, run.keepLease)
   for (const [host, { node, vmid }] of Object.entries(target.guests ?? {})) {
     const exists = facts.get(node)?.guests?.some((guest) => guest.vmid === vmid && guest.tool !== null) === true
     if (!exists || diskConfigLines(before, node, vmid) === diskConfigLines(target.hosts, node, vmid)) continue
@@ -19,7 +19,7 @@ export async function backUpGuestsBeforeDiskChanges(
   }
 }
 
-function diskConfigLines(bundles: PerHost<Bundle>, node: string, vmid: number): string {
+function diskConfigLines(bundles: PerHost<HostConfigBundle>, node: string, vmid: number): string {
   const file = bundles[node]?.parts.flatMap(({ files }) => files).find(({ path }) => path.endsWith(`/${vmid}.conf`))
   return Object.values(file?.entries ?? {})
     .filter((line) => /^(disk:|mount\/)/.test(line))

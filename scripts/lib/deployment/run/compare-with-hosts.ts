@@ -1,72 +1,79 @@
 /** Compares the target with what the hosts have. */
 import type { FileChange } from '../../bundle/file-change.ts'
-import { compareRenderings } from '../../bundle/compare.ts'
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
-import { predictFactsAfterJoin } from '../proxmox-cluster/predict-joined-facts.ts'
+import { listRenderedFileChanges } from '../../bundle/compare.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { predictHostFactsAfterClusterJoin } from '../proxmox-cluster/predict-joined-facts.ts'
 import {
   planClusterMembership,
-  servicesWithAppliedMembership,
+  servicesWithClusterChangeDone,
   type ClusterMembershipPlan,
 } from '../proxmox-cluster/plan-membership.ts'
-import { limitToSelectedHosts } from '../host-selection.ts'
-import { findAdoptedFiles, type AdoptedFile } from '../state/adopted.ts'
-import { assessChanges, liveSerials, type ChangeAssessment } from '../state/assess.ts'
-import { keepEquivalentFiles } from '../state/equivalent-files.ts'
+import { limitTargetToSelectedHosts } from '../host-selection.ts'
+import { findExistingFilesToAdopt, type AdoptedExistingFile } from '../state/adopted.ts'
+import {
+  checkChangesAgainstHostState,
+  highestDeployedSerialNumbers,
+  type PendingFileChangeAssessment,
+} from '../state/assess.ts'
+import { keepEquivalentHandWrittenFiles } from '../state/equivalent-files.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { deployedRendering } from '../state/deployed-rendering.ts'
-import { refreshRemovalRules } from '../state/removal-rules.ts'
-import { serialsByPath } from '../state/survey.ts'
-import { findCompletedManualTransitions } from '../step/manual-transitions.ts'
+import { rebuildDeployedStateFromManifests } from '../state/deployed-rendering.ts'
+import { refreshServicePartRemovalRules } from '../state/removal-rules.ts'
+import { fileSerialNumbersByPath } from '../state/survey.ts'
+import { findCompletedManualServiceChanges } from '../step/manual-transitions.ts'
 import type { DeploymentRun } from './run.ts'
 
-/** The two sides of a deployment. */
-export interface DeploymentScope {
-  /** From the hosts' manifests. */
-  readonly deployed: Rendering
-  /** The same with this release's rules for removing files. */
-  readonly before: Rendering
-  /** Hosts that --only leaves out keep what they have. */
-  readonly target: Rendering
+/** The state that is deployed on the hosts, and the state that this run should bring them to. */
+export interface DeployedAndTargetState {
+  /** The deployed state, as the hosts' manifests record it. */
+  readonly deployed: LabRendering
+  /** Like `deployed`, but with the running quorate release's rules for removing files. */
+  readonly before: LabRendering
+  /** The desired state. Hosts that --only excludes keep their deployed state. */
+  readonly target: LabRendering
   readonly formation: ClusterMembershipPlan | null
 }
 
-export interface HostComparison extends DeploymentScope {
-  /** As they will be once the joining nodes are members. */
+export interface TargetVsHostsComparison extends DeployedAndTargetState {
+  /** The hosts' facts, as predicted for the time after the joining nodes have become cluster members. */
   readonly facts: ReadonlyMap<string, HostFacts>
-  /** Includes files that turn out to be up to date. */
+  /** All file changes between `before` and `target`, including files that turn out to be up to date on the host. */
   readonly allChanges: readonly FileChange[]
-  readonly assessment: ChangeAssessment
-  readonly adopted: readonly AdoptedFile[]
+  readonly assessment: PendingFileChangeAssessment
+  readonly adopted: readonly AdoptedExistingFile[]
   /** Services whose manual step has been done. */
   readonly settled: readonly string[]
   readonly serials: Readonly<Record<string, number>>
 }
 
-export function findDeploymentScope(run: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): DeploymentScope {
-  const deployed = deployedRendering(run.target.lab, facts.values())
-  const target = limitToSelectedHosts(run, deployed, facts.keys())
-  const before = refreshRemovalRules(deployed, target, run.renderers)
+export function resolveDeployedAndTargetState(
+  run: DeploymentRun,
+  facts: ReadonlyMap<string, HostFacts>,
+): DeployedAndTargetState {
+  const deployed = rebuildDeployedStateFromManifests(run.target.lab, facts.values())
+  const target = limitTargetToSelectedHosts(run, deployed, facts.keys())
+  const before = refreshServicePartRemovalRules(deployed, target, run.renderers)
   return { deployed, before, target, formation: planClusterMembership(before, target, run.renderers, facts) }
 }
 
-export async function compareWithHosts(
+export async function compareTargetWithHostFiles(
   run: DeploymentRun,
   inspected: ReadonlyMap<string, HostFacts>,
-  scope: DeploymentScope,
-): Promise<HostComparison> {
+  scope: DeployedAndTargetState,
+): Promise<TargetVsHostsComparison> {
   const { before, target, formation } = scope
-  const facts = predictFactsAfterJoin(inspected, formation)
-  const allChanges = compareRenderings(before, target).filter(({ host }) => facts.has(host))
+  const facts = predictHostFactsAfterClusterJoin(inspected, formation)
+  const allChanges = listRenderedFileChanges(before, target).filter(({ host }) => facts.has(host))
   const serials = readSerials(facts, target)
   const found = await assessFiles(run, { facts, target, allChanges, serials })
-  const adopted = findAdoptedFiles(facts, found)
+  const adopted = findExistingFilesToAdopt(facts, found)
   const settled = [
-    ...(await findCompletedManualTransitions(run.session, before, target, run)),
-    ...servicesWithAppliedMembership(before, target, run.renderers, inspected),
+    ...(await findCompletedManualServiceChanges(run.session, before, target, run)),
+    ...servicesWithClusterChangeDone(before, target, run.renderers, inspected),
   ]
   // A run that was killed while it formed the cluster has already changed the cluster's file.
   const rewritten = formation === null ? settled : [...settled, formation.service]
-  // A file that quorate stops managing may have been edited.
+  // Files that quorate stops managing and leaves in place may be edited freely, so they do not count as drift.
   const staying = new Set(allChanges.flatMap(({ host, path, stays }) => (stays === true ? [`${host}:${path}`] : [])))
   const drifted = found.drifted.filter(
     ({ host, path }) => !belongsToService(target.hosts[host], path, rewritten) && !staying.has(`${host}:${path}`),
@@ -74,24 +81,24 @@ export async function compareWithHosts(
   return { ...scope, facts, allChanges, assessment: { ...found, drifted }, adopted, settled, serials }
 }
 
-function readSerials(facts: ReadonlyMap<string, HostFacts>, target: Rendering): HostComparison['serials'] {
-  return liveSerials(
+function readSerials(facts: ReadonlyMap<string, HostFacts>, target: LabRendering): TargetVsHostsComparison['serials'] {
+  return highestDeployedSerialNumbers(
     facts,
-    Object.fromEntries(Object.entries(serialsByPath(target)).map(([path, { id }]) => [path, id])),
+    Object.fromEntries(Object.entries(fileSerialNumbersByPath(target)).map(([path, { id }]) => [path, id])),
   )
 }
 
 function assessFiles(
   { session, secrets, override }: DeploymentRun,
-  { facts, target, allChanges, serials }: Pick<HostComparison, 'facts' | 'target' | 'allChanges' | 'serials'>,
-): Promise<ChangeAssessment> {
+  { facts, target, allChanges, serials }: Pick<TargetVsHostsComparison, 'facts' | 'target' | 'allChanges' | 'serials'>,
+): Promise<PendingFileChangeAssessment> {
   const live = Object.fromEntries(Object.entries(serials).map(([id, number]) => [id, Math.max(1, number)]))
-  const assessment = assessChanges(facts, target, allChanges, secrets, live, override)
-  return keepEquivalentFiles(session, facts, target, assessment, secrets, live)
+  const assessment = checkChangesAgainstHostState(facts, target, allChanges, secrets, live, override)
+  return keepEquivalentHandWrittenFiles(session, facts, target, assessment, secrets, live)
 }
 
 /** An edit that quorate asked for as a manual step is not drift. */
-function belongsToService(bundle: Bundle | undefined, path: string, services: readonly string[]): boolean {
+function belongsToService(bundle: HostConfigBundle | undefined, path: string, services: readonly string[]): boolean {
   const parts = bundle?.parts ?? []
   return parts.some(({ service, files }) => services.includes(service) && files.some((file) => file.path === path))
 }

@@ -1,16 +1,20 @@
 /** How a run would change Proxmox VE's cluster-wide configuration files. */
 import { mapConcurrently } from '../map-concurrently.ts'
-import { pveConfigFileName, pveConfigFileNames, readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
-import type { PveConfigFiles, PveConfigChange, PveConfigObjection } from '../proxmox-cluster/config/config-files.ts'
+import {
+  pveConfigFileNameFromPath,
+  pveConfigFileNames,
+  readPveConfigFiles,
+} from '../proxmox-cluster/config/config-files.ts'
+import type { PveConfigFiles, PveConfigChange, PveConfigProblem } from '../proxmox-cluster/config/config-files.ts'
 import { findPveConfigConflicts } from '../proxmox-cluster/config/conflicts.ts'
 import type { Session } from '../host/session.ts'
-import { desiredSharedContent, isSharedFile, liveSharedFile } from '../state/shared-entries.ts'
-import { hostsSharingPmxcfs, pmxcfsId } from '../state/pmxcfs-sharing.ts'
+import { mergeEntriesIntoCoManagedFile, isCoManagedFile, currentCoManagedFileOnHost } from '../state/shared-entries.ts'
+import { hostsSharingPmxcfs, pmxcfsInstanceId } from '../state/pmxcfs-sharing.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
-import { changedFileManifest } from '../step/files/staged-files.ts'
+import { manifestOfChangedFile } from '../step/files/staged-files.ts'
 
-export interface PlannedConfigChange extends PveConfigChange {
-  /** The reachable nodes that share these files after the run. */
+export interface PlannedPveConfigChange extends PveConfigChange {
+  /** The reachable nodes that share the /etc/pve files after the run. */
   readonly nodes: readonly string[]
   /** The subset of `nodes` that already shares the files. */
   readonly joined: readonly string[]
@@ -21,17 +25,17 @@ export interface PlannedConfigChange extends PveConfigChange {
 }
 
 /** Returns one change for each cluster or standalone node whose files the run writes. */
-export async function planConfigChanges(
+export async function planPveClusterConfigChanges(
   session: Session,
   state: RolloutState,
-): Promise<readonly PlannedConfigChange[]> {
+): Promise<readonly PlannedPveConfigChange[]> {
   const { facts, rollout, formation } = state
   const all = rollout.waves.flat().flatMap(({ writes }) => writes.flatMap(({ changes }) => changes))
-  const changes = all.filter(({ path }) => pveConfigFileName(path) !== undefined)
+  const changes = all.filter(({ path }) => pveConfigFileNameFromPath(path) !== undefined)
   const stores = new Map(
-    changes.flatMap(({ host }) => facts.get(host) ?? []).map((fact) => [pmxcfsId(fact), fact.host]),
+    changes.flatMap(({ host }) => facts.get(host) ?? []).map((fact) => [pmxcfsInstanceId(fact), fact.host]),
   )
-  return await mapConcurrently([...stores.values()], async (writer): Promise<PlannedConfigChange> => {
+  return await mapConcurrently([...stores.values()], async (writer): Promise<PlannedPveConfigChange> => {
     const sharers = hostsSharingPmxcfs(facts, writer).filter(({ host }) => state.target.hosts[host]?.kind === 'node')
     const nodes = sharers.map(({ host }) => host)
     const joined = nodes.filter((node) => formation?.joins.some(({ host }) => host === node) !== true)
@@ -40,10 +44,12 @@ export async function planConfigChanges(
     const after = { ...before }
     let previousJobs: readonly string[] = []
     for (const change of changes.filter(({ host }) => nodes.includes(host))) {
-      const [name, file] = [pveConfigFileName(change.path), changedFileManifest(state, change)]
-      if (name === undefined || !isSharedFile(file) || change.stays === true) continue
-      const live = { ...liveSharedFile(facts, change.host, file), text: before[name] }
-      after[name] = desiredSharedContent(file, live, change.kind === 'removed' ? 'leaves' : null).toString('latin1')
+      const [name, file] = [pveConfigFileNameFromPath(change.path), manifestOfChangedFile(state, change)]
+      if (name === undefined || !isCoManagedFile(file) || change.stays === true) continue
+      const live = { ...currentCoManagedFileOnHost(facts, change.host, file), text: before[name] }
+      after[name] = mergeEntriesIntoCoManagedFile(file, live, change.kind === 'removed' ? 'leaves' : null).toString(
+        'latin1',
+      )
       if (name === 'jobs.cfg') previousJobs = [...live.names]
     }
     const members = [...new Set([...nodes, ...sharers.flatMap(({ pve }) => pve?.nodes ?? [])])]
@@ -56,7 +62,7 @@ export async function planConfigChanges(
  * Finds conflicts between entries that are already on the nodes. No host is contacted, because the facts include these
  * files.
  */
-export function findDeployedConflicts(state: RolloutState): readonly PveConfigObjection[] {
+export function findDeployedPveConfigConflicts(state: RolloutState): readonly PveConfigProblem[] {
   const fact = [...state.facts.values()].find(({ pve }) => pve !== null)
   if (fact === undefined) return []
   const config = Object.fromEntries(
@@ -70,7 +76,7 @@ function listOwnEntries({ target }: RolloutState, node: string): PveConfigChange
   const files = target.hosts[node]?.parts.flatMap((part) => part.files) ?? []
   return Object.fromEntries(
     files.flatMap(({ path, entries = {} }) => {
-      const name = pveConfigFileName(path)
+      const name = pveConfigFileNameFromPath(path)
       return name === undefined ? [] : [[name, Object.keys(entries)]]
     }),
   )

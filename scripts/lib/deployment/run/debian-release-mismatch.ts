@@ -3,7 +3,7 @@
  * release.
  */
 import { defaultDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
-import type { Bundle } from '../../bundle/rendering.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { HostFacts } from '../state/facts.ts'
 
 export interface DebianReleaseMismatch {
@@ -13,9 +13,9 @@ export interface DebianReleaseMismatch {
 }
 
 /** Returns null if the releases match or the host does not report one. */
-export function findReleaseMismatch(
+export function findDebianReleaseMismatch(
   { debian }: Pick<HostFacts, 'debian'>,
-  bundle: Bundle | undefined,
+  bundle: HostConfigBundle | undefined,
 ): DebianReleaseMismatch | null {
   const lab = bundle?.debian ?? defaultDebianRelease
   const runs = /^\d+/.exec(debian)?.[0]
@@ -23,12 +23,12 @@ export function findReleaseMismatch(
 }
 
 /** Returns one message for all hosts, or null if there is no mismatch. */
-export function describeReleaseMismatches(
+export function describeDebianReleaseMismatches(
   facts: Iterable<HostFacts>,
-  hosts: Readonly<Record<string, Bundle>>,
+  hosts: Readonly<Record<string, HostConfigBundle>>,
 ): string | null {
   const found = [...facts].flatMap((fact) => {
-    const mismatch = findReleaseMismatch(fact, hosts[fact.host])
+    const mismatch = findDebianReleaseMismatch(fact, hosts[fact.host])
     return mismatch === null ? [] : [{ host: fact.host, ...mismatch }]
   })
   if (found.length === 0) return null

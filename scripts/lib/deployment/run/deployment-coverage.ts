@@ -1,27 +1,27 @@
 /** Determines whether a deployment has brought every host of the lab to its commit. */
-import { isSelectedByOnly } from '../host-selection.ts'
+import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import type { DeployOutcome } from '../outcome.ts'
 import type { DeployRequest } from '../request.ts'
 
-export type DeploymentCoverage =
+export type AllHostsDeployedStatus =
   | { readonly kind: 'whole' }
   /**
-   * `why` is a sentence on why the lab cannot be considered at the commit. It is null if the outcome already explains
-   * that.
+   * `why` is a sentence that explains why not every host counts as being at the commit. Null if the run's outcome
+   * already explains that.
    */
   | { readonly kind: 'partial'; readonly why: string | null }
 
 /**
- * `hosts` are the hosts in the lab definition, which excludes a failed host that is being removed and was skipped. A
- * host counts if it was inspected and is up to date.
+ * A host has reached the commit if it was inspected and is up to date. `hosts` are the hosts in the lab definition. So
+ * a failed host that was removed from the lab and skipped by the run is not considered.
  */
-export function checkDeploymentCoverage(
+export function checkAllHostsReachedCommit(
   outcome: DeployOutcome,
   request: Pick<DeployRequest, 'apply' | 'only' | 'without'>,
   hosts: readonly string[],
-): DeploymentCoverage {
+): AllHostsDeployedStatus {
   if (!request.apply || outcome.exit !== 0) return { kind: 'partial', why: null }
-  const leftOut = hosts.filter((host) => request.without.includes(host) || !isSelectedByOnly(request, host))
+  const leftOut = hosts.filter((host) => request.without.includes(host) || !isHostSelectedByOnlyOption(request, host))
   const unknown = hosts.filter((host) => !leftOut.includes(host) && !isUpToDate(outcome, host))
   const reasons = [
     ...(leftOut.length === 0

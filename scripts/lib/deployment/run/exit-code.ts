@@ -2,35 +2,35 @@
  * Determines the exit code and message of a failed run: 3 if everything is as before, 4 if an administrator must check
  * first.
  */
-import { mergeWaveSteps, type MergedStep } from '../../rollout/steps/merge-steps.ts'
+import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
-import type { RunFailure } from '../outcome.ts'
+import type { RunFailureWithExitCode } from '../outcome.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
-import { haLeftDisarmedExit } from '../step/proxmox-ha/disarm.ts'
-import type { StepResult } from '../step/step-result.ts'
-import type { RunProgress } from './run.ts'
+import { exitStatusForHaLeftDisarmed } from '../step/proxmox-ha/disarm.ts'
+import type { RolloutStepResult } from '../step/step-result.ts'
+import type { DeploymentRunProgress } from './run.ts'
 import type { Failure } from '../../failure.ts'
 
 export interface RolloutFailure {
   /** The step that failed, or null if the failure occurred between steps. */
   readonly step: number | null
-  readonly ending: RunFailure
+  readonly ending: RunFailureWithExitCode
   /** Why confirmed steps must not be rolled back now. Absent if they may be. */
   readonly hold?: string
 }
 
 /** Builds the failure for a step that was not confirmed or that left HA disarmed. */
-export function toRolloutFailure(step: MergedStep, result: StepResult): RolloutFailure {
+export function stepResultToRolloutFailure(step: MergedRolloutStep, result: RolloutStepResult): RolloutFailure {
   const ending = result.kind === 'confirmed' ? null : stepExitInfo(step, result)
-  if (result.ha?.kind !== 'disarmed') return { step: step.id, ending: ending as RunFailure }
-  return { step: step.id, ...haLeftDisarmedExit(step, ending, result.ha.failure) }
+  if (result.ha?.kind !== 'disarmed') return { step: step.id, ending: ending as RunFailureWithExitCode }
+  return { step: step.id, ...exitStatusForHaLeftDisarmed(step, ending, result.ha.failure) }
 }
 
 function stepExitInfo(
-  { ids, parts, writes }: MergedStep,
-  result: Exclude<StepResult, { readonly kind: 'confirmed' }>,
-): RunFailure {
+  { ids, parts, writes }: MergedRolloutStep,
+  result: Exclude<RolloutStepResult, { readonly kind: 'confirmed' }>,
+): RunFailureWithExitCode {
   const where = `${ids.length === 1 ? 'step' : 'steps'} ${ids.join(', ')}, ${parts.join(', ')} on ${writes.map(({ host }) => host).join(', ')}`
   if (result.kind === 'not-started') {
     const failure: Failure = {
@@ -51,7 +51,7 @@ function stepExitInfo(
   const next = isRolledBack
     ? `${result.disturbed === true ? 'check who else is making changes there' : 'fix the problem in the lab or on the host'}, then deploy again`
     : `check ${unresolved.join(', ')}, then deploy again; quorate first finishes any pending work there`
-  // The code names why the step failed; the exit code says whether its rollback worked.
+  // The failure's `code` says why the step failed. The exit code says whether the step's rollback worked.
   return {
     failure: { code: result.code, what: result.why, where, now: now.join('; '), next },
     exit: isRolledBack ? 3 : 4,
@@ -59,12 +59,12 @@ function stepExitInfo(
 }
 
 /** Adds the steps that ran concurrently with the first failed step and were also rolled back. */
-export function addConcurrentFailures(
+export function addConcurrentStepFailures(
   failed: RolloutFailure,
   { rollout }: RolloutState,
-  { stepResults }: RunProgress,
+  { stepResults }: DeploymentRunProgress,
 ): RolloutFailure {
-  const others = rollout.waves.flatMap(mergeWaveSteps).flatMap((step) => {
+  const others = rollout.waves.flatMap(mergeSameHostStepsInWave).flatMap((step) => {
     const result = stepResults.get(step.id)
     return result?.kind === 'undone' && step.id !== failed.step ? [stepExitInfo(step, result)] : []
   })
@@ -78,7 +78,7 @@ export function addConcurrentFailures(
 }
 
 /** The exit code and message of a run that is complete except for manual work. Returns null if there is none. */
-export function manualWorkExitInfo({ byHand = [] }: Rollout): RunFailure | null {
+export function exitInfoForPendingManualSteps({ byHand = [] }: Rollout): RunFailureWithExitCode | null {
   if (byHand.length === 0) return null
   const failure: Failure = {
     code: 'manual-action-needed',
@@ -91,11 +91,17 @@ export function manualWorkExitInfo({ byHand = [] }: Rollout): RunFailure | null 
 }
 
 /** Appends `status` to the failure's description of the current state, and keeps the exit code. */
-export function appendStatus({ failure, exit }: RunFailure, status: string): RunFailure {
+export function appendStatusToFailureMessage(
+  { failure, exit }: RunFailureWithExitCode,
+  status: string,
+): RunFailureWithExitCode {
   return { failure: { ...failure, now: `${failure.now}; ${status}` }, exit }
 }
 
 /** Appends `status` and sets exit code 4, because changes remain that an administrator must check. */
-export function escalateToManualCheck({ failure }: RunFailure, status: string): RunFailure {
+export function markFailureAsNeedingAdminCheck(
+  { failure }: RunFailureWithExitCode,
+  status: string,
+): RunFailureWithExitCode {
   return { failure: { ...failure, now: `${failure.now}; ${status}` }, exit: 4 }
 }

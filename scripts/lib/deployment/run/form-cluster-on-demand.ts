@@ -1,15 +1,15 @@
 /** Forms the Proxmox VE cluster during a rollout, just before the first step that needs it. */
-import type { Rendering } from '../../bundle/rendering.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import { liveSerials } from '../state/assess.ts'
+import { highestDeployedSerialNumbers } from '../state/assess.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { withManuallyAppliedGroups } from '../state/assumed-state.ts'
-import { surveyHosts } from '../state/survey.ts'
+import { markGroupChangesAppliedByHand } from '../state/assumed-state.ts'
+import { inspectHostsConcurrently } from '../state/survey.ts'
 import { isPmxcfsPath } from '../proxmox-cluster/predict-joined-facts.ts'
-import { formCluster } from '../proxmox-cluster/form-cluster.ts'
+import { formProxmoxCluster } from '../proxmox-cluster/form-cluster.ts'
 import type { ClusterMembershipPlan } from '../proxmox-cluster/plan-membership.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
-import type { LockedRun, DeploymentRun } from './run.ts'
+import type { LockedDeploymentRun, DeploymentRun } from './run.ts'
 
 export interface OnDemandClusterFormation {
   /**
@@ -21,7 +21,7 @@ export interface OnDemandClusterFormation {
   rollbackBlocker(): string | null
 }
 
-export function formClusterOnDemand(run: LockedRun, state: RolloutState): OnDemandClusterFormation {
+export function formClusterOnDemand(run: LockedDeploymentRun, state: RolloutState): OnDemandClusterFormation {
   const { formation } = state
   let formed: Promise<RolloutState> | null = null
   let hasBegun = false
@@ -29,7 +29,7 @@ export function formClusterOnDemand(run: LockedRun, state: RolloutState): OnDema
   return {
     prepareStep(step) {
       if (formation === null || !needsCluster(step, formation)) return formed ?? Promise.resolve(state)
-      formed ??= formCluster({ ...run, begins }, formation).then(() =>
+      formed ??= formProxmoxCluster({ ...run, begins }, formation).then(() =>
         refreshStateAfterFormation(run, state, formation),
       )
       return formed
@@ -40,8 +40,8 @@ export function formClusterOnDemand(run: LockedRun, state: RolloutState): OnDema
 }
 
 /**
- * A joining node receives the existing shared files. So a step that writes only to current members waits neither for
- * that node nor for the network over which it joins.
+ * A step that writes only to current cluster members does not need the join to happen first. A joining node receives
+ * the shared files when it joins, so the step waits neither for that node nor for its network.
  */
 function needsCluster({ writes }: Pick<Step, 'writes'>, { cluster, inside, leaves }: ClusterMembershipPlan): boolean {
   const shared = writes.some(({ changes }) => changes.some(({ path }) => isPmxcfsPath(path)))
@@ -59,17 +59,25 @@ async function refreshStateAfterFormation(
   state: RolloutState,
   { service }: ClusterMembershipPlan,
 ): Promise<RolloutState> {
-  const { facts: fresh } = await surveyHosts(session, state.target, [...state.facts.keys()])
+  const { facts: fresh } = await inspectHostsConcurrently(session, state.target, [...state.facts.keys()])
   const servicePaths = sharedServicePaths(state.target, service)
   const facts = new Map(
     [...state.facts].map(([host, planned]) => [host, mergeFreshFacts(planned, fresh.get(host), servicePaths)] as const),
   )
   const ids = Object.fromEntries(Object.entries(state.serialPaths).map(([path, { id }]) => [path, id]))
-  const assumed = withManuallyAppliedGroups({ ...state.target, hosts: state.assumed }, state.target, [service]).hosts
-  return { ...state, facts, assumed, serials: { ...state.serials, ...liveSerials(fresh, ids) }, formation: null }
+  const assumed = markGroupChangesAppliedByHand({ ...state.target, hosts: state.assumed }, state.target, [
+    service,
+  ]).hosts
+  return {
+    ...state,
+    facts,
+    assumed,
+    serials: { ...state.serials, ...highestDeployedSerialNumbers(fresh, ids) },
+    formation: null,
+  }
 }
 
-function sharedServicePaths({ hosts }: Rendering, service: string): ReadonlySet<string> {
+function sharedServicePaths({ hosts }: LabRendering, service: string): ReadonlySet<string> {
   const parts = Object.values(hosts).flatMap((bundle) => bundle.parts.filter((part) => part.service === service))
   return new Set(parts.flatMap(({ files }) => files.map(({ path }) => path)).filter(isPmxcfsPath))
 }

@@ -1,19 +1,19 @@
 /**
- * At the end of a run, updates the list of units that were held back when their package was installed. Those that a
- * step has started become ordinary units.
+ * The systemd units of a new package are held back (kept disabled) until their files are deployed. At the end of a run,
+ * this removes the units that a step has started from the host's list of held-back units.
  */
 import { FailureError } from '../../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
-import { findUnstartedUnits } from './packages-outcome.ts'
+import { findUnitsNotStartedByRollout } from './packages-outcome.ts'
 import type { DeploymentRun } from './run.ts'
-import { updateHeldBackUnits } from '../host/client/packages.ts'
+import { updateUnitsDisabledUntilDeployed } from '../host/client/packages.ts'
 
 /**
- * Units that this run installed and whose steps were rolled back are stopped and disabled again, because a service may
- * leave its unit running. An unreachable host keeps its list for the next run.
+ * Stops and disables newly installed units again if their steps were rolled back, because a rollback may leave a unit
+ * running. An unreachable host keeps its list of held-back units for the next run.
  */
-export async function releaseHeldBackUnits(
+export async function reconcileNewlyInstalledUnits(
   { session, progress }: DeploymentRun,
   { facts }: RolloutState,
 ): Promise<void> {
@@ -21,8 +21,8 @@ export async function releaseHeldBackUnits(
   const withHeldBack = [...facts.values(), ...progress.installed].filter(({ heldBack = [] }) => heldBack.length > 0)
   await mapConcurrently([...new Set(withHeldBack.map(({ host }) => host))], async (host) => {
     const installedUnits = progress.installed.flatMap((entry) => (entry.host === host ? entry.heldBack : []))
-    const disable = findUnstartedUnits(host, installedUnits, progress)
-    await updateHeldBackUnits(session, host, { disable }).catch((error: unknown) => {
+    const disable = findUnitsNotStartedByRollout(host, installedUnits, progress)
+    await updateUnitsDisabledUntilDeployed(session, host, { disable }).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
     })
   })

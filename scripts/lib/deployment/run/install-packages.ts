@@ -3,20 +3,20 @@
  * another.
  */
 import pLimit from 'p-limit'
-import type { Rendering } from '../../bundle/rendering.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import { findConnectedComponents } from '../../rollout/connected-components.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import { isSelectedByOnly } from '../host-selection.ts'
+import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { installMissingPackages } from '../packages/install-packages.ts'
 import type { DeployRequest } from '../request.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { packagesToInstall } from '../state/needs.ts'
 import { maxConcurrentHosts } from '../state/survey.ts'
-import { resolveGeneratedKeys } from '../step/files/generated-keys.ts'
+import { loadOrGenerateHostKeyPairs } from '../step/files/generated-keys.ts'
 import { planDeployment } from './plan-deployment.ts'
-import { findRepositoryChanges, applyRepositoryChanges } from './apt-repositories.ts'
-import type { LockedRun } from './run.ts'
+import { findAptRepositoryChanges, applyAptRepositoryChanges } from './apt-repositories.ts'
+import type { LockedDeploymentRun } from './run.ts'
 
 /** The hosts of this run that are missing packages or have an interrupted installation. */
 export function findHostsNeedingPackages(
@@ -24,7 +24,7 @@ export function findHostsNeedingPackages(
   request: Pick<DeployRequest, 'target' | 'only'>,
 ): readonly string[] {
   return [...facts.values()]
-    .filter(({ host }) => isSelectedByOnly(request, host))
+    .filter(({ host }) => isHostSelectedByOnlyOption(request, host))
     .filter((fact) => fact.halfInstalled === true || packagesToInstall(fact, request.target).length > 0)
     .map(({ host }) => host)
 }
@@ -33,9 +33,9 @@ export function findHostsNeedingPackages(
  * Installs the missing packages and returns the hosts' updated facts. Throws a FailureError if the run must not
  * continue. The rollout is checked first, so that a refusal comes before anything new is installed.
  */
-export async function installPackagesBeforeRollout(run: LockedRun): Promise<ReadonlyMap<string, HostFacts>> {
+export async function installPackagesBeforeRollout(run: LockedDeploymentRun): Promise<ReadonlyMap<string, HostFacts>> {
   const install = async (hosts: readonly string[], rollout: Pick<Rollout, 'waves'>) => {
-    await installInQueues(run, buildInstallQueues(hosts, run.target, rollout))
+    await installInQueues(run, buildPackageInstallQueues(hosts, run.target, rollout))
     return run.inspectHosts()
   }
   // Interrupted installations are finished first, because their files could be mistaken for unmanaged ones.
@@ -44,17 +44,17 @@ export async function installPackagesBeforeRollout(run: LockedRun): Promise<Read
   )
   const facts = interrupted.length === 0 ? run.facts : await install(interrupted, { waves: [] })
   const needingPackages = findHostsNeedingPackages(facts, run)
-  const repositories = findRepositoryChanges(facts, run)
+  const repositories = findAptRepositoryChanges(facts, run)
   if (needingPackages.length + repositories.length === 0) return facts
-  const { rollout } = await planDeployment(await resolveGeneratedKeys({ ...run, apply: false }, facts), facts)
+  const { rollout } = await planDeployment(await loadOrGenerateHostKeyPairs({ ...run, apply: false }, facts), facts)
   // The rollout is planned again with the files that the packages installed.
   run.progress.rollout = null
-  await applyRepositoryChanges(run, repositories)
+  await applyAptRepositoryChanges(run, repositories)
   return install(needingPackages, rollout)
 }
 
 /** No further installation starts after the first failure. */
-async function installInQueues(run: LockedRun, queues: readonly (readonly string[])[]): Promise<void> {
+async function installInQueues(run: LockedDeploymentRun, queues: readonly (readonly string[])[]): Promise<void> {
   const limit = pLimit(maxConcurrentHosts)
   let failed = false
   const installOne = async (host: string) => {
@@ -75,9 +75,9 @@ async function installInQueues(run: LockedRun, queues: readonly (readonly string
 }
 
 /** Splits the hosts into queues that may run concurrently. The hosts within a queue run one after another. */
-export function buildInstallQueues(
+export function buildPackageInstallQueues(
   hosts: readonly string[],
-  { hosts: bundles }: Pick<Rendering, 'hosts'>,
+  { hosts: bundles }: Pick<LabRendering, 'hosts'>,
   { waves }: Pick<Rollout, 'waves'>,
 ): readonly (readonly string[])[] {
   const written = waves.flat().flatMap(({ writes }) => writes.map(({ host }) => host))

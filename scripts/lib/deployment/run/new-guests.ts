@@ -5,16 +5,16 @@
 import pLimit, { type LimitFunction } from 'p-limit'
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { FailureError } from '../../failure.ts'
-import { createRequiredGuestLookup } from '../../rollout/steps/new-guests.ts'
+import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-guests.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { createAndStartGuest, stopUnusedNewGuest } from '../proxmox-guests/create-guest.ts'
-import { isSelectedByOnly } from '../host-selection.ts'
+import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { installMissingPackages } from '../packages/install-packages.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { refuseUnreadyHosts, surveyHosts } from '../state/survey.ts'
+import { refuseHostsNotReadyToDeploy, inspectHostsConcurrently } from '../state/survey.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
-import type { LockedRun } from './run.ts'
+import type { LockedDeploymentRun } from './run.ts'
 
 export interface GuestCreator {
   /**
@@ -31,11 +31,11 @@ export interface GuestCreator {
   stopEmpty(isEmpty: (host: string) => boolean): Promise<void>
 }
 
-export function createGuestsOnDemand(run: LockedRun, state: RolloutState): GuestCreator {
+export function createGuestsOnDemand(run: LockedDeploymentRun, state: RolloutState): GuestCreator {
   const missingGuests = [...state.facts.values()].filter(
-    (fact) => fact.unmade === true && isSelectedByOnly(run, fact.host),
+    (fact) => fact.unmade === true && isHostSelectedByOnlyOption(run, fact.host),
   )
-  const requiredGuests = createRequiredGuestLookup(state.target.guests ?? {})
+  const requiredGuests = createLookupOfGuestsNeededByWrites(state.target.guests ?? {})
   const created = new Map<string, Promise<HostFacts>>()
   // One guest at a time per node, because Proxmox VE unpacks a template at full speed. Two at once would be slower and
   // would affect running guests.
@@ -86,7 +86,7 @@ function findGuestNode(facts: RolloutState['facts'], { vmid }: GuestCreationPlan
 }
 
 async function createAndInspectGuest(
-  run: LockedRun,
+  run: LockedDeploymentRun,
   state: RolloutState,
   host: string,
   guest: GuestCreationPlan,
@@ -109,7 +109,7 @@ async function createAndInspectGuest(
   await run.raiseFence(host)
   const installed = await installMissingPackages(run, state.target, host)
   if (installed !== null) run.progress.installed.push(installed)
-  const inspection = await surveyHosts(run.session, state.target, [host])
-  refuseUnreadyHosts(inspection, state.target, [])
+  const inspection = await inspectHostsConcurrently(run.session, state.target, [host])
+  refuseHostsNotReadyToDeploy(inspection, state.target, [])
   return inspection.facts.get(host) as HostFacts
 }

@@ -2,27 +2,30 @@
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { HostFacts } from '../state/facts.ts'
-import type { RunProgress, DeploymentRun } from './run.ts'
-import { buildJournalCommands } from './after-failure/journal-commands.ts'
-import { buildPackagesOutcome } from './packages-outcome.ts'
-import { isSelectedByOnly } from '../host-selection.ts'
-import type { HostOutcome, DeployOutcome, StepOutcome, RunFailure } from '../outcome.ts'
+import type { DeploymentRunProgress, DeploymentRun } from './run.ts'
+import { buildJournalctlCommands } from './after-failure/journal-commands.ts'
+import { buildPackageInstallOutcome } from './packages-outcome.ts'
+import { isHostSelectedByOnlyOption } from '../host-selection.ts'
+import type { HostDeployOutcome, DeployOutcome, RolloutStepOutcome, RunFailureWithExitCode } from '../outcome.ts'
 import { findOutdatedFiles, describeOutdatedHost } from '../state/outdated-files.ts'
 import type { DeployRequest } from '../request.ts'
-import type { StepResult } from '../step/step-result.ts'
+import type { RolloutStepResult } from '../step/step-result.ts'
 
 /** The parts of a run that its outcome depends on. */
-export type OutcomeInput = DeployRequest & Pick<DeploymentRun, 'progress'>
+export type DeploymentOutcomeInput = DeployRequest & Pick<DeploymentRun, 'progress'>
 
 /** Builds the outcome per host and per step, using only what was observed. */
-export function buildDeploymentOutcome(run: OutcomeInput, ending: RunFailure | null): DeployOutcome {
+export function buildDeploymentOutcome(
+  run: DeploymentOutcomeInput,
+  ending: RunFailureWithExitCode | null,
+): DeployOutcome {
   const { target, progress } = run
   const steps = progress.rollout?.waves.flat() ?? []
   const hosts = Object.keys(target.hosts).toSorted()
   const outdated = findOutdatedHosts(run)
   const logs = steps.flatMap(({ id, writes }) => {
     const result = progress.stepResults.get(id)
-    return result?.kind === 'undone' ? buildJournalCommands(writes, result.since) : []
+    return result?.kind === 'undone' ? buildJournalctlCommands(writes, result.since) : []
   })
   return {
     format: 1,
@@ -36,14 +39,14 @@ export function buildDeploymentOutcome(run: OutcomeInput, ending: RunFailure | n
     ...(logs.length === 0 ? {} : { logs }),
     ...(progress.adopted === undefined || progress.adopted.length === 0 ? {} : { adopted: progress.adopted }),
     ...listReleasedFiles(progress, steps),
-    ...buildPackagesOutcome(run),
+    ...buildPackageInstallOutcome(run),
     ...(progress.edits === undefined ? {} : { edits: progress.edits }),
   }
 }
 
-/** The files that confirmed steps left on their hosts and that are no longer managed. */
+/** The files that quorate stopped managing in a confirmed step, and that remain on their hosts. */
 function listReleasedFiles(
-  { stepResults, rollbackResults }: RunProgress,
+  { stepResults, rollbackResults }: DeploymentRunProgress,
   steps: readonly Step[],
 ): Pick<DeployOutcome, 'left'> {
   const done = steps.filter(({ id }) => stepResults.get(id)?.kind === 'confirmed' && !rollbackResults.has(id))
@@ -53,9 +56,9 @@ function listReleasedFiles(
 }
 
 function stepOutcome(
-  { apply, progress: { stepResults, rollbackResults } }: OutcomeInput,
+  { apply, progress: { stepResults, rollbackResults } }: DeploymentOutcomeInput,
   { id }: Step,
-): Omit<StepOutcome, 'id'> {
+): Omit<RolloutStepOutcome, 'id'> {
   const result = stepResults.get(id)
   if (result === undefined) return { outcome: 'not-started', detail: apply ? 'not started' : 'would run' }
   return {
@@ -65,9 +68,9 @@ function stepOutcome(
 }
 
 function describeStepResult(
-  result: StepResult,
+  result: RolloutStepResult,
   rollbackResult: 'reverted' | 'unknown' | undefined,
-): Omit<StepOutcome, 'id'> {
+): Omit<RolloutStepOutcome, 'id'> {
   const faults = result.kind !== 'confirmed' && result.faults.length > 0 ? { faults: result.faults } : {}
   if (result.kind === 'not-started') return { outcome: 'not-started', detail: result.why, ...faults }
   if (result.kind === 'undone') {
@@ -81,7 +84,12 @@ function describeStepResult(
   }
 }
 
-function hostOutcome(run: OutcomeInput, steps: readonly Step[], host: string, outdated: string | null): HostOutcome {
+function hostOutcome(
+  run: DeploymentOutcomeInput,
+  steps: readonly Step[],
+  host: string,
+  outdated: string | null,
+): HostDeployOutcome {
   const outcome = hostOutcomeFromSteps(run, steps, host, outdated)
   const relocation = run.progress.relocated?.[host]
   if (relocation === undefined) return outcome
@@ -92,11 +100,11 @@ function hostOutcome(run: OutcomeInput, steps: readonly Step[], host: string, ou
 }
 
 function hostOutcomeFromSteps(
-  run: OutcomeInput,
+  run: DeploymentOutcomeInput,
   steps: readonly Step[],
   host: string,
   outdated: string | null,
-): HostOutcome {
+): HostDeployOutcome {
   const { progress } = run
   if (!progress.facts.has(host)) return uninspectedHostOutcome(run, host)
   const hostSteps = steps.filter((step) => affectsHost(progress, step, host))
@@ -123,14 +131,14 @@ function hostOutcomeFromSteps(
 }
 
 /** Whether the host's files depend on the step's result. One node writes a shared file on behalf of all nodes. */
-function affectsHost({ stepResults }: RunProgress, { id, writes }: Step, host: string): boolean {
+function affectsHost({ stepResults }: DeploymentRunProgress, { id, writes }: Step, host: string): boolean {
   const result = stepResults.get(id)
   if (result?.kind === 'undone' && Object.hasOwn(result.hosts, host)) return true
   return writes.some((write) => write.host === host && (write.changes.length > 0 || result?.kind !== 'confirmed'))
 }
 
 function stepStateOnHost(
-  { stepResults, rollbackResults }: RunProgress,
+  { stepResults, rollbackResults }: DeploymentRunProgress,
   { id }: Step,
   host: string,
 ): 'none' | 'confirmed' | 'reverted' | 'unknown' {
@@ -141,8 +149,8 @@ function stepStateOnHost(
   return result.hosts[host]?.state ?? (isRolledBack ? 'reverted' : 'unknown')
 }
 
-/** For each outdated host, a description of the changes it is missing that no step of the rollout applies. */
-function findOutdatedHosts(run: OutcomeInput): ReadonlyMap<string, string> {
+/** For each outdated host, describes the missing changes that this rollout would not apply. */
+function findOutdatedHosts(run: DeploymentOutcomeInput): ReadonlyMap<string, string> {
   const { target, only, progress } = run
   const { facts, rollout } = progress
   const byHand = new Set(rollout?.byHand?.map(({ service }) => service))
@@ -152,7 +160,7 @@ function findOutdatedHosts(run: OutcomeInput): ReadonlyMap<string, string> {
     const all = byHost.get(fact.host) ?? []
     const reason = describeOutdatedHost(fact, all)
     if (rollout === null || reason === null) return reason
-    if (!isSelectedByOnly(run, fact.host)) return `skipped (--only), ${reason}`
+    if (!isHostSelectedByOnlyOption(run, fact.host)) return `skipped (--only), ${reason}`
     const services = [...new Set(all.flatMap(({ service }) => service ?? []))].filter((item) => byHand.has(item))
     return services.length === 0 ? null : `${services.join(', ')} unchanged until you make the change manually`
   }
@@ -164,7 +172,7 @@ function findOutdatedHosts(run: OutcomeInput): ReadonlyMap<string, string> {
   )
 }
 
-function uninspectedHostOutcome({ target, without }: OutcomeInput, host: string): HostOutcome {
+function uninspectedHostOutcome({ target, without }: DeploymentOutcomeInput, host: string): HostDeployOutcome {
   if (without.includes(host)) return { outcome: 'unknown', detail: 'skipped (--without)' }
   if (target.hosts[host]?.parts.length === 0 && target.hosts[host]?.kind === 'guest') {
     return { outcome: 'unchanged', detail: 'no managed files' }

@@ -1,63 +1,74 @@
 /** Turns the hosts' state into the rollout that will be carried out. */
-import type { Rendering } from '../../bundle/rendering.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
-import { withholdServiceChanges } from '../../rollout/steps/withhold-services.ts'
+import { keepServicesAtOldRevision } from '../../rollout/steps/withhold-services.ts'
 import { listExistingGuests } from '../proxmox-guests/missing-guests.ts'
-import { unavailableSecrets } from '../state/assess.ts'
-import { withAssumedParts, withManuallyAppliedGroups, withUpToDateSecrets } from '../state/assumed-state.ts'
+import { emptySecretSource } from '../state/assess.ts'
+import {
+  addAssumedServiceParts,
+  markGroupChangesAppliedByHand,
+  markKeptFileSecretsUpToDate,
+} from '../state/assumed-state.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { findRunningParts } from '../state/running-parts.ts'
-import { pmxcfsIdsByHost } from '../state/pmxcfs-sharing.ts'
-import { serialsByPath } from '../state/survey.ts'
+import { findUnmanagedRunningServiceParts } from '../state/running-parts.ts'
+import { pmxcfsInstanceIdsByHost } from '../state/pmxcfs-sharing.ts'
+import { fileSerialNumbersByPath } from '../state/survey.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
-import { compareWithHosts, findDeploymentScope, type HostComparison } from './compare-with-hosts.ts'
-import { planOrRefuse, type PlannerInput } from './plan-or-refuse.ts'
-import { refuseIfCheckFails } from './preflight.ts'
+import {
+  compareTargetWithHostFiles,
+  resolveDeployedAndTargetState,
+  type TargetVsHostsComparison,
+} from './compare-with-hosts.ts'
+import { planSafeRolloutOrThrow, type RolloutPlannerInput } from './plan-or-refuse.ts'
+import { refuseIfPreflightCheckFails } from './preflight.ts'
 import type { DeploymentRun } from './run.ts'
 
 /** Throws a FailureError if no safe order exists or a preflight check refuses. */
 export async function planDeployment(run: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): Promise<RolloutState> {
-  const scope = findDeploymentScope(run, facts)
-  await refuseIfCheckFails('options', { run, formation: scope.formation })
+  const scope = resolveDeployedAndTargetState(run, facts)
+  await refuseIfPreflightCheckFails('options', { run, formation: scope.formation })
 
-  const comparison = await compareWithHosts(run, facts, scope)
+  const comparison = await compareTargetWithHostFiles(run, facts, scope)
   run.progress.adopted = comparison.adopted
-  await refuseIfCheckFails('files', { run, comparison })
+  await refuseIfPreflightCheckFails('files', { run, comparison })
 
-  const running = await findRunningParts(run.session, comparison.facts, run.target)
+  const running = await findUnmanagedRunningServiceParts(run.session, comparison.facts, run.target)
   const plannerInput = toPlannerInput(run, comparison, running)
-  const { rollout, strands } = planOrRefuse(
+  const { rollout, strands } = planSafeRolloutOrThrow(
     { ...run, last: hostsToDeployLast(run, comparison.facts) },
-    { ...plannerInput, before: withUpToDateSecrets(plannerInput.before, comparison.assessment.kept) },
+    { ...plannerInput, before: markKeptFileSecretsUpToDate(plannerInput.before, comparison.assessment.kept) },
   )
 
   const unchecked = { ...initialState(run, comparison, rollout), strands, running, assumed: plannerInput.before.hosts }
-  const { state } = await refuseIfCheckFails('rollout', { run, comparison, plannerInput, state: unchecked })
+  const { state } = await refuseIfPreflightCheckFails('rollout', { run, comparison, plannerInput, state: unchecked })
   run.progress.rollout = rollout
   return state
 }
 
 function toPlannerInput(
   run: DeploymentRun,
-  comparison: HostComparison,
+  comparison: TargetVsHostsComparison,
   running: RolloutState['running'],
-): PlannerInput {
+): RolloutPlannerInput {
   const { before, target, facts, settled, assessment } = comparison
-  const withRunningParts = (side: Rendering) => withAssumedParts(side, run.target, running, run.without)
+  const withRunningParts = (side: LabRendering) => addAssumedServiceParts(side, run.target, running, run.without)
   const inspected = [...facts.values()].filter(({ unmade }) => unmade !== true).map(({ host }) => host)
   return {
-    before: withManuallyAppliedGroups(withRunningParts(before), run.target, settled),
+    before: markGroupChangesAppliedByHand(withRunningParts(before), run.target, settled),
     after: withRunningParts(target),
     changes: assessment.changes,
     observed: {
       settled,
-      stores: pmxcfsIdsByHost(facts),
+      stores: pmxcfsInstanceIdsByHost(facts),
       existing: [...inspected, ...listExistingGuests(facts, target)],
     },
   }
 }
 
-/** A host whose update has stopped comes first, because its groups are unhealthy until it has the corrected files. */
+/**
+ * A host whose update was interrupted is not deployed last, because its groups stay unhealthy until the host has the
+ * corrected files.
+ */
 function hostsToDeployLast({ last }: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): readonly string[] {
   const others = [...facts.values()].filter(({ isUpkeepOpen }) => isUpkeepOpen !== true).map(({ host }) => host)
   return others.length === facts.size ? last : others
@@ -65,7 +76,7 @@ function hostsToDeployLast({ last }: DeploymentRun, facts: ReadonlyMap<string, H
 
 function initialState(
   run: DeploymentRun,
-  { before, target, formation, facts, serials, assessment }: HostComparison,
+  { before, target, formation, facts, serials, assessment }: TargetVsHostsComparison,
   rollout: Rollout,
 ): Omit<RolloutState, 'strands' | 'running' | 'assumed'> {
   const manualServices = (rollout.byHand ?? []).map(({ service }) => service)
@@ -74,16 +85,16 @@ function initialState(
     formation,
     before: before.hosts,
     formerWays: run.formerWays ?? {},
-    target: withholdServiceChanges(before, target, manualServices),
-    secrets: run.secrets ?? unavailableSecrets,
+    target: keepServicesAtOldRevision(before, target, manualServices),
+    secrets: run.secrets ?? emptySecretSource,
     serials,
-    serialPaths: serialsByPath(target),
+    serialPaths: fileSerialNumbersByPath(target),
     facts,
     kept: assessment.kept,
     lost: new Set(run.without),
     rollbackSources: null,
     done: new Map(),
-    // While a manual step is open, no host is at the commit.
+    // While a manual step is still to be done, no host is recorded as being at the commit.
     commit: manualServices.length > 0 ? null : run.commit,
     at: new Date(run.clock.now()).toISOString(),
   }

@@ -1,26 +1,26 @@
 import type { FileChange } from '../../bundle/file-change.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
-import { runRefusedError } from '../../failure.ts'
-import { planRollout, type PlannerResult } from '../../rollout/plan.ts'
-import type { PlannerOptions } from '../../rollout/planner-options.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { createRunRefusedError } from '../../failure.ts'
+import { planRollout, type RolloutPlannerResult } from '../../rollout/plan.ts'
+import type { RolloutPlannerOptions } from '../../rollout/planner-options.ts'
 import { acceptAllOutagesHint } from '../../rollout/refusals.ts'
-import type { PlanRefusal } from '../../rollout/rollout.ts'
+import type { RolloutPlanRefusal } from '../../rollout/rollout.ts'
 import type { DeployRequest } from '../request.ts'
 
-export interface PlannerInput {
-  /** Both sides include the services that run on the hosts without being managed yet. */
-  readonly before: Rendering
-  readonly after: Rendering
+export interface RolloutPlannerInput {
+  /** `before` and `after` both include the services that run on the hosts without being managed yet. */
+  readonly before: LabRendering
+  readonly after: LabRendering
   readonly changes: readonly FileChange[]
   /** What the planner can only learn from the hosts. */
-  readonly observed: Pick<PlannerOptions, 'settled' | 'stores' | 'existing'>
+  readonly observed: Pick<RolloutPlannerOptions, 'settled' | 'stores' | 'existing'>
 }
 
 /** Runs the planner. Throws a FailureError if no safe order exists. */
-export function planOrRefuse(
+export function planSafeRolloutOrThrow(
   request: DeployRequest,
-  { before, after, changes, observed }: PlannerInput,
-): Extract<PlannerResult, { readonly kind: 'rollout' }> {
+  { before, after, changes, observed }: RolloutPlannerInput,
+): Extract<RolloutPlannerResult, { readonly kind: 'rollout' }> {
   const { renderers, last, acceptOutage, without: lost, postponeRestarts = false } = request
   const result = planRollout(before, after, changes, renderers, {
     last,
@@ -30,7 +30,7 @@ export function planOrRefuse(
     ...observed,
   })
   if (result.kind === 'rollout') return result
-  throw runRefusedError(
+  throw createRunRefusedError(
     'no-safe-order',
     `no safe order exists: ${result.refusals.map(({ why }) => why).join('; ')}`,
     result.refusals.map(({ part, host }) => `${part} on ${host}`).join(', '),
@@ -38,8 +38,8 @@ export function planOrRefuse(
   )
 }
 
-/** Several outages are accepted with one command, because accepting only one of them would not help. */
-function describeAlternatives(refusals: readonly PlanRefusal[]): string {
+/** Combines all --accept-outage hints into one command, because accepting only one of the outages would not help. */
+function describeAlternatives(refusals: readonly RolloutPlanRefusal[]): string {
   const alternatives = [...new Set(refusals.flatMap(({ waysOut }) => waysOut))]
   const together = acceptAllOutagesHint(refusals)
   if (together === null) return alternatives.join('; or ')

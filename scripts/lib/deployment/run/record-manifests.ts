@@ -1,48 +1,48 @@
 /** Updates each host's manifest after a rollout, even if none of the host's files changed. */
 import pLimit from 'p-limit'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import type { Bundle } from '../../bundle/rendering.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import { isSharedFile, liveSharedFile } from '../state/shared-entries.ts'
-import { isFileUpToDate, liveSerials } from '../state/assess.ts'
+import { isCoManagedFile, currentCoManagedFileOnHost } from '../state/shared-entries.ts'
+import { isFileUpToDate, highestDeployedSerialNumbers } from '../state/assess.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { generationName } from '../step/generation-name.ts'
+import { formatConfigGenerationName } from '../step/generation-name.ts'
 import type { DeploymentRun } from './run.ts'
 import type { Session } from '../host/session.ts'
-import { stageGeneration } from '../host/client/stage.ts'
-import { maxConcurrentHosts, surveyHosts } from '../state/survey.ts'
+import { uploadAndStageHostFiles } from '../host/client/stage.ts'
+import { maxConcurrentHosts, inspectHostsConcurrently } from '../state/survey.ts'
 import { buildDesiredFile, type DesiredFile } from '../state/desired-file.ts'
-import { stageUnchangedFile, listAdoptedPaths } from '../step/files/staged-files.ts'
+import { stageUnchangedFile, listAdoptedFilePaths } from '../step/files/staged-files.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
-import { pruneGenerations, recordGeneration } from '../host/client/generation.ts'
+import { pruneOldFileGenerations, recordUnchangedGeneration } from '../host/client/generation.ts'
 
 /**
- * Rewrites stale manifests and removes generations that are no longer needed. Hosts that are up to date are not
- * touched.
+ * Rewrites stale manifests and removes saved file versions (generations) that are no longer needed. Hosts that are up
+ * to date are not touched.
  */
-export async function recordHostManifests({ session, progress }: DeploymentRun, state: RolloutState): Promise<void> {
+export async function updateHostManifests({ session, progress }: DeploymentRun, state: RolloutState): Promise<void> {
   const written = new Set(state.rollout.waves.flat().flatMap(({ writes }) => writes.map(({ host }) => host)))
   const all = [...state.facts.values()]
   // Without a step or a new guest, nothing has changed since the inspection. A new guest without files has nothing to
   // record.
   const isUnchanged = written.size === 0 && all.every(({ unmade }) => unmade !== true)
   const toInspect = all.flatMap(({ host, unmade }) => (unmade === true && !written.has(host) ? [] : [host]))
-  const { facts } = isUnchanged ? state : await surveyHosts(session, state.target, toInspect)
-  const staleByHost = new Map(findStaleManifests(state, facts).map((entry) => [entry.host, entry]))
+  const { facts } = isUnchanged ? state : await inspectHostsConcurrently(session, state.target, toInspect)
+  const staleByHost = new Map(findStaleHostManifests(state, facts).map((entry) => [entry.host, entry]))
   const recordHost = async (host: string, fact: HostFacts): Promise<void> => {
-    const generation = generationName(session.fence, 0, false)
+    const generation = formatConfigGenerationName(session.fence, 0, false)
     const stale = staleByHost.get(host)
     if (stale !== undefined) {
       const deployed = { commit: state.commit, rollout: state.rollout.digest, at: state.at }
       const documents = { manifest: `${canonicalJson(stale.bundle)}\n`, deployed: `${canonicalJson(deployed)}\n` }
       const staged = {
         files: stale.files.map(stageUnchangedFile),
-        unmanaged: listAdoptedPaths(stale.files),
+        unmanaged: listAdoptedFilePaths(stale.files),
         acts: [],
         copied: [],
       }
-      await stageGeneration(session, { host, generation, ...staged, record: documents })
-      await recordGeneration(session, { host, generation })
+      await uploadAndStageHostFiles(session, { host, generation, ...staged, record: documents })
+      await recordUnchangedGeneration(session, { host, generation })
       progress.recorded.add(host)
     }
     if (written.has(host) || progress.recorded.has(host)) await pruneOldGenerations(session, host, fact)
@@ -55,16 +55,16 @@ export async function recordHostManifests({ session, progress }: DeploymentRun, 
 /** A host whose files are up to date but not recorded as such. */
 interface StaleManifest {
   readonly host: string
-  readonly bundle: Bundle
+  readonly bundle: HostConfigBundle
   readonly files: readonly DesiredFile[]
 }
 
 /** Finds the hosts whose manifest needs an update although none of their files has to change. */
-export function findStaleManifests(
+export function findStaleHostManifests(
   state: RolloutState,
   facts: ReadonlyMap<string, HostFacts>,
 ): readonly StaleManifest[] {
-  const live = liveSerials(
+  const live = highestDeployedSerialNumbers(
     facts,
     Object.fromEntries(Object.entries(state.serialPaths).map(([path, { id }]) => [path, id])),
   )
@@ -73,12 +73,12 @@ export function findStaleManifests(
     // A newly created guest without files has nothing to record.
     if (bundle === undefined || (fact.unmade === true && bundle.parts.length === 0)) return []
     const files = findUnrecordedFiles(state, facts, fact, bundle, live)
-    return files.length > 0 || !isManifestCurrent(fact, bundle) ? [{ host, bundle, files }] : []
+    return files.length > 0 || !isHostManifestUpToDate(fact, bundle) ? [{ host, bundle, files }] : []
   })
 }
 
 /** Whether the host's recorded manifest equals this bundle. */
-export function isManifestCurrent(facts: HostFacts, bundle: Bundle | undefined): boolean {
+export function isHostManifestUpToDate(facts: HostFacts, bundle: HostConfigBundle | undefined): boolean {
   if (bundle === undefined || facts.renames !== undefined) return false
   if (matchedBundles.get(facts) !== bundle && canonicalJson(facts.manifest) === canonicalJson(bundle))
     matchedBundles.set(facts, bundle)
@@ -86,14 +86,14 @@ export function isManifestCurrent(facts: HostFacts, bundle: Bundle | undefined):
 }
 
 /** Caches the bundle that each host's manifest matched, because a run checks this several times. */
-const matchedBundles = new WeakMap<HostFacts, Bundle>()
+const matchedBundles = new WeakMap<HostFacts, HostConfigBundle>()
 
 /** The bundle's files that are up to date on disk but not in the host's list of managed files. */
 function findUnrecordedFiles(
   state: RolloutState,
   facts: ReadonlyMap<string, HostFacts>,
   fact: HostFacts,
-  bundle: Bundle,
+  bundle: HostConfigBundle,
   live: Readonly<Record<string, number>>,
 ): readonly DesiredFile[] {
   return bundle.parts.flatMap(({ files }) =>
@@ -102,32 +102,33 @@ function findUnrecordedFiles(
       if (managedFile?.renderHash === file.renderHash && managedFile.intact === 'yes') return []
       // The file contents of a skipped host are not rendered.
       if (!Object.hasOwn(state.target.contents, file.content)) return []
-      const kept = isSharedFile(file)
+      const kept = isCoManagedFile(file)
         ? undefined
         : state.kept[fact.host]?.find((entry) => entry.file.path === file.path)
       const wanted =
-        kept ?? buildDesiredFile(state.target, file, state.secrets, live, liveSharedFile(facts, fact.host, file))
+        kept ??
+        buildDesiredFile(state.target, file, state.secrets, live, currentCoManagedFileOnHost(facts, fact.host, file))
       return isFileUpToDate(fact, wanted) ? [wanted] : []
     }),
   )
 }
 
 /**
- * Keeps the generations of this run and the previous one, so that the files replaced by the last deployment can always
- * be inspected.
+ * Keeps the saved file versions (generations) of this run and the previous run, so that the files replaced by the last
+ * deployment can always be inspected.
  */
 async function pruneOldGenerations(session: Session, host: string, { generations }: HostFacts): Promise<void> {
   const names = generations.map(({ name }) => name)
-  const current = generationName(session.fence, 0, false)
+  const current = formatConfigGenerationName(session.fence, 0, false)
   const last = names.findLast((name) => fencePrefix(name) !== fencePrefix(current))
   const keep = names.filter(
     (name) =>
       fencePrefix(name) === fencePrefix(current) || (last !== undefined && fencePrefix(name) === fencePrefix(last)),
   )
-  await pruneGenerations(session, host, { keep: [...keep, current] })
+  await pruneOldFileGenerations(session, host, { keep: [...keep, current] })
 }
 
-/** The fencing number in a generation name, which identifies the run. */
+/** Extracts the fencing number from a generation's name. The number identifies the run that created the generation. */
 function fencePrefix(generation: string): string {
   return generation.slice(0, 6)
 }

@@ -1,23 +1,23 @@
 /** The state of a deployment run: its request, its SSH session and its progress. */
 import type { Rollout } from '../../rollout/rollout.ts'
 
-import { openSession } from '../host/session.ts'
+import { openMultiHostSshSession } from '../host/session.ts'
 import type { DeployOutcome } from '../outcome.ts'
 import type { PackageInstallResult } from '../packages/install-packages.ts'
 import type { DeployRequest } from '../request.ts'
-import { mergeSshRoutes } from '../ssh/routes.ts'
-import type { AdoptedFile } from '../state/adopted.ts'
-import type { ManualEdit } from '../state/manual-edits.ts'
+import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
+import type { AdoptedExistingFile } from '../state/adopted.ts'
+import type { ManualFileEditDiff } from '../state/manual-edits.ts'
 import type { HostFacts } from '../state/facts.ts'
-import type { StepResult } from '../step/step-result.ts'
-import type { StepContext } from '../step/context.ts'
+import type { RolloutStepResult } from '../step/step-result.ts'
+import type { RolloutStepContext } from '../step/context.ts'
 
-export interface DeploymentRun extends DeployRequest, StepContext {
-  readonly progress: RunProgress
+export interface DeploymentRun extends DeployRequest, RolloutStepContext {
+  readonly progress: DeploymentRunProgress
 }
 
 /** A run that holds the lease and may write to the hosts. */
-export interface LockedRun extends DeploymentRun {
+export interface LockedDeploymentRun extends DeploymentRun {
   /** The hosts' facts, read after all other runs were locked out. */
   readonly facts: ReadonlyMap<string, HostFacts>
   /** Reads the hosts' facts again. Throws a FailureError if the run must not continue. */
@@ -25,17 +25,17 @@ export interface LockedRun extends DeploymentRun {
   /** Renews the lease. Throws a FailureError (exit 5) if another run holds it. */
   keepLease(): Promise<void>
   release(): Promise<void>
-  /** Raises the fencing number on a host that was added during the run. */
+  /** Raises the fencing number on a host that was added during the run, so that the host rejects older runs. */
   raiseFence(host: string): Promise<void>
 }
 
-export interface RunProgress {
+export interface DeploymentRunProgress {
   facts: ReadonlyMap<string, HostFacts>
   rollout: Rollout | null
   /** Files that were on the hosts before quorate managed them, and that are left unchanged. */
-  adopted?: readonly AdoptedFile[]
+  adopted?: readonly AdoptedExistingFile[]
   /** Edited or unmanaged files that block the run, because quorate must not overwrite them. */
-  edits?: readonly ManualEdit[]
+  edits?: readonly ManualFileEditDiff[]
   /** The findings of the firewall checks. */
   notices?: Pick<DeployOutcome, 'warnings' | 'snippets'>
   /** How each guest was moved or renamed, or would be in a dry run. */
@@ -43,19 +43,19 @@ export interface RunProgress {
   /** The packages that this run has installed. */
   readonly installed: PackageInstallResult[]
   /** The result of each step, by step id. */
-  readonly stepResults: Map<number, StepResult>
+  readonly stepResults: Map<number, RolloutStepResult>
   /** The rollback result of each confirmed step, by step id. */
   readonly rollbackResults: Map<number, 'reverted' | 'unknown'>
-  /** The hosts on which something was recorded outside of a step. */
+  /** The hosts on which quorate updated its own records outside of a rollout step. */
   readonly recorded: Set<string>
 }
 
 /** Hosts are connected on first use. The caller must close the run's session. */
-export function openRun(request: DeployRequest): DeploymentRun {
+export function createDeploymentRun(request: DeployRequest): DeploymentRun {
   const { connect, target, formerWays = {}, token, clock } = request
   return {
     ...request,
-    session: openSession(connect, mergeSshRoutes(target, formerWays), token, clock),
+    session: openMultiHostSshSession(connect, mergeOldAndNewSshRoutes(target, formerWays), token, clock),
     progress: {
       facts: new Map(),
       rollout: null,

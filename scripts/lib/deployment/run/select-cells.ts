@@ -3,19 +3,19 @@
  * step with the rest.
  */
 import type { Renderer } from '../../../../renderers/renderer.ts'
-import { compareRenderings } from '../../bundle/compare.ts'
-import { deployedRef } from '../../bundle/revisions/git.ts'
+import { listRenderedFileChanges } from '../../bundle/compare.ts'
+import { lastDeployedCommitGitRef } from '../../bundle/revisions/git.ts'
 import { restrictRenderingToHosts } from '../../bundle/select-hosts.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
-import { renderRevision, type RevisionRenderRequest } from '../../bundle/revisions/render-revision.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { renderLabAtGitRevision, type RevisionRenderRequest } from '../../bundle/revisions/render-revision.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { partitionHostsIntoCells } from '../../rollout/ordering/partition-hosts.ts'
+import { partitionHostsForSeparateDeploys } from '../../rollout/ordering/partition-hosts.ts'
 import { listJumpHosts } from '../../rollout/planner-options.ts'
 import { planRollout } from '../../rollout/plan.ts'
 
-export interface CellSelectionInput {
-  readonly target: Rendering
+export interface DeploymentCellSelectionInput {
+  readonly target: LabRendering
   readonly renderers: readonly Renderer[]
   /** The commit that is deployed on all hosts. */
   readonly deployed: string | null
@@ -26,18 +26,20 @@ export interface CellSelectionInput {
 }
 
 /**
- * Returns the target with only the hosts of the named cells. A cell is named by any of its hosts, and cells are
- * computed from the last fully deployed commit. Throws a FailureError with exit 2 if that commit is unknown or a name
- * is not a host, and with exit 4 if a deployment is unfinished or no safe order exists.
+ * Returns the target with only the hosts of the named cells. A cell is a set of hosts that can be deployed
+ * independently, and any of its hosts names it. Cells are computed from the last fully deployed commit. Throws a
+ * FailureError:
+ * - exit 2 if that commit is unknown or a name is not a host
+ * - exit 4 if a deployment is unfinished or no safe order exists
  */
-export async function restrictToCells(
+export async function restrictToIndependentHostCells(
   names: readonly string[],
-  { target, renderers, deployed, unfinished, renderRequest }: CellSelectionInput,
-): Promise<Rendering> {
+  { target, renderers, deployed, unfinished, renderRequest }: DeploymentCellSelectionInput,
+): Promise<LabRendering> {
   if (deployed === null)
     throw cellsError(
       'deployed-commit-unknown',
-      `the deployed commit is unknown, because ${deployedRef} does not exist`,
+      `the deployed commit is unknown, because ${lastDeployedCommitGitRef} does not exist`,
       'deploy to all hosts first',
       2,
     )
@@ -45,8 +47,8 @@ export async function restrictToCells(
     const what = `the deployment of ${unfinished.slice(0, 7)} is unfinished, and it is not known which hosts have that commit`
     throw cellsError('deployment-held', what, 'deploy to all hosts', 4)
   }
-  const { rendering: before } = await renderRevision({ ...renderRequest, revision: deployed })
-  const result = planRollout(before, target, compareRenderings(before, target), renderers, {
+  const { rendering: before } = await renderLabAtGitRevision({ ...renderRequest, revision: deployed })
+  const result = planRollout(before, target, listRenderedFileChanges(before, target), renderers, {
     last: listJumpHosts(target),
   })
   if (result.kind === 'refused') {
@@ -58,7 +60,7 @@ export async function restrictToCells(
       4,
     )
   }
-  const cells = Object.values(partitionHostsIntoCells(before.hosts, target, result.strands))
+  const cells = Object.values(partitionHostsForSeparateDeploys(before.hosts, target, result.strands))
   const wanted = names.flatMap((name) => {
     const cell = cells.find((hosts) => hosts.includes(name))
     if (cell !== undefined) return cell

@@ -1,33 +1,43 @@
-import { findGuestRenames, renameGuestsInBundles } from '../../bundle/guest-renames.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
-import { loadPreviousHosts } from '../../bundle/revisions/previous-hosts.ts'
+import { findGuestRenames, renameGuestsInAllBundles } from '../../bundle/guest-renames.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { loadHostsFromEarlierRevisions } from '../../bundle/revisions/previous-hosts.ts'
 import type { DeployRequest } from '../request.ts'
-import { hostsWithFiles, withDepartingNodes } from '../state/departing.ts'
-import type { DeploymentRefs } from './git-refs.ts'
-import { restrictToCells } from './select-cells.ts'
+import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../state/departing.ts'
+import type { DeploymentGitRefs } from './git-refs.ts'
+import { restrictToIndependentHostCells } from './select-cells.ts'
 
-export interface HostSelection extends Required<Pick<DeployRequest, 'target' | 'formerWays' | 'holding'>> {
-  /** All hosts, in the selected cells or not. Any of them may be needed as a jump host. */
-  readonly wholeLab: Rendering
+export interface DeploymentHostSelection extends Required<Pick<DeployRequest, 'target' | 'formerWays' | 'holding'>> {
+  /** All hosts of the lab, including those that are not selected. Any host may be needed as a jump host. */
+  readonly wholeLab: LabRendering
 }
 
-/** The hosts that a deployment goes to: those of the lab and those that have left it since the last one, limited to `cells` unless that is empty. */
-export async function selectHosts(refs: DeploymentRefs, cells: readonly string[]): Promise<HostSelection> {
+/**
+ * Selects the lab's hosts, and the hosts that were removed from the lab since the last deployment. If `cells` is not
+ * empty, only hosts in those cells (independently deployable sets of hosts) are selected.
+ */
+export async function selectHostsToDeploy(
+  refs: DeploymentGitRefs,
+  cells: readonly string[],
+): Promise<DeploymentHostSelection> {
   const { deployed, head } = refs
   const { rendering, git, commit, uncommitted, renderers, revisionRequest } = refs.target
   const earlier =
     git === null
       ? {}
-      : await loadPreviousHosts(revisionRequest, git, { commit: uncommitted ? null : commit, head, deployed })
-  const previous = renameGuestsInBundles(earlier, findGuestRenames(earlier, rendering.hosts))
-  const wholeLab = withDepartingNodes(rendering, previous)
+      : await loadHostsFromEarlierRevisions(revisionRequest, git, {
+          commit: uncommitted ? null : commit,
+          head,
+          deployed,
+        })
+  const previous = renameGuestsInAllBundles(earlier, findGuestRenames(earlier, rendering.hosts))
+  const wholeLab = addEmptyBundlesForRemovedNodes(rendering, previous)
   const unfinished = refs.unfinished === commit ? null : refs.unfinished
   return {
     wholeLab,
     target:
       cells.length === 0
         ? wholeLab
-        : await restrictToCells(cells, {
+        : await restrictToIndependentHostCells(cells, {
             target: wholeLab,
             renderers,
             deployed,
@@ -35,6 +45,6 @@ export async function selectHosts(refs: DeploymentRefs, cells: readonly string[]
             renderRequest: revisionRequest,
           }),
     formerWays: Object.fromEntries(Object.values(previous).map(({ host, way }) => [host, way])),
-    holding: hostsWithFiles(previous),
+    holding: listHostsWithManagedFiles(previous),
   }
 }

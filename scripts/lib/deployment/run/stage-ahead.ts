@@ -1,51 +1,53 @@
 /**
- * Uploads and validates the next steps' files while the previous steps soak. The files take effect only when their own
- * step runs.
+ * Uploads and validates the next steps' files while the previous steps are being monitored. The files take effect only
+ * when their own step runs.
  */
 import { isDeepStrictEqual } from 'node:util'
 import pLimit from 'p-limit'
-import type { MergedStep } from '../../rollout/steps/merge-steps.ts'
+import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
-import { buildStepJob, type StepJob } from '../step/job.ts'
+import { prepareRolloutStep, type PreparedRolloutStep } from '../step/job.ts'
 import {
-  validateStepFiles,
+  validateStepFilesOnAllHosts,
   discardStagedFiles,
   stageStepFiles,
-  type StagedValidation,
+  type StagedFileValidationResult,
 } from '../step/files/stage-step.ts'
-import type { LockedRun } from './run.ts'
+import type { LockedDeploymentRun } from './run.ts'
 
-export interface Prestager {
+export interface NextStepFileUploader {
   /**
-   * Starts staging those of the `next` steps for which it is safe. `state` is the rollout state after the soaking steps
-   * have finished.
+   * Starts to upload the files of the `next` steps, if that is safe. `soaking` are the steps being monitored now, and
+   * `state` is the rollout state after those have finished.
    */
-  prestage(state: RolloutState, soaking: readonly MergedStep[], next: readonly MergedStep[]): void
-  /** Returns the job, marked as already validated if the prestaged files still match it. */
-  claim(job: StepJob): Promise<StepJob>
-  /** Discards the prestaged files that no step has claimed. */
+  prestage(state: RolloutState, soaking: readonly MergedRolloutStep[], next: readonly MergedRolloutStep[]): void
+  /**
+   * Returns the job. If files were uploaded in advance and still match the job, the job is marked as already validated.
+   */
+  claim(job: PreparedRolloutStep): Promise<PreparedRolloutStep>
+  /** Discards the files that were uploaded in advance and that no step has used. */
   discardUnused(): Promise<void>
 }
 
 /** A step that was staged in advance. `checked` is null if staging or validation failed. */
 interface PrestagedStep {
-  readonly job: StepJob
-  readonly checked: StagedValidation | null
+  readonly job: PreparedRolloutStep
+  readonly checked: StagedFileValidationResult | null
 }
 
 /** The number of steps that are prestaged at the same time. */
 const maxConcurrentSteps = 16
 
-export function createPrestager(run: LockedRun): Prestager {
+export function createNextStepFileUploader(run: LockedDeploymentRun): NextStepFileUploader {
   const limit = pLimit(maxConcurrentSteps)
   const prestaged = new Map<number, Promise<PrestagedStep | null>>()
   let discarding: Promise<unknown> = Promise.resolve()
-  const prestage = async (state: RolloutState, step: MergedStep): Promise<PrestagedStep | null> => {
+  const prestage = async (state: RolloutState, step: MergedRolloutStep): Promise<PrestagedStep | null> => {
     // Errors are ignored here, because the step retries when it runs and reports them then.
-    const job = await buildStepJob(run.session, state, step).catch(() => null)
+    const job = await prepareRolloutStep(run.session, state, step).catch(() => null)
     if (job === null || !areFilesNewOrIntact(state, job)) return null
-    const checked = stageStepFiles(run, job).then(() => validateStepFiles(run, job))
+    const checked = stageStepFiles(run, job).then(() => validateStepFilesOnAllHosts(run, job))
     return { job, checked: await checked.catch(() => null) }
   }
   return {
@@ -82,7 +84,7 @@ export function createPrestager(run: LockedRun): Prestager {
 }
 
 /** Whether the step's guests and the cluster of its nodes already exist. */
-function arePrerequisitesReady({ formation, facts }: RolloutState, { writes }: MergedStep): boolean {
+function arePrerequisitesReady({ formation, facts }: RolloutState, { writes }: MergedRolloutStep): boolean {
   return formation === null && writes.every(({ host }) => facts.get(host)?.unmade !== true)
 }
 
@@ -90,13 +92,13 @@ function arePrerequisitesReady({ formation, facts }: RolloutState, { writes }: M
  * Whether each file is new or unchanged since its deployment. Any change to such a file before the step runs is
  * detected, even a change of mode. Files that all nodes share do not qualify, because they can change at any time.
  */
-function areFilesNewOrIntact({ facts }: RolloutState, { stages }: StepJob): boolean {
+function areFilesNewOrIntact({ facts }: RolloutState, { stages }: PreparedRolloutStep): boolean {
   return stages.every(({ host, files }) => {
     const intact = new Set(facts.get(host)?.managed.flatMap((file) => (file.intact === 'yes' ? [file.path] : [])))
     return files.every(({ store, path, expect }) => store === 'disk' && (expect === 'absent' || intact.has(path)))
   })
 }
 
-function hasSameStaging(a: StepJob, b: StepJob): boolean {
+function hasSameStaging(a: PreparedRolloutStep, b: PreparedRolloutStep): boolean {
   return isDeepStrictEqual([a.stages, a.checks], [b.stages, b.checks])
 }

@@ -4,31 +4,36 @@
  */
 import pLimit from 'p-limit'
 import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
-import { FailureError, nothingChanged } from '../../failure.ts'
+import { FailureError, nothingChangedMessage } from '../../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import { findDrift } from '../state/assess.ts'
-import { recoverClusterJobs } from '../proxmox-cluster/recover-cluster-jobs.ts'
+import { findDriftedFiles } from '../state/assess.ts'
+import { recoverInterruptedClusterJoins } from '../proxmox-cluster/recover-cluster-jobs.ts'
 import { assumeQdeviceCertificatesCopied, predictFactsAfterNodeRemoval } from '../proxmox-cluster/replacement-server.ts'
-import { dedupeClusterFiles } from '../state/pmxcfs-sharing.ts'
+import { dedupeFilesSharedByPmxcfs } from '../state/pmxcfs-sharing.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { keepLeaseAlive } from './lease/keep-lease.ts'
-import { raiseFencingNumber, takeLease } from './lease/lease.ts'
-import type { LeaseHolder } from '../host/client/lease.ts'
-import { describeUnfinishedWork, finishKilledRun } from './after-failure/finish-killed-run.ts'
-import { describeReleaseMismatches } from './debian-release-mismatch.ts'
-import { findRepositoryChanges } from './apt-repositories.ts'
+import { keepDeployLeaseAlive } from './lease/keep-lease.ts'
+import { fenceOutOlderDeployRuns, takeDeployLeaseOnMajority } from './lease/lease.ts'
+import type { DeployLeaseHolder } from '../host/client/lease.ts'
+import { describeKilledRunLeftovers, recoverFromKilledDeployment } from './after-failure/finish-killed-run.ts'
+import { describeDebianReleaseMismatches } from './debian-release-mismatch.ts'
+import { findAptRepositoryChanges } from './apt-repositories.ts'
 import type { DeployRequest } from '../request.ts'
-import type { LockedRun, DeploymentRun } from './run.ts'
-import { maxConcurrentHosts, hostsToInspect, refuseUnreadyHosts, surveyHosts } from '../state/survey.ts'
-import { findLostGuests, addUncreatedGuests } from '../proxmox-guests/missing-guests.ts'
-import { findNewestBackups } from '../proxmox-cluster/newest-backups.ts'
+import type { LockedDeploymentRun, DeploymentRun } from './run.ts'
+import {
+  maxConcurrentHosts,
+  hostsToInspect,
+  refuseHostsNotReadyToDeploy,
+  inspectHostsConcurrently,
+} from '../state/survey.ts'
+import { findGuestsMissingFromCluster, addUncreatedGuestsToHostSurvey } from '../proxmox-guests/missing-guests.ts'
+import { findNewestGuestBackups } from '../proxmox-cluster/newest-backups.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if the run must not start. */
-export async function inspectBeforeLease(run: DeploymentRun): Promise<ReadonlyMap<string, HostFacts>> {
+export async function inspectHostsBeforeLocking(run: DeploymentRun): Promise<ReadonlyMap<string, HostFacts>> {
   const { apply, gone, report, target } = run
   const inspected = await inspectAndCheckHosts(run)
   const first = gone === undefined ? inspected : predictFactsAfterNodeRemoval(inspected, gone)
-  const unfinished = describeUnfinishedWork([...first.values()])
+  const unfinished = describeKilledRunLeftovers([...first.values()])
   if (!apply && unfinished.length > 0)
     report({
       kind: 'waiting',
@@ -40,12 +45,12 @@ export async function inspectBeforeLease(run: DeploymentRun): Promise<ReadonlyMa
     const detail = `${host} needs ${names}, which none of its package sources provides; check "apt-get update" and /etc/apt there`
     if (names !== '') report({ kind: 'waiting', detail })
   }
-  for (const { host, repository, files } of apply ? [] : findRepositoryChanges(first, run))
+  for (const { host, repository, files } of apply ? [] : findAptRepositoryChanges(first, run))
     report({
       kind: 'waiting',
       detail: `--apply switches ${host} to the ${repository} repositories: ${files.join(', ')}`,
     })
-  const releaseWarning = describeReleaseMismatches(first.values(), target.hosts)
+  const releaseWarning = describeDebianReleaseMismatches(first.values(), target.hosts)
   if (releaseWarning !== null) report({ kind: 'waiting', detail: releaseWarning })
   const [activeLease] = [...first.values()].flatMap((facts) => facts.lease ?? [])
   if (!apply && activeLease !== undefined)
@@ -57,19 +62,19 @@ export async function inspectBeforeLease(run: DeploymentRun): Promise<ReadonlyMa
 }
 
 /** Locks the hosts for this run. If the run must not start, releases the lease and throws a FailureError. */
-export async function lockAndStartRun(run: DeploymentRun): Promise<LockedRun> {
+export async function lockHostsAndStartDeployment(run: DeploymentRun): Promise<LockedDeploymentRun> {
   const { session, clock, report, progress, leaseSeconds: seconds = 60 } = run
   const hosts = listRunHosts(run)
-  const holder: LeaseHolder = { owner: run.owner, run: run.run, token: run.token, seconds }
+  const holder: DeployLeaseHolder = { owner: run.owner, run: run.run, token: run.token, seconds }
   const nodes = Object.values(run.target.hosts)
     .filter(({ kind }) => kind === 'node')
     .map(({ host }) => host)
   const { held, fence } = await acquireLease(run, nodes.length > 0 ? nodes : hosts, holder)
-  const { keep, release } = keepLeaseAlive(session, clock, held, nodes.length, holder)
+  const { keep, release } = keepDeployLeaseAlive(session, clock, held, nodes.length, holder)
   try {
     session.setFence(fence)
     const limit = pLimit(maxConcurrentHosts)
-    const raise = (host: string) => raiseFencingNumber(session, host, fence, holder)
+    const raise = (host: string) => fenceOutOlderDeployRuns(session, host, fence, holder)
     const existingHosts = hosts.filter((host) => progress.facts.get(host)?.unmade !== true)
     await mapConcurrently(existingHosts, (host) => limit(raise, host))
     report({ kind: 'lease', hosts: held, fence, seconds })
@@ -84,8 +89,8 @@ export async function lockAndStartRun(run: DeploymentRun): Promise<LockedRun> {
       release,
       raiseFence: raise,
     }
-    const hasRecovered = await finishKilledRun(run, [...fresh.values()])
-    const moved = await recoverClusterJobs(lockedRun, [...fresh.values()])
+    const hasRecovered = await recoverFromKilledDeployment(run, [...fresh.values()])
+    const moved = await recoverInterruptedClusterJoins(lockedRun, [...fresh.values()])
     return hasRecovered || moved ? { ...lockedRun, facts: await inspectAndCheckHosts(run) } : lockedRun
   } catch (error) {
     await release()
@@ -99,26 +104,30 @@ function refuseBusy(facts: ReadonlyMap<string, HostFacts>): void {
   if (host === undefined) return
   const what = `an update, migration or backup from an earlier run is still running on ${host}`
   const next = `deploy again when it has finished; /var/lib/quorate/task/log on ${host} shows its progress`
-  throw new FailureError({ code: 'host-busy', what, where: host, now: nothingChanged, next }, 5)
+  throw new FailureError({ code: 'host-busy', what, where: host, now: nothingChangedMessage, next }, 5)
 }
 
 function listRunHosts({ target, without, holding }: DeployRequest): readonly string[] {
   return hostsToInspect(target, holding).filter((host) => !without.includes(host))
 }
 
-/** With `again`, the inspection is reported only if a host is unreachable or the amount of drift has changed. */
+/**
+ * If `again` is passed, this is a repeated inspection. It is then reported only if a host is unreachable or the amount
+ * of drift has changed.
+ */
 async function inspectAndCheckHosts(
   run: DeploymentRun,
   again: 'again' | null = null,
 ): Promise<ReadonlyMap<string, HostFacts>> {
   const { session, target, without, formerWays: former = {}, progress, report } = run
-  const all = await surveyHosts(session, target, listRunHosts(run))
+  const all = await inspectHostsConcurrently(session, target, listRunHosts(run))
   const scope = { target, without, former }
-  const inspection = addUncreatedGuests(all, {
+  const inspection = addUncreatedGuestsToHostSurvey(all, {
     ...scope,
-    backups: await findLostGuestBackups(run, all.facts, findLostGuests(all, scope)),
+    backups: await findLostGuestBackups(run, all.facts, findGuestsMissingFromCluster(all, scope)),
   })
-  const count = (facts: ReadonlyMap<string, HostFacts>) => dedupeClusterFiles(facts, findDrift(facts)).length
+  const count = (facts: ReadonlyMap<string, HostFacts>) =>
+    dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length
   const drifted = count(inspection.facts)
   const hasChanged = inspection.unreachable.size > 0 || drifted !== count(progress.facts)
   progress.facts = inspection.facts
@@ -130,7 +139,7 @@ async function inspectAndCheckHosts(
       drifted,
     })
   const facts = assumeQdeviceCertificatesCopied(inspection.facts, run.replacing ?? run.gone)
-  refuseUnreadyHosts({ ...inspection, facts }, target, without)
+  refuseHostsNotReadyToDeploy({ ...inspection, facts }, target, without)
   return facts
 }
 
@@ -141,16 +150,20 @@ function findLostGuestBackups(
   lost: PerHost<GuestCreationPlan>,
 ) {
   const nodes = [...facts.keys()].filter((host) => target.hosts[host]?.kind === 'node')
-  return findNewestBackups(
+  return findNewestGuestBackups(
     session,
     nodes,
     Object.values(lost).map(({ vmid }) => String(vmid)),
   )
 }
 
-async function acquireLease({ session, clock, report }: DeploymentRun, nodes: readonly string[], holder: LeaseHolder) {
+async function acquireLease(
+  { session, clock, report }: DeploymentRun,
+  nodes: readonly string[],
+  holder: DeployLeaseHolder,
+) {
   for (;;) {
-    const result = await takeLease(session, nodes, holder)
+    const result = await takeDeployLeaseOnMajority(session, nodes, holder)
     if (result.kind === 'held') return { held: result.hosts, fence: result.fence }
     const { host, seconds } = result
     report({

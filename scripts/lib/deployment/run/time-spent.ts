@@ -14,7 +14,7 @@ const activities = [
 ] as const
 type Activity = (typeof activities)[number]
 
-export interface RunTimeTracker {
+export interface DeploymentTimeBreakdown {
   /** Records the time and forwards every event. */
   readonly report: DeployEventListener
   /** For example "54 s: 4 s to look and plan, 36 s to watch what changed, 14 s for the rest". */
@@ -25,7 +25,7 @@ export interface RunTimeTracker {
  * Starts measuring now. While a step is being monitored, all time counts as monitoring, whatever else runs
  * concurrently.
  */
-export function trackRunTime(clock: Clock, report: DeployEventListener): RunTimeTracker {
+export function trackDeploymentTimeByActivity(clock: Clock, report: DeployEventListener): DeploymentTimeBreakdown {
   const startedAt = clock.now()
   const spent = new Map<Activity, number>()
   const monitoredSteps = new Set<number>()

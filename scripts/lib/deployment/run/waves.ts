@@ -1,52 +1,55 @@
-/** Runs a rollout's waves in order within each strand. No further step starts after the first failure. */
+/**
+ * Runs a rollout's waves in order within each strand, which is an independent sequence of waves. No further step starts
+ * after the first failure.
+ */
 import pLimit from 'p-limit'
 import { FailureError } from '../../failure.ts'
-import { type MergedStep, mergeWaveSteps } from '../../rollout/steps/merge-steps.ts'
+import { type MergedRolloutStep, mergeSameHostStepsInWave } from '../../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { retryOnConcurrentWrite } from '../step/files/concurrent-writes.ts'
-import { createPrestager, type Prestager } from './stage-ahead.ts'
-import type { StepStrand } from '../../rollout/ordering/strands.ts'
+import { createNextStepFileUploader, type NextStepFileUploader } from './stage-ahead.ts'
+import type { IndependentStepSequence } from '../../rollout/ordering/strands.ts'
 import { formClusterOnDemand } from './form-cluster-on-demand.ts'
 import type { GuestCreator } from './new-guests.ts'
 import { isQuorumAtRisk } from '../step/deadline.ts'
-import { buildStepJob } from '../step/job.ts'
+import { prepareRolloutStep } from '../step/job.ts'
 import type { DeployEvent } from '../event.ts'
-import type { LockedRun } from './run.ts'
-import { executeStep } from '../step/step.ts'
-import { withStepConfirmed, type RolloutState } from '../step/rollout-state.ts'
-import type { StepResult } from '../step/step-result.ts'
-import { toRolloutFailure, addConcurrentFailures, type RolloutFailure } from './exit-code.ts'
+import type { LockedDeploymentRun } from './run.ts'
+import { executeRolloutStep } from '../step/step.ts'
+import { markRolloutStepConfirmed, type RolloutState } from '../step/rollout-state.ts'
+import type { RolloutStepResult } from '../step/step-result.ts'
+import { stepResultToRolloutFailure, addConcurrentStepFailures, type RolloutFailure } from './exit-code.ts'
 
 /** The number of steps that run at the same time. */
 const maxConcurrentSteps = 16
 
 /** Returns null on success. Records each step's result in the run's progress. */
 export async function executeRollout(
-  run: LockedRun,
+  run: LockedDeploymentRun,
   state: RolloutState,
   guests: Pick<GuestCreator, 'prepareStep'> | null = null,
 ): Promise<RolloutFailure | null> {
   const limit = pLimit(maxConcurrentSteps)
-  // With HA, steps that put the quorum at risk run one at a time, because HA may have to be disarmed for each and is
-  // rearmed before the next.
+  // If the cluster uses HA, steps that put the quorum at risk run one at a time. HA may have to be disarmed for each
+  // such step, and is re-armed before the next one.
   const mayHaveHa = state.formation !== null || [...state.facts.values()].some(({ ha }) => ha !== 'none')
   const quorumRiskLimit = pLimit(mayHaveHa ? 1 : maxConcurrentSteps)
   const clusterFormation = formClusterOnDemand(run, state)
   /** Creates the step's prerequisites: the guests it writes to, and the cluster that shares its files. */
-  const prepareState = async (step: MergedStep, { done }: RolloutState): Promise<RolloutState> => {
+  const prepareState = async (step: MergedRolloutStep, { done }: RolloutState): Promise<RolloutState> => {
     const formed = await clusterFormation.prepareStep(step)
     return { ...(guests === null ? formed : await guests.prepareStep(step, formed)), done }
   }
-  const prestager = createPrestager(run)
+  const prestager = createNextStepFileUploader(run)
   let failed: RolloutFailure | null = null
   let hasThrown = false
   const runStep = async (
-    step: MergedStep,
+    step: MergedRolloutStep,
     current: RolloutState,
     { before, begun, soaks }: WaveSlot,
   ): Promise<boolean> => {
-    // A step that completes a group needs the whole group to be healthy. It waits only for earlier steps, so it cannot
-    // deadlock.
+    // A step that adds a group's last new members needs the whole group to be healthy. The step waits only for earlier
+    // steps, so it cannot deadlock.
     if (step.completes.length > 0) await Promise.all(before)
     if (failed !== null || hasThrown) return false
     const report = (event: DeployEvent) => {
@@ -60,25 +63,31 @@ export async function executeRollout(
       throw error
     })
     for (const id of step.ids) run.progress.stepResults.set(id, result)
-    if (result.ha?.kind === 'disarmed' || result.kind !== 'confirmed') failed ??= toRolloutFailure(step, result)
+    if (result.ha?.kind === 'disarmed' || result.kind !== 'confirmed')
+      failed ??= stepResultToRolloutFailure(step, result)
     return result.kind === 'confirmed'
   }
-  const runStrand = async (waves: StepStrand): Promise<void> => {
+  const runStrand = async (waves: IndependentStepSequence): Promise<void> => {
     let current = state
     for (const [index, wave] of waves.entries()) {
       const before = current
-      const steps = mergeWaveSteps(wave)
+      const steps = mergeSameHostStepsInWave(wave)
       const prestageNextWave = () => {
         if (failed === null)
-          prestager.prestage(steps.reduce(withStepConfirmed, before), steps, mergeWaveSteps(waves[index + 1] ?? []))
+          prestager.prestage(
+            steps.reduce(markRolloutStepConfirmed, before),
+            steps,
+            mergeSameHostStepsInWave(waves[index + 1] ?? []),
+          )
       }
       await mapConcurrently(createWaveSlots(steps, prestageNextWave), async ({ step, turn }) => {
         const isConfirmed = await limit(runStep, step, before, turn).finally(turn.begun)
-        if (isConfirmed) current = withStepConfirmed(current, step)
+        if (isConfirmed) current = markRolloutStepConfirmed(current, step)
       })
     }
   }
-  // If one strand throws, the others still finish while the lease is held.
+  // If one strand (an independent sequence of waves) throws, the other strands still finish before the deployment lease
+  // is released.
   try {
     await mapConcurrently(state.strands, runStrand)
   } finally {
@@ -86,7 +95,7 @@ export async function executeRollout(
   }
   if (failed === null) return null
   const hold = clusterFormation.rollbackBlocker()
-  return { ...(hold === null ? {} : { hold }), ...addConcurrentFailures(failed, state, run.progress) }
+  return { ...(hold === null ? {} : { hold }), ...addConcurrentStepFailures(failed, state, run.progress) }
 }
 
 /** Synchronizes a step with the other steps of its wave. */
@@ -101,11 +110,11 @@ interface WaveSlot {
 
 /** `onAllHealthy` is called once every step of the wave has become healthy. */
 function createWaveSlots(
-  wave: readonly MergedStep[],
+  wave: readonly MergedRolloutStep[],
   onAllHealthy: () => void,
-): readonly { readonly step: MergedStep; readonly turn: WaveSlot }[] {
+): readonly { readonly step: MergedRolloutStep; readonly turn: WaveSlot }[] {
   const before: Promise<void>[] = []
-  const healthy = new Set<MergedStep>()
+  const healthy = new Set<MergedRolloutStep>()
   return wave.map((step) => {
     let begun = () => {}
     const soaks = () => {
@@ -120,18 +129,18 @@ function createWaveSlots(
 }
 
 async function runStepWithRetry(
-  run: LockedRun,
-  step: MergedStep,
-  prestager: Prestager,
+  run: LockedDeploymentRun,
+  step: MergedRolloutStep,
+  prestager: NextStepFileUploader,
   prepareState: () => Promise<RolloutState>,
-): Promise<StepResult> {
+): Promise<RolloutStepResult> {
   try {
     return await retryOnConcurrentWrite(run, async (previousAttempts) => {
       await run.keepLease()
-      // Discards prestaged files, because the retry may need the hosts that hold them.
+      // Discards files that were uploaded in advance for later steps, because the retry may need the same hosts.
       if (previousAttempts > 0) await prestager.discardUnused()
-      const job = await buildStepJob(run.session, await prepareState(), step, previousAttempts)
-      return executeStep(run, await prestager.claim(job))
+      const job = await prepareRolloutStep(run.session, await prepareState(), step, previousAttempts)
+      return executeRolloutStep(run, await prestager.claim(job))
     })
   } catch (error) {
     if (!(error instanceof FailureError)) throw error

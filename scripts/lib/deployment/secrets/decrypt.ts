@@ -7,9 +7,9 @@ import { readFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import { FailureError } from '../../failure.ts'
-import { decryptDataKey } from '../../secrets/data-key.ts'
+import { decryptSopsDataKey } from '../../secrets/data-key.ts'
 import { decryptSopsFile } from '../../secrets/decrypt-file.ts'
-import { installSopsHelp, notARecipientError, missingAgeIdentityError } from '../../secrets/errors.ts'
+import { installSopsHelp, notAnAgeRecipientError, missingAgeIdentityError } from '../../secrets/errors.ts'
 import { parseSopsFile, type AgeRecipient, type SopsFile } from '../../secrets/sops-file.ts'
 import { findAgeIdentities, type AvailableAgeIdentities } from './identities.ts'
 
@@ -30,7 +30,7 @@ export async function decryptSecretsFile(path: string): Promise<ReadonlyMap<Id, 
     return await decryptWithSops(path, `no age identity matches, and only sops can decrypt ${describeOtherKeys(file)}`)
   const recipients = file.recipients.map(({ recipient }) => recipient)
   if (strangers.length === 0) throw missingAgeIdentityError(path, found.searched, recipients)
-  throw notARecipientError(path, strangers, recipients)
+  throw notAnAgeRecipientError(path, strangers, recipients)
 }
 
 /**
@@ -42,11 +42,11 @@ async function findDataKey(
   { identities, queryKeyCommand }: AvailableAgeIdentities,
   path: string,
 ) {
-  const first = await decryptDataKey(recipients, identities, path)
+  const first = await decryptSopsDataKey(recipients, identities, path)
   if ('key' in first) return { key: first.key, strangers: [] }
   const strangers = [...first.strangers]
   for (const { recipient } of queryKeyCommand === null ? [] : recipients) {
-    const fromCommand = await decryptDataKey(recipients, await queryKeyCommand!(recipient), path)
+    const fromCommand = await decryptSopsDataKey(recipients, await queryKeyCommand!(recipient), path)
     if ('key' in fromCommand) return { key: fromCommand.key, strangers: [] }
     strangers.push(...fromCommand.strangers)
   }

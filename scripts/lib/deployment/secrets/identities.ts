@@ -2,10 +2,10 @@
 import { execFile } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
-import { parseAgeIdentities, findAgeIdentitySources, needsSopsProgram } from '../../secrets/age-identities.ts'
+import { parseAgeIdentities, findAgeIdentitySources, ageIdentityNeedsSopsBinary } from '../../secrets/age-identities.ts'
 import { splitCommandLine } from '../../secrets/split-command.ts'
 import type { AgeIdentity } from '../../secrets/data-key.ts'
-import { ageKeyCommandError } from '../../secrets/errors.ts'
+import { ageKeyCommandFailedError } from '../../secrets/errors.ts'
 
 export interface AvailableAgeIdentities {
   readonly identities: readonly AgeIdentity[]
@@ -22,9 +22,9 @@ export async function findAgeIdentities(): Promise<AvailableAgeIdentities> {
   const fromFiles = await Promise.all(files.map(async ({ path, place }) => await readIdentityFile(path, place)))
   const all: readonly AgeIdentity[] = [...identities, ...fromFiles.flatMap(({ found }) => found)]
   return {
-    identities: all.filter((identity) => !needsSopsProgram(identity)),
+    identities: all.filter((identity) => !ageIdentityNeedsSopsBinary(identity)),
     searched: ['SOPS_AGE_KEY', ...fromFiles.map(({ place }) => place), 'SOPS_AGE_KEY_CMD'],
-    sopsOnly: [...variables, ...all.filter(needsSopsProgram).map(({ place }) => `the identity in ${place}`)],
+    sopsOnly: [...variables, ...all.filter(ageIdentityNeedsSopsBinary).map(({ place }) => `the identity in ${place}`)],
     queryKeyCommand: command === '' ? null : async (recipient) => await runKeyCommand(command, recipient),
   }
 }
@@ -41,7 +41,7 @@ async function readIdentityFile(path: string, place: string) {
 /** Like SOPS, runs the command without a shell and passes the recipient in the environment. */
 async function runKeyCommand(command: string, recipient: string): Promise<readonly AgeIdentity[]> {
   const [program, ...args] = splitCommandLine(command) ?? []
-  if (program === undefined) throw ageKeyCommandError('the command is empty or has an unclosed quote')
+  if (program === undefined) throw ageKeyCommandFailedError('the command is empty or has an unclosed quote')
   try {
     const env = { ...process.env, SOPS_AGE_RECIPIENT: recipient }
     const { stdout } = await promisify(execFile)(program, args, { env, timeout: 120_000 })
@@ -49,6 +49,6 @@ async function runKeyCommand(command: string, recipient: string): Promise<readon
   } catch (error) {
     // The error omits the command and its output, because either may contain a secret.
     const { code = 'a signal' } = error as { code?: number | string }
-    throw ageKeyCommandError(code === 'ENOENT' ? 'the program was not found' : `it exited with ${code}`)
+    throw ageKeyCommandFailedError(code === 'ENOENT' ? 'the program was not found' : `it exited with ${code}`)
   }
 }

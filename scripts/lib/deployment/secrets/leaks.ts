@@ -2,17 +2,17 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { FailureError } from '../../failure.ts'
-import { createSecretMatcher, type KnownSecret } from './mask.ts'
+import { createSecretMasker, type SecretValueToMask } from './mask.ts'
 
 /** A stream or file that a run wrote. */
-export interface RunOutput {
+export interface OutputToScanForSecrets {
   /** "standard output", or a file's path. */
   readonly name: string
   readonly text: string
 }
 
-/** Reads these files and, recursively, all files in these folders. Paths that do not exist are skipped. */
-export async function readOutputFiles(paths: readonly string[]): Promise<readonly RunOutput[]> {
+/** Reads the given files, and recursively all files in the given folders. Paths that do not exist are skipped. */
+export async function readFilesToScanForSecrets(paths: readonly string[]): Promise<readonly OutputToScanForSecrets[]> {
   const files = (await Promise.all(paths.map(listFiles))).flat()
   return await Promise.all(files.map(async (name) => ({ name, text: await readFile(name, 'utf8') })))
 }
@@ -31,8 +31,11 @@ const maxListedLocations = 10
  * Returns a FailureError (exit 4) that names each leaked secret with its file and line, but never its value. Returns
  * null if nothing leaked.
  */
-export function findSecretLeak(outputs: readonly RunOutput[], secrets: readonly KnownSecret[]): FailureError | null {
-  const matcher = createSecretMatcher(secrets)
+export function findSecretLeak(
+  outputs: readonly OutputToScanForSecrets[],
+  secrets: readonly SecretValueToMask[],
+): FailureError | null {
+  const matcher = createSecretMasker(secrets)
   const leaks = outputs.flatMap(({ name, text }) =>
     matcher.find(text).map(({ id, at }) => ({ id, place: `${name}:${lineNumber(text, at)} ("${id}")` })),
   )

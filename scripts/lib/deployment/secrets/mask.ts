@@ -1,13 +1,13 @@
 /** Finds secret values in a text, in all their encodings, and masks them before the text is shown. */
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
-import { secretEncodings, minMaskableLength, type EncodedSecret } from './secret-encodings.ts'
+import { listEncodedFormsOfSecret, minMaskableSecretLength, type EncodedFormOfSecret } from './secret-encodings.ts'
 
-export interface KnownSecret {
+export interface SecretValueToMask {
   readonly id: Id
   readonly value: string
 }
 
-export interface SecretMatcher {
+export interface SecretMasker {
   /** Replaces each secret value, and each prefix of one, with "***". */
   mask(text: string): string
   /** Returns the offset of each secret value. A prefix of a value counts only if it is too long to be a coincidence. */
@@ -19,7 +19,7 @@ const minMaskedPrefixLength = 8
 /** Must exceed 16, because all RSA keys of one size start with the same 16 characters. */
 const minReportedPrefixLength = 20
 
-interface SearchTerm extends EncodedSecret {
+interface SearchTerm extends EncodedFormOfSecret {
   readonly id: Id
 }
 
@@ -29,11 +29,11 @@ interface Match {
 }
 
 /** The same matcher is used for printed output and for written files. */
-export function createSecretMatcher(secrets: readonly KnownSecret[]): SecretMatcher {
+export function createSecretMasker(secrets: readonly SecretValueToMask[]): SecretMasker {
   const byStart = new Map<string, SearchTerm[]>()
   for (const { id, value } of secrets) {
-    for (const form of secretEncodings(value)) {
-      const start = form.text.slice(0, minMaskableLength)
+    for (const form of listEncodedFormsOfSecret(value)) {
+      const start = form.text.slice(0, minMaskableSecretLength)
       byStart.set(start, [...(byStart.get(start) ?? []), { ...form, id }])
     }
   }
@@ -57,7 +57,7 @@ export function createSecretMatcher(secrets: readonly KnownSecret[]): SecretMatc
 
 /** Masks `values` in `text`. For callers that do not need the secrets' names. */
 export function maskSecrets(text: string, values: readonly string[]): string {
-  return createSecretMatcher(values.map((value) => ({ id: '', value }))).mask(text)
+  return createSecretMasker(values.map((value) => ({ id: '', value }))).mask(text)
 }
 
 /** Returns non-overlapping matches from left to right. */
@@ -66,8 +66,8 @@ function findMatches(
   byStart: ReadonlyMap<string, readonly SearchTerm[]>,
 ): (Match & { readonly at: number })[] {
   const matches: (Match & { readonly at: number })[] = []
-  for (let at = 0; at <= text.length - minMaskableLength; at += 1) {
-    const terms = byStart.get(text.slice(at, at + minMaskableLength))
+  for (let at = 0; at <= text.length - minMaskableSecretLength; at += 1) {
+    const terms = byStart.get(text.slice(at, at + minMaskableSecretLength))
     const match = terms === undefined ? null : longestMatch(text, at, terms)
     if (match === null) continue
     matches.push({ ...match, at })

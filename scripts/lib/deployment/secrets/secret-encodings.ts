@@ -1,20 +1,20 @@
 /** The encodings in which a secret can appear in a text: verbatim, line by line, JSON, URL and base64. */
 
-export interface EncodedSecret {
+export interface EncodedFormOfSecret {
   readonly text: string
   /** In base64, the neighbouring characters may contain some bits of the secret. */
   readonly isBase64: boolean
 }
 
 /** Shorter strings occur everywhere by chance, so masking them would reveal more than it hides. */
-export const minMaskableLength = 4
+export const minMaskableSecretLength = 4
 
 /**
- * Returns the distinct encodings of at least `minMaskableLength` characters. Each line of a multi-line value, such as a
- * key, is also encoded separately. Base64 is included for byte offsets 0, 1 and 2, because its characters depend on the
- * alignment.
+ * Returns the distinct encodings of at least `minMaskableSecretLength` characters. Each line of a multi-line value,
+ * such as a key, is also encoded separately. Base64 is included for byte offsets 0, 1 and 2, because its characters
+ * depend on the alignment.
  */
-export function secretEncodings(value: string): readonly EncodedSecret[] {
+export function listEncodedFormsOfSecret(value: string): readonly EncodedFormOfSecret[] {
   const lines = value
     .split(/\r?\n/)
     .map((line) => line.trim())
@@ -23,13 +23,13 @@ export function secretEncodings(value: string): readonly EncodedSecret[] {
   const encoded = [value, value.trim(), ...lines].filter(isDistinctive).flatMap(base64Encodings)
   return [...new Set(plain)]
     .filter(isDistinctive)
-    .map((text): EncodedSecret => ({ text, isBase64: false }))
+    .map((text): EncodedFormOfSecret => ({ text, isBase64: false }))
     .concat([...new Set(encoded)].map((text) => ({ text, isBase64: true })))
 }
 
 /** Excludes PEM header and footer lines, which are the same for all keys. */
 function isDistinctive(part: string): boolean {
-  return part.length >= minMaskableLength && !/^-----[^\n]*$/.test(part)
+  return part.length >= minMaskableSecretLength && !/^-----[^\n]*$/.test(part)
 }
 
 function jsonEncoding(part: string): string {

@@ -2,8 +2,8 @@
 import { writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
-import { suggestValidName } from '../../../../renderers/shared/did-you-mean.ts'
-import { fillPlaceholders } from '../../bundle/fill-placeholders.ts'
+import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
+import { fillSecretAndSerialPlaceholders } from '../../bundle/fill-placeholders.ts'
 import { readSecretsMetadata } from '../../definition/secrets-file.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
 import { FailureError } from '../../failure.ts'
@@ -26,7 +26,7 @@ export function requireDeclaredSecret(id: Id, declared: DeclaredSecrets): void {
     )
   }
   if (Object.hasOwn(declared, id)) return
-  const next = suggestValidName(id, Object.keys(declared), 'secret')
+  const next = formatDidYouMeanHelp(id, Object.keys(declared), 'secret')
   const what = `nothing in the lab uses a secret "${id}"`
   throw new FailureError({ code: 'secret-unused', what, where: 'secrets set', now: 'nothing was changed', next }, 2)
 }
@@ -35,13 +35,18 @@ export function requireDeclaredSecret(id: Id, declared: DeclaredSecrets): void {
  * Sets the secret to `value`, given as it would appear in a deployed file. Throws a FailureError and leaves the file
  * unchanged if the value is invalid for the secret's kind (exit 1) or sops does not encrypt it (exit 4).
  */
-export async function setSecret(lab: LabSecretsReport, id: Id, value: string): Promise<void> {
-  // The secret may be undeclared, because an import also stores the secrets of files that are still kept as found.
+export async function setSecretInSopsFile(lab: LabSecretsReport, id: Id, value: string): Promise<void> {
+  // The secret may be undeclared, because an import also stores the secrets of files that it keeps verbatim instead of
+  // converting them.
   const kind = lab.declared[id]?.kind
   const stored = createSecretSource(() => value)
   // Rejects values that a deployment would reject.
   if (kind !== undefined)
-    fillPlaceholders([{ secret: id, kind, half: kind === 'rsa-key-pair' ? 'private' : 'whole' }], stored, {})
+    fillSecretAndSerialPlaceholders(
+      [{ secret: id, kind, half: kind === 'rsa-key-pair' ? 'private' : 'whole' }],
+      stored,
+      {},
+    )
   const secret = [value, ...stored.usedValues()]
   if (lab.text === null) await createSecretsFile(lab, id, value, secret)
   else await updateSecretsFile(lab, id, value, secret)
@@ -60,7 +65,7 @@ async function updateSecretsFile(
   const input = JSON.stringify(value)
   const { code, words } = await runSops(['set', '--value-stdin', file, index], { folder: dirname(file), input, secret })
   if (code !== 0)
-    throw sopsFailure(
+    throw createSopsFailureError(
       'set the secret',
       file,
       words,
@@ -80,7 +85,8 @@ async function createSecretsFile(
   // JSON is valid YAML.
   const input = JSON.stringify(nested)
   const { code, printed, words } = await runSops(args, { folder: dirname(file), input, secret })
-  if (code !== 0) throw sopsFailure('encrypt the secret', file, words, 'check that .sops.yaml has a rule for the file')
+  if (code !== 0)
+    throw createSopsFailureError('encrypt the secret', file, words, 'check that .sops.yaml has a rule for the file')
   if (!Object.hasOwn(readSecretsMetadata(parseYaml(printed).value).fingerprints, id))
     throw plaintextError(id, file, null)
   await writeFile(file, printed, { flag: 'wx' })
@@ -104,7 +110,12 @@ function noRecipientsError(where: string): FailureError {
 }
 
 /** `action` is a phrase such as "set the secret". `errorExcerpt` is the output of sops, with secrets masked. */
-export function sopsFailure(action: string, where: string, errorExcerpt: string, next: string): FailureError {
+export function createSopsFailureError(
+  action: string,
+  where: string,
+  errorExcerpt: string,
+  next: string,
+): FailureError {
   const what = `sops failed to ${action}: ${errorExcerpt || 'it gave no reason'}`
   return new FailureError({ code: 'sops-failed', what, where, now: 'the file was not changed', next }, 4)
 }

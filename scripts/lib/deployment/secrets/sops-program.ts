@@ -18,7 +18,8 @@ export interface SopsRunOptions {
 
 /** Returns the output and the exit code. Throws a FailureError (exit 4) if sops is not installed. */
 export async function runSops(args: readonly string[], { folder, input, secret = [] }: SopsRunOptions) {
-  // quorate's stdout is reserved for a single document, so an editor draws on stderr, which is the same terminal.
+  // An editor started by sops draws on stderr, which is the same terminal, because quorate's stdout is reserved for the
+  // command's result.
   const stdio = input === undefined ? (['inherit', 2, 'inherit'] as const) : (['pipe', 'pipe', 'pipe'] as const)
   const child = spawn('sops', args, { cwd: folder, stdio: [...stdio] })
   const [stdoutBuffer, stderrBuffer] = [collectStream(child.stdout), collectStream(child.stderr)]

@@ -7,27 +7,27 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Id, SecretPlaceholder, SecretKind } from '../../../../renderers/renderer.ts'
-import type { SecretSource } from '../../bundle/fill-placeholders.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
+import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import { secretsFileName } from '../../definition/secrets-file.ts'
 import { isX25519Key } from '../../bundle/text.ts'
 import { FailureError } from '../../failure.ts'
-import { setSecretCommand } from '../../secrets/audit.ts'
-import type { KnownSecret } from './mask.ts'
+import { formatSetSecretCommandLine } from '../../secrets/audit.ts'
+import type { SecretValueToMask } from './mask.ts'
 import { decryptSecretsFile } from './decrypt.ts'
 import { generateFakeCertificate } from './fake-certificate.ts'
 
 type KeyHalf = SecretPlaceholder['half']
 
-export interface SopsSecrets extends SecretSource {
+export interface DecryptedSopsSecrets extends SecretValueProvider {
   /** All values in the file, used or not. None of them may appear in output. */
-  readonly known: readonly KnownSecret[]
+  readonly known: readonly SecretValueToMask[]
 }
 
 /**
  * Generates each value on first use and caches it, so that private and public keys match. Never use it for real hosts.
  */
-export function createFakeSecrets(generated: Map<string, string> = new Map()): SecretSource {
+export function createFakeSecrets(generated: Map<string, string> = new Map()): SecretValueProvider {
   return createSecretSource((id, kind) => {
     const value = generated.get(`${kind} ${id}`) ?? fakeGenerators[kind]()
     generated.set(`${kind} ${id}`, value)
@@ -36,7 +36,7 @@ export function createFakeSecrets(generated: Map<string, string> = new Map()): S
 }
 
 /** Like `createFakeSecrets`, but generates all declared RSA key pairs in advance, in parallel. */
-export async function pregenerateFakeSecrets(declared: Rendering['secrets']): Promise<SecretSource> {
+export async function pregenerateFakeSecrets(declared: LabRendering['secrets']): Promise<SecretValueProvider> {
   const pairs = Object.entries(declared).filter(([, { kind }]) => kind === 'rsa-key-pair')
   const generated = pairs.map(async ([id, { kind }]) => {
     const { privateKey } = await promisify(generateKeyPair)('rsa', rsaOptions)
@@ -50,7 +50,10 @@ export async function pregenerateFakeSecrets(declared: Rendering['secrets']): Pr
  * key is needed. Throws a FailureError if the file cannot be decrypted or was tampered with (exit 4), or if declared
  * secrets are not set (exit 1, listing all of them).
  */
-export async function loadSopsSecrets(labFolder: string, declared: Rendering['secrets']): Promise<SopsSecrets> {
+export async function loadSopsSecrets(
+  labFolder: string,
+  declared: LabRendering['secrets'],
+): Promise<DecryptedSopsSecrets> {
   const ids = Object.keys(declared).filter((id) => declared[id]?.madeOn === undefined)
   const file = join(labFolder, secretsFileName)
   const values = ids.length > 0 && existsSync(file) ? await decryptSecretsFile(file) : new Map<Id, string>()
@@ -67,13 +70,13 @@ export async function loadSopsSecrets(labFolder: string, declared: Rendering['se
   }
 }
 
-/** Excludes "true" and "false", which appear throughout printed documents. */
+/** "true" and "false" are not masked, because they appear throughout quorate's JSON output. */
 function isMaskable([, value]: readonly [Id, string]): boolean {
   return value !== 'true' && value !== 'false'
 }
 
 /** The value as stored and, for an RSA key, also as it is written to files. */
-function valuesToMask(id: Id, value: string, kind: SecretKind | undefined): readonly KnownSecret[] {
+function valuesToMask(id: Id, value: string, kind: SecretKind | undefined): readonly SecretValueToMask[] {
   if (kind !== 'rsa-key-pair') return [{ id, value }]
   try {
     return [value, exportRsaKey(id, value, 'private')].map((variant) => ({ id, value: variant }))
@@ -84,7 +87,7 @@ function valuesToMask(id: Id, value: string, kind: SecretKind | undefined): read
 }
 
 /** Looks secrets up with `stored` and records each returned value for masking. */
-export function createSecretSource(stored: (id: Id, kind: SecretKind) => string): SecretSource {
+export function createSecretSource(stored: (id: Id, kind: SecretKind) => string): SecretValueProvider {
   const seen = new Set<string>()
   return {
     value(id, kind, half) {
@@ -146,6 +149,6 @@ function publicX25519(value: string): string {
 function unsetSecretsError(ids: readonly Id[], file: string): FailureError {
   const names = ids.map((id) => `"${id}"`).join(', ')
   const what = ids.length === 1 ? `the secret ${names} has no value` : `${ids.length} secrets have no value: ${names}`
-  const next = `set ${ids.length === 1 ? 'it' : 'each'}: ${setSecretCommand(ids.length === 1 ? ids[0]! : 'NAME')}`
+  const next = `set ${ids.length === 1 ? 'it' : 'each'}: ${formatSetSecretCommandLine(ids.length === 1 ? ids[0]! : 'NAME')}`
   return new FailureError({ code: 'secret-missing', what, where: file, now: 'no host was changed', next }, 1)
 }

@@ -1,15 +1,15 @@
 /** SSH connection errors, each with a hint on how to fix it. */
 import type { SshRoute } from '../../bundle/rendering.ts'
-import { ReachableHostError } from './reachable-host-error.ts'
+import { HostRespondedButUnusableError } from './reachable-host-error.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { knownHostsName, sshKeyFingerprint } from './known-hosts.ts'
-import { retryLaterHint } from './refusal-banner.ts'
+import { formatKnownHostsEndpoint, sshKeyFingerprint } from './known-hosts.ts'
+import { sshRetryLaterHint } from './refusal-banner.ts'
 
 /** The endpoint has no pinned key or presented a different one, so the server's identity is unverified. */
-export class HostKeyError extends ReachableHostError {}
+export class UntrustedSshHostKeyError extends HostRespondedButUnusableError {}
 
-/** One address of a host gave no connection. */
+/** The connection to one of a host's addresses failed. */
 class UnreachableError extends FailureError {
   readonly #host: string
   readonly #address: string
@@ -35,13 +35,13 @@ class UnreachableError extends FailureError {
 }
 
 /** sshd responded but is temporarily rejecting connections. */
-export class SshdRejectedError extends UnreachableError {}
+export class SshdTemporaryRejectionError extends UnreachableError {}
 
-export function loginError(host: string, address: string, user: string, error: unknown): FailureError {
+export function createSshLoginError(host: string, address: string, user: string, error: unknown): FailureError {
   const { level } = error as { level?: string }
   const text = errorMessageOrCode(error)
   if (level === 'client-authentication' || text.includes('authentication methods failed')) {
-    return new ReachableHostError(
+    return new HostRespondedButUnusableError(
       {
         code: 'ssh-login-refused',
         what: `${host} (${address}) refuses the key for ${user}`,
@@ -54,7 +54,7 @@ export function loginError(host: string, address: string, user: string, error: u
     )
   }
   if (text.includes('Too many authentication failures')) {
-    return new ReachableHostError(
+    return new HostRespondedButUnusableError(
       {
         code: 'ssh-too-many-keys',
         what: `${host} (${address}) rejected the first keys offered for ${user} and allows no more attempts (MaxAuthTries in its sshd_config)`,
@@ -66,7 +66,7 @@ export function loginError(host: string, address: string, user: string, error: u
       { cause: error, host },
     )
   }
-  return endpointUnreachableError(host, address, text, error)
+  return sshEndpointUnreachableError(host, address, text, error)
 }
 
 const hostKeyCodes = {
@@ -76,14 +76,14 @@ const hostKeyCodes = {
   revoked: 'host-key-revoked',
 } as const
 
-export function untrustedHostKeyError(
+export function createUntrustedHostKeyError(
   host: string,
   address: string,
   port: number,
   key: Buffer | null,
   judgement: 'known' | 'changed' | 'unknown' | 'revoked' = 'unknown',
-): HostKeyError {
-  const endpoint = knownHostsName(address, port)
+): UntrustedSshHostKeyError {
+  const endpoint = formatKnownHostsEndpoint(address, port)
   const presented = key === null ? '' : ` (it presents ${sshKeyFingerprint(key)})`
   const what = {
     known: `the host key of ${host} (${endpoint}) was not accepted`,
@@ -91,12 +91,12 @@ export function untrustedHostKeyError(
     changed: `the host key of ${host} (${endpoint}) does not match the pinned key${presented}; either the host was reinstalled, or this is a man-in-the-middle attack`,
     revoked: `the host key of ${host} (${endpoint}) is revoked${presented}`,
   }[judgement]
-  return new HostKeyError(
+  return new UntrustedSshHostKeyError(
     {
       code: hostKeyCodes[judgement],
       what,
-      // Without a pinned key the caller tries the next address. A mismatching key is attributed to the host, which
-      // stops further attempts.
+      // If no key is pinned, the error names only the endpoint, so the caller tries the next address. If the key is
+      // wrong, the error names the host, which stops further attempts.
       where: key === null ? endpoint : host,
       now: 'nothing was sent to this host',
       next: `compare the fingerprint with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the host's console, then pin it: quorate trust ${host}=SHA256:…`,
@@ -106,16 +106,21 @@ export function untrustedHostKeyError(
   )
 }
 
-export function endpointUnreachableError(host: string, address: string, reason: string, cause?: unknown): FailureError {
+export function sshEndpointUnreachableError(
+  host: string,
+  address: string,
+  reason: string,
+  cause?: unknown,
+): FailureError {
   return new UnreachableError('host-unreachable', host, address, reason, cause)
 }
 
-export function sshdRejectedError(host: string, address: string, reason: string): SshdRejectedError {
-  return new SshdRejectedError('ssh-throttled', host, address, reason)
+export function createSshdRejectionError(host: string, address: string, reason: string): SshdTemporaryRejectionError {
+  return new SshdTemporaryRejectionError('ssh-throttled', host, address, reason)
 }
 
 /** Why a connection to this address failed, for a message that already names the host and the address. */
-export function connectionFailureReason(error: FailureError, host: string, address: string): string {
+export function describeSshConnectionFailure(error: FailureError, host: string, address: string): string {
   return error instanceof UnreachableError ? error.reasonAt(host, address) : error.failure.what
 }
 
@@ -128,9 +133,12 @@ export function hostUnreachableError(
 ): FailureError {
   const what = `${host} cannot be reached: ${reason}`
   const where = `${host} (${route.addresses.join(', ')})`
-  const code = causes.find((cause) => cause instanceof HostKeyError)?.failure.code
+  const code = causes.find((cause) => cause instanceof UntrustedSshHostKeyError)?.failure.code
   if (code !== undefined)
-    return new HostKeyError({ code, what, where, now: 'nothing was sent to this host', next: pinHostKeysHint }, 4)
+    return new UntrustedSshHostKeyError(
+      { code, what, where, now: 'nothing was sent to this host', next: pinHostKeysHint },
+      4,
+    )
   const isThrottled = causes.some(({ failure }) => failure.code === 'ssh-throttled')
   return new FailureError(
     {
@@ -139,14 +147,14 @@ export function hostUnreachableError(
       where,
       now: 'the current state of the host is unknown',
       next: isThrottled
-        ? retryLaterHint
+        ? sshRetryLaterHint
         : `check that ${host} is up and its sshd is responding; if it is permanently lost, skip it with --without ${host}`,
     },
     4,
   )
 }
 
-/** The hint for errors that concern several keys. */
+/** The hint shown for an error that concerns several SSH host keys. */
 export const pinHostKeysHint =
   'run "quorate trust", compare the fingerprints with those on the hosts’ consoles, and pin them'
 

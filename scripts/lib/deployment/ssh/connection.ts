@@ -3,10 +3,10 @@ import pLimit from 'p-limit'
 import type { Client, ClientChannel } from 'ssh2'
 import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import type { SshConnection } from './connector.ts'
-import { createShellPool } from './shell-pool.ts'
+import { createRemoteShellPool } from './shell-pool.ts'
 import { FailureError } from '../../failure.ts'
-import { endpointUnreachableError, errorMessageOrCode } from './connect-errors.ts'
-import type { ExecResult } from './remote.ts'
+import { sshEndpointUnreachableError, errorMessageOrCode } from './connect-errors.ts'
+import type { RemoteCommandResult } from './remote.ts'
 import { callbackToPromise } from './callback-promise.ts'
 import type { SftpUploader } from './uploads.ts'
 
@@ -16,7 +16,7 @@ const maxConcurrentExecs = 8
 const maxOutputBytes = 32 * 1024 * 1024
 
 /** `openUploads` opens a second connection for file uploads. */
-export function wrapSshClient(
+export function remoteHostFromSshClient(
   host: string,
   entry: SshEndpoint,
   ssh: Client,
@@ -28,7 +28,7 @@ export function wrapSshClient(
   let uploads: Promise<SftpUploader> | null = null
   const getUploader = () => (uploads ??= openUploads())
   const openChannel = (command: string) => callbackToPromise<ClientChannel>((done) => ssh.exec(command, done))
-  const runInShell = createShellPool(openChannel, maxOutputBytes)
+  const runInShell = createRemoteShellPool(openChannel, maxOutputBytes)
   const closeListeners: (() => void)[] = []
   /**
    * ssh2 never settles a call that is interrupted by a lost connection, so each call has its own timeout and races
@@ -39,7 +39,7 @@ export function wrapSshClient(
       return await withTimeout(Promise.race([start(), lost]), ms, () => new Error(`no response within ${ms / 1000} s`))
     } catch (error) {
       if (error instanceof FailureError) throw error
-      throw endpointUnreachableError(host, address, `${context}: ${errorMessageOrCode(error)}`, error)
+      throw sshEndpointUnreachableError(host, address, `${context}: ${errorMessageOrCode(error)}`, error)
     }
   }
   return {
@@ -71,7 +71,7 @@ export function wrapSshClient(
   }
 }
 
-function runOnChannel(channel: ClientChannel, stdin: string): Promise<ExecResult> {
+function runOnChannel(channel: ClientChannel, stdin: string): Promise<RemoteCommandResult> {
   return new Promise((resolve, reject) => {
     const output: Buffer[] = []
     const errors: Buffer[] = []

@@ -8,57 +8,60 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConnectConfig } from 'ssh2'
 import { loadSsh2 } from './load-ssh2.ts'
 import type { OrderedSshRoute } from './routes.ts'
-import type { ConnectOptions, HostConnector, RemoteHost } from './remote.ts'
-import { type LoginThrottle, createLoginThrottle } from './login-throttle.ts'
+import type { SshConnectOptions, SshHostConnector, RemoteHostConnection } from './remote.ts'
+import { type SshLoginThrottle, createSshLoginThrottle } from './login-throttle.ts'
 import { FailureError } from '../../failure.ts'
-import { ReachableHostError } from './reachable-host-error.ts'
+import { HostRespondedButUnusableError } from './reachable-host-error.ts'
 import {
-  SshdRejectedError,
-  HostKeyError,
+  SshdTemporaryRejectionError,
+  UntrustedSshHostKeyError,
   hostUnreachableError,
-  connectionFailureReason,
-  untrustedHostKeyError,
-  loginError,
-  sshdRejectedError,
-  endpointUnreachableError,
+  describeSshConnectionFailure,
+  createUntrustedHostKeyError,
+  createSshLoginError,
+  createSshdRejectionError,
+  sshEndpointUnreachableError,
   errorMessageOrCode,
 } from './connect-errors.ts'
-import { routeEndpoints, type SshEndpoint } from '../../bundle/ssh-endpoint.ts'
-import { knownHostsName } from './known-hosts.ts'
+import { listSshRouteEndpoints, type SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import { formatKnownHostsEndpoint } from './known-hosts.ts'
 import { listenForSshdRefusal } from './refusal-banner.ts'
-import { withTimeout, wrapSshClient } from './connection.ts'
-import { resolveGuestRoute } from './guest-route.ts'
-import { loginPublicKeys } from './private-key.ts'
+import { withTimeout, remoteHostFromSshClient } from './connection.ts'
+import { resolveCurrentGuestSshRoute } from './guest-route.ts'
+import { listSshLoginPublicKeys } from './private-key.ts'
 import { queryGuestHostKeys } from './guest-host-keys.ts'
-import type { LoggedInClient } from './uploads.ts'
+import type { LoggedInSshClient } from './uploads.ts'
 
 /** The options of one run, with a throttle shared by all its connections to the same endpoint. */
-export interface ThrottledConnectOptions extends ConnectOptions {
-  readonly throttle: LoginThrottle
+export interface ThrottledSshConnectOptions extends SshConnectOptions {
+  readonly throttle: SshLoginThrottle
 }
 
 /**
- * Short delays are enough after MaxStartups was exceeded. Since OpenSSH 9.8, a server also blocks a client for about 15
- * s after 15 of its connections ended without a login (sshd_config(5), PerSourcePenalties: noauth and min), which a few
- * calls of `trust` can trigger. A block that outlasts these 30 s is reported as an error.
+ * If sshd's MaxStartups was exceeded, the short delays are enough. The long ones are for OpenSSH 9.8 and later, which
+ * blocks a client for about 15 s after 15 connections without a login (sshd_config(5), PerSourcePenalties: noauth and
+ * min). A few runs of `quorate trust` can cause such a block. A block that outlasts all delays (30 s) is reported as an
+ * error.
  */
 const retryDelaysMs: readonly number[] = [300, 700, 1500, 2500, 5000, 10_000, 10_000]
 
 /** The jitter keeps connections from all retrying at the same moment. */
 const sleepWithJitter = (ms: number) => sleep(ms * (0.75 + Math.random() / 2))
 
-export function withLoginThrottle(options: ConnectOptions): ThrottledConnectOptions {
+export function addSshLoginThrottle(options: SshConnectOptions): ThrottledSshConnectOptions {
   const isUnreachable = (error: unknown) =>
-    error instanceof FailureError && !(error instanceof ReachableHostError) && !(error instanceof SshdRejectedError)
-  return { ...options, throttle: createLoginThrottle(isUnreachable) }
+    error instanceof FailureError &&
+    !(error instanceof HostRespondedButUnusableError) &&
+    !(error instanceof SshdTemporaryRejectionError)
+  return { ...options, throttle: createSshLoginThrottle(isUnreachable) }
 }
 
 /** Connects to the lab's hosts, directly or through any jump node in their route. */
-export function createSshConnector(baseOptions: ConnectOptions): HostConnector {
-  const options = withLoginThrottle(baseOptions)
+export function createSshConnector(baseOptions: SshConnectOptions): SshHostConnector {
+  const options = addSshLoginThrottle(baseOptions)
   return (host, route) =>
-    withDialer(host, route, options, async (dial, hangUp, node) => {
-      const liveRoute = node === null ? route : await resolveGuestRoute(route, node.connection)
+    withHostSocketDialer(host, route, options, async (dial, hangUp, node) => {
+      const liveRoute = node === null ? route : await resolveCurrentGuestSshRoute(route, node.connection)
       const remote = await connectToAnyEndpoint(
         host,
         liveRoute,
@@ -71,13 +74,13 @@ export function createSshConnector(baseOptions: ConnectOptions): HostConnector {
 }
 
 /**
- * Calls `use` with a dialer for the host and a function that closes the jump connection. If a jump node does not work,
- * tries the next one.
+ * Calls `use` with two functions: one opens a socket to the host, and the other closes the connection to the jump node.
+ * If a jump node does not work, tries the next one.
  */
-export async function withDialer<T>(
+export async function withHostSocketDialer<T>(
   host: string,
   route: OrderedSshRoute,
-  options: ThrottledConnectOptions,
+  options: ThrottledSshConnectOptions,
   use: (dial: SocketDialer, hangUp: () => void, node: JumpNode | null) => Promise<T>,
 ): Promise<T> {
   if (route.via.length === 0) return use(options.dial ?? dialTcp, () => {}, null)
@@ -115,11 +118,11 @@ async function withGuestHostKeys(
   host: string,
   route: OrderedSshRoute,
   node: JumpNode,
-  options: ThrottledConnectOptions,
-): Promise<ThrottledConnectOptions> {
+  options: ThrottledSshConnectOptions,
+): Promise<ThrottledSshConnectOptions> {
   if (route.guest === undefined) return options
   const entries = [route, options.routes[host] ?? route].flatMap(
-    (candidate: OrderedSshRoute) => candidate.entries ?? routeEndpoints(candidate),
+    (candidate: OrderedSshRoute) => candidate.entries ?? listSshRouteEndpoints(candidate),
   )
   const pinnedKeys = ({ address, port }: Pick<SshEndpoint, 'address' | 'port'>) =>
     options.knownHosts.keysFor(address, port)
@@ -149,11 +152,11 @@ async function connectToAnyEndpoint(
   host: string,
   route: OrderedSshRoute,
   dial: SocketDialer,
-  options: ThrottledConnectOptions,
+  options: ThrottledSshConnectOptions,
 ): Promise<SshConnection> {
   const tried: string[] = []
   const causes: FailureError[] = []
-  const entries = route.entries ?? routeEndpoints(route)
+  const entries = route.entries ?? listSshRouteEndpoints(route)
   const isOnePort = new Set(entries.map(({ port }) => port)).size === 1
   for (const entry of entries) {
     const { address, port } = entry
@@ -162,10 +165,10 @@ async function connectToAnyEndpoint(
     } catch (error) {
       // Trying another address does not help if the host key is wrong or the login key is refused.
       if (!(error instanceof FailureError) || error.host === host) throw error
-      if (error instanceof HostKeyError && entries.length === 1) throw error
+      if (error instanceof UntrustedSshHostKeyError && entries.length === 1) throw error
       causes.push(error)
       const label = isOnePort ? address : `${address} port ${port}`
-      tried.push(`${label}: ${connectionFailureReason(error, host, address)}`)
+      tried.push(`${label}: ${describeSshConnectionFailure(error, host, address)}`)
     }
   }
   throw hostUnreachableError(host, route, tried.length > 0 ? tried.join('; ') : 'it has no management address', causes)
@@ -173,7 +176,7 @@ async function connectToAnyEndpoint(
 
 export type SocketDialer = (address: string, port: number) => Promise<Duplex>
 
-export interface SshConnection extends RemoteHost {
+export interface SshConnection extends RemoteHostConnection {
   forward(address: string, port: number): Promise<Duplex>
   onClose(listener: () => void): void
 }
@@ -182,33 +185,33 @@ function openConnection(
   host: string,
   entry: SshEndpoint,
   dial: SocketDialer,
-  options: ThrottledConnectOptions,
+  options: ThrottledSshConnectOptions,
 ): Promise<SshConnection> {
-  return connectWithRetry(entry, options, () => openOnce(host, entry, dial, options))
+  return connectSshWithRetry(entry, options, () => openOnce(host, entry, dial, options))
 }
 
 /** Connects when the throttle allows it, and retries if sshd rejects the connection. */
-export async function connectWithRetry<T>(
+export async function connectSshWithRetry<T>(
   { address, port }: SshEndpoint,
-  { throttle, pause = sleepWithJitter }: ThrottledConnectOptions,
+  { throttle, pause = sleepWithJitter }: ThrottledSshConnectOptions,
   connect: () => Promise<T>,
 ) {
   for (const ms of retryDelaysMs) {
     try {
-      return await throttle(knownHostsName(address, port), connect)
+      return await throttle(formatKnownHostsEndpoint(address, port), connect)
     } catch (error) {
-      if (!(error instanceof SshdRejectedError)) throw error
+      if (!(error instanceof SshdTemporaryRejectionError)) throw error
       await pause(ms)
     }
   }
-  return await throttle(knownHostsName(address, port), connect)
+  return await throttle(formatKnownHostsEndpoint(address, port), connect)
 }
 
 async function openOnce(
   host: string,
   entry: SshEndpoint,
   dial: SocketDialer,
-  options: ThrottledConnectOptions,
+  options: ThrottledSshConnectOptions,
 ): Promise<SshConnection> {
   const { client } = await logIn(host, entry, dial, options, async (config) => {
     const ssh = new (loadSsh2().Client)()
@@ -224,13 +227,13 @@ async function openOnce(
   // The SFTP library is loaded on first use, because most connections upload no files.
   const uploads = async () => {
     const { openSftpUploader } = await import('./uploads.ts')
-    return await connectWithRetry(entry, options, () =>
+    return await connectSshWithRetry(entry, options, () =>
       openSftpUploader(host, (connect) => logIn(host, entry, dial, options, connect)),
     )
   }
   return {
-    ...wrapSshClient(host, entry, client.ssh, client.lost, uploads),
-    keys: () => loginPublicKeys(options.identity),
+    ...remoteHostFromSshClient(host, entry, client.ssh, client.lost, uploads),
+    keys: () => listSshLoginPublicKeys(options.identity),
   }
 }
 
@@ -239,14 +242,14 @@ async function logIn<T>(
   host: string,
   entry: SshEndpoint,
   dial: SocketDialer,
-  options: ConnectOptions,
+  options: SshConnectOptions,
   connect: (config: ConnectConfig) => Promise<T>,
-): Promise<LoggedInClient<T>> {
+): Promise<LoggedInSshClient<T>> {
   const { address, port, user } = entry
   const ms = options.connectMs ?? 15_000
   const pinned = options.knownHosts.keysFor(address, port)
-  if (pinned.types.length === 0) throw untrustedHostKeyError(host, address, port, null)
-  const sock = await dialWithTimeout(host, entry, dial, ms)
+  if (pinned.types.length === 0) throw createUntrustedHostKeyError(host, address, port, null)
+  const sock = await openSocketWithTimeout(host, entry, dial, ms)
   // With Nagle's algorithm, each response would wait 40 ms for the acknowledgement of the previous one.
   if (sock instanceof Socket) sock.setNoDelay(true)
   // Load the library before the login, so that a load error is not mistaken for an unreachable host.
@@ -276,14 +279,14 @@ async function logIn<T>(
   } catch (error) {
     sock.destroy()
     if (presentedKey !== null && pinned.judge(presentedKey) !== 'known')
-      throw untrustedHostKeyError(host, address, port, presentedKey, pinned.judge(presentedKey))
+      throw createUntrustedHostKeyError(host, address, port, presentedKey, pinned.judge(presentedKey))
     const reason = refusalReason()
-    if (reason === null) throw loginError(host, address, user, error)
-    throw sshdRejectedError(host, address, reason)
+    if (reason === null) throw createSshLoginError(host, address, user, error)
+    throw createSshdRejectionError(host, address, reason)
   }
 }
 
-export function dialWithTimeout(
+export function openSocketWithTimeout(
   host: string,
   { address, port }: SshEndpoint,
   dial: SocketDialer,
@@ -293,7 +296,7 @@ export function dialWithTimeout(
     (error: unknown) => {
       throw error instanceof FailureError
         ? error
-        : endpointUnreachableError(host, address, errorMessageOrCode(error), error)
+        : sshEndpointUnreachableError(host, address, errorMessageOrCode(error), error)
     },
   )
 }

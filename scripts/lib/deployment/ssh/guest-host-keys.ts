@@ -1,8 +1,8 @@
 /** Reads the SSH host keys of a quorate-created guest from its node, so that the user does not need to pin them. */
 import type { SshRoute } from '../../bundle/rendering.ts'
-import { FailureError, nothingChanged } from '../../failure.ts'
+import { FailureError, nothingChangedMessage } from '../../failure.ts'
 import { parseKnownHosts, type KnownHosts } from './known-hosts.ts'
-import type { RemoteHost } from './remote.ts'
+import type { RemoteHostConnection } from './remote.ts'
 import { rootShellCommand } from './root-shell.ts'
 import script from './guest-host-keys.sh'
 
@@ -24,7 +24,7 @@ export async function queryGuestHostKeys(
   host: string,
   { tool, vmid }: GuestRef,
   node: string,
-  remote: RemoteHost,
+  remote: RemoteHostConnection,
 ): Promise<GuestHostKeysReply> {
   const { stdout } = await remote.exec(
     rootShellCommand(remote.entry),
@@ -40,7 +40,7 @@ export async function queryGuestHostKeys(
         code: 'guest-not-created',
         what: `${host} does not exist yet`,
         where: host,
-        now: nothingChanged,
+        now: nothingChangedMessage,
         next: 'run "quorate deploy --apply" to create it',
       },
       4,

@@ -1,10 +1,10 @@
 /**
- * A guest with `create` may be running with a different address than the one in the lab. Any node can report the
- * current address.
+ * Finds the current address of a guest that quorate created, which may differ from its address in the lab. Any node can
+ * report it.
  */
-import { routeEndpoints } from '../../bundle/ssh-endpoint.ts'
+import { listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
 import type { OrderedSshRoute } from './routes.ts'
-import type { RemoteHost } from './remote.ts'
+import type { RemoteHostConnection } from './remote.ts'
 import { rootShellCommand } from './root-shell.ts'
 import script from './guest-host-keys.sh'
 
@@ -15,7 +15,10 @@ const queryTimeoutMs = 30_000
  * one is used. If the guest has none of the route's addresses, for example after an interrupted run, its actual
  * addresses are tried last.
  */
-export async function resolveGuestRoute(route: OrderedSshRoute, node: RemoteHost): Promise<OrderedSshRoute> {
+export async function resolveCurrentGuestSshRoute(
+  route: OrderedSshRoute,
+  node: RemoteHostConnection,
+): Promise<OrderedSshRoute> {
   if (route.guest === undefined) return route
   const { stdout } = await node.exec(
     rootShellCommand(node.entry),
@@ -25,7 +28,7 @@ export async function resolveGuestRoute(route: OrderedSshRoute, node: RemoteHost
   const reported = [...stdout.matchAll(/^address (\S+) (\S+)$/gm)]
   const current = new Map(reported.map(([, configured = '', now = '']) => [configured, now]))
   const addresses = [...current.values()].toSorted()
-  const known = (route.entries ?? routeEndpoints(route)).map((entry) => ({
+  const known = (route.entries ?? listSshRouteEndpoints(route)).map((entry) => ({
     ...entry,
     address: current.get(entry.address) ?? entry.address,
   }))

@@ -1,29 +1,29 @@
 /** Fetches SSH host keys like ssh-keyscan(1). */
 import { loadSsh2 } from './load-ssh2.ts'
 import type { OrderedSshRoute } from './routes.ts'
-import { type SshEndpoint, routeEndpoints } from '../../bundle/ssh-endpoint.ts'
-import type { ConnectOptions } from './remote.ts'
+import { type SshEndpoint, listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
+import type { SshConnectOptions } from './remote.ts'
 import {
-  withLoginThrottle,
-  withDialer,
+  addSshLoginThrottle,
+  withHostSocketDialer,
   type SocketDialer,
-  type ThrottledConnectOptions,
-  connectWithRetry,
-  dialWithTimeout,
+  type ThrottledSshConnectOptions,
+  connectSshWithRetry,
+  openSocketWithTimeout,
 } from './connector.ts'
 import {
   hostUnreachableError,
-  connectionFailureReason,
+  describeSshConnectionFailure,
   errorMessageOrCode,
-  endpointUnreachableError,
-  sshdRejectedError,
+  sshEndpointUnreachableError,
+  createSshdRejectionError,
 } from './connect-errors.ts'
-import { knownHostsName } from './known-hosts.ts'
+import { formatKnownHostsEndpoint } from './known-hosts.ts'
 import { FailureError } from '../../failure.ts'
 import { listenForSshdRefusal } from './refusal-banner.ts'
 
 /** The host keys presented at one endpoint. */
-export interface KeyScanResult {
+export interface SshKeyScanResult {
   readonly entry: SshEndpoint
   /** Public keys, at most one per type. */
   readonly keys: readonly Buffer[]
@@ -36,13 +36,15 @@ export interface KeyScanResult {
  * FailureError if no endpoint responds. It opens as few connections as possible, because since OpenSSH 9.8 a server
  * temporarily blocks clients that often disconnect without a login (sshd_config(5), PerSourcePenalties).
  */
-export function createKeyScanner(
-  baseOptions: ConnectOptions,
-): (host: string, route: OrderedSshRoute) => Promise<readonly KeyScanResult[]> {
-  const options = withLoginThrottle(baseOptions)
+export function createSshHostKeyScanner(
+  baseOptions: SshConnectOptions,
+): (host: string, route: OrderedSshRoute) => Promise<readonly SshKeyScanResult[]> {
+  const options = addSshLoginThrottle(baseOptions)
   return (host, route) =>
-    withDialer(host, route, options, async (dial, hangUp) => {
-      const answers = await Promise.all(routeEndpoints(route).map((entry) => scanEndpoint(host, entry, dial, options)))
+    withHostSocketDialer(host, route, options, async (dial, hangUp) => {
+      const answers = await Promise.all(
+        listSshRouteEndpoints(route).map((entry) => scanEndpoint(host, entry, dial, options)),
+      )
       const results = answers.map(({ entry, keys, why }) => ({ entry, keys, why }))
       if (results.some(({ why }) => why === null)) {
         hangUp()
@@ -51,7 +53,7 @@ export function createKeyScanner(
       throw hostUnreachableError(
         host,
         route,
-        results.map(({ entry, why }) => `${knownHostsName(entry.address, entry.port)}: ${why}`).join('; '),
+        results.map(({ entry, why }) => `${formatKnownHostsEndpoint(entry.address, entry.port)}: ${why}`).join('; '),
         answers.flatMap(({ error }) => error ?? []),
       )
     })
@@ -68,17 +70,17 @@ async function scanEndpoint(
   host: string,
   entry: SshEndpoint,
   dial: SocketDialer,
-  options: ThrottledConnectOptions,
-): Promise<KeyScanResult & { readonly error?: FailureError }> {
+  options: ThrottledSshConnectOptions,
+): Promise<SshKeyScanResult & { readonly error?: FailureError }> {
   try {
     const scan = (algorithms: readonly string[]) => scanKey(host, entry, dial, algorithms, options)
     const keys = await Promise.all(
-      algorithmsByKeyType.map((algorithms) => connectWithRetry(entry, options, () => scan(algorithms))),
+      algorithmsByKeyType.map((algorithms) => connectSshWithRetry(entry, options, () => scan(algorithms))),
     )
     return { entry, keys: keys.filter((key) => key !== null), why: null }
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
-    return { entry, keys: [], why: connectionFailureReason(error, host, entry.address), error }
+    return { entry, keys: [], why: describeSshConnectionFailure(error, host, entry.address), error }
   }
 }
 
@@ -88,9 +90,9 @@ async function scanKey(
   entry: SshEndpoint,
   dial: SocketDialer,
   algorithms: readonly string[],
-  { connectMs: ms = 15_000 }: ConnectOptions,
+  { connectMs: ms = 15_000 }: SshConnectOptions,
 ): Promise<Buffer | null> {
-  const sock = await dialWithTimeout(host, entry, dial, ms)
+  const sock = await openSocketWithTimeout(host, entry, dial, ms)
   const ssh = new (loadSsh2().Client)()
   let presentedKey: Buffer | null = null
   const end = new Promise<string>((resolve) => {
@@ -114,6 +116,6 @@ async function scanKey(
   if (presentedKey !== null || closeReason.includes('no matching host key format')) return presentedKey
   const reason = refusalReason()
   throw reason === null
-    ? endpointUnreachableError(host, entry.address, closeReason)
-    : sshdRejectedError(host, entry.address, reason)
+    ? sshEndpointUnreachableError(host, entry.address, closeReason)
+    : createSshdRejectionError(host, entry.address, reason)
 }

@@ -6,10 +6,10 @@ export interface KnownHosts {
    * Returns the keys pinned for an endpoint, with the key types to request and a function that verifies a presented
    * key.
    */
-  keysFor(address: string, port: number): PinnedKeys
+  keysFor(address: string, port: number): PinnedSshHostKeys
 }
 
-export interface PinnedKeys {
+export interface PinnedSshHostKeys {
   /** Sorted and unique, for example "ssh-ed25519". Empty if the host is unknown. */
   readonly types: readonly string[]
   /** In file order. */
@@ -32,7 +32,7 @@ export function parseKnownHosts(text: string): KnownHosts {
 }
 
 /** Returns the unmodified lines that pin a key for any of the endpoints. */
-export function filterKnownHosts(
+export function filterKnownHostsByEndpoints(
   text: string,
   endpoints: readonly { readonly address: string; readonly port: number }[],
 ): string {
@@ -54,12 +54,14 @@ export function sshKeyType(key: Buffer): string {
 }
 
 /** Formats an endpoint as in known_hosts, where port 22 is omitted. */
-export function knownHostsName(address: string, port: number): string {
+export function formatKnownHostsEndpoint(address: string, port: number): string {
   return port === 22 ? address : `[${address}]:${port}`
 }
 
-function findPinnedKeys(lines: readonly KnownHostsLine[], address: string, port: number): PinnedKeys {
-  const matching = lines.filter((line) => matchesHostPatterns(line.patterns, knownHostsName(address, port)))
+function findPinnedKeys(lines: readonly KnownHostsLine[], address: string, port: number): PinnedSshHostKeys {
+  const matching = lines.filter((line) =>
+    matchesKnownHostsPatterns(line.patterns, formatKnownHostsEndpoint(address, port)),
+  )
   // @cert-authority lines are ignored, because the SSH library does not support certificates.
   const trusted = matching.filter((line) => line.marker === null)
   const revoked = lines.filter((line) => line.marker === '@revoked')
@@ -96,8 +98,8 @@ function isKey(type: string, base64: string): boolean {
   return blob.length >= 4 && blob.length >= 4 + blob.readUInt32BE(0) && sshKeyType(blob) === type
 }
 
-/** `name` is an endpoint as formatted by `knownHostsName`. */
-export function matchesHostPatterns(patterns: readonly string[], name: string): boolean {
+/** `name` is an endpoint as formatted by `formatKnownHostsEndpoint`. */
+export function matchesKnownHostsPatterns(patterns: readonly string[], name: string): boolean {
   const hit = (pattern: string) => matchesPattern(pattern, name)
   if (patterns.some((pattern) => pattern.startsWith('!') && hit(pattern.slice(1)))) return false
   return patterns.some((pattern) => !pattern.startsWith('!') && hit(pattern))

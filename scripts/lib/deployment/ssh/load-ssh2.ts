@@ -8,8 +8,8 @@ interface Ssh2 {
 }
 
 /**
- * Loads ssh2 lazily, after the first host is dialled, because the host's sshd takes about as long to start and the two
- * overlap. Only the needed modules are loaded, since the package also contains a server and HTTP agents.
+ * Loads ssh2 lazily, once the first socket is open, so that loading overlaps with the equally slow start of the host's
+ * sshd. Only the needed modules are loaded, because the package also contains a server and HTTP agents.
  */
 export function loadSsh2(): Ssh2 {
   return (loaded ??= {

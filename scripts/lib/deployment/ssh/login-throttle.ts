@@ -15,13 +15,13 @@ interface EndpointQueue {
 }
 
 /** Calls `connect` as soon as the endpoint has a free slot. */
-export type LoginThrottle = <T>(endpoint: string, connect: () => Promise<T>) => Promise<T>
+export type SshLoginThrottle = <T>(endpoint: string, connect: () => Promise<T>) => Promise<T>
 
 /**
  * `isUnreachable` says whether an error means that the endpoint did not respond. If `maxPendingLogins` attempts fail
  * that way while a caller is queued, the caller gets the same error without trying.
  */
-export function createLoginThrottle(isUnreachable: (error: unknown) => boolean): LoginThrottle {
+export function createSshLoginThrottle(isUnreachable: (error: unknown) => boolean): SshLoginThrottle {
   const queues = new Map<string, EndpointQueue>()
   return async (endpoint, connect) => {
     const queue: EndpointQueue = queues.get(endpoint) ?? {

@@ -1,10 +1,10 @@
 /** Inspects the user's SSH login keys. */
 import type { KnownPublicKeys, ParsedKey } from 'ssh2'
 import { loadSsh2 } from './load-ssh2.ts'
-import type { ConnectOptions } from './remote.ts'
+import type { SshConnectOptions } from './remote.ts'
 import { callbackToPromise } from './callback-promise.ts'
 
-export async function loginPublicKeys(identity: ConnectOptions['identity']): Promise<readonly string[]> {
+export async function listSshLoginPublicKeys(identity: SshConnectOptions['identity']): Promise<readonly string[]> {
   const keys = 'agent' in identity ? await keysInAgent(identity.agent) : [identity.privateKey]
   return keys.flatMap((key) => {
     const parsed = loadSsh2().parseKey(key)
@@ -26,7 +26,7 @@ async function keysInAgent(socket: string): Promise<readonly (string | Buffer | 
 /** Most keys start with "openssh-key-v1" and the cipher "none" (OpenSSH's PROTOCOL.key). */
 const unencryptedKeyPrefix = '-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXktdjEAAAAABG5vbmU'
 
-export function hasPassphrase(privateKey: string): boolean {
+export function privateKeyHasPassphrase(privateKey: string): boolean {
   if (privateKey.startsWith(unencryptedKeyPrefix)) return false
   const parsed = loadSsh2().parseKey(privateKey)
   return (

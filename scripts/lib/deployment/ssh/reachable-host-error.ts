@@ -1,7 +1,7 @@
 import { FailureError } from '../../failure.ts'
 
 /**
- * An error from a host that did respond, and therefore must not be treated as lost. Its `next` says how to regain
- * access.
+ * An error from a host that did respond, so the host must not be treated as down. The error's `next` field says how to
+ * regain access.
  */
-export class ReachableHostError extends FailureError {}
+export class HostRespondedButUnusableError extends FailureError {}

@@ -4,12 +4,15 @@
  */
 import type { Duplex } from 'node:stream'
 
-export const retryLaterHint = 'wait a minute and run again'
+export const sshRetryLaterHint = 'wait a minute and run again'
 
-/** Observed with OpenSSH 9.2 and 10.0. The newer version sends the same text for both causes. */
+/**
+ * Observed with OpenSSH 9.2 and 10.0. Version 10.0 sends the same text whether MaxStartups was exceeded or the client
+ * is blocked.
+ */
 const refusalBanners = ['Not allowed at this time', 'Exceeded MaxStartups']
 
-const explanation = `its sshd is temporarily refusing connections from this machine, because several ended without a login (PerSourcePenalties in sshd_config) or too many are waiting to log in (MaxStartups); ${retryLaterHint}`
+const explanation = `its sshd is temporarily refusing connections from this machine, because several ended without a login (PerSourcePenalties in sshd_config) or too many are waiting to log in (MaxStartups); ${sshRetryLaterHint}`
 
 /**
  * Call this in the same event loop turn in which the library starts reading the socket. The returned function gives the

@@ -8,18 +8,19 @@ import type { KnownHosts } from './known-hosts.ts'
  * Opens a new connection to a host. Throws a FailureError that says whether the host is unreachable, has an unknown or
  * changed host key, or refuses the login key.
  */
-export type HostConnector = (host: string, route: OrderedSshRoute) => Promise<RemoteHost>
+export type SshHostConnector = (host: string, route: OrderedSshRoute) => Promise<RemoteHostConnection>
 
-export interface RemoteHost {
+export interface RemoteHostConnection {
   /** The endpoint that this connection uses. */
   readonly entry: SshEndpoint
   /**
-   * Runs a command with standard input. Never waits longer than `ms`; rejects when the connection is lost.
-   * With `parts`, the command must start a shell, which reads them before `stdin`. That shell is reused for later calls, and gets each part only once.
+   * Runs a command with standard input. Never waits longer than `ms`, and rejects if the connection is lost. If script
+   * fragments are given in `parts`, the command must start a shell, which reads the fragments before `stdin`. That
+   * shell is reused for later calls and gets each fragment only once.
    */
-  exec(command: string, stdin: string, ms: number, parts?: readonly ScriptPart[]): Promise<ExecResult>
+  exec(command: string, stdin: string, ms: number, parts?: readonly ShellScriptFragment[]): Promise<RemoteCommandResult>
   /** Creates new files with mode 0600. Their folder must exist. */
-  put(files: readonly FileUpload[], ms: number): Promise<void>
+  put(files: readonly SftpFileUpload[], ms: number): Promise<void>
   /** Opens the upload connection ahead of the first `put`. */
   prepareUploads?(): void
   /** The public keys that may have been used for the login, in base64 as in authorized_keys. */
@@ -27,27 +28,27 @@ export interface RemoteHost {
   close(): void
 }
 
-/** Shell text that defines functions and variables. Parts with the same name must have the same text. */
-export interface ScriptPart {
+/** Shell text that defines functions and variables. Fragments with the same name must have the same text. */
+export interface ShellScriptFragment {
   readonly name: string
   /** Ends with a newline. */
   readonly text: string
 }
 
-export interface ExecResult {
+export interface RemoteCommandResult {
   /** Null if the command was killed by a signal. */
   readonly exit: number | null
   readonly stdout: string
   readonly stderr: string
 }
 
-export interface FileUpload {
-  /** Absolute, as SFTP sees it. */
+export interface SftpFileUpload {
+  /** An absolute path, as the SFTP server sees it. */
   readonly path: string
   readonly content: Buffer
 }
 
-export interface ConnectOptions {
+export interface SshConnectOptions {
   /** The routes of all hosts that may serve as jump hosts. */
   readonly routes: Readonly<Record<string, OrderedSshRoute>>
   readonly knownHosts: KnownHosts

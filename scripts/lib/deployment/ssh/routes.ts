@@ -1,7 +1,7 @@
 /** The addresses and ports at which hosts are reached while a deployment changes them. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import type { Rendering, SshRoute } from '../../bundle/rendering.ts'
-import { type SshEndpoint, filterEndpoints, routeEndpoints } from '../../bundle/ssh-endpoint.ts'
+import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
+import { type SshEndpoint, intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
 
 /** An SSH route with an explicit order in which to try its endpoints. */
 export interface OrderedSshRoute extends SshRoute {
@@ -13,18 +13,18 @@ export interface OrderedSshRoute extends SshRoute {
  * Merges the target's routes with the previous ones. Endpoints in both are tried first, then the old ones, which work
  * until the host is changed, then the new ones.
  */
-export function mergeSshRoutes(target: Rendering, previous: PerHost<SshRoute>): PerHost<OrderedSshRoute> {
+export function mergeOldAndNewSshRoutes(target: LabRendering, previous: PerHost<SshRoute>): PerHost<OrderedSshRoute> {
   const routes = Object.values(target.hosts).map(({ host, way }) => [host, mergeRoute(way, previous[host])] as const)
   return Object.fromEntries(routes)
 }
 
 function mergeRoute(route: SshRoute, previous: SshRoute | undefined): OrderedSshRoute {
   if (previous === undefined) return route
-  const [next, old] = [routeEndpoints(route), routeEndpoints(previous)]
+  const [next, old] = [listSshRouteEndpoints(route), listSshRouteEndpoints(previous)]
   const entries = [
-    ...filterEndpoints(next, 'also', old),
-    ...filterEndpoints(old, 'not', next),
-    ...filterEndpoints(next, 'not', old),
+    ...intersectOrSubtractSshEndpoints(next, 'also', old),
+    ...intersectOrSubtractSshEndpoints(old, 'not', next),
+    ...intersectOrSubtractSshEndpoints(next, 'not', old),
   ]
   // A host that is now a node is reached directly, even if it was a guest before.
   const via = route.via.length === 0 ? [] : [...new Set([...route.via, ...previous.via])]

@@ -1,20 +1,23 @@
 /**
- * Reuses shells on a host. Each script part is sent only once per shell, and a call takes one round trip instead of the
- * three that a new shell needs.
+ * Reuses shells on a host. Each script fragment is sent only once per shell, and a call takes one round trip instead of
+ * the three that a new shell needs.
  */
 import type { Duplex, Readable } from 'node:stream'
-import type { ExecResult, ScriptPart } from './remote.ts'
+import type { RemoteCommandResult, ShellScriptFragment } from './remote.ts'
 
 /** The stdin, stdout and stderr of a command that runs on a host. */
-export interface ExecChannel extends Duplex {
+export interface SshExecChannel extends Duplex {
   readonly stderr: Readable
 }
 
 /** Runs `text` in a shell that `command` has started, after sending the `parts` that this shell has not read yet. */
-type RunInShell = (command: string, text: string, parts: readonly ScriptPart[]) => Promise<ExecResult>
+type RunInShell = (command: string, text: string, parts: readonly ShellScriptFragment[]) => Promise<RemoteCommandResult>
 
 /** `maxOutputBytes` limits the response to one call. */
-export function createShellPool(open: (command: string) => Promise<ExecChannel>, maxOutputBytes: number): RunInShell {
+export function createRemoteShellPool(
+  open: (command: string) => Promise<SshExecChannel>,
+  maxOutputBytes: number,
+): RunInShell {
   const idleShells = new Map<string, Shell[]>()
   return async (command, text, parts) => {
     const idle = idleShells.get(command) ?? []
@@ -32,7 +35,7 @@ export function createShellPool(open: (command: string) => Promise<ExecChannel>,
 }
 
 interface Shell {
-  run(text: string, parts: readonly ScriptPart[]): Promise<Omit<ExecResult, 'stderr'>>
+  run(text: string, parts: readonly ShellScriptFragment[]): Promise<Omit<RemoteCommandResult, 'stderr'>>
   /** Returns and clears the stderr collected so far. */
   takeStderr(): string
   isClosed(): boolean
@@ -41,14 +44,15 @@ interface Shell {
 /** NUL surrounds the exit code after a call's output. It is unambiguous because shell variables cannot contain it. */
 const exitCodeDelimiter = 0
 
-function wrapShell(channel: ExecChannel, maxOutputBytes: number): Shell {
+function wrapShell(channel: SshExecChannel, maxOutputBytes: number): Shell {
   const sentParts = new Set<string>()
   let output: Buffer[] = []
   let errors: Buffer[] = []
   let size = 0
   let isClosed = false
   let exit: number | null = null
-  let pendingCall: { resolve(result: Omit<ExecResult, 'stderr'>): void; reject(error: Error): void } | null = null
+  let pendingCall: { resolve(result: Omit<RemoteCommandResult, 'stderr'>): void; reject(error: Error): void } | null =
+    null
   const bufferedOutput = () => Buffer.concat(output)
   const collect = (into: () => Buffer[]) => (chunk: Buffer) => {
     size += chunk.length

@@ -5,26 +5,26 @@
 import pLimit from 'p-limit'
 import type { ConnectConfig, SFTPWrapper } from 'ssh2'
 import SftpClient from 'ssh2-sftp-client'
-import type { FileUpload } from './remote.ts'
+import type { SftpFileUpload } from './remote.ts'
 import { callbackToPromise } from './callback-promise.ts'
 
 export interface SftpUploader {
   /** Creates new files. Rejects if the connection is lost. */
-  put(files: readonly FileUpload[]): Promise<void>
+  put(files: readonly SftpFileUpload[]): Promise<void>
   close(): void
 }
 
 /** Logs in again to a connected host, using the client that `connect` sets up. */
-export type SshLogin = <T>(connect: (config: ConnectConfig) => Promise<T>) => Promise<LoggedInClient<T>>
+export type SshLoginFunction = <T>(connect: (config: ConnectConfig) => Promise<T>) => Promise<LoggedInSshClient<T>>
 
-export interface LoggedInClient<T> {
+export interface LoggedInSshClient<T> {
   readonly client: T
   hangUp(): void
 }
 
 const maxConcurrentWrites = 16
 
-export async function openSftpUploader(host: string, logIn: SshLogin): Promise<SftpUploader> {
+export async function openSftpUploader(host: string, logIn: SshLoginFunction): Promise<SftpUploader> {
   let onLost = () => {}
   // The library never settles a write that is interrupted by a lost connection.
   const lost = new Promise<never>((_, reject) => (onLost = () => reject(new Error('the connection was closed'))))
@@ -40,7 +40,7 @@ export async function openSftpUploader(host: string, logIn: SshLogin): Promise<S
   }
 }
 
-function upload(sftp: SFTPWrapper, file: FileUpload): Promise<void> {
+function upload(sftp: SFTPWrapper, file: SftpFileUpload): Promise<void> {
   return callbackToPromise((done) =>
     sftp.writeFile(file.path, file.content, { flag: 'wx', mode: 0o600 }, (error) => done(error ?? undefined)),
   )

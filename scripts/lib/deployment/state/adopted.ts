@@ -1,9 +1,9 @@
 /** Files that existed before quorate managed them and are adopted unchanged. */
-import { isSharedFile } from './shared-entries.ts'
-import type { ChangeAssessment } from './assess.ts'
+import { isCoManagedFile } from './shared-entries.ts'
+import type { PendingFileChangeAssessment } from './assess.ts'
 import type { HostFacts } from './facts.ts'
 
-export interface AdoptedFile {
+export interface AdoptedExistingFile {
   readonly host: string
   readonly path: string
   /** bytes: identical to the rendered file. meaning: different text with the same meaning. */
@@ -11,16 +11,16 @@ export interface AdoptedFile {
 }
 
 /** Returns the existing files that quorate never wrote and does not need to write. */
-export function findAdoptedFiles(
+export function findExistingFilesToAdopt(
   facts: ReadonlyMap<string, HostFacts>,
-  { kept }: Pick<ChangeAssessment, 'kept'>,
-): readonly AdoptedFile[] {
+  { kept }: Pick<PendingFileChangeAssessment, 'kept'>,
+): readonly AdoptedExistingFile[] {
   return Object.entries(kept).flatMap(([host, files]) => {
     const managedPaths = new Set(facts.get(host)?.managed.map(({ path }) => path))
     return files
       .filter(({ file }) => !managedPaths.has(file.path))
       .map(({ file, theirs }) => {
-        const isOnlyEquivalent = theirs === true || isSharedFile(file)
+        const isOnlyEquivalent = theirs === true || isCoManagedFile(file)
         return { host, path: file.path, equal: isOnlyEquivalent ? 'meaning' : 'bytes' }
       })
   })

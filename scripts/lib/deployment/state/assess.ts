@@ -1,15 +1,20 @@
 /** Determines which changes are still needed and which files quorate does not own. */
 import type { Id } from '../../../../renderers/renderer.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
-import type { SecretSource } from '../../bundle/fill-placeholders.ts'
-import type { FileManifest, PartManifest, Rendering } from '../../bundle/rendering.ts'
-import { conflictingEntries, isSharedFile, liveSharedFile, waitsForFileCreation } from './shared-entries.ts'
-import { findFileManifest } from './bundle-lookup.ts'
-import { hostsSharingPmxcfs, pmxcfsId } from './pmxcfs-sharing.ts'
+import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
+import type { ManagedFileMetadata, ServicePartManifest, LabRendering } from '../../bundle/rendering.ts'
+import {
+  findConflictingUnmanagedEntries,
+  isCoManagedFile,
+  currentCoManagedFileOnHost,
+  isFileCreatedByOtherProgram,
+} from './shared-entries.ts'
+import { findBundleFileByPath } from './bundle-lookup.ts'
+import { hostsSharingPmxcfs, pmxcfsInstanceId } from './pmxcfs-sharing.ts'
 import type { HostFacts, ManagedFileStatus } from './facts.ts'
 import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
 
-export interface ChangeAssessment {
+export interface PendingFileChangeAssessment {
   /** The files to write or remove. */
   readonly changes: readonly FileChange[]
   /** By host, the files that are already up to date on disk and only need to be recorded. */
@@ -18,7 +23,7 @@ export interface ChangeAssessment {
   readonly foreign: readonly string[]
   /** Files that were edited or removed after quorate wrote them. */
   readonly drifted: readonly FileDrift[]
-  /** Foreign or edited files that have equivalent content but looser permissions. Maps "host:path" to the fix. */
+  /** Unmanaged or edited files that have equivalent content but looser permissions. Maps "host:path" to the fix. */
   readonly exposed: Readonly<Record<string, string>>
 }
 
@@ -29,19 +34,21 @@ export interface FileDrift {
 }
 
 /**
- * Checks each change against the actual state of its host. `serials` has the live serial numbers by ID. A drifted file
- * with no other change becomes a change if `override` lists it. Without `secrets`, a file that contains a secret counts
- * as up to date only if its host reports the same public render hash.
+ * Checks each change against the actual state of its host.
+ * - `serials` has the serial numbers now on the hosts, by ID.
+ * - A drifted file that has no other change is rewritten if `override` lists it.
+ * - Without `secrets`, a file that contains a secret counts as up to date only if its host reports the same render
+ * hash, which covers no secret values.
  */
-export function assessChanges(
+export function checkChangesAgainstHostState(
   facts: ReadonlyMap<string, HostFacts>,
-  target: Rendering,
+  target: LabRendering,
   changes: readonly FileChange[],
-  secrets: SecretSource | null,
+  secrets: SecretValueProvider | null,
   serials: Readonly<Record<Id, number>>,
   override: readonly string[],
-): ChangeAssessment {
-  const drifted = findDrift(facts)
+): PendingFileChangeAssessment {
+  const drifted = findDriftedFiles(facts)
   const kept: Record<string, DesiredFile[]> = {}
   const foreign: string[] = []
   const remaining: FileChange[] = []
@@ -54,20 +61,21 @@ export function assessChanges(
     const host = facts.get(change.host)
     const bundle = target.hosts[change.host]
     if (host === undefined) continue
-    const file = bundle === undefined ? null : findFileManifest(bundle, change.path)
-    if (waitsForFileCreation(file) && host.paths[change.path]?.kind === 'absent') continue
+    const file = bundle === undefined ? null : findBundleFileByPath(bundle, change.path)
+    if (isFileCreatedByOtherProgram(file) && host.paths[change.path]?.kind === 'absent') continue
     if (file !== null) {
-      const live = liveSharedFile(facts, change.host, file)
-      const wanted = hasAllSecrets(file, secrets)
-        ? buildDesiredFile(target, file, secrets ?? unavailableSecrets, serials, live)
+      const live = currentCoManagedFileOnHost(facts, change.host, file)
+      const wanted = hasValuesForAllFileSecrets(file, secrets)
+        ? buildDesiredFile(target, file, secrets ?? emptySecretSource, serials, live)
         : null
       if (wanted !== null && isFileUpToDate(host, wanted)) {
         kept[change.host] = [...(kept[change.host] ?? []), wanted]
         continue
       }
-      // If the render hash is unchanged, the change is a new key, which that hash does not cover.
+      // The render hash does not cover keys. If the hash is the same before and after, the change is a new key and must
+      // not be skipped.
       if (wanted === null && change.before !== change.after && isReportedUpToDate(host, file)) continue
-      if (host.paths[change.path]?.kind !== 'absent' && isForeignFile(facts, file, change.host)) {
+      if (host.paths[change.path]?.kind !== 'absent' && wouldOverwriteUnmanagedFile(facts, file, change.host)) {
         foreign.push(`${change.host}:${change.path}`)
       }
     }
@@ -76,8 +84,11 @@ export function assessChanges(
   return { changes: remaining, kept, foreign, drifted, exposed: {} }
 }
 
-/** A source for files that contain no secrets. A run with --apply has always read the real ones. */
-export const unavailableSecrets: SecretSource = {
+/**
+ * A secret source without values, for building files that contain no secrets. A run with --apply always has the real
+ * secrets.
+ */
+export const emptySecretSource: SecretValueProvider = {
   value(id) {
     throw new Error(`the secret "${id}" was not read`)
   },
@@ -85,11 +96,11 @@ export const unavailableSecrets: SecretSource = {
 }
 
 /** Whether every secret in the file has a value. */
-export function hasAllSecrets(file: FileManifest, secrets: SecretSource | null): boolean {
+export function hasValuesForAllFileSecrets(file: ManagedFileMetadata, secrets: SecretValueProvider | null): boolean {
   return Object.keys(file.secrets).every((id) => secrets !== null && secrets.has?.(id) !== false)
 }
 
-function isReportedUpToDate({ managed }: HostFacts, { path, renderHash }: FileManifest): boolean {
+function isReportedUpToDate({ managed }: HostFacts, { path, renderHash }: ManagedFileMetadata): boolean {
   return managed.some((item) => item.path === path && item.renderHash === renderHash && item.intact === 'yes')
 }
 
@@ -97,9 +108,9 @@ function isReportedUpToDate({ managed }: HostFacts, { path, renderHash }: FileMa
  * Returns all files that differ from what quorate wrote. A file on pmxcfs is intact if any node that shares it reports
  * it intact.
  */
-export function findDrift(facts: ReadonlyMap<string, HostFacts>): readonly FileDrift[] {
+export function findDriftedFiles(facts: ReadonlyMap<string, HostFacts>): readonly FileDrift[] {
   const all = [...facts.values()].flatMap((fact) => fact.managed.map((file) => ({ fact, file })))
-  const storeKey = ({ fact, file }: (typeof all)[number]) => `${pmxcfsId(fact)} ${file.path}`
+  const storeKey = ({ fact, file }: (typeof all)[number]) => `${pmxcfsInstanceId(fact)} ${file.path}`
   const intactShared = new Set(all.filter(({ file }) => file.store === 'pmxcfs' && file.intact === 'yes').map(storeKey))
   return all.flatMap((item) => {
     const { fact, file } = item
@@ -114,7 +125,7 @@ export function findDrift(facts: ReadonlyMap<string, HostFacts>): readonly FileD
 }
 
 /** The highest value of each serial number on any host. */
-export function liveSerials(
+export function highestDeployedSerialNumbers(
   facts: ReadonlyMap<string, HostFacts>,
   ids: Readonly<Record<string, Id>>,
 ): Record<Id, number> {
@@ -136,12 +147,17 @@ export function isFileUpToDate(host: HostFacts, wanted: DesiredFile): boolean {
 }
 
 /** Whether writing the file would overwrite content that quorate does not manage. */
-export function isForeignFile(facts: ReadonlyMap<string, HostFacts>, file: FileManifest, host: string): boolean {
-  if (isSharedFile(file)) return conflictingEntries(file, liveSharedFile(facts, host, file)).length > 0
+export function wouldOverwriteUnmanagedFile(
+  facts: ReadonlyMap<string, HostFacts>,
+  file: ManagedFileMetadata,
+  host: string,
+): boolean {
+  if (isCoManagedFile(file))
+    return findConflictingUnmanagedEntries(file, currentCoManagedFileOnHost(facts, host, file)).length > 0
   return !isManaged(facts, file, host)
 }
 
-function isManaged(facts: ReadonlyMap<string, HostFacts>, file: FileManifest, host: string): boolean {
+function isManaged(facts: ReadonlyMap<string, HostFacts>, file: ManagedFileMetadata, host: string): boolean {
   const manages = (managed: readonly ManagedFileStatus[]) => managed.some((item) => item.path === file.path)
   if (file.store === 'pmxcfs') {
     const onDisk = facts.get(host)?.paths[file.path]
@@ -151,10 +167,13 @@ function isManaged(facts: ReadonlyMap<string, HostFacts>, file: FileManifest, ho
   return manages(facts.get(host)?.managed ?? [])
 }
 
-/** Changes for shared files that another program has now created, so that our waiting entries can be added. */
+/**
+ * Returns a change for each shared file that another program has created in the meantime, so that quorate can now add
+ * its own entries.
+ */
 function newlyCreatedFileChanges(
   facts: ReadonlyMap<string, HostFacts>,
-  target: Rendering,
+  target: LabRendering,
   changes: readonly FileChange[],
 ): readonly FileChange[] {
   const changed = new Set(changes.map((change) => `${change.host}:${change.path}`))
@@ -163,7 +182,9 @@ function newlyCreatedFileChanges(
       part.files
         .filter(
           (file) =>
-            waitsForFileCreation(file) && paths[file.path]?.kind === 'file' && !changed.has(`${host}:${file.path}`),
+            isFileCreatedByOtherProgram(file) &&
+            paths[file.path]?.kind === 'file' &&
+            !changed.has(`${host}:${file.path}`),
         )
         .filter((file) => !isManaged(facts, file, host))
         .map((file) => rewriteChange(host, part, file, file.renderHash)),
@@ -172,14 +193,14 @@ function newlyCreatedFileChanges(
 }
 
 /** A change that writes a file again although its rendering is unchanged. */
-function rewriteChange(host: string, part: PartManifest, file: FileManifest, before: string): FileChange {
+function rewriteChange(host: string, part: ServicePartManifest, file: ManagedFileMetadata, before: string): FileChange {
   const hashes = { before, after: file.renderHash, contentBefore: file.content, contentAfter: file.content }
   return { host, path: file.path, service: part.service, part: part.id, kind: 'changed', ...hashes }
 }
 
 function overrideChanges(
   facts: ReadonlyMap<string, HostFacts>,
-  target: Rendering,
+  target: LabRendering,
   changes: readonly FileChange[],
   drifted: readonly FileDrift[],
   override: readonly string[],

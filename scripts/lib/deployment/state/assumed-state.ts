@@ -1,23 +1,23 @@
 /**
- * State that is assumed in addition to the hosts' manifests: the parts that run on adopted hosts, and those that lost
- * hosts had.
+ * Adds state that no manifest records: the service parts that already ran on a host before quorate managed it, and
+ * those of hosts that were declared lost.
  */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
-import type { ChangeAssessment } from './assess.ts'
-import type { RunningPartsByHost } from './running-parts.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import type { PendingFileChangeAssessment } from './assess.ts'
+import type { RunningServicePartsByHost } from './running-parts.ts'
 
 /**
- * Adds these parts and their groups to the deployed rendering. The result is for planning and probing, and must never
- * be recorded as deployed. It contains only known settings. A lost host is assumed to have those of its target parts
- * that other hosts have too, so that it counts as a missing member.
+ * Adds the assumed service parts and their availability groups to the deployed rendering. The result contains only
+ * known settings. It is for planning and probing, and must never be recorded as deployed. A lost host is assumed to run
+ * each of its target parts that another host also has, so that the host counts as a missing group member.
  */
-export function withAssumedParts(
-  deployed: Rendering,
-  target: Rendering,
-  running: RunningPartsByHost,
+export function addAssumedServiceParts(
+  deployed: LabRendering,
+  target: LabRendering,
+  running: RunningServicePartsByHost,
   lost: readonly string[],
-): Rendering {
+): LabRendering {
   const present = { ...deployed.hosts, ...adoptedBundles(deployed.hosts, target, running) }
   const others = Object.values(present).filter(({ host }) => !lost.includes(host))
   const parts = new Set(others.flatMap((bundle) => bundle.parts.map(({ id }) => id)))
@@ -42,7 +42,10 @@ export function withAssumedParts(
  * A file whose content is up to date also has up-to-date secrets, even if re-encrypting the secrets file changed their
  * ciphertexts. `kept` lists such files by host.
  */
-export function withUpToDateSecrets(deployed: Rendering, kept: ChangeAssessment['kept']): Rendering {
+export function markKeptFileSecretsUpToDate(
+  deployed: LabRendering,
+  kept: PendingFileChangeAssessment['kept'],
+): LabRendering {
   const hosts = Object.entries(deployed.hosts).map(([host, bundle]) => {
     const secretsByPath = new Map((kept[host] ?? []).map(({ file }) => [file.path, file.secrets]))
     const parts = bundle.parts.map((part) => ({
@@ -58,11 +61,11 @@ export function withUpToDateSecrets(deployed: Rendering, kept: ChangeAssessment[
  * Replaces the groups of `services` with their target version on every host that has them, because an administrator
  * applied the change by hand.
  */
-export function withManuallyAppliedGroups(
-  deployed: Rendering,
-  target: Rendering,
+export function markGroupChangesAppliedByHand(
+  deployed: LabRendering,
+  target: LabRendering,
   services: readonly string[],
-): Rendering {
+): LabRendering {
   if (services.length === 0) return deployed
   const hosts = Object.entries(deployed.hosts).map(([host, bundle]) => {
     const isDone = (id: string) => services.some((service) => id === service || id.startsWith(`${service}.`))
@@ -73,13 +76,18 @@ export function withManuallyAppliedGroups(
   return { ...deployed, hosts: Object.fromEntries(hosts) }
 }
 
-function adoptedBundles(deployed: PerHost<Bundle>, target: Rendering, running: RunningPartsByHost): PerHost<Bundle> {
+function adoptedBundles(
+  deployed: PerHost<HostConfigBundle>,
+  target: LabRendering,
+  running: RunningServicePartsByHost,
+): PerHost<HostConfigBundle> {
   const bundles = [...running].flatMap(([host, parts]) => {
     const targetBundle = target.hosts[host]
     if (targetBundle === undefined || parts.size === 0) return []
     const deployedBundle = deployed[host]
     const deployedParts = new Set(deployedBundle?.parts.map(({ id }) => id))
-    // A deployed part may gain a member that does not exist yet, such as another router in the same keepalived.
+    // A group can already be running even if one of its members does not exist yet, for example a new router in a
+    // deployed keepalived.
     const isGroupRunning = (id: string) => {
       const memberParts = groupMemberParts(targetBundle, id)
       const isFound = memberParts.length === 0 || memberParts.some((part) => parts.has(part))
@@ -97,10 +105,10 @@ function adoptedBundles(deployed: PerHost<Bundle>, target: Rendering, running: R
 }
 
 /**
- * The parts behind the host's member of a group. These are the parts named after the member or, if there are none, all
- * parts of the service that its name starts with.
+ * The service parts that make up the host's member of a group: the parts named after the member or, if there are none,
+ * all parts of the member's service.
  */
-function groupMemberParts({ host, parts, groups }: Bundle, group: string): readonly string[] {
+function groupMemberParts({ host, parts, groups }: HostConfigBundle, group: string): readonly string[] {
   const member = groups.find(({ id }) => id === group)?.members.find((candidate) => candidate.host === host)
   const name = member?.id.slice(0, member.id.indexOf('@')) ?? group
   const named = parts.filter(({ id }) => id === name || id.startsWith(`${name}.`))
@@ -109,13 +117,13 @@ function groupMemberParts({ host, parts, groups }: Bundle, group: string): reado
 }
 
 function filterBundle(
-  bundle: Bundle,
-  hasPart: (part: Bundle['parts'][number]) => boolean,
+  bundle: HostConfigBundle,
+  hasPart: (part: HostConfigBundle['parts'][number]) => boolean,
   hasGroup: (id: string) => boolean,
 ) {
   return { ...bundle, parts: bundle.parts.filter(hasPart), groups: bundle.groups.filter(({ id }) => hasGroup(id)) }
 }
 
-function byHost(bundles: readonly Bundle[]): PerHost<Bundle> {
+function byHost(bundles: readonly HostConfigBundle[]): PerHost<HostConfigBundle> {
   return Object.fromEntries(bundles.map((bundle) => [bundle.host, bundle]))
 }

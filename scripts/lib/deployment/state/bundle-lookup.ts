@@ -1,11 +1,16 @@
-import { isSameFilePath } from '../../bundle/guest-config.ts'
-import type { Bundle, FileManifest, PartManifest } from '../../bundle/rendering.ts'
+import { isSamePathIgnoringGuestNode } from '../../bundle/guest-config.ts'
+import type { HostConfigBundle, ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
 
 /** Returns null if the bundle has no file at that path. */
-export function findFileManifest(bundle: Bundle, path: string): FileManifest | null {
-  return bundle.parts.flatMap((part) => part.files.filter((file) => isSameFilePath(file.path, path)))[0] ?? null
+export function findBundleFileByPath(bundle: HostConfigBundle, path: string): ManagedFileMetadata | null {
+  return (
+    bundle.parts.flatMap((part) => part.files.filter((file) => isSamePathIgnoringGuestNode(file.path, path)))[0] ?? null
+  )
 }
 
-export function findPartManifest(bundle: Bundle | undefined, id: string): PartManifest | undefined {
+export function findBundleServicePartById(
+  bundle: HostConfigBundle | undefined,
+  id: string,
+): ServicePartManifest | undefined {
   return bundle?.parts.find((part) => part.id === id)
 }

@@ -1,8 +1,8 @@
 /** Nodes that were removed from the lab are inspected and deployed to one last time. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 
-export function hostsWithFiles(previous: PerHost<Bundle>): readonly string[] {
+export function listHostsWithManagedFiles(previous: PerHost<HostConfigBundle>): readonly string[] {
   return Object.values(previous)
     .filter(({ parts }) => parts.length > 0)
     .map(({ host }) => host)
@@ -13,7 +13,10 @@ export function hostsWithFiles(previous: PerHost<Bundle>): readonly string[] {
  * it must be declared lost (--without), because the other nodes' files may still count its votes. Removed guests are
  * not contacted, and their owner has to destroy them.
  */
-export function withDepartingNodes(target: Rendering, previous: PerHost<Bundle>): Rendering {
+export function addEmptyBundlesForRemovedNodes(
+  target: LabRendering,
+  previous: PerHost<HostConfigBundle>,
+): LabRendering {
   const departing = Object.values(previous)
     .filter(({ host, kind }) => kind === 'node' && !Object.hasOwn(target.hosts, host))
     .map((bundle) => [bundle.host, { ...bundle, leaves: true, services: {}, parts: [], groups: [] } as const] as const)

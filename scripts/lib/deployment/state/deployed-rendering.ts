@@ -1,12 +1,12 @@
 /** Rebuilds the deployed state as a rendering from the hosts' manifests, for comparison and planning. */
 import type { Group, GroupMember } from '../../../../renderers/renderer.ts'
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
-import { runRefusedError } from '../../failure.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { createRunRefusedError } from '../../failure.ts'
 import type { HostFacts } from './facts.ts'
-import { isPartOfMember, intermediateMember } from './intermediate-member.ts'
+import { isServicePartOfGroupMember, buildMidRolloutGroupMember } from './intermediate-member.ts'
 
 /** Hosts that were never deployed are omitted. `contents` is empty, because manifests do not include file contents. */
-export function deployedRendering(lab: string, facts: Iterable<HostFacts>): Rendering {
+export function rebuildDeployedStateFromManifests(lab: string, facts: Iterable<HostFacts>): LabRendering {
   const deployed = [...facts].flatMap(({ host, manifest }) => (manifest === null ? [] : [{ host, manifest }]))
   refuseOtherLabName(lab, deployed)
   const hosts = deployed.map(({ host, manifest }) => validateManifest(lab, host, manifest))
@@ -22,12 +22,12 @@ export function deployedRendering(lab: string, facts: Iterable<HostFacts>): Rend
 /** The manifests cannot show whether the lab was renamed or a different lab is deploying to these hosts. */
 function refuseOtherLabName(
   lab: string,
-  deployed: readonly { readonly host: string; readonly manifest: Bundle }[],
+  deployed: readonly { readonly host: string; readonly manifest: HostConfigBundle }[],
 ): void {
   const [old, ...others] = new Set(deployed.map(({ manifest }) => manifest.lab))
   if (old === undefined || old === lab || others.length > 0) return
   const hosts = deployed.map(({ host }) => host)
-  throw runRefusedError(
+  throw createRunRefusedError(
     'foreign-lab',
     `${hosts.join(', ')} ${hosts.length === 1 ? 'belongs' : 'belong'} to the lab "${old}", but this lab is called "${lab}"`,
     'lab.yaml: name',
@@ -35,9 +35,9 @@ function refuseOtherLabName(
   )
 }
 
-function validateManifest(lab: string, host: string, manifest: Bundle): Bundle {
+function validateManifest(lab: string, host: string, manifest: HostConfigBundle): HostConfigBundle {
   if (manifest.format === 1 && manifest.host === host && manifest.lab === lab) return manifest
-  throw runRefusedError(
+  throw createRunRefusedError(
     'foreign-manifest',
     `${host} has a manifest for host "${manifest.host}" in lab "${manifest.lab}" (format ${String(manifest.format)}), not for "${host}" in "${lab}"`,
     `${host}:/var/lib/quorate/manifest.json`,
@@ -49,12 +49,12 @@ function validateManifest(lab: string, host: string, manifest: Bundle): Bundle {
  * A host's bundle partway through a rollout, with some parts from `after` and the rest from `before`. `done` has the
  * IDs of the parts whose step is confirmed.
  */
-export function intermediateBundle(
-  before: Bundle | null,
-  after: Bundle,
+export function buildMidRolloutHostBundle(
+  before: HostConfigBundle | null,
+  after: HostConfigBundle,
   changed: ReadonlySet<string>,
   done: ReadonlySet<string>,
-): Bundle {
+): HostConfigBundle {
   if ([...changed].every((part) => done.has(part))) return after
   const old = new Map((before?.parts ?? []).map((part) => [part.id, part]))
   const next = new Map(after.parts.map((part) => [part.id, part]))
@@ -78,16 +78,16 @@ export function intermediateBundle(
 }
 
 /**
- * After a step of the host's own member is confirmed, drops the probes that the step made obsolete, and drops the
- * member once it has left the group. Otherwise the next run would wait for it forever.
+ * Updates a group after a step for the host's own member is confirmed. Drops the probes that the step made obsolete,
+ * and drops the member if it has left the group, because the next run would otherwise wait for them forever.
  */
 function intermediateGroup(
   group: Group,
-  { host, groups }: Bundle,
+  { host, groups }: HostConfigBundle,
   { changed, done }: { readonly changed: ReadonlySet<string>; readonly done: ReadonlySet<string> },
 ): Group {
   const changedParts = ({ id, host: at }: GroupMember) =>
-    at === host ? [...changed].filter((part) => isPartOfMember(part, id)) : []
+    at === host ? [...changed].filter((part) => isServicePartOfGroupMember(part, id)) : []
   const hasConfirmedPart = (member: GroupMember) => changedParts(member).some((part) => done.has(part))
   if (!group.members.some(hasConfirmedPart)) return group
   const next = groups.find(({ id }) => id === group.id)
@@ -95,14 +95,14 @@ function intermediateGroup(
     if (!hasConfirmedPart(member)) return member
     const after = next?.members.find(({ id }) => id === member.id)
     const hasLeft = after === undefined && changedParts(member).every((part) => done.has(part))
-    return hasLeft ? [] : intermediateMember(member, after)
+    return hasLeft ? [] : buildMidRolloutGroupMember(member, after)
   })
   return { ...group, members, agree: next?.agree ?? group.agree }
 }
 
 function partService(
   part: string,
-  ...maps: readonly ReadonlyMap<string, Bundle['parts'][number]>[]
+  ...maps: readonly ReadonlyMap<string, HostConfigBundle['parts'][number]>[]
 ): string | undefined {
   return maps.map((map) => map.get(part)?.service).find((service) => service !== undefined)
 }

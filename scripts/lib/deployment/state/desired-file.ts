@@ -1,18 +1,23 @@
 /** Builds the desired content of a bundle's files by filling their placeholders, in memory only. */
 import type { Id, SerialPlaceholder, FileContent } from '../../../../renderers/renderer.ts'
-import { fillPlaceholders, type SecretSource } from '../../bundle/fill-placeholders.ts'
-import { findHostGeneratedKey } from '../../bundle/host-generated-keys.ts'
-import type { FileManifest, Rendering } from '../../bundle/rendering.ts'
-import { desiredSharedContent, isSharedFile, sha256Hex, type LiveSharedFile } from './shared-entries.ts'
+import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
+import { findHostGeneratedKeyPairId } from '../../bundle/host-generated-keys.ts'
+import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
+import {
+  mergeEntriesIntoCoManagedFile,
+  isCoManagedFile,
+  sha256Hex,
+  type CoManagedFileOnHost,
+} from './shared-entries.ts'
 
 export interface DesiredFile {
-  readonly file: FileManifest
+  readonly file: ManagedFileMetadata
   /** The content, or its location on the host ("keys/ID.pem"). */
   readonly source: Buffer | string
   /** SHA-256 of the content. It is stored only on the host, because a short secret could be guessed from it. */
   readonly hash: string
   /** Set for a file with a serial number, which may only increase. */
-  readonly serial: FileSerial | null
+  readonly serial: FileSerialNumber | null
   /**
    * The existing file is hand-written but equivalent. `hash` is that of the existing content, which is kept
    * permanently.
@@ -20,7 +25,7 @@ export interface DesiredFile {
   readonly theirs?: true
 }
 
-export interface FileSerial {
+export interface FileSerialNumber {
   readonly id: Id
   /** The text before the number on its line. */
   readonly prefix: string
@@ -31,27 +36,27 @@ export interface FileSerial {
  * programs also write.
  */
 export function buildDesiredFile(
-  rendering: Pick<Rendering, 'contents'>,
-  file: FileManifest,
-  secrets: SecretSource,
+  rendering: Pick<LabRendering, 'contents'>,
+  file: ManagedFileMetadata,
+  secrets: SecretValueProvider,
   serials: Readonly<Record<Id, number>>,
-  live: LiveSharedFile,
+  live: CoManagedFileOnHost,
 ): DesiredFile {
-  if (isSharedFile(file)) {
-    const merged = desiredSharedContent(file, live)
+  if (isCoManagedFile(file)) {
+    const merged = mergeEntriesIntoCoManagedFile(file, live)
     return { file, source: merged, hash: sha256Hex(merged), serial: null }
   }
   const content = rendering.contents[file.content]
   if (content === undefined) throw new Error(`the rendering has no content for ${file.path}`)
-  const key = findHostGeneratedKey(content)
+  const key = findHostGeneratedKeyPairId(content)
   if (key !== null && secrets.hashOnHost !== undefined)
     return { file, source: `keys/${key}.pem`, hash: secrets.hashOnHost(key), serial: null }
-  const bytes = Buffer.from(fillPlaceholders(content, secrets, serials))
-  return { file, source: bytes, hash: sha256Hex(bytes), serial: findFileSerial(content) }
+  const bytes = Buffer.from(fillSecretAndSerialPlaceholders(content, secrets, serials))
+  return { file, source: bytes, hash: sha256Hex(bytes), serial: findFileSerialNumber(content) }
 }
 
 /** Returns null if the content has no serial number. */
-export function findFileSerial(content: FileContent): FileSerial | null {
+export function findFileSerialNumber(content: FileContent): FileSerialNumber | null {
   const index = content.findIndex((segment) => typeof segment !== 'string' && 'serial' in segment)
   if (index < 0) return null
   const before = content[index - 1]

@@ -1,21 +1,21 @@
 /** Finds units on adopted hosts that were started by hand and would not start at the next boot. */
 import type { HostEffect } from '../../../../renderers/renderer.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
-import { FailureError, nothingChanged } from '../../failure.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { FailureError, nothingChangedMessage } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
-import type { AdoptedFile } from './adopted.ts'
-import { runBatchedCommands } from '../host/probe.ts'
+import type { AdoptedExistingFile } from './adopted.ts'
+import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 
 /**
- * No step enables the units of files that are adopted unchanged. If such a unit is disabled, throws a FailureError with
- * the command that enables it. Hosts without adopted files are not queried.
+ * If a file is adopted unchanged, no step enables its systemd unit. Throws a FailureError, with the command to run, if
+ * such a unit is disabled. Hosts without adopted files are not queried.
  */
-export async function refuseDisabledUnits(
+export async function refuseDisabledAdoptedUnits(
   session: Session,
-  { hosts }: Rendering,
+  { hosts }: LabRendering,
   rollout: Rollout,
-  adopted: readonly AdoptedFile[],
+  adopted: readonly AdoptedExistingFile[],
 ): Promise<void> {
   const queries = [...new Set(adopted.map(({ host }) => host))].map(async (host) => {
     const paths = new Set(adopted.filter((file) => file.host === host).map(({ path }) => path))
@@ -25,7 +25,7 @@ export async function refuseDisabledUnits(
     const units = [...enabledUnits(files.map(({ onChange }) => onChange))]
       .filter((unit) => !enabledByRollout.has(unit))
       .toSorted()
-    const results = await runBatchedCommands(
+    const results = await runBatchedHostCommands(
       host,
       session,
       units.map((unit) => ['systemctl', 'is-enabled', unit]),
@@ -41,7 +41,7 @@ export async function refuseDisabledUnits(
         .map(({ host, unit }) => `${unit} is not enabled on ${host}, so it would not start after a reboot`)
         .join('; '),
       where: [...new Set(disabled.map(({ host }) => host))].join(', '),
-      now: nothingChanged,
+      now: nothingChangedMessage,
       next: disabled.map(({ host, unit }) => `on ${host}: systemctl enable --now ${unit}`).join('; '),
     },
     4,

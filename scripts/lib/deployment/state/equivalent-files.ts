@@ -2,21 +2,26 @@
  * Finds hand-written files that mean the same as the rendered ones. They are kept unchanged, and no unit is reloaded.
  */
 import type { FileChange } from '../../bundle/file-change.ts'
-import type { SecretSource } from '../../bundle/fill-placeholders.ts'
+import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../../bundle/meaning/equivalent-config.ts'
-import type { FileManifest, Rendering } from '../../bundle/rendering.ts'
-import { isSharedFile, liveSharedFile } from './shared-entries.ts'
-import { isForeignFile, hasAllSecrets, unavailableSecrets, type ChangeAssessment } from './assess.ts'
-import { findFileManifest } from './bundle-lookup.ts'
-import { inspectFiles } from './inspect.ts'
-import type { HostFacts, PathFact } from './facts.ts'
+import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
+import { isCoManagedFile, currentCoManagedFileOnHost } from './shared-entries.ts'
+import {
+  wouldOverwriteUnmanagedFile,
+  hasValuesForAllFileSecrets,
+  emptySecretSource,
+  type PendingFileChangeAssessment,
+} from './assess.ts'
+import { findBundleFileByPath } from './bundle-lookup.ts'
+import { inspectFilesOnHost } from './inspect.ts'
+import type { HostFacts, InspectedPathState } from './facts.ts'
 import type { Session } from '../host/session.ts'
 import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
 
 interface Candidate {
   readonly change: FileChange
   readonly wanted: DesiredFile & { readonly source: Buffer }
-  readonly onDisk: Extract<PathFact, { readonly kind: 'file' }>
+  readonly onDisk: Extract<InspectedPathState, { readonly kind: 'file' }>
 }
 
 type Serials = Parameters<typeof buildDesiredFile>[3]
@@ -26,14 +31,14 @@ type Serials = Parameters<typeof buildDesiredFile>[3]
  * and compared locally in memory. `serials` has the live serial numbers by ID. Without `secrets`, files that contain a
  * secret cannot be compared.
  */
-export async function keepEquivalentFiles(
+export async function keepEquivalentHandWrittenFiles(
   session: Session,
   facts: ReadonlyMap<string, HostFacts>,
-  target: Rendering,
-  assessment: ChangeAssessment,
-  secrets: SecretSource | null,
+  target: LabRendering,
+  assessment: PendingFileChangeAssessment,
+  secrets: SecretValueProvider | null,
   serials: Serials,
-): Promise<ChangeAssessment> {
+): Promise<PendingFileChangeAssessment> {
   const candidates = assessment.changes.flatMap((change) => toCandidate(facts, target, change, secrets, serials) ?? [])
   const equivalent = await filterEquivalent(session, candidates)
   if (equivalent.length === 0) return assessment
@@ -60,31 +65,32 @@ function hostPath({ host, path }: FileChange): string {
 /** Returns null for a file that quorate wrote itself, because a difference then means that the lab changed. */
 function toCandidate(
   facts: ReadonlyMap<string, HostFacts>,
-  target: Rendering,
+  target: LabRendering,
   { host, path, ...rest }: FileChange,
-  secrets: SecretSource | null,
+  secrets: SecretValueProvider | null,
   serials: Serials,
 ): Candidate | null {
   const bundle = target.hosts[host]
-  const file = bundle === undefined ? null : findFileManifest(bundle, path)
+  const file = bundle === undefined ? null : findBundleFileByPath(bundle, path)
   const onDisk = facts.get(host)?.paths[path]
-  if (file === null || isSharedFile(file) || onDisk?.kind !== 'file' || !isHandWritten(facts, file, host)) return null
-  if (!hasAllSecrets(file, secrets)) return null
+  if (file === null || isCoManagedFile(file) || onDisk?.kind !== 'file' || !isHandWritten(facts, file, host))
+    return null
+  if (!hasValuesForAllFileSecrets(file, secrets)) return null
   const wanted = buildDesiredFile(
     target,
     file,
-    secrets ?? unavailableSecrets,
+    secrets ?? emptySecretSource,
     serials,
-    liveSharedFile(facts, host, file),
+    currentCoManagedFileOnHost(facts, host, file),
   )
   const { source } = wanted
   return typeof source === 'string' ? null : { change: { host, path, ...rest }, wanted: { ...wanted, source }, onDisk }
 }
 
 /** Includes files that were adopted by a run that ended before it wrote the manifest. */
-function isHandWritten(facts: ReadonlyMap<string, HostFacts>, file: FileManifest, host: string): boolean {
+function isHandWritten(facts: ReadonlyMap<string, HostFacts>, file: ManagedFileMetadata, host: string): boolean {
   const record = facts.get(host)?.managed.find(({ path }) => path === file.path)
-  if (record === undefined) return isForeignFile(facts, file, host)
+  if (record === undefined) return wouldOverwriteUnmanagedFile(facts, file, host)
   return record.intact === 'edited' || (record.intact === 'yes' && record.renderHash === file.renderHash)
 }
 
@@ -95,7 +101,7 @@ async function filterEquivalent(session: Session, candidates: readonly Candidate
   const hosts = [...new Set(unread.map(({ change }) => change.host))]
   const queries = hosts.map(async (host) => {
     const paths = unread.filter(({ change }) => change.host === host).map(({ change }) => change.path)
-    return [host, (await inspectFiles(host, session, [], paths)).texts] as const
+    return [host, (await inspectFilesOnHost(host, session, [], paths)).texts] as const
   })
   const texts = new Map(await Promise.all(queries))
   return candidates.filter(({ change: { host, path }, wanted, onDisk }) => {
@@ -113,7 +119,7 @@ function hasSameHash({ hash }: DesiredFile, { content }: Candidate['onDisk']): b
  * The file must grant others no more access than ours would, and its owner must have the same read and execute rights.
  * Stricter permissions are fine, because the file's readers have worked with them so far.
  */
-function hasSafePermissions({ mode, owner }: Candidate['onDisk'], file: FileManifest): boolean {
+function hasSafePermissions({ mode, owner }: Candidate['onDisk'], file: ManagedFileMetadata): boolean {
   if (file.store === 'pmxcfs') return true
   const [actual, wanted] = [Number.parseInt(mode, 8), Number.parseInt(file.mode, 8)]
   return owner === file.owner && (actual & ~wanted & 0o7077) === 0 && (actual & 0o500) === (wanted & 0o500)

@@ -1,10 +1,10 @@
 /** The state of a host, as an inspection finds it. */
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { GuestRenames } from '../../bundle/guest-renames.ts'
-import type { Bundle } from '../../bundle/rendering.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { HostStatusReply } from '../host/client/inspection.ts'
-import type { GuestFact } from './guest-facts.ts'
-import type { PveFacts } from './pve-facts.ts'
+import type { GuestCreationStatus } from './guest-facts.ts'
+import type { PveNodeClusterFacts } from './pve-facts.ts'
 
 export interface HostFacts {
   readonly host: string
@@ -13,17 +13,17 @@ export interface HostFacts {
   readonly clock: { readonly uptimeSeconds: number; readonly boot: string }
   readonly fence: number
   readonly lease: { readonly leftSeconds: number; readonly owner: string; readonly run: string } | null
-  /** The last confirmed bundle, or null if there is none. */
-  readonly manifest: Bundle | null
+  /** The host's last confirmed configuration, or null if there is none. */
+  readonly manifest: HostConfigBundle | null
   /**
    * Set if guests have different names in the lab than in the host's manifest.json. `manifest` already uses the new
    * names.
    */
   readonly renames?: GuestRenames
-  readonly deployed: DeploymentRecord | null
+  readonly deployed: DeployedCommitRecord | null
   /** The record that a failed run left on the host, if any (see run/after-failure/). */
   readonly failed?: string
-  readonly generations: readonly HostGeneration[]
+  readonly generations: readonly HostConfigGeneration[]
   readonly freeKib: number
   /** The content of /etc/debian_version, such as "13.2". Empty if there is none. */
   readonly debian: string
@@ -37,11 +37,11 @@ export interface HostFacts {
   /** Set if HA was disarmed for a step. This host re-arms it after `leftSeconds`. */
   readonly rearm?: { readonly step: string; readonly leftSeconds: number }
   /** Null for a host without Proxmox VE. */
-  readonly pve: PveFacts | null
+  readonly pve: PveNodeClusterFacts | null
   /** Proxmox VE's own firewall may be enabled. Absent if it is off. */
   readonly hasPveFirewall?: true
   readonly managed: readonly ManagedFileStatus[]
-  /** For the node's running guests, the changes that take effect at their next start, one sentence each. */
+  /** The configuration changes that take effect when the node's running guests are next started, one sentence each. */
   readonly waiting?: readonly string[]
   /** Problems that need an administrator, one sentence each. */
   readonly troubles?: readonly string[]
@@ -52,7 +52,7 @@ export interface HostFacts {
   /** The apt source files that must change to match the lab's repository. Absent if there are none. */
   readonly repositoryFiles?: readonly string[]
   /** The state of the requested files, by path. */
-  readonly paths: Readonly<Record<string, PathFact>>
+  readonly paths: Readonly<Record<string, InspectedPathState>>
   /** The requested file contents by path, one character per byte. Empty if the file does not exist. */
   readonly texts: Readonly<Record<string, string>>
   /** Required paths that do not exist. */
@@ -69,9 +69,9 @@ export interface HostFacts {
   /** The serial number in each live file, by path. 0 if the file has none. */
   readonly serials: Readonly<Record<string, number>>
   /** The requested key pairs that exist on the host. */
-  readonly keys: Readonly<Record<Id, HostGeneratedKey>>
+  readonly keys: Readonly<Record<Id, KeyPairGeneratedOnHost>>
   /** What a node knows about the requested guests. Absent if none were requested. */
-  readonly guests?: readonly GuestFact[]
+  readonly guests?: readonly GuestCreationStatus[]
   /**
    * Set for a guest that does not exist or is only partly created. It is created before the first step that writes to
    * it.
@@ -80,7 +80,7 @@ export interface HostFacts {
 }
 
 /** A key pair that was generated on the host that uses it. */
-export interface HostGeneratedKey {
+export interface KeyPairGeneratedOnHost {
   /** SHA-256 of the private key file. */
   readonly hash: string
   /** PKCS#1 DER in base64. */
@@ -88,18 +88,18 @@ export interface HostGeneratedKey {
 }
 
 /** Which commit a host is at. */
-export interface DeploymentRecord {
+export interface DeployedCommitRecord {
   readonly commit: string | null
   readonly rollout: string
   /** ISO 8601. */
   readonly at: string
 }
 
-export type GenerationState = HostStatusReply['generation'][number]['state']
+export type ConfigGenerationState = HostStatusReply['generation'][number]['state']
 
-export interface HostGeneration {
+export interface HostConfigGeneration {
   readonly name: string
-  readonly state: GenerationState
+  readonly state: ConfigGenerationState
   /** Seconds until its rollback timer fires, or 0 if no timer can fire. */
   readonly timerSeconds: number
   /** What failed in the last rollback attempt, and whether the host retries automatically. Absent if nothing failed. */
@@ -121,6 +121,6 @@ export interface ManagedFileStatus {
 }
 
 /** `content` is the SHA-256 of the file. "other" means that the path is not a regular file. */
-export type PathFact =
+export type InspectedPathState =
   | { readonly kind: 'absent' | 'other' }
   | { readonly kind: 'file'; readonly content: string; readonly mode: string; readonly owner: string }

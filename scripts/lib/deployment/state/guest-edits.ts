@@ -4,10 +4,10 @@
  */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { renameGuestsInBundle, type GuestRenames } from '../../bundle/guest-renames.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import type { HostFacts } from './facts.ts'
 
-export interface GuestEdit {
+export interface GuestRenameOrMove {
   readonly host: string
   readonly guest: GuestCreationPlan
   /** The node that the guest is currently on. */
@@ -34,7 +34,7 @@ function listDeployed(facts: AllFacts): ReadonlyMap<number, readonly { node: str
 }
 
 /** The facts as if renamed guests had always had their new names. */
-export function applyGuestRenames(facts: AllFacts, { guests = {}, hosts }: Rendering): AllFacts {
+export function applyGuestRenamesToFacts(facts: AllFacts, { guests = {}, hosts }: LabRendering): AllFacts {
   const deployed = listDeployed(facts)
   const renames: GuestRenames = new Map([
     ...Object.entries(guests).flatMap(([host, { vmid }]) =>
@@ -50,14 +50,14 @@ export function applyGuestRenames(facts: AllFacts, { guests = {}, hosts }: Rende
   return new Map([...facts].map(([host, fact]) => [host, renamed(fact)]))
 }
 
-export function guestRenames(facts: AllFacts): GuestRenames {
+export function collectGuestRenames(facts: AllFacts): GuestRenames {
   return [...facts.values()].find(({ renames }) => renames !== undefined)?.renames ?? new Map()
 }
 
 /** Ignores guests that HA or an administrator migrated, as long as their "node" in the lab is unchanged. */
-export function findGuestEdits(facts: AllFacts, { guests = {} }: Rendering): readonly GuestEdit[] {
+export function findRenamedOrMovedGuests(facts: AllFacts, { guests = {} }: LabRendering): readonly GuestRenameOrMove[] {
   const deployed = listDeployed(facts)
-  const newNames = new Set(guestRenames(facts).values())
+  const newNames = new Set(collectGuestRenames(facts).values())
   const all = [...facts.values()].flatMap((fact) => fact.guests ?? [])
   return Object.entries(guests).flatMap(([host, guest]) => {
     const isMoved = deployed.get(guest.vmid)?.some(({ node }) => node !== guest.node) === true

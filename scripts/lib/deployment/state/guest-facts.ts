@@ -1,14 +1,16 @@
 /** What a node knows about a guest that quorate creates if it does not exist. */
-import type { GuestRecord } from '../host/client/proxmox-guests.ts'
+import type { GuestCreationRecord } from '../host/client/proxmox-guests.ts'
 
-export interface GuestFact {
+export interface GuestCreationStatus {
   readonly vmid: number
   /**
-   * The recorded state, or null if there is no record. making: creation began and the guest has not been started yet.
-   * made: it has been started. stopped: a run rolled back everything that it deployed to the guest.
+   * The recorded state, or null if there is no record.
+   * - making: creation began, and the guest has not been started yet.
+   * - made: the guest has been started.
+   * - stopped: a run rolled back everything that it deployed to the guest.
    */
   readonly note: 'making' | 'made' | 'stopped' | null
-  /** The guest's name in that record. */
+  /** The name under which the guest's creation was recorded. */
   readonly recordedName: string | null
   /**
    * The guest's current node, tool, name and lock in Proxmox VE. Each is null if the guest does not exist or has no
@@ -24,7 +26,12 @@ export interface GuestFact {
 
 const notes = ['making', 'made', 'stopped'] as const
 
-export function toGuestFact({ note, notedName, creation, ...guest }: GuestRecord): GuestFact {
+export function toGuestCreationStatus({
+  note,
+  notedName,
+  creation,
+  ...guest
+}: GuestCreationRecord): GuestCreationStatus {
   return {
     ...guest,
     note: notes.find((known) => known === note) ?? null,

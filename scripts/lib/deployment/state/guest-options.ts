@@ -2,8 +2,8 @@
  * Guest options that are set with qm(1) and pct(1): how long setting them takes, and which ones wait for the next
  * start.
  */
-import { nodeIndependentPath } from '../../bundle/guest-config.ts'
-import type { PendingGuestChange } from '../host/client/generation.ts'
+import { wildcardNodeInGuestConfigPath } from '../../bundle/guest-config.ts'
+import type { GuestChangeAwaitingRestart } from '../host/client/generation.ts'
 
 /** A file as a step writes it, with the names of the entries that the step sets or removes. */
 interface WrittenFile {
@@ -17,9 +17,12 @@ const callSeconds = 15
 /** The time to create or grow a file system. */
 const diskSeconds = 60
 
-/** How long it may take to apply the guests' files among these: one call for the settings, and one for each disk and each replication job. */
-export function guestUpdateSeconds(files: readonly WrittenFile[]): number {
-  const guests = files.filter(({ path }) => nodeIndependentPath(path) !== path)
+/**
+ * How long it may take to apply the guest configurations in `files`. Allows one call for a guest's settings, one for
+ * each disk and one for each replication job.
+ */
+export function estimateGuestReconfigureSeconds(files: readonly WrittenFile[]): number {
+  const guests = files.filter(({ path }) => wildcardNodeInGuestConfigPath(path) !== path)
   return guests.reduce((sum, { names, text }) => {
     const disks = new Set(names.filter((name) => name === 'disk' || name.startsWith('mount/'))).size
     const jobs = /^copies: (\S+)/m.exec(text)?.[1]?.split(',').length ?? 0
@@ -27,7 +30,7 @@ export function guestUpdateSeconds(files: readonly WrittenFile[]): number {
   }, 0)
 }
 
-export function describePendingChange({ tool, vmid, keys }: PendingGuestChange): string {
+export function describeGuestChangeNeedingRestart({ tool, vmid, keys }: GuestChangeAwaitingRestart): string {
   const kind = tool === 'pct' ? 'container' : 'VM'
   return `${kind} ${vmid} is running, so changes to ${keys.replaceAll(' ', ', ')} take effect at its next start: ${tool} reboot ${vmid}`
 }

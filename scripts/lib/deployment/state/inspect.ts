@@ -4,35 +4,35 @@ import {
   queryHaStatus,
   queryHostStatus,
   type FileStatusReply,
-  type HostQuery,
+  type HostStatusQuery,
   type HostStatusReply,
 } from '../host/client/inspection.ts'
-import { malformedReply } from '../host/malformed-reply.ts'
+import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
 import type { Session } from '../host/session.ts'
-import type { DeploymentRecord, HostFacts, HostGeneration, PathFact } from './facts.ts'
-import { toGuestFact } from './guest-facts.ts'
-import { describePendingChange } from './guest-options.ts'
-import { parseKeyPairRecords } from './key-pairs.ts'
-import { toPveFacts } from './pve-facts.ts'
-import { parseManifest, parseStateFile } from './state-files.ts'
+import type { DeployedCommitRecord, HostFacts, HostConfigGeneration, InspectedPathState } from './facts.ts'
+import { toGuestCreationStatus } from './guest-facts.ts'
+import { describeGuestChangeNeedingRestart } from './guest-options.ts'
+import { parseHostKeyPairRecords } from './key-pairs.ts'
+import { toPveNodeClusterFacts } from './pve-facts.ts'
+import { parseHostManifest, parseHostStateJsonFile } from './state-files.ts'
 import { describeHostProblems } from './host-problems.ts'
 
-export interface InspectionQuery extends HostQuery {
+export interface HostInspectionQuery extends HostStatusQuery {
   /** The host's own VMID. A manifest with that VMID belongs to it, even under another name. */
   readonly vmid?: number
 }
 
-export const emptyInspectionQuery: InspectionQuery = {}
+export const emptyHostInspectionQuery: HostInspectionQuery = {}
 
-export type FileFacts = Pick<HostFacts, 'paths' | 'managed' | 'texts'>
+export type InspectedHostFiles = Pick<HostFacts, 'paths' | 'managed' | 'texts'>
 
 /** Returns the state of the files in `paths`, and the content of those in `texts`. */
-export async function inspectFiles(
+export async function inspectFilesOnHost(
   host: string,
   session: Session,
   paths: readonly string[],
   texts: readonly string[] = [],
-): Promise<FileFacts> {
+): Promise<InspectedHostFiles> {
   return toFileFacts(host, await queryFileStatus(session, host, { paths, texts }))
 }
 
@@ -44,7 +44,11 @@ export async function inspectHaState(
   return { host, ha: ha.state, canDisarm: disarms !== undefined }
 }
 
-export async function inspectHost(host: string, session: Session, query = emptyInspectionQuery): Promise<HostFacts> {
+export async function inspectHost(
+  host: string,
+  session: Session,
+  query = emptyHostInspectionQuery,
+): Promise<HostFacts> {
   const status = await queryHostStatus(session, host, query)
   const { manifest, deployed, pve } = status
   return {
@@ -53,23 +57,25 @@ export async function inspectHost(host: string, session: Session, query = emptyI
     clock: status.clock,
     fence: status.fence.number,
     lease: status.lease ?? null,
-    manifest: manifest === undefined ? null : parseManifest(host, manifest.json, query.vmid),
+    manifest: manifest === undefined ? null : parseHostManifest(host, manifest.json, query.vmid),
     deployed:
-      deployed === undefined ? null : (parseStateFile(host, 'deployed', deployed.json) as DeploymentRecord | null),
+      deployed === undefined
+        ? null
+        : (parseHostStateJsonFile(host, 'deployed', deployed.json) as DeployedCommitRecord | null),
     generations: toGenerations(status),
     freeKib: status.free.kib,
     debian: status.debian?.version ?? '',
     interfacesNew: status['interfaces-new'] !== undefined,
     ha: status.ha.state,
     canDisarm: status.disarms !== undefined,
-    pve: pve === undefined ? null : toPveFacts(pve),
+    pve: pve === undefined ? null : toPveNodeClusterFacts(pve),
     troubles: describeHostProblems(status),
     isBusy: status['task-running'] !== undefined,
-    waiting: status.waits.map(describePendingChange),
+    waiting: status.waits.map(describeGuestChangeNeedingRestart),
     ...toFileFacts(host, status),
     missing: status.missing.map(({ path }) => path),
     serials: Object.fromEntries(status.serial.map(({ path, number }) => [path, number])),
-    keys: parseKeyPairRecords(host, status.key),
+    keys: parseHostKeyPairRecords(host, status.key),
     ...toOptionalFacts(status),
   }
 }
@@ -86,11 +92,11 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     ...(repositoryFiles.length > 0 && { repositoryFiles: repositoryFiles.map(({ path }) => path) }),
     ...(unavailable.length > 0 && { unavailable: unavailable.map(({ name }) => name) }),
     ...(held.length > 0 && { heldBack: [...new Set(held.map(({ unit }) => unit))] }),
-    ...(guest.length > 0 && { guests: guest.map(toGuestFact) }),
+    ...(guest.length > 0 && { guests: guest.map(toGuestCreationStatus) }),
   }
 }
 
-function toGenerations(status: HostStatusReply): readonly HostGeneration[] {
+function toGenerations(status: HostStatusReply): readonly HostConfigGeneration[] {
   return status.generation.map((generation) => {
     const trouble = status.trouble.find((record) => record.generation === generation.name)
     if (trouble === undefined) return generation
@@ -98,7 +104,7 @@ function toGenerations(status: HostStatusReply): readonly HostGeneration[] {
   })
 }
 
-function toFileFacts(host: string, status: FileStatusReply): FileFacts {
+function toFileFacts(host: string, status: FileStatusReply): InspectedHostFiles {
   return {
     managed: status.managed,
     paths: Object.fromEntries(status.path.map((record) => [record.path, toPathFact(host, record)])),
@@ -106,8 +112,9 @@ function toFileFacts(host: string, status: FileStatusReply): FileFacts {
   }
 }
 
-function toPathFact(host: string, { path, content, mode, owner }: FileStatusReply['path'][number]): PathFact {
+function toPathFact(host: string, { path, content, mode, owner }: FileStatusReply['path'][number]): InspectedPathState {
   if (content === 'absent' || content === 'other') return { kind: content }
-  if (mode === null || owner === null) throw malformedReply(host, `the mode or owner of ${path} is missing`)
+  if (mode === null || owner === null)
+    throw createMalformedHostReplyError(host, `the mode or owner of ${path} is missing`)
   return { kind: 'file', content, mode, owner }
 }

@@ -1,17 +1,23 @@
 import { createPublicKey } from 'node:crypto'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import { isX25519Key } from '../../bundle/text.ts'
-import type { KeyPairRecords } from '../host/client/host-state.ts'
-import { malformedReply } from '../host/malformed-reply.ts'
-import type { HostGeneratedKey } from './facts.ts'
+import type { HostGeneratedKeyPairs } from '../host/client/host-state.ts'
+import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
+import type { KeyPairGeneratedOnHost } from './facts.ts'
 
-/** The key pairs that exist on the host. Throws a FailureError if a public half is malformed or too short. */
-export function parseKeyPairRecords(host: string, records: KeyPairRecords): Readonly<Record<Id, HostGeneratedKey>> {
+/** Returns the key pairs that exist on the host. Throws a FailureError if a public key is malformed or too short. */
+export function parseHostKeyPairRecords(
+  host: string,
+  records: HostGeneratedKeyPairs,
+): Readonly<Record<Id, KeyPairGeneratedOnHost>> {
   const existing = records.filter(({ hash }) => hash !== 'absent')
   return Object.fromEntries(
     existing.map(({ id, hash, publicHalf }) => {
       if (publicHalf !== null && (isX25519Key(publicHalf) || isRsa(publicHalf))) return [id, { hash, publicHalf }]
-      throw malformedReply(host, `its key "${id}" is not an X25519 key or an RSA key of at least 2048 bits`)
+      throw createMalformedHostReplyError(
+        host,
+        `its key "${id}" is not an X25519 key or an RSA key of at least 2048 bits`,
+      )
     }),
   )
 }

@@ -3,25 +3,25 @@
  * what to do.
  */
 import { unifiedDiff } from '../../bundle/diff.ts'
-import type { SecretSource } from '../../bundle/fill-placeholders.ts'
-import type { FileManifest, Rendering } from '../../bundle/rendering.ts'
-import { secretPlaceholders, textWithPlaceholders } from '../../bundle/text.ts'
+import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
+import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
+import { listSecretPlaceholders, formatTextWithPlaceholderNames } from '../../bundle/text.ts'
 import { FailureError } from '../../failure.ts'
 import {
-  desiredSharedContent,
-  isSharedFile,
-  liveSharedFile,
-  affectedEntryNames,
-  formatRedactedEntries,
+  mergeEntriesIntoCoManagedFile,
+  isCoManagedFile,
+  currentCoManagedFileOnHost,
+  managedAndReplacedEntryNames,
+  formatRedactedConfigEntries,
 } from './shared-entries.ts'
 import type { FileDrift } from './assess.ts'
-import { findFileManifest } from './bundle-lookup.ts'
+import { findBundleFileByPath } from './bundle-lookup.ts'
 import type { HostFacts } from './facts.ts'
 import { maskSecrets } from '../secrets/mask.ts'
 import type { Session } from '../host/session.ts'
-import { readFileVersions } from '../host/client/inspection.ts'
+import { readLiveAndDeployedFiles } from '../host/client/inspection.ts'
 
-export interface ManualEdit {
+export interface ManualFileEditDiff {
   readonly host: string
   readonly path: string
   /**
@@ -41,7 +41,7 @@ export interface ManualEdit {
 }
 
 /** A file to diff. */
-export type ConflictingFile = Pick<ManualEdit, 'host' | 'path' | 'kind'> & {
+export type ManuallyEditedFile = Pick<ManualFileEditDiff, 'host' | 'path' | 'kind'> & {
   /** A known explanation that is more useful than the diff. */
   readonly why?: string
 }
@@ -60,10 +60,10 @@ interface HostContents {
 export async function diffManualEdits(
   session: Session,
   facts: ReadonlyMap<string, HostFacts>,
-  target: Rendering,
-  files: readonly ConflictingFile[],
-  secrets: SecretSource | null,
-): Promise<readonly ManualEdit[]> {
+  target: LabRendering,
+  files: readonly ManuallyEditedFile[],
+  secrets: SecretValueProvider | null,
+): Promise<readonly ManualFileEditDiff[]> {
   const secretValues = secretValuesToMask(target, secrets)
   const hosts = [...new Set(files.map(({ host }) => host))]
   const queries = hosts.map(async (host) => {
@@ -75,7 +75,7 @@ export async function diffManualEdits(
       host,
       hostFiles.map(({ file, sides }) => ({ path: file.path, withContent: !hasSecrets(sides) })),
     )
-    return hostFiles.map(({ file, sides: wholeFile }): ManualEdit => {
+    return hostFiles.map(({ file, sides: wholeFile }): ManualFileEditDiff => {
       const onHost = contents.get(file.path) ?? { live: null, written: null }
       const { sides, answer } = narrowToManagedEntries(facts, file, wholeFile, onHost)
       const why = file.why ?? reasonToHideDiff(file, sides, answer, secretValues)
@@ -88,8 +88,8 @@ export async function diffManualEdits(
 
 /** The deployed version of a file, from its host's manifest, and the desired version. */
 interface FileSides {
-  readonly deployed: FileManifest | null
-  readonly wanted: FileManifest | null
+  readonly deployed: ManagedFileMetadata | null
+  readonly wanted: ManagedFileMetadata | null
   /** The text with placeholders, or null if it is unavailable. */
   readonly deployedText: string | null
   readonly wantedText: string | null
@@ -97,46 +97,49 @@ interface FileSides {
 
 function fileSides(
   fact: HostFacts | undefined,
-  target: Rendering,
-  { host, path }: Pick<ManualEdit, 'host' | 'path'>,
+  target: LabRendering,
+  { host, path }: Pick<ManualFileEditDiff, 'host' | 'path'>,
 ): FileSides {
   const bundle = target.hosts[host]
-  const wanted = bundle === undefined ? null : findFileManifest(bundle, path)
-  const deployed = fact?.manifest === null || fact === undefined ? null : findFileManifest(fact.manifest, path)
+  const wanted = bundle === undefined ? null : findBundleFileByPath(bundle, path)
+  const deployed = fact?.manifest === null || fact === undefined ? null : findBundleFileByPath(fact.manifest, path)
   const content = wanted === null ? undefined : target.contents[wanted.content]
-  const wantedText = content === undefined ? null : textWithPlaceholders(content)
+  const wantedText = content === undefined ? null : formatTextWithPlaceholderNames(content)
   return { deployed, wanted, wantedText, deployedText: deployed?.content === wanted?.content ? wantedText : null }
 }
 
-/** For a shared file only our entries are shown, each including the foreign settings that it would keep. */
+/**
+ * For a file that other programs also write, shows only quorate's entries, each with the unmanaged settings that a
+ * deployment would keep.
+ */
 function narrowToManagedEntries(
   facts: ReadonlyMap<string, HostFacts>,
-  { host, path, kind }: ConflictingFile,
+  { host, path, kind }: ManuallyEditedFile,
   sides: FileSides,
   answer: HostContents,
 ): { readonly sides: FileSides; readonly answer: HostContents } {
-  const files = [sides.deployed, sides.wanted].filter((file) => file !== null).filter(isSharedFile)
+  const files = [sides.deployed, sides.wanted].filter((file) => file !== null).filter(isCoManagedFile)
   const own = files[0]?.own
   const onHost = facts.get(host)?.texts[path]
   if (own === undefined || onHost === undefined) return { sides, answer }
-  const names = new Set(files.flatMap(affectedEntryNames))
-  const managedText = (file: FileManifest | null) =>
-    file !== null && isSharedFile(file)
-      ? formatRedactedEntries(
+  const names = new Set(files.flatMap(managedAndReplacedEntryNames))
+  const managedText = (file: ManagedFileMetadata | null) =>
+    file !== null && isCoManagedFile(file)
+      ? formatRedactedConfigEntries(
           own,
-          desiredSharedContent(file, liveSharedFile(facts, host, file)).toString('latin1'),
+          mergeEntriesIntoCoManagedFile(file, currentCoManagedFileOnHost(facts, host, file)).toString('latin1'),
           names,
         )
       : null
-  const live = { mode: '', owner: '', ...answer.live, text: formatRedactedEntries(own, onHost, names) }
-  // A foreign entry was never deployed, even if other entries of its file were.
+  const live = { mode: '', owner: '', ...answer.live, text: formatRedactedConfigEntries(own, onHost, names) }
+  // An entry that quorate does not own has no deployed version, even if other entries of the same file have one.
   const written = kind === 'foreign' ? null : managedText(sides.deployed)
   return { sides: { ...sides, deployedText: null, wantedText: managedText(sides.wanted) }, answer: { live, written } }
 }
 
 /** Returns null if the diff may be shown. */
 function reasonToHideDiff(
-  { kind }: Pick<ManualEdit, 'kind'>,
+  { kind }: Pick<ManualFileEditDiff, 'kind'>,
   { deployed, wanted }: FileSides,
   { live }: HostContents,
   secretValues: readonly string[] | null,
@@ -165,7 +168,7 @@ function hasSecrets({ deployed, wanted }: Pick<FileSides, 'deployed' | 'wanted'>
   return [deployed, wanted].some((file) => file !== null && Object.keys(file.secrets).length > 0)
 }
 
-function describeMode(live: HostContents['live'], deployed: FileManifest | null): string {
+function describeMode(live: HostContents['live'], deployed: ManagedFileMetadata | null): string {
   const actual = live === null ? 'unknown' : `${live.mode} ${live.owner}`
   return deployed === null ? actual : `${actual} instead of ${deployed.mode} ${deployed.owner}`
 }
@@ -174,7 +177,7 @@ function maskedDiff(
   sides: FileSides,
   { live, written }: HostContents,
   values: readonly string[],
-): Pick<ManualEdit, 'from' | 'hunks' | 'why'> {
+): Pick<ManualFileEditDiff, 'from' | 'hunks' | 'why'> {
   const deployed = written ?? sides.deployedText
   const base = deployed ?? sides.wantedText
   const hunks = unifiedDiff(base, live?.text ?? null, 3)
@@ -188,7 +191,7 @@ async function readContents(
   host: string,
   files: readonly { readonly path: string; readonly withContent: boolean }[],
 ): Promise<ReadonlyMap<string, HostContents>> {
-  const versions = await readFileVersions(session, host, files)
+  const versions = await readLiveAndDeployedFiles(session, host, files)
   return new Map(
     files.map(({ path }) => {
       const live = versions.live.find((file) => file.path === path)
@@ -212,12 +215,12 @@ function plainText(content: Buffer): string | null {
 
 /** Returns all of the lab's secret values, or null if any is unavailable. */
 function secretValuesToMask(
-  { contents, secrets: declared }: Rendering,
-  secrets: SecretSource | null,
+  { contents, secrets: declared }: LabRendering,
+  secrets: SecretValueProvider | null,
 ): readonly string[] | null {
   if (Object.keys(declared).length === 0) return []
   const placeholders = Object.values(contents)
-    .flatMap(secretPlaceholders)
+    .flatMap(listSecretPlaceholders)
     .filter(({ madeOn }) => madeOn === undefined)
   if (secrets === null || placeholders.some(({ secret }) => secrets.has?.(secret) === false)) return null
   try {

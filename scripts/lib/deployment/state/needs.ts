@@ -2,7 +2,7 @@
  * Determines which prerequisites of its services a host lacks, and whether the deployment or an administrator must
  * provide them. Pure.
  */
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import type { HostFacts } from './facts.ts'
 
 /** `missing` lists the required paths that do not exist on the host. */
@@ -11,7 +11,7 @@ type MissingPaths = Pick<HostFacts, 'host' | 'missing'>
 /** Returns sorted package names. Empty if the lab leaves installation to the administrator. */
 export function packagesToInstall(
   { host, missing }: MissingPaths,
-  { packages, hosts }: Pick<Rendering, 'packages' | 'hosts'>,
+  { packages, hosts }: Pick<LabRendering, 'packages' | 'hosts'>,
 ): readonly string[] {
   if (packages !== 'install') return []
   const names = requiredPackages(hosts[host]).flatMap(([name, path]) => (missing.includes(path) ? [name] : []))
@@ -19,9 +19,9 @@ export function packagesToInstall(
 }
 
 /** Returns each unmet prerequisite with the command that fixes it. */
-export function unmetNeeds(
+export function findUnmetHostPrerequisites(
   { host, missing }: MissingPaths,
-  bundle: Bundle | undefined,
+  bundle: HostConfigBundle | undefined,
 ): readonly { readonly host: string; readonly what: string; readonly next: string }[] {
   const byHand = bundle?.parts.flatMap(({ needs }) => Object.entries(needs.byHand ?? {})) ?? []
   return missing.map((path) => {
@@ -34,6 +34,6 @@ export function unmetNeeds(
 }
 
 /** Each package's name, and a path that it installs. */
-function requiredPackages(bundle: Bundle | undefined): readonly (readonly [string, string])[] {
+function requiredPackages(bundle: HostConfigBundle | undefined): readonly (readonly [string, string])[] {
   return bundle?.parts.flatMap(({ needs }) => Object.entries(needs.packages)) ?? []
 }

@@ -1,7 +1,7 @@
 /** Finds outdated files from the hosts' own records, for cases in which no rollout was planned. */
-import { compareRenderings } from '../../bundle/compare.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
-import { findDrift } from './assess.ts'
+import { listRenderedFileChanges } from '../../bundle/compare.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { findDriftedFiles } from './assess.ts'
 import type { HostFacts } from './facts.ts'
 
 /** A file that differs from the lab. `service` is null if no service owns it any more. */
@@ -12,14 +12,17 @@ export interface OutdatedFile {
 }
 
 /** Returns the files that have to be added, changed or removed, and those that were edited on the host. */
-export function findOutdatedFiles(facts: ReadonlyMap<string, HostFacts>, target: Rendering): readonly OutdatedFile[] {
+export function findOutdatedFiles(
+  facts: ReadonlyMap<string, HostFacts>,
+  target: LabRendering,
+): readonly OutdatedFile[] {
   const deployed = Object.fromEntries(
     [...facts].flatMap(([host, { manifest }]) => (manifest ? [[host, manifest]] : [])),
   )
   // A rendering does not know which key a host generated, so a different key alone does not count as a change.
-  const changes = compareRenderings({ hosts: deployed }, target).filter(({ before, after }) => before !== after)
+  const changes = listRenderedFileChanges({ hosts: deployed }, target).filter(({ before, after }) => before !== after)
   const changed = new Set(changes.map(({ host, path }) => `${host}:${path}`))
-  const edited = findDrift(facts).filter(({ host, path }) => !changed.has(`${host}:${path}`))
+  const edited = findDriftedFiles(facts).filter(({ host, path }) => !changed.has(`${host}:${path}`))
   const owningService = (host: string, path: string) =>
     target.hosts[host]?.parts.find(({ files }) => files.some((file) => file.path === path))?.service ?? null
   return [...changes, ...edited.map(({ host, path }) => ({ host, path, service: owningService(host, path) }))]

@@ -1,11 +1,11 @@
 /** Finds the files in which a rollout overwrote content that quorate had not written. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import type { Bundle } from '../../bundle/rendering.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import { isSharedFile } from './shared-entries.ts'
-import { findDrift, isForeignFile } from './assess.ts'
+import { isCoManagedFile } from './shared-entries.ts'
+import { findDriftedFiles, wouldOverwriteUnmanagedFile } from './assess.ts'
 import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
-import { findFileManifest } from './bundle-lookup.ts'
+import { findBundleFileByPath } from './bundle-lookup.ts'
 import type { HostFacts } from './facts.ts'
 
 /**
@@ -14,10 +14,10 @@ import type { HostFacts } from './facts.ts'
  */
 export function overwrittenUnmanagedFiles(
   facts: ReadonlyMap<string, HostFacts>,
-  target: PerHost<Bundle>,
+  target: PerHost<HostConfigBundle>,
   steps: readonly Step[],
 ): readonly string[] {
-  const drifted = new Set(findDrift(facts).map(({ host, path }) => `${host}:${path}`))
+  const drifted = new Set(findDriftedFiles(facts).map(({ host, path }) => `${host}:${path}`))
   const changes = steps.flatMap(({ writes }) => writes.flatMap((write) => write.changes))
   return changes
     .filter(({ host, path }) => drifted.has(`${host}:${path}`) || isAdopted(facts, target[host], host, path))
@@ -28,12 +28,12 @@ export function overwrittenUnmanagedFiles(
 /** A file on pmxcfs is managed if any node that shares it has it on record. */
 function isAdopted(
   facts: ReadonlyMap<string, HostFacts>,
-  bundle: Bundle | undefined,
+  bundle: HostConfigBundle | undefined,
   host: string,
   path: string,
 ): boolean {
-  const file = bundle === undefined ? null : findFileManifest(bundle, path)
-  if (file !== null && isSharedFile(file)) return isForeignFile(facts, file, host)
+  const file = bundle === undefined ? null : findBundleFileByPath(bundle, path)
+  if (file !== null && isCoManagedFile(file)) return wouldOverwriteUnmanagedFile(facts, file, host)
   const pathKind = facts.get(host)?.paths[path]?.kind ?? 'absent'
   const managed = hostsSharingPmxcfs(facts, host).flatMap((fact) =>
     fact.managed.filter(({ store }) => fact.host === host || store === 'pmxcfs'),

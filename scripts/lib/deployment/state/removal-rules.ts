@@ -3,13 +3,17 @@
  * say which files the host still needs.
  */
 import type { Renderer } from '../../../../renderers/renderer.ts'
-import type { Bundle, PartManifest, Rendering } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, ServicePartManifest, LabRendering } from '../../bundle/rendering.ts'
 
 /**
  * For each deployed part that is not in `target`, takes the removal actions and the files to keep from the current
  * renderer, using the deployed settings.
  */
-export function refreshRemovalRules(deployed: Rendering, target: Rendering, renderers: readonly Renderer[]): Rendering {
+export function refreshServicePartRemovalRules(
+  deployed: LabRendering,
+  target: LabRendering,
+  renderers: readonly Renderer[],
+): LabRendering {
   const hosts = Object.entries(deployed.hosts).map(([host, bundle]) => {
     const remaining = new Set(target.hosts[host]?.parts.map(({ id }) => id))
     const leaving = bundle.parts.filter(({ id }) => !remaining.has(id))
@@ -27,7 +31,7 @@ type CurrentPart = ReturnType<Renderer['parts']>[number]
 
 /** The parts as the current renderers produce them, by ID. */
 function renderCurrentParts(
-  { host, services }: Bundle,
+  { host, services }: HostConfigBundle,
   leaving: ReadonlySet<string>,
   renderers: readonly Renderer[],
 ): ReadonlyMap<string, CurrentPart> {
@@ -43,7 +47,7 @@ function renderCurrentParts(
   return new Map(parts.map((part) => [part.id, part]))
 }
 
-function applyRemovalRules(part: PartManifest, current: CurrentPart | undefined): PartManifest {
+function applyRemovalRules(part: ServicePartManifest, current: CurrentPart | undefined): ServicePartManifest {
   if (current === undefined) return part
   const staysByPath = new Map(current.files.map(({ path, stays }) => [path, stays]))
   const files = part.files.map((file) => {

@@ -1,23 +1,24 @@
 /**
- * Finds parts that already run on a host although quorate never deployed them, because a change could interrupt them.
+ * Finds service parts that already run on a host although quorate never deployed them. A change could interrupt these
+ * parts.
  */
-import type { PartManifest, Rendering } from '../../bundle/rendering.ts'
+import type { ServicePartManifest, LabRendering } from '../../bundle/rendering.ts'
 import type { HostFacts } from './facts.ts'
-import { findProbeFailures } from '../host/probe.ts'
+import { runProbesAndListFailures } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 
 /** By host, the IDs of parts that are not in its manifest but pass the target's probes. */
-export type RunningPartsByHost = ReadonlyMap<string, ReadonlySet<string>>
+export type RunningServicePartsByHost = ReadonlyMap<string, ReadonlySet<string>>
 
 /**
  * Runs the parts' probes on each reachable host and writes nothing. A part without probes counts as running if any of
  * its files exists.
  */
-export async function findRunningParts(
+export async function findUnmanagedRunningServiceParts(
   session: Session,
   facts: ReadonlyMap<string, HostFacts>,
-  target: Rendering,
-): Promise<RunningPartsByHost> {
+  target: LabRendering,
+): Promise<RunningServicePartsByHost> {
   const existing = [...facts.values()].filter(({ unmade }) => unmade !== true)
   const queries = existing.map(async (fact) => {
     const deployed = new Set(fact.manifest?.parts.map(({ id }) => id))
@@ -35,10 +36,10 @@ export async function findRunningParts(
 async function isRunning(
   session: Session,
   { host, paths }: HostFacts,
-  { files, probe }: PartManifest,
+  { files, probe }: ServicePartManifest,
 ): Promise<boolean> {
   if (probe.length === 0) return files.some(({ path }) => paths[path]?.kind === 'file')
-  return (await findProbeFailures(host, session, probe)).length === 0
+  return (await runProbesAndListFailures(host, session, probe)).length === 0
 }
 
 /** "corosync" and "corosync.unit" form one member, so neither counts as running without the other. */

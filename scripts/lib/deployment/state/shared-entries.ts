@@ -1,101 +1,114 @@
 /**
- * Handles quorate's entries in files that other programs also write: reads them from the hosts and merges ours into the
- * file.
+ * Handles co-managed files, which other programs also write. Reads them from the hosts and merges quorate's entries
+ * into them.
  */
 import { createHash } from 'node:crypto'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
-import { parseConfigEntries, sharedFileFormat } from '../../bundle/entries/format.ts'
-import { isSameFilePath } from '../../bundle/guest-config.ts'
+import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../../bundle/entries/format.ts'
+import { isSamePathIgnoringGuestNode } from '../../bundle/guest-config.ts'
 import { haveSameManagedFields } from '../../bundle/entries/merge-entry.ts'
-import { mergeSharedFile, type DeployedEntryVersions } from '../../bundle/entries/merge-file.ts'
-import type { Bundle, FileManifest } from '../../bundle/rendering.ts'
+import { mergeIntoSharedConfigFile, type DeployedConfigEntryVersions } from '../../bundle/entries/merge-file.ts'
+import type { HostConfigBundle, ManagedFileMetadata } from '../../bundle/rendering.ts'
 import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
-import { findFileManifest } from './bundle-lookup.ts'
-import { inspectFiles } from './inspect.ts'
+import { findBundleFileByPath } from './bundle-lookup.ts'
+import { inspectFilesOnHost } from './inspect.ts'
 import type { HostFacts, ManagedFileStatus } from './facts.ts'
 import type { Session } from '../host/session.ts'
 
-/** A shared file as it currently is on a host. */
-export interface LiveSharedFile {
+/** A file that other programs also write, as it currently is on a host. */
+export interface CoManagedFileOnHost {
   /** One character per byte. Empty if the file does not exist. */
   readonly text: string
   /** The names of the entries that were deployed to this file earlier. */
   readonly names: ReadonlySet<string>
-  /** The deployed texts of those entries. */
-  readonly previous?: DeployedEntryVersions
+  /** The text of each entry that was deployed to this file earlier. */
+  readonly previous?: DeployedConfigEntryVersions
 }
 
-export type SharedFileManifest = FileManifest & { readonly own: EntryOwnership }
+export type CoManagedFileManifest = ManagedFileMetadata & { readonly own: EntryOwnership }
 
-export function isSharedFile(file: FileManifest): file is SharedFileManifest {
+export function isCoManagedFile(file: ManagedFileMetadata): file is CoManagedFileManifest {
   return file.own !== undefined
 }
 
 /** Whether the file is created by another program. Until it exists, it is neither written nor reported as missing. */
-export function waitsForFileCreation(file: FileManifest | null): boolean {
+export function isFileCreatedByOtherProgram(file: ManagedFileMetadata | null): boolean {
   return file?.own?.by === 'keys' && file.own.waits === true
 }
 
-/** Returns the desired content of the whole file. With `leaves`, our entries are removed instead. */
-export function desiredSharedContent(
-  file: SharedFileManifest,
-  live: LiveSharedFile,
+/**
+ * Returns the desired content of the whole file. If `leaves` is true, quorate's entries are removed instead of merged
+ * in.
+ */
+export function mergeEntriesIntoCoManagedFile(
+  file: CoManagedFileManifest,
+  live: CoManagedFileOnHost,
   leaves: 'leaves' | null = null,
 ): Buffer {
   const ours = leaves === null ? fileEntries(file) : new Map<string, string>()
-  const names = new Set([...live.names, ...(leaves === null ? affectedEntryNames(file) : fileEntries(file).keys())])
-  const previous = leaves === null ? live.previous : managedEntryVersions(file, live)
-  return Buffer.from(mergeSharedFile(sharedFileFormat(file.own), live.text, names, ours, previous), 'latin1')
+  const names = new Set([
+    ...live.names,
+    ...(leaves === null ? managedAndReplacedEntryNames(file) : fileEntries(file).keys()),
+  ])
+  const previous = leaves === null ? live.previous : deployedAndDesiredEntryTexts(file, live)
+  return Buffer.from(
+    mergeIntoSharedConfigFile(selectSharedConfigFileFormat(file.own), live.text, names, ours, previous),
+    'latin1',
+  )
 }
 
-export function liveSharedFile(
+export function currentCoManagedFileOnHost(
   facts: ReadonlyMap<string, HostFacts>,
   host: string,
-  file: FileManifest,
-): LiveSharedFile {
+  file: ManagedFileMetadata,
+): CoManagedFileOnHost {
   const { path, store, own } = file
   const goes = own?.by === 'keys' ? own.goes : undefined
   const isManagedEntry = (name: string) =>
     goes === undefined || fileEntries(file).has(name) || goes.some((prefix) => name.startsWith(prefix))
   const hosts = store === 'pmxcfs' ? hostsSharingPmxcfs(facts, host) : [facts.get(host)]
-  const written = hosts.filter((fact) => fact?.managed.some((item) => isSameFilePath(item.path, path)))
+  const written = hosts.filter((fact) => fact?.managed.some((item) => isSamePathIgnoringGuestNode(item.path, path)))
   const files = written.flatMap((fact) => findSharedFiles(fact?.manifest, path))
   const previous = entryVersions(files, isManagedEntry)
   return { text: facts.get(host)?.texts[path] ?? '', names: new Set(previous.keys()), previous }
 }
 
 function entryVersions(
-  files: readonly FileManifest[],
+  files: readonly ManagedFileMetadata[],
   isManagedEntry: (name: string) => boolean = () => true,
-): DeployedEntryVersions {
+): DeployedConfigEntryVersions {
   const versions = new Map<string, readonly string[]>()
   for (const [name, text] of files.flatMap((file) => [...fileEntries(file)]))
     if (isManagedEntry(name)) versions.set(name, [...new Set([...(versions.get(name) ?? []), text])])
   return versions
 }
 
-/** Our entries, both as deployed and as in `file`. */
-export function managedEntryVersions(
-  file: FileManifest,
-  { previous = new Map() }: Pick<LiveSharedFile, 'previous'>,
-): DeployedEntryVersions {
+/** Returns the texts of quorate's entries by name: the deployed versions, followed by the version in `file`. */
+export function deployedAndDesiredEntryTexts(
+  file: ManagedFileMetadata,
+  { previous = new Map() }: Pick<CoManagedFileOnHost, 'previous'>,
+): DeployedConfigEntryVersions {
   const current = [...fileEntries(file)].map(([name, text]) => [name, [...(previous.get(name) ?? []), text]] as const)
   return new Map([...previous, ...current])
 }
 
-/** The names of our entries and of those that ours replace. */
-export function affectedEntryNames(file: SharedFileManifest): readonly string[] {
+/** The names of quorate's entries and of the existing entries that they replace. */
+export function managedAndReplacedEntryNames(file: CoManagedFileManifest): readonly string[] {
   return [...fileEntries(file).keys(), ...Object.keys(replacedSections(file.own))]
 }
 
 /**
- * Returns the foreign entries that have one of our names but a different value for one of our settings, and those that
- * ours would replace although they list additional items.
+ * Returns the entries that quorate did not write and would damage:
+ * - entries that have the name of a managed entry, but a different value for a managed setting
+ * - entries that a managed entry would replace, although they list additional items
  */
-export function conflictingEntries(file: SharedFileManifest, { text, names }: LiveSharedFile): readonly string[] {
+export function findConflictingUnmanagedEntries(
+  file: CoManagedFileManifest,
+  { text, names }: CoManagedFileOnHost,
+): readonly string[] {
   if (file.own.by === 'keys' && file.own.goes !== undefined) return []
-  const format = sharedFileFormat(file.own)
-  const [ours, existing] = [fileEntries(file), parseConfigEntries(format, text)]
+  const format = selectSharedConfigFileFormat(file.own)
+  const [ours, existing] = [fileEntries(file), parseSharedConfigFileEntries(format, text)]
   const conflicting = [...ours].flatMap(([name, wanted]) => {
     const actual = existing.get(name)
     return actual === undefined || names.has(name) || haveSameManagedFields(format, actual, wanted, [wanted])
@@ -131,15 +144,15 @@ function propertyItems(section: string, property: string): readonly string[] {
  * Whether two versions of the file agree on the named entries. For an entry in `ours`, only the settings listed there
  * are compared.
  */
-export function hasSameEntries(
+export function haveSameConfigFileEntries(
   own: EntryOwnership,
   textA: string,
   textB: string,
   names: Iterable<string>,
-  ours: DeployedEntryVersions,
+  ours: DeployedConfigEntryVersions,
 ): boolean {
-  const format = sharedFileFormat(own)
-  const [a, b] = [parseConfigEntries(format, textA), parseConfigEntries(format, textB)]
+  const format = selectSharedConfigFileFormat(own)
+  const [a, b] = [parseSharedConfigFileEntries(format, textA), parseSharedConfigFileEntries(format, textB)]
   return [...names].every((name) => {
     const [first, second] = [a.get(name), b.get(name)]
     if (first === undefined || second === undefined) return first === second
@@ -148,17 +161,17 @@ export function hasSameEntries(
 }
 
 /** Formats our entries in the file's own syntax. */
-export function formatManagedEntries(file: SharedFileManifest): string {
-  return sharedFileFormat(file.own).print([...fileEntries(file)])
+export function formatManagedConfigEntries(file: CoManagedFileManifest): string {
+  return selectSharedConfigFileFormat(file.own).print([...fileEntries(file)])
 }
 
 /**
  * Formats the named entries of `text`, and hides the value of any setting whose name contains "password", "secret" or
  * "token".
  */
-export function formatRedactedEntries(own: EntryOwnership, text: string, names: ReadonlySet<string>): string {
-  const format = sharedFileFormat(own)
-  const shown = [...parseConfigEntries(format, text)]
+export function formatRedactedConfigEntries(own: EntryOwnership, text: string, names: ReadonlySet<string>): string {
+  const format = selectSharedConfigFileFormat(own)
+  const shown = [...parseSharedConfigFileEntries(format, text)]
     .filter(([name]) => names.has(name))
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
   return format.print(shown).replaceAll(/^(\s*\S*(?:password|secret|token)\S*?:?[ \t]+)\S.*$/gim, '$1<not shown>')
@@ -173,26 +186,28 @@ export function sha256Hex(bytes: Buffer): string {
  * entries. This marks such a file as intact if our entries are unchanged. It also drops pmxcfs files that are no longer
  * in the manifest, because they were removed through another host.
  */
-export async function recheckSharedFiles(session: Session, facts: HostFacts): Promise<HostFacts> {
+export async function recheckDriftInCoManagedFiles(session: Session, facts: HostFacts): Promise<HostFacts> {
   const { host, manifest } = facts
   if (manifest === null) return facts
   const sharedFile = ({ path }: ManagedFileStatus) => findSharedFiles(manifest, path)[0]
   const isObsolete = ({ path, store, intact }: ManagedFileStatus) => {
-    const file = findFileManifest(manifest, path)
-    return store === 'pmxcfs' && (file === null || (intact === 'missing' && waitsForFileCreation(file)))
+    const file = findBundleFileByPath(manifest, path)
+    return store === 'pmxcfs' && (file === null || (intact === 'missing' && isFileCreatedByOtherProgram(file)))
   }
   const managed = facts.managed.filter((item) => !isObsolete(item))
   const edited = managed.filter((item) => item.intact === 'edited' && sharedFile(item) !== undefined)
   const missing = edited.map(({ path }) => path).filter((path) => facts.texts[path] === undefined)
   const texts =
-    missing.length === 0 ? facts.texts : { ...facts.texts, ...(await inspectFiles(host, session, [], missing)).texts }
+    missing.length === 0
+      ? facts.texts
+      : { ...facts.texts, ...(await inspectFilesOnHost(host, session, [], missing)).texts }
   const isIntact = (item: ManagedFileStatus) => {
     const file = sharedFile(item)
     if (file === undefined || item.intact !== 'edited') return false
-    return hasSameEntries(
+    return haveSameConfigFileEntries(
       file.own,
       texts[item.path] ?? '',
-      formatManagedEntries(file),
+      formatManagedConfigEntries(file),
       fileEntries(file).keys(),
       entryVersions([file]),
     )
@@ -200,11 +215,11 @@ export async function recheckSharedFiles(session: Session, facts: HostFacts): Pr
   return { ...facts, texts, managed: managed.map((item) => (isIntact(item) ? { ...item, intact: 'yes' } : item)) }
 }
 
-function findSharedFiles(bundle: Bundle | null | undefined, path: string): readonly SharedFileManifest[] {
-  const file = bundle === null || bundle === undefined ? null : findFileManifest(bundle, path)
-  return file !== null && isSharedFile(file) ? [file] : []
+function findSharedFiles(bundle: HostConfigBundle | null | undefined, path: string): readonly CoManagedFileManifest[] {
+  const file = bundle === null || bundle === undefined ? null : findBundleFileByPath(bundle, path)
+  return file !== null && isCoManagedFile(file) ? [file] : []
 }
 
-function fileEntries({ entries = {} }: FileManifest): ReadonlyMap<string, string> {
+function fileEntries({ entries = {} }: ManagedFileMetadata): ReadonlyMap<string, string> {
   return new Map(Object.entries(entries))
 }

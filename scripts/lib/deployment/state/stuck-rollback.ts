@@ -9,7 +9,7 @@ export function describeRollbackRetries(host: string, { retrySeconds }: StuckRol
   return `${host} retries every ${retrySeconds < 120 ? `${retrySeconds} s` : `${retrySeconds / 60} min`}`
 }
 
-export function describeStuckHost({ on }: StuckRollback): string {
+export function describeHostWithStuckRollback({ on }: StuckRollback): string {
   if (on === 'state') return 'its files and units are restored, but its runtime state is not'
   return on === 'units'
     ? 'all its files are restored, and all other units are running with them'

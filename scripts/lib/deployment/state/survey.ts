@@ -1,21 +1,21 @@
 /** Inspects all hosts concurrently and decides whether a deployment may start. */
 import pLimit from 'p-limit'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
-import { FailureError, type Failure, nothingChanged } from '../../failure.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { FailureError, type Failure, nothingChangedMessage } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { isSharedFile, recheckSharedFiles } from './shared-entries.ts'
-import { ReachableHostError } from '../ssh/reachable-host-error.ts'
-import { applyGuestRenames } from './guest-edits.ts'
-import { emptyInspectionQuery, inspectHost, type InspectionQuery } from './inspect.ts'
+import { isCoManagedFile, recheckDriftInCoManagedFiles } from './shared-entries.ts'
+import { HostRespondedButUnusableError } from '../ssh/reachable-host-error.ts'
+import { applyGuestRenamesToFacts } from './guest-edits.ts'
+import { emptyHostInspectionQuery, inspectHost, type HostInspectionQuery } from './inspect.ts'
 import type { HostFacts } from './facts.ts'
-import { HostRefusal } from '../host/host-refusal.ts'
+import { HostRefusedCallError } from '../host/host-refusal.ts'
 import type { Session } from '../host/session.ts'
-import { packagesToInstall, unmetNeeds } from './needs.ts'
-import { findFileSerial, type FileSerial } from './desired-file.ts'
-import { HostKeyError, pinHostKeysHint } from '../ssh/connect-errors.ts'
+import { packagesToInstall, findUnmetHostPrerequisites } from './needs.ts'
+import { findFileSerialNumber, type FileSerialNumber } from './desired-file.ts'
+import { UntrustedSshHostKeyError, pinHostKeysHint } from '../ssh/connect-errors.ts'
 
-export interface HostSurvey {
+export interface HostInspectionResults {
   readonly facts: ReadonlyMap<string, HostFacts>
   /** Hosts that could not be inspected, with the reason. */
   readonly unreachable: ReadonlyMap<string, string>
@@ -23,19 +23,21 @@ export interface HostSurvey {
    * The hosts in `unreachable` that did respond, with an error that says how to regain access. They must not be treated
    * as lost.
    */
-  readonly reachableErrors: ReadonlyMap<string, ReachableHostError>
+  readonly reachableErrors: ReadonlyMap<string, HostRespondedButUnusableError>
 }
 
 /** Limits both the hosts queried and the connections opened at the same time. */
 export const maxConcurrentHosts = 32
-/** With less free space, a generation might not fit. */
+/** With less free space, a generation (one deployed version of the host's files) might not fit. */
 const minFreeKib = 16 * 1024
 
 /**
- * Returns, sorted, the hosts that get files, those in `previouslyManaged`, which may still have some, and all nodes,
- * because they hold the lease.
+ * Returns these hosts, sorted:
+ * - the hosts that get files
+ * - the hosts in `previouslyManaged`, which may still have files
+ * - all nodes, because they store the deployment lock
  */
-export function hostsToInspect(target: Rendering, previouslyManaged: readonly string[] = []): readonly string[] {
+export function hostsToInspect(target: LabRendering, previouslyManaged: readonly string[] = []): readonly string[] {
   const previous = new Set(previouslyManaged)
   return Object.values(target.hosts)
     .filter(({ host, kind, parts, way }) => {
@@ -46,56 +48,63 @@ export function hostsToInspect(target: Rendering, previouslyManaged: readonly st
     .toSorted()
 }
 
-export async function surveyHosts(session: Session, target: Rendering, hosts: readonly string[]): Promise<HostSurvey> {
+export async function inspectHostsConcurrently(
+  session: Session,
+  target: LabRendering,
+  hosts: readonly string[],
+): Promise<HostInspectionResults> {
   const limit = pLimit(maxConcurrentHosts)
   const facts = new Map<string, HostFacts>()
   const unreachable = new Map<string, string>()
-  const reachableErrors = new Map<string, ReachableHostError>()
+  const reachableErrors = new Map<string, HostRespondedButUnusableError>()
   await Promise.all(
     hosts.map((host) =>
       limit(async () => {
         try {
           facts.set(
             host,
-            await recheckSharedFiles(session, await inspectHost(host, session, buildInspectionQuery(target, host))),
+            await recheckDriftInCoManagedFiles(
+              session,
+              await inspectHost(host, session, buildInspectionQuery(target, host)),
+            ),
           )
         } catch (error) {
           if (!(error instanceof FailureError) || error.exit === 5) throw error
           unreachable.set(host, error.failure.what)
-          if (error instanceof ReachableHostError) reachableErrors.set(host, error)
+          if (error instanceof HostRespondedButUnusableError) reachableErrors.set(host, error)
         }
       }),
     ),
   )
   const inOrder = [...facts].toSorted(([a], [b]) => (a < b ? -1 : 1))
-  return { facts: applyGuestRenames(new Map(inOrder), target), unreachable, reachableErrors }
+  return { facts: applyGuestRenamesToFacts(new Map(inOrder), target), unreachable, reachableErrors }
 }
 
 /** The files that contain a serial number, which may only increase. */
-export function serialsByPath(target: Rendering): Readonly<Record<string, FileSerial>> {
+export function fileSerialNumbersByPath(target: LabRendering): Readonly<Record<string, FileSerialNumber>> {
   const files = Object.values(target.hosts).flatMap(bundleFiles)
   return Object.fromEntries(
     files.flatMap((file) => {
-      const serial = findFileSerial(target.contents[file.content] ?? [])
+      const serial = findFileSerialNumber(target.contents[file.content] ?? [])
       return serial === null ? [] : [[file.path, serial] as const]
     }),
   )
 }
 
-function buildInspectionQuery(target: Rendering, host: string): InspectionQuery {
+function buildInspectionQuery(target: LabRendering, host: string): HostInspectionQuery {
   const bundle = target.hosts[host]
-  if (bundle === undefined) return emptyInspectionQuery
+  if (bundle === undefined) return emptyHostInspectionQuery
   const paths = new Set(bundleFiles(bundle).map(({ path }) => path))
   const needs = bundle.parts.flatMap(({ needs: item }) => [
     ...Object.values(item.packages),
     ...item.directories,
     ...Object.keys(item.byHand ?? {}),
   ])
-  const serials = Object.entries(serialsByPath({ ...target, hosts: { [host]: bundle } }))
+  const serials = Object.entries(fileSerialNumbersByPath({ ...target, hosts: { [host]: bundle } }))
   return {
     paths: [...paths].toSorted(),
     texts: bundleFiles(bundle)
-      .filter(isSharedFile)
+      .filter(isCoManagedFile)
       .map(({ path }) => path),
     needs: [...new Set(needs)].toSorted(),
     ...(target.packages === 'install' ? { packages: packagesByPath(bundle) } : {}),
@@ -109,32 +118,32 @@ function buildInspectionQuery(target: Rendering, host: string): InspectionQuery 
   }
 }
 
-function packagesByPath({ parts }: Bundle): Readonly<Record<string, string>> {
+function packagesByPath({ parts }: HostConfigBundle): Readonly<Record<string, string>> {
   return Object.fromEntries(
     parts.flatMap(({ needs }) => Object.entries(needs.packages).map(([name, path]) => [path, name])),
   )
 }
 
-function hostGeneratedKeyIds({ secrets }: Rendering, bundle: Bundle): readonly Id[] {
+function hostGeneratedKeyIds({ secrets }: LabRendering, bundle: HostConfigBundle): readonly Id[] {
   const ids = new Set(bundleFiles(bundle).flatMap((file) => Object.keys(file.secrets)))
   return [...ids].filter((id) => secrets[id]?.madeOn === bundle.host).toSorted()
 }
 
-function bundleFiles(bundle: Bundle) {
+function bundleFiles(bundle: HostConfigBundle) {
   return bundle.parts.flatMap(({ files }) => files)
 }
 
 /** Throws a FailureError if any host is not ready for a deployment. The error covers all affected hosts at once. */
-export function refuseUnreadyHosts(
-  { facts, unreachable, reachableErrors }: HostSurvey,
-  target: Rendering,
+export function refuseHostsNotReadyToDeploy(
+  { facts, unreachable, reachableErrors }: HostInspectionResults,
+  target: LabRendering,
   without: readonly string[],
 ): void {
   const failed = [...unreachable].filter(([host]) => !without.includes(host)).toSorted(([a], [b]) => (a < b ? -1 : 1))
   const silent = failed.filter(([host]) => !reachableErrors.has(host)).map(([host]) => host)
   if (failed.length > 0)
     throw unreadyError(
-      // A host that did answer has the more specific cause.
+      // Prefer the error of a host that did respond, because its cause is more specific.
       failed.flatMap(([host]) => reachableErrors.get(host) ?? [])[0]?.failure.code ?? 'host-unreachable',
       failed.map(([host, what]) => ({ host, what })),
       [
@@ -161,7 +170,7 @@ export function refuseUnreadyHosts(
   // Skip hosts that are about to get packages, because those may provide the other missing paths.
   const missing = [...facts.values()]
     .filter((item) => packagesToInstall(item, target).length === 0)
-    .flatMap((item) => unmetNeeds(item, target.hosts[item.host]))
+    .flatMap((item) => findUnmetHostPrerequisites(item, target.hosts[item.host]))
   if (missing.length > 0)
     throw unreadyError(
       'prerequisite-missing',
@@ -179,10 +188,12 @@ export function refuseUnreadyHosts(
 }
 
 /** How to regain access to hosts that responded with an error. */
-function reachableHostRemedies(errors: readonly ReachableHostError[]): readonly string[] {
-  const refusing = errors.filter((error) => error instanceof HostRefusal).map(({ failure }) => failure.where)
-  const unpinned = errors.filter((error) => error instanceof HostKeyError)
-  const others = errors.filter((error) => !(error instanceof HostRefusal || error instanceof HostKeyError))
+function reachableHostRemedies(errors: readonly HostRespondedButUnusableError[]): readonly string[] {
+  const refusing = errors.filter((error) => error instanceof HostRefusedCallError).map(({ failure }) => failure.where)
+  const unpinned = errors.filter((error) => error instanceof UntrustedSshHostKeyError)
+  const others = errors.filter(
+    (error) => !(error instanceof HostRefusedCallError || error instanceof UntrustedSshHostKeyError),
+  )
   return [
     ...(refusing.length === 0
       ? []
@@ -193,7 +204,7 @@ function reachableHostRemedies(errors: readonly ReachableHostError[]): readonly 
 }
 
 /** An unreachable guest may be stopped or may never have been created, and the two cases look the same from here. */
-function unreachableHostRemedy(hosts: readonly string[], target: Rendering): string {
+function unreachableHostRemedy(hosts: readonly string[], target: LabRendering): string {
   const guests = hosts.filter((host) => target.hosts[host]?.kind === 'guest')
   const nodes = hosts.filter((host) => !guests.includes(host))
   const remedies = [
@@ -225,7 +236,7 @@ function unreadyError(
     code,
     what: problems.map(({ what }) => what).join('; '),
     where: [...new Set(problems.map(({ host }) => host))].join(', '),
-    now: nothingChanged,
+    now: nothingChangedMessage,
     next: `${[...new Set(remedies)].join('; ')}; then deploy again${alternative}`,
   }
   return new FailureError(failure, 4)

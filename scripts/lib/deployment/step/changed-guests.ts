@@ -1,17 +1,17 @@
 /** Handles the guests that a step restarts or readdresses, and preserves quorate's SSH access to them. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import { routeEndpoints, hasGuestLostAddress, type SshEndpoint } from '../../bundle/ssh-endpoint.ts'
-import type { Bundle } from '../../bundle/rendering.ts'
+import { listSshRouteEndpoints, hasGuestSshAddressBeenRemoved, type SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
-import type { MergedStep } from '../../rollout/steps/merge-steps.ts'
-import type { GroupView } from '../groups/group-health.ts'
-import { disableHostKeyRegeneration, saveVmHostKeys } from '../proxmox-guests/vm-host-keys.ts'
-import { runBatchedCommands } from '../host/probe.ts'
+import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
+import type { GroupHealthCheckSpec } from '../groups/group-health.ts'
+import { disableHostKeyRegeneration, saveVmSshHostKeysOnNode } from '../proxmox-guests/vm-host-keys.ts'
+import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import { currentRolloutPosition, type RolloutState } from './rollout-state.ts'
-import type { SharedFileWrite } from './files/concurrent-writes.ts'
+import type { CoManagedFileWrite } from './files/concurrent-writes.ts'
 
-export interface ChangedGuest {
+export interface RestartedOrReaddressedGuest {
   readonly host: string
   readonly vmid: number
   /**
@@ -23,10 +23,10 @@ export interface ChangedGuest {
   readonly units: readonly string[]
 }
 
-export function findChangedGuests(
+export function findRestartedOrReaddressedGuests(
   { target, facts }: RolloutState,
-  { restarts = [], readdresses = [] }: MergedStep,
-): readonly ChangedGuest[] {
+  { restarts = [], readdresses = [] }: MergedRolloutStep,
+): readonly RestartedOrReaddressedGuest[] {
   return [...new Set([...restarts, ...readdresses.map(({ guest }) => guest)])].flatMap((host) => {
     const route = target.hosts[host]?.way
     if (route?.guest === undefined) return []
@@ -34,13 +34,13 @@ export function findChangedGuests(
       change.guest === host && change.loses.length > 0 ? change.gains : [],
     )
     const isRunning = restarts.includes(host) || facts.has(host)
-    const opens = isRunning ? routeEndpoints(route).filter(({ address }) => gains.includes(address)) : []
+    const opens = isRunning ? listSshRouteEndpoints(route).filter(({ address }) => gains.includes(address)) : []
     // One endpoint is enough, because the node may have no IPv6 address in that network.
     return { host, vmid: route.guest.vmid, opens: opens.slice(0, 1), units: listGuestUnits(target.hosts[host]) }
   })
 }
 
-function listGuestUnits(bundle: Bundle | undefined): readonly string[] {
+function listGuestUnits(bundle: HostConfigBundle | undefined): readonly string[] {
   const acts = bundle?.parts.flatMap(({ files }) => files.flatMap(({ onChange }) => onChange.acts)) ?? []
   return [...new Set(acts.flatMap((act) => ('unit' in act && !['stop', 'disable'].includes(act.do) ? [act.unit] : [])))]
 }
@@ -52,9 +52,12 @@ const restartFailedScript =
  * Restarts services that could not bind their address because they were rolled back while the guest had a different
  * one. The step's probes show whether the restart helped.
  */
-export async function restartFailedUnits(session: Session, { host, opens, units }: ChangedGuest): Promise<void> {
+export async function restartFailedGuestUnits(
+  session: Session,
+  { host, opens, units }: RestartedOrReaddressedGuest,
+): Promise<void> {
   if (opens.length === 0 || units.length === 0) return
-  await runBatchedCommands(host, session, [['sh', '-c', restartFailedScript, 'sh', ...units]]).catch(
+  await runBatchedHostCommands(host, session, [['sh', '-c', restartFailedScript, 'sh', ...units]]).catch(
     (error: unknown) => {
       if (!(error instanceof FailureError)) throw error
     },
@@ -65,32 +68,35 @@ export async function restartFailedUnits(session: Session, { host, opens, units 
  * The group members on guests that lose an address. They may already be down because of that address, and the step
  * interrupts them anyway.
  */
-export function readdressedMembers({ readdresses = [], interrupts }: MergedStep): readonly Id[] {
+export function groupMembersOnReaddressedGuests({ readdresses = [], interrupts }: MergedRolloutStep): readonly Id[] {
   return readdresses.flatMap(({ guest, loses }) =>
     loses.length === 0 ? [] : interrupts.filter((id) => id.endsWith(`@${guest}`)),
   )
 }
 
 /** The names of the guests that the node did not restart because they are stopped. */
-export function stoppedGuestNames(guests: readonly ChangedGuest[], vmids: readonly number[]): readonly string[] {
+export function stoppedGuestNames(
+  guests: readonly RestartedOrReaddressedGuest[],
+  vmids: readonly number[],
+): readonly string[] {
   return guests.flatMap(({ host, vmid }) => (vmids.includes(vmid) ? [host] : []))
 }
 
-export interface ReconfiguredVm {
+export interface VmWithChangedNics {
   readonly host: string
   readonly vmid: number
-  /** The node that changes its configuration. */
+  /** The node that changes the VM's configuration. */
   readonly node: string
 }
 
 /**
- * Finds the VMs with `create` whose NICs these files change. cloud-init treats them as new instances at their next
- * boot.
+ * Finds the quorate-created VMs whose NICs the given files change. cloud-init treats such a VM as a new instance at its
+ * next boot.
  */
-export function findReconfiguredVms(
+export function findVmsWithChangedNics(
   { target, facts }: RolloutState,
-  files: readonly SharedFileWrite[],
-): readonly ReconfiguredVm[] {
+  files: readonly CoManagedFileWrite[],
+): readonly VmWithChangedNics[] {
   const nics = (text = '') =>
     text
       .match(/^card\/.*/gm)
@@ -106,29 +112,29 @@ export function findReconfiguredVms(
 }
 
 /**
- * Skips an unreachable VM, so that one that is powered off or whose wrong address is being fixed does not block the
- * step.
+ * An unreachable VM is skipped so that it does not block the step. The VM may be powered off, or the step may be fixing
+ * its wrong address.
  */
-export async function preserveHostKeys(session: Session, vm: ReconfiguredVm): Promise<void> {
-  const isReachable = await runBatchedCommands(vm.host, session, [['true']]).then(
+export async function preserveVmSshHostKeys(session: Session, vm: VmWithChangedNics): Promise<void> {
+  const isReachable = await runBatchedHostCommands(vm.host, session, [['true']]).then(
     () => true,
     () => false,
   )
   if (!isReachable) return
   await disableHostKeyRegeneration(session, vm.host)
-  await saveVmHostKeys(session, vm.host, vm)
+  await saveVmSshHostKeysOnNode(session, vm.host, vm)
 }
 
 /**
  * Omits the probes that depend on a guest whose address changes, until both that guest and the member have their new
  * files.
  */
-export function omitMovedPeerProbes(view: GroupView, state: RolloutState): GroupView {
+export function omitProbesOfReaddressedGuests(view: GroupHealthCheckSpec, state: RolloutState): GroupHealthCheckSpec {
   const { before, target, formerWays = {}, rollout } = state
   const planned = rollout.waves.flat().flatMap(({ readdresses = [] }) => readdresses)
   const hasMoved = (guest: string) =>
     planned.some((change) => change.guest === guest && change.loses.length > 0) ||
-    hasGuestLostAddress(before[guest]?.way ?? formerWays[guest], target.hosts[guest]?.way)
+    hasGuestSshAddressBeenRemoved(before[guest]?.way ?? formerWays[guest], target.hosts[guest]?.way)
   if (!view.members.some(({ up }) => up.some(({ peers = [] }) => peers.some(hasMoved)))) return view
   const position = currentRolloutPosition(state)
   const members = view.members.map((member) => {

@@ -3,10 +3,13 @@ import type { Session } from '../host/session.ts'
 import type { Clock } from '../clock.ts'
 import type { DeployEventListener } from '../event.ts'
 
-export interface StepContext {
+export interface RolloutStepContext {
   readonly session: Session
   readonly clock: Clock
   readonly report: DeployEventListener
-  /** Called when everything that a step changed is healthy and only the soak remains. */
+  /**
+   * Called when everything that a step changed is healthy, and only the soak (the wait that shows it stays healthy)
+   * remains.
+   */
   readonly soaks?: () => void
 }

@@ -1,7 +1,7 @@
 /** Computes how long a step may stay unconfirmed before each host rolls it back automatically. */
 import type { Probe } from '../../../../renderers/renderer.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import type { GroupView } from '../groups/group-health.ts'
+import type { GroupHealthCheckSpec } from '../groups/group-health.ts'
 
 /**
  * The maximum deadline while HA is armed. pve-ha's watchdog resets a node about 60 s after quorum is lost, and its last
@@ -11,19 +11,19 @@ import type { GroupView } from '../groups/group-health.ts'
 const haDeadlineSeconds = 24
 
 /**
- * Extra time for new connections and for the host script. It is longer if no watchdog runs, because then only a busy
- * host uses it up.
+ * Extra time for new connections and for the host script. The reserve is larger if no HA watchdog runs. That costs
+ * little, because only a busy host uses all of it.
  */
 const reserveSeconds = 15
 const haReserveSeconds = 8
 
 /** The minimum time reserved for the confirmation. */
-export const confirmReserveSeconds = 3
+export const secondsReservedForStepConfirm = 3
 
 /** A single or merged step. */
 type TimedStep = Omit<Step, 'service' | 'part'>
 
-export type StepDeadline =
+export type StepRollbackDeadline =
   /**
    * `seconds` is the time from arming until the timer fires. `soak` is the part of it during which the groups must stay
    * stable.
@@ -31,9 +31,9 @@ export type StepDeadline =
   | { readonly kind: 'armed'; readonly seconds: number; readonly soak: number }
   | { readonly kind: 'refused'; readonly why: string }
 
-export interface StepDeadlineOptions {
+export interface StepRollbackDeadlineOptions {
   /** The health checks of the changed hosts and of the groups. */
-  readonly views: readonly GroupView[]
+  readonly views: readonly GroupHealthCheckSpec[]
   /** The hosts whose watchdog may reset them if quorum is lost. */
   readonly fencing: readonly string[]
   /** The speed factor of the clock. */
@@ -47,10 +47,10 @@ export interface StepDeadlineOptions {
  * probes wait concurrently. Within a group, only the probes of members that the step changes or interrupts are
  * considered.
  */
-export function computeStepDeadline(
+export function computeStepRollbackDeadline(
   step: TimedStep,
-  { views, fencing, pace, guestSeconds = 0 }: StepDeadlineOptions,
-): StepDeadline {
+  { views, fencing, pace, guestSeconds = 0 }: StepRollbackDeadlineOptions,
+): StepRollbackDeadline {
   const soak = Math.max(0, ...views.map(({ group }) => group.soakSeconds))
   const probeSeconds = Math.max(0, ...awaitedProbes(step, views).map((probe) => probe.withinSeconds))
   const paceAllowance = (pace - 1) * 0.8
@@ -60,13 +60,13 @@ export function computeStepDeadline(
     return { kind: 'armed', seconds: Math.ceil(needed + reserveSeconds), soak }
   const seconds = Math.ceil(needed + haReserveSeconds)
   if (seconds <= haDeadlineSeconds) return { kind: 'armed', seconds, soak }
-  if (step.maxSeconds + soak + confirmReserveSeconds <= haDeadlineSeconds)
+  if (step.maxSeconds + soak + secondsReservedForStepConfirm <= haDeadlineSeconds)
     return { kind: 'armed', seconds: haDeadlineSeconds, soak }
   const names = atRisk.map(({ group }) => group).join(', ')
-  const sum = `units ${step.maxSeconds} s, soak ${soak} s, confirmation ${confirmReserveSeconds} s`
+  const sum = `units ${step.maxSeconds} s, soak ${soak} s, confirmation ${secondsReservedForStepConfirm} s`
   return {
     kind: 'refused',
-    why: `HA is armed on ${fencing.join(', ')}, so a step that may interrupt ${names} must be confirmed or start rolling back within ${haDeadlineSeconds} s, but this step needs ${step.maxSeconds + soak + confirmReserveSeconds} s (${sum})`,
+    why: `HA is armed on ${fencing.join(', ')}, so a step that may interrupt ${names} must be confirmed or start rolling back within ${haDeadlineSeconds} s, but this step needs ${step.maxSeconds + soak + secondsReservedForStepConfirm} s (${sum})`,
   }
 }
 
@@ -76,14 +76,14 @@ export function isQuorumAtRisk(step: TimedStep): boolean {
 }
 
 /**
- * Layer 8 (cluster membership) always counts. A correct change loses no vote, but a wrong one loses all votes on all
- * hosts at once.
+ * A step in layer 8 (cluster membership) always puts its quorums at risk. A correct change loses no vote, but a wrong
+ * one loses all votes on all hosts at once.
  */
 function quorumsAtRisk({ groups, layer }: TimedStep): Step['groups'] {
   return groups.filter(({ kind, before, during }) => kind === 'quorum' && (during < before || layer === 8))
 }
 
-function awaitedProbes(step: TimedStep, views: readonly GroupView[]): readonly Probe[] {
+function awaitedProbes(step: TimedStep, views: readonly GroupHealthCheckSpec[]): readonly Probe[] {
   const written = new Set([...step.writes.map(({ host }) => host), ...(step.restarts ?? [])])
   return views.flatMap(({ group, members }) =>
     members

@@ -4,8 +4,14 @@
  */
 import type { HostAction } from '../../../../renderers/renderer.ts'
 
-/** Adjusts the actions for the `heldBack` units, which cannot be reloaded and are not enabled yet. */
-export function startHeldBackUnits(acts: readonly HostAction[], heldBack: readonly string[]): readonly HostAction[] {
+/**
+ * Adjusts the actions for the `heldBack` units. These units are newly installed and not enabled yet, so they cannot be
+ * reloaded.
+ */
+export function addFirstStartUnitActions(
+  acts: readonly HostAction[],
+  heldBack: readonly string[],
+): readonly HostAction[] {
   return heldBack.reduce(enableAndStartUnit, acts)
 }
 

@@ -1,84 +1,103 @@
 /** Prepares a rollout step for execution by collecting its file contents, preconditions, probes and groups. */
 import type { Id, Probe } from '../../../../renderers/renderer.ts'
-import type { Bundle } from '../../bundle/rendering.ts'
-import type { MergedStep } from '../../rollout/steps/merge-steps.ts'
-import type { HostWrite } from '../../rollout/rollout.ts'
-import { isSharedFile, liveSharedFile, affectedEntryNames, managedEntryVersions } from '../state/shared-entries.ts'
-import type { PveReadBackCheck } from '../proxmox-cluster/config/api-read-back.ts'
-import { nodesSharingPmxcfs } from '../proxmox-cluster/pmxcfs-read-only.ts'
-import type { SharedFileWrite } from './files/concurrent-writes.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
+import type { StepChangesOnHost } from '../../rollout/rollout.ts'
 import {
-  findChangedGuests,
-  readdressedMembers,
-  findReconfiguredVms,
-  omitMovedPeerProbes,
-  type ChangedGuest,
-  type ReconfiguredVm,
+  isCoManagedFile,
+  currentCoManagedFileOnHost,
+  managedAndReplacedEntryNames,
+  deployedAndDesiredEntryTexts,
+} from '../state/shared-entries.ts'
+import type { PveConfigReadBackCheck } from '../proxmox-cluster/config/api-read-back.ts'
+import { nodesSharingPmxcfs } from '../proxmox-cluster/pmxcfs-read-only.ts'
+import type { CoManagedFileWrite } from './files/concurrent-writes.ts'
+import {
+  findRestartedOrReaddressedGuests,
+  groupMembersOnReaddressedGuests,
+  findVmsWithChangedNics,
+  omitProbesOfReaddressedGuests,
+  type RestartedOrReaddressedGuest,
+  type VmWithChangedNics,
 } from './changed-guests.ts'
-import { addLocalCopyStages } from './files/local-copies.ts'
-import { buildGroupView, type GroupView } from '../groups/group-health.ts'
-import { generationName } from './generation-name.ts'
-import { findRemovedMembers, isGroupDissolved } from './removed-members.ts'
-import { buildHostHealthView } from '../groups/host-health.ts'
-import { buildRestartedGuestView } from '../groups/restarted-guest.ts'
-import { intermediateBundle } from '../state/deployed-rendering.ts'
-import { omitAbsentMembers } from './omit-absent-members.ts'
+import { stageLocalCopiesOfPmxcfsFiles } from './files/local-copies.ts'
+import { buildGroupHealthCheckSpec, type GroupHealthCheckSpec } from '../groups/group-health.ts'
+import { formatConfigGenerationName } from './generation-name.ts'
+import { findRemovedGroupMembers, isAvailabilityGroupDissolved } from './removed-members.ts'
+import { buildHostHealthCheckSpec } from '../groups/host-health.ts'
+import { buildRestartedGuestHealthCheck } from '../groups/restarted-guest.ts'
+import { buildMidRolloutHostBundle } from '../state/deployed-rendering.ts'
+import { omitAbsentGroupMembers } from './omit-absent-members.ts'
 import type { Session } from '../host/session.ts'
-import type { StageRequest, StagedFile } from '../host/client/stage.ts'
-import type { StagedValidation } from './files/stage-step.ts'
-import { withStepConfirmed, changedPartsByHost, type RolloutState, currentRolloutPosition } from './rollout-state.ts'
-import { buildHostStage, changedFileManifest } from './files/staged-files.ts'
-import { findPartManifest } from '../state/bundle-lookup.ts'
+import type { FileStagingRequest, StagedFile } from '../host/client/stage.ts'
+import type { StagedFileValidationResult } from './files/stage-step.ts'
+import {
+  markRolloutStepConfirmed,
+  changedServicePartsByHost,
+  type RolloutState,
+  currentRolloutPosition,
+} from './rollout-state.ts'
+import { buildHostFileStagingRequest, manifestOfChangedFile } from './files/staged-files.ts'
+import { findBundleServicePartById } from '../state/bundle-lookup.ts'
 
 /** A step with everything it needs, so that nothing has to be looked up while it runs. */
-export interface StepJob {
-  readonly step: MergedStep
+export interface PreparedRolloutStep {
+  readonly step: MergedRolloutStep
   /** The total number of steps in the rollout. */
   readonly steps: number
   readonly takingBack: boolean
-  /** One for each host written to. Hosts with unit actions come last. */
-  readonly stages: readonly StageRequest[]
+  /** One staging request for each host that the step writes to. Hosts with unit actions come last. */
+  readonly stages: readonly FileStagingRequest[]
   /** Set if the files are already staged and validated on their hosts. */
-  readonly checked?: StagedValidation
+  readonly checked?: StagedFileValidationResult
   /** The validation commands for each host written to. */
   readonly checks: Readonly<Record<string, readonly Probe[]>>
   /** The health checks of each host written to. */
-  readonly hostViews: readonly GroupView[]
-  readonly gateViews: readonly GroupView[]
-  readonly verifyViews: readonly GroupView[]
+  readonly hostViews: readonly GroupHealthCheckSpec[]
+  readonly gateViews: readonly GroupHealthCheckSpec[]
+  readonly verifyViews: readonly GroupHealthCheckSpec[]
   /** The hosts that are considered down. */
   readonly lost: ReadonlySet<string>
   /** The hosts with an HA resource manager. Whether HA is armed is checked again before the step. */
   readonly haHosts: readonly string[]
-  /** The files in /etc/pve in which the step writes its entries alongside those of others. */
-  readonly shared: readonly SharedFileWrite[]
-  readonly readBacks: readonly (PveReadBackCheck & { readonly host: string })[]
+  /** The files in /etc/pve that the step writes and that other programs also write. */
+  readonly shared: readonly CoManagedFileWrite[]
+  readonly readBacks: readonly (PveConfigReadBackCheck & { readonly host: string })[]
   /** The nodes that receive what the step writes to /etc/pve. */
   readonly nodes: readonly string[]
-  readonly guests: readonly ChangedGuest[]
+  readonly guests: readonly RestartedOrReaddressedGuest[]
   /** The VMs whose SSH host keys must be preserved because their NICs change. */
-  readonly reconfiguredVms: readonly ReconfiguredVm[]
+  readonly reconfiguredVms: readonly VmWithChangedNics[]
 }
 
 /** Throws a FailureError if a file has changed since the rollout was planned. */
-export async function buildStepJob(
+export async function prepareRolloutStep(
   session: Session,
   state: RolloutState,
-  step: MergedStep,
+  step: MergedRolloutStep,
   previousAttempts = 0,
-): Promise<StepJob> {
-  const generation = generationName(session.fence, step.id, state.rollbackSources !== null, previousAttempts)
-  const actionRank = (write: HostWrite) => (write.acts.length === 0 ? 0 : 1)
+): Promise<PreparedRolloutStep> {
+  const generation = formatConfigGenerationName(
+    session.fence,
+    step.id,
+    state.rollbackSources !== null,
+    previousAttempts,
+  )
+  const actionRank = (write: StepChangesOnHost) => (write.acts.length === 0 ? 0 : 1)
   const writes = step.writes
     .filter(({ changes }) => changes.length > 0)
     .toSorted((a, b) => actionRank(a) - actionRank(b))
-  const written = await Promise.all(writes.map((write) => buildHostStage(session, state, step, write, generation)))
-  const stages = await addLocalCopyStages(session, state, written)
+  const written = await Promise.all(
+    writes.map((write) => buildHostFileStagingRequest(session, state, step, write, generation)),
+  )
+  const stages = await stageLocalCopiesOfPmxcfsFiles(session, state, written)
   const hosts = writes.map(({ host }) => host)
   const hostParts = (host: string) =>
-    step.parts.flatMap((part) => findPartManifest(state.target.hosts[host], part) ?? [])
+    step.parts.flatMap((part) => findBundleServicePartById(state.target.hosts[host], part) ?? [])
   const { lost } = state
-  const shared = writes.flatMap((write, index) => listSharedFileWrites(state, write, written[index] as StageRequest))
+  const shared = writes.flatMap((write, index) =>
+    listSharedFileWrites(state, write, written[index] as FileStagingRequest),
+  )
   // The services of a guest that loses an address are probed in their own steps.
   const losesAddress = (host: string) =>
     step.readdresses?.some(({ guest, loses }) => guest === host && loses.length > 0)
@@ -91,22 +110,22 @@ export async function buildStepJob(
     hostViews: [
       ...writes.map(({ host, acts }) => {
         const probes = hostParts(host).flatMap(({ probe }) => probe)
-        return buildHostHealthView(host, probes, acts, isFreshHost(state, host, step.parts))
+        return buildHostHealthCheckSpec(host, probes, acts, isFreshHost(state, host, step.parts))
       }),
       ...(step.restarts ?? []).map((guest) =>
-        buildRestartedGuestView(
+        buildRestartedGuestHealthCheck(
           guest,
           state.target.hosts[guest]?.way.guest?.tool ?? 'pct',
           losesAddress(guest) === true ? null : currentHostBundle(state, guest),
         ),
       ),
     ],
-    gateViews: buildCurrentGroupViews(state, step.gate, (id) => [
+    gateViews: buildMidRolloutGroupViews(state, step.gate, (id) => [
       ...step.missing,
-      ...readdressedMembers(step),
+      ...groupMembersOnReaddressedGuests(step),
       ...membersUnderRepair(state, hosts, id),
     ]),
-    verifyViews: buildCurrentGroupViews(withStepConfirmed(state, step), step.whole, (id) =>
+    verifyViews: buildMidRolloutGroupViews(markRolloutStepConfirmed(state, step), step.whole, (id) =>
       step.completes.includes(id) ? [] : step.missing,
     ),
     lost,
@@ -118,8 +137,8 @@ export async function buildStepJob(
         .slice(0, 1)
         .map((readBack) => ({ ...readBack, host })),
     ),
-    guests: findChangedGuests(state, step),
-    reconfiguredVms: findReconfiguredVms(state, shared),
+    guests: findRestartedOrReaddressedGuests(state, step),
+    reconfiguredVms: findVmsWithChangedNics(state, shared),
     nodes: nodesSharingPmxcfs(
       state.facts,
       written.filter(({ files }) => files.some(isWrittenForAll)).map(({ host }) => host),
@@ -131,18 +150,21 @@ export async function buildStepJob(
  * Builds views of the groups at the current point of the rollout, without removed members and without the `missing`
  * ones.
  */
-export function buildCurrentGroupViews(
+export function buildMidRolloutGroupViews(
   state: RolloutState,
   ids: readonly Id[],
   missing: (group: Id) => readonly Id[],
-): readonly GroupView[] {
+): readonly GroupHealthCheckSpec[] {
   const position = currentRolloutPosition(state)
-  const gone = findRemovedMembers(state)
+  const gone = findRemovedGroupMembers(state)
   const views = ids
-    .flatMap((id) => buildGroupView(id, position) ?? [])
-    .filter((view) => !isGroupDissolved(view, state, gone))
+    .flatMap((id) => buildGroupHealthCheckSpec(id, position) ?? [])
+    .filter((view) => !isAvailabilityGroupDissolved(view, state, gone))
   return views.map((view) =>
-    omitMovedPeerProbes(omitAbsentMembers(view, { missing: missing(view.group.id), gone, lost: state.lost }), state),
+    omitProbesOfReaddressedGuests(
+      omitAbsentGroupMembers(view, { missing: missing(view.group.id), gone, lost: state.lost }),
+      state,
+    ),
   )
 }
 
@@ -152,7 +174,7 @@ export function buildCurrentGroupViews(
  */
 function membersUnderRepair(state: RolloutState, [host, ...others]: readonly string[], group: Id): readonly Id[] {
   if (host === undefined || others.length > 0 || state.facts.get(host)?.isUpkeepOpen !== true) return []
-  const members = buildGroupView(group, currentRolloutPosition(state))?.members ?? []
+  const members = buildGroupHealthCheckSpec(group, currentRolloutPosition(state))?.members ?? []
   return members.filter((member) => member.host === host).map(({ id }) => id)
 }
 
@@ -160,28 +182,36 @@ function isWrittenForAll({ store, op }: StagedFile): boolean {
   return store === 'pmxcfs' && (op === 'put' || op === 'remove')
 }
 
-/** The files in /etc/pve in which the host writes its entries alongside those of others. */
+/** The files in /etc/pve that the step writes on this host and that other programs also write. */
 function listSharedFileWrites(
   state: RolloutState,
-  { host, changes }: HostWrite,
-  { files }: StageRequest,
-): readonly SharedFileWrite[] {
+  { host, changes }: StepChangesOnHost,
+  { files }: FileStagingRequest,
+): readonly CoManagedFileWrite[] {
   return changes.flatMap((change) => {
-    const file = changedFileManifest(state, change)
+    const file = manifestOfChangedFile(state, change)
     const staged = files.find(({ path }) => path === change.path)
-    if (!isSharedFile(file) || file.store !== 'pmxcfs' || staged === undefined) return []
+    if (!isCoManagedFile(file) || file.store !== 'pmxcfs' || staged === undefined) return []
     const text = staged.op === 'put' && typeof staged.source !== 'string' ? staged.source.toString('latin1') : ''
-    const live = liveSharedFile(state.facts, host, file)
-    const [names, ours] = [[...live.names, ...affectedEntryNames(file)], managedEntryVersions(file, live)]
+    const live = currentCoManagedFileOnHost(state.facts, host, file)
+    const [names, ours] = [
+      [...live.names, ...managedAndReplacedEntryNames(file)],
+      deployedAndDesiredEntryTexts(file, live),
+    ]
     return [{ host, path: file.path, own: file.own, names, ours, before: staged.before ?? '', text }]
   })
 }
 
 /** The host's bundle after the steps confirmed so far. */
-function currentHostBundle({ before, target, rollout, done }: RolloutState, host: string): Bundle | null {
+function currentHostBundle({ before, target, rollout, done }: RolloutState, host: string): HostConfigBundle | null {
   const [old = null, next] = [before[host], target.hosts[host]]
   if (next === undefined) return old
-  return intermediateBundle(old, next, changedPartsByHost(rollout).get(host) ?? new Set(), done.get(host) ?? new Set())
+  return buildMidRolloutHostBundle(
+    old,
+    next,
+    changedServicePartsByHost(rollout).get(host) ?? new Set(),
+    done.get(host) ?? new Set(),
+  )
 }
 
 /**
@@ -189,11 +219,13 @@ function currentHostBundle({ before, target, rollout, done }: RolloutState, host
  * to.
  */
 function isFreshHost({ before, assumed }: RolloutState, host: string, parts: readonly string[]): boolean {
-  return before[host] === undefined && parts.every((part) => findPartManifest(assumed[host], part) === undefined)
+  return (
+    before[host] === undefined && parts.every((part) => findBundleServicePartById(assumed[host], part) === undefined)
+  )
 }
 
 /** The step's ids and the total number of steps, as reported in events. */
-export function stepEventNumbers({ step: { ids }, steps }: Pick<StepJob, 'step' | 'steps'>) {
+export function stepNumbersForProgressEvents({ step: { ids }, steps }: Pick<PreparedRolloutStep, 'step' | 'steps'>) {
   const [step = 0, ...also] = ids
   return { step, ...(also.length === 0 ? {} : { also }), steps }
 }

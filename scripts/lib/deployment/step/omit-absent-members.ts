@@ -1,9 +1,9 @@
 /** Removes the members that are known to be absent from a group view. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import type { GroupView } from '../groups/group-health.ts'
+import type { GroupHealthCheckSpec } from '../groups/group-health.ts'
 import type { RemovedGroupMember } from './removed-members.ts'
 
-export interface AbsentMembers {
+export interface AbsentGroupMembers {
   readonly missing: readonly Id[]
   readonly gone: readonly RemovedGroupMember[]
   /** The hosts that are considered down. */
@@ -14,7 +14,10 @@ export interface AbsentMembers {
  * Omits missing and removed members, and the other members' probes that depend on them. Members on lost hosts stay in
  * the view and count as down.
  */
-export function omitAbsentMembers(view: GroupView, { missing, gone, lost }: AbsentMembers): GroupView {
+export function omitAbsentGroupMembers(
+  view: GroupHealthCheckSpec,
+  { missing, gone, lost }: AbsentGroupMembers,
+): GroupHealthCheckSpec {
   const removed = gone.filter(({ group }) => group === view.group.id)
   const all = [...view.group.members, ...view.members, ...removed]
   const ids = new Set([...missing, ...removed.map(({ id }) => id)])

@@ -6,23 +6,23 @@ import { FailureError, type Failure } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { findReadOnlyPmxcfsNodes } from '../proxmox-cluster/pmxcfs-read-only.ts'
-import { diagnoseFailures, type FailureDiagnosis } from '../groups/diagnosis.ts'
+import { diagnoseProbeFailures, type ProbeFailureDiagnosis } from '../groups/diagnosis.ts'
 import {
-  checkGroupMinimum,
-  checkGroupHealth,
+  checkGroupKeepsMinimumMembers,
+  probeAvailabilityGroupHealth,
   describeUnhealthyGroup,
-  type GroupHealth,
-  type GroupView,
+  type AvailabilityGroupHealth,
+  type GroupHealthCheckSpec,
 } from '../groups/group-health.ts'
-import type { StepJob } from './job.ts'
-import type { StepContext } from './context.ts'
+import type { PreparedRolloutStep } from './job.ts'
+import type { RolloutStepContext } from './context.ts'
 
 /** Thrown if a step cannot start because a group is unhealthy. */
-export class UnhealthyGroupError extends FailureError {
+export class UnhealthyAvailabilityGroupError extends FailureError {
   /** Every failure, one per probe and group. */
   readonly faults: readonly string[]
 
-  constructor({ text, faults }: FailureDiagnosis) {
+  constructor({ text, faults }: ProbeFailureDiagnosis) {
     super(
       gateFailure(
         'group-unhealthy',
@@ -36,39 +36,39 @@ export class UnhealthyGroupError extends FailureError {
 }
 
 /** Probes every member now. Throws a FailureError if the step must not start. */
-export async function checkStepGate(context: StepContext, job: StepJob): Promise<void> {
-  const results = await requireHealthyGroups(context, job)
+export async function assertStepSafeToStart(context: RolloutStepContext, job: PreparedRolloutStep): Promise<void> {
+  const results = await requireHealthyAvailabilityGroups(context, job)
   await refuseReadOnly(context, job)
   const below = results.flatMap(([view, health]) => recheckMinimum(view, health, job) ?? [])
   if (below.length > 0)
     throw gateError('group-below-minimum', below.join('; '), 'bring the missing members back online, then deploy again')
 }
 
-type GroupResults = readonly (readonly [GroupView, GroupHealth])[]
+type GroupResults = readonly (readonly [GroupHealthCheckSpec, AvailabilityGroupHealth])[]
 
 /** The interval between checks while waiting for a transient failure to clear. */
 const pollIntervalMs = 1000
 
 /**
- * Returns the groups' results once all are healthy, or throws an UnhealthyGroupError. It waits only for failures that
- * may be transient, such as the loss of one of two links.
+ * Returns the groups' results once all are healthy, or throws an UnhealthyAvailabilityGroupError. Waits only for
+ * failures that may be transient, such as the loss of one of two links.
  */
-export async function requireHealthyGroups(
-  { session, clock, report }: StepContext,
-  { gateViews, lost }: Pick<StepJob, 'gateViews' | 'lost'>,
+export async function requireHealthyAvailabilityGroups(
+  { session, clock, report }: RolloutStepContext,
+  { gateViews, lost }: Pick<PreparedRolloutStep, 'gateViews' | 'lost'>,
 ): Promise<GroupResults> {
   let since: number | null = null
   for (;;) {
     const results = await mapConcurrently(
       gateViews,
-      async (view) => [view, await checkGroupHealth(view, session, lost)] as const,
+      async (view) => [view, await probeAvailabilityGroupHealth(view, session, lost)] as const,
     )
-    const problem = diagnoseFailures([], results, lost)
+    const problem = diagnoseProbeFailures([], results, lost)
     if (problem === null) return results
     const unhealthy = results.filter(([view, health]) => describeUnhealthyGroup(view, health, lost) !== null)
     const seconds = unhealthy.length === 0 ? 0 : Math.min(...unhealthy.map(([, health]) => health.pausesSeconds ?? 0))
     if (seconds === 0 || (since !== null && clock.now() >= since + seconds * 1000))
-      throw new UnhealthyGroupError(problem)
+      throw new UnhealthyAvailabilityGroupError(problem)
     if (since === null)
       report({ kind: 'waiting', detail: `waiting up to ${seconds} s for this to clear: ${problem.text}` })
     since ??= clock.now()
@@ -76,7 +76,7 @@ export async function requireHealthyGroups(
   }
 }
 
-async function refuseReadOnly(context: StepContext, { nodes }: StepJob): Promise<void> {
+async function refuseReadOnly(context: RolloutStepContext, { nodes }: PreparedRolloutStep): Promise<void> {
   const faults = await findReadOnlyPmxcfsNodes(context, nodes)
   if (faults.size === 0) return
   const names = [...faults.keys()]
@@ -86,10 +86,14 @@ async function refuseReadOnly(context: StepContext, { nodes }: StepJob): Promise
 }
 
 /** If members are missing, repeats the planner's minimum check with the members that are actually up. */
-function recheckMinimum(view: GroupView, health: GroupHealth, { lost, step }: StepJob): string | null {
+function recheckMinimum(
+  view: GroupHealthCheckSpec,
+  health: AvailabilityGroupHealth,
+  { lost, step }: PreparedRolloutStep,
+): string | null {
   const accepted = step.groups.some(({ group, during, needs }) => group === view.group.id && during < needs)
   if (accepted || (lost.size === 0 && step.missing.length === 0)) return null
-  return checkGroupMinimum(view, health, step.interrupts)
+  return checkGroupKeepsMinimumMembers(view, health, step.interrupts)
 }
 
 function gateError(code: FailureCode, what: string, next: string): FailureError {

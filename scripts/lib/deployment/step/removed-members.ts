@@ -1,7 +1,7 @@
 /** Tracks the members that a rollout removes from their group. */
 import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
-import type { GroupView } from '../groups/group-health.ts'
-import { isPartOfMember } from '../state/intermediate-member.ts'
+import type { GroupHealthCheckSpec } from '../groups/group-health.ts'
+import { isServicePartOfGroupMember } from '../state/intermediate-member.ts'
 import type { RolloutState } from './rollout-state.ts'
 
 export interface RemovedGroupMember extends Pick<GroupMember, 'id' | 'host'> {
@@ -9,11 +9,16 @@ export interface RemovedGroupMember extends Pick<GroupMember, 'id' | 'host'> {
 }
 
 /**
- * Finds the members that are no longer in the lab and that a confirmed step has removed from their host or disconnected
- * from another host. They can no longer be probed, directly or through their peers, although the peers' files may still
- * list them.
+ * Finds the group members that have left the lab and can no longer be probed, directly or through their peers. That is
+ * the case once a confirmed step has removed a member from its host or disconnected it from another host, even if the
+ * peers' files still list the member.
  */
-export function findRemovedMembers({ rollout, assumed, target, done }: RolloutState): readonly RemovedGroupMember[] {
+export function findRemovedGroupMembers({
+  rollout,
+  assumed,
+  target,
+  done,
+}: RolloutState): readonly RemovedGroupMember[] {
   const remaining = new Set(listMembers(target.hosts).map(memberKey))
   const steps = rollout.waves
     .flat()
@@ -21,8 +26,11 @@ export function findRemovedMembers({ rollout, assumed, target, done }: RolloutSt
   const isShutDown = ({ id, host }: RemovedGroupMember) =>
     steps.some(({ interrupts, part, writes }) => {
       const hostWrites = writes.filter((write) => write.host === host)
-      // When one of several routers is removed, the part itself remains.
-      return interrupts.includes(id) && (isPartOfMember(part, id) || hostWrites.every(() => !hasPart(host, part)))
+      // If one of several routers is removed, the service part that runs them remains on the host.
+      return (
+        interrupts.includes(id) &&
+        (isServicePartOfGroupMember(part, id) || hostWrites.every(() => !hasPart(host, part)))
+      )
     })
   return listMembers(assumed).filter((member) => !remaining.has(memberKey(member)) && isShutDown(member))
 
@@ -35,8 +43,8 @@ export function findRemovedMembers({ rollout, assumed, target, done }: RolloutSt
  * Whether a group that is being removed from the lab has already ceased to work, because it has no members left or its
  * quorum has no majority.
  */
-export function isGroupDissolved(
-  { group: { id, kind, minimum }, members }: GroupView,
+export function isAvailabilityGroupDissolved(
+  { group: { id, kind, minimum }, members }: GroupHealthCheckSpec,
   { target }: Pick<RolloutState, 'target'>,
   removed: readonly RemovedGroupMember[],
 ): boolean {

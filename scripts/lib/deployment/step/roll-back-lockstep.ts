@@ -3,37 +3,37 @@
  * start.
  */
 import { FailureError } from '../../failure.ts'
-import type { LockstepPlan } from '../../rollout/rollout.ts'
+import type { LockstepSwitchoverPlan } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import { assignLockstepRoles } from './lockstep.ts'
-import { rollBackStepHosts, readGenerationState, type HostRollbackOutcome } from './roll-back-step.ts'
-import { HostRefusal } from '../host/host-refusal.ts'
-import type { StageRequest } from '../host/client/stage.ts'
-import type { StepJob } from './job.ts'
-import type { StepContext } from './context.ts'
-import { confirmGeneration, stopGenerationUnits } from '../host/client/generation.ts'
+import { chooseLockstepLeader } from './lockstep.ts'
+import { rollBackStepOnAllHosts, readConfigGenerationState, type HostRollbackOutcome } from './roll-back-step.ts'
+import { HostRefusedCallError } from '../host/host-refusal.ts'
+import type { FileStagingRequest } from '../host/client/stage.ts'
+import type { PreparedRolloutStep } from './job.ts'
+import type { RolloutStepContext } from './context.ts'
+import { confirmDeployedGeneration, stopUnitsBeforeLockstepRollback } from '../host/client/generation.ts'
 
 /**
  * Returns the result for each host. If any host is unreachable, none is touched, because all timers fire together at
  * `until`. If the leader turns out to be confirmed, the followers are confirmed too.
  */
-export async function rollBackLockstep(
-  context: StepContext,
-  job: StepJob,
-  lockstep: LockstepPlan,
+export async function rollBackLockstepChange(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  lockstep: LockstepSwitchoverPlan,
   until: number,
 ): Promise<Readonly<Record<string, HostRollbackOutcome>>> {
-  const { leader, followers } = assignLockstepRoles(job, lockstep)
-  const state = await readGenerationState(context, leader)
+  const { leader, followers } = chooseLockstepLeader(job, lockstep)
+  const state = await readConfigGenerationState(context, leader)
   const isConfirmed = state === 'confirmed' || state === 'done'
   const canProceed =
     isConfirmed ||
     (state !== null && (await mapConcurrently(followers, (stage) => stopFollowerUnits(context, stage))).every(Boolean))
   if (!canProceed) await waitForRollbackTimers(context, until + lockstep.apartSeconds * 1000)
-  const leaderResult = await rollBackStepHosts(context, { ...job, stages: [leader] }, until)
+  const leaderResult = await rollBackStepOnAllHosts(context, { ...job, stages: [leader] }, until)
   const leaderState = leaderResult[leader.host]?.state
   if (leaderState === 'reverted')
-    return { ...leaderResult, ...(await rollBackStepHosts(context, { ...job, stages: followers }, until)) }
+    return { ...leaderResult, ...(await rollBackStepOnAllHosts(context, { ...job, stages: followers }, until)) }
   const resolveFollower = leaderState === 'confirmed' ? confirmFollower : checkFollower
   const rest = await mapConcurrently(
     followers,
@@ -43,18 +43,18 @@ export async function rollBackLockstep(
 }
 
 /** Returns whether the host's units are stopped or it has already rolled back. */
-async function stopFollowerUnits({ session }: StepContext, stage: StageRequest): Promise<boolean> {
+async function stopFollowerUnits({ session }: RolloutStepContext, stage: FileStagingRequest): Promise<boolean> {
   try {
-    await stopGenerationUnits(session, stage)
+    await stopUnitsBeforeLockstepRollback(session, stage)
     return true
   } catch (error) {
-    if (error instanceof HostRefusal) return true
+    if (error instanceof HostRefusedCallError) return true
     if (error instanceof FailureError) return false
     throw error
   }
 }
 
-async function waitForRollbackTimers({ clock, report }: StepContext, at: number): Promise<void> {
+async function waitForRollbackTimers({ clock, report }: RolloutStepContext, at: number): Promise<void> {
   const wait = Math.max(0, at - clock.now())
   const seconds = Math.ceil(wait / 1000)
   const detail = `some hosts are unreachable, and no host may roll back alone; their rollback timers will roll the step back together within ${seconds} s`
@@ -63,12 +63,12 @@ async function waitForRollbackTimers({ clock, report }: StepContext, at: number)
 }
 
 async function confirmFollower(
-  { session }: StepContext,
-  stage: StageRequest,
+  { session }: RolloutStepContext,
+  stage: FileStagingRequest,
   leader: string,
 ): Promise<HostRollbackOutcome> {
   try {
-    await confirmGeneration(session, stage)
+    await confirmDeployedGeneration(session, stage)
     return { state: 'confirmed', detail: `confirmed, because ${leader} is confirmed` }
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
@@ -76,8 +76,12 @@ async function confirmFollower(
   }
 }
 
-async function checkFollower(context: StepContext, stage: StageRequest, leader: string): Promise<HostRollbackOutcome> {
-  const state = await readGenerationState(context, stage)
+async function checkFollower(
+  context: RolloutStepContext,
+  stage: FileStagingRequest,
+  leader: string,
+): Promise<HostRollbackOutcome> {
+  const state = await readConfigGenerationState(context, stage)
   return state === 'reverted'
     ? { state, detail: 'rolled back by its rollback timer' }
     : undecidedFollowerResult(stage, leader)
@@ -86,7 +90,7 @@ async function checkFollower(context: StepContext, stage: StageRequest, leader: 
 /**
  * A follower whose units were not stopped before the leader changed keeps them running, with its new files in place.
  */
-function undecidedFollowerResult({ host, inTurn }: StageRequest, leader: string): HostRollbackOutcome {
+function undecidedFollowerResult({ host, inTurn }: FileStagingRequest, leader: string): HostRollbackOutcome {
   const isStopped = (inTurn?.first.length ?? 0) > 0
   const state = isStopped ? `the units of ${host} are stopped` : `${host} keeps its new files`
   return { state: 'unknown', detail: `${state} until the state of ${leader} is known; the next run checks it` }

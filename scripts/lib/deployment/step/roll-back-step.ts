@@ -2,23 +2,26 @@
 import { FailureError } from '../../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { inspectHost } from '../state/inspect.ts'
-import type { GenerationState } from '../state/facts.ts'
-import { HostRefusal } from '../host/host-refusal.ts'
-import { stuckRollbackRemedy, describeStuckHost, describeRollbackRetries } from '../state/stuck-rollback.ts'
-import { type StepJob, stepEventNumbers } from './job.ts'
+import type { ConfigGenerationState } from '../state/facts.ts'
+import { HostRefusedCallError } from '../host/host-refusal.ts'
+import { stuckRollbackRemedy, describeHostWithStuckRollback, describeRollbackRetries } from '../state/stuck-rollback.ts'
+import { type PreparedRolloutStep, stepNumbersForProgressEvents } from './job.ts'
 import {
-  type GenerationRef,
-  rollBackGeneration,
+  type HostFileGenerationRef,
+  rollBackHostFileGeneration,
   type CompletedRollback,
   type StuckRollback,
 } from '../host/client/generation.ts'
-import type { StepContext } from './context.ts'
+import type { RolloutStepContext } from './context.ts'
 
 export interface HostRollbackOutcome {
   readonly state: 'reverted' | 'confirmed' | 'unknown'
   /** A sentence on what is known about the host. */
   readonly detail: string
-  /** The generation whose rollback the host keeps retrying. Absent if it is not stuck. */
+  /**
+   * The name of the generation (the step's version of the files) that the host keeps trying to roll back. Absent if the
+   * rollback is not stuck.
+   */
   readonly stuck?: string
 }
 
@@ -31,15 +34,15 @@ const rolledBackByTimer: HostRollbackOutcome = { state: 'reverted', detail: 'rol
  * Returns the outcome for each host. `until` is when the timers fire, and an unreachable host is checked again after
  * that.
  */
-export async function rollBackStepHosts(
-  context: StepContext,
-  job: StepJob,
+export async function rollBackStepOnAllHosts(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
   until: number,
 ): Promise<Readonly<Record<string, HostRollbackOutcome>>> {
   const outcomes = await mapConcurrently(job.stages, async (stage) => {
     const { host } = stage
     const outcome = await rollBackStepOnHost(context, stage, until)
-    context.report({ kind: 'reverted', ...stepEventNumbers(job), host, detail: outcome.detail })
+    context.report({ kind: 'reverted', ...stepNumbersForProgressEvents(job), host, detail: outcome.detail })
     return [host, outcome] as const
   })
   return Object.fromEntries(
@@ -48,11 +51,11 @@ export async function rollBackStepHosts(
 }
 
 /**
- * A host that was armed only for its local copy counts as rolled back even if it was already confirmed, because it
- * receives the content that the writing host restored on pmxcfs.
+ * Some hosts have a rollback timer only because they keep a local copy of a pmxcfs file. Such a host counts as rolled
+ * back even if it was already confirmed, because pmxcfs delivers the restored content to it.
  */
 function resolveCopyOnlyHost(
-  job: StepJob,
+  job: PreparedRolloutStep,
   outcomes: readonly (readonly [string, HostRollbackOutcome])[],
   host: string,
   outcome: HostRollbackOutcome,
@@ -65,8 +68,8 @@ function resolveCopyOnlyHost(
 
 /** `until` is when the host's rollback timer fires. */
 export async function rollBackStepOnHost(
-  context: StepContext,
-  stage: GenerationRef,
+  context: RolloutStepContext,
+  stage: HostFileGenerationRef,
   until: number,
 ): Promise<HostRollbackOutcome> {
   const { clock, report, session } = context
@@ -81,11 +84,11 @@ export async function rollBackStepOnHost(
     detail: `${host} is unreachable; its rollback timer will roll the step back within ${seconds} s, and quorate then tries to reach it for ${graceSeconds} s`,
   })
   await clock.sleep(wait)
-  let state: GenerationState | null = null
+  let state: ConfigGenerationState | null = null
   while (clock.now() < deadline) {
     await clock.sleep(pollIntervalMs)
     session.reconnect(host)
-    state = await readGenerationState(context, stage)
+    state = await readConfigGenerationState(context, stage)
     if (state !== null && state !== 'reverting') {
       // Asks even if the host has already rolled back, because the response lists what could not be restored.
       const retry = await requestRollback(context, stage)
@@ -101,8 +104,8 @@ export async function rollBackStepOnHost(
 
 /** Waits while the host retries on its own. The obstacle, such as another ifreload or a lost quorum, may clear soon. */
 async function waitForHostRetries(
-  context: StepContext,
-  stage: GenerationRef,
+  context: RolloutStepContext,
+  stage: HostFileGenerationRef,
   stuck: StuckRollback,
 ): Promise<HostRollbackOutcome> {
   const { clock, report } = context
@@ -113,20 +116,21 @@ async function waitForHostRetries(
   let isRolledBack = false
   while (!isRolledBack && clock.now() < deadline) {
     await clock.sleep(pollIntervalMs)
-    isRolledBack = (await readGenerationState(context, stage)) === 'reverted'
+    isRolledBack = (await readConfigGenerationState(context, stage)) === 'reverted'
   }
-  // The host may stop retrying only after a later login, because it might need the rollback to become reachable.
+  // Request the rollback once more. The host keeps retrying until it sees a later login, because it might be
+  // unreachable without the rollback.
   const last = (await requestRollback(context, stage)) ?? (isRolledBack ? rolledBackByTimer : null)
   if (last?.state === 'reverted' && isRolledBack) return { ...last, detail: `${last.detail} after retrying` }
   if (last !== null && last.state !== 'stuck') return last
   return stuckOutcome(stage, last?.why ?? stuck)
 }
 
-function stuckOutcome({ host, generation }: GenerationRef, why: StuckRollback): HostRollbackOutcome {
+function stuckOutcome({ host, generation }: HostFileGenerationRef, why: StuckRollback): HostRollbackOutcome {
   return {
     state: 'unknown',
     stuck: generation,
-    detail: `cannot be rolled back yet: ${why.problem}; ${describeStuckHost(why)}; ${describeRollbackRetries(host, why)}. ${stuckRollbackRemedy(host, why)}`,
+    detail: `cannot be rolled back yet: ${why.problem}; ${describeHostWithStuckRollback(why)}; ${describeRollbackRetries(host, why)}. ${stuckRollbackRemedy(host, why)}`,
   }
 }
 
@@ -138,19 +142,19 @@ interface StuckResponse {
 
 /** Returns null if the host is unreachable. */
 async function requestRollback(
-  context: StepContext,
-  stage: GenerationRef,
+  context: RolloutStepContext,
+  stage: HostFileGenerationRef,
 ): Promise<HostRollbackOutcome | StuckResponse | null> {
   const { host } = stage
   for (let attempt = 0; attempt < 2; attempt += 1) {
     try {
-      const result = await rollBackGeneration(context.session, stage)
+      const result = await rollBackHostFileGeneration(context.session, stage)
       if (result.kind === 'stuck') return { state: 'stuck', why: result }
       const exceptions = describeIncompleteRollback(host, result)
       if (exceptions !== null) return { state: 'unknown', detail: `rolled back, except for ${exceptions}` }
       return result.wasAlreadyDone ? rolledBackByTimer : { state: 'reverted', detail: 'rolled back by quorate' }
     } catch (error) {
-      if (error instanceof HostRefusal) return outcomeFromGenerationState(context, stage, error)
+      if (error instanceof HostRefusedCallError) return outcomeFromGenerationState(context, stage, error)
       if (!(error instanceof FailureError)) throw error
       context.session.reconnect(host)
     }
@@ -176,13 +180,16 @@ export function describeIncompleteRollback(host: string, rollback: CompletedRoll
   return texts.length === 0 ? null : texts.join('; ')
 }
 
-/** The host refused the rollback request, so the state of its generation determines the outcome. */
+/**
+ * The host refused the rollback request, so the outcome is derived from the state that the host recorded for the step's
+ * files.
+ */
 async function outcomeFromGenerationState(
-  context: StepContext,
-  stage: GenerationRef,
+  context: RolloutStepContext,
+  stage: HostFileGenerationRef,
   refusal: FailureError,
 ): Promise<HostRollbackOutcome | StuckResponse> {
-  const state = await readGenerationState(context, stage)
+  const state = await readConfigGenerationState(context, stage)
   if (state === 'staged' || state === 'open') return { state: 'reverted', detail: 'no file was installed' }
   if (state === 'confirmed' || state === 'done')
     return { state: 'confirmed', detail: 'confirmed before it could be rolled back' }
@@ -193,10 +200,10 @@ async function outcomeFromGenerationState(
 }
 
 /** Returns null if the host is unreachable. */
-export async function readGenerationState(
-  { session }: StepContext,
-  { host, generation }: GenerationRef,
-): Promise<GenerationState | null> {
+export async function readConfigGenerationState(
+  { session }: RolloutStepContext,
+  { host, generation }: HostFileGenerationRef,
+): Promise<ConfigGenerationState | null> {
   try {
     const facts = await inspectHost(host, session)
     return facts.generations.find(({ name }) => name === generation)?.state ?? 'open'
@@ -206,7 +213,7 @@ export async function readGenerationState(
   }
 }
 
-function unknownOutcome(host: string, state: GenerationState | null): HostRollbackOutcome {
+function unknownOutcome(host: string, state: ConfigGenerationState | null): HostRollbackOutcome {
   const detail =
     state === null
       ? 'is unreachable; it will roll the step back automatically, at the latest when it boots'

@@ -1,26 +1,31 @@
 /** Arms the timers that make each host roll back a step automatically unless it is confirmed in time. */
 import { FailureError } from '../../failure.ts'
-import type { LockstepPlan } from '../../rollout/rollout.ts'
+import type { LockstepSwitchoverPlan } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import type { StepJob } from './job.ts'
-import type { StepContext } from './context.ts'
+import type { PreparedRolloutStep } from './job.ts'
+import type { RolloutStepContext } from './context.ts'
 import { armRollbackTimer } from '../host/client/generation.ts'
 
 /** `seconds` is the time until the timers fire. Throws a FailureError if a host fails to arm its timer. */
-export async function armStepRollbackTimers(context: StepContext, job: StepJob, seconds: number): Promise<void> {
+export async function armStepRollbackTimers(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  seconds: number,
+): Promise<void> {
   const armAll = async () => {
     await mapConcurrently(job.stages, (stage) => armRollbackTimer(context.session, stage, { seconds }))
   }
-  return job.step.lockstep === undefined ? armAll() : armLockstepTimers(context, job.step.lockstep, armAll)
+  return job.step.lockstep === undefined ? armAll() : armLockstepRollbackTimers(context, job.step.lockstep, armAll)
 }
 
 /**
- * Without the deployer, each host rolls back on its own timer, so the timers must not be further apart than the old and
- * new configurations can coexist. Throws a FailureError if they are. Nothing has been activated at that point.
+ * Arms the rollback timers, and throws a FailureError before anything is activated if they are too far apart. If the
+ * deployer is lost, each host rolls back on its own timer, and the old and new configurations can coexist only for a
+ * limited time.
  */
-export async function armLockstepTimers(
-  { clock }: StepContext,
-  { apartSeconds }: LockstepPlan,
+export async function armLockstepRollbackTimers(
+  { clock }: RolloutStepContext,
+  { apartSeconds }: LockstepSwitchoverPlan,
   arm: () => Promise<void>,
 ): Promise<void> {
   const startedAt = clock.now()

@@ -1,42 +1,45 @@
 /** The state of one pass through a rollout, either forward or as a rollback. */
-import type { MergedStep } from '../../rollout/steps/merge-steps.ts'
+import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
-import type { StepStrand } from '../../rollout/ordering/strands.ts'
-import type { PveReadBackCheck } from '../proxmox-cluster/config/api-read-back.ts'
+import type { IndependentStepSequence } from '../../rollout/ordering/strands.ts'
+import type { PveConfigReadBackCheck } from '../proxmox-cluster/config/api-read-back.ts'
 import type { ClusterMembershipPlan } from '../proxmox-cluster/plan-membership.ts'
 import type { PerHost, Id } from '../../../../renderers/shared/model/lab.ts'
-import type { Bundle, Rendering, SshRoute } from '../../bundle/rendering.ts'
-import type { RunningPartsByHost } from '../state/running-parts.ts'
-import type { SecretSource } from '../../bundle/fill-placeholders.ts'
-import type { FileSerial, DesiredFile } from '../state/desired-file.ts'
+import type { HostConfigBundle, LabRendering, SshRoute } from '../../bundle/rendering.ts'
+import type { RunningServicePartsByHost } from '../state/running-parts.ts'
+import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
+import type { FileSerialNumber, DesiredFile } from '../state/desired-file.ts'
 import type { HostFacts } from '../state/facts.ts'
-import type { RolloutPosition } from '../groups/group-health.ts'
-import type { SharedFileWrite } from './files/concurrent-writes.ts'
-import { isPartOfMember } from '../state/intermediate-member.ts'
+import type { RolloutProgressLookup } from '../groups/group-health.ts'
+import type { CoManagedFileWrite } from './files/concurrent-writes.ts'
+import { isServicePartOfGroupMember } from '../state/intermediate-member.ts'
 
 export interface RolloutState {
   readonly rollout: Rollout
-  /** The same steps, split into independent ordered sequences. A slow step in one strand does not delay the others. */
-  readonly strands: readonly StepStrand[]
+  /**
+   * The rollout's steps, split into independent ordered sequences (strands). A slow step in one strand does not delay
+   * the others.
+   */
+  readonly strands: readonly IndependentStepSequence[]
   /**
    * The Proxmox VE cluster that nodes must join before shared files are written, or null if they are already members.
    */
   readonly formation: ClusterMembershipPlan | null
-  readonly before: PerHost<Bundle>
+  readonly before: PerHost<HostConfigBundle>
   /**
-   * `before`, plus the services running on adopted hosts and the files of lost hosts. It determines which members are
-   * probed for group health.
+   * The state in `before`, plus services that ran before quorate managed their hosts, and the files of lost hosts.
+   * Determines which members are probed for group health.
    */
-  readonly assumed: PerHost<Bundle>
+  readonly assumed: PerHost<HostConfigBundle>
   /** The SSH routes at the last deployed commit, including those of guests without files. */
   readonly formerWays?: PerHost<SshRoute>
-  readonly running: RunningPartsByHost
-  readonly target: Rendering
-  readonly secrets: SecretSource
+  readonly running: RunningServicePartsByHost
+  readonly target: LabRendering
+  readonly secrets: SecretValueProvider
   /** The serial numbers that are currently live, by id. */
   readonly serials: Readonly<Record<Id, number>>
   /** The files that contain a serial number, by path. */
-  readonly serialPaths: Readonly<Record<string, FileSerial>>
+  readonly serialPaths: Readonly<Record<string, FileSerialNumber>>
   /** Each host's facts from before this pass. */
   readonly facts: ReadonlyMap<string, HostFacts>
   /** The files that are already correct and only need to be recorded, by host. */
@@ -47,30 +50,30 @@ export interface RolloutState {
    */
   readonly rollbackSources: ReadonlyMap<string, string> | null
   /** In a rollback, what the confirmed steps wrote to shared files, in order. */
-  readonly sharedWrites?: readonly SharedFileWrite[]
+  readonly sharedWrites?: readonly CoManagedFileWrite[]
   /** The checks to run through Proxmox VE's API after a step has written one of its files. */
-  readonly readBacks?: readonly PveReadBackCheck[]
+  readonly readBacks?: readonly PveConfigReadBackCheck[]
   readonly commit: string | null
-  readonly done: ConfirmedParts
+  readonly done: ConfirmedServicePartsByHost
   /** The deployment's timestamp, in ISO 8601. */
   readonly at: string
 }
 
 /** The parts whose step is confirmed, by host. */
-export type ConfirmedParts = ReadonlyMap<string, ReadonlySet<string>>
+export type ConfirmedServicePartsByHost = ReadonlyMap<string, ReadonlySet<string>>
 
-export function withStepConfirmed(
+export function markRolloutStepConfirmed(
   state: RolloutState,
-  { writes, parts }: Pick<MergedStep, 'writes' | 'parts'>,
+  { writes, parts }: Pick<MergedRolloutStep, 'writes' | 'parts'>,
 ): RolloutState {
   const done = new Map(state.done)
   for (const { host } of writes) done.set(host, new Set([...(done.get(host) ?? []), ...parts]))
   return { ...state, done }
 }
 
-export function currentRolloutPosition(state: RolloutState): RolloutPosition {
+export function currentRolloutPosition(state: RolloutState): RolloutProgressLookup {
   const { done } = state
-  const changed = changedPartsByHost(state.rollout)
+  const changed = changedServicePartsByHost(state.rollout)
   const isDone = ({ writes, part }: Step) => writes.every(({ host }) => done.get(host)?.has(part) === true)
   const completed = new Set(state.rollout.waves.flat().flatMap((step) => (isDone(step) ? step.completes : [])))
   return {
@@ -78,12 +81,12 @@ export function currentRolloutPosition(state: RolloutState): RolloutPosition {
     after: state.target.hosts,
     isUpdated: (host) => [...(changed.get(host) ?? [])].every((part) => done.get(host)?.has(part) === true),
     isTouched: (host) => (done.get(host)?.size ?? 0) > 0,
-    hasBegun: ({ id, host }) => [...(done.get(host) ?? [])].some((part) => isPartOfMember(part, id)),
+    hasBegun: ({ id, host }) => [...(done.get(host) ?? [])].some((part) => isServicePartOfGroupMember(part, id)),
     isCompleted: (group) => completed.has(group),
   }
 }
 
-export function changedPartsByHost(rollout: Rollout): ReadonlyMap<string, ReadonlySet<string>> {
+export function changedServicePartsByHost(rollout: Rollout): ReadonlyMap<string, ReadonlySet<string>> {
   const parts = new Map<string, Set<string>>()
   for (const step of rollout.waves.flat()) {
     for (const { host } of step.writes) parts.set(host, (parts.get(host) ?? new Set()).add(step.part))

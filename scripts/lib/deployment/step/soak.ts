@@ -1,23 +1,27 @@
 /** Waits until groups are healthy, and then verifies that they stay healthy for the soak time. */
-import { checkGroupHealth, describeUnhealthyGroup, type GroupView } from '../groups/group-health.ts'
+import {
+  probeAvailabilityGroupHealth,
+  describeUnhealthyGroup,
+  type GroupHealthCheckSpec,
+} from '../groups/group-health.ts'
 import type { Session } from '../host/session.ts'
-import type { StepContext } from './context.ts'
+import type { RolloutStepContext } from './context.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 
-export interface SoakRequest {
-  readonly groups: readonly GroupView[]
+export interface HealthSoakRequest {
+  readonly groups: readonly GroupHealthCheckSpec[]
   readonly lost: ReadonlySet<string>
   /** The deadline on the run's clock, in milliseconds since the epoch. */
   readonly until: number
 }
 
-export interface HealthFailure {
+export interface GroupHealthCheckFailure {
   readonly code: Extract<FailureCode, 'group-unhealthy' | 'group-relapsed' | 'group-unstable'>
   readonly why: string
 }
 
 /** The message for a group that was healthy and then failed. */
-export function describeRelapse(why: string): string {
+export function describeGroupUnhealthyAgain(why: string): string {
   return `did not stay healthy: ${why}`
 }
 
@@ -27,20 +31,20 @@ const pauseMs = 1000
 /** How long members may still list a peer that is down. Measured: a node drops out 7 s after its VPN is stopped. */
 const failureDetectionMs = 10_000
 /**
- * The polling interval during a soak. It can be long, because leaving and rejoining a ring changes the ring ID, however
- * brief the outage.
+ * The polling interval during a soak. A long interval misses nothing, because even a brief outage changes corosync's
+ * ring ID.
  */
 const soakPauseMs = 5000
 
 /**
- * Returns why the groups did not become or stay healthy, or null on success. Daemons get the `withinSeconds` of their
- * probes. The longest soak of the groups starts when everything is first healthy, and restarts whenever an agreed value
- * changes, until `request.until`.
+ * Returns why the groups did not become or stay healthy, or null on success. Each daemon gets its probe's
+ * `withinSeconds` to become healthy. Everything must then stay healthy for the longest soak time of any group. That
+ * wait restarts whenever a value that the members must agree on changes, but not past `request.until`.
  */
-export async function waitForHealthAndSoak(
-  { session, clock, soaks }: Omit<StepContext, 'report'>,
-  request: SoakRequest,
-): Promise<HealthFailure | null> {
+export async function waitUntilGroupsStayHealthy(
+  { session, clock, soaks }: Omit<RolloutStepContext, 'report'>,
+  request: HealthSoakRequest,
+): Promise<GroupHealthCheckFailure | null> {
   const probes = request.groups.flatMap(({ members }) => members.flatMap(({ up }) => up))
   const timeoutMs = Math.max(0, ...probes.map((probe) => probe.withinSeconds)) * 1000
   const deadline = Math.min(request.until, clock.now() + timeoutMs)
@@ -64,8 +68,8 @@ export async function waitForHealthAndSoak(
   while (clock.now() < stableSince + soakMs) {
     await clock.sleep(Math.min(clock.soakPauseMs ?? soakPauseMs, stableSince + soakMs - clock.now()))
     snapshot = await checkAllGroups(session, request)
-    // Handles a failure since the last check. If it may be a late effect of the step, the daemon gets as long to
-    // recover as if the failure had been noticed immediately.
+    // The deadline for recovering from a failure since the last check. If the failure may be a late effect of the step,
+    // the daemon gets as long as if the failure had been noticed immediately.
     const recoveryDeadline =
       lastHealthyAt < firstHealthyAt + failureDetectionMs
         ? Math.max(deadline, firstHealthyAt + failureDetectionMs)
@@ -74,7 +78,7 @@ export async function waitForHealthAndSoak(
     while (snapshot.why !== null) {
       const pauseDeadline = snapshot.pausesSeconds === 0 ? 0 : noticedAt + snapshot.pausesSeconds * 1000
       if (clock.now() > Math.min(request.until, Math.max(recoveryDeadline, pauseDeadline)))
-        return { code: 'group-relapsed', why: describeRelapse(snapshot.why) }
+        return { code: 'group-relapsed', why: describeGroupUnhealthyAgain(snapshot.why) }
       await clock.sleep(pauseMs)
       stableSince = clock.now()
       snapshot = await checkAllGroups(session, request)
@@ -82,7 +86,8 @@ export async function waitForHealthAndSoak(
     lastHealthyAt = clock.now()
     const changed = findChangedValues(common, snapshot.common)
     if (changed.length === 0) continue
-    // Members may notice an outage several seconds late and then form a new ring. The soak restarts from that point.
+    // Members may notice an outage several seconds late and only then form a new corosync ring, which restarts the soak
+    // time.
     if (clock.now() > request.until)
       return {
         code: 'group-unstable',
@@ -97,18 +102,18 @@ export async function waitForHealthAndSoak(
 interface HealthSnapshot {
   /** Why something is unhealthy, or null if everything is healthy. */
   readonly why: string | null
-  /** How long that failure may be tolerated. */
+  /** How long the failure in `why` may be tolerated. */
   readonly pausesSeconds: number
-  /** The agreed values that must stay stable, by description. */
+  /** The values that all members must agree on and that must stay stable, keyed by their description. */
   readonly common: ReadonlyMap<string, string>
   /** The views that need no further monitoring. */
-  readonly over: ReadonlySet<GroupView>
+  readonly over: ReadonlySet<GroupHealthCheckSpec>
 }
 
 /** Checks all groups concurrently, so that each host is called only once. */
-async function checkAllGroups(session: Session, { groups, lost }: SoakRequest): Promise<HealthSnapshot> {
+async function checkAllGroups(session: Session, { groups, lost }: HealthSoakRequest): Promise<HealthSnapshot> {
   const results = await Promise.all(
-    groups.map(async (view) => ({ view, health: await checkGroupHealth(view, session, lost) })),
+    groups.map(async (view) => ({ view, health: await probeAvailabilityGroupHealth(view, session, lost) })),
   )
   const unhealthy = results.flatMap(({ view, health }) => {
     const why = describeUnhealthyGroup(view, health, lost)

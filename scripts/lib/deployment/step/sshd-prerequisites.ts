@@ -3,12 +3,12 @@
  * host's sshd.
  */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import { type SshEndpoint, routeEndpoints } from '../../bundle/ssh-endpoint.ts'
-import type { Bundle, SshRoute } from '../../bundle/rendering.ts'
-import { runRefusedError } from '../../failure.ts'
-import type { Rollout, HostWrite } from '../../rollout/rollout.ts'
+import { type SshEndpoint, listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
+import type { HostConfigBundle, SshRoute } from '../../bundle/rendering.ts'
+import { createRunRefusedError } from '../../failure.ts'
+import type { Rollout, StepChangesOnHost } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import { runBatchedCommands } from '../host/probe.ts'
+import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 
 /**
@@ -20,7 +20,7 @@ const sshdPathPattern = /\/ssh[./]/
 interface SshdProblem {
   readonly host: string
   readonly what: string
-  /** How to fix it on the host. */
+  /** Instructions for fixing the problem on the host. */
   readonly way: string
 }
 
@@ -29,17 +29,17 @@ interface SshdProblem {
  * itself, because a step may open a port that a firewall blocks now. `before` holds the previous SSH routes, including
  * those of hosts that were never deployed to.
  */
-export async function refuseUnpreparedSshd(
+export async function refuseLoginsThatSshdWouldReject(
   session: Session,
   { waves }: Rollout,
   before: PerHost<SshRoute>,
-  after: PerHost<Bundle>,
+  after: PerHost<HostConfigBundle>,
 ): Promise<void> {
   const writes = waves.flat().flatMap((step) => step.writes)
   const changed = new Set(writes.filter(changesSshd).map(({ host }) => host))
   const candidates = Object.values(after).filter(({ host }) => before[host] !== undefined && !changed.has(host))
   const found = await mapConcurrently(candidates, async ({ host, way }) => {
-    const [old, next] = [routeEndpoints(before[host] ?? way), routeEndpoints(way)]
+    const [old, next] = [listSshRouteEndpoints(before[host] ?? way), listSshRouteEndpoints(way)]
     return [...(await checkNewPorts(session, host, old, next)), ...(await checkNewUser(session, host, old, next))]
   })
   const all = found.flat()
@@ -49,7 +49,7 @@ export async function refuseUnpreparedSshd(
       const hosts = all.filter((item) => item[key] === text).map(({ host }) => host)
       return `on ${hosts.join(', ')}: ${text}`
     })
-  throw runRefusedError(
+  throw createRunRefusedError(
     'ssh-lockout',
     `the lab changes how quorate logs in, but no step of this rollout reconfigures sshd; ${groupHostsByText('what').join('; ')}`,
     [...new Set(all.map(({ host }) => host))].join(', '),
@@ -57,7 +57,7 @@ export async function refuseUnpreparedSshd(
   )
 }
 
-function changesSshd({ changes }: HostWrite): boolean {
+function changesSshd({ changes }: StepChangesOnHost): boolean {
   return changes.some(({ path, stays }) => stays !== true && sshdPathPattern.test(path))
 }
 
@@ -70,7 +70,7 @@ async function checkNewPorts(
 ): Promise<readonly SshdProblem[]> {
   const oldPorts = uniquePorts(old)
   const newPorts = uniquePorts(next).filter((port) => !oldPorts.includes(port))
-  const results = await runBatchedCommands(
+  const results = await runBatchedHostCommands(
     host,
     session,
     newPorts.map((port) => ['ss', '-Hltn', `sport = :${port}`]),

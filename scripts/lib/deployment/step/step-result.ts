@@ -1,13 +1,13 @@
 import type { ExitCode } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { HostRollbackOutcome } from './roll-back-step.ts'
-import type { SharedFileWrite } from './files/concurrent-writes.ts'
+import type { CoManagedFileWrite } from './files/concurrent-writes.ts'
 import type { HaRearmResult } from './proxmox-ha/disarm.ts'
 
-export type StepResult =
+export type RolloutStepResult =
   /** `generation` is the name under which the hosts store the previous files. */
   (
-    | { readonly kind: 'confirmed'; readonly generation: string; readonly shared?: readonly SharedFileWrite[] }
+    | { readonly kind: 'confirmed'; readonly generation: string; readonly shared?: readonly CoManagedFileWrite[] }
     /** Nothing was activated on any host. */
     | {
         readonly kind: 'not-started'

@@ -6,40 +6,53 @@ import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import { verifyConfigThroughApi } from '../proxmox-cluster/config/api-read-back.ts'
-import { preserveHostKeys, restartFailedUnits, stoppedGuestNames } from './changed-guests.ts'
-import { isConcurrentWriteError, detectOverwrittenEntries } from './files/concurrent-writes.ts'
+import { verifyConfigThroughPveApi } from '../proxmox-cluster/config/api-read-back.ts'
+import { preserveVmSshHostKeys, restartFailedGuestUnits, stoppedGuestNames } from './changed-guests.ts'
+import { isConcurrentWriteError, detectOverwrittenConfigEntries } from './files/concurrent-writes.ts'
 import { confirmStepOnHost } from './confirm.ts'
-import { confirmReserveSeconds } from './deadline.ts'
-import { diagnoseFailures, type FailureDiagnosis } from '../groups/diagnosis.ts'
-import { resolveStepTiming, withHaDisarmWindow, type HaDisarmWindow, type StepTiming } from './proxmox-ha/disarm.ts'
-import type { StepPhase } from '../event.ts'
-import type { GroupView } from '../groups/group-health.ts'
-import { activateLockstep, confirmLockstep, assignLockstepRoles } from './lockstep.ts'
-import { checkStepGate, UnhealthyGroupError } from './quorum-gate.ts'
+import { secondsReservedForStepConfirm } from './deadline.ts'
+import { diagnoseProbeFailures, type ProbeFailureDiagnosis } from '../groups/diagnosis.ts'
+import {
+  computeDeadlineDisarmingHaIfNeeded,
+  withHaDisarmWindow,
+  type HaDisarmWindow,
+  type StepDeadlineAndSoakSeconds,
+} from './proxmox-ha/disarm.ts'
+import type { RolloutStepPhase } from '../event.ts'
+import type { GroupHealthCheckSpec } from '../groups/group-health.ts'
+import { activateLockstepChange, confirmLockstepChange, chooseLockstepLeader } from './lockstep.ts'
+import { assertStepSafeToStart, UnhealthyAvailabilityGroupError } from './quorum-gate.ts'
 import { armStepRollbackTimers } from './rollback-timers.ts'
-import { rollBackStepHosts } from './roll-back-step.ts'
-import { rollBackLockstep } from './roll-back-lockstep.ts'
-import { HostRefusal } from '../host/host-refusal.ts'
-import { describeRelapse, waitForHealthAndSoak } from './soak.ts'
-import { validateStepFiles, discardStagedFiles, stageStepFiles } from './files/stage-step.ts'
+import { rollBackStepOnAllHosts } from './roll-back-step.ts'
+import { rollBackLockstepChange } from './roll-back-lockstep.ts'
+import { HostRefusedCallError } from '../host/host-refusal.ts'
+import { describeGroupUnhealthyAgain, waitUntilGroupsStayHealthy } from './soak.ts'
+import { validateStepFilesOnAllHosts, discardStagedFiles, stageStepFiles } from './files/stage-step.ts'
 import { recordGroupHealth } from '../groups/record-health.ts'
-import { endpointsToVerify, unreachableEndpoints, type RequiredSshEndpoints } from './verify-ssh-access.ts'
-import type { StepContext } from './context.ts'
-import { type StepJob, stepEventNumbers } from './job.ts'
-import type { StepResult } from './step-result.ts'
-import { activateGeneration } from '../host/client/generation.ts'
-import { describePendingChange } from '../state/guest-options.ts'
+import {
+  sshEndpointsRequiredAfterStep,
+  describeUnreachableSshEndpoints,
+  type RequiredSshEndpoints,
+} from './verify-ssh-access.ts'
+import type { RolloutStepContext } from './context.ts'
+import { type PreparedRolloutStep, stepNumbersForProgressEvents } from './job.ts'
+import type { RolloutStepResult } from './step-result.ts'
+import { activateStagedGeneration } from '../host/client/generation.ts'
+import { describeGuestChangeNeedingRestart } from '../state/guest-options.ts'
 
 /**
  * Applies a step completely or leaves no trace of it. Host failures never throw. An internal error is rethrown only
  * after the step has been rolled back.
  */
-export function executeStep(context: StepContext, job: StepJob): Promise<StepResult> {
+export function executeRolloutStep(context: RolloutStepContext, job: PreparedRolloutStep): Promise<RolloutStepResult> {
   return withHaDisarmWindow(context, job, (ha) => runPhases(context, job, ha))
 }
 
-async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow): Promise<StepResult> {
+async function runPhases(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  ha: HaDisarmWindow,
+): Promise<RolloutStepResult> {
   const { session, clock } = context
   const { lockstep } = job.step
   const hosts = job.stages.map(({ host }) => host)
@@ -57,10 +70,12 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
     why: string,
     failures: readonly string[] = [],
     disturbed = false,
-  ): Promise<StepResult> => {
-    context.report({ kind: 'failed', ...stepEventNumbers(job), hosts, why })
+  ): Promise<RolloutStepResult> => {
+    context.report({ kind: 'failed', ...stepNumbersForProgressEvents(job), hosts, why })
     const rollback =
-      lockstep === undefined ? rollBackStepHosts(context, job, until) : rollBackLockstep(context, job, lockstep, until)
+      lockstep === undefined
+        ? rollBackStepOnAllHosts(context, job, until)
+        : rollBackLockstepChange(context, job, lockstep, until)
     const reverted = await rollback
     for (const { host } of job.guests) session.reconnect(host)
     return { kind: 'undone', code, why, faults: failures, since, hosts: reverted, disturbed }
@@ -79,7 +94,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
     throw error
   }
 
-  async function runArmedPhases(): Promise<StepResult> {
+  async function runArmedPhases(): Promise<RolloutStepResult> {
     await armStepRollbackTimers(context, job, seconds)
     reportPhase(context, job, 'armed', `${seconds} s`)
     const { disconnected, stopped } = await activateStep(context, job, seconds)
@@ -95,7 +110,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
     for (const host of job.step.affects) session.reconnect(host, newEndpoints(job, host))
     const running = job.guests.filter(({ host }) => !stopped.includes(host))
     for (const { host, opens } of running) session.reconnect(host, opens)
-    await mapConcurrently(running, (guest) => restartFailedUnits(session, guest))
+    await mapConcurrently(running, (guest) => restartFailedGuestUnits(session, guest))
     const own = job.hostViews.filter(({ group }) => !stopped.includes(group.id))
     const checks = [
       verifyHealth(context, { ...job, hostViews: own }, until, soak),
@@ -106,10 +121,10 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
       (await mapConcurrently(checks, (found) => found)).find((found) => found !== null) ??
       (await detectLockout(context, newAddresses, until))
     if (problem !== null) return rollBack(problem.code, problem.text, problem.faults)
-    const overwriteProblem = await detectOverwrittenEntries(session, job.shared)
+    const overwriteProblem = await detectOverwrittenConfigEntries(session, job.shared)
     if (overwriteProblem !== null) return rollBack('concurrent-change', overwriteProblem, [overwriteProblem], true)
     const rejections = (
-      await mapConcurrently(job.readBacks, (item) => verifyConfigThroughApi(session, item.host, item, clock.now()))
+      await mapConcurrently(job.readBacks, (item) => verifyConfigThroughPveApi(session, item.host, item, clock.now()))
     ).flat()
     if (rejections.length > 0) return rollBack('validation-failed', rejections.join('; '), rejections)
     reportPhase(
@@ -119,7 +134,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
       job.verifyViews.length === 0 ? 'probes ok' : `probes ok, ${formatGroupNames(job.verifyViews)} healthy`,
     )
     try {
-      if (lockstep !== undefined) await confirmLockstep(context, assignLockstepRoles(job, lockstep))
+      if (lockstep !== undefined) await confirmLockstepChange(context, chooseLockstepLeader(job, lockstep))
       else for (const item of job.stages) await confirmStepOnHost(context, item)
     } catch (error) {
       if (!(error instanceof FailureError)) throw error
@@ -130,7 +145,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
   }
 }
 
-interface StepFault extends FailureDiagnosis {
+interface StepFault extends ProbeFailureDiagnosis {
   readonly code: FailureCode
 }
 
@@ -139,8 +154,8 @@ interface StepFault extends FailureDiagnosis {
  * timers fire.
  */
 async function verifyHealth(
-  context: StepContext,
-  job: StepJob,
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
   until: number,
   soak: number,
 ): Promise<StepFault | null> {
@@ -156,49 +171,54 @@ async function verifyHealth(
       context.report({ kind: 'waiting', detail })
     }
   })
-  const deadline = until - (soak + confirmReserveSeconds) * 1000
+  const deadline = until - (soak + secondsReservedForStepConfirm) * 1000
   const request = { groups: recorder.views, lost: job.lost, until: deadline }
-  const problem = await waitForHealthAndSoak(context, request)
+  const problem = await waitUntilGroupsStayHealthy(context, request)
   if (problem === null) return null
-  const found = diagnoseFailures(recorder.lastResults(hostViews), recorder.lastResults(groups), job.lost)
+  const found = diagnoseProbeFailures(recorder.lastResults(hostViews), recorder.lastResults(groups), job.lost)
   const { code, why } = problem
   if (found === null) return { code, text: why, faults: [why] }
-  return { ...found, code, text: code === 'group-relapsed' ? describeRelapse(found.text) : found.text }
+  return { ...found, code, text: code === 'group-relapsed' ? describeGroupUnhealthyAgain(found.text) : found.text }
 }
 
 /** Returns null if the deployer can log in at every required endpoint. */
 async function detectLockout(
-  context: StepContext,
+  context: RolloutStepContext,
   endpoints: RequiredSshEndpoints,
   until: number,
 ): Promise<StepFault | null> {
-  const faults = await unreachableEndpoints(context, endpoints, until)
+  const faults = await describeUnreachableSshEndpoints(context, endpoints, until)
   return faults.length === 0 ? null : { code: 'ssh-lockout', text: faults.join('; '), faults }
 }
 
 /** The SSH endpoints that this step opens on the host. */
-function newEndpoints({ step }: StepJob, host: string): readonly SshEndpoint[] {
+function newEndpoints({ step }: PreparedRolloutStep, host: string): readonly SshEndpoint[] {
   return step.ways.flatMap((change) => (change.host === host ? change.opens : []))
 }
 
-interface PreparedStep extends StepTiming {
+interface PreparedStep extends StepDeadlineAndSoakSeconds {
   readonly endpoints: RequiredSshEndpoints
 }
 
-async function prepareStep(context: StepContext, job: StepJob, ha: HaDisarmWindow): Promise<PreparedStep> {
+async function prepareStep(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  ha: HaDisarmWindow,
+): Promise<PreparedStep> {
   const { session } = context
   if (job.checked === undefined) await stageStepFiles(context, job)
   reportPhase(context, job, 'staged', formatFileCount(job))
-  const { real } = job.checked ?? (await validateStepFiles(context, job))
+  const { real } = job.checked ?? (await validateStepFilesOnAllHosts(context, job))
   const checks = Object.values(job.checks).flat()
   if (checks.length > 0) {
     const onCopy = real ? '' : ' (checked on a copy, because the host does not allow mounts)'
     reportPhase(context, job, 'validated', `${[...new Set(checks.map(({ title }) => title))].join(', ')}${onCopy}`)
   }
-  // Runs before the gate, because an unreachable address takes long to time out and the gate's results must be fresh.
-  const endpoints = await endpointsToVerify(session, job.step)
-  await mapConcurrently(job.reconfiguredVms, (vm) => preserveHostKeys(session, vm))
-  await checkStepGate(context, job)
+  // Test the endpoints before the health gate, because an unreachable address takes long to time out and the gate's
+  // results must be fresh.
+  const endpoints = await sshEndpointsRequiredAfterStep(session, job.step)
+  await mapConcurrently(job.reconfiguredVms, (vm) => preserveVmSshHostKeys(session, vm))
+  await assertStepSafeToStart(context, job)
   reportPhase(
     context,
     job,
@@ -207,18 +227,18 @@ async function prepareStep(context: StepContext, job: StepJob, ha: HaDisarmWindo
       ? 'no group is affected'
       : `${formatGroupNames(job.gateViews)} ${describeGateHealth(job)}`,
   )
-  const time = await resolveStepTiming(context, job, ha)
+  const time = await computeDeadlineDisarmingHaIfNeeded(context, job, ha)
   // Checks the gate again, because disarming HA may have taken a minute.
-  if (ha.isOpen()) await checkStepGate(context, job)
+  if (ha.isOpen()) await assertStepSafeToStart(context, job)
   ha.refuseLate()
   return { ...time, endpoints }
 }
 
-function formatGroupNames(views: readonly GroupView[]): string {
+function formatGroupNames(views: readonly GroupHealthCheckSpec[]): string {
   return views.map(({ group }) => group.id).join(', ')
 }
 
-function describeGateHealth({ step }: StepJob): string {
+function describeGateHealth({ step }: PreparedRolloutStep): string {
   return step.missing.length === 0 ? 'healthy' : `healthy except for ${step.missing.join(', ')}`
 }
 
@@ -230,35 +250,49 @@ interface ActivationResult {
 }
 
 /** Activates the hosts without unit actions first. */
-async function activateStep(context: StepContext, job: StepJob, seconds: number): Promise<ActivationResult> {
+async function activateStep(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  seconds: number,
+): Promise<ActivationResult> {
   const disconnected: string[] = []
   const stopped: string[] = []
   if (job.step.lockstep !== undefined) {
-    await activateLockstep(context, assignLockstepRoles(job, job.step.lockstep), seconds)
+    await activateLockstepChange(context, chooseLockstepLeader(job, job.step.lockstep), seconds)
     return { disconnected, stopped }
   }
   for (const { host, generation } of job.stages) {
     try {
-      const result = await activateGeneration(context.session, { host, generation }, { seconds })
+      const result = await activateStagedGeneration(context.session, { host, generation }, { seconds })
       stopped.push(...stoppedGuestNames(job.guests, result.stoppedGuests))
       // A guest that has just been restarted has no pending changes.
-      const pendingChanges = job.step.restarts === undefined ? result.pendingChanges.map(describePendingChange) : []
+      const pendingChanges =
+        job.step.restarts === undefined ? result.pendingChanges.map(describeGuestChangeNeedingRestart) : []
       for (const detail of pendingChanges) context.report({ kind: 'waiting', detail })
     } catch (error) {
-      if (error instanceof HostRefusal || !(error instanceof FailureError)) throw error
+      if (error instanceof HostRefusedCallError || !(error instanceof FailureError)) throw error
       disconnected.push(host)
     }
   }
   return { disconnected, stopped }
 }
 
-async function abortBeforeActivation(context: StepContext, job: StepJob, error: unknown): Promise<StepResult> {
+async function abortBeforeActivation(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  error: unknown,
+): Promise<RolloutStepResult> {
   const why = error instanceof FailureError ? error.failure.what : `quorate failed: ${String(error)}`
-  context.report({ kind: 'failed', ...stepEventNumbers(job), hosts: job.stages.map(({ host }) => host), why })
+  context.report({
+    kind: 'failed',
+    ...stepNumbersForProgressEvents(job),
+    hosts: job.stages.map(({ host }) => host),
+    why,
+  })
   await discardStagedFiles(context, job.stages)
   if (!(error instanceof FailureError)) throw error
   const disturbed = isConcurrentWriteError(error)
-  const faults = error instanceof UnhealthyGroupError ? error.faults : []
+  const faults = error instanceof UnhealthyAvailabilityGroupError ? error.faults : []
   return {
     kind: 'not-started',
     code: error.failure.code,
@@ -270,12 +304,24 @@ async function abortBeforeActivation(context: StepContext, job: StepJob, error: 
   }
 }
 
-function reportPhase(context: StepContext, job: StepJob, phase: StepPhase, detail: string): void {
+function reportPhase(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  phase: RolloutStepPhase,
+  detail: string,
+): void {
   const hosts = job.stages.map(({ host }) => host)
-  context.report({ kind: 'phase', ...stepEventNumbers(job), hosts, phase, detail, takingBack: job.takingBack })
+  context.report({
+    kind: 'phase',
+    ...stepNumbersForProgressEvents(job),
+    hosts,
+    phase,
+    detail,
+    takingBack: job.takingBack,
+  })
 }
 
-function formatFileCount(job: StepJob): string {
+function formatFileCount(job: PreparedRolloutStep): string {
   const count = job.stages.reduce(
     (sum, { files: staged }) => sum + staged.filter(({ op }) => op !== 'keep' && op !== 'copy').length,
     0,
@@ -283,7 +329,7 @@ function formatFileCount(job: StepJob): string {
   return `${count} ${count === 1 ? 'file' : 'files'}`
 }
 
-function describeActions(job: StepJob): string {
+function describeActions(job: PreparedRolloutStep): string {
   const acts = job.stages
     .flatMap(({ acts: own, inTurn }) => [...(inTurn?.first ?? []), ...own])
     .map((act) => ('run' in act ? act.run.join(' ') : `${act.do} ${act.unit}`))

@@ -1,15 +1,20 @@
 /** Verifies SSH access with new connections before and after a step that affects how a host is reached. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import type { Bundle } from '../../bundle/rendering.ts'
-import { type SshEndpoint, filterEndpoints, routeEndpoints, formatEndpoints } from '../../bundle/ssh-endpoint.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import {
+  type SshEndpoint,
+  intersectOrSubtractSshEndpoints,
+  listSshRouteEndpoints,
+  formatSshEndpoints,
+} from '../../bundle/ssh-endpoint.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { SshAccessChange } from '../../rollout/safety/ssh-access.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { Session } from '../host/session.ts'
-import { HostKeyError } from '../ssh/connect-errors.ts'
-import type { StepContext } from './context.ts'
+import { UntrustedSshHostKeyError } from '../ssh/connect-errors.ts'
+import type { RolloutStepContext } from './context.ts'
 
 /** The endpoints at which each host must accept the deployer after the step. */
 export type RequiredSshEndpoints = readonly { readonly host: string; readonly entries: readonly SshEndpoint[] }[]
@@ -23,13 +28,16 @@ const retryIntervalMs = 1000
  * Throws a FailureError if the step would leave no working endpoint, or if the host key at a new endpoint cannot be
  * verified.
  */
-export async function endpointsToVerify(session: Session, { ways }: Pick<Step, 'ways'>): Promise<RequiredSshEndpoints> {
+export async function sshEndpointsRequiredAfterStep(
+  session: Session,
+  { ways }: Pick<Step, 'ways'>,
+): Promise<RequiredSshEndpoints> {
   return mapConcurrently(ways, async (change) => {
     const { host, keeps, opens, closes } = change
     const results = await testLogins(session, host, [...keeps, ...opens, ...closes])
     refuseHostKeyErrors(host, results, opens)
     const working = [...results].filter(([, failure]) => failure === null).map(([endpoint]) => endpoint)
-    const remaining = filterEndpoints(keeps, 'also', working)
+    const remaining = intersectOrSubtractSshEndpoints(keeps, 'also', working)
     if (keeps.length > 0 && remaining.length === 0)
       throw sshAccessError(
         'ssh-lockout',
@@ -45,8 +53,8 @@ export async function endpointsToVerify(session: Session, { ways }: Pick<Step, '
  * Returns a message for each host that rejects the deployer at a required endpoint. Retries for a while, but not past
  * `until`.
  */
-export async function unreachableEndpoints(
-  { session, clock }: StepContext,
+export async function describeUnreachableSshEndpoints(
+  { session, clock }: RolloutStepContext,
   required: RequiredSshEndpoints,
   until: number,
 ): Promise<readonly string[]> {
@@ -64,10 +72,10 @@ export async function unreachableEndpoints(
 }
 
 /**
- * Throws a FailureError for the first endpoint that a later step opens and whose host key could not be verified. The
- * pinned keys alone show this, so no step starts until it is fixed.
+ * Throws a FailureError if a step would open an SSH endpoint whose host key cannot be verified. The check needs only
+ * the pinned keys, so it runs before the first step.
  */
-export async function refuseUnpinnedEndpoints(session: Session, { waves }: Rollout): Promise<void> {
+export async function refuseEndpointsWithoutPinnedKeys(session: Session, { waves }: Rollout): Promise<void> {
   const opening = waves.flat().flatMap(({ ways }) => ways.filter(({ opens }) => opens.length > 0))
   await mapConcurrently(opening, async ({ host, opens }) =>
     refuseHostKeyErrors(host, await testLogins(session, host, opens), opens),
@@ -75,7 +83,9 @@ export async function refuseUnpinnedEndpoints(session: Session, { waves }: Rollo
 }
 
 function refuseHostKeyErrors(host: string, results: LoginResults, entries: readonly SshEndpoint[]): void {
-  const unpinned = entries.map((endpoint) => results.get(endpoint)).find((failure) => failure instanceof HostKeyError)
+  const unpinned = entries
+    .map((endpoint) => results.get(endpoint))
+    .find((failure) => failure instanceof UntrustedSshHostKeyError)
   if (unpinned !== undefined)
     throw sshAccessError(unpinned.failure.code, host, unpinned.failure.what, unpinned.failure.next)
 }
@@ -84,26 +94,26 @@ function refuseHostKeyErrors(host: string, results: LoginResults, entries: reado
  * Checks the hosts whose SSH route changes in the lab without a step that sets it up. Their new endpoints must already
  * work. Throws a FailureError before any change if one does not.
  */
-export async function refuseUnreachableNewEndpoints(
+export async function refuseUnreachableNewSshEndpoints(
   session: Session,
   rollout: Rollout,
-  before: PerHost<Bundle>,
-  after: PerHost<Bundle>,
+  before: PerHost<HostConfigBundle>,
+  after: PerHost<HostConfigBundle>,
 ): Promise<void> {
   const handledByStep = new Set(rollout.waves.flat().flatMap(({ ways }) => ways.map(({ host }) => host)))
   const changed = Object.values(after).flatMap(({ host, way }): Step['ways'] => {
     const old = before[host]?.way
     // The addresses of a guest that quorate created are set by its node, in a step of this rollout.
     if (old === undefined || handledByStep.has(host) || way.guest !== undefined) return []
-    const [nextEndpoints, oldEndpoints] = [routeEndpoints(way), routeEndpoints(old)]
-    const opens = filterEndpoints(nextEndpoints, 'not', oldEndpoints)
+    const [nextEndpoints, oldEndpoints] = [listSshRouteEndpoints(way), listSshRouteEndpoints(old)]
+    const opens = intersectOrSubtractSshEndpoints(nextEndpoints, 'not', oldEndpoints)
     if (opens.length === 0) return []
     return [
       {
         host,
-        keeps: filterEndpoints(nextEndpoints, 'also', oldEndpoints),
+        keeps: intersectOrSubtractSshEndpoints(nextEndpoints, 'also', oldEndpoints),
         opens,
-        closes: filterEndpoints(oldEndpoints, 'not', nextEndpoints),
+        closes: intersectOrSubtractSshEndpoints(oldEndpoints, 'not', nextEndpoints),
         carriers: [],
       },
     ]
@@ -132,8 +142,8 @@ function failedEndpoints(results: LoginResults): readonly SshEndpoint[] {
 }
 
 /**
- * The new endpoints in the address families that are known to work from this machine, which may have no IPv6. Returns
- * all new endpoints if nothing else would remain.
+ * Returns the new endpoints in the address families that are known to work from this machine, which may have no IPv6.
+ * If that would leave no endpoint to test, returns all new endpoints.
  */
 function testableNewEndpoints(
   { opens, keeps }: SshAccessChange,
@@ -141,7 +151,9 @@ function testableNewEndpoints(
 ): readonly SshEndpoint[] {
   const families = new Set(working.map(addressFamily))
   const testable = opens.filter((endpoint) => families.has(addressFamily(endpoint)))
-  return testable.length === 0 && filterEndpoints(keeps, 'also', working).length === 0 ? opens : testable
+  return testable.length === 0 && intersectOrSubtractSshEndpoints(keeps, 'also', working).length === 0
+    ? opens
+    : testable
 }
 
 function addressFamily({ address }: SshEndpoint): 4 | 6 {
@@ -150,7 +162,7 @@ function addressFamily({ address }: SshEndpoint): 4 | 6 {
 
 function describeLoginFailure(host: string, entries: readonly SshEndpoint[], results: LoginResults): string {
   const reasons = entries.map((endpoint) => results.get(endpoint)?.failure.what ?? '')
-  return `quorate cannot log in to ${host} at ${formatEndpoints(entries)} (${[...new Set(reasons)].join('; ')})`
+  return `quorate cannot log in to ${host} at ${formatSshEndpoints(entries)} (${[...new Set(reasons)].join('; ')})`
 }
 
 function sshAccessError(code: FailureCode, host: string, what: string, next: string): FailureError {

@@ -3,11 +3,11 @@ import type { PortOrRange } from '../../../../renderers/renderer.ts'
 import {
   ipToBigInt,
   parseIpv4Range,
-  isAddressOrSubnet,
+  isIpAddressOrCidr,
   subnetPrefixLength,
 } from '../../../../renderers/shared/network/subnet.ts'
 
-export interface AddressRange {
+export interface IpAddressRange {
   readonly family: 4 | 6
   readonly first: bigint
   readonly last: bigint
@@ -16,28 +16,28 @@ export interface AddressRange {
 export type PortRange = readonly [first: number, last: number]
 
 /** Returns the range of an address or a subnet, or null for any other text. */
-export function parseAddressRange(text: string): AddressRange | null {
+export function parseIpOrSubnetAsRange(text: string): IpAddressRange | null {
   const ipv4 = parseIpv4Range(text)
   if (ipv4 !== null) return { family: 4, first: BigInt(ipv4.first), last: BigInt(ipv4.last) }
-  if (!text.includes(':') || !isAddressOrSubnet(text)) return null
+  if (!text.includes(':') || !isIpAddressOrCidr(text)) return null
   const size = 1n << BigInt(128 - subnetPrefixLength(text))
   const first = (ipToBigInt(text) / size) * size
   return { family: 6, first, last: first + size - 1n }
 }
 
-export function containsRange(outer: AddressRange, inner: AddressRange): boolean {
+export function containsIpAddressRange(outer: IpAddressRange, inner: IpAddressRange): boolean {
   return outer.family === inner.family && outer.first <= inner.first && inner.last <= outer.last
 }
 
 /** Whether the address or subnet `inner` lies within `outer`. */
 export function isWithinSubnet(inner: string, outer: string): boolean {
-  const [small, large] = [parseAddressRange(inner), parseAddressRange(outer)]
-  return small !== null && large !== null && containsRange(large, small)
+  const [small, large] = [parseIpOrSubnetAsRange(inner), parseIpOrSubnetAsRange(outer)]
+  return small !== null && large !== null && containsIpAddressRange(large, small)
 }
 
 /** Returns the same key for every notation of an address. */
-export function canonicalAddressKey(ip: string): string {
-  return ip.includes(':') ? `6:${parseAddressRange(ip)?.first}` : ip
+export function canonicalIpAddressKey(ip: string): string {
+  return ip.includes(':') ? `6:${parseIpOrSubnetAsRange(ip)?.first}` : ip
 }
 
 export function toPortRange(ports: PortOrRange): PortRange {
@@ -45,7 +45,7 @@ export function toPortRange(ports: PortOrRange): PortRange {
 }
 
 /** Whether a single entry of the list contains all the ports. */
-export function containsPorts(list: readonly PortOrRange[], ports: PortOrRange): boolean {
+export function portListContainsRange(list: readonly PortOrRange[], ports: PortOrRange): boolean {
   const [first, last] = toPortRange(ports)
   return list.map(toPortRange).some(([from, to]) => from <= first && last <= to)
 }

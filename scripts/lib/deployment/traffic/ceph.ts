@@ -4,8 +4,8 @@
  */
 import type { PortOrRange } from '../../../../renderers/renderer.ts'
 import type { InboundConnection } from './inbound-connections.ts'
-import { containsPorts, isWithinSubnet, toPortRange } from './address-and-port-ranges.ts'
-import type { HostNetworkState } from './read-network.ts'
+import { portListContainsRange, isWithinSubnet, toPortRange } from './address-and-port-ranges.ts'
+import type { HostSocketsAndAddresses } from './read-network.ts'
 
 /**
  * The ports of the monitors, then the range for OSDs, managers and metadata servers (Ceph's "Network Configuration
@@ -13,8 +13,11 @@ import type { HostNetworkState } from './read-network.ts'
  */
 export const cephPorts: readonly PortOrRange[] = [3300, 6789, [6800, 7568]]
 
-export function isCephConnection({ cephNetworks }: HostNetworkState, { protocol, port }: InboundConnection): boolean {
-  return cephNetworks !== null && protocol === 'tcp' && containsPorts(cephPorts, port)
+export function isCephConnection(
+  { cephNetworks }: HostSocketsAndAddresses,
+  { protocol, port }: InboundConnection,
+): boolean {
+  return cephNetworks !== null && protocol === 'tcp' && portListContainsRange(cephPorts, port)
 }
 
 /**
@@ -23,7 +26,7 @@ export function isCephConnection({ cephNetworks }: HostNetworkState, { protocol,
  * used.
  */
 export function expectedCephConnections(
-  { cephNetworks, listeners, addresses }: HostNetworkState,
+  { cephNetworks, listeners, addresses }: HostSocketsAndAddresses,
   nodes: readonly (readonly string[])[],
 ): readonly InboundConnection[] {
   if (cephNetworks === null) return []
@@ -32,7 +35,9 @@ export function expectedCephConnections(
       ? ips.slice(0, 1)
       : ips.filter((ip) => cephNetworks.some((net) => isWithinSubnet(ip, net))),
   )
-  const open = listeners.filter(({ protocol, local }) => protocol === 'tcp' && containsPorts(cephPorts, local.port))
+  const open = listeners.filter(
+    ({ protocol, local }) => protocol === 'tcp' && portListContainsRange(cephPorts, local.port),
+  )
   const ports = open.length > 0 ? open.map(({ local }) => local.port) : cephPorts.map((range) => toPortRange(range)[0])
   return [...new Set(peers)]
     .filter((peer) => !addresses.some(({ ip }) => ip === peer))

@@ -1,17 +1,17 @@
 /** Finds the connections to a host that its new packet filter would no longer accept. Pure. */
 import type { AcceptRule } from '../../../../renderers/renderer.ts'
-import type { LabAddressBook, LabPeer } from './address-book.ts'
+import type { LabIpAddressIndex, LabHostMatchedByIp } from './address-book.ts'
 import { expectedCephConnections, isCephConnection } from './ceph.ts'
 import { inboundConnections, type InboundConnection } from './inbound-connections.ts'
 import type { PacketFilterChange } from './filter-changes.ts'
 import { matchingAcceptRules, type InboundTraffic } from './filter-rules.ts'
-import { canonicalAddressKey, containsPorts, isWithinSubnet, toPortRange } from './address-and-port-ranges.ts'
-import type { HostNetworkState } from './read-network.ts'
+import { canonicalIpAddressKey, portListContainsRange, isWithinSubnet, toPortRange } from './address-and-port-ranges.ts'
+import type { HostSocketsAndAddresses } from './read-network.ts'
 
-export interface ClosedConnection extends InboundConnection {
+export interface ConnectionBlockedByNewFilter extends InboundConnection {
   readonly host: string
-  /** Returns null for a client outside the lab. */
-  readonly client: LabPeer | null
+  /** Null for a client outside the lab. */
+  readonly client: LabHostMatchedByIp | null
   /** True if this change deliberately removes the flow, this port or this client from the lab. */
   readonly isIntended: boolean
   readonly isCeph: boolean
@@ -19,7 +19,7 @@ export interface ClosedConnection extends InboundConnection {
   readonly isEstablished: boolean
 }
 
-export interface PortClosingHost extends PacketFilterChange {
+export interface HostWithStricterPacketFilter extends PacketFilterChange {
   /** Whether the host's filter is currently active. */
   readonly isEnforced: boolean
   /** Whether the rollout may move the host's addresses to other interfaces. */
@@ -30,11 +30,11 @@ export interface PortClosingHost extends PacketFilterChange {
 }
 
 /** `networks` has the reports of all hosts, including the one that closes ports. */
-export function findClosedConnections(
-  closing: PortClosingHost,
-  networks: ReadonlyMap<string, HostNetworkState>,
-  book: LabAddressBook,
-): readonly ClosedConnection[] {
+export function findConnectionsBlockedByNewFilter(
+  closing: HostWithStricterPacketFilter,
+  networks: ReadonlyMap<string, HostSocketsAndAddresses>,
+  book: LabIpAddressIndex,
+): readonly ConnectionBlockedByNewFilter[] {
   const { host, before, after } = closing
   const network = networks.get(host)
   if (network === undefined) return []
@@ -43,7 +43,7 @@ export function findClosedConnections(
     [...networks.values()].filter((other) => other !== network),
   )
   const expected = network.cephNetworks === null ? [] : expectedCephConnections(network, book.otherNodes(host))
-  return [...established, ...expected].flatMap((connection, index): readonly ClosedConnection[] => {
+  return [...established, ...expected].flatMap((connection, index): readonly ConnectionBlockedByNewFilter[] => {
     const client = book.findPeer(connection.peer)
     const now = toInboundTraffic(connection, network)
     const later = closing.movesAddresses ? withPlannedInterfaces(now, network, book) : now
@@ -67,19 +67,21 @@ export function findClosedConnections(
  */
 function toInboundTraffic(
   { protocol, peer, local, port }: InboundConnection,
-  { addresses }: HostNetworkState,
+  { addresses }: HostSocketsAndAddresses,
 ): InboundTraffic {
   const onLink = addresses.filter(({ subnet }) => isWithinSubnet(peer, subnet))
   const arrival =
-    onLink.length > 0 ? onLink : addresses.filter(({ ip }) => canonicalAddressKey(ip) === canonicalAddressKey(local))
+    onLink.length > 0
+      ? onLink
+      : addresses.filter(({ ip }) => canonicalIpAddressKey(ip) === canonicalIpAddressKey(local))
   const interfaces = arrival.length === 0 ? null : arrival.map((address) => address.interface)
   return { protocol, source: peer, ports: port, interfaces }
 }
 
 function withPlannedInterfaces(
   inbound: InboundTraffic,
-  { addresses }: HostNetworkState,
-  book: LabAddressBook,
+  { addresses }: HostSocketsAndAddresses,
+  book: LabIpAddressIndex,
 ): InboundTraffic {
   const { interfaces } = inbound
   if (interfaces === null) return inbound
@@ -93,13 +95,13 @@ function withPlannedInterfaces(
  * The deployer's connection is exempt, because the step itself tests a new SSH connection and rolls back if that fails.
  */
 function isDeployerConnection(
-  closing: PortClosingHost,
-  network: HostNetworkState,
+  closing: HostWithStricterPacketFilter,
+  network: HostSocketsAndAddresses,
   connection: InboundConnection,
-  client: LabPeer | null,
+  client: LabHostMatchedByIp | null,
 ): boolean {
   if (connection.protocol !== 'tcp' || !closing.sshPorts.includes(connection.port)) return false
-  if (network.deployer !== null && canonicalAddressKey(network.deployer) === canonicalAddressKey(connection.peer))
+  if (network.deployer !== null && canonicalIpAddressKey(network.deployer) === canonicalIpAddressKey(connection.peer))
     return true
   return client === null ? network.deployer === null : closing.deployerHosts.includes(client.host ?? '')
 }
@@ -112,18 +114,20 @@ function wasRemovedFromLab(
   rule: AcceptRule,
   after: readonly AcceptRule[],
   connection: InboundConnection,
-  book: LabAddressBook,
+  book: LabIpAddressIndex,
 ): boolean {
   const { protocol, peer, port } = connection
   const sameFlow = after.filter((other) => other.title === rule.title && other.protocol === protocol)
-  const entries = rule.ports.filter((ports) => containsPorts([ports], port)).map(toPortRange)
+  const entries = rule.ports.filter((ports) => portListContainsRange([ports], port)).map(toPortRange)
   const remaining = sameFlow.flatMap((other) => other.ports.map(toPortRange))
   if (!entries.some(([first, last]) => remaining.some(([from, to]) => from <= last && first <= to))) return true
-  if (!containsPorts(remaining, port) || rule.from === null) return false
+  if (!portListContainsRange(remaining, port) || rule.from === null) return false
   const accepts = (source: string): boolean =>
     matchingAcceptRules(sameFlow, { protocol, source, ports: port, interfaces: null }).length > 0
   if (accepts(peer)) return false
-  if (rule.from.some((source) => canonicalAddressKey(source) === canonicalAddressKey(peer) && !source.includes('/')))
+  if (
+    rule.from.some((source) => canonicalIpAddressKey(source) === canonicalIpAddressKey(peer) && !source.includes('/'))
+  )
     return true
   // The client gets a new address in this run, and the flow follows it.
   const moved = book.labAddress(peer) === undefined ? book.findPeer(peer)?.host : undefined

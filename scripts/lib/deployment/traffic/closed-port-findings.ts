@@ -2,21 +2,22 @@
 import type { FlowSnippet, SuggestedFlow } from '../../../../renderers/renderer.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import { cephPorts } from './ceph.ts'
-import type { ClosedConnection } from './closed-connections.ts'
-import { formatSortedShortList, type TrafficBlocker, type TrafficFindings } from './findings.ts'
+import type { ConnectionBlockedByNewFilter } from './closed-connections.ts'
+import { formatSortedShortList, type BlockingFirewallFinding, type FirewallCheckFindings } from './findings.ts'
 
 /** Returns the --accept-outage value that lets a host close ports that are in use. */
-export function closedPortsOutageId(host: string): string {
+export function acceptOutageIdForClosedPorts(host: string): string {
   return `ports@${host}`
 }
 
-export function closedPortFindings(
-  closed: readonly ClosedConnection[],
+export function findingsForBlockedConnections(
+  closed: readonly ConnectionBlockedByNewFilter[],
   accepted: readonly string[],
   toSnippet: (flows: readonly SuggestedFlow[]) => FlowSnippet,
-): TrafficFindings {
+): FirewallCheckFindings {
   const inLab = closed.filter(({ client, isIntended }) => client !== null && !isIntended)
-  const isAccepted = ({ host }: ClosedConnection): boolean => accepted.includes(closedPortsOutageId(host))
+  const isAccepted = ({ host }: ConnectionBlockedByNewFilter): boolean =>
+    accepted.includes(acceptOutageIdForClosedPorts(host))
   const blocking = inLab.filter((connection) => !isAccepted(connection))
   const intended = closed.filter(
     ({ client, isIntended, isEstablished }) => client !== null && isIntended && isEstablished,
@@ -33,17 +34,17 @@ export function closedPortFindings(
   if (blocking.length === 0) return { blockers: [], warnings, snippets: [] }
   const { snippet, oneLine } = toSnippet(suggestFlows(blocking))
   const hosts = [...new Set(blocking.map(({ host }) => host))].toSorted()
-  const blocker: TrafficBlocker = {
+  const blocker: BlockingFirewallFinding = {
     hosts,
     what: `${describeConnections(blocking).join('; ')}; open connections would continue, but the next reconnect would fail`,
     fix: `add to the lab's ${snippet.file}: ${oneLine}`,
-    ids: hosts.map(closedPortsOutageId),
+    ids: hosts.map(acceptOutageIdForClosedPorts),
   }
   return { blockers: [blocker], warnings, snippets: [snippet] }
 }
 
 /** Returns one sentence per host and port. All Ceph ports share one sentence. */
-function describeConnections(closed: readonly ClosedConnection[]): readonly string[] {
+function describeConnections(closed: readonly ConnectionBlockedByNewFilter[]): readonly string[] {
   return [...groupByKey(closed, (connection) => `${connection.host} ${flowName(connection)}`).values()].flatMap(
     (group) => {
       const [first] = group
@@ -59,7 +60,7 @@ function describeConnections(closed: readonly ClosedConnection[]): readonly stri
 }
 
 /** A Ceph flow gets the whole port range, because a daemon may listen on another port after its next start. */
-function suggestFlows(closed: readonly ClosedConnection[]): readonly SuggestedFlow[] {
+function suggestFlows(closed: readonly ConnectionBlockedByNewFilter[]): readonly SuggestedFlow[] {
   return [...groupByKey(closed, flowName)].flatMap(([name, group]) => {
     const [first] = group
     if (first === undefined) return []
@@ -69,6 +70,6 @@ function suggestFlows(closed: readonly ClosedConnection[]): readonly SuggestedFl
   })
 }
 
-function flowName({ isCeph, protocol, port }: ClosedConnection): string {
+function flowName({ isCeph, protocol, port }: ConnectionBlockedByNewFilter): string {
   return isCeph ? 'ceph' : `${protocol}-${port}`
 }

@@ -1,6 +1,6 @@
 /** Finds the hosts whose packet filter a rollout changes. Pure. */
 import type { PacketFilter, Renderer } from '../../../../renderers/renderer.ts'
-import type { Bundle } from '../../bundle/rendering.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
 
 export interface PacketFilterChange {
@@ -21,13 +21,18 @@ export function findPacketFilterChanges(
     if (service === renderer.service) for (const { host } of writes) parts.set(host, [...(parts.get(host) ?? []), part])
   }
   return [...parts].flatMap(([host, changed]) => {
-    const after = bundlePacketFilter(target.hosts[host], renderer)
-    return after === null ? [] : [{ host, before: bundlePacketFilter(before[host], renderer), after, parts: changed }]
+    const after = packetFilterFromHostBundle(target.hosts[host], renderer)
+    return after === null
+      ? []
+      : [{ host, before: packetFilterFromHostBundle(before[host], renderer), after, parts: changed }]
   })
 }
 
 /** Returns null if the bundle has no filter, or if an interrupted run did not install the part that closes ports. */
-export function bundlePacketFilter(bundle: Bundle | undefined, renderer: Renderer): PacketFilter | null {
+export function packetFilterFromHostBundle(
+  bundle: HostConfigBundle | undefined,
+  renderer: Renderer,
+): PacketFilter | null {
   const settings = bundle?.services[renderer.service]?.settings
   const filter = settings === undefined ? undefined : renderer.packetFilter?.(settings)
   return filter !== undefined && bundle?.parts.some(({ id }) => id === filter.closingPart) === true ? filter : null

@@ -1,6 +1,6 @@
 /** Evaluates the accept rules of a host's packet filter. Pure. */
 import type { AcceptRule, PortOrRange } from '../../../../renderers/renderer.ts'
-import { containsPorts, isWithinSubnet } from './address-and-port-ranges.ts'
+import { portListContainsRange, isWithinSubnet } from './address-and-port-ranges.ts'
 
 export interface InboundTraffic {
   readonly protocol: string
@@ -16,7 +16,7 @@ export function matchingAcceptRules(rules: readonly AcceptRule[], inbound: Inbou
   return rules.filter(
     (rule) =>
       rule.protocol === protocol &&
-      containsPorts(rule.ports, ports) &&
+      portListContainsRange(rule.ports, ports) &&
       (interfaces === null || interfaces.some((name) => matchesInterface(rule.interface, name))) &&
       (rule.from === null ||
         (source !== null && (rule.from.includes(source) || rule.from.some((from) => isWithinSubnet(source, from))))),
@@ -24,7 +24,7 @@ export function matchingAcceptRules(rules: readonly AcceptRule[], inbound: Inbou
 }
 
 /** Whether `after` may drop something that `before` accepts. */
-export function isFilterStricter(before: readonly AcceptRule[], after: readonly AcceptRule[]): boolean {
+export function isPacketFilterStricter(before: readonly AcceptRule[], after: readonly AcceptRule[]): boolean {
   const unchanged = new Set(after.map((rule) => JSON.stringify(rule)))
   return before
     .filter((rule) => !unchanged.has(JSON.stringify(rule)))

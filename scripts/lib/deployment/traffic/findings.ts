@@ -1,14 +1,14 @@
 /** The result of a traffic check. */
 import type { ConfigSnippet } from '../../../../renderers/renderer.ts'
 
-export interface TrafficFindings {
+export interface FirewallCheckFindings {
   /** The findings that stop the run. */
-  readonly blockers: readonly TrafficBlocker[]
+  readonly blockers: readonly BlockingFirewallFinding[]
   readonly warnings: readonly string[]
   readonly snippets: readonly ConfigSnippet[]
 }
 
-export interface TrafficBlocker {
+export interface BlockingFirewallFinding {
   readonly hosts: readonly string[]
   readonly what: string
   readonly fix: string
@@ -16,7 +16,7 @@ export interface TrafficBlocker {
   readonly ids: readonly string[]
 }
 
-export const noTrafficFindings: TrafficFindings = { blockers: [], warnings: [], snippets: [] }
+export const emptyFirewallCheckFindings: FirewallCheckFindings = { blockers: [], warnings: [], snippets: [] }
 
 /** Sorts and deduplicates the items, and formats them like "a, b, c and 4 more". */
 export function formatSortedShortList(items: readonly string[], maximum = 6): string {

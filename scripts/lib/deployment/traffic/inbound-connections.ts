@@ -1,7 +1,7 @@
 /** Derives a host's inbound connections from its sockets. Pure. */
-import type { SocketEndpoint, HostSocket } from './parse-sockets.ts'
-import { canonicalAddressKey } from './address-and-port-ranges.ts'
-import type { HostNetworkState } from './read-network.ts'
+import type { SocketEndpoint, SocketTableEntry } from './parse-sockets.ts'
+import { canonicalIpAddressKey } from './address-and-port-ranges.ts'
+import type { HostSocketsAndAddresses } from './read-network.ts'
 
 /** Represents all connections from one address to one listening port. */
 export interface InboundConnection {
@@ -16,14 +16,14 @@ export interface InboundConnection {
  * rarely connects its socket, so the connected UDP sockets of the lab's other hosts (`others`) count as well.
  */
 export function inboundConnections(
-  network: HostNetworkState,
-  others: readonly HostNetworkState[],
+  network: HostSocketsAndAddresses,
+  others: readonly HostSocketsAndAddresses[],
 ): readonly InboundConnection[] {
   const isLocal = localAddressMatcher(network)
   const udpClients = others.flatMap((other) =>
     other.established
       .filter(({ protocol, peer }) => protocol === 'udp' && isLocal(peer.ip) && !localAddressMatcher(other)(peer.ip))
-      .map(({ protocol, local, peer }): HostSocket => ({ protocol, local: peer, peer: local })),
+      .map(({ protocol, local, peer }): SocketTableEntry => ({ protocol, local: peer, peer: local })),
   )
   const connections = new Map<string, InboundConnection>()
   for (const { protocol, local, peer } of [...network.established, ...udpClients]) {
@@ -37,9 +37,9 @@ export function inboundConnections(
   return [...connections.values()]
 }
 
-function localAddressMatcher({ addresses }: HostNetworkState): (ip: string) => boolean {
-  const keys = new Set(addresses.map(({ ip }) => canonicalAddressKey(ip)))
-  return (ip) => ip.startsWith('127.') || ip === '::1' || keys.has(canonicalAddressKey(ip))
+function localAddressMatcher({ addresses }: HostSocketsAndAddresses): (ip: string) => boolean {
+  const keys = new Set(addresses.map(({ ip }) => canonicalIpAddressKey(ip)))
+  return (ip) => ip.startsWith('127.') || ip === '::1' || keys.has(canonicalIpAddressKey(ip))
 }
 
 /** ss prints "*" for a socket that accepts both families. Older versions print "[::]" for it. */

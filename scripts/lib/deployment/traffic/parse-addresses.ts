@@ -1,6 +1,6 @@
 /** Parses the output of `ip -o addr show`. */
-import { requiredCommandOutput, TrafficQueryError } from './command-output.ts'
-import type { NamedOutputs } from '../host/client/traffic.ts'
+import { requiredCommandOutput, HostNetworkQueryError } from './command-output.ts'
+import type { NamedCommandOutputs } from '../host/client/traffic.ts'
 
 export interface LiveInterfaceAddress {
   readonly interface: string
@@ -9,8 +9,8 @@ export interface LiveInterfaceAddress {
   readonly subnet: string
 }
 
-/** Throws a TrafficQueryError if the host's response contains no address. */
-export function parseInterfaceAddresses(outputs: NamedOutputs): readonly LiveInterfaceAddress[] {
+/** Throws a HostNetworkQueryError if the host's response contains no address. */
+export function parseInterfaceAddresses(outputs: NamedCommandOutputs): readonly LiveInterfaceAddress[] {
   const output = requiredCommandOutput(outputs, 'addresses', '"ip -o addr show"')
   const lines = output.matchAll(/^\d+: (\S+)\s+inet6? ([\da-f.:]+)(\/\d+)?(?: peer ([\da-f.:/]+))?/gm)
   const addresses = Array.from(lines, ([, name = '', ip = '', prefix = '', peer]) => ({
@@ -18,6 +18,6 @@ export function parseInterfaceAddresses(outputs: NamedOutputs): readonly LiveInt
     ip,
     subnet: peer ?? `${ip}${prefix}`,
   }))
-  if (addresses.length === 0) throw new TrafficQueryError('"ip -o addr show" lists no address')
+  if (addresses.length === 0) throw new HostNetworkQueryError('"ip -o addr show" lists no address')
   return addresses
 }

@@ -1,7 +1,7 @@
 /** Parses the output of `ss -Htuna`. */
 import { truncateOutput } from '../host/truncate-output.ts'
-import { TrafficQueryError } from './command-output.ts'
-import { parseAddressRange } from './address-and-port-ranges.ts'
+import { HostNetworkQueryError } from './command-output.ts'
+import { parseIpOrSubnetAsRange } from './address-and-port-ranges.ts'
 
 export interface SocketEndpoint {
   /**
@@ -13,7 +13,7 @@ export interface SocketEndpoint {
   readonly port: number
 }
 
-export interface HostSocket {
+export interface SocketTableEntry {
   readonly protocol: 'tcp' | 'udp'
   readonly local: SocketEndpoint
   readonly peer: SocketEndpoint
@@ -21,16 +21,18 @@ export interface HostSocket {
 
 export interface HostSocketTable {
   /** Listening TCP sockets and unconnected UDP sockets. */
-  readonly listeners: readonly HostSocket[]
-  readonly established: readonly HostSocket[]
+  readonly listeners: readonly SocketTableEntry[]
+  readonly established: readonly SocketTableEntry[]
 }
 
 const transientStates = /^(?:SYN-(?:SENT|RECV)|FIN-WAIT-[12]|TIME-WAIT|CLOSE-WAIT|LAST-ACK|CLOSING|UNCONN|UNKNOWN)$/
 
-/** Throws a TrafficQueryError for an unrecognized line, so that a corrupt response never counts as "no connections". */
-export function parseSockets(output: string): HostSocketTable {
-  const listeners: HostSocket[] = []
-  const established: HostSocket[] = []
+/**
+ * Throws a HostNetworkQueryError for an unrecognized line, so that a corrupt response never counts as "no connections".
+ */
+export function parseSsSocketTable(output: string): HostSocketTable {
+  const listeners: SocketTableEntry[] = []
+  const established: SocketTableEntry[] = []
   for (const line of output.split('\n')) {
     if (line.trim() === '') continue
     const [netid, state = '', , , localText = '', peerText = ''] = line.trim().split(/\s+/)
@@ -42,7 +44,7 @@ export function parseSockets(output: string): HostSocketTable {
     else if (!transientStates.test(state)) throw invalidLineError(line)
   }
   if (listeners.some(({ protocol }) => protocol === 'tcp')) return { listeners, established }
-  throw new TrafficQueryError('"ss -Htuna" lists no listening TCP socket, not even that of sshd')
+  throw new HostNetworkQueryError('"ss -Htuna" lists no listening TCP socket, not even that of sshd')
 }
 
 /** Accepts forms such as "192.0.2.1:22", "[::ffff:192.0.2.1]:22", "[fe80::1]%eno1:22", "*%lo:53" and "0.0.0.0:*". */
@@ -54,12 +56,12 @@ function parseEndpoint(text: string): SocketEndpoint | null {
     .replaceAll(/^\[|\]$/g, '')
     .replace(/^::ffff:(?=\d+\.)/i, '')
   // IPv6 addresses that end in dotted decimal, such as those of NAT64, are valid too.
-  const isValid = ip === '*' || parseAddressRange(ip.replace(/:\d+(?:\.\d+){3}$/, ':0:0')) !== null
+  const isValid = ip === '*' || parseIpOrSubnetAsRange(ip.replace(/:\d+(?:\.\d+){3}$/, ':0:0')) !== null
   return isValid ? { ip, port: port === '*' ? 0 : Number(port) } : null
 }
 
-function invalidLineError(line: string): TrafficQueryError {
-  return new TrafficQueryError(
+function invalidLineError(line: string): HostNetworkQueryError {
+  return new HostNetworkQueryError(
     `"ss -Htuna" printed a line that cannot be parsed: ${JSON.stringify(truncateOutput(line, 120))}`,
   )
 }

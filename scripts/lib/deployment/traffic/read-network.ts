@@ -4,14 +4,14 @@ import { FailureError } from '../../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { Session } from '../host/session.ts'
 import { maxConcurrentHosts } from '../state/survey.ts'
-import { optionalCommandOutput, requiredCommandOutput, TrafficQueryError } from './command-output.ts'
+import { optionalCommandOutput, requiredCommandOutput, HostNetworkQueryError } from './command-output.ts'
 import { parseInterfaceAddresses, type LiveInterfaceAddress } from './parse-addresses.ts'
-import { parseSockets, type HostSocketTable } from './parse-sockets.ts'
-import { parseAddressRange } from './address-and-port-ranges.ts'
-import { querySockets, type SocketsReply } from '../host/client/traffic.ts'
-import { HostRefusal } from '../host/host-refusal.ts'
+import { parseSsSocketTable, type HostSocketTable } from './parse-sockets.ts'
+import { parseIpOrSubnetAsRange } from './address-and-port-ranges.ts'
+import { queryHostNetworkSockets, type HostSocketListReply } from '../host/client/traffic.ts'
+import { HostRefusedCallError } from '../host/host-refusal.ts'
 
-export interface HostNetworkState extends HostSocketTable {
+export interface HostSocketsAndAddresses extends HostSocketTable {
   readonly addresses: readonly LiveInterfaceAddress[]
   /** The source address of this run's SSH connection. Null if the host does not know it. */
   readonly deployer: string | null
@@ -25,11 +25,11 @@ export interface HostQueryResults<T> {
   readonly unreadable: ReadonlyMap<string, string>
 }
 
-export function readHostNetworks(
+export function readHostSocketsAndAddresses(
   session: Session,
   hosts: readonly string[],
-): Promise<HostQueryResults<HostNetworkState>> {
-  return queryEachHost(hosts, async (host) => parseNetwork(await querySockets(session, host)))
+): Promise<HostQueryResults<HostSocketsAndAddresses>> {
+  return queryEachHost(hosts, async (host) => parseNetwork(await queryHostNetworkSockets(session, host)))
 }
 
 /** Runs `query` for each host, and collects the failures instead of throwing them. */
@@ -44,8 +44,8 @@ export async function queryEachHost<T>(
     try {
       answers.set(host, await query(host))
     } catch (error) {
-      if (error instanceof TrafficQueryError) unreadable.set(host, error.message)
-      else if (error instanceof HostRefusal) unreadable.set(host, error.detail)
+      if (error instanceof HostNetworkQueryError) unreadable.set(host, error.message)
+      else if (error instanceof HostRefusedCallError) unreadable.set(host, error.detail)
       else if (error instanceof FailureError && error.exit !== 5) unreadable.set(host, error.failure.what)
       else throw error
     }
@@ -58,13 +58,13 @@ function sortByHost<T>(map: ReadonlyMap<string, T>): ReadonlyMap<string, T> {
   return new Map([...map].toSorted(([a], [b]) => (a < b ? -1 : 1)))
 }
 
-function parseNetwork({ output: outputs, client: { connection } }: SocketsReply): HostNetworkState {
+function parseNetwork({ output: outputs, client: { connection } }: HostSocketListReply): HostSocketsAndAddresses {
   const [client = ''] = connection?.split(/[ %]/) ?? []
   const ceph = optionalCommandOutput(outputs, 'ceph', 'reading /etc/pve/ceph.conf')
   return {
-    ...parseSockets(requiredCommandOutput(outputs, 'sockets', '"ss -Htuna"')),
+    ...parseSsSocketTable(requiredCommandOutput(outputs, 'sockets', '"ss -Htuna"')),
     addresses: parseInterfaceAddresses(outputs),
-    deployer: parseAddressRange(client) === null ? null : client,
-    cephNetworks: ceph?.split(/[\s,=]+/).filter((word) => parseAddressRange(word) !== null) ?? null,
+    deployer: parseIpOrSubnetAsRange(client) === null ? null : client,
+    cephNetworks: ceph?.split(/[\s,=]+/).filter((word) => parseIpOrSubnetAsRange(word) !== null) ?? null,
   }
 }

@@ -3,11 +3,11 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { SshRoute } from '../../bundle/rendering.ts'
-import { usageError, FailureError } from '../../failure.ts'
+import { createCliUsageError, FailureError } from '../../failure.ts'
 import { parseKnownHosts, type KnownHosts } from '../ssh/known-hosts.ts'
-import type { HostConnector, ConnectOptions } from '../ssh/remote.ts'
-import { hasPassphrase } from '../ssh/private-key.ts'
-import { createKeyScanner } from '../ssh/key-scan.ts'
+import type { SshHostConnector, SshConnectOptions } from '../ssh/remote.ts'
+import { privateKeyHasPassphrase } from '../ssh/private-key.ts'
+import { createSshHostKeyScanner } from '../ssh/key-scan.ts'
 import { createSshConnector } from '../ssh/connector.ts'
 
 export interface SshAccessOptions {
@@ -20,11 +20,11 @@ export interface SshAccessOptions {
 }
 
 /** `agent` is the socket of an ssh-agent, if there is one. Throws a FailureError (exit 2) if a file cannot be read. */
-export async function loadSshConnector(
+export async function createSshConnectorFromCliOptions(
   routes: PerHost<SshRoute>,
   options: SshAccessOptions,
   agent: string | undefined,
-): Promise<HostConnector> {
+): Promise<SshHostConnector> {
   return createSshConnector({
     routes,
     knownHosts: await readKnownHosts(options),
@@ -33,21 +33,21 @@ export async function loadSshConnector(
 }
 
 /**
- * Creates a host key scanner. `known` has the pinned keys of the jump nodes. A login key is needed only for jump nodes,
- * so without one only the hosts behind them cannot be scanned.
+ * Creates a host key scanner. `known` has the pinned keys of the jump nodes. The scanner logs in only to jump nodes, so
+ * without a login key it can still scan all directly reachable hosts.
  */
-export async function loadKeyScanner(
+export async function createKeyScannerFromCliOptions(
   routes: PerHost<SshRoute>,
   known: KnownHosts,
   options: SshAccessOptions,
   agent: string | undefined,
-): Promise<ReturnType<typeof createKeyScanner>> {
+): Promise<ReturnType<typeof createSshHostKeyScanner>> {
   const identity = await loadIdentity(options, agent).catch((error: unknown) => {
     if (error instanceof FailureError && options.identity === undefined) return error
     throw error
   })
-  if (!(identity instanceof FailureError)) return createKeyScanner({ routes, knownHosts: known, identity })
-  const scan = createKeyScanner({ routes, knownHosts: known, identity: { agent: '' } })
+  if (!(identity instanceof FailureError)) return createSshHostKeyScanner({ routes, knownHosts: known, identity })
+  const scan = createSshHostKeyScanner({ routes, knownHosts: known, identity: { agent: '' } })
   return (host, route) => (route.via.length === 0 ? scan(host, route) : Promise.reject(identity))
 }
 
@@ -59,7 +59,7 @@ async function readKnownHosts(options: SshAccessOptions): Promise<KnownHosts> {
   const file = knownHostsPath(options)
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
-    throw usageError(
+    throw createCliUsageError(
       isMissing ? 'known-hosts-missing' : 'known-hosts-unreadable',
       isMissing
         ? `no SSH host keys are pinned yet, because ${file} does not exist`
@@ -77,17 +77,17 @@ export function parseKnownHostsFile(text: string, file: string): KnownHosts {
   try {
     return parseKnownHosts(text)
   } catch (error) {
-    throw usageError('known-hosts-malformed', errorMessage(error), file, 'fix or remove that line', error)
+    throw createCliUsageError('known-hosts-malformed', errorMessage(error), file, 'fix or remove that line', error)
   }
 }
 
 async function loadIdentity(
   { identity }: SshAccessOptions,
   agent: string | undefined,
-): Promise<ConnectOptions['identity']> {
+): Promise<SshConnectOptions['identity']> {
   if (identity === undefined) {
     if (agent !== undefined && agent !== '') return { agent }
-    throw usageError(
+    throw createCliUsageError(
       'ssh-key-missing',
       'there is no SSH key to log in with',
       '--identity',
@@ -95,7 +95,7 @@ async function loadIdentity(
     )
   }
   const privateKey = await readFile(identity, 'utf8').catch((error: unknown) => {
-    throw usageError(
+    throw createCliUsageError(
       'ssh-key-unreadable',
       `the key cannot be read: ${errorMessage(error)}`,
       identity,
@@ -104,16 +104,16 @@ async function loadIdentity(
     )
   })
   if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(privateKey)) {
-    throw usageError(
+    throw createCliUsageError(
       'ssh-key-invalid',
       'this file is not a private key',
       identity,
       'specify the private key, not the file that ends in .pub',
     )
   }
-  if (hasPassphrase(privateKey)) {
+  if (privateKeyHasPassphrase(privateKey)) {
     const next = `add the key to an ssh-agent (ssh-add ${identity}) and omit --identity, or specify a key without a passphrase`
-    throw usageError(
+    throw createCliUsageError(
       'ssh-key-encrypted',
       'the key has a passphrase, and quorate does not prompt for passphrases',
       identity,

@@ -1,11 +1,16 @@
 /** Determines which keys to pin for a host after the user has checked a fingerprint on the host's console. */
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { includesKey, findOutdatedPins, presentedKeys, type HostKeyComparison } from './host-keys.ts'
+import {
+  includesSshPublicKey,
+  findOutdatedHostKeyPins,
+  listPresentedSshHostKeys,
+  type HostKeyComparison,
+} from './host-keys.ts'
 import { sshKeyFingerprint, sshKeyType } from '../ssh/known-hosts.ts'
 import type { HostKeyPin } from './edit-known-hosts.ts'
 
-export interface PinChange {
+export interface HostKeyPinChange {
   readonly add: readonly HostKeyPin[]
   readonly drop: readonly HostKeyPin[]
 }
@@ -17,14 +22,18 @@ const nothingPinned = 'nothing was pinned for any host'
  * host and not to an address. `replace` allows dropping keys that the host no longer presents. Throws a FailureError
  * (exit 4) for anything that the user must check first.
  */
-export function planHostPins(keys: HostKeyComparison, fingerprints: readonly string[], replace: boolean): PinChange {
+export function planHostKeyPinChanges(
+  keys: HostKeyComparison,
+  fingerprints: readonly string[],
+  replace: boolean,
+): HostKeyPinChange {
   const confirmed = fingerprints.map((fingerprint) => findConfirmedKey(keys, fingerprint))
   refuseMismatchedEndpoints(keys, confirmed)
-  const drop = findOutdatedPins(keys)
+  const drop = findOutdatedHostKeyPins(keys)
   if (drop.length > 0 && !replace) throw changedKeyError(keys, drop)
   const add = confirmed.flatMap((key) =>
     keys.places
-      .filter(({ pinned }) => !includesKey(pinned, key))
+      .filter(({ pinned }) => !includesSshPublicKey(pinned, key))
       .map(({ name }): HostKeyPin => ({ host: keys.host, place: name, key })),
   )
   return { add, drop }
@@ -32,7 +41,7 @@ export function planHostPins(keys: HostKeyComparison, fingerprints: readonly str
 
 function findConfirmedKey(keys: HostKeyComparison, fingerprint: string): Buffer {
   const { host, places, revoked } = keys
-  const shown = presentedKeys(keys)
+  const shown = listPresentedSshHostKeys(keys)
   const reasons = places.map(({ name, why }) => `${name}: ${why}`).join('; ')
   if (shown.length === 0)
     throw trustError(
@@ -51,7 +60,7 @@ function findConfirmedKey(keys: HostKeyComparison, fingerprint: string): Buffer 
       next,
     )
   }
-  if (!includesKey(revoked, key)) return key
+  if (!includesSshPublicKey(revoked, key)) return key
   const next = `generate new keys on ${host} (rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh) and pin those`
   throw trustError('host-key-revoked', host, `the key ${fingerprint} of ${host} is revoked in known_hosts`, next)
 }
@@ -62,7 +71,7 @@ function findConfirmedKey(keys: HostKeyComparison, fingerprint: string): Buffer 
  */
 function refuseMismatchedEndpoints({ host, places }: HostKeyComparison, confirmed: readonly Buffer[]): void {
   for (const { name, shown, why } of places) {
-    const missing = confirmed.filter((key) => !includesKey(shown, key))
+    const missing = confirmed.filter((key) => !includesSshPublicKey(shown, key))
     if (why !== null || missing.length === 0) continue
     const next = `check in the lab that ${name} is an address of ${host}, and find out which machine responds there`
     throw trustError(
@@ -79,7 +88,7 @@ function changedKeyError({ host, ...keys }: HostKeyComparison, old: readonly Hos
   return trustError(
     'host-key-changed',
     host,
-    `THE HOST KEY OF ${host} HAS CHANGED: the pinned key is ${pinned}, but the host presents ${formatKeys(presentedKeys(keys))}; either the host was reinstalled, or this is a man-in-the-middle attack`,
+    `THE HOST KEY OF ${host} HAS CHANGED: the pinned key is ${pinned}, but the host presents ${formatKeys(listPresentedSshHostKeys(keys))}; either the host was reinstalled, or this is a man-in-the-middle attack`,
     `find out why; if you know why ${host} has new keys, add --replace ${host}`,
   )
 }

@@ -1,7 +1,7 @@
 /** Edits the text of a known_hosts file. Unrelated lines are preserved byte for byte. */
-import { matchesHostPatterns, parseKnownHostsLine, sshKeyType } from '../ssh/known-hosts.ts'
+import { matchesKnownHostsPatterns, parseKnownHostsLine, sshKeyType } from '../ssh/known-hosts.ts'
 
-/** A host's key at one endpoint. `place` is formatted by `knownHostsName`. */
+/** A host's key at one endpoint. `place` is formatted by `formatKnownHostsEndpoint`. */
 export interface HostKeyPin {
   readonly host: string
   readonly place: string
@@ -9,7 +9,7 @@ export interface HostKeyPin {
 }
 
 /** Appends a line for each pin. The host's name follows the key as a comment, which OpenSSH ignores. */
-export function addPins(text: string, pins: readonly HostKeyPin[]): string {
+export function addKeysToKnownHosts(text: string, pins: readonly HostKeyPin[]): string {
   if (pins.length === 0) return text
   const lineEnding = text.includes('\r\n') ? '\r\n' : '\n'
   const lines = pins.map(
@@ -19,10 +19,10 @@ export function addPins(text: string, pins: readonly HostKeyPin[]): string {
 }
 
 /**
- * A line that also covers other endpoints is kept for those. Throws if the endpoint is matched by a wildcard, because
- * the pattern may cover unknown hosts too.
+ * If a line also lists other endpoints, it is kept for those endpoints. Throws if a wildcard matches the endpoint,
+ * because the pattern may cover unknown hosts too.
  */
-export function removePins(text: string, pins: readonly HostKeyPin[]): string {
+export function removeKeysFromKnownHosts(text: string, pins: readonly HostKeyPin[]): string {
   return text
     .split(/(?<=\n)/)
     .map((line, index) => pins.reduce((remaining, pin) => removePin(remaining, index + 1, pin), line))
@@ -31,10 +31,15 @@ export function removePins(text: string, pins: readonly HostKeyPin[]): string {
 
 function removePin(text: string, number: number, { place, key }: HostKeyPin): string {
   const [line] = parseKnownHostsLine(text, number)
-  if (line === undefined || line.marker !== null || !line.key.equals(key) || !matchesHostPatterns(line.patterns, place))
+  if (
+    line === undefined ||
+    line.marker !== null ||
+    !line.key.equals(key) ||
+    !matchesKnownHostsPatterns(line.patterns, place)
+  )
     return text
-  const others = line.patterns.filter((pattern) => !matchesHostPatterns([pattern], place))
-  const matching = line.patterns.filter((pattern) => matchesHostPatterns([pattern], place))
+  const others = line.patterns.filter((pattern) => !matchesKnownHostsPatterns([pattern], place))
+  const matching = line.patterns.filter((pattern) => matchesKnownHostsPatterns([pattern], place))
   if (matching.some((pattern) => /[*?]/.test(pattern))) {
     throw new Error(
       `known_hosts line ${number} pins the old key for ${place} with the wildcard pattern "${matching.join(',')}"`,

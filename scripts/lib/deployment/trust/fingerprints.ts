@@ -1,7 +1,7 @@
 /** Parses the fingerprints that the user confirmed, given as HOST=FINGERPRINT arguments or in a file. */
 import { FailureError } from '../../failure.ts'
 
-/** By host, in the order given. */
+/** The fingerprints of each host, in the order given. */
 export type ConfirmedFingerprints = ReadonlyMap<string, readonly string[]>
 
 /** Also matches within the full output of `ssh-keygen -lf`, such as "256 SHA256:… root@pve1 (ED25519)". */
@@ -9,7 +9,7 @@ const sha256Pattern = /(?<![\w/+])SHA256:[A-Za-z0-9+/]{43}(?![\w/+])/
 const md5Pattern = /(?:[0-9a-f]{2}:){15}[0-9a-f]{2}/i
 
 /** Extracts the fingerprint from a text. Throws a FailureError (exit 2) if there is none. */
-export function parseFingerprint(text: string, where: string): string {
+export function parseSshKeyFingerprint(text: string, where: string): string {
   const found = sha256Pattern.exec(text)?.[0]
   if (found !== undefined) return found
   const isMd5 = md5Pattern.test(text)
@@ -26,7 +26,7 @@ export function parseFingerprintArgs(args: readonly string[]): {
 } {
   const pairs = args.map((arg) => /^([^=]*)(?:=(.*))?$/s.exec(arg) ?? [arg, arg])
   const given = pairs.flatMap(([arg = '', host = '', text]) =>
-    text === undefined ? [] : [[host, parseFingerprint(text, arg)] as const],
+    text === undefined ? [] : [[host, parseSshKeyFingerprint(text, arg)] as const],
   )
   return { hosts: [...new Set(pairs.map(([, host = '']) => host))], confirmed: groupByHost(given) }
 }
@@ -40,7 +40,7 @@ export function parseFingerprintFile(text: string, file: string): ConfirmedFinge
   return groupByHost(
     lines
       .filter(({ line }) => line !== '' && !line.startsWith('#'))
-      .map(({ line, where }) => [line.split(/[\s=]/)[0] ?? '', parseFingerprint(line, where)] as const),
+      .map(({ line, where }) => [line.split(/[\s=]/)[0] ?? '', parseSshKeyFingerprint(line, where)] as const),
   )
 }
 

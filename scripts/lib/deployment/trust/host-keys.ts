@@ -1,21 +1,21 @@
 /** Compares the keys that hosts present with the pinned ones. */
 import pLimit from 'p-limit'
-import { routeEndpoints } from '../../bundle/ssh-endpoint.ts'
-import type { Rendering, SshRoute } from '../../bundle/rendering.ts'
+import { listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
+import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
-import { knownHostsName, type KnownHosts } from '../ssh/known-hosts.ts'
+import { formatKnownHostsEndpoint, type KnownHosts } from '../ssh/known-hosts.ts'
 import type { HostKeyPin } from './edit-known-hosts.ts'
-import type { KeyScanResult } from '../ssh/key-scan.ts'
+import type { SshKeyScanResult } from '../ssh/key-scan.ts'
 
 export interface HostKeyComparison {
   readonly host: string
   /** All SSH endpoints of the host. */
-  readonly places: readonly EndpointKeys[]
+  readonly places: readonly SshEndpointHostKeys[]
   /** Keys that the host presents although they are revoked. */
   readonly revoked: readonly Buffer[]
 }
 
-export interface EndpointKeys {
+export interface SshEndpointHostKeys {
   /** The endpoint's name in known_hosts. */
   readonly name: string
   readonly shown: readonly Buffer[]
@@ -26,24 +26,26 @@ export interface EndpointKeys {
 }
 
 /**
- * pinned: every endpoint has a pin. new: some endpoints have none yet. changed: the host does not present a pinned key.
- * away: the host is unreachable.
+ * - pinned: every endpoint has a pinned key.
+ * - new: some endpoints have none yet.
+ * - changed: the host does not present a pinned key.
+ * - away: the host is unreachable.
  */
-export type PinStatus = 'pinned' | 'new' | 'changed' | 'away'
+export type HostKeyPinStatus = 'pinned' | 'new' | 'changed' | 'away'
 
 const maxConcurrentScans = 32
 
 /** Scans the hosts concurrently. An unreachable host is reported in the result instead of causing an error. */
 export async function scanHostKeys(
-  { hosts }: Rendering,
+  { hosts }: LabRendering,
   names: readonly string[],
-  scan: (host: string, way: SshRoute) => Promise<readonly KeyScanResult[]>,
-): Promise<ReadonlyMap<string, readonly KeyScanResult[]>> {
+  scan: (host: string, way: SshRoute) => Promise<readonly SshKeyScanResult[]>,
+): Promise<ReadonlyMap<string, readonly SshKeyScanResult[]>> {
   const limit = pLimit(maxConcurrentScans)
   const scanHost = async (host: string, way: SshRoute) =>
     await scan(host, way).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
-      return routeEndpoints(way).map((entry): KeyScanResult => ({ entry, keys: [], why: error.failure.what }))
+      return listSshRouteEndpoints(way).map((entry): SshKeyScanResult => ({ entry, keys: [], why: error.failure.what }))
     })
   const bundles = names.flatMap((name) => hosts[name] ?? [])
   return new Map(
@@ -51,12 +53,16 @@ export async function scanHostKeys(
   )
 }
 
-export function compareHostKeys(host: string, scans: readonly KeyScanResult[], known: KnownHosts): HostKeyComparison {
+export function compareScannedWithPinnedKeys(
+  host: string,
+  scans: readonly SshKeyScanResult[],
+  known: KnownHosts,
+): HostKeyComparison {
   const compared = scans.map(({ entry: { address, port }, keys, why }) => {
     const { keys: pinned, judge } = known.keysFor(address, port)
     const isRevoked = (key: Buffer) => judge(key) === 'revoked'
     const place = {
-      name: knownHostsName(address, port),
+      name: formatKnownHostsEndpoint(address, port),
       shown: keys,
       why,
       pinned: pinned.filter((key) => !isRevoked(key)),
@@ -67,7 +73,7 @@ export function compareHostKeys(host: string, scans: readonly KeyScanResult[], k
 }
 
 /** The distinct keys that the host presents on any endpoint. */
-export function presentedKeys({ places }: Pick<HostKeyComparison, 'places'>): readonly Buffer[] {
+export function listPresentedSshHostKeys({ places }: Pick<HostKeyComparison, 'places'>): readonly Buffer[] {
   const all = places.flatMap(({ shown }) => shown)
   return all.filter((key, index) => all.findIndex((other) => other.equals(key)) === index)
 }
@@ -76,22 +82,22 @@ export function presentedKeys({ places }: Pick<HostKeyComparison, 'places'>): re
  * Returns the pins whose key the host no longer presents. The pins of an unreachable endpoint are compared with the
  * keys from the other endpoints.
  */
-export function findOutdatedPins(keys: HostKeyComparison): readonly HostKeyPin[] {
-  const allPresented = presentedKeys(keys)
+export function findOutdatedHostKeyPins(keys: HostKeyComparison): readonly HostKeyPin[] {
+  const allPresented = listPresentedSshHostKeys(keys)
   if (allPresented.length === 0) return []
   return keys.places.flatMap(({ name, shown, why, pinned }) =>
     pinned
-      .filter((key) => !includesKey(why === null ? shown : allPresented, key))
+      .filter((key) => !includesSshPublicKey(why === null ? shown : allPresented, key))
       .map((key) => ({ host: keys.host, place: name, key })),
   )
 }
 
-export function hostPinStatus(keys: HostKeyComparison): PinStatus {
-  if (findOutdatedPins(keys).length > 0) return 'changed'
+export function classifyHostKeyPinStatus(keys: HostKeyComparison): HostKeyPinStatus {
+  if (findOutdatedHostKeyPins(keys).length > 0) return 'changed'
   if (keys.places.every(({ why }) => why !== null)) return 'away'
   return keys.places.every(({ pinned }) => pinned.length > 0) ? 'pinned' : 'new'
 }
 
-export function includesKey(keys: readonly Buffer[], key: Buffer): boolean {
+export function includesSshPublicKey(keys: readonly Buffer[], key: Buffer): boolean {
   return keys.some((other) => other.equals(key))
 }

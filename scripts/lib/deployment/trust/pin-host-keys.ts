@@ -1,14 +1,14 @@
 /** Computes the new known_hosts from the fingerprints that the user confirmed. */
 import { FailureError } from '../../failure.ts'
-import { planHostPins, type PinChange } from './confirmed-pins.ts'
-import { compareHostKeys } from './host-keys.ts'
-import { findAlreadyTrustedKeys } from './user-known-hosts.ts'
+import { planHostKeyPinChanges, type HostKeyPinChange } from './confirmed-pins.ts'
+import { compareScannedWithPinnedKeys } from './host-keys.ts'
+import { findKeysInUserKnownHosts } from './user-known-hosts.ts'
 import type { KnownHosts } from '../ssh/known-hosts.ts'
-import { removePins, addPins } from './edit-known-hosts.ts'
-import type { TrustRequest } from './trust-request.ts'
-import type { KeyScanResult } from '../ssh/key-scan.ts'
+import { removeKeysFromKnownHosts, addKeysToKnownHosts } from './edit-known-hosts.ts'
+import type { HostKeyTrustRequest } from './trust-request.ts'
+import type { SshKeyScanResult } from '../ssh/key-scan.ts'
 
-export interface KnownHostsUpdate extends PinChange {
+export interface KnownHostsUpdate extends HostKeyPinChange {
   /** The complete new known_hosts. */
   readonly text: string
 }
@@ -18,21 +18,21 @@ export interface KnownHostsUpdate extends PinChange {
  * the others. `scans` is keyed by host, and `known` is the parsed `text`.
  */
 export function pinHostKeys(
-  { confirmed, from, replace }: TrustRequest,
-  scans: ReadonlyMap<string, readonly KeyScanResult[]>,
+  { confirmed, from, replace }: HostKeyTrustRequest,
+  scans: ReadonlyMap<string, readonly SshKeyScanResult[]>,
   text: string,
   known: KnownHosts,
 ): KnownHostsUpdate {
   const changes = [...scans].flatMap(([host, keys]) => {
-    const fingerprints = confirmed.get(host) ?? (from === null ? [] : findAlreadyTrustedKeys(host, keys, from))
+    const fingerprints = confirmed.get(host) ?? (from === null ? [] : findKeysInUserKnownHosts(host, keys, from))
     return fingerprints.length === 0
       ? []
-      : [planHostPins(compareHostKeys(host, keys, known), fingerprints, replace.includes(host))]
+      : [planHostKeyPinChanges(compareScannedWithPinnedKeys(host, keys, known), fingerprints, replace.includes(host))]
   })
   const add = changes.flatMap((change) => change.add)
   const drop = changes.flatMap((change) => change.drop)
   try {
-    return { add, drop, text: addPins(removePins(text, drop), add) }
+    return { add, drop, text: addKeysToKnownHosts(removeKeysFromKnownHosts(text, drop), add) }
   } catch (error) {
     const what = error instanceof Error ? error.message : String(error)
     const next = 'remove that line manually, or list the other hosts in it individually, and run again'

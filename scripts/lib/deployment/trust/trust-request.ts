@@ -1,19 +1,19 @@
 /** Determines from the command line which hosts' keys to show or pin. */
 import { readFile } from 'node:fs/promises'
-import type { Rendering } from '../../bundle/rendering.ts'
-import { usageError } from '../../failure.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { createCliUsageError } from '../../failure.ts'
 import { parseKnownHostsFile } from './access.ts'
 import {
   parseFingerprintArgs,
   parseFingerprintFile,
-  parseFingerprint,
+  parseSshKeyFingerprint,
   type ConfirmedFingerprints,
 } from './fingerprints.ts'
 import type { KnownHosts } from '../ssh/known-hosts.ts'
-import { refuseUnknownHosts } from '../../bundle/unknown-hosts.ts'
+import { refuseUnknownHostNames } from '../../bundle/unknown-hosts.ts'
 import { hostsToInspect } from '../state/survey.ts'
 
-export interface TrustArguments {
+export interface TrustCommandArguments {
   /** Each is HOST or HOST=FINGERPRINT. Empty means all hosts that are deployed to. */
   readonly words: readonly string[]
   /** The fingerprint of the single host in `words`. */
@@ -26,7 +26,7 @@ export interface TrustArguments {
   readonly replace: readonly string[]
 }
 
-export interface TrustRequest {
+export interface HostKeyTrustRequest {
   readonly hosts: readonly string[]
   readonly confirmed: ConfirmedFingerprints
   readonly from: { readonly known: KnownHosts; readonly file: string } | null
@@ -34,19 +34,22 @@ export interface TrustRequest {
 }
 
 /** Throws a FailureError (exit 2) for an invalid combination of arguments. */
-export async function parseTrustRequest(given: TrustArguments, rendering: Rendering): Promise<TrustRequest> {
+export async function parseHostKeyTrustRequest(
+  given: TrustCommandArguments,
+  rendering: LabRendering,
+): Promise<HostKeyTrustRequest> {
   const { words, fingerprint, confirmed: list, from: file, replace } = given
   const named = parseFingerprintArgs(words)
   const listed = list === undefined ? new Map() : parseFingerprintFile(await readTextFile(list), list)
   const single = fingerprint === undefined ? new Map() : singleHostFingerprint(fingerprint, words)
   const confirmed: ConfirmedFingerprints = new Map([...listed, ...named.confirmed, ...single])
   const requested = [...new Set([...named.hosts, ...confirmed.keys()])]
-  refuseUnknownHosts(rendering, requested, 'quorate trust')
-  refuseUnknownHosts(rendering, replace, '--replace')
+  refuseUnknownHostNames(rendering, requested, 'quorate trust')
+  refuseUnknownHostNames(rendering, replace, '--replace')
   const from = file === undefined ? null : { known: parseKnownHostsFile(await readTextFile(file), file), file }
   const unconfirmed = [...(confirmed.size === 0 ? [] : requested), ...replace].find((host) => !confirmed.has(host))
   if (unconfirmed !== undefined && from === null)
-    throw usageError(
+    throw createCliUsageError(
       'usage',
       `no fingerprint was given for ${unconfirmed}`,
       unconfirmed,
@@ -60,14 +63,14 @@ export async function parseTrustRequest(given: TrustArguments, rendering: Render
 function singleHostFingerprint(fingerprint: string, args: readonly string[]): ConfirmedFingerprints {
   const [host] = args
   if (host !== undefined && args.length === 1 && !host.includes('='))
-    return new Map([[host, [parseFingerprint(fingerprint, '--fingerprint')]]])
+    return new Map([[host, [parseSshKeyFingerprint(fingerprint, '--fingerprint')]]])
   const next = 'specify exactly one host; for several hosts: quorate trust HOST=SHA256:… HOST=SHA256:…'
-  throw usageError('usage', '--fingerprint applies to exactly one host', '--fingerprint', next)
+  throw createCliUsageError('usage', '--fingerprint applies to exactly one host', '--fingerprint', next)
 }
 
 async function readTextFile(file: string): Promise<string> {
   return await readFile(file, 'latin1').catch((error: unknown) => {
     const reason = error instanceof Error ? error.message : String(error)
-    throw usageError('file-unreadable', `the file cannot be read: ${reason}`, file, 'specify a readable file')
+    throw createCliUsageError('file-unreadable', `the file cannot be read: ${reason}`, file, 'specify a readable file')
   })
 }

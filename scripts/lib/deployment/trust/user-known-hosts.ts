@@ -1,15 +1,15 @@
 /** Looks up a host's keys in the user's own known_hosts. */
 import { FailureError } from '../../failure.ts'
-import { sshKeyFingerprint, knownHostsName, type KnownHosts } from '../ssh/known-hosts.ts'
-import type { KeyScanResult } from '../ssh/key-scan.ts'
+import { sshKeyFingerprint, formatKnownHostsEndpoint, type KnownHosts } from '../ssh/known-hosts.ts'
+import type { SshKeyScanResult } from '../ssh/key-scan.ts'
 
 /**
  * Returns the fingerprints of the presented keys that the file pins for one of the host's endpoints or for its name.
  * Throws a FailureError (exit 4) if the file pins a different key than the one an endpoint presents.
  */
-export function findAlreadyTrustedKeys(
+export function findKeysInUserKnownHosts(
   host: string,
-  scans: readonly KeyScanResult[],
+  scans: readonly SshKeyScanResult[],
   { known, file }: { readonly known: KnownHosts; readonly file: string },
 ): readonly string[] {
   const found = scans.flatMap(({ entry: { address, port }, keys }) => {
@@ -18,7 +18,7 @@ export function findAlreadyTrustedKeys(
       (key) => pinned.judge(key) === 'known' || known.keysFor(host, port).judge(key) === 'known',
     )
     if (keys.length > 0 && trusted.length === 0 && pinned.keys.length > 0)
-      throw keyMismatchError(host, knownHostsName(address, port), keys, file)
+      throw keyMismatchError(host, formatKnownHostsEndpoint(address, port), keys, file)
     return trusted.map(sshKeyFingerprint)
   })
   return [...new Set(found)]

@@ -1,29 +1,29 @@
 /** Moves guests off a node before its update, and returns them afterwards. Every operation is idempotent. */
 import {
   queryPveApi,
-  bandwidthLimitArgs,
+  queryPveBwlimitArgs,
   listClusterGuests,
   querySpareMemoryBytes,
-  apiValueToString,
-  type ClusterGuest,
+  pveApiValueToString,
+  type PveClusterGuestSummary,
   type PveApiRow,
 } from '../proxmox-cluster/pvesh-api.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
-import { waitUntilUnblocked } from '../host/wait-until-clear.ts'
-import { waitOrAbortUpkeep, upkeepAbortedError } from './health-gates.ts'
+import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
+import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
 import { describeFailedGuestTasks, waitForKnownGuestStatus } from './guest-status.ts'
 import type { UnfinishedHostUpdate } from './upkeep-note.ts'
-import type { UpkeepRequest } from './request.ts'
+import type { RollingUpdateRequest } from './request.ts'
 import { hostRunsProxmox } from './survey-updates.ts'
 
 const migrationTimeoutSeconds = 3600
 
 /** Waits until no guest on the node is being backed up or migrated, and returns the running guests. */
 export async function listGuestsToDrain(
-  request: UpkeepRequest,
+  request: RollingUpdateRequest,
   node: string,
 ): Promise<Pick<UnfinishedHostUpdate, 'guests' | 'managed'>> {
-  const isBusy = ({ lock, ha }: ClusterGuest) =>
+  const isBusy = ({ lock, ha }: PveClusterGuestSummary) =>
     !['', 'suspended'].includes(lock) || !['', 'started', 'stopped', 'disabled'].includes(ha)
   await waitUntilNoGuestMatches(
     request,
@@ -41,7 +41,7 @@ export async function listGuestsToDrain(
   if (ids(true).length > 0 && !/default|migration/.test(JSON.stringify(bwlimit))) {
     const next =
       'deploy  datacenter: { bandwidth: 50 }  in services/proxmox.yaml, using the MB/s that the link can spare, and run again'
-    throw upkeepAbortedError(
+    throw rollingUpdateAbortedError(
       'quorum-at-risk',
       `HA would migrate the guests on ${node} at full speed, which can cause a loss of quorum`,
       next,
@@ -55,14 +55,18 @@ export async function listGuestsToDrain(
  * HA migrates a guest regardless of the state of its replicas. Without a healthy replica, the migration copies all
  * disks or fails.
  */
-async function waitForReplication(request: UpkeepRequest, node: string, managed: readonly number[]): Promise<void> {
+async function waitForReplication(
+  request: RollingUpdateRequest,
+  node: string,
+  managed: readonly number[],
+): Promise<void> {
   if (managed.length === 0) return
-  await waitOrAbortUpkeep(request, `the HA guests on ${node} cannot be migrated`, 600, async () => {
+  await pollUpdateConditionOrThrow(request, `the HA guests on ${node} cannot be migrated`, 600, async () => {
     const jobs = await queryPveApi(request.commands, node, `/nodes/${node}/replication`)
     const unhealthyJobs = jobs.filter(
       (job) => managed.includes(Number(job['guest'])) && isActiveJob(job) && !hasReplica(job),
     )
-    const ids = unhealthyJobs.map((job) => apiValueToString(job['id'])).join(', ')
+    const ids = unhealthyJobs.map((job) => pveApiValueToString(job['id'])).join(', ')
     return unhealthyJobs.length === 0
       ? null
       : `replication has failed or never run; see ${ids} in "pvesr status" on ${node}`
@@ -82,7 +86,7 @@ function hasReplica(job: PveApiRow): boolean {
  * come back.
  */
 export async function enterHaMaintenance(
-  request: UpkeepRequest,
+  request: RollingUpdateRequest,
   node: string,
   { managed }: UnfinishedHostUpdate,
 ): Promise<void> {
@@ -103,8 +107,12 @@ export async function enterHaMaintenance(
  * Runs before a reboot. Migrates each guest to a node that has its replica and enough memory. The other guests are shut
  * down in their configured order, never by force.
  */
-export async function drainNode(request: UpkeepRequest, node: string, { guests }: UnfinishedHostUpdate): Promise<void> {
-  const isStillRunningHere = (guest: ClusterGuest) =>
+export async function drainNode(
+  request: RollingUpdateRequest,
+  node: string,
+  { guests }: UnfinishedHostUpdate,
+): Promise<void> {
+  const isStillRunningHere = (guest: PveClusterGuestSummary) =>
     guest.node === node && guest.isRunning && guests.includes(guest.vmid)
   const toShutDown: number[] = []
   await waitForKnownGuestStatus(request, node)
@@ -132,7 +140,7 @@ export async function drainNode(request: UpkeepRequest, node: string, { guests }
 
 /** Starts the guests and migrates them back. At boot, Proxmox VE starts only the guests with "onboot". */
 export async function returnGuestsToNode(
-  request: UpkeepRequest,
+  request: RollingUpdateRequest,
   node: string,
   { guests, managed }: UnfinishedHostUpdate,
 ): Promise<void> {
@@ -158,7 +166,7 @@ export async function returnGuestsToNode(
     // The command is only queued, and the HA managers run every ten seconds.
     await request.clock.sleep(30_000)
   }
-  const isNotRunningYet = (guest: ClusterGuest) =>
+  const isNotRunningYet = (guest: PveClusterGuestSummary) =>
     [...guests, ...managed].includes(guest.vmid) && shouldRun(guest) && !isSettled(guest)
   await waitUntilNoGuestMatches(
     request,
@@ -168,24 +176,24 @@ export async function returnGuestsToNode(
     isNotRunningYet,
   )
   // A replication job that failed while the node was down is retried within half an hour.
-  await waitOrAbortUpkeep(request, 'replication has not caught up', 2400, async () => {
+  await pollUpdateConditionOrThrow(request, 'replication has not caught up', 2400, async () => {
     for (const source of Object.keys(request.lab.hosts).filter((host) => isAvailableNode(request, host))) {
       const jobs = await queryPveApi(commands, source, `/nodes/${source}/replication`)
       const job = jobs.find(
         (each) => each['target'] === node && Number(each['fail_count']) > 0 && Number(each['disable']) !== 1,
       )
-      if (job !== undefined) return `see job ${apiValueToString(job['id'])} in "pvesr status" on ${source}`
+      if (job !== undefined) return `see job ${pveApiValueToString(job['id'])} in "pvesr status" on ${source}`
     }
     return null
   })
 }
 
 async function findMigrationTarget(
-  request: UpkeepRequest,
-  { node, vmid, memoryBytes }: ClusterGuest,
+  request: RollingUpdateRequest,
+  { node, vmid, memoryBytes }: PveClusterGuestSummary,
 ): Promise<string | null> {
   for (const job of await queryPveApi(request.commands, node, `/nodes/${node}/replication`)) {
-    const to = apiValueToString(job['target'])
+    const to = pveApiValueToString(job['target'])
     const isGood = isActiveJob(job) && hasReplica(job)
     if (
       Number(job['guest']) === vmid &&
@@ -198,7 +206,11 @@ async function findMigrationTarget(
   return null
 }
 
-async function migrate(request: UpkeepRequest, { type, vmid, node }: ClusterGuest, to: string): Promise<void> {
+async function migrate(
+  request: RollingUpdateRequest,
+  { type, vmid, node }: PveClusterGuestSummary,
+  to: string,
+): Promise<void> {
   request.reportProgress(node, `migrating ${vmid} to ${to}`)
   const [tool = '', ...options] = type === 'lxc' ? ['pct', '--restart'] : ['qm', '--online', '--with-local-disks']
   await runOnNode(
@@ -209,19 +221,19 @@ async function migrate(request: UpkeepRequest, { type, vmid, node }: ClusterGues
     String(vmid),
     to,
     ...options,
-    ...(await bandwidthLimitArgs(request.commands, node)),
+    ...(await queryPveBwlimitArgs(request.commands, node)),
   )
 }
 
-function isAvailableNode(request: UpkeepRequest, node: string): boolean {
+function isAvailableNode(request: RollingUpdateRequest, node: string): boolean {
   return hostRunsProxmox(request, node) && !request.without.includes(node)
 }
 
-function shouldRun({ ha }: ClusterGuest): boolean {
+function shouldRun({ ha }: PveClusterGuestSummary): boolean {
   return ha !== 'stopped' && ha !== 'disabled'
 }
 
-function isSettled({ isRunning, ha }: ClusterGuest): boolean {
+function isSettled({ isRunning, ha }: PveClusterGuestSummary): boolean {
   return isRunning && (ha === '' || ha === 'started')
 }
 
@@ -229,24 +241,24 @@ function isSettled({ isRunning, ha }: ClusterGuest): boolean {
  * Checks the state of the guests, because stopall, startall and ha-manager exit with 0 even if a guest's task fails.
  */
 async function waitUntilNoGuestMatches(
-  request: UpkeepRequest,
+  request: RollingUpdateRequest,
   node: string,
   what: string,
   seconds: number,
-  isBlocking: (guest: ClusterGuest) => boolean,
+  isBlocking: (guest: PveClusterGuestSummary) => boolean,
 ) {
-  let found: readonly ClusterGuest[] = []
-  const reason = await waitUntilUnblocked(request.clock, seconds, async () => {
+  let found: readonly PveClusterGuestSummary[] = []
+  const reason = await pollUntilNoBlockerRemains(request.clock, seconds, async () => {
     found = (await listClusterGuests(request.commands, node)).filter(isBlocking)
     return found.map(({ vmid }) => vmid).join(', ') || null
   })
   if (reason !== null)
-    throw upkeepAbortedError(
+    throw rollingUpdateAbortedError(
       'guests-still-running',
       [`${what}: ${reason}`, ...(await describeFailedGuestTasks(request, found))].join('; '),
     )
 }
 
-async function runOnNode({ commands }: UpkeepRequest, node: string, ...args: readonly string[]): Promise<void> {
+async function runOnNode({ commands }: RollingUpdateRequest, node: string, ...args: readonly string[]): Promise<void> {
   requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
 }

@@ -1,22 +1,22 @@
 /** The health checks that must pass before the update of a host may continue. */
 import type { Group } from '../../../../renderers/renderer.ts'
-import { listGroups } from '../../bundle/list-groups.ts'
+import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
 import type { Clock } from '../clock.ts'
 import type { Session } from '../host/session.ts'
-import { waitUntilUnblocked } from '../host/wait-until-clear.ts'
-import { waitForHealthAndSoak } from '../step/soak.ts'
-import { describeGroupsBelowMinimum } from './plan-updates.ts'
-import type { UpkeepRequest } from './request.ts'
-import { queryGuestNodes } from './survey-updates.ts'
+import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
+import { waitUntilGroupsStayHealthy } from '../step/soak.ts'
+import { describeUnacceptedGroupOutages } from './plan-updates.ts'
+import type { RollingUpdateRequest } from './request.ts'
+import { queryCurrentNodeOfEachGuest } from './survey-updates.ts'
 
 /**
- * Returns a check that works as after a deployment step. It uses new SSH connections and waits for the groups' soak
- * time.
+ * Returns the same health check that follows a deployment step. The check uses new SSH connections, and waits to see
+ * that the groups stay healthy.
  */
-export function createGroupHealthCheck(session: Session, clock: Clock): UpkeepRequest['checkGroupHealth'] {
+export function createGroupHealthCheck(session: Session, clock: Clock): RollingUpdateRequest['checkGroupHealth'] {
   return async (groups, lost) => {
     for (const host of new Set(groups.flatMap(({ members }) => members.map((member) => member.host))))
       session.reconnect(host)
@@ -28,7 +28,7 @@ export function createGroupHealthCheck(session: Session, clock: Clock): UpkeepRe
         members: group.members,
       }
     })
-    const unwell = await waitForHealthAndSoak(
+    const unwell = await waitUntilGroupsStayHealthy(
       { session, clock },
       { groups: views, lost: new Set(lost), until: clock.now() + 300_000 },
     )
@@ -40,18 +40,18 @@ export function createGroupHealthCheck(session: Session, clock: Clock): UpkeepRe
  * Polls until `obstacle` returns null, and throws a FailureError after the timeout. `what` starts the message, for
  * example "pve2 has not come back".
  */
-export async function waitOrAbortUpkeep(
-  { clock }: UpkeepRequest,
+export async function pollUpdateConditionOrThrow(
+  { clock }: RollingUpdateRequest,
   what: string,
   timeoutSeconds: number,
   obstacle: () => Promise<string | null>,
   code: FailureCode = 'upkeep-timeout',
 ): Promise<void> {
-  const reason = await waitUntilUnblocked(clock, timeoutSeconds, obstacle)
-  if (reason !== null) throw upkeepAbortedError(code, `${what}: ${reason}`)
+  const reason = await pollUntilNoBlockerRemains(clock, timeoutSeconds, obstacle)
+  if (reason !== null) throw rollingUpdateAbortedError(code, `${what}: ${reason}`)
 }
 
-export function upkeepAbortedError(
+export function rollingUpdateAbortedError(
   code: FailureCode,
   what: string,
   next = 'fix the problem and run "quorate upkeep --apply" again',
@@ -64,20 +64,24 @@ export function upkeepAbortedError(
  * be down.
  */
 export async function requireHostAndGroupsHealthy(
-  request: UpkeepRequest,
+  request: RollingUpdateRequest,
   host: string,
   what: string,
   absent: readonly string[] = [],
 ): Promise<void> {
   const { target, without } = request
-  const allGroups = listGroups(target)
+  const allGroups = listRenderedAvailabilityGroups(target)
   const touched = new Set(
-    createHostDowntimeModel(allGroups, await queryGuestNodes(request), without)(host).groups.map(({ group }) => group),
+    createHostDowntimeModel(
+      allGroups,
+      await queryCurrentNodeOfEachGuest(request),
+      without,
+    )(host).groups.map(({ group }) => group),
   )
   const up = (target.hosts[host]?.parts ?? []).flatMap(({ probe }) => probe)
   const members = [{ id: host, host, votes: 1, needs: [], provides: [], up }]
   const hostGroup: Group = { id: host, kind: 'pool', minimum: 0, soakSeconds: 10, members, agree: [] }
-  await waitOrAbortUpkeep(
+  await pollUpdateConditionOrThrow(
     request,
     what,
     60,
@@ -88,16 +92,16 @@ export async function requireHostAndGroupsHealthy(
 }
 
 /**
- * Requires that all groups can do without the host and its guests right now, regardless of the state of that host and
- * those guests.
+ * Requires that all availability groups would keep working right now without the host and its guests, whether or not
+ * those are healthy.
  */
-export async function requireHostCanGoDown(request: UpkeepRequest, host: string): Promise<void> {
-  const guestNodes = await queryGuestNodes(request)
-  const violations = describeGroupsBelowMinimum(
+export async function requireHostCanGoDown(request: RollingUpdateRequest, host: string): Promise<void> {
+  const guestNodes = await queryCurrentNodeOfEachGuest(request)
+  const violations = describeUnacceptedGroupOutages(
     request,
-    createHostDowntimeModel(listGroups(request.target), guestNodes, request.without)(host),
+    createHostDowntimeModel(listRenderedAvailabilityGroups(request.target), guestNodes, request.without)(host),
   )
-  if (violations.length > 0) throw upkeepAbortedError('group-below-minimum', violations.join('; '))
+  if (violations.length > 0) throw rollingUpdateAbortedError('group-below-minimum', violations.join('; '))
   const guests = Object.keys(guestNodes).filter((guest) => guestNodes[guest] === host)
   await requireHostAndGroupsHealthy(request, host, `it is not safe to take ${host} down`, [host, ...guests])
 }

@@ -1,18 +1,18 @@
 /** Runs upkeep.sh on a host to query its update and kernel status, and to carry out upkeep actions. */
 import { FailureError } from '../../failure.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
-import { malformedReply } from '../host/malformed-reply.ts'
+import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
 import type { CommandResult } from '../host/probe-failure.ts'
 import { describeAptSourceErrors } from '../packages/apt-source-errors.ts'
-import type { LockedContext } from '../run/lease/with-lock.ts'
-import { parseUpkeepNote, type UpkeepNote } from './upkeep-note.ts'
-import { parsePendingUpdates, type PendingUpdates } from './pending-updates.ts'
-import { upkeepScript } from './upkeep-script.ts'
+import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
+import { parseHostUpdateProgressRecord, type HostUpdateProgressRecord } from './upkeep-note.ts'
+import { parsePendingAptUpdates, type PendingAptUpdates } from './pending-updates.ts'
+import { updateAndRebootShellScript } from './upkeep-script.ts'
 
-export interface HostUpkeepStatus {
+export interface HostUpdateAndKernelStatus {
   /** The boot ID, which changes with every boot. */
   readonly boot: string
-  readonly note: UpkeepNote
+  readonly note: HostUpdateProgressRecord
   readonly runningKernel: string
   readonly isNewestRunning: boolean
   /** An installed kernel that has not been tried yet. Null if there is none. */
@@ -25,13 +25,18 @@ export interface HostUpkeepStatus {
   /** The owner of the kernel pin in the host's boot loader. */
   readonly pinOwner: 'quorate' | 'person' | 'nobody'
   readonly canPin: boolean
-  /** The configuration files that dpkg kept in this round, saving the package's new version next to them. */
+  /**
+   * The configuration files that dpkg kept during this rolling update, saving the package's new version next to them.
+   */
   readonly keptConfigs: readonly string[]
   /** Reasons why the host is not up to date even if apt has nothing to do. */
   readonly caveats: readonly string[]
   /**
-   * `restart` lists why the host needs a reboot, `obstacles` why it must not reboot, `refusals` why it must not be
-   * updated at all, and `busy` why it cannot be updated right now. `failed` lists the failed units.
+   * - `restart`: why the host needs a reboot
+   * - `obstacles`: why it must not reboot
+   * - `refusals`: why it must not be updated at all
+   * - `busy`: why it cannot be updated right now
+   * - `failed`: the failed units
    */
   readonly restart: readonly string[]
   readonly obstacles: readonly string[]
@@ -42,13 +47,13 @@ export interface HostUpkeepStatus {
   readonly skewSeconds: number
 }
 
-const scriptCommand = (...args: readonly string[]) => ['sh', '-c', upkeepScript, 'sh', ...args]
+const scriptCommand = (...args: readonly string[]) => ['sh', '-c', updateAndRebootShellScript, 'sh', ...args]
 
 /** With `retryKernel`, a kernel that failed to boot counts as untried. */
-export async function queryUpkeepStatus(
-  { commands, clock, retryKernel }: LockedContext & { readonly retryKernel?: boolean },
+export async function queryUpdateAndKernelStatus(
+  { commands, clock, retryKernel }: DeploymentLockContext & { readonly retryKernel?: boolean },
   host: string,
-): Promise<HostUpkeepStatus> {
+): Promise<HostUpdateAndKernelStatus> {
   const lines = requireCommandSuccess(
     host,
     'inspecting the host',
@@ -64,8 +69,8 @@ export async function queryUpkeepStatus(
   ]
   const [runningKernel = '', newest = '', trialBootMethod] = kernel.split(' ')
   if (boot === undefined || time === undefined || trialBootMethod === undefined)
-    throw malformedReply(host, 'the boot ID, kernel or time is missing')
-  const stored = parseUpkeepNote(host, noteJson)
+    throw createMalformedHostReplyError(host, 'the boot ID, kernel or time is missing')
+  const stored = parseHostUpdateProgressRecord(host, noteJson)
   const note = retryKernel === true ? { ...stored, badKernel: undefined } : stored
   const [owner, method = 'none'] = valuesOfKind('pin')[0]?.split(' ') ?? []
   const newKernel = newest === runningKernel || newest === note.badKernel ? null : newest
@@ -107,17 +112,17 @@ function refuseSourceError(host: string, { exit, stdout }: CommandResult): void 
 }
 
 /**
- * `source` is 'kept' to use the package lists saved for this round, or 'now' to use the current state of the
+ * `source` is 'kept' to use the package lists saved for this rolling update, or 'now' to use the current state of the
  * repositories.
  */
-export async function queryPendingUpdates(
-  { commands }: LockedContext,
+export async function queryPendingAptUpdates(
+  { commands }: DeploymentLockContext,
   host: string,
   source: 'kept' | 'now',
-): Promise<PendingUpdates> {
+): Promise<PendingAptUpdates> {
   const result = await commands.query(host, scriptCommand(`pending_${source}`))
   refuseSourceError(host, result)
-  return parsePendingUpdates(requireCommandSuccess(host, `reading the package lists on ${host}`, result))
+  return parsePendingAptUpdates(requireCommandSuccess(host, `reading the package lists on ${host}`, result))
 }
 
 const actionTitles = {
@@ -131,8 +136,8 @@ const actionTitles = {
   note: 'writing /var/lib/quorate/upkeep/note',
 }
 
-export async function runUpkeepAction(
-  { commands }: LockedContext,
+export async function runUpdateScriptActionOnHost(
+  { commands }: DeploymentLockContext,
   host: string,
   action: keyof typeof actionTitles,
   ...args: readonly string[]
@@ -142,7 +147,11 @@ export async function runUpkeepAction(
   requireCommandSuccess(host, `${actionTitles[action]} on ${host}`, result)
 }
 
-export async function writeUpkeepNote(context: LockedContext, host: string, note: UpkeepNote): Promise<UpkeepNote> {
-  await runUpkeepAction(context, host, 'note', JSON.stringify(note))
+export async function saveHostUpdateProgress(
+  context: DeploymentLockContext,
+  host: string,
+  note: HostUpdateProgressRecord,
+): Promise<HostUpdateProgressRecord> {
+  await runUpdateScriptActionOnHost(context, host, 'note', JSON.stringify(note))
   return note
 }

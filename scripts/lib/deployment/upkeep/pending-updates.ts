@@ -1,5 +1,5 @@
 /** Parses the updates that apt would install, and finds reasons not to install them. Pure. */
-import type { Bundle } from '../../bundle/rendering.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { parseAptSimulation } from '../packages/parse-apt-simulation.ts'
 
 export interface PackageUpdate {
@@ -20,7 +20,7 @@ export interface HeldPackageUpdate extends PackageUpdate {
   readonly reason: 'held' | 'kept-back'
 }
 
-export interface PendingUpdates {
+export interface PendingAptUpdates {
   /** Security updates come first. */
   readonly packages: readonly PackageUpdate[]
   readonly removed: readonly string[]
@@ -28,10 +28,10 @@ export interface PendingUpdates {
   readonly held?: readonly HeldPackageUpdate[]
 }
 
-export const noPendingUpdates: PendingUpdates = { packages: [], removed: [] }
+export const emptyPendingAptUpdates: PendingAptUpdates = { packages: [], removed: [] }
 
 /** Parses the output of "apt-get -s dist-upgrade". A package with only a "Conf" line was left half installed. */
-export function parsePendingUpdates(text: string): PendingUpdates {
+export function parsePendingAptUpdates(text: string): PendingAptUpdates {
   const lines = [...text.matchAll(/^(?:Inst|Conf) (\S+) (?:\[(\S+)\] )?\((\S+) ([^)]*)\)/gm)].toReversed()
   const all = new Map(
     lines.map(([, name = '', from = null, to = '', origin = '']) => [
@@ -79,7 +79,10 @@ const releaseUpgradeGuides = new Map([
 const essentialPackages =
   /^(proxmox-ve$|pve-(?!kernel)|openssh-server$|ifupdown2?$|systemd(-sysv|-boot)?$|grub-|sudo$|zfs)/
 
-export function findUpgradeRisks({ packages, removed }: PendingUpdates, { parts }: Bundle): readonly string[] {
+export function findPackageUpgradeRisks(
+  { packages, removed }: PendingAptUpdates,
+  { parts }: HostConfigBundle,
+): readonly string[] {
   const needed = parts.flatMap(({ needs }) => Object.keys({ ...needs.packages, ...needs.installed }))
   return [
     ...packages
@@ -98,11 +101,14 @@ export function findUpgradeRisks({ packages, removed }: PendingUpdates, { parts 
 }
 
 /**
- * Returns the packages to upgrade before all others, one at a time, with a health check of all groups in between.
- * Network carriers come first, then the quorum services, then pve-cluster. These packages restart their own daemons,
- * and the upgrade of pve-ha-manager hangs without quorum.
+ * Returns the packages to upgrade before all others, one at a time, with a health check of all groups in between. VPN
+ * packages come first, then the quorum services, then pve-cluster. These packages restart their own daemons, and the
+ * upgrade of pve-ha-manager hangs without quorum.
  */
-export function packagesToUpgradeFirst({ packages }: PendingUpdates, { parts }: Bundle): readonly string[] {
+export function packagesToUpgradeFirst(
+  { packages }: PendingAptUpdates,
+  { parts }: HostConfigBundle,
+): readonly string[] {
   const networkAndQuorumParts = parts
     .filter(({ layer }) => [4, 6, 8].includes(layer))
     .toSorted((a, b) => a.layer - b.layer)
@@ -113,11 +119,11 @@ export function packagesToUpgradeFirst({ packages }: PendingUpdates, { parts }: 
   return [...new Set(names)].filter((name) => packages.some((each) => each.name === name && each.from !== null))
 }
 
-export function includesKernelUpdate({ packages }: PendingUpdates): boolean {
+export function includesKernelUpdate({ packages }: PendingAptUpdates): boolean {
   return packages.some(({ name }) => /^(linux-image|proxmox-kernel|pve-kernel)-\d/.test(name))
 }
 
 /** Whether the NICs may get different names at the next boot. */
-export function mayRenameNics(pending: PendingUpdates): boolean {
+export function updatesMayRenameNics(pending: PendingAptUpdates): boolean {
   return includesKernelUpdate(pending) || pending.packages.some(({ name }) => /^(?:udev|systemd)(?::|$)/.test(name))
 }

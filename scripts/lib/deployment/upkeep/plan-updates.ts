@@ -3,25 +3,25 @@
  * wait. Pure.
  */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import { listGroups } from '../../bundle/list-groups.ts'
+import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import {
   createHostDowntimeModel,
-  sortStandbysFirst,
+  sortStandbyHostsFirst,
   type HostDowntimeImpact,
 } from '../../rollout/safety/host-downtime.ts'
-import type { HostUpkeepStatus } from './host-status.ts'
+import type { HostUpdateAndKernelStatus } from './host-status.ts'
 import {
   includesKernelUpdate,
-  findUpgradeRisks,
+  findPackageUpgradeRisks,
   packagesToUpgradeFirst,
-  type PendingUpdates,
+  type PendingAptUpdates,
   type PackageUpdate,
 } from './pending-updates.ts'
-import type { UpkeepRequest } from './request.ts'
-import type { HostUpdateSurvey } from './survey-updates.ts'
+import type { RollingUpdateRequest } from './request.ts'
+import type { HostPendingUpdatesReport } from './survey-updates.ts'
 import { isInMaintenanceWindow } from './maintenance-window.ts'
 
-export interface HostUpdatePlan extends PendingUpdates, HostDowntimeImpact {
+export interface HostUpdatePlan extends PendingAptUpdates, HostDowntimeImpact {
   readonly host: string
   /**
    * unknown: the host was not queried. unfinished: its update was started but not completed. For waiting and refused,
@@ -45,15 +45,15 @@ export interface HostUpdatePlan extends PendingUpdates, HostDowntimeImpact {
 const hourMs = 3_600_000
 
 /**
- * Puts guests before nodes, standby hosts before active ones, and the hosts that this run depends on last. The hosts of
- * a program keep the order that the program requires.
+ * Puts guests before nodes, standby hosts before active ones, and the hosts that this run depends on last. If a program
+ * that is not installed from a package requires an update order, its hosts follow that order.
  */
 export function orderHostsForUpdate(
-  { target, own, programs }: UpkeepRequest,
+  { target, own, programs }: RollingUpdateRequest,
   hosts: readonly string[],
 ): readonly string[] {
   const rank = (host: string) => Number(target.hosts[host]?.kind === 'node') + 2 * Number(own.includes(host))
-  let order = sortStandbysFirst(hosts, listGroups(target)).toSorted((a, b) => rank(a) - rank(b))
+  let order = sortStandbyHostsFirst(hosts, listRenderedAvailabilityGroups(target)).toSorted((a, b) => rank(a) - rank(b))
   for (const program of programs) {
     const programHosts = program.hosts.filter((host) => hosts.includes(host))
     order = order.map((host) => (program.hosts.includes(host) ? programHosts.shift()! : host))
@@ -66,8 +66,8 @@ export function orderHostsForUpdate(
  * its node.
  */
 export function planRollingUpdate(
-  request: UpkeepRequest,
-  initialSurveys: readonly HostUpdateSurvey[],
+  request: RollingUpdateRequest,
+  initialSurveys: readonly HostPendingUpdatesReport[],
   guestNodes: PerHost<string>,
   now: number,
 ): readonly HostUpdatePlan[] {
@@ -82,9 +82,9 @@ export function planRollingUpdate(
 }
 
 export function planHostUpdate(
-  request: UpkeepRequest,
-  hostSurvey: HostUpdateSurvey,
-  surveys: readonly HostUpdateSurvey[],
+  request: RollingUpdateRequest,
+  hostSurvey: HostPendingUpdatesReport,
+  surveys: readonly HostPendingUpdatesReport[],
   guestNodes: PerHost<string>,
   now: number,
 ): HostUpdatePlan {
@@ -104,7 +104,7 @@ export function planHostUpdate(
   if (sourceError !== undefined) return { ...idle, state: 'refused', notes: [sourceError.what] }
   if (packages.length + restart.length === 0 && note.turn === undefined)
     return { ...idle, state: caveats.length === 0 ? 'up-to-date' : 'waiting' }
-  const groups = listGroups(target)
+  const groups = listRenderedAvailabilityGroups(target)
   const downtimeImpact = createHostDowntimeModel(groups, guestNodes, without)(host)
   const postponed = restart.length === 0 ? null : rebootPostponedReason(request, host, expected)
   const soak = Math.max(
@@ -125,10 +125,10 @@ export function planHostUpdate(
   if (wait !== null) return { ...plan, state: 'waiting', notes: [wait, ...caveats] }
   const refusals = [
     ...hostSurvey.refusals,
-    ...findUpgradeRisks(hostSurvey, target.hosts[host]!),
+    ...findPackageUpgradeRisks(hostSurvey, target.hosts[host]!),
     ...findVersionMismatches(request, hostSurvey, surveys),
     ...findFailedKernelRefusals(hostSurvey, surveys),
-    ...describeGroupsBelowMinimum(request, downtimeImpact),
+    ...describeUnacceptedGroupOutages(request, downtimeImpact),
     ...programs
       .filter(({ name, hosts, version }) => hosts.includes(host) && hostSurvey.versions[name] !== version)
       .flatMap(
@@ -153,8 +153,8 @@ export function planHostUpdate(
   return { ...plan, state: 'pending', notes }
 }
 
-export function describeGroupsBelowMinimum(
-  { acceptOutage }: UpkeepRequest,
+export function describeUnacceptedGroupOutages(
+  { acceptOutage }: RollingUpdateRequest,
   { groups }: HostDowntimeImpact,
 ): readonly string[] {
   return groups
@@ -169,9 +169,9 @@ const noTrialBootWarning = 'a power cycle would not restore the old kernel'
 
 /** Returns why a needed reboot is postponed, or null if the host may reboot now. */
 export function rebootPostponedReason(
-  request: UpkeepRequest,
+  request: RollingUpdateRequest,
   host: string,
-  { obstacles, newKernel, trialBootMethod, skewSeconds }: HostUpkeepStatus,
+  { obstacles, newKernel, trialBootMethod, skewSeconds }: HostUpdateAndKernelStatus,
 ): string | null {
   const { lab, unattended, own } = request
   const postponed = (text: string) => `reboot postponed: ${text}`
@@ -188,9 +188,9 @@ export function rebootPostponedReason(
 }
 
 function waitReason(
-  request: UpkeepRequest,
-  hostSurvey: HostUpdateSurvey,
-  surveys: readonly HostUpdateSurvey[],
+  request: RollingUpdateRequest,
+  hostSurvey: HostPendingUpdatesReport,
+  surveys: readonly HostPendingUpdatesReport[],
   now: number,
 ): string | null {
   const { lab, only, unattended, programs } = request
@@ -220,17 +220,17 @@ function waitReason(
 }
 
 function similarHosts(
-  { lab }: UpkeepRequest,
-  hostSurvey: HostUpdateSurvey,
-  surveys: readonly HostUpdateSurvey[],
-): readonly HostUpdateSurvey[] {
-  const similarityKey = ({ host }: HostUpdateSurvey) => `${lab.hosts[host]?.kind} ${lab.hosts[host]?.debian}`
+  { lab }: RollingUpdateRequest,
+  hostSurvey: HostPendingUpdatesReport,
+  surveys: readonly HostPendingUpdatesReport[],
+): readonly HostPendingUpdatesReport[] {
+  const similarityKey = ({ host }: HostPendingUpdatesReport) => `${lab.hosts[host]?.kind} ${lab.hosts[host]?.debian}`
   return surveys.filter((each) => each.host !== hostSurvey.host && similarityKey(each) === similarityKey(hostSurvey))
 }
 
 function findFailedKernelRefusals(
-  { packages, newKernel }: HostUpdateSurvey,
-  surveys: readonly HostUpdateSurvey[],
+  { packages, newKernel }: HostPendingUpdatesReport,
+  surveys: readonly HostPendingUpdatesReport[],
 ): readonly string[] {
   const willBeBooted = (kernel: string) =>
     includesKernelUpdate({ packages, removed: [] })
@@ -252,9 +252,9 @@ function findFailedKernelRefusals(
  * same moment.
  */
 function findVersionMismatches(
-  request: UpkeepRequest,
-  hostSurvey: HostUpdateSurvey,
-  surveys: readonly HostUpdateSurvey[],
+  request: RollingUpdateRequest,
+  hostSurvey: HostPendingUpdatesReport,
+  surveys: readonly HostPendingUpdatesReport[],
 ): readonly string[] {
   const packageKey = ({ name, origin }: PackageUpdate) => `${name} ${origin.split(' ').at(-1)}`
   const plannedVersions = new Map(hostSurvey.packages.map((update) => [packageKey(update), update.to]))
@@ -268,7 +268,10 @@ function findVersionMismatches(
   return []
 }
 
-function programUpdates({ programs }: UpkeepRequest, { versions }: HostUpdateSurvey): readonly PackageUpdate[] {
+function programUpdates(
+  { programs }: RollingUpdateRequest,
+  { versions }: HostPendingUpdatesReport,
+): readonly PackageUpdate[] {
   return programs.flatMap(({ name, version: to }) => {
     const from = versions[name] ?? to
     return from === to ? [] : [{ name, from, to, origin: 'the lab', security: false }]

@@ -1,11 +1,11 @@
 /** The options and dependencies of an upkeep run. */
 import type { Group, Id, Lab, UpgradableProgram } from '../../../../renderers/renderer.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
-import type { LockedContext } from '../run/lease/with-lock.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
 
-export interface UpkeepRequest extends LockedContext {
+export interface RollingUpdateRequest extends DeploymentLockContext {
   readonly lab: Lab
-  readonly target: Rendering
+  readonly target: LabRendering
   readonly programs: readonly UpgradableProgram[]
   readonly apply: boolean
   /** The hosts to update. Empty means all hosts. */
@@ -13,7 +13,7 @@ export interface UpkeepRequest extends LockedContext {
   /** The hosts that are treated as down. */
   readonly without: readonly string[]
   readonly acceptOutage: readonly Id[]
-  /** Starts a new round, even if some hosts have not yet installed the packages of the previous round. */
+  /** Starts a new rolling update, even if some hosts have not yet installed the packages of the previous one. */
   readonly fresh: boolean
   /** True if no person is supervising the run. */
   readonly unattended: boolean

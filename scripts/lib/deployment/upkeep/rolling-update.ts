@@ -1,9 +1,14 @@
 /** Updates and reboots the hosts one at a time. The run stops at the first host that fails. */
 import { FailureError, type ExitCode, type Failure } from '../../failure.ts'
 import { hostsToInspect } from '../state/survey.ts'
-import { queryUpkeepStatus, runUpkeepAction, writeUpkeepNote, type HostUpkeepStatus } from './host-status.ts'
+import {
+  queryUpdateAndKernelStatus,
+  runUpdateScriptActionOnHost,
+  saveHostUpdateProgress,
+  type HostUpdateAndKernelStatus,
+} from './host-status.ts'
 import { requireHostCanGoDown } from './health-gates.ts'
-import { noPendingUpdates } from './pending-updates.ts'
+import { emptyPendingAptUpdates } from './pending-updates.ts'
 import {
   orderHostsForUpdate,
   planRollingUpdate,
@@ -11,18 +16,18 @@ import {
   rebootPostponedReason,
   type HostUpdatePlan,
 } from './plan-updates.ts'
-import type { UpkeepRequest } from './request.ts'
+import type { RollingUpdateRequest } from './request.ts'
 import {
   lacksImportantUpdates,
-  queryGuestNodes,
-  surveyPendingUpdates,
-  queryProgramVersions,
-  type HostUpdateSurvey,
+  queryCurrentNodeOfEachGuest,
+  collectPendingUpdatesFromHosts,
+  queryUnpackagedProgramVersions,
+  type HostPendingUpdatesReport,
 } from './survey-updates.ts'
 import { KernelBootFailedError, completeHostUpdate, beginHostUpdate } from './update-and-trial-boot.ts'
 
 /** The document that --json prints. */
-export interface UpkeepOutcome {
+export interface RollingUpdateOutcome {
   readonly format: 1
   readonly lab: string
   /** Listed in update order. */
@@ -34,15 +39,15 @@ export interface UpkeepOutcome {
 type HostPlans = Map<string, HostUpdatePlan>
 
 /** Failures on hosts are returned in the outcome, not thrown. Changes nothing without `apply`. */
-export async function runUpkeep(request: UpkeepRequest): Promise<UpkeepOutcome> {
+export async function runRollingHostUpdate(request: RollingUpdateRequest): Promise<RollingUpdateOutcome> {
   const { target, without } = request
   const hosts = orderHostsForUpdate(
     request,
     hostsToInspect(target).filter((host) => !without.includes(host)),
   )
-  const emptyPlan = { ...noPendingUpdates, restart: [], notes: [], interrupts: [], groups: [], seconds: 0 }
+  const emptyPlan = { ...emptyPendingAptUpdates, restart: [], notes: [], interrupts: [], groups: [], seconds: 0 }
   const plans: HostPlans = new Map(hosts.map((host) => [host, { ...emptyPlan, host, state: 'unknown' }]))
-  const outcome = (failure: Failure | null, exit: ExitCode): UpkeepOutcome => ({
+  const outcome = (failure: Failure | null, exit: ExitCode): RollingUpdateOutcome => ({
     format: 1,
     lab: target.lab,
     hosts: [...plans.values()],
@@ -66,28 +71,28 @@ export async function runUpkeep(request: UpkeepRequest): Promise<UpkeepOutcome> 
 }
 
 /** Resumes nodes first, because their guests may be shut down. */
-async function resumeUnfinishedUpdates(request: UpkeepRequest, plans: HostPlans): Promise<void> {
+async function resumeUnfinishedUpdates(request: RollingUpdateRequest, plans: HostPlans): Promise<void> {
   const isNode = (host: string) => Number(request.lab.hosts[host]?.kind === 'node')
   for (const plan of [...plans.values()].toSorted((a, b) => isNode(b.host) - isNode(a.host))) {
     const { host } = plan
-    const { note } = await queryUpkeepStatus(request, host)
+    const { note } = await queryUpdateAndKernelStatus(request, host)
     if (note.turn === undefined) continue
     plans.set(host, { ...plan, state: 'unfinished' })
     if (!request.apply) continue
     request.reportProgress(host, 'resuming the update that an earlier run started')
     if (request.fresh) {
-      await runUpkeepAction(request, host, 'fetch')
-      await writeUpkeepNote(request, host, { ...note, kept: request.clock.now() })
+      await runUpdateScriptActionOnHost(request, host, 'fetch')
+      await saveHostUpdateProgress(request, host, { ...note, kept: request.clock.now() })
     }
     await requireHostCanGoDown(request, host)
     await completeAndRecordUpdate(request, plans, plan)
   }
 }
 
-async function updateHosts(request: UpkeepRequest, plans: HostPlans): Promise<void> {
+async function updateHosts(request: RollingUpdateRequest, plans: HostPlans): Promise<void> {
   const { clock } = request
-  const surveys = [...(await surveyPendingUpdates(request, [...plans.keys()]))]
-  const planned = planRollingUpdate(request, surveys, await queryGuestNodes(request), clock.now())
+  const surveys = [...(await collectPendingUpdatesFromHosts(request, [...plans.keys()]))]
+  const planned = planRollingUpdate(request, surveys, await queryCurrentNodeOfEachGuest(request), clock.now())
   for (const plan of planned)
     if (plan.state !== 'up-to-date' || plans.get(plan.host)?.state !== 'updated') plans.set(plan.host, plan)
   refuseSourceErrors(surveys)
@@ -95,9 +100,9 @@ async function updateHosts(request: UpkeepRequest, plans: HostPlans): Promise<vo
   if (!request.apply) return
   for (const [index, hostSurvey] of surveys.entries()) {
     const { host, note } = hostSurvey
-    // The host was updated by hand. Without this, the round would wait for it forever.
+    // The host was updated by hand. Mark it as done, or the rolling update would wait for it forever.
     if (hostSurvey.packages.length === 0 && note.kept !== undefined)
-      await writeUpkeepNote(request, host, {
+      await saveHostUpdateProgress(request, host, {
         ...note,
         kept: undefined,
         ...(lacksImportantUpdates(hostSurvey, hostSurvey.held) ? {} : { current: note.kept }),
@@ -105,7 +110,7 @@ async function updateHosts(request: UpkeepRequest, plans: HostPlans): Promise<vo
     if (request.only.length === 0 || request.only.includes(host)) await adjustKernelPin(request, hostSurvey)
     if (planned[index]?.state === 'up-to-date') continue
     // Plan again, because guests have migrated and time has passed since the first plan.
-    const plan = planHostUpdate(request, hostSurvey, surveys, await queryGuestNodes(request), clock.now())
+    const plan = planHostUpdate(request, hostSurvey, surveys, await queryCurrentNodeOfEachGuest(request), clock.now())
     plans.set(host, plan)
     throwIfRefused([plan])
     if (plan.state !== 'pending') continue
@@ -113,25 +118,25 @@ async function updateHosts(request: UpkeepRequest, plans: HostPlans): Promise<vo
     surveys[index] = {
       ...hostSurvey,
       ...(await completeAndRecordUpdate(request, plans, plan)),
-      versions: await queryProgramVersions(request, host),
+      versions: await queryUnpackagedProgramVersions(request, host),
     }
   }
 }
 
-/** Updates the pin for a kernel that was installed or booted outside quorate. */
+/** Updates the boot loader's kernel pin if a kernel was installed or booted outside quorate. */
 async function adjustKernelPin(
-  request: UpkeepRequest,
-  { host, newKernel, isNewestRunning, pinOwner, canPin }: HostUpdateSurvey,
+  request: RollingUpdateRequest,
+  { host, newKernel, isNewestRunning, pinOwner, canPin }: HostPendingUpdatesReport,
 ): Promise<void> {
-  if (newKernel !== null && pinOwner === 'nobody' && canPin) await runUpkeepAction(request, host, 'pin')
-  else if (isNewestRunning && pinOwner === 'quorate') await runUpkeepAction(request, host, 'keep_kernel')
+  if (newKernel !== null && pinOwner === 'nobody' && canPin) await runUpdateScriptActionOnHost(request, host, 'pin')
+  else if (isNewestRunning && pinOwner === 'quorate') await runUpdateScriptActionOnHost(request, host, 'keep_kernel')
 }
 
 async function completeAndRecordUpdate(
-  request: UpkeepRequest,
+  request: RollingUpdateRequest,
   plans: HostPlans,
   plan: HostUpdatePlan,
-): Promise<HostUpkeepStatus> {
+): Promise<HostUpdateAndKernelStatus> {
   const { host } = plan
   plans.set(host, { ...plan, state: 'unfinished' })
   const after = await completeHostUpdate(request, host).catch((error: unknown) => {
@@ -148,10 +153,10 @@ async function completeAndRecordUpdate(
 }
 
 /**
- * A round does not start while a host cannot read its sources, because that host would never get the round's package
- * versions.
+ * A rolling update does not start while a host cannot read its APT sources, because that host would never get the same
+ * package versions as the others.
  */
-function refuseSourceErrors(surveys: readonly HostUpdateSurvey[]): void {
+function refuseSourceErrors(surveys: readonly HostPendingUpdatesReport[]): void {
   const failures = surveys.flatMap(({ sourceError }) => sourceError ?? [])
   if (failures[0] === undefined) return
   const hostsWith = (what: string) => failures.filter((each) => each.what === what).map(({ where }) => where)

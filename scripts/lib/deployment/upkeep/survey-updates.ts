@@ -1,4 +1,4 @@
-/** Collects the pending updates of every host for one round of updates. */
+/** Collects the pending updates of every host for one rolling update. */
 import pLimit from 'p-limit'
 import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import type { Failure } from '../../failure.ts'
@@ -6,18 +6,18 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import { listClusterGuests } from '../proxmox-cluster/pvesh-api.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import {
-  queryUpkeepStatus,
-  runUpkeepAction,
-  queryPendingUpdates,
+  queryUpdateAndKernelStatus,
+  runUpdateScriptActionOnHost,
+  queryPendingAptUpdates,
   AptSourceError,
-  writeUpkeepNote,
-  type HostUpkeepStatus,
+  saveHostUpdateProgress,
+  type HostUpdateAndKernelStatus,
 } from './host-status.ts'
-import { checkNicNames } from './nic-names.ts'
-import { mayRenameNics, noPendingUpdates, type PendingUpdates } from './pending-updates.ts'
-import type { UpkeepRequest } from './request.ts'
+import { warnAboutUnpinnableNicNames } from './nic-names.ts'
+import { updatesMayRenameNics, emptyPendingAptUpdates, type PendingAptUpdates } from './pending-updates.ts'
+import type { RollingUpdateRequest } from './request.ts'
 
-export interface HostUpdateSurvey extends HostUpkeepStatus, PendingUpdates {
+export interface HostPendingUpdatesReport extends HostUpdateAndKernelStatus, PendingAptUpdates {
   readonly host: string
   /** By name, the installed versions of programs that are not installed from a package. */
   readonly versions: Readonly<Record<string, string>>
@@ -31,16 +31,16 @@ export interface HostUpdateSurvey extends HostUpkeepStatus, PendingUpdates {
 const maxConcurrentHosts = 4
 
 /**
- * If some host has started a round, that round continues with the packages that the other hosts have already
- * downloaded. Otherwise a new round starts, and with `apply` all hosts download their packages.
+ * If a rolling update is already under way, it continues with the packages that the remaining hosts have downloaded.
+ * Otherwise a new one starts, and with `apply` all hosts download their packages.
  */
-export async function surveyPendingUpdates(
-  request: UpkeepRequest,
+export async function collectPendingUpdatesFromHosts(
+  request: RollingUpdateRequest,
   hosts: readonly string[],
-): Promise<readonly HostUpdateSurvey[]> {
+): Promise<readonly HostPendingUpdatesReport[]> {
   const limit = pLimit(maxConcurrentHosts)
   const statuses = await mapConcurrently(hosts, (host) =>
-    limit(async () => ({ host, ...(await queryUpkeepStatus(request, host)) })),
+    limit(async () => ({ host, ...(await queryUpdateAndKernelStatus(request, host)) })),
   )
   const startedRounds = new Set(statuses.map(({ note }) => (note.turn === undefined ? note.round : note.kept)))
   const waiting = request.fresh
@@ -49,20 +49,21 @@ export async function surveyPendingUpdates(
   const round = request.clock.now()
   const loadPending = async (
     status: (typeof statuses)[number],
-  ): Promise<PendingUpdates & Partial<HostUpdateSurvey>> => {
+  ): Promise<PendingAptUpdates & Partial<HostPendingUpdatesReport>> => {
     const { host, note } = status
-    if (waiting.includes(status)) return await queryPendingUpdates(request, host, 'kept')
-    if (waiting.length > 0) return { ...noPendingUpdates, ...(note.held === undefined ? {} : { held: note.held }) }
-    if (!request.apply) return await queryPendingUpdates(request, host, 'now')
-    // Clear the old round first, so that a partial download of the new round is not mistaken for it.
-    if (note.kept !== undefined) await writeUpkeepNote(request, host, { ...note, kept: undefined })
-    await runUpkeepAction(request, host, 'fetch')
-    const pending = await queryPendingUpdates(request, host, 'kept')
+    if (waiting.includes(status)) return await queryPendingAptUpdates(request, host, 'kept')
+    if (waiting.length > 0)
+      return { ...emptyPendingAptUpdates, ...(note.held === undefined ? {} : { held: note.held }) }
+    if (!request.apply) return await queryPendingAptUpdates(request, host, 'now')
+    // Forget the previous download first, so that a partial new download is not mistaken for the complete old one.
+    if (note.kept !== undefined) await saveHostUpdateProgress(request, host, { ...note, kept: undefined })
+    await runUpdateScriptActionOnHost(request, host, 'fetch')
+    const pending = await queryPendingAptUpdates(request, host, 'kept')
     const isCurrent = pending.packages.length === 0
-    if (isCurrent) await runUpkeepAction(request, host, 'forget')
+    if (isCurrent) await runUpdateScriptActionOnHost(request, host, 'forget')
     return {
       ...pending,
-      note: await writeUpkeepNote(request, host, {
+      note: await saveHostUpdateProgress(request, host, {
         ...note,
         held: pending.held?.slice(0, 50),
         kept: isCurrent ? undefined : round,
@@ -70,27 +71,32 @@ export async function surveyPendingUpdates(
       }),
     }
   }
-  const surveyOne = async (status: (typeof statuses)[number]): Promise<HostUpdateSurvey> => {
+  const surveyOne = async (status: (typeof statuses)[number]): Promise<HostPendingUpdatesReport> => {
     const pending = await loadPending(status).catch((error: unknown) => {
-      if (error instanceof AptSourceError) return { ...noPendingUpdates, sourceError: error.failure }
+      if (error instanceof AptSourceError) return { ...emptyPendingAptUpdates, sourceError: error.failure }
       throw error
     })
     const warnings =
-      mayRenameNics(pending) || status.newKernel !== null ? await checkNicNames(request, status.host) : []
-    return { ...status, ...pending, warnings, versions: await queryProgramVersions(request, status.host) }
+      updatesMayRenameNics(pending) || status.newKernel !== null
+        ? await warnAboutUnpinnableNicNames(request, status.host)
+        : []
+    return { ...status, ...pending, warnings, versions: await queryUnpackagedProgramVersions(request, status.host) }
   }
   return await mapConcurrently(statuses, (status) => limit(surveyOne, status))
 }
 
 /** Whether a host still lacks important updates when apt has nothing more to install. */
-export function lacksImportantUpdates({ caveats }: HostUpkeepStatus, held: PendingUpdates['held'] = []): boolean {
+export function lacksImportantUpdates(
+  { caveats }: HostUpdateAndKernelStatus,
+  held: PendingAptUpdates['held'] = [],
+): boolean {
   return caveats.length > 0 || held.some(({ security }) => security)
 }
 
-export async function queryProgramVersions(
-  { commands, programs }: UpkeepRequest,
+export async function queryUnpackagedProgramVersions(
+  { commands, programs }: RollingUpdateRequest,
   host: string,
-): Promise<HostUpdateSurvey['versions']> {
+): Promise<HostPendingUpdatesReport['versions']> {
   const hostPrograms = programs.filter(({ hosts }) => hosts.includes(host))
   const versions = await mapConcurrently(
     hostPrograms,
@@ -103,12 +109,12 @@ export async function queryProgramVersions(
   return Object.fromEntries(versions)
 }
 
-export function hostRunsProxmox({ lab }: UpkeepRequest, host: string): boolean {
+export function hostRunsProxmox({ lab }: RollingUpdateRequest, host: string): boolean {
   return runsProxmox(lab.hosts[host])
 }
 
 /** Returns the node of each guest as the cluster reports it, falling back to the node in the lab. */
-export async function queryGuestNodes(request: UpkeepRequest): Promise<PerHost<string>> {
+export async function queryCurrentNodeOfEachGuest(request: RollingUpdateRequest): Promise<PerHost<string>> {
   const { lab, commands, without } = request
   const queriedNode = Object.keys(lab.hosts).find((host) => hostRunsProxmox(request, host) && !without.includes(host))
   const live = new Map(

@@ -7,56 +7,72 @@ import { FailureError, type Failure } from '../../failure.ts'
 import { backUpGuest } from '../proxmox-guests/back-up-guest.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import {
-  queryUpkeepStatus,
-  runUpkeepAction,
-  queryPendingUpdates,
-  writeUpkeepNote,
-  type HostUpkeepStatus,
+  queryUpdateAndKernelStatus,
+  runUpdateScriptActionOnHost,
+  queryPendingAptUpdates,
+  saveHostUpdateProgress,
+  type HostUpdateAndKernelStatus,
 } from './host-status.ts'
 import {
-  waitOrAbortUpkeep,
+  pollUpdateConditionOrThrow,
   requireHostAndGroupsHealthy,
   requireHostCanGoDown,
-  upkeepAbortedError,
+  rollingUpdateAbortedError,
 } from './health-gates.ts'
 import { returnGuestsToNode, drainNode, enterHaMaintenance, listGuestsToDrain } from './drain-node.ts'
 import { pinNicNames } from './nic-names.ts'
-import type { UpkeepNote, UnfinishedHostUpdate } from './upkeep-note.ts'
-import { includesKernelUpdate, mayRenameNics, findUpgradeRisks, packagesToUpgradeFirst } from './pending-updates.ts'
+import type { HostUpdateProgressRecord, UnfinishedHostUpdate } from './upkeep-note.ts'
+import {
+  includesKernelUpdate,
+  updatesMayRenameNics,
+  findPackageUpgradeRisks,
+  packagesToUpgradeFirst,
+} from './pending-updates.ts'
 import { rebootPostponedReason } from './plan-updates.ts'
-import type { UpkeepRequest } from './request.ts'
-import { hostRunsProxmox, lacksImportantUpdates, queryGuestNodes, queryProgramVersions } from './survey-updates.ts'
+import type { RollingUpdateRequest } from './request.ts'
+import {
+  hostRunsProxmox,
+  lacksImportantUpdates,
+  queryCurrentNodeOfEachGuest,
+  queryUnpackagedProgramVersions,
+} from './survey-updates.ts'
 import { isInMaintenanceWindow } from './maintenance-window.ts'
 
 /** Rented servers test their memory and controllers before they boot. */
 const bootTimeoutSeconds = 900
 
-/** Checks the preconditions and marks the update as started. Changes nothing on the host except its upkeep note. */
-export async function beginHostUpdate(request: UpkeepRequest, host: string): Promise<void> {
+/**
+ * Checks the preconditions and marks the update as started. Changes nothing on the host except its record of the
+ * update's progress.
+ */
+export async function beginHostUpdate(request: RollingUpdateRequest, host: string): Promise<void> {
   const guest = request.lab.hosts[host]?.guest
   if (request.backupFirst && guest?.backup !== undefined) {
     request.reportProgress(host, 'backing up')
-    await backUpGuest(request.commands, (await queryGuestNodes(request))[host] ?? guest.node, guest.vmid)
+    await backUpGuest(request.commands, (await queryCurrentNodeOfEachGuest(request))[host] ?? guest.node, guest.vmid)
   }
   const guests = hostRunsProxmox(request, host) ? await listGuestsToDrain(request, host) : { guests: [], managed: [] }
   await requireHostAndGroupsHealthy(request, host, `it is not safe to start updating ${host}`)
-  const { note, boot, failed, busy } = await queryUpkeepStatus(request, host)
+  const { note, boot, failed, busy } = await queryUpdateAndKernelStatus(request, host)
   if (busy.length > 0)
-    throw upkeepAbortedError('upkeep-blocked', `it is not safe to start updating ${host}: ${busy.join('; ')}`)
+    throw rollingUpdateAbortedError('upkeep-blocked', `it is not safe to start updating ${host}: ${busy.join('; ')}`)
   // Check the disk space before guests are migrated, and while a deployment can still free some.
-  if (note.kept !== undefined) await runUpkeepAction(request, host, 'check_room')
+  if (note.kept !== undefined) await runUpdateScriptActionOnHost(request, host, 'check_room')
   const programs = Object.fromEntries(request.programs.map(({ name, version }) => [name, version]))
-  await writeUpkeepNote(request, host, { ...note, turn: { boot, failed, programs, ...guests } })
+  await saveHostUpdateProgress(request, host, { ...note, turn: { boot, failed, programs, ...guests } })
 }
 
 /**
  * Returns the host's status after the update. Throws a FailureError if the host is not healthy; the update then stays
  * marked as unfinished.
  */
-export async function completeHostUpdate(request: UpkeepRequest, host: string): Promise<HostUpkeepStatus> {
-  const { note, boot } = await queryUpkeepStatus(request, host)
+export async function completeHostUpdate(
+  request: RollingUpdateRequest,
+  host: string,
+): Promise<HostUpdateAndKernelStatus> {
+  const { note, boot } = await queryUpdateAndKernelStatus(request, host)
   if (note.turn === undefined)
-    throw upkeepAbortedError('upkeep-state-lost', `/var/lib/quorate/upkeep/note is missing on ${host}`)
+    throw rollingUpdateAbortedError('upkeep-state-lost', `/var/lib/quorate/upkeep/note is missing on ${host}`)
   // Any reboot since the update began has stopped the host's guests.
   const turn = boot === note.turn.boot ? note.turn : { ...note.turn, isCleared: true }
   const hasRestarted = turn.kernel !== undefined && boot !== turn.boot
@@ -69,30 +85,30 @@ export async function completeHostUpdate(request: UpkeepRequest, host: string): 
 }
 
 async function installUpdates(
-  request: UpkeepRequest,
+  request: RollingUpdateRequest,
   host: string,
-  { kept }: UpkeepNote,
+  { kept }: HostUpdateProgressRecord,
   turn: UnfinishedHostUpdate,
 ): Promise<void> {
   const bundle = request.target.hosts[host]!
   if (kept !== undefined) {
-    const pending = await queryPendingUpdates(request, host, 'kept')
-    const objections = findUpgradeRisks(pending, bundle)
-    if (objections.length > 0) throw upkeepAbortedError('package-plan-refused', objections.join('; '))
+    const pending = await queryPendingAptUpdates(request, host, 'kept')
+    const objections = findPackageUpgradeRisks(pending, bundle)
+    if (objections.length > 0) throw rollingUpdateAbortedError('package-plan-refused', objections.join('; '))
     // Pin NIC names and the kernel before installing, because the host could be rebooted at any time afterwards.
-    if (mayRenameNics(pending)) await pinNicNames(request, host)
-    if (includesKernelUpdate(pending)) await runUpkeepAction(request, host, 'pin')
+    if (updatesMayRenameNics(pending)) await pinNicNames(request, host)
+    if (includesKernelUpdate(pending)) await runUpdateScriptActionOnHost(request, host, 'pin')
     // Check again, because HA may have needed an hour to migrate the guests.
     if (turn.managed.length > 0) await requireHostCanGoDown(request, host)
     for (const name of packagesToUpgradeFirst(pending, bundle)) {
       request.reportProgress(host, `updating ${name}`)
-      await runUpkeepAction(request, host, 'install', name)
+      await runUpdateScriptActionOnHost(request, host, 'install', name)
       await requireHealthyAfterChange(request, host, turn, `after the update of ${name}`)
     }
     request.reportProgress(host, 'updating packages')
-    await runUpkeepAction(request, host, 'install')
+    await runUpdateScriptActionOnHost(request, host, 'install')
   }
-  const versions = await queryProgramVersions(request, host)
+  const versions = await queryUnpackagedProgramVersions(request, host)
   for (const { name, version, install } of request.programs) {
     if ((versions[name] ?? version) === version || turn.programs?.[name] !== version) continue
     request.reportProgress(host, `updating ${name} to ${version}`)
@@ -102,31 +118,34 @@ async function installUpdates(
 }
 
 async function rebootWithTrialKernel(
-  request: UpkeepRequest,
+  request: RollingUpdateRequest,
   host: string,
   before: UnfinishedHostUpdate,
 ): Promise<void> {
   const { lab, clock, unattended } = request
-  const status = await queryUpkeepStatus(request, host)
+  const status = await queryUpdateAndKernelStatus(request, host)
   const isLate = unattended && !isInMaintenanceWindow(lab.upkeep?.window, clock.now())
   if (status.restart.length === 0 || isLate || rebootPostponedReason(request, host, status) !== null) return
   if (status.newKernel !== null) await pinNicNames(request, host)
   const turn = { ...before, isCleared: true, boot: status.boot, kernel: status.newKernel ?? status.runningKernel }
   if (hostRunsProxmox(request, host)) {
-    await writeUpkeepNote(request, host, { ...status.note, turn: { ...before, isCleared: true } })
+    await saveHostUpdateProgress(request, host, { ...status.note, turn: { ...before, isCleared: true } })
     await drainNode(request, host, turn)
   }
   await requireHostCanGoDown(request, host)
-  await writeUpkeepNote(request, host, { ...status.note, turn })
+  await saveHostUpdateProgress(request, host, { ...status.note, turn })
   request.reportProgress(host, `rebooting: ${status.restart.join('; ')}`)
-  await runUpkeepAction(request, host, 'restart', turn.kernel)
+  await runUpdateScriptActionOnHost(request, host, 'restart', turn.kernel)
   request.reportProgress(host, `waiting up to ${bootTimeoutSeconds / 60} min for the host to come back online`)
   const help =
     status.newKernel !== null && status.trialBootMethod !== null
       ? `a power cycle boots ${status.runningKernel} again`
       : 'check its console'
-  await waitOrAbortUpkeep(request, `${host} has not come back online (${help})`, bootTimeoutSeconds, async () =>
-    (await queryUpkeepStatus(request, host)).boot === status.boot ? 'it has not rebooted' : null,
+  await pollUpdateConditionOrThrow(
+    request,
+    `${host} has not come back online (${help})`,
+    bootTimeoutSeconds,
+    async () => ((await queryUpdateAndKernelStatus(request, host)).boot === status.boot ? 'it has not rebooted' : null),
   )
   await requireHealthyAfterChange(request, host, turn, 'after its reboot')
 }
@@ -136,7 +155,7 @@ async function rebootWithTrialKernel(
  * guests that were shut down.
  */
 async function requireHealthyAfterChange(
-  request: UpkeepRequest,
+  request: RollingUpdateRequest,
   host: string,
   turn: UnfinishedHostUpdate,
   when: string,
@@ -147,33 +166,35 @@ async function requireHealthyAfterChange(
     '-c',
     'cd "${QUORATE_ROOT-}/etc/pve" && test -e .version && mkdir -p quorate-upkeep && rmdir quorate-upkeep',
   ]
-  await waitOrAbortUpkeep(request, what, bootTimeoutSeconds, async () => {
+  await pollUpdateConditionOrThrow(request, what, bootTimeoutSeconds, async () => {
     if (hostRunsProxmox(request, host))
       requireCommandSuccess(host, 'writing to /etc/pve', await request.commands.run(host, writeTestCommand))
-    return (await queryUpkeepStatus(request, host)).busy[0] ?? null
+    return (await queryUpdateAndKernelStatus(request, host)).busy[0] ?? null
   })
-  const guestNodes = turn.isCleared === true ? await queryGuestNodes(request) : {}
+  const guestNodes = turn.isCleared === true ? await queryCurrentNodeOfEachGuest(request) : {}
   await requireHostAndGroupsHealthy(
     request,
     host,
     what,
     Object.keys(guestNodes).filter((guest) => guestNodes[guest] === host),
   )
-  await waitOrAbortUpkeep(request, what, 30, async () => {
-    const failed = (await queryUpkeepStatus(request, host)).failed.filter((unit) => !turn.failed.includes(unit))
+  await pollUpdateConditionOrThrow(request, what, 30, async () => {
+    const failed = (await queryUpdateAndKernelStatus(request, host)).failed.filter(
+      (unit) => !turn.failed.includes(unit),
+    )
     return failed.length === 0 ? null : `${failed.join(', ')} failed`
   })
 }
 
-async function recordUpdateResult(request: UpkeepRequest, host: string): Promise<HostUpkeepStatus> {
-  const status = await queryUpkeepStatus(request, host)
+async function recordUpdateResult(request: RollingUpdateRequest, host: string): Promise<HostUpdateAndKernelStatus> {
+  const status = await queryUpdateAndKernelStatus(request, host)
   const { turn, kept, ...rest } = status.note
   const at = request.clock.now()
   const trialKernel = turn?.boot === status.boot ? undefined : turn?.kernel
   const hasKernelFailed = trialKernel !== undefined && trialKernel !== status.runningKernel
-  if (hasKernelFailed) await runUpkeepAction(request, host, 'pin')
-  else if (status.isNewestRunning) await runUpkeepAction(request, host, 'keep_kernel')
-  const note = await writeUpkeepNote(request, host, {
+  if (hasKernelFailed) await runUpdateScriptActionOnHost(request, host, 'pin')
+  else if (status.isNewestRunning) await runUpdateScriptActionOnHost(request, host, 'keep_kernel')
+  const note = await saveHostUpdateProgress(request, host, {
     ...rest,
     ...(kept === undefined ? {} : { round: kept, updated: at }),
     ...(kept === undefined || lacksImportantUpdates(status, rest.held) ? {} : { current: kept }),
@@ -183,7 +204,7 @@ async function recordUpdateResult(request: UpkeepRequest, host: string): Promise
       : { badKernel: hasKernelFailed ? trialKernel : undefined }),
     restartDue: status.restart.length > 0 && !hasKernelFailed ? status.boot : undefined,
   })
-  await runUpkeepAction(request, host, 'forget')
+  await runUpdateScriptActionOnHost(request, host, 'forget')
   if (!hasKernelFailed) return { ...status, note }
   throw new KernelBootFailedError(
     {

@@ -2,14 +2,14 @@
  * The update state that a host stores in /var/lib/quorate/upkeep/note. It has everything that another run needs to
  * resume.
  */
-import { malformedReply } from '../host/malformed-reply.ts'
+import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
 import type { HeldPackageUpdate } from './pending-updates.ts'
 
 /** Times are in milliseconds since 1970. A round (one rolling update of the lab) is identified by its start time. */
-export interface UpkeepNote {
-  /** The round whose packages have been downloaded to this host and await installation. */
+export interface HostUpdateProgressRecord {
+  /** The start time of the rolling update whose packages have been downloaded to this host and await installation. */
   readonly kept?: number | undefined
-  /** The last round that this host completed. */
+  /** The start time of the last rolling update that this host completed. */
   readonly round?: number | undefined
   /**
    * `updated` is when the host last installed updates, `current` when it was last known to be up to date, and
@@ -22,7 +22,7 @@ export interface UpkeepNote {
   readonly restartDue?: string | undefined
   /** A kernel that failed to boot. It is only tried again with --retry-kernel. */
   readonly badKernel?: string | undefined
-  /** The updates that the last round held back. */
+  /** The package updates that the last rolling update held back. */
   readonly held?: readonly HeldPackageUpdate[] | undefined
   /** Written before the host's update changes anything, and removed once everything is healthy again. */
   readonly turn?: UnfinishedHostUpdate | undefined
@@ -44,9 +44,9 @@ export interface UnfinishedHostUpdate {
   readonly kernel?: string
 }
 
-export function parseUpkeepNote(host: string, text: string): UpkeepNote {
+export function parseHostUpdateProgressRecord(host: string, text: string): HostUpdateProgressRecord {
   try {
-    const note = JSON.parse(text) as UpkeepNote
+    const note = JSON.parse(text) as HostUpdateProgressRecord
     const { kept = 0, round = 0, updated = 0, restarted = 0, turn } = note
     const numbers = [
       kept,
@@ -59,6 +59,6 @@ export function parseUpkeepNote(host: string, text: string): UpkeepNote {
     return note
   } catch (error) {
     const next = `check that ${host} is not in maintenance mode and that its guests are running, then remove the file`
-    throw malformedReply(host, '/var/lib/quorate/upkeep/note is damaged', error, next)
+    throw createMalformedHostReplyError(host, '/var/lib/quorate/upkeep/note is damaged', error, next)
   }
 }

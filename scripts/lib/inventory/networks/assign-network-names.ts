@@ -1,13 +1,13 @@
 /** Groups physical attachments into networks by subnet, because NIC names differ from server to server. */
-import { doIpRangesOverlap, subnetToRange, containingSubnet } from '../../definition/ip-address.ts'
-import type { PhysicalAttachment } from './attachment.ts'
+import { doIpRangesOverlap, subnetToIpRange, subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
+import type { PhysicalNetworkAttachment } from './attachment.ts'
 import { parseCidrAddress } from './parse-cidr-address.ts'
 
-/** `taken` has the names already used by networks that services carry. */
+/** `taken` has the names already used by VPN networks. */
 export function assignNetworkNames(
-  attachments: readonly PhysicalAttachment[],
+  attachments: readonly PhysicalNetworkAttachment[],
   taken: ReadonlySet<string>,
-): readonly PhysicalAttachment[] {
+): readonly PhysicalNetworkAttachment[] {
   const names = new Set(taken)
   // Also merge the groups that have a gateway, because rented servers are in separate subnets that all lead to the
   // internet.
@@ -29,10 +29,10 @@ export function assignNetworkNames(
   })
 }
 
-type AttachmentGroup = readonly PhysicalAttachment[]
+type AttachmentGroup = readonly PhysicalNetworkAttachment[]
 
-function groupBySubnet(attachments: readonly PhysicalAttachment[]): readonly AttachmentGroup[] {
-  const networks: PhysicalAttachment[][] = []
+function groupBySubnet(attachments: readonly PhysicalNetworkAttachment[]): readonly AttachmentGroup[] {
+  const networks: PhysicalNetworkAttachment[][] = []
   for (const attachment of attachments) {
     const match = networks.find(
       (group) => areDisjoint(group, [attachment]) && group.some((other) => sharesSubnet(other, attachment)),
@@ -46,7 +46,7 @@ function groupBySubnet(attachments: readonly PhysicalAttachment[]): readonly Att
 /** Merges the groups that contain a selected attachment, unless a host would then be in the network twice. */
 function mergeGroups(
   networks: readonly AttachmentGroup[],
-  isSelected: (attachment: PhysicalAttachment) => boolean,
+  isSelected: (attachment: PhysicalNetworkAttachment) => boolean,
 ): readonly AttachmentGroup[] {
   const [first, ...others] = networks.filter((group) => group.some(isSelected))
   if (first === undefined) return networks
@@ -64,7 +64,9 @@ function mergeGroups(
  * Selects for each host the attachment through which it was reached, or else the one with a gateway. Merging these
  * gives one management network for all hosts.
  */
-function managementPredicate(attachments: readonly PhysicalAttachment[]): (attachment: PhysicalAttachment) => boolean {
+function managementPredicate(
+  attachments: readonly PhysicalNetworkAttachment[],
+): (attachment: PhysicalNetworkAttachment) => boolean {
   const chosen = new Set(
     [...new Set(attachments.map(({ host }) => host))].map((host) => {
       const group = attachments.filter((attachment) => attachment.host === host)
@@ -90,13 +92,13 @@ function areDisjoint(one: AttachmentGroup, other: AttachmentGroup): boolean {
   )
 }
 
-function attachmentIps({ addresses }: PhysicalAttachment): readonly string[] {
+function attachmentIps({ addresses }: PhysicalNetworkAttachment): readonly string[] {
   return addresses.flatMap(parseCidrAddress).map(({ ip }) => ip)
 }
 
-function sharesSubnet(one: PhysicalAttachment, other: PhysicalAttachment): boolean {
-  const ranges = ({ addresses }: PhysicalAttachment) =>
-    addresses.flatMap(parseCidrAddress).map((address) => subnetToRange(containingSubnet(address)))
+function sharesSubnet(one: PhysicalNetworkAttachment, other: PhysicalNetworkAttachment): boolean {
+  const ranges = ({ addresses }: PhysicalNetworkAttachment) =>
+    addresses.flatMap(parseCidrAddress).map((address) => subnetToIpRange(subnetOfInterfaceAddress(address)))
   return ranges(one).some((a) => ranges(other).some((b) => doIpRangesOverlap(a, b)))
 }
 

@@ -1,11 +1,11 @@
 /** A host's interface and the network that it connects to, as found during an import. */
 import type { InterfaceImportFact, HostFileLocation } from '../../../../renderers/renderer.ts'
 
-export interface ImportedAttachment {
+export interface ImportedNetworkAttachment {
   readonly host: string
   readonly network: string
   readonly carrier: string
-  /** The network's own interface if a service carries it (a VPN); otherwise null. */
+  /** The VPN's interface, or null if the network is not a VPN. */
   readonly interface: string | null
   readonly bridge: string | null
   /** The physical interface. */
@@ -16,18 +16,21 @@ export interface ImportedAttachment {
   readonly mtu: number | null
   readonly at: HostFileLocation
   readonly byDhcp?: true
-  /** quorate connected to the host at one of these addresses. */
+  /** Set if quorate connected to the host through one of this attachment's addresses. */
   readonly isReached?: true
 }
 
 /** An attachment on a physical port, whose network has not been named yet. */
-export type PhysicalAttachment = ImportedAttachment & { readonly port: string; readonly carrier: 'physical' }
+export type PhysicalNetworkAttachment = ImportedNetworkAttachment & {
+  readonly port: string
+  readonly carrier: 'physical'
+}
 
 /** A bridge without a port uses its own name as the port. */
-export function createPhysicalAttachment(
+export function createPhysicalNetworkAttachment(
   host: string,
   link: InterfaceImportFact & { readonly at: HostFileLocation },
-): PhysicalAttachment {
+): PhysicalNetworkAttachment {
   const { interface: name, ports, addresses, gateways, mtu, at } = link
   const portAndBridge = { bridge: ports === null ? null : name, port: ports?.[0] ?? name }
   const attachment = {

@@ -5,23 +5,23 @@ import type {
   RunningHost,
   HostFileLocation,
 } from '../../../../renderers/renderer.ts'
-import { createPhysicalAttachment, type PhysicalAttachment } from './attachment.ts'
+import { createPhysicalNetworkAttachment, type PhysicalNetworkAttachment } from './attachment.ts'
 
 type Link = InterfaceImportFact & { readonly at: HostFileLocation }
 
 /**
- * Returns the attachments plus any that only the kernel knows. If the host has attachments but not this address,
- * another machine forwards the address, and the attachments are returned unchanged.
- * `links` are the interfaces that do not belong to a VPN.
+ * Returns the attachments, plus any that only the kernel knows. If the host has attachments but does not own the
+ * address at which it was reached, another machine forwards that address and nothing is added. `links` are the
+ * interfaces that do not belong to a VPN.
  */
-export function addConnectedAddress(
+export function addSshAddressToAttachments(
   host: RunningHost,
   links: readonly Link[],
-  attachments: readonly PhysicalAttachment[],
+  attachments: readonly PhysicalNetworkAttachment[],
   reached: string | null,
   remarks: ImportRemark[],
-): readonly PhysicalAttachment[] {
-  const hasReachedIp = ({ addresses }: PhysicalAttachment) =>
+): readonly PhysicalNetworkAttachment[] {
+  const hasReachedIp = ({ addresses }: PhysicalNetworkAttachment) =>
     addresses.some((address) => stripPrefix(address) === reached)
   if (reached !== null && attachments.some(hasReachedIp)) return markAsReached(attachments, hasReachedIp)
   const found = (host.standing ?? []).find(({ address }) =>
@@ -41,17 +41,21 @@ export function addConnectedAddress(
     remarks.push({ at, message: `${what}, so it was imported on ${name} without its real prefix length` })
   const existing = attachments.find(({ bridge, port }) => (bridge ?? port) === name)
   const emptyLink: Link = { kind: 'link', interface: name, ports: null, addresses: [], gateways: [], mtu: null, at }
-  const attachment = existing ?? createPhysicalAttachment(host.name, link ?? emptyLink)
-  const added: PhysicalAttachment = { ...attachment, addresses: [...attachment.addresses, address], isReached: true }
+  const attachment = existing ?? createPhysicalNetworkAttachment(host.name, link ?? emptyLink)
+  const added: PhysicalNetworkAttachment = {
+    ...attachment,
+    addresses: [...attachment.addresses, address],
+    isReached: true,
+  }
   return existing === undefined
     ? [...attachments, added]
     : attachments.map((other) => (other === existing ? added : other))
 }
 
 function markAsReached(
-  attachments: readonly PhysicalAttachment[],
-  hasReachedIp: (attachment: PhysicalAttachment) => boolean,
-): readonly PhysicalAttachment[] {
+  attachments: readonly PhysicalNetworkAttachment[],
+  hasReachedIp: (attachment: PhysicalNetworkAttachment) => boolean,
+): readonly PhysicalNetworkAttachment[] {
   return attachments.map((attachment) => (hasReachedIp(attachment) ? { ...attachment, isReached: true } : attachment))
 }
 

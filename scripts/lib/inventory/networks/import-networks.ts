@@ -1,13 +1,13 @@
 /** Builds the lab's networks from the attachments of all nodes. */
 import type { ImportConflict, Lab, Network } from '../../../../renderers/renderer.ts'
-import { doIpRangesOverlap, subnetToRange, containingSubnet } from '../../definition/ip-address.ts'
+import { doIpRangesOverlap, subnetToIpRange, subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
 import { reconcileObservedValues } from '../../../../renderers/renderer.ts'
-import type { ImportedAttachment } from './attachment.ts'
+import type { ImportedNetworkAttachment } from './attachment.ts'
 import { parseCidrAddress } from './parse-cidr-address.ts'
 
 /** Returns the networks sorted by name. `guestBridges` are the bridges to which guests are connected. */
 export function importNetworks(
-  attachments: readonly ImportedAttachment[],
+  attachments: readonly ImportedNetworkAttachment[],
   guestBridges: ReadonlySet<string>,
   disagreements: ImportConflict[],
 ): Lab['networks'] {
@@ -27,12 +27,12 @@ export function importNetworks(
 
 function buildNetwork(
   name: string,
-  attachments: readonly ImportedAttachment[],
+  attachments: readonly ImportedNetworkAttachment[],
   guestBridges: ReadonlySet<string>,
   disagreements: ImportConflict[],
 ): Network {
   const commonValue = <K extends 'carrier' | 'interface' | 'mtu'>(key: K, what: string) =>
-    reconcileObservedValues<ImportedAttachment[K]>(
+    reconcileObservedValues<ImportedNetworkAttachment[K]>(
       `${what} of the network "${name}"`,
       attachments.map((attachment) => ({ at: attachment.at, value: attachment[key] })),
       disagreements,
@@ -50,19 +50,22 @@ function buildNetwork(
 }
 
 /**
- * If the hosts use different bridges or some use none, picks the one that guests use. Each host's file then names its
- * own.
+ * If the hosts use different bridges or some use none, picks the bridge that guests use. A host that differs then names
+ * its own bridge in its file.
  */
-function chooseBridge(attachments: readonly ImportedAttachment[], guestBridges: ReadonlySet<string>): string | null {
+function chooseBridge(
+  attachments: readonly ImportedNetworkAttachment[],
+  guestBridges: ReadonlySet<string>,
+): string | null {
   const bridges = [...new Set(attachments.map(({ bridge }) => bridge))]
   if (bridges.length === 1) return bridges[0] ?? null
   return bridges.find((bridge) => bridge !== null && guestBridges.has(bridge)) ?? null
 }
 
 /** Empty if the hosts are in separate subnets, as rented servers are, or disagree on the prefix length. */
-function commonSubnets(attachments: readonly ImportedAttachment[]): readonly string[] {
+function commonSubnets(attachments: readonly ImportedNetworkAttachment[]): readonly string[] {
   const perHost = attachments.map(({ addresses }) => [
-    ...new Set(addresses.flatMap(parseCidrAddress).map(containingSubnet)),
+    ...new Set(addresses.flatMap(parseCidrAddress).map(subnetOfInterfaceAddress)),
   ])
   const all = [...new Set(perHost.flat())].toSorted()
   if (
@@ -83,21 +86,23 @@ function isDegenerateSubnet(subnet: string): boolean {
 }
 
 function subnetsOverlap(one: string, other: string): boolean {
-  return doIpRangesOverlap(subnetToRange(one), subnetToRange(other))
+  return doIpRangesOverlap(subnetToIpRange(one), subnetToIpRange(other))
 }
 
 /** Clears the network's subnets if one overlaps another network. Each address then states its own prefix length. */
 function dropOverlappingSubnets(
   network: Network,
   all: readonly Network[],
-  attachments: readonly ImportedAttachment[],
+  attachments: readonly ImportedNetworkAttachment[],
 ): Network {
   const isTaken = (subnet: string) =>
     all.some((other) => other !== network && other.subnets.some((one) => subnetsOverlap(one, subnet))) ||
     attachments.some(
       (attachment) =>
         attachment.network !== network.name &&
-        attachment.addresses.flatMap(parseCidrAddress).some((one) => subnetsOverlap(containingSubnet(one), subnet)),
+        attachment.addresses
+          .flatMap(parseCidrAddress)
+          .some((one) => subnetsOverlap(subnetOfInterfaceAddress(one), subnet)),
     )
   return network.subnets.some(isTaken) ? { ...network, subnets: [] } : network
 }

@@ -7,27 +7,36 @@ import type {
   RunningHost,
   HostFileLocation,
 } from '../../../../renderers/renderer.ts'
-import { isIpInSubnet, parseIpAddress, containingSubnet, unusableAddressReason } from '../../definition/ip-address.ts'
-import { createPhysicalAttachment, type ImportedAttachment, type PhysicalAttachment } from './attachment.ts'
-import { addConnectedAddress } from './connected-address.ts'
+import {
+  isIpInSubnet,
+  parseIpAddress,
+  subnetOfInterfaceAddress,
+  unassignableIpReason,
+} from '../../definition/ip-address.ts'
+import {
+  createPhysicalNetworkAttachment,
+  type ImportedNetworkAttachment,
+  type PhysicalNetworkAttachment,
+} from './attachment.ts'
+import { addSshAddressToAttachments } from './connected-address.ts'
 import { parseCidrAddress } from './parse-cidr-address.ts'
 
-export interface NodeAttachments {
-  readonly physical: readonly PhysicalAttachment[]
-  /** Attachments to networks that a service carries (VPNs). */
-  readonly carried: readonly ImportedAttachment[]
+export interface NodeNetworkAttachments {
+  readonly physical: readonly PhysicalNetworkAttachment[]
+  /** Attachments to VPN networks. */
+  readonly carried: readonly ImportedNetworkAttachment[]
 }
 
 /**
  * `reached` is the address at which quorate connected to the node; null if only a DNS name is known. Anything that a
  * lab cannot express is reported in `remarks`.
  */
-export function importNodeAttachments(
+export function importNodeNetworkAttachments(
   host: RunningHost,
   facts: readonly ImportFact[],
   reached: string | null,
   remarks: ImportRemark[],
-): NodeAttachments {
+): NodeNetworkAttachments {
   const hostFacts = facts.filter(({ at }) => at.host === host.name)
   const links = hostFacts.filter((fact) => fact.kind === 'link')
   // On some hosts it is the bridge's configuration, not the VPN's, that adds the VPN interface to the bridge.
@@ -39,8 +48,8 @@ export function importNodeAttachments(
   const rest = links.filter((link) => !taken.has(link.interface)).map((link) => addDhcpAddresses(link, host))
   const addressed = rest
     .filter(({ addresses }) => addresses.length > 0)
-    .map((link) => createPhysicalAttachment(host.name, link))
-  const attachments = addConnectedAddress(host, rest, addressed, reached, remarks)
+    .map((link) => createPhysicalNetworkAttachment(host.name, link))
+  const attachments = addSshAddressToAttachments(host, rest, addressed, reached, remarks)
   const physical = keepFirstGateways(
     attachments
       .map((attachment) => dropUnusableAddresses(attachment, remarks))
@@ -73,7 +82,7 @@ function carriedAttachment(
   host: string,
   fact: VpnImportFact & { at: HostFileLocation },
   links: readonly InterfaceImportFact[],
-): ImportedAttachment {
+): ImportedNetworkAttachment {
   const { network, carrier, bridge, at } = fact
   const ownLinks = links.filter((link) => link.interface === (bridge ?? fact.interface))
   return {
@@ -91,13 +100,13 @@ function carriedAttachment(
 }
 
 /** Drops addresses that are not valid for a host, and gateways that the host cannot reach. */
-function dropUnusableAddresses<T extends ImportedAttachment>(attachment: T, remarks: ImportRemark[]): T {
+function dropUnusableAddresses<T extends ImportedNetworkAttachment>(attachment: T, remarks: ImportRemark[]): T {
   const { at } = attachment
   const addresses = attachment.addresses.filter((text) => {
     const [address] = parseCidrAddress(text)
     // Every interface has a link-local address, so skip it silently.
     if (address !== undefined && isIpInSubnet(address.ip, 'fe80::/10')) return false
-    const reason = address === undefined ? 'is not a valid IP address' : unusableAddressReason(address)
+    const reason = address === undefined ? 'is not a valid IP address' : unassignableIpReason(address)
     if (reason !== null) remarks.push({ at, message: `${text} was not imported, because it ${reason}` })
     return reason === null
   })
@@ -107,7 +116,7 @@ function dropUnusableAddresses<T extends ImportedAttachment>(attachment: T, rema
     const sameFamily = parsed.filter(({ family }) => family === hop?.family)
     const isOnLink = sameFamily.some(
       (address) =>
-        address.prefix === (address.family === 4 ? 32 : 128) || isIpInSubnet(text, containingSubnet(address)),
+        address.prefix === (address.family === 4 ? 32 : 128) || isIpInSubnet(text, subnetOfInterfaceAddress(address)),
     )
     if (hop !== null && sameFamily.every(({ ip }) => ip !== hop.ip) && (isOnLink || isIpInSubnet(hop.ip, 'fe80::/10')))
       return [hop.ip]
@@ -121,7 +130,7 @@ function dropUnusableAddresses<T extends ImportedAttachment>(attachment: T, rema
 }
 
 /** Keeps only the first gateway of each address family. Any further one applies only to its own interface. */
-function keepFirstGateways(attachments: readonly PhysicalAttachment[]): readonly PhysicalAttachment[] {
+function keepFirstGateways(attachments: readonly PhysicalNetworkAttachment[]): readonly PhysicalNetworkAttachment[] {
   const families = new Set<boolean>()
   return attachments.map((attachment) => ({
     ...attachment,

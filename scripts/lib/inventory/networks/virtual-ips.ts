@@ -1,7 +1,7 @@
 /** Assigns the virtual IPs found on the hosts to the lab's networks. */
 import type { Host, Lab, Network, ImportRemark } from '../../../../renderers/renderer.ts'
-import { isIpInSubnet, parseIpAddress, containingSubnet } from '../../definition/ip-address.ts'
-import type { FactOfKind } from '../filter-facts.ts'
+import { isIpInSubnet, parseIpAddress, subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
+import type { ImportFactOfKind } from '../filter-facts.ts'
 
 interface AssignedVip {
   readonly network: string
@@ -10,11 +10,11 @@ interface AssignedVip {
 }
 
 /**
- * `routers` are the addresses that hosts, guests or clients use as their gateway. The set of virtual IPs that includes
- * one becomes the network's `router`. All others are listed by name under `virtual`.
+ * `routers` are the addresses that hosts, guests or clients use as their gateway. A set of virtual IPs that includes
+ * such an address becomes the network's `router`. All other sets are listed by name under `virtual`.
  */
 export function importVirtualIps(
-  facts: readonly FactOfKind<'moving'>[],
+  facts: readonly ImportFactOfKind<'moving'>[],
   routers: ReadonlySet<string>,
   networks: Lab['networks'],
   hosts: Lab['hosts'],
@@ -83,11 +83,11 @@ function uniqueName(wanted: string, taken: object): string {
 function inferSubnets(
   { name, subnets }: Network,
   hosts: Lab['hosts'],
-  facts: readonly FactOfKind<'moving'>[],
+  facts: readonly ImportFactOfKind<'moving'>[],
 ): Pick<Network, 'subnets'> {
   if (subnets.length > 0) return { subnets }
   const hostSubnets = Object.values(hosts).flatMap(({ addresses }) =>
-    (addresses[name]?.addresses ?? []).map(containingSubnet),
+    (addresses[name]?.addresses ?? []).map(subnetOfInterfaceAddress),
   )
   const all = [...new Set(hostSubnets)]
   const [first] = all

@@ -1,6 +1,6 @@
 /** Downloads everything needed to rebuild a node, as one archive. keep-host.sh lists the contents. */
-import { formatScriptCall, decodeBase64Text } from '../../deployment/host/script-call.ts'
-import type { RemoteHost } from '../../deployment/ssh/remote.ts'
+import { formatHostScriptCall, decodeBase64Text } from '../../deployment/host/script-call.ts'
+import type { RemoteHostConnection } from '../../deployment/ssh/remote.ts'
 import { rootShellCommand } from '../../deployment/ssh/root-shell.ts'
 import { FailureError } from '../../failure.ts'
 import script from './keep-host.sh'
@@ -11,10 +11,10 @@ const downloadTimeoutMs = 180_000
  * Returns a .tar.gz. The archive contains secrets, so it must stay in memory until it is encrypted. Throws a
  * FailureError if the connection is lost or the node cannot create the archive.
  */
-export async function downloadNodeBackup(name: string, remote: RemoteHost): Promise<Uint8Array> {
+export async function downloadNodeBackup(name: string, remote: RemoteHostConnection): Promise<Uint8Array> {
   const { stdout, exit } = await remote.exec(
     rootShellCommand(remote.entry),
-    `${script.text}\n${formatScriptCall('keep', [], [])}`,
+    `${script.text}\n${formatHostScriptCall('keep', [], [])}`,
     downloadTimeoutMs,
   )
   const lines = stdout.trimEnd().split('\n')

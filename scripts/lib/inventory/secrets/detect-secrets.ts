@@ -35,7 +35,7 @@ const uncommentedPatterns: readonly RegExp[] = [
  * The number (from 1) of the first line that may contain a secret; null if there is none. Errs on the side of false
  * positives.
  */
-export function findSecretLine(text: string): number | null {
+export function findFirstLineWithSecret(text: string): number | null {
   const uncommented = text.replaceAll(/^[ \t]*[#;!](?!!).*/gm, '')
   const lines = [
     ...anywherePatterns.map((pattern) => firstMatchingLine(text, pattern)),
@@ -52,7 +52,7 @@ function firstMatchingLine(text: string, pattern: RegExp): number {
 }
 
 export function mayContainSecret(text: string): boolean {
-  return findSecretLine(text) !== null
+  return findFirstLineWithSecret(text) !== null
 }
 
 /**
@@ -63,7 +63,7 @@ export function sensitiveFileReason(
   { text, mode }: Pick<RunningHostFile, 'text' | 'mode'>,
   isPlain: boolean,
 ): string | null {
-  const line = findSecretLine(text)
+  const line = findFirstLineWithSecret(text)
   if (line !== null) return `line ${line} may contain a secret`
   return !isPlain && (Number.parseInt(mode, 8) & 0o004) === 0
     ? 'it is not world-readable, so it may contain a secret'

@@ -2,7 +2,7 @@
  * Stores the plaintext secrets found on the hosts in the lab's encrypted file. They are never written anywhere else.
  */
 import type { ImportedSecret, Id } from '../../../../renderers/renderer.ts'
-import { setSecret } from '../../deployment/secrets/set-secret.ts'
+import { setSecretInSopsFile } from '../../deployment/secrets/set-secret.ts'
 import { FailureError } from '../../failure.ts'
 import { inspectLabSecrets } from '../../secrets/lab-secrets.ts'
 
@@ -24,7 +24,7 @@ export async function encryptImportedSecrets(
   const unset: { secret: ImportedSecret; why: string }[] = []
   for (const secret of found) {
     try {
-      await setSecret(await inspectLabSecrets(labFolder), secret.id, secret.value)
+      await setSecretInSopsFile(await inspectLabSecrets(labFolder), secret.id, secret.value)
       kept.push(secret.id)
     } catch (error) {
       if (!(error instanceof FailureError)) throw error

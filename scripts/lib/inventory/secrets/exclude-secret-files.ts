@@ -3,17 +3,17 @@
  * lab does not need those secrets.
  */
 import { asFoundFolder, type Id } from '../../../../renderers/renderer.ts'
-import type { LabSource } from '../../definition/read-sources.ts'
-import type { ImportResult } from '../inventory.ts'
+import type { LabSourceFile } from '../../definition/read-sources.ts'
+import type { LabImportResult } from '../inventory.ts'
 
 /**
  * `unset` lists the secrets that were not encrypted. `emptied` in the result has the lab files that this function
  * changed.
  */
-export function excludeFilesWithSecrets(
-  inventory: ImportResult,
+export function excludeFilesWithUnencryptedSecrets(
+  inventory: LabImportResult,
   unset: readonly Id[],
-): { readonly inventory: ImportResult; readonly emptied: readonly LabSource[] } {
+): { readonly inventory: LabImportResult; readonly emptied: readonly LabSourceFile[] } {
   const { rendering, sources, files, left } = inventory
   const found = Object.values(rendering.hosts).flatMap(({ host, parts }) =>
     parts.flatMap((part) =>

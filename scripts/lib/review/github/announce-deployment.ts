@@ -1,6 +1,6 @@
 /** Reports the result of a deployment to GitHub. */
 import { FailureError } from '../../failure.ts'
-import { findMarkedBodyIndex } from './comment-marker.ts'
+import { findCommentIndexByMarker } from './comment-marker.ts'
 import {
   deploymentIssueClosingComment,
   deploymentReportBody,
@@ -11,17 +11,17 @@ import {
 } from './deployment-report.ts'
 import type { DeploymentReportContext } from './deployment-report.ts'
 import {
-  classifyDeployment,
+  classifyDeploymentResult,
   isDeploymentSuccessful,
-  type DeploymentStatus,
+  type FinishedDeploymentStatus,
   type DeploymentExitInfo,
 } from '../text/deployment-status.ts'
 import type { GitHubClient } from './github-api.ts'
-import { createOrUpdateComment } from './post-comment.ts'
+import { createOrUpdateGitHubComment } from './post-comment.ts'
 import {
   closeIssue,
-  createOrUpdateIssue,
-  findOpenIssue,
+  createOrUpdateTrackingIssue,
+  findOpenTrackingIssue,
   type GitHubIssue,
   type TrackingIssueQuery,
 } from './tracking-issue.ts'
@@ -40,13 +40,13 @@ export interface GitHubReportTarget {
  * Runs every reporting task even if one fails, logs a line for each, and then throws the first FailureError. The issue
  * comes first, because it is what lets an operator act.
  */
-export async function announceDeployment(
+export async function reportDeploymentToGitHub(
   result: DeploymentExitInfo,
   reportContext: DeploymentReportContext,
   target: GitHubReportTarget,
   log: (line: string) => void,
 ): Promise<void> {
-  const status = classifyDeployment(result)
+  const status = classifyDeploymentResult(result)
   const { commit } = result
   const tasks = [
     () =>
@@ -75,7 +75,7 @@ async function closeDeploymentIssue(
   result: DeploymentExitInfo,
   { github, repository, author }: GitHubReportTarget,
 ): Promise<string | null> {
-  const issue = await findOpenIssue(github, issueTarget(result, repository, author))
+  const issue = await findOpenTrackingIssue(github, issueTarget(result, repository, author))
   if (issue === null) return null
   await closeIssue(github, repository, issue, deploymentIssueClosingComment(result))
   return `issue ${issue.number} was closed`
@@ -87,15 +87,15 @@ async function closeDeploymentIssue(
  */
 async function raiseDeploymentIssue(
   result: DeploymentExitInfo,
-  status: DeploymentStatus,
+  status: FinishedDeploymentStatus,
   reportContext: DeploymentReportContext,
   { github, repository, author }: GitHubReportTarget,
 ): Promise<string> {
-  const before = await findOpenIssue(github, issueTarget(result, repository, author))
+  const before = await findOpenTrackingIssue(github, issueTarget(result, repository, author))
   if (status.kind === 'held' && before !== null)
     return commentOnBlockingIssue(before, result, reportContext, { github, repository, author })
   const body = deploymentReportBody(result, reportContext, before?.body ?? null)
-  const { action, number } = await createOrUpdateIssue(github, repository, before, {
+  const { action, number } = await createOrUpdateTrackingIssue(github, repository, before, {
     title: deploymentIssueTitle(result),
     body,
   })
@@ -108,32 +108,32 @@ async function commentOnBlockingIssue(
   reportContext: DeploymentReportContext,
   { github, repository, author }: GitHubReportTarget,
 ): Promise<string> {
-  const find = (bodies: readonly string[]) => findMarkedBodyIndex(bodies, deploymentLabName(result), 'waiting')
+  const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, deploymentLabName(result), 'waiting')
   const buildBody = (before: string | null) => blockedCommitCommentBody(result, reportContext, before)
-  const { action } = await createOrUpdateComment(github, { repository, number, author, find }, buildBody)
+  const { action } = await createOrUpdateGitHubComment(github, { repository, number, author, find }, buildBody)
   return `the comment about blocked commits on issue ${number} was ${action}`
 }
 
 /** Only a failure creates a comment. An existing comment is also updated after a success. */
 async function commentOnPullRequest(
   result: DeploymentExitInfo,
-  status: DeploymentStatus,
+  status: FinishedDeploymentStatus,
   commit: string,
   reportContext: DeploymentReportContext,
   { github, repository, author }: GitHubReportTarget,
 ): Promise<string | null> {
   const number = await findMergedPullRequest(commit, repository, github)
   if (number === null) return null
-  const find = (bodies: readonly string[]) => findMarkedBodyIndex(bodies, deploymentLabName(result), 'deployment')
+  const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, deploymentLabName(result), 'deployment')
   const buildBody = (before: string | null) =>
     before === null && isDeploymentSuccessful(status) ? null : deploymentReportBody(result, reportContext, before)
-  const { action } = await createOrUpdateComment(github, { repository, number, author, find }, buildBody)
+  const { action } = await createOrUpdateGitHubComment(github, { repository, number, author, find }, buildBody)
   return action === 'unchanged' ? null : `the comment on pull request ${number} was ${action}`
 }
 
 async function setCommitStatus(
   result: DeploymentExitInfo,
-  status: DeploymentStatus,
+  status: FinishedDeploymentStatus,
   commit: string,
   { run }: DeploymentReportContext,
   { github, repository }: GitHubReportTarget,
@@ -151,12 +151,12 @@ async function setCommitStatus(
 }
 
 /**
- * Records only deployments that started. GitHub creates its own for the job's environment, but at the workflow's
- * commit, which is not the deployed one after a rollback.
+ * Creates a GitHub deployment record, but only if the deployment started. GitHub's automatic record for the job's
+ * environment is not enough, because it names the workflow's commit, which is not the deployed one after a rollback.
  */
 async function recordDeployment(
   result: DeploymentExitInfo,
-  status: DeploymentStatus,
+  status: FinishedDeploymentStatus,
   commit: string,
   { run }: DeploymentReportContext,
   { github, repository }: GitHubReportTarget,

@@ -1,15 +1,15 @@
 /** Reports drift on GitHub, in one issue that stays open while there is drift. */
 import type { FileDrift } from '../../deployment/state/assess.ts'
-import { commentMarker } from './comment-marker.ts'
+import { buildHiddenCommentMarker } from './comment-marker.ts'
 import { type GitHubReportTarget } from './announce-deployment.ts'
 import { driftKindLabels } from '../text/lab-state-text.ts'
-import { truncatedCodeSpan } from '../markdown/markdown.ts'
-import { closeIssue, createOrUpdateIssue, findOpenIssue } from './tracking-issue.ts'
+import { truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
+import { closeIssue, createOrUpdateTrackingIssue, findOpenTrackingIssue } from './tracking-issue.ts'
 import { truncatedMarkdownTable } from '../markdown/outcome-markdown.ts'
 import { pluralize } from '../../plural.ts'
 
 /** The fields of the `drift --json` output that are used here. */
-export interface DriftDocument {
+export interface DriftJsonOutput {
   readonly lab: string
   readonly hosts: Readonly<Record<string, DriftedHost>>
 }
@@ -27,7 +27,7 @@ const maxTableChars = 40_000
  * GitHub-flavoured Markdown of at most about 50,000 characters, ending with a newline. `run` is the URL of the workflow
  * run, and must be safe to link.
  */
-export function driftSummaryMarkdown({ hosts }: DriftDocument, run: string | null): string {
+export function driftSummaryMarkdown({ hosts }: DriftJsonOutput, run: string | null): string {
   const drifted = Object.entries(hosts).flatMap(([host, { drift }]) => drift.map((file) => ({ host, ...file })))
   const unreachable = Object.entries(hosts).filter(([, { reachable }]) => !reachable)
   const unreachableNote = unreachable.length === 0 ? '' : `; ${pluralize(unreachable.length, 'host')} unreachable`
@@ -38,19 +38,19 @@ export function driftSummaryMarkdown({ hosts }: DriftDocument, run: string | nul
     run === null ? 'in the artifact "drift"' : `in the artifact "drift" of the [workflow run](${run})`
   const rows = [
     ...behind.map((host) => [
-      truncatedCodeSpan(host, 80),
+      truncatedMarkdownCodeSpan(host, 80),
       '–',
       'missed the last deployment: run `quorate deploy --apply`',
     ]),
     ...drifted.map(({ host, path, kind }) => [
-      truncatedCodeSpan(host, 80),
-      truncatedCodeSpan(path, 300),
+      truncatedMarkdownCodeSpan(host, 80),
+      truncatedMarkdownCodeSpan(path, 300),
       driftKindLabels[kind],
     ]),
     ...unreachable.map(([host, { why }]) => [
-      truncatedCodeSpan(host, 80),
+      truncatedMarkdownCodeSpan(host, 80),
       '–',
-      `unknown: ${truncatedCodeSpan(why ?? 'unreachable', 300)}`,
+      `unknown: ${truncatedMarkdownCodeSpan(why ?? 'unreachable', 300)}`,
     ]),
   ]
   const blocks = [
@@ -69,14 +69,14 @@ with \`--override HOST:PATH\`. This issue closes automatically when a run finds 
  * Opens, updates or closes the issue, and returns a line that says which. An unreachable host does not open an issue,
  * but keeps an existing one open.
  */
-export async function announceDrift(
-  document: DriftDocument,
+export async function reportDriftInGitHubIssue(
+  document: DriftJsonOutput,
   run: string | null,
   { github, repository, author }: GitHubReportTarget,
 ): Promise<string> {
   const hosts = Object.values(document.hosts)
   const isDrifted = hosts.some(({ drift, behind }) => drift.length > 0 || behind !== undefined)
-  const before = await findOpenIssue(github, { repository, author, lab: document.lab, about: 'drift' })
+  const before = await findOpenTrackingIssue(github, { repository, author, lab: document.lab, about: 'drift' })
   if (before === null && !isDrifted) return 'no drift, and no open drift issue'
   if (before !== null && !isDrifted && hosts.every(({ reachable }) => reachable)) {
     await closeIssue(
@@ -87,15 +87,15 @@ export async function announceDrift(
     )
     return `issue ${before.number} was closed`
   }
-  const marker = commentMarker(document.lab, before?.body ?? null, 'drift')
+  const marker = buildHiddenCommentMarker(document.lab, before?.body ?? null, 'drift')
   const desired = {
     title: `Drift on the hosts of ${safeLabName(document)}`,
     body: `${marker}\n${driftSummaryMarkdown(document, run)}`,
   }
-  const { action, number } = await createOrUpdateIssue(github, repository, before, desired)
+  const { action, number } = await createOrUpdateTrackingIssue(github, repository, before, desired)
   return `issue ${number} was ${action}`
 }
 
-function safeLabName({ lab }: DriftDocument): string {
+function safeLabName({ lab }: DriftJsonOutput): string {
   return /^[a-z][a-z0-9-]{0,31}$/.test(lab) ? lab : 'the lab'
 }

@@ -4,7 +4,7 @@
  */
 
 /** The host changes that the previous review showed, and the first commit that produced them. */
-export interface ReviewedState {
+export interface LastReviewedChangesMarker {
   /** SHA-256 of the changes. */
   readonly state: string
   /** Full commit hash. */
@@ -12,7 +12,7 @@ export interface ReviewedState {
 }
 
 /** The topic of a comment or issue. Each topic has its own marker. */
-export type MarkerTopic = 'review' | 'deployment' | 'waiting' | 'drift' | 'upkeep'
+export type GitHubCommentMarkerTopic = 'review' | 'deployment' | 'waiting' | 'drift' | 'upkeep'
 
 /** A valid lab name, which cannot terminate an HTML comment. */
 const labNamePattern = /^[a-z][a-z0-9-]{0,31}$/
@@ -21,29 +21,33 @@ const labNamePattern = /^[a-z][a-z0-9-]{0,31}$/
  * Returns the first line of a comment or issue. A lab with errors in its definition has no name, so the marker of the
  * replaced body (`before`) is kept.
  */
-export function commentMarker(lab: string | null, before: string | null, topic: MarkerTopic = 'review'): string {
+export function buildHiddenCommentMarker(
+  lab: string | null,
+  before: string | null,
+  topic: GitHubCommentMarkerTopic = 'review',
+): string {
   const existing = before === null ? null : parseMarker(before, topic)
   return lab === null && existing !== null ? existing : formatMarker(lab, topic)
 }
 
-function formatMarker(lab: string | null, topic: MarkerTopic): string {
+function formatMarker(lab: string | null, topic: GitHubCommentMarkerTopic): string {
   return lab !== null && labNamePattern.test(lab) ? `<!-- quorate ${topic} of ${lab} -->` : `<!-- quorate ${topic} -->`
 }
 
 /** Returns the marker at the start of a body, with or without a lab name, or null if there is none for this topic. */
-function parseMarker(body: string, topic: MarkerTopic): string | null {
+function parseMarker(body: string, topic: GitHubCommentMarkerTopic): string | null {
   const [, marker, foundTopic] = /^(<!-- quorate ([a-z]+)(?: of [a-z0-9-]+)? -->)\r?(?:\n|$)/.exec(body) ?? []
   return marker !== undefined && foundTopic === topic ? marker : null
 }
 
 /**
- * Returns the index of the body to replace, or -1. A marker with the lab's name wins over one without a name. If the
- * lab has no name now, a marked body matches as long as it is the only one.
+ * Returns the index of the comment or issue body to replace, or -1. A marker with the lab's name wins over one without
+ * a name. If the lab's name is unknown, any marked body matches, provided that there is only one.
  */
-export function findMarkedBodyIndex(
+export function findCommentIndexByMarker(
   bodies: readonly string[],
   lab: string | null,
-  topic: MarkerTopic = 'review',
+  topic: GitHubCommentMarkerTopic = 'review',
 ): number {
   const markers = bodies.map((body) => parseMarker(body, topic))
   const exactMatch = markers.indexOf(formatMarker(lab, topic))
@@ -54,12 +58,12 @@ export function findMarkedBodyIndex(
 }
 
 /** Formats the second line of the comment. */
-export function formatReviewedState({ state, since }: ReviewedState): string {
+export function formatReviewedChangesMarker({ state, since }: LastReviewedChangesMarker): string {
   return `<!-- ${state} since ${since} -->`
 }
 
 /** Parses the second line of the comment. Returns null if it is absent. */
-export function parseReviewedState(body: string): ReviewedState | null {
+export function parseReviewedChangesMarker(body: string): LastReviewedChangesMarker | null {
   const [, state, since] = /^[^\n]*\n<!-- ([0-9a-f]{64}) since ([0-9a-f]{40,64}) -->/.exec(body) ?? []
   return state === undefined || since === undefined ? null : { state, since }
 }

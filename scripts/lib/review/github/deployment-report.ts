@@ -1,16 +1,16 @@
 /** The deployment report on GitHub. The job summary, the merged pull request and the issue share one text. Pure. */
-import { unfinishedRef } from '../../bundle/revisions/git.ts'
+import { unfinishedDeploymentGitRef } from '../../bundle/revisions/git.ts'
 import { abbreviateFileList } from '../../deployment/run/after-failure/unfinished-deployment.ts'
-import { commentMarker } from './comment-marker.ts'
+import { buildHiddenCommentMarker } from './comment-marker.ts'
 import {
-  classifyDeployment,
+  classifyDeploymentResult,
   isDeploymentSuccessful,
-  type DeploymentStatus,
+  type FinishedDeploymentStatus,
   type DeploymentExitInfo,
 } from '../text/deployment-status.ts'
-import { markdownCodeSpan, truncatedCodeSpan } from '../markdown/markdown.ts'
-import { revertInstructions, type RevertBranchState } from './revert-branch.ts'
-import { outcomeMarkdownBlocks } from '../markdown/outcome-markdown.ts'
+import { markdownCodeSpan, truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
+import { revertCommitInstructionsMarkdown, type RevertBranchState } from './revert-branch.ts'
+import { deployOutcomeMarkdownBlocks } from '../markdown/outcome-markdown.ts'
 
 /** Links to the workflow run, and the recovery options that it prepared. */
 export interface DeploymentReportContext {
@@ -24,7 +24,7 @@ export interface DeploymentReportContext {
   readonly isHeld: boolean
 }
 
-const statusIcons: Readonly<Record<DeploymentStatus['kind'], string>> = {
+const statusIcons: Readonly<Record<FinishedDeploymentStatus['kind'], string>> = {
   deployed: '✅',
   nothing: '✅',
   reverted: '↩️',
@@ -41,21 +41,21 @@ export function deploymentReportBody(
   context: DeploymentReportContext,
   before: string | null,
 ): string {
-  return `${commentMarker(deploymentLabName(result), before, 'deployment')}\n${deploymentSummaryMarkdown(result, context)}`
+  return `${buildHiddenCommentMarker(deploymentLabName(result), before, 'deployment')}\n${deploymentSummaryMarkdown(result, context)}`
 }
 
-/** The comment, on the issue of an earlier deployment, that names the commit blocked by it. */
+/** The comment that reports a commit as blocked by an earlier deployment. It is posted on that deployment's issue. */
 export function blockedCommitCommentBody(
   result: DeploymentExitInfo,
   context: DeploymentReportContext,
   before: string | null,
 ): string {
-  return `${commentMarker(deploymentLabName(result), before, 'waiting')}\n${deploymentSummaryMarkdown(result, context)}`
+  return `${buildHiddenCommentMarker(deploymentLabName(result), before, 'waiting')}\n${deploymentSummaryMarkdown(result, context)}`
 }
 
 /** GitHub-flavoured Markdown, ending with a newline. */
 export function deploymentSummaryMarkdown(result: DeploymentExitInfo, context: DeploymentReportContext): string {
-  const status = classifyDeployment(result)
+  const status = classifyDeploymentResult(result)
   const { outcome } = result
   const artifactHint =
     context.run === null
@@ -64,7 +64,7 @@ export function deploymentSummaryMarkdown(result: DeploymentExitInfo, context: D
   const commit = result.commit === null ? '' : ` &nbsp; ${markdownCodeSpan(shortHash(result.commit))}`
   const blocks = [
     `### ${statusIcons[status.kind]} ${status.description}${commit}`,
-    ...(outcome === null ? [] : outcomeMarkdownBlocks(outcome, artifactHint)),
+    ...(outcome === null ? [] : deployOutcomeMarkdownBlocks(outcome, artifactHint)),
     isDeploymentSuccessful(status) ? '' : nextStepsMarkdown(result, status, context),
     context.run === null ? '' : `See the [workflow run](${context.run}) for the log.`,
   ]
@@ -83,7 +83,7 @@ export function deploymentIssueClosingComment(result: DeploymentExitInfo): strin
 }
 
 /** Truncated to 140 characters, GitHub's limit for a status. */
-export function commitStatusDescription(status: DeploymentStatus): string {
+export function commitStatusDescription(status: FinishedDeploymentStatus): string {
   return status.description.length <= 140 ? status.description : `${status.description.slice(0, 139)}…`
 }
 
@@ -94,7 +94,7 @@ export function deploymentLabName({ outcome }: DeploymentExitInfo): string | nul
 
 function nextStepsMarkdown(
   { outcome, commit }: DeploymentExitInfo,
-  { kind }: DeploymentStatus,
+  { kind }: FinishedDeploymentStatus,
   { revert, repository, isHeld }: DeploymentReportContext,
 ): string {
   const held = outcome?.held
@@ -118,18 +118,18 @@ function nextStepsMarkdown(
     ...(files.length === 0
       ? []
       : [
-          `Fix: merge a change to the files that failed (${truncatedCodeSpan(abbreviateFileList(files), 300)}); it will be deployed automatically`,
+          `Fix: merge a change to the files that failed (${truncatedMarkdownCodeSpan(abbreviateFileList(files), 300)}); it will be deployed automatically`,
         ]),
     ...retry,
     `Continue: run the workflow "deploy" manually, with ${markdownCodeSpan('at')} set to ${commit === null ? 'the commit to deploy' : `${markdownCodeSpan(shortHash(commit))} or a later commit`}`,
-    ...(commit === null || held !== undefined ? [] : revertInstructions(commit, revert, repository)),
+    ...(commit === null || held !== undefined ? [] : revertCommitInstructionsMarkdown(commit, revert, repository)),
     ...(held?.deployed == null
       ? []
       : [
           `Roll back: run the workflow "deploy" manually, with ${markdownCodeSpan('at')} set to ${markdownCodeSpan(shortHash(held.deployed))}`,
         ]),
   ]
-  const head = `**What now?** ${files.length === 0 ? 'Later commits' : 'Other commits'} are blocked (by ${markdownCodeSpan(unfinishedRef)}) until you choose an option.${kind === 'unknown' ? ` ${markdownCodeSpan('quorate status')} shows which commit each host has.` : ''}`
+  const head = `**What now?** ${files.length === 0 ? 'Later commits' : 'Other commits'} are blocked (by ${markdownCodeSpan(unfinishedDeploymentGitRef)}) until you choose an option.${kind === 'unknown' ? ` ${markdownCodeSpan('quorate status')} shows which commit each host has.` : ''}`
   return [head, '', ...lines.map((line) => `- ${line}`)].join('\n')
 }
 

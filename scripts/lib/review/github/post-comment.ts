@@ -5,7 +5,7 @@ import type { GitHubClient } from './github-api.ts'
 import { getNestedProperty } from './pull-request.ts'
 
 /** What was done with the comment, and its URL. */
-export interface PostedComment {
+export interface PostedGitHubComment {
   readonly action: 'created' | 'updated' | 'unchanged'
   readonly url: string | null
   /**
@@ -22,8 +22,11 @@ interface Comment {
   readonly url: string | null
 }
 
-/** Returns the login that owns the token. A workflow's token may not query it, and comments as github-actions[bot]. */
-export async function fetchTokenLogin(github: GitHubClient): Promise<string> {
+/**
+ * Returns the login of the token's owner. A workflow's token is not allowed to look that up, and its login is
+ * github-actions[bot].
+ */
+export async function fetchGitHubTokenUsername(github: GitHubClient): Promise<string> {
   const login = getNestedProperty(await github.get('/user', 403), 'login')
   return typeof login === 'string' ? login : 'github-actions[bot]'
 }
@@ -33,7 +36,7 @@ export async function fetchTokenLogin(github: GitHubClient): Promise<string> {
  * If it returns the same body or null, nothing is sent. Comments by other authors are never touched, even if they have
  * the marker.
  */
-export async function createOrUpdateComment(
+export async function createOrUpdateGitHubComment(
   github: GitHubClient,
   target: {
     readonly repository: string
@@ -42,7 +45,7 @@ export async function createOrUpdateComment(
     readonly find: (bodies: readonly string[]) => number
   },
   buildBody: (before: string | null) => string | null,
-): Promise<PostedComment> {
+): Promise<PostedGitHubComment> {
   const { repository, number, author, find } = target
   const listing = `/repos/${repository}/issues/${number}/comments`
   const all = (await github.list(`${listing}?per_page=100`)).flatMap((item) => parseComment(item) ?? [])

@@ -12,7 +12,7 @@ export interface PullRequest {
 }
 
 /** The relevant fields of a workflow's event file. */
-export interface WorkflowEvent {
+export interface GitHubWorkflowEvent {
   /** "owner/name" of the repository that the workflow belongs to. */
   readonly repository: string | null
   /** Set in the pull request's own run. */
@@ -31,7 +31,7 @@ interface TriggeringRun {
 }
 
 /** Parses a `pull_request` or `workflow_run` event. For any other event, only the repository is set. */
-export function parseWorkflowEvent(document: unknown): WorkflowEvent {
+export function parseGitHubWorkflowEvent(document: unknown): GitHubWorkflowEvent {
   const number = getNestedProperty(document, 'pull_request', 'number')
   const head = asCommitHash(getNestedProperty(document, 'pull_request', 'head', 'sha'))
   return {
@@ -56,7 +56,7 @@ function parseTriggeringRun(run: unknown): TriggeringRun | null {
  * Returns the open pull request whose head is the run's commit, or null if there is none any more. Throws a
  * FailureError if there are several.
  */
-export async function findPullRequestForRun(
+export async function findPullRequestForWorkflowRun(
   run: TriggeringRun,
   repository: string,
   github: GitHubClient,
@@ -122,7 +122,7 @@ const maxListedFiles = 3000
  * Lists the paths that a pull request changes according to GitHub, including the old names of renamed files. `whole` is
  * false if the list may be truncated.
  */
-export async function listPullRequestPaths(
+export async function listPullRequestChangedPaths(
   { number }: PullRequest,
   repository: string,
   github: GitHubClient,

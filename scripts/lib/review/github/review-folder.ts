@@ -11,10 +11,10 @@ import type { Problem } from '../../definition/problem.ts'
 import { FailureError, type Failure } from '../../failure.ts'
 import type { RolloutPlan } from '../../rollout/rollout.ts'
 import type { RehearsalReport } from '../../twin/report.ts'
-import type { PullRequestReview } from '../markdown/review-comment.ts'
-import { findSchemaViolation, type DocumentSchemaName } from '../validate-document.ts'
-import { truncateWithCount } from '../markdown/markdown.ts'
-import type { RequirementReport } from '../text/requirements-text.ts'
+import type { PullRequestReviewCommentData } from '../markdown/review-comment.ts'
+import { findJsonOutputSchemaViolation, type JsonOutputSchemaName } from '../validate-document.ts'
+import { truncateTextWithOmittedCount } from '../markdown/markdown.ts'
+import type { AvailabilityRequirementReport } from '../text/requirements-text.ts'
 
 /** A lab of two thousand hosts produces about 10 MB. */
 const maxFileBytes = 64 * 1024 * 1024
@@ -22,10 +22,10 @@ const maxFileBytes = 64 * 1024 * 1024
 interface ProblemsDocument {
   readonly lab: string | null
   readonly problems: readonly Problem[]
-  readonly requirements?: readonly RequirementReport[] | null
+  readonly requirements?: readonly AvailabilityRequirementReport[] | null
 }
 
-type ChangesDocument = Omit<NonNullable<PullRequestReview['changes']>, 'base'> & {
+type ChangesDocument = Omit<NonNullable<PullRequestReviewCommentData['changes']>, 'base'> & {
   readonly lab: string
   readonly code: readonly string[]
   readonly base: { readonly commit: string | null }
@@ -36,7 +36,9 @@ type ChangesDocument = Omit<NonNullable<PullRequestReview['changes']>, 'base'> &
  * Reads problems.json, changes.json, rollout.json and rehearsal.json. A missing or empty file counts as not produced.
  * Throws a FailureError (exit 4) for an invalid one.
  */
-export async function readReviewFolder(folder: string): Promise<Omit<PullRequestReview, 'head' | 'artifact'>> {
+export async function readPullRequestReviewJsonFiles(
+  folder: string,
+): Promise<Omit<PullRequestReviewCommentData, 'head' | 'artifact'>> {
   const [problems, changes, plan, rehearsal] = await Promise.all([
     readDocument<ProblemsDocument>(folder, 'problems'),
     readDocument<ChangesDocument>(folder, 'changes'),
@@ -54,7 +56,7 @@ export async function readReviewFolder(folder: string): Promise<Omit<PullRequest
   }
 }
 
-async function readDocument<Document>(folder: string, name: DocumentSchemaName): Promise<Document | null> {
+async function readDocument<Document>(folder: string, name: JsonOutputSchemaName): Promise<Document | null> {
   const file = join(folder, `${name}.json`)
   const text = await readRegularFile(file)
   if (text === null || text === '') return null
@@ -64,8 +66,8 @@ async function readDocument<Document>(folder: string, name: DocumentSchemaName):
   } catch (error) {
     throw unreadableError(file, 'the file is not valid JSON', error)
   }
-  const violation = findSchemaViolation(name, document)
-  if (violation !== null) throw unreadableError(file, truncateWithCount(sanitizeForDisplay(violation), 300))
+  const violation = findJsonOutputSchemaViolation(name, document)
+  if (violation !== null) throw unreadableError(file, truncateTextWithOmittedCount(sanitizeForDisplay(violation), 300))
   return document as Document
 }
 

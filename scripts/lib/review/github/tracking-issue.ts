@@ -2,7 +2,7 @@
  * Maintains one open issue per lab and topic. It is found by its marker and author, updated in place, and closed when
  * resolved.
  */
-import { findMarkedBodyIndex, type MarkerTopic } from './comment-marker.ts'
+import { findCommentIndexByMarker, type GitHubCommentMarkerTopic } from './comment-marker.ts'
 import type { GitHubClient } from './github-api.ts'
 import { getNestedProperty } from './pull-request.ts'
 
@@ -12,7 +12,7 @@ export interface TrackingIssueQuery {
   readonly repository: string
   readonly author: string
   readonly lab: string | null
-  readonly about: MarkerTopic
+  readonly about: GitHubCommentMarkerTopic
 }
 
 export interface GitHubIssue {
@@ -23,7 +23,10 @@ export interface GitHubIssue {
 }
 
 /** Returns null if none is open. Issues by other authors are ignored, even if they have the marker. */
-export async function findOpenIssue(github: GitHubClient, target: TrackingIssueQuery): Promise<GitHubIssue | null> {
+export async function findOpenTrackingIssue(
+  github: GitHubClient,
+  target: TrackingIssueQuery,
+): Promise<GitHubIssue | null> {
   const { repository, author, lab, about } = target
   const all = await github.list(`/repos/${repository}/issues?state=open&sort=created&direction=asc&per_page=100`)
   const authored = all.filter(
@@ -33,7 +36,7 @@ export async function findOpenIssue(github: GitHubClient, target: TrackingIssueQ
   const issues = authored.flatMap((item) => parseIssue(item) ?? [])
   return (
     issues[
-      findMarkedBodyIndex(
+      findCommentIndexByMarker(
         issues.map(({ body }) => body),
         lab,
         about,
@@ -42,8 +45,8 @@ export async function findOpenIssue(github: GitHubClient, target: TrackingIssueQ
   )
 }
 
-/** `before` is the result of findOpenIssue. */
-export async function createOrUpdateIssue(
+/** `before` is the result of findOpenTrackingIssue. */
+export async function createOrUpdateTrackingIssue(
   github: GitHubClient,
   repository: string,
   before: GitHubIssue | null,

@@ -1,7 +1,7 @@
 /** Validates values that become part of a URL. */
 
 /** Matches "owner/name". */
-export function isRepositoryName(name: string): boolean {
+export function isValidGitHubRepositoryName(name: string): boolean {
   return /^[\w-][\w.-]*\/[\w-][\w.-]*$/.test(name)
 }
 

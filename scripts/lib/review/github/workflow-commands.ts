@@ -2,13 +2,13 @@
 import type { GitHubAnnotation } from './annotations.ts'
 
 /** Sets outputs for later steps of the job. Requires GITHUB_OUTPUT. */
-export async function setStepOutputs(outputs: Readonly<Record<string, string>>): Promise<void> {
+export async function setGitHubActionsStepOutputs(outputs: Readonly<Record<string, string>>): Promise<void> {
   const { setOutput } = await import('@actions/core')
   for (const [name, value] of Object.entries(outputs)) setOutput(name, value)
 }
 
 /** Returns a function that prints annotations as workflow commands on standard output. Only useful in a workflow. */
-export async function createAnnotationPrinter(): Promise<(annotations: readonly GitHubAnnotation[]) => void> {
+export async function createGitHubAnnotationPrinter(): Promise<(annotations: readonly GitHubAnnotation[]) => void> {
   const { error, warning } = await import('@actions/core')
   return (annotations) => {
     for (const { severity, message, title, file, line, column, endColumn } of annotations) {

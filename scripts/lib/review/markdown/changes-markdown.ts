@@ -3,16 +3,16 @@
  * become HTML.
  */
 import type { FileDiff } from '../../bundle/diff.ts'
-import { summarizeChanges, summarizeFileDiff, describeOmittedDiff } from '../changes-summary.ts'
-import { markdownCodeSpan, markdownCodeBlock, safeMarkdownText } from './markdown.ts'
+import { summarizeFileChangeCounts, summarizeFileDiff, describeOmittedDiff } from '../changes-summary.ts'
+import { markdownCodeSpan, markdownCodeBlock, formatTrustedTextAsMarkdown } from './markdown.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Longer diffs are collapsed. */
 const maxUnfoldedLines = 40
 
 /** GitHub-flavoured Markdown, ending with a newline. Shows each diff once under its hosts, or "no changes". */
-export function changesMarkdown(diffs: readonly FileDiff[]): string {
-  return `${[...diffs.map(fileMarkdown), summarizeChanges(diffs)].join('\n\n')}\n`
+export function formatFileDiffsAsMarkdown(diffs: readonly FileDiff[]): string {
+  return `${[...diffs.map(fileMarkdown), summarizeFileChangeCounts(diffs)].join('\n\n')}\n`
 }
 
 function fileMarkdown(diff: FileDiff): string {
@@ -26,7 +26,7 @@ function fileMarkdown(diff: FileDiff): string {
 export function diffHeaderMarkdown(diff: FileDiff, suffixes = { hosts: '', part: '' }): string {
   const hosts = `${diff.hosts.map((host) => `**${markdownCodeSpan(host)}**`).join(' · ')}${suffixes.hosts}`
   const head = `${hosts} &nbsp; ${markdownCodeSpan(diff.path)} ${summarizeFileDiff(diff)} (${markdownCodeSpan(diff.part)})${suffixes.part}`
-  return [head, ...diff.notes.map((note) => `⚠️ ${safeMarkdownText(note, 400)}`)].join('\n\n')
+  return [head, ...diff.notes.map((note) => `⚠️ ${formatTrustedTextAsMarkdown(note, 400)}`)].join('\n\n')
 }
 
 /** Returns the diff in a code block, or the reason why it cannot be shown. Empty if the content is unchanged. */

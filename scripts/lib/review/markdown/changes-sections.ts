@@ -2,12 +2,22 @@
  * The comment's sections on changed files: as many diffs as fit, riskiest first, and the names of removed files and
  * changed secrets.
  */
-import { isKeptOnHost, isSecretNote, type FileDiff } from '../../bundle/diff.ts'
+import { isRemovedFileLeftOnHost, isSecretChangeDiffNote, type FileDiff } from '../../bundle/diff.ts'
 import { diffHeaderMarkdown, diffHunksMarkdown } from './changes-markdown.ts'
 import { summarizeFileDiff } from '../changes-summary.ts'
-import { joinBlocksWithinLimit, countFittingBlocks, omissionNoteChars, formatOmissionNote } from './size-limits.ts'
-import { truncateWithCount, formatThousands, safeMarkdownText, truncatedCodeSpan } from './markdown.ts'
-import type { ChangeRisk } from '../risk.ts'
+import {
+  joinTextBlocksWithinLimit,
+  countTextBlocksWithinLimit,
+  maxTruncationNoteChars,
+  formatTruncationNote,
+} from './size-limits.ts'
+import {
+  truncateTextWithOmittedCount,
+  formatThousands,
+  formatTrustedTextAsMarkdown,
+  truncatedMarkdownCodeSpan,
+} from './markdown.ts'
+import type { FileChangeRisk } from '../risk.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Limit for one diff. The artifact has longer ones in full. */
@@ -16,12 +26,12 @@ const maxLineChars = 300
 const maxHostNames = 24
 const maxNotes = 8
 
-type RiskLookup = (diff: FileDiff) => ChangeRisk
+type RiskLookup = (diff: FileDiff) => FileChangeRisk
 
 /**
  * Shows new and changed files in at most `maxChars` characters. A file whose diff does not fit is listed without it.
  */
-export function changedFilesSection(
+export function changedFilesMarkdownSection(
   diffs: readonly FileDiff[],
   lookUpRisk: RiskLookup,
   maxChars: number,
@@ -33,7 +43,7 @@ export function changedFilesSection(
     .toSorted((a, b) => b.risk.weight - a.risk.weight)
   const blocks: string[] = []
   const omitted: FileDiff[] = []
-  let used = omissionNoteChars
+  let used = maxTruncationNoteChars
   // Reserve the last fifth for file names, because knowing that a file changes matters more than one more diff.
   const maxCharsWithDiffs = maxChars * 0.8
   for (const { diff, risk } of ordered) {
@@ -53,22 +63,26 @@ export function changedFilesSection(
 function omittedFilesNote(diffs: readonly FileDiff[], artifactHint: string): string {
   const files = diffs.reduce((sum, { hosts }) => sum + hosts.length, 0)
   const hosts = new Set(diffs.flatMap((diff) => diff.hosts)).size
-  return formatOmissionNote(files, 'file', '').replace(
+  return formatTruncationNote(files, 'file', '').replace(
     /: $/,
     ` on ${formatThousands(hosts)} host${hosts === 1 ? '' : 's'}: ${artifactHint}`,
   )
 }
 
-function diffHeader(diff: FileDiff, { reasons, unitActions }: ChangeRisk): string {
+function diffHeader(diff: FileDiff, { reasons, unitActions }: FileChangeRisk): string {
   const actionsText = unitActions.length === 0 ? '' : ` → ${formatFirstItems(unitActions, 4)}`
-  const warning = reasons.length === 0 ? '' : ` ⚠️ ${formatFirstItems(reasons, 4, safeMarkdownText)}`
-  const notes = diff.notes.slice(0, maxNotes).map((note) => truncateWithCount(escapeInvisibleChars(note), maxLineChars))
+  const warning = reasons.length === 0 ? '' : ` ⚠️ ${formatFirstItems(reasons, 4, formatTrustedTextAsMarkdown)}`
+  const notes = diff.notes
+    .slice(0, maxNotes)
+    .map((note) => truncateTextWithOmittedCount(escapeInvisibleChars(note), maxLineChars))
   const more = diff.notes.length - notes.length
   const shown = {
     ...diff,
-    hosts: diff.hosts.slice(0, maxHostNames).map((host) => truncateWithCount(escapeInvisibleChars(host), 80)),
-    path: truncateWithCount(escapeInvisibleChars(diff.path), maxLineChars),
-    part: truncateWithCount(escapeInvisibleChars(diff.part), 80),
+    hosts: diff.hosts
+      .slice(0, maxHostNames)
+      .map((host) => truncateTextWithOmittedCount(escapeInvisibleChars(host), 80)),
+    path: truncateTextWithOmittedCount(escapeInvisibleChars(diff.path), maxLineChars),
+    part: truncateTextWithOmittedCount(escapeInvisibleChars(diff.part), 80),
     notes: more > 0 ? [...notes, `${more} more notes`] : notes,
   }
   return diffHeaderMarkdown(shown, { hosts: moreHosts(diff.hosts), part: `${actionsText}${warning}` })
@@ -77,8 +91,8 @@ function diffHeader(diff: FileDiff, { reasons, unitActions }: ChangeRisk): strin
 /** Shows the first lines of a long diff, and the number of omitted lines. */
 function truncatedDiff(diff: FileDiff, artifactHint: string): string {
   const all = diff.hunks?.split('\n').slice(0, -1) ?? []
-  const texts = all.map((line) => truncateWithCount(escapeInvisibleChars(line), maxLineChars))
-  const count = countFittingBlocks(texts, maxDiffChars, 1)
+  const texts = all.map((line) => truncateTextWithOmittedCount(escapeInvisibleChars(line), maxLineChars))
+  const count = countTextBlocksWithinLimit(texts, maxDiffChars, 1)
   const hunks =
     diff.hunks === null
       ? null
@@ -86,7 +100,7 @@ function truncatedDiff(diff: FileDiff, artifactHint: string): string {
           .slice(0, count)
           .map((text) => `${text}\n`)
           .join('')
-  const missing = count < all.length ? [formatOmissionNote(all.length - count, 'line', artifactHint)] : []
+  const missing = count < all.length ? [formatTruncationNote(all.length - count, 'line', artifactHint)] : []
   return [diffHunksMarkdown({ ...diff, hunks }), ...missing].join('\n\n')
 }
 
@@ -94,16 +108,19 @@ function truncatedDiff(diff: FileDiff, artifactHint: string): string {
  * Lists removed files with their line counts and unit actions, in at most `maxChars` characters. Empty if there are
  * none.
  */
-export function removedFilesSection(
+export function removedFilesMarkdownSection(
   diffs: readonly FileDiff[],
   lookUpRisk: RiskLookup,
   maxChars: number,
   artifactHint: string,
 ): string {
   const allRemoved = diffs.filter(({ kind }) => kind === 'removed')
-  const [unmanaged, removed] = [allRemoved.filter(isKeptOnHost), allRemoved.filter((diff) => !isKeptOnHost(diff))]
+  const [unmanaged, removed] = [
+    allRemoved.filter(isRemovedFileLeftOnHost),
+    allRemoved.filter((diff) => !isRemovedFileLeftOnHost(diff)),
+  ]
   const unmanagedLines = unmanaged.map(
-    (diff) => `- ${truncatedCodeSpan(diff.path, maxLineChars)} on ${formatHosts(diff.hosts)}`,
+    (diff) => `- ${truncatedMarkdownCodeSpan(diff.path, maxLineChars)} on ${formatHosts(diff.hosts)}`,
   )
   const unmanagedList = titledList(
     'Files that remain on the host but are no longer managed',
@@ -113,7 +130,7 @@ export function removedFilesSection(
   )
   const lines = removed.map((diff) => {
     const { unitActions } = lookUpRisk(diff)
-    return `- ${truncatedCodeSpan(diff.path, maxLineChars)} ${summarizeFileDiff(diff)}, on ${formatHosts(diff.hosts)}${unitActions.length === 0 ? '' : ` → ${formatFirstItems(unitActions, 4)}`}`
+    return `- ${truncatedMarkdownCodeSpan(diff.path, maxLineChars)} ${summarizeFileDiff(diff)}, on ${formatHosts(diff.hosts)}${unitActions.length === 0 ? '' : ` → ${formatFirstItems(unitActions, 4)}`}`
   })
   const removedList = titledList('Files removed', lines, maxChars - unmanagedList.length - 2, (from) =>
     omittedFilesNote(removed.slice(from), artifactHint),
@@ -122,18 +139,24 @@ export function removedFilesSection(
 }
 
 /** Lists the names of changed secrets, in at most `maxChars` characters. Empty if there are none. */
-export function changedSecretsSection(diffs: readonly FileDiff[], maxChars: number, artifactHint: string): string {
+export function changedSecretsMarkdownSection(
+  diffs: readonly FileDiff[],
+  maxChars: number,
+  artifactHint: string,
+): string {
   const hosts = new Map<string, Set<string>>()
   for (const diff of diffs) {
-    for (const note of diff.notes.filter(isSecretNote)) {
+    for (const note of diff.notes.filter(isSecretChangeDiffNote)) {
       const noteHosts = hosts.get(note) ?? new Set()
       for (const host of diff.hosts) noteHosts.add(host)
       hosts.set(note, noteHosts)
     }
   }
-  const lines = [...hosts].map(([note, on]) => `- ${safeMarkdownText(note, maxLineChars)}, on ${formatHosts([...on])}`)
+  const lines = [...hosts].map(
+    ([note, on]) => `- ${formatTrustedTextAsMarkdown(note, maxLineChars)}, on ${formatHosts([...on])}`,
+  )
   return titledList('Secrets', lines, maxChars, (from) =>
-    formatOmissionNote(lines.length - from, 'secret', artifactHint),
+    formatTruncationNote(lines.length - from, 'secret', artifactHint),
   )
 }
 
@@ -146,11 +169,11 @@ function titledList(
   const head = `#### ${title}\n\n`
   return lines.length === 0
     ? ''
-    : `${head}${joinBlocksWithinLimit(lines, maxChars - head.length, describeOmitted, '\n')}`
+    : `${head}${joinTextBlocksWithinLimit(lines, maxChars - head.length, describeOmitted, '\n')}`
 }
 
 function formatHosts(hosts: readonly string[]): string {
-  const shown = hosts.slice(0, maxHostNames).map((host) => truncatedCodeSpan(host, 80))
+  const shown = hosts.slice(0, maxHostNames).map((host) => truncatedMarkdownCodeSpan(host, 80))
   return `${shown.join(' · ')}${moreHosts(hosts)}`
 }
 
@@ -159,7 +182,7 @@ function moreHosts(hosts: readonly string[]): string {
   return more > 0 ? ` and ${formatThousands(more)} more ${more === 1 ? 'host' : 'hosts'}` : ''
 }
 
-function formatFirstItems(texts: readonly string[], max: number, format = truncatedCodeSpan): string {
+function formatFirstItems(texts: readonly string[], max: number, format = truncatedMarkdownCodeSpan): string {
   const shown = texts.slice(0, max).map((text) => format(text, 160))
   const more = texts.length - max
   return [...shown, ...(more > 0 ? [`and ${more} more`] : [])].join(', ')

@@ -2,9 +2,9 @@
  * Warns if a pull request changes code or trusted keys, and names the files. The reader has to know this, because that
  * code produced the rest of the review.
  */
-import { isTrustFile } from '../../bundle/revisions/code-changes.ts'
-import { formatOmissionNote } from './size-limits.ts'
-import { truncatedCodeSpan } from './markdown.ts'
+import { isKnownHostsOrSopsConfig } from '../../bundle/revisions/code-changes.ts'
+import { formatTruncationNote } from './size-limits.ts'
+import { truncatedMarkdownCodeSpan } from './markdown.ts'
 
 const maxPathChars = 200
 
@@ -14,16 +14,16 @@ const warnings = {
 }
 
 /**
- * At most `maxChars` characters, and empty if neither changes. `artifactHint` is Markdown that says where the full list
- * is.
+ * Returns at most `maxChars` characters, or an empty string if no code and no trusted keys change. `artifactHint` is
+ * Markdown that says where the full list is.
  */
-export function codeChangeWarning(paths: readonly string[], maxChars: number, artifactHint: string): string {
-  const trust = warningBlock(warnings.trust, paths.filter(isTrustFile), maxChars / 2, artifactHint)
+export function pullRequestCodeChangeWarning(paths: readonly string[], maxChars: number, artifactHint: string): string {
+  const trust = warningBlock(warnings.trust, paths.filter(isKnownHostsOrSopsConfig), maxChars / 2, artifactHint)
   const all = [
     trust,
     warningBlock(
       warnings.code,
-      paths.filter((path) => !isTrustFile(path)),
+      paths.filter((path) => !isKnownHostsOrSopsConfig(path)),
       maxChars - trust.length,
       artifactHint,
     ),
@@ -36,12 +36,12 @@ function warningBlock(warning: string, paths: readonly string[], maxChars: numbe
   const names: string[] = []
   let used = warning.length + 500
   for (const path of paths) {
-    const name = truncatedCodeSpan(path, maxPathChars)
+    const name = truncatedMarkdownCodeSpan(path, maxPathChars)
     used += name.length + 3
     if (used > maxChars && names.length > 0) break
     names.push(name)
   }
   const omitted = paths.length - names.length
-  const more = omitted === 0 ? '' : ` ${formatOmissionNote(omitted, 'file', artifactHint)}`
+  const more = omitted === 0 ? '' : ` ${formatTruncationNote(omitted, 'file', artifactHint)}`
   return `> ⚠️ ${warning}\n> ${names.join(' · ')}${more}`
 }

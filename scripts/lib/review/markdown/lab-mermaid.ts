@@ -2,7 +2,7 @@
  * Draws the lab as a Mermaid flowchart for GitHub: networks on top, nodes with their guests below, and each marked with
  * its change.
  */
-import type { TopologyDiff, TopologyChangeKind, TopologyDiffHost } from './topology-diff.ts'
+import type { TopologyDiff, TopologyChangeKind, HostInTopologyDiff } from './topology-diff.ts'
 import { escapeMermaid } from './escape-mermaid.ts'
 
 /** More boxes would be unreadable. Above this limit, unchanged hosts are omitted. */
@@ -41,8 +41,8 @@ export function labMermaidDiagram({ networks, hosts }: TopologyDiff): string | n
 
 /** Draws a node as a box, or as a subgraph around its guests. */
 function nodeLines(
-  node: TopologyDiffHost,
-  all: readonly TopologyDiffHost[],
+  node: HostInTopologyDiff,
+  all: readonly HostInTopologyDiff[],
   idByHost: ReadonlyMap<string, string>,
 ): readonly string[] {
   const guests = all.filter(({ on }) => on === node.name)

@@ -17,8 +17,8 @@ export function markdownCodeSpan(text: string): string {
 }
 
 /** Truncates the text to `maxChars`, and says how many characters were omitted. */
-export function truncatedCodeSpan(text: string, maxChars: number): string {
-  return markdownCodeSpan(truncateWithCount(escapeInvisibleChars(text), maxChars))
+export function truncatedMarkdownCodeSpan(text: string, maxChars: number): string {
+  return markdownCodeSpan(truncateTextWithOmittedCount(escapeInvisibleChars(text), maxChars))
 }
 
 /**
@@ -26,8 +26,8 @@ export function truncatedCodeSpan(text: string, maxChars: number): string {
  * part of it, in which case it becomes a code span. Never use it for untrusted text, which would look like quorate's
  * own words.
  */
-export function safeMarkdownText(text: string, maxChars: number): string {
-  const truncated = truncateWithCount(escapeInvisibleChars(text), maxChars)
+export function formatTrustedTextAsMarkdown(text: string, maxChars: number): string {
+  const truncated = truncateTextWithOmittedCount(escapeInvisibleChars(text), maxChars)
   return plainTextPattern.test(truncated) && !gitHubSyntaxPattern.test(truncated)
     ? truncated
     : markdownCodeSpan(truncated)
@@ -51,7 +51,7 @@ export function markdownTable(head: readonly string[], rows: readonly (readonly 
 /**
  * Keeps at most `maxChars` characters without splitting a surrogate pair, and appends the number of omitted characters.
  */
-export function truncateWithCount(text: string, maxChars: number): string {
+export function truncateTextWithOmittedCount(text: string, maxChars: number): string {
   if (text.length <= maxChars) return text
   const start = text.slice(0, maxChars).replace(/[\uD800-\uDBFF]$/, '')
   return `${start}… and ${formatThousands(text.length - start.length)} more characters`

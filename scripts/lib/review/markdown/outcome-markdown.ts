@@ -2,22 +2,22 @@
  * Formats a deployment's outcome as Markdown: the state of each host, and what to do next. All untrusted text goes into
  * code spans.
  */
-import type { HostOutcome, DeployOutcome, StepOutcome } from '../../deployment/outcome.ts'
+import type { HostDeployOutcome, DeployOutcome, RolloutStepOutcome } from '../../deployment/outcome.ts'
 import {
-  joinBlocksWithinLimit,
+  joinTextBlocksWithinLimit,
   truncatedCodeBlock,
-  countFittingBlocks,
-  omissionNoteChars,
-  formatOmissionNote,
+  countTextBlocksWithinLimit,
+  maxTruncationNoteChars,
+  formatTruncationNote,
 } from './size-limits.ts'
-import { truncatedCodeSpan, markdownTable } from './markdown.ts'
-import { formatManualEdit } from '../text/manual-edit-text.ts'
-import { describeHostPackages } from '../text/packages-text.ts'
-import { formatPasteableSnippets } from '../text/snippets-text.ts'
+import { truncatedMarkdownCodeSpan, markdownTable } from './markdown.ts'
+import { formatManualFileEditDiff } from '../text/manual-edit-text.ts'
+import { describeHostPackageInstallState } from '../text/packages-text.ts'
+import { formatPasteableConfigSnippets } from '../text/snippets-text.ts'
 import { formatCommitList } from '../text/deployed-commit-text.ts'
 import { pluralize } from '../../plural.ts'
 
-/** Together, these stay below GitHub's size limit for a comment. */
+/** The size limit of each section. Their sum stays below GitHub's limit for a comment. */
 const maxSectionChars = {
   failure: 6000,
   carries: 3000,
@@ -34,7 +34,7 @@ const maxSectionChars = {
  * Returns one block per section, such as the failure and its remedy, the hosts, the steps and the logs. `artifactHint`
  * says where omitted content is.
  */
-export function outcomeMarkdownBlocks(outcome: DeployOutcome, artifactHint: string): readonly string[] {
+export function deployOutcomeMarkdownBlocks(outcome: DeployOutcome, artifactHint: string): readonly string[] {
   const { held, logs = [], edits = [], packages = [], warnings = [], snippets = [], steps } = outcome
   const blocks = [
     failureBlock(outcome, artifactHint),
@@ -43,7 +43,7 @@ export function outcomeMarkdownBlocks(outcome: DeployOutcome, artifactHint: stri
       : `Warnings:\n\n${truncatedCodeBlock('', warnings.join('\n'), maxSectionChars.warnings, artifactHint)}`,
     snippets.length === 0
       ? ''
-      : truncatedCodeBlock('', formatPasteableSnippets(snippets).trim(), maxSectionChars.snippets, artifactHint),
+      : truncatedCodeBlock('', formatPasteableConfigSnippets(snippets).trim(), maxSectionChars.snippets, artifactHint),
     held === undefined ? '' : carriedCommitsBlock(held.carries, artifactHint),
     hostsBlock(outcome, artifactHint),
     stepsBlock(steps, artifactHint),
@@ -53,7 +53,12 @@ export function outcomeMarkdownBlocks(outcome: DeployOutcome, artifactHint: stri
       : `Service logs:\n\n${truncatedCodeBlock('', logs.join('\n'), maxSectionChars.logs, artifactHint)}`,
     edits.length === 0
       ? ''
-      : truncatedCodeBlock('', edits.map(formatManualEdit).join('').trimStart(), maxSectionChars.edits, artifactHint),
+      : truncatedCodeBlock(
+          '',
+          edits.map(formatManualFileEditDiff).join('').trimStart(),
+          maxSectionChars.edits,
+          artifactHint,
+        ),
   ]
   return blocks.filter((block) => block !== '')
 }
@@ -62,12 +67,12 @@ function failureBlock({ failure }: DeployOutcome, artifactHint: string): string 
   if (failure === null) return ''
   const { what, where, now, next } = failure
   const lines = Object.entries({ why: what, where, now, next }).map(
-    ([name, text]) => `- **${name}** ${truncatedCodeSpan(text, 1200)}`,
+    ([name, text]) => `- **${name}** ${truncatedMarkdownCodeSpan(text, 1200)}`,
   )
-  return joinBlocksWithinLimit(
+  return joinTextBlocksWithinLimit(
     lines,
     maxSectionChars.failure,
-    (from) => formatOmissionNote(lines.length - from, 'line', artifactHint),
+    (from) => formatTruncationNote(lines.length - from, 'line', artifactHint),
     '\n',
   )
 }
@@ -90,9 +95,9 @@ const hostStateLabels = [
 ] as const
 
 /** Returns a fixed label, which contains no untrusted text. */
-export function hostOutcomeLabel(
-  { outcome, notBegun, behind }: HostOutcome,
-  steps: readonly StepOutcome[],
+export function hostDeployOutcomeLabel(
+  { outcome, notBegun, behind }: HostDeployOutcome,
+  steps: readonly RolloutStepOutcome[],
 ): (typeof hostStateLabels)[number] {
   const isComplete = notBegun === undefined && behind !== true
   switch (outcome) {
@@ -110,26 +115,31 @@ export function hostOutcomeLabel(
 }
 
 function hostsBlock({ hosts, steps }: DeployOutcome, artifactHint: string): string {
-  const entries = Object.entries(hosts).map(([name, host]) => ({ name, host, state: hostOutcomeLabel(host, steps) }))
+  const entries = Object.entries(hosts).map(([name, host]) => ({
+    name,
+    host,
+    state: hostDeployOutcomeLabel(host, steps),
+  }))
   const sorted = entries.toSorted((a, b) => hostStateLabels.indexOf(a.state) - hostStateLabels.indexOf(b.state))
   const rows = sorted.map(({ name, host, state }) => [
-    truncatedCodeSpan(name, 80),
+    truncatedMarkdownCodeSpan(name, 80),
     state,
-    truncatedCodeSpan(host.detail, 300),
+    truncatedMarkdownCodeSpan(host.detail, 300),
   ])
   return truncatedMarkdownTable(['host', 'state', 'details'], rows, maxSectionChars.hosts, 'host', artifactHint)
 }
 
 function packagesBlock(packages: NonNullable<DeployOutcome['packages']>, artifactHint: string): string {
   const lines = packages.map(
-    (entry) => `- ${truncatedCodeSpan(entry.host, 80)} ${truncatedCodeSpan(describeHostPackages(entry), 600)}`,
+    (entry) =>
+      `- ${truncatedMarkdownCodeSpan(entry.host, 80)} ${truncatedMarkdownCodeSpan(describeHostPackageInstallState(entry), 600)}`,
   )
   if (lines.length === 0) return ''
-  const describeOmitted = (from: number) => formatOmissionNote(lines.length - from, 'host', artifactHint)
-  return `Packages:\n\n${joinBlocksWithinLimit(lines, maxSectionChars.packages, describeOmitted, '\n')}`
+  const describeOmitted = (from: number) => formatTruncationNote(lines.length - from, 'host', artifactHint)
+  return `Packages:\n\n${joinTextBlocksWithinLimit(lines, maxSectionChars.packages, describeOmitted, '\n')}`
 }
 
-const stepOutcomeLabels: Readonly<Record<StepOutcome['outcome'], string>> = {
+const stepOutcomeLabels: Readonly<Record<RolloutStepOutcome['outcome'], string>> = {
   confirmed: 'done',
   reverted: 'rolled back',
   unknown: '❌ unknown',
@@ -137,7 +147,7 @@ const stepOutcomeLabels: Readonly<Record<StepOutcome['outcome'], string>> = {
   'nothing-to-do': 'nothing to do',
 }
 
-function stepsBlock(steps: readonly StepOutcome[], artifactHint: string): string {
+function stepsBlock(steps: readonly RolloutStepOutcome[], artifactHint: string): string {
   if (steps.length === 0) return ''
   const counts = Object.entries(stepOutcomeLabels).flatMap(([kind, label]) => {
     const count = steps.filter(({ outcome }) => outcome === kind).length
@@ -146,7 +156,7 @@ function stepsBlock(steps: readonly StepOutcome[], artifactHint: string): string
   const rows = steps.map(({ id, outcome, detail, faults = [], ha }) => [
     String(id),
     `${stepOutcomeLabels[outcome]}${ha === 'disarmed' ? ', ❌ HA is still disarmed' : ''}`,
-    [detail, ...faults.slice(0, 5)].map((text) => truncatedCodeSpan(text, 300)).join('<br>'),
+    [detail, ...faults.slice(0, 5)].map((text) => truncatedMarkdownCodeSpan(text, 300)).join('<br>'),
   ])
   const all = truncatedMarkdownTable(['step', 'result', 'details'], rows, maxSectionChars.steps, 'step', artifactHint)
   return `<details><summary>${pluralize(steps.length, 'step')}: ${counts.join(', ')}</summary>\n\n${all}\n\n</details>`
@@ -162,7 +172,7 @@ export function truncatedMarkdownTable(
 ): string {
   if (rows.length === 0) return ''
   const lengths = rows.map((row) => row.join(' | ') + ' '.repeat(4))
-  const count = countFittingBlocks(lengths, maxChars - omissionNoteChars, 1)
+  const count = countTextBlocksWithinLimit(lengths, maxChars - maxTruncationNoteChars, 1)
   const shown = markdownTable(head, rows.slice(0, count))
-  return count === rows.length ? shown : `${shown}\n\n${formatOmissionNote(rows.length - count, noun, artifactHint)}`
+  return count === rows.length ? shown : `${shown}\n\n${formatTruncationNote(rows.length - count, noun, artifactHint)}`
 }

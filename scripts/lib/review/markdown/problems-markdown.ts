@@ -1,20 +1,24 @@
 /** Lists the lab's problems in a pull request comment. Each also appears as an annotation on its line. */
 import type { Problem } from '../../definition/problem.ts'
-import { joinBlocksWithinLimit, formatOmissionNote } from './size-limits.ts'
-import { truncatedCodeSpan } from './markdown.ts'
+import { joinTextBlocksWithinLimit, formatTruncationNote } from './size-limits.ts'
+import { truncatedMarkdownCodeSpan } from './markdown.ts'
 
 /** Errors come first. At most `maxChars` characters, and empty if there are no problems. */
-export function labProblemsSection(problems: readonly Problem[], maxChars: number, artifactHint: string): string {
+export function labProblemsMarkdownSection(
+  problems: readonly Problem[],
+  maxChars: number,
+  artifactHint: string,
+): string {
   const head = '#### Problems\n\n'
   const ordered = problems.toSorted((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'))
-  const describeOmitted = (from: number) => formatOmissionNote(ordered.length - from, 'problem', artifactHint)
+  const describeOmitted = (from: number) => formatTruncationNote(ordered.length - from, 'problem', artifactHint)
   return problems.length === 0
     ? ''
-    : `${head}${joinBlocksWithinLimit(ordered.map(formatProblem), maxChars - head.length, describeOmitted, '\n')}`
+    : `${head}${joinTextBlocksWithinLimit(ordered.map(formatProblem), maxChars - head.length, describeOmitted, '\n')}`
 }
 
 function formatProblem({ severity, rule, file, line: number, message, help }: Problem): string {
   const icon = severity === 'error' ? '❌' : '⚠️'
-  const where = truncatedCodeSpan(`${file}:${number}`, 200)
-  return `- ${icon} ${where} ${truncatedCodeSpan(message, 400)} (${truncatedCodeSpan(rule, 80)})<br>help: ${truncatedCodeSpan(help, 400)}`
+  const where = truncatedMarkdownCodeSpan(`${file}:${number}`, 200)
+  return `- ${icon} ${where} ${truncatedMarkdownCodeSpan(message, 400)} (${truncatedMarkdownCodeSpan(rule, 80)})<br>help: ${truncatedMarkdownCodeSpan(help, 400)}`
 }

@@ -1,6 +1,6 @@
 /** Generates docs/services.md, the reference for the lab's files and services, from the schema. */
 import type { SchemaKeyDoc } from '../../definition/schema/key-docs.ts'
-import { formatDefaultOrRequired } from '../text/explanation-text.ts'
+import { formatSchemaKeyDefaultOrRequired } from '../text/explanation-text.ts'
 import { markdownTable } from './markdown.ts'
 
 const intro = `# Files and services of a lab
@@ -25,7 +25,7 @@ function section(topic: SchemaKeyDoc): string {
   const rows = flattenKeys(topic).map((entry) => [
     `\`${entry.key.slice(key.length + 1)}\``,
     entry.type,
-    escapeCell(formatDefaultOrRequired(entry)),
+    escapeCell(formatSchemaKeyDefaultOrRequired(entry)),
     escapeCell(entry.description === '' ? entry.title : entry.description),
   ])
   const shown = example === null ? [] : [`\`\`\`yaml\n# lab/${file}\n${example}\`\`\``]

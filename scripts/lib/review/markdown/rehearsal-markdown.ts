@@ -1,37 +1,42 @@
 /** Formats a rehearsal report for a pull request or job summary. */
-import { formatOutageSeconds, type MeasuredOffer, type MeasuredStep, type RehearsalReport } from '../../twin/report.ts'
-import { markdownCodeSpan, safeMarkdownText, markdownTable } from './markdown.ts'
 import {
-  describeFaultImpact,
+  formatOutageSeconds,
+  type MeasuredClientServiceAvailability,
+  type RehearsalStepMeasurement,
+  type RehearsalReport,
+} from '../../twin/report.ts'
+import { markdownCodeSpan, formatTrustedTextAsMarkdown, markdownTable } from './markdown.ts'
+import {
+  describeInjectedFaultImpact,
   formatInjectedFaultTitle,
-  describeNodeImage,
+  describeRehearsalNodeImage,
   formatRehearsalVerdict,
 } from '../text/rehearsal-text.ts'
 
 /** GitHub-flavoured Markdown with the verdict, the violations and the measurements, ending with a newline. */
-export function rehearsalMarkdown(report: RehearsalReport): string {
-  return `${rehearsalMarkdownBlocks(report).join('\n\n')}\n`
+export function rehearsalReportMarkdown(report: RehearsalReport): string {
+  return `${rehearsalReportMarkdownBlocks(report).join('\n\n')}\n`
 }
 
 /** Returns the report as separate blocks, the verdict first. */
-export function rehearsalMarkdownBlocks(report: RehearsalReport): readonly string[] {
+export function rehearsalReportMarkdownBlocks(report: RehearsalReport): readonly string[] {
   const { well, steps, offers, faults, violations, standIns, notRehearsed } = report
   const blocks = [
-    `${well ? '✅' : '❌'} **${safeMarkdownText(formatRehearsalVerdict(report), 800)}**`,
+    `${well ? '✅' : '❌'} **${formatTrustedTextAsMarkdown(formatRehearsalVerdict(report), 800)}**`,
     titledList('Problems', violations),
     tableOrEmpty(['step', 'host', 'part', 'when', 'predicted', 'measured'], steps.map(stepRow)),
     tableOrEmpty(['impact on users', 'requests', 'lost', 'longest outage'], offers.map(offerRow)),
     ...faults.map((fault) =>
-      titledList(safeMarkdownText(formatInjectedFaultTitle(fault), 200), describeFaultImpact(fault)),
+      titledList(formatTrustedTextAsMarkdown(formatInjectedFaultTitle(fault), 200), describeInjectedFaultImpact(fault)),
     ),
-    titledList('Ran on', describeNodeImage(report)),
+    titledList('Ran on', describeRehearsalNodeImage(report)),
     titledList('Simulated', standIns),
     titledList('Not rehearsed', notRehearsed),
   ]
   return blocks.filter((block) => block !== '')
 }
 
-function stepRow({ id, hosts, part, from, to, predicted, measured }: MeasuredStep): readonly string[] {
+function stepRow({ id, hosts, part, from, to, predicted, measured }: RehearsalStepMeasurement): readonly string[] {
   const { interrupts, maxSeconds } = predicted
   return [
     String(id),
@@ -45,7 +50,7 @@ function stepRow({ id, hosts, part, from, to, predicted, measured }: MeasuredSte
   ]
 }
 
-function offerRow({ title, asked, lost, longestSeconds }: MeasuredOffer): readonly string[] {
+function offerRow({ title, asked, lost, longestSeconds }: MeasuredClientServiceAvailability): readonly string[] {
   return [
     markdownCodeSpan(title),
     String(asked),
@@ -57,7 +62,7 @@ function offerRow({ title, asked, lost, longestSeconds }: MeasuredOffer): readon
 function titledList(title: string, lines: readonly string[]): string {
   return lines.length === 0
     ? ''
-    : [`**${title}**`, '', ...lines.map((line) => `- ${safeMarkdownText(line, 800)}`)].join('\n')
+    : [`**${title}**`, '', ...lines.map((line) => `- ${formatTrustedTextAsMarkdown(line, 800)}`)].join('\n')
 }
 
 function tableOrEmpty(head: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -3,41 +3,55 @@
  * the same review gives identical text.
  */
 import { createHash } from 'node:crypto'
-import type { ReachabilityDiff } from '../../analysis/reachability.ts'
+import type { AllowedTrafficDiff } from '../../analysis/reachability.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
 import type { FileDiff } from '../../bundle/diff.ts'
 import type { CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
 import type { Problem } from '../../definition/problem.ts'
 import type { RolloutPlan } from '../../rollout/rollout.ts'
 import type { RehearsalReport } from '../../twin/report.ts'
-import { codeChangeWarning } from './code-warning.ts'
-import { changedFilesSection, removedFilesSection, changedSecretsSection } from './changes-sections.ts'
-import { parseReviewedState, commentMarker, formatReviewedState, type ReviewedState } from '../github/comment-marker.ts'
-import { joinBlocksWithinLimit, truncatedCodeBlock, truncatedBulletList, omissionNoteChars } from './size-limits.ts'
+import { pullRequestCodeChangeWarning } from './code-warning.ts'
+import {
+  changedFilesMarkdownSection,
+  removedFilesMarkdownSection,
+  changedSecretsMarkdownSection,
+} from './changes-sections.ts'
+import {
+  parseReviewedChangesMarker,
+  buildHiddenCommentMarker,
+  formatReviewedChangesMarker,
+  type LastReviewedChangesMarker,
+} from '../github/comment-marker.ts'
+import {
+  joinTextBlocksWithinLimit,
+  truncatedCodeBlock,
+  truncatedBulletList,
+  maxTruncationNoteChars,
+} from './size-limits.ts'
 import type { TopologyDiff } from './topology-diff.ts'
 import { labMermaidDiagram } from './lab-mermaid.ts'
-import { createLineCountLookup } from '../line-counts.ts'
-import { truncatedCodeSpan } from './markdown.ts'
-import { labProblemsSection } from './problems-markdown.ts'
-import { rehearsalMarkdownBlocks } from './rehearsal-markdown.ts'
-import { requirementsSection } from './requirements-markdown.ts'
-import type { RequirementReport } from '../text/requirements-text.ts'
-import { summarizeChanges } from '../changes-summary.ts'
-import { isNewQuorateScript, mergeDiffsIgnoringHashes } from '../condense-diffs.ts'
-import { effectsMarkdown, collapsibleSection } from './summary-markdown.ts'
-import { createRiskLookup } from '../risk.ts'
-import { rolloutMarkdown } from './rollout-markdown.ts'
-import { formatReachabilityChange } from '../text/reachability-text.ts'
+import { createChangedLineCountLookup } from '../line-counts.ts'
+import { truncatedMarkdownCodeSpan } from './markdown.ts'
+import { labProblemsMarkdownSection } from './problems-markdown.ts'
+import { rehearsalReportMarkdownBlocks } from './rehearsal-markdown.ts'
+import { labRequirementsMarkdownSection } from './requirements-markdown.ts'
+import type { AvailabilityRequirementReport } from '../text/requirements-text.ts'
+import { summarizeFileChangeCounts } from '../changes-summary.ts'
+import { isNewBuiltInScriptOrUnit, mergeDiffsIgnoringHashes } from '../condense-diffs.ts'
+import { labChangeEffectsMarkdown, collapsibleMarkdownSection } from './summary-markdown.ts'
+import { createFileDiffRiskLookup } from '../risk.ts'
+import { formatRolloutAsMarkdown } from './rollout-markdown.ts'
+import { formatNetworkReachabilityDiff } from '../text/reachability-text.ts'
 import { formatUndeployedCommits } from '../text/deployed-commit-text.ts'
 import { formatReviewVerdict } from '../verdict.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Everything known about a pull request. A null field was not produced or could not be determined. */
-export interface PullRequestReview {
+export interface PullRequestReviewCommentData {
   /** The lab's name, or null if its definition has an error. */
   readonly lab: string | null
   readonly problems: readonly Problem[] | null
-  readonly requirements: readonly RequirementReport[] | null
+  readonly requirements: readonly AvailabilityRequirementReport[] | null
   readonly changes: {
     readonly base: string | null
     readonly changes: readonly FileChange[]
@@ -46,9 +60,9 @@ export interface PullRequestReview {
     /** Absent in documents from older versions of quorate. */
     readonly marks?: TopologyDiff
     /** Absent in documents from older versions, and if the previous lab is unavailable. */
-    readonly reach?: ReachabilityDiff
+    readonly reach?: AllowedTrafficDiff
   } | null
-  /** Paths of changed code, which either computes the review or runs during a deployment. */
+  /** The paths of changed code files. Such code either computes this review or runs during a deployment. */
   readonly code: readonly string[]
   readonly plan: RolloutPlan | null
   readonly rehearsal: RehearsalReport | null
@@ -59,9 +73,9 @@ export interface PullRequestReview {
 }
 
 /** GitHub's limit is 65,536 characters. This leaves a margin. */
-export const maxCommentChars = 60_000
+export const maxGitHubCommentChars = 60_000
 
-/** The changes section gets less if the other sections leave less. */
+/** The size limit of each section. The changes section shrinks further if the other sections leave too little room. */
 const maxSectionChars = {
   code: 2000,
   requirements: 1500,
@@ -77,44 +91,46 @@ const maxSectionChars = {
 }
 
 /** The first line is the hidden marker. `before` is the body of the comment that is being replaced. */
-export function reviewCommentBody(review: PullRequestReview, before: string | null): string {
+export function reviewCommentBody(review: PullRequestReviewCommentData, before: string | null): string {
   const { changes, plan, problems, requirements, rehearsal } = review
   const artifactHint = formatArtifactHint(review.artifact)
   const diffs = changes?.diffs ?? []
-  const lookUpRisk = createRiskLookup(plan)
+  const lookUpRisk = createFileDiffRiskLookup(plan)
   const state = hashHostChanges(review)
-  const previous = before === null ? null : parseReviewedState(before)
+  const previous = before === null ? null : parseReviewedChangesMarker(before)
   const since = previous !== null && previous.state === state ? previous.since : review.head
   const head = [
-    commentMarker(review.lab, before),
-    ...(state !== null && since !== null ? [formatReviewedState({ state, since })] : []),
+    buildHiddenCommentMarker(review.lab, before),
+    ...(state !== null && since !== null ? [formatReviewedChangesMarker({ state, since })] : []),
     `### ${formatReviewVerdict(review)}${formatCommitRange(review)}${unchangedSinceNote(review, since, previous)}`,
   ].join('\n')
   const effects = plan?.kind === 'rollout' ? (plan.effects ?? []) : []
   // Ports have their own section.
   const listed = changes?.reach === undefined ? effects : effects.filter(({ kind }) => !kind.startsWith('port-'))
   const above = [
-    codeChangeWarning(review.code, maxSectionChars.code, artifactHint),
-    effectsMarkdown(listed, artifactHint),
-    labProblemsSection(problems ?? [], maxSectionChars.problems, artifactHint),
+    pullRequestCodeChangeWarning(review.code, maxSectionChars.code, artifactHint),
+    labChangeEffectsMarkdown(listed, artifactHint),
+    labProblemsMarkdownSection(problems ?? [], maxSectionChars.problems, artifactHint),
     reachabilitySection(changes?.reach, artifactHint),
-    requirementsSection(requirements ?? [], maxSectionChars.requirements, artifactHint),
+    labRequirementsMarkdownSection(requirements ?? [], maxSectionChars.requirements, artifactHint),
     undeployedSection(changes?.sinceDeployed ?? null, artifactHint),
-    changedSecretsSection(diffs, maxSectionChars.secrets, artifactHint),
-    plan === null ? '' : rolloutMarkdown(plan, createLineCountLookup(diffs), maxSectionChars.rollout, artifactHint),
+    changedSecretsMarkdownSection(diffs, maxSectionChars.secrets, artifactHint),
+    plan === null
+      ? ''
+      : formatRolloutAsMarkdown(plan, createChangedLineCountLookup(diffs), maxSectionChars.rollout, artifactHint),
     rehearsal === null ? '' : rehearsalSection(rehearsal, artifactHint),
     labDiagramSection(changes?.marks, artifactHint),
   ]
   const merged = mergeDiffsIgnoringHashes(diffs)
-  const shown = merged.filter((diff) => !isNewQuorateScript(diff))
+  const shown = merged.filter((diff) => !isNewBuiltInScriptOrUnit(diff))
   const below = [
-    removedFilesSection(merged, lookUpRisk, maxSectionChars.removed, artifactHint),
-    quorateFilesSection(merged.filter(isNewQuorateScript), artifactHint),
+    removedFilesMarkdownSection(merged, lookUpRisk, maxSectionChars.removed, artifactHint),
+    quorateFilesSection(merged.filter(isNewBuiltInScriptOrUnit), artifactHint),
   ]
   const used = [head, ...above, ...below].reduce((sum, text) => sum + text.length + 2, 0)
-  const maxChangesChars = Math.min(maxSectionChars.changes, maxCommentChars - used - omissionNoteChars)
-  const files = joinBlocks([changedFilesSection(shown, lookUpRisk, maxChangesChars, artifactHint), ...below])
-  return `${joinBlocks([head, ...above, collapsibleSection(summarizeChanges(diffs), files), footer(review, artifactHint)])}\n`
+  const maxChangesChars = Math.min(maxSectionChars.changes, maxGitHubCommentChars - used - maxTruncationNoteChars)
+  const files = joinBlocks([changedFilesMarkdownSection(shown, lookUpRisk, maxChangesChars, artifactHint), ...below])
+  return `${joinBlocks([head, ...above, collapsibleMarkdownSection(summarizeFileChangeCounts(diffs), files), footer(review, artifactHint)])}\n`
 }
 
 function joinBlocks(blocks: readonly string[]): string {
@@ -124,8 +140,8 @@ function joinBlocks(blocks: readonly string[]): string {
 /** Lists only the file names. */
 function quorateFilesSection(diffs: readonly FileDiff[], artifactHint: string): string {
   const paths = [...new Set(diffs.map(({ path }) => path))]
-  const names = paths.slice(0, 8).map((path) => truncatedCodeSpan(path, 100))
-  return collapsibleSection(
+  const names = paths.slice(0, 8).map((path) => truncatedMarkdownCodeSpan(path, 100))
+  return collapsibleMarkdownSection(
     "quorate's own files",
     paths.length === 0 ? '' : `${names.join(', ')}${paths.length > 8 ? ', …' : ''}: ${artifactHint}`,
   )
@@ -136,8 +152,8 @@ function formatArtifactHint(artifact: string | null): string {
 }
 
 /** Hashes what the hosts would receive, independently of the commit. */
-function hashHostChanges({ changes, plan, code }: PullRequestReview): string | null {
-  // If code changes, the same files may still behave differently.
+function hashHostChanges({ changes, plan, code }: PullRequestReviewCommentData): string | null {
+  // Return no hash if code changes, because identical host files may then be deployed differently.
   if (changes === null || code.length > 0) return null
   const text = JSON.stringify([
     plan?.kind ?? null,
@@ -147,18 +163,22 @@ function hashHostChanges({ changes, plan, code }: PullRequestReview): string | n
   return createHash('sha256').update(text).digest('hex')
 }
 
-function formatCommitRange({ changes, head }: PullRequestReview): string {
+function formatCommitRange({ changes, head }: PullRequestReviewCommentData): string {
   const sides = [changes?.base ?? null, head].flatMap((commit) => (commit === null ? [] : [commit.slice(0, 7)]))
-  return sides.length === 0 ? '' : ` &nbsp; ${truncatedCodeSpan(sides.join(' → '), 40)}`
+  return sides.length === 0 ? '' : ` &nbsp; ${truncatedMarkdownCodeSpan(sides.join(' → '), 40)}`
 }
 
-function unchangedSinceNote({ head }: PullRequestReview, since: string | null, previous: ReviewedState | null): string {
+function unchangedSinceNote(
+  { head }: PullRequestReviewCommentData,
+  since: string | null,
+  previous: LastReviewedChangesMarker | null,
+): string {
   if (previous === null || since === null || head === null || since === head) return ''
-  return ` &nbsp; unchanged since ${truncatedCodeSpan(since.slice(0, 7), 40)}: later pushes make no difference to the hosts`
+  return ` &nbsp; unchanged since ${truncatedMarkdownCodeSpan(since.slice(0, 7), 40)}: later pushes make no difference to the hosts`
 }
 
-function reachabilitySection(reach: ReachabilityDiff | undefined, artifactHint: string): string {
-  const text = reach === undefined ? '' : formatReachabilityChange(reach)
+function reachabilitySection(reach: AllowedTrafficDiff | undefined, artifactHint: string): string {
+  const text = reach === undefined ? '' : formatNetworkReachabilityDiff(reach)
   return text === ''
     ? ''
     : `#### Firewall changes\n\n${truncatedBulletList(text, maxSectionChars.reach - 30, artifactHint)}`
@@ -178,7 +198,7 @@ function labDiagramSection(marks: TopologyDiff | undefined, artifactHint: string
 /** Violations are always visible, and the measurements are collapsed. */
 function rehearsalSection(report: RehearsalReport, artifactHint: string): string {
   const where = artifactHint.replace('"review"', '"rehearsal"')
-  const [verdict = '', ...all] = rehearsalMarkdownBlocks(report)
+  const [verdict = '', ...all] = rehearsalReportMarkdownBlocks(report)
   const blocks = report.violations.length === 0 ? all : all.slice(1)
   const violationList = truncatedBulletList(
     report.violations.map(escapeInvisibleChars).join('\n'),
@@ -186,7 +206,7 @@ function rehearsalSection(report: RehearsalReport, artifactHint: string): string
     where,
   )
   const above = [`#### Rehearsal\n\n${verdict}`, ...(violationList === '' ? [] : [violationList])].join('\n\n')
-  const figures = joinBlocksWithinLimit(
+  const figures = joinTextBlocksWithinLimit(
     blocks,
     maxSectionChars.rehearsal - above.length - 100,
     () => `… and more measurements ${where}`,
@@ -201,11 +221,11 @@ function undeployedSection(since: CommitsSinceDeployment | null, artifactHint: s
     : `#### Merged but not deployed\n\n${truncatedCodeBlock('', text, maxSectionChars.undeployed - 40, artifactHint)}`
 }
 
-function footer({ changes, plan }: PullRequestReview, artifactHint: string): string {
+function footer({ changes, plan }: PullRequestReviewCommentData, artifactHint: string): string {
   if (plan === null || changes === null) return `All available details are ${artifactHint}.`
   const base =
     changes.base === null
       ? ''
-      : ` · reproduce with ${truncatedCodeSpan(`quorate plan --base ${changes.base.slice(0, 7)}`, 60)}`
+      : ` · reproduce with ${truncatedMarkdownCodeSpan(`quorate plan --base ${changes.base.slice(0, 7)}`, 60)}`
   return `The full diff, files and plan are ${artifactHint}${base}`
 }

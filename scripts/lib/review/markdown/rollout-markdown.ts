@@ -3,13 +3,23 @@
  * the order, and a diagram.
  */
 import type { RolloutPlan, Rollout } from '../../rollout/rollout.ts'
-import { joinBlocksWithinLimit, truncatedBulletList, omissionNoteChars, formatOmissionNote } from './size-limits.ts'
-import { safeMarkdownText, truncatedCodeSpan, markdownTable } from './markdown.ts'
+import {
+  joinTextBlocksWithinLimit,
+  truncatedBulletList,
+  maxTruncationNoteChars,
+  formatTruncationNote,
+} from './size-limits.ts'
+import { formatTrustedTextAsMarkdown, truncatedMarkdownCodeSpan, markdownTable } from './markdown.ts'
 import { formatRolloutRefusals } from '../text/refusal-text.ts'
 import { rolloutMermaidDiagram } from './rollout-mermaid.ts'
-import { type LineCountLookup, nonBreakingSpace } from '../rollout-rows.ts'
-import { collapsibleSection, stepSummaryMarkdown } from './summary-markdown.ts'
-import { formatRolloutNotes, formatManualSteps, formatRolloutCounts, buildStepTable } from '../text/rollout-text.ts'
+import { type ChangedLineCountLookup, nonBreakingSpace } from '../rollout-rows.ts'
+import { collapsibleMarkdownSection, rolloutStepSummaryMarkdown } from './summary-markdown.ts'
+import {
+  formatRolloutNotes,
+  formatManualTasksAfterRollout,
+  formatRolloutSizeSummary,
+  buildRolloutStepTable,
+} from '../text/rollout-text.ts'
 
 /** A larger diagram is unreadable. GitHub's own limit is 50,000 characters. */
 const maxDiagramChars = 4000
@@ -18,50 +28,51 @@ const maxNotesChars = 4000
 const maxQuorumColumns = 3
 const fixedColumnCount = 6
 const maxCellLines = 6
-/** The columns with paths and commands. */
+/** The indexes of the table columns that contain paths and commands. */
 const codeColumns = [2, 3]
 
 /**
- * At most `maxChars` characters, which must be 10,000 or more. Empty if there is nothing to roll out. `artifactHint` is
- * Markdown that says where the full plan is.
+ * Returns at most `maxChars` characters, or an empty string if there is nothing to roll out. `maxChars` must be 10,000
+ * or more. `artifactHint` is Markdown that says where the full plan is.
  */
-export function rolloutMarkdown(
+export function formatRolloutAsMarkdown(
   plan: RolloutPlan,
-  lines: LineCountLookup,
+  lines: ChangedLineCountLookup,
   maxChars: number,
   artifactHint: string,
 ): string {
   if (plan.kind === 'refused')
     return `#### No safe rollout\n\n${truncatedBulletList(formatRolloutRefusals(plan.refusals), maxChars - 50, artifactHint)}`
   const { rollout } = plan
-  const manualList = truncatedBulletList(formatManualSteps(rollout), maxNotesChars, artifactHint)
+  const manualList = truncatedBulletList(formatManualTasksAfterRollout(rollout), maxNotesChars, artifactHint)
   if (rollout.waves.length === 0) return manualList === '' ? '' : `#### Manual steps\n\n${manualList}`
-  const head = `#### Steps\n\n${stepSummaryMarkdown(rollout)}${manualList === '' ? '' : `\n${manualList}`}`
+  const head = `#### Steps\n\n${rolloutStepSummaryMarkdown(rollout)}${manualList === '' ? '' : `\n${manualList}`}`
   const reasons = truncatedBulletList(formatRolloutNotes({ ...rollout, byHand: [] }), maxNotesChars / 2, artifactHint)
   const below = `${reasons}\n\n${diagramSection(rollout, artifactHint)}`
   const steps = stepTable(rollout, lines, Math.max(3000, maxChars - head.length - below.length - 300), artifactHint)
-  const title = `Rollout ${rollout.digest.replaceAll(/[^0-9a-f]/g, '').slice(0, 8)}: ${formatRolloutCounts(rollout)}`
-  return `${head}\n\n${collapsibleSection(title, `${steps}\n\n${below}`)}`
+  const title = `Rollout ${rollout.digest.replaceAll(/[^0-9a-f]/g, '').slice(0, 8)}: ${formatRolloutSizeSummary(rollout)}`
+  return `${head}\n\n${collapsibleMarkdownSection(title, `${steps}\n\n${below}`)}`
 }
 
-function stepTable(rollout: Rollout, lines: LineCountLookup, maxChars: number, artifactHint: string): string {
-  const { heads, rows } = buildStepTable(rollout, lines)
+function stepTable(rollout: Rollout, lines: ChangedLineCountLookup, maxChars: number, artifactHint: string): string {
+  const { heads, rows } = buildRolloutStepTable(rollout, lines)
   const columns = fixedColumnCount + maxQuorumColumns
   const shown = heads
     .slice(0, columns)
-    .map((head, index) => (index < fixedColumnCount ? head : safeMarkdownText(head, 80)))
+    .map((head, index) => (index < fixedColumnCount ? head : formatTrustedTextAsMarkdown(head, 80)))
   const [title = '', rule = '', ...body] = markdownTable(
     shown,
     rows.map((row) => row.slice(0, columns).map(formatCell)),
   ).split('\n')
-  const more = heads.length > columns ? `\n\n${formatOmissionNote(heads.length - columns, 'quorum', artifactHint)}` : ''
+  const more =
+    heads.length > columns ? `\n\n${formatTruncationNote(heads.length - columns, 'quorum', artifactHint)}` : ''
   const steps = rollout.waves.flat().length
   const top = `${title}\n${rule}`
   const describeOmitted = (from: number) => {
     const omittedRows = rows.length - (from - 1)
-    return formatOmissionNote(omittedRows, 'row', `all ${steps} steps are ${artifactHint}`)
+    return formatTruncationNote(omittedRows, 'row', `all ${steps} steps are ${artifactHint}`)
   }
-  return `${joinBlocksWithinLimit([top, ...body], maxChars - omissionNoteChars, describeOmitted, '\n')}${more}`
+  return `${joinTextBlocksWithinLimit([top, ...body], maxChars - maxTruncationNoteChars, describeOmitted, '\n')}${more}`
 }
 
 /** Step numbers, votes and times come from quorate. All other columns are untrusted and get escaped. */
@@ -70,7 +81,9 @@ function formatCell(texts: readonly string[], column: number): string {
   const shown = texts.slice(0, maxCellLines).map((text) => {
     const plain = text.replaceAll(nonBreakingSpace, ' ')
     if (isTrusted || plain === '–') return plain
-    return codeColumns.includes(column) ? truncatedCodeSpan(plain, 160) : safeMarkdownText(plain, 160)
+    return codeColumns.includes(column)
+      ? truncatedMarkdownCodeSpan(plain, 160)
+      : formatTrustedTextAsMarkdown(plain, 160)
   })
   const more = texts.length > maxCellLines ? [`and ${texts.length - maxCellLines} more`] : []
   return [...shown, ...more].join('<br>')

@@ -1,7 +1,7 @@
 /** Draws a rollout as a Mermaid flowchart for GitHub, with one box per wave from left to right. */
 import type { Rollout, Step } from '../../rollout/rollout.ts'
 import { escapeMermaid } from './escape-mermaid.ts'
-import { formatHostList, type RolloutRow, buildRolloutRows } from '../rollout-rows.ts'
+import { formatHostList, type RolloutTableRow, buildRolloutTableRows } from '../rollout-rows.ts'
 
 /**
  * With more waves the chart runs top to bottom, because GitHub scales it to the page width and the text would be
@@ -11,7 +11,7 @@ const maxHorizontalWaves = 4
 
 /** Returns the source without a code fence, ending with a newline. */
 export function rolloutMermaidDiagram(rollout: Rollout): string {
-  const rows = buildRolloutRows(rollout, () => null)
+  const rows = buildRolloutTableRows(rollout, () => null)
   const waves = rollout.waves.map((_, index) => index + 1)
   const boxes = waves.map((wave) =>
     waveSubgraph(
@@ -23,12 +23,12 @@ export function rolloutMermaidDiagram(rollout: Rollout): string {
   return `${[`flowchart ${waves.length > maxHorizontalWaves ? 'TB' : 'LR'}`, ...boxes, ...arrows].join('\n')}\n`
 }
 
-function waveSubgraph(wave: number, rows: readonly RolloutRow[]): string {
+function waveSubgraph(wave: number, rows: readonly RolloutTableRow[]): string {
   const nodes = rows.map((row) => `    s${row.steps[0]?.id}["${label(row)}"]`)
   return [`  subgraph w${wave}["wave ${wave}"]`, ...nodes, '  end'].join('\n')
 }
 
-function label(row: RolloutRow): string {
+function label(row: RolloutTableRow): string {
   const first = row.steps[0]
   const ids = row.steps.length === 1 ? `${first?.id}` : `${first?.id} and ${row.steps.length - 1} more`
   const lines = [

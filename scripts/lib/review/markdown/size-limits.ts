@@ -1,16 +1,26 @@
 /**
- * Fits content into a comment's size limit. Keeps whole blocks from the start, and adds a note about the omitted ones.
+ * Fits content into the size limit of a pull request comment. Keeps whole blocks from the start, and adds a note about
+ * the omitted ones.
  */
-import { truncateWithCount, markdownCodeBlock, formatThousands, safeMarkdownText } from './markdown.ts'
+import {
+  truncateTextWithOmittedCount,
+  markdownCodeBlock,
+  formatThousands,
+  formatTrustedTextAsMarkdown,
+} from './markdown.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
-/** Long enough for commands that a user has to run, but still bounded. */
+/** Longer lines are truncated. The limit is high enough for the commands that a user has to run. */
 const maxLineChars = 1000
 /** Maximum length of the note about omitted content, including its link. */
-export const omissionNoteChars = 700
+export const maxTruncationNoteChars = 700
 
 /** Returns how many leading blocks fit into `maxChars`, with `separatorChars` between each two. */
-export function countFittingBlocks(blocks: readonly string[], maxChars: number, separatorChars: number): number {
+export function countTextBlocksWithinLimit(
+  blocks: readonly string[],
+  maxChars: number,
+  separatorChars: number,
+): number {
   let used = 0
   for (const [index, block] of blocks.entries()) {
     used += block.length + (index === 0 ? 0 : separatorChars)
@@ -20,10 +30,10 @@ export function countFittingBlocks(blocks: readonly string[], maxChars: number, 
 }
 
 /**
- * Joins blocks into at most `maxChars` characters. If some do not fit, appends the note from `describeOmitted`, for
- * which `omissionNoteChars` are reserved.
+ * Joins blocks into at most `maxChars` characters. If some do not fit, appends the note from `describeOmitted`.
+ * `maxTruncationNoteChars` characters are reserved for that note.
  */
-export function joinBlocksWithinLimit(
+export function joinTextBlocksWithinLimit(
   blocks: readonly string[],
   maxChars: number,
   describeOmitted: (from: number) => string,
@@ -31,7 +41,7 @@ export function joinBlocksWithinLimit(
 ): string {
   const full = blocks.join(separator)
   if (full.length <= maxChars) return full
-  const count = countFittingBlocks(blocks, maxChars - omissionNoteChars, separator.length)
+  const count = countTextBlocksWithinLimit(blocks, maxChars - maxTruncationNoteChars, separator.length)
   return [...(count === 0 ? [] : [blocks.slice(0, count).join(separator)]), describeOmitted(count)].join('\n\n')
 }
 
@@ -43,32 +53,32 @@ export function truncatedCodeBlock(language: string, text: string, maxChars: num
   const lines = text
     .replace(/\n$/, '')
     .split('\n')
-    .map((line) => truncateWithCount(escapeInvisibleChars(line), maxLineChars))
+    .map((line) => truncateTextWithOmittedCount(escapeInvisibleChars(line), maxLineChars))
   const full = markdownCodeBlock(language, lines)
   if (full.length <= maxChars) return full
   const overhead = full.length - lines.join('\n').length
-  const count = countFittingBlocks(lines, maxChars - omissionNoteChars - overhead, 1)
-  return `${markdownCodeBlock(language, lines.slice(0, count))}\n\n${formatOmissionNote(lines.length - count, 'line', artifactHint)}`
+  const count = countTextBlocksWithinLimit(lines, maxChars - maxTruncationNoteChars - overhead, 1)
+  return `${markdownCodeBlock(language, lines.slice(0, count))}\n\n${formatTruncationNote(lines.length - count, 'line', artifactHint)}`
 }
 
 /**
- * Formats untrusted sentences, one per line, as a list of at most `maxChars` characters. A code block would not wrap
- * and would hide their ends. Indented lines become nested items.
+ * Formats untrusted sentences, one per line, as a list of at most `maxChars` characters. Indented lines become nested
+ * items. A code block is not used, because it does not wrap and would hide the ends of long sentences.
  */
 export function truncatedBulletList(text: string, maxChars: number, artifactHint: string): string {
   const lines = text.split('\n').filter((line) => line.trim() !== '')
   const items = lines.map(
-    (line) => `${line.startsWith(' ') ? '  ' : ''}- ${safeMarkdownText(line.trim(), maxLineChars)}`,
+    (line) => `${line.startsWith(' ') ? '  ' : ''}- ${formatTrustedTextAsMarkdown(line.trim(), maxLineChars)}`,
   )
-  return joinBlocksWithinLimit(
+  return joinTextBlocksWithinLimit(
     items,
     maxChars,
-    (from) => formatOmissionNote(items.length - from, 'line', artifactHint),
+    (from) => formatTruncationNote(items.length - from, 'line', artifactHint),
     '\n',
   )
 }
 
 /** For example "… and 412 more files: in the artifact". */
-export function formatOmissionNote(count: number, noun: string, artifactHint: string): string {
+export function formatTruncationNote(count: number, noun: string, artifactHint: string): string {
   return `… and ${formatThousands(count)} more ${noun}${count === 1 ? '' : 's'}: ${artifactHint}`
 }

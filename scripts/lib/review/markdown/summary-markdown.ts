@@ -1,38 +1,43 @@
-/** The part of a comment that is always visible: the effects and the steps, as short lists that fit on a phone. */
+/**
+ * The always visible part of a pull request comment: the change's effects and the rollout steps, as short lists that
+ * fit on a phone.
+ */
 import type { LabEffect } from '../../../../renderers/renderer.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
-import { describeEffect } from '../headline.ts'
-import { formatHostList, buildRolloutRows, type RolloutRow } from '../rollout-rows.ts'
-import { formatStepRanges } from '../step-numbers.ts'
-import { formatOmissionNote } from './size-limits.ts'
-import { safeMarkdownText, truncatedCodeSpan } from './markdown.ts'
+import { describeLabChangeEffect } from '../headline.ts'
+import { formatHostList, buildRolloutTableRows, type RolloutTableRow } from '../rollout-rows.ts'
+import { formatStepNumberRanges } from '../step-numbers.ts'
+import { formatTruncationNote } from './size-limits.ts'
+import { formatTrustedTextAsMarkdown, truncatedMarkdownCodeSpan } from './markdown.ts'
 
 const maxEffects = 8
 const maxSteps = 6
 
 /** At most 6,000 characters. `artifactHint` is Markdown that says where the rest is. */
-export function effectsMarkdown(effects: readonly LabEffect[], artifactHint: string): string {
+export function labChangeEffectsMarkdown(effects: readonly LabEffect[], artifactHint: string): string {
   const lines = effects.slice(0, maxEffects).map((effect) => {
-    const [text = '', command] = describeEffect(effect).split(/(?<=\b[Rr]un:) (.*)/s)
+    const [text = '', command] = describeLabChangeEffect(effect).split(/(?<=\b[Rr]un:) (.*)/s)
     const mark = effect.severity === 'info' ? '' : '⚠️ '
-    return `- ${mark}${safeMarkdownText(text, 300)}${command === undefined ? '' : ` ${truncatedCodeSpan(command, 200)}`}`
+    return `- ${mark}${formatTrustedTextAsMarkdown(text, 300)}${command === undefined ? '' : ` ${truncatedMarkdownCodeSpan(command, 200)}`}`
   })
   const more =
-    effects.length > maxEffects ? `\n- ${formatOmissionNote(effects.length - maxEffects, 'effect', artifactHint)}` : ''
+    effects.length > maxEffects
+      ? `\n- ${formatTruncationNote(effects.length - maxEffects, 'effect', artifactHint)}`
+      : ''
   return `${lines.join('\n')}${more}`
 }
 
 /** Steps that do the same thing on their hosts share one line. At most 5,000 characters. */
-export function stepSummaryMarkdown(rollout: Rollout): string {
-  const rows = buildRolloutRows(rollout, () => null)
+export function rolloutStepSummaryMarkdown(rollout: Rollout): string {
+  const rows = buildRolloutTableRows(rollout, () => null)
   const groups = [...groupByKey(rows, ({ part, acts }) => JSON.stringify([part, acts])).values()]
   const more = groups.slice(maxSteps).flatMap((group) => group.flatMap(({ steps }) => steps)).length
   return [...groups.slice(0, maxSteps).map(describeSteps), ...(more === 0 ? [] : [`- … and ${more} more`])].join('\n')
 }
 
-function describeSteps(rows: readonly RolloutRow[]): string {
-  const { part, acts } = rows[0] as RolloutRow
+function describeSteps(rows: readonly RolloutTableRow[]): string {
+  const { part, acts } = rows[0] as RolloutTableRow
   const steps = rows.flatMap((row) => row.steps)
   const hosts = [...new Set(rows.flatMap((row) => row.hosts))]
   const isRolling = hosts.length > 1 && new Set(rows.map(({ wave }) => wave)).size === hosts.length
@@ -40,17 +45,17 @@ function describeSteps(rows: readonly RolloutRow[]): string {
     .flatMap(({ groups }) => groups)
     .find(({ kind, before, during }) => kind === 'quorum' && during < before)
   const texts = [
-    safeMarkdownText(`${part} on ${formatHostList(hosts)}${isRolling ? ', one at a time' : ''}`, 120),
-    ...acts.slice(0, 2).map((act) => truncatedCodeSpan(act, 80)),
+    formatTrustedTextAsMarkdown(`${part} on ${formatHostList(hosts)}${isRolling ? ', one at a time' : ''}`, 120),
+    ...acts.slice(0, 2).map((act) => truncatedMarkdownCodeSpan(act, 80)),
     ...(lost === undefined
       ? []
-      : [safeMarkdownText(`${lost.group} ${lost.before} → ${lost.during} votes, needs ${lost.needs}`, 80)]),
+      : [formatTrustedTextAsMarkdown(`${lost.group} ${lost.before} → ${lost.during} votes, needs ${lost.needs}`, 80)]),
   ]
-  const numbers = formatStepRanges(steps.map(({ id }) => id))
+  const numbers = formatStepNumberRanges(steps.map(({ id }) => id))
   return `- **${numbers.length > 20 ? `${steps.length} steps` : numbers}** ${texts.join(' · ')}`
 }
 
 /** Returns an empty string if there is no content. */
-export function collapsibleSection(title: string, content: string): string {
+export function collapsibleMarkdownSection(title: string, content: string): string {
   return content === '' ? '' : `<details><summary>${title}</summary>\n\n${content}\n\n</details>`
 }

@@ -2,27 +2,27 @@
  * The lab's hosts and networks, each marked with how a change affects it. Plain data, because it is part of the
  * `quorate diff --json` output.
  */
-import { compareCodeUnits } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
-import { collectGroups } from '../../rollout/groups.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { collectAvailabilityGroups } from '../../rollout/groups.ts'
 
 export interface TopologyDiff {
   /** Sorted by name. */
-  readonly networks: readonly TopologyDiffNetwork[]
+  readonly networks: readonly NetworkInTopologyDiff[]
   /** Sorted by name. */
-  readonly hosts: readonly TopologyDiffHost[]
+  readonly hosts: readonly HostInTopologyDiff[]
 }
 
 /** Null means unchanged. */
 export type TopologyChangeKind = 'added' | 'removed' | 'changed' | null
 
-export interface TopologyDiffNetwork {
+export interface NetworkInTopologyDiff {
   readonly name: string
   readonly mark: Exclude<TopologyChangeKind, 'changed'>
 }
 
-export interface TopologyDiffHost {
+export interface HostInTopologyDiff {
   readonly name: string
   /** The node that a guest runs on, or null for a node. */
   readonly on: string | null
@@ -34,19 +34,19 @@ export interface TopologyDiffHost {
 }
 
 /** `changes` are the changes from `before` to `after`. */
-export function diffTopology(before: Rendering, after: Rendering, changes: readonly FileChange[]): TopologyDiff {
+export function diffTopology(before: LabRendering, after: LabRendering, changes: readonly FileChange[]): TopologyDiff {
   const [attachmentsBefore, attachmentsAfter] = [networksByHost(before), networksByHost(after)]
   const parts = new Map<string, Set<string>>()
   for (const { host, part } of changes) parts.set(host, (parts.get(host) ?? new Set()).add(part))
-  const hosts = sortedUnion(Object.keys(before.hosts), Object.keys(after.hosts)).map((name): TopologyDiffHost => {
+  const hosts = sortedUnion(Object.keys(before.hosts), Object.keys(after.hosts)).map((name): HostInTopologyDiff => {
     const [oldHost, newHost] = [getOwn(before.hosts, name), getOwn(after.hosts, name)]
-    const changed = [...(parts.get(name) ?? [])].toSorted(compareCodeUnits)
+    const changed = [...(parts.get(name) ?? [])].toSorted(compareStringsByCodeUnit)
     const on = (newHost ?? oldHost)?.way.via[0] ?? null
     const isMoved = on !== (oldHost?.way.via[0] ?? null)
     const mark =
       addedOrRemoved(oldHost !== undefined, newHost !== undefined) ?? (changed.length > 0 || isMoved ? 'changed' : null)
     const networks = [...((newHost === undefined ? attachmentsBefore : attachmentsAfter).get(name) ?? [])].toSorted(
-      compareCodeUnits,
+      compareStringsByCodeUnit,
     )
     return { name, on, networks, mark, parts: changed }
   })
@@ -67,7 +67,7 @@ function addedOrRemoved(existedBefore: boolean, existsNow: boolean): 'added' | '
 }
 
 /** Collects each host's networks from IDs such as "net:cluster@pve1". */
-function networksByHost(rendering: Rendering): ReadonlyMap<string, ReadonlySet<string>> {
+function networksByHost(rendering: LabRendering): ReadonlyMap<string, ReadonlySet<string>> {
   const attachments = new Map<string, Set<string>>()
   const addAttachment = (id: string) => {
     const [, network, host] = /^net:([^@]+)@(.+)$/.exec(id) ?? []
@@ -75,13 +75,13 @@ function networksByHost(rendering: Rendering): ReadonlyMap<string, ReadonlySet<s
       attachments.set(host, (attachments.get(host) ?? new Set()).add(network))
   }
   for (const { way } of Object.values(rendering.hosts)) for (const { net } of way.carriers ?? []) addAttachment(net)
-  for (const { members } of collectGroups(rendering).values())
+  for (const { members } of collectAvailabilityGroups(rendering).values())
     for (const { needs, provides } of members) for (const id of [...needs.flat(), ...provides]) addAttachment(id)
   return attachments
 }
 
 function sortedUnion(a: readonly string[], b: readonly string[]): readonly string[] {
-  return [...new Set([...a, ...b])].toSorted(compareCodeUnits)
+  return [...new Set([...a, ...b])].toSorted(compareStringsByCodeUnit)
 }
 
 function getOwn<T>(map: Readonly<Record<string, T>>, key: string): T | undefined {

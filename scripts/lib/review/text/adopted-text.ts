@@ -2,14 +2,14 @@
  * Lists files that a deployment leaves unchanged, either because they were there before quorate or because the lab no
  * longer has them.
  */
-import type { AdoptedFile } from '../../deployment/state/adopted.ts'
+import type { AdoptedExistingFile } from '../../deployment/state/adopted.ts'
 import type { DeployOutcome } from '../../deployment/outcome.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 const matchLabels = { bytes: 'identical', meaning: 'equivalent' } as const
 
 /** Returns a blank line, a heading and one line per file. Empty if there are none. */
-export function formatAdoptedFiles(adopted: readonly AdoptedFile[]): string {
+export function formatAdoptedHostFileList(adopted: readonly AdoptedExistingFile[]): string {
   if (adopted.length === 0) return ''
   const width = Math.max(...adopted.map(({ host }) => host.length))
   const lines = adopted.map(
@@ -19,8 +19,8 @@ export function formatAdoptedFiles(adopted: readonly AdoptedFile[]): string {
   return `\nthese files are already on the hosts and are kept unchanged, so they cause no restart:\n${lines.join('')}`
 }
 
-/** Lists the files that quorate no longer manages, in the same layout. */
-export function formatUnmanagedFiles(files: NonNullable<DeployOutcome['left']>): string {
+/** Lists the files that quorate no longer manages, as a blank line, a heading and one line per file. */
+export function formatNoLongerManagedFiles(files: NonNullable<DeployOutcome['left']>): string {
   if (files.length === 0) return ''
   const width = Math.max(...files.map(({ host }) => host.length))
   const lines = files.map(({ host, path }) => `  ${host.padEnd(width)}  ${escapeInvisibleChars(path)}\n`)

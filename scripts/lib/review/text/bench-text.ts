@@ -1,11 +1,11 @@
 /** Formats a benchmark report for a terminal. */
-import type { BenchReport, BaselineComparison } from '../../bench/report.ts'
-import type { RolloutEstimate } from '../../bench/rollout-estimates.ts'
+import type { BenchReport, BenchmarkBaselineComparison } from '../../bench/report.ts'
+import type { RolloutDurationEstimate } from '../../bench/rollout-estimates.ts'
 import type { TimingStats } from '../../bench/timing.ts'
 import { formatTextTable } from './text-table.ts'
 
 /** `columns` is the available width in characters. */
-export function formatBenchReport(report: BenchReport, columns: number): string {
+export function formatBenchmarkReport(report: BenchReport, columns: number): string {
   const { hosts, runs, machine, hostsReached, preview, rollouts = [], footprint, notMeasured } = report
   const speeds = Object.entries(report.userSpaceCarriers ?? {}).map(([name, speed]) => `${name} ${speed} Mbit/s`)
   const { starts, size } = footprint
@@ -39,7 +39,7 @@ export function formatBenchReport(report: BenchReport, columns: number): string 
       cells(previewRows),
       columns,
     ),
-    rollouts.length === 0 ? '' : formatRolloutBenchTable(rollouts, columns),
+    rollouts.length === 0 ? '' : formatRolloutEstimateTable(rollouts, columns),
     hostsReached === null ? '' : formatRoundTrips(hostsReached.roundTrips, hostsReached.changed.soakSeconds),
     size === null
       ? 'Installed size: not reported by npm\n'
@@ -51,7 +51,7 @@ export function formatBenchReport(report: BenchReport, columns: number): string 
   ].join('\n')
 }
 
-export function formatRolloutBenchTable(rollouts: readonly RolloutEstimate[], columns: number): string {
+export function formatRolloutEstimateTable(rollouts: readonly RolloutDurationEstimate[], columns: number): string {
   const heads = ['Rollouts of the example lab', 'hosts', 'steps', 'waves', 'predicted', 'Ansible, serial: 1']
   const rows = rollouts.map(({ name, hosts, steps, waves, seconds, ansibleSeconds }) => [
     name,
@@ -72,7 +72,7 @@ function hostBenchRows({
   changed,
   delayed,
 }: NonNullable<BenchReport['hostsReached']>): readonly (readonly string[])[] {
-  const row = (name: string, { quorate, floor, ratio: factor }: BaselineComparison) => [
+  const row = (name: string, { quorate, floor, ratio: factor }: BenchmarkBaselineComparison) => [
     name,
     formatTiming(quorate),
     formatTiming(floor),

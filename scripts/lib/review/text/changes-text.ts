@@ -1,6 +1,6 @@
 /** Formats file diffs for a terminal or a log. */
 import type { FileDiff } from '../../bundle/diff.ts'
-import { summarizeChanges, summarizeFileDiff, describeOmittedDiff } from '../changes-summary.ts'
+import { summarizeFileChangeCounts, summarizeFileDiff, describeOmittedDiff } from '../changes-summary.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import { createPaint, type Paint } from './paint.ts'
 
@@ -8,7 +8,7 @@ import { createPaint, type Paint } from './paint.ts'
 export function formatFileDiffs(diffs: readonly FileDiff[], options: { readonly colour: boolean }): string {
   const paint = createPaint(options.colour)
   const blocks = diffs.map((diff) => `${formatFile(diff, paint)}\n`)
-  return [...blocks, `${summarizeChanges(diffs)}\n`].join('')
+  return [...blocks, `${summarizeFileChangeCounts(diffs)}\n`].join('')
 }
 
 function formatFile(diff: FileDiff, paint: Paint): string {

@@ -1,12 +1,12 @@
 /** Formats the deployed commit, and the commits between it and another one, for a terminal. */
-import { deployedRef, unfinishedRef, type CommitSummary } from '../../bundle/revisions/git.ts'
+import { lastDeployedCommitGitRef, unfinishedDeploymentGitRef, type CommitSummary } from '../../bundle/revisions/git.ts'
 import type { CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import { pluralize } from '../../plural.ts'
 
 const maxCommits = 10
 
-/** Lists the commits of the comparison base that are not deployed yet. Empty if there are none. */
+/** Lists the undeployed commits in the revision that the change is compared with. Empty if there are none. */
 export function formatUndeployedCommits(since: CommitsSinceDeployment | null): string {
   if (since === null || since.deployed === null || since.ahead.length === 0) return ''
   const { deployed, ahead } = since
@@ -16,8 +16,8 @@ export function formatUndeployedCommits(since: CommitsSinceDeployment | null): s
 }
 
 /**
- * Warns that the comparison base may not be on any host. Empty if a deployment is known, or if there is nothing to
- * compare with.
+ * Warns that the revision that the change is compared with may never have been deployed. Empty if a deployment is
+ * known, or if there is nothing to compare with.
  */
 export function formatNeverDeployedWarning(since: CommitsSinceDeployment | null): string {
   if (since === null || since.deployed !== null) return ''
@@ -28,7 +28,8 @@ export function formatNeverDeployedWarning(since: CommitsSinceDeployment | null)
 export function formatDeployedCommit(since: CommitsSinceDeployment | null): string {
   if (since === null) return ''
   const { deployed, ahead } = since
-  if (deployed === null) return `no deployment is recorded, because this clone has no ${deployedRef} (${fetchHint})\n`
+  if (deployed === null)
+    return `no deployment is recorded, because this clone has no ${lastDeployedCommitGitRef} (${fetchHint})\n`
   const head = `the last commit deployed to all hosts is ${shortHash(deployed)}`
   if (ahead.length === 0) return `${head}; no later commit changes the lab\n`
   return `${head}; ${pluralize(ahead.length, 'later commit')} ${ahead.length === 1 ? 'changes' : 'change'} the lab:\n${formatCommitList(ahead)}`
@@ -37,11 +38,11 @@ export function formatDeployedCommit(since: CommitsSinceDeployment | null): stri
 /** For `status`: `unfinished` is the full commit hash of a deployment that did not finish. Empty if there is none. */
 export function formatUnfinishedDeployment(unfinished: string | null): string {
   if (unfinished === null) return ''
-  return `the deployment of ${shortHash(unfinished)} did not reach all hosts (${unfinishedRef}); to deploy a different commit, use --at COMMIT\n`
+  return `the deployment of ${shortHash(unfinished)} did not reach all hosts (${unfinishedDeploymentGitRef}); to deploy a different commit, use --at COMMIT\n`
 }
 
 /** Says from which commit to which a deployment goes. `to` is a full hash, or null if the target is not a commit. */
-export function formatDeploymentRange(
+export function formatDeploymentCommitRange(
   since: CommitsSinceDeployment | null,
   to: string | null,
   uncommitted: boolean,
@@ -50,7 +51,7 @@ export function formatDeploymentRange(
   const { deployed, ahead, behind } = since
   const target = `${shortHash(to)}${uncommitted ? ' plus uncommitted changes' : ''}`
   if (deployed === null)
-    return `deploying ${target}; the previous commit is unknown, because this clone has no ${deployedRef} (${fetchHint})\n`
+    return `deploying ${target}; the previous commit is unknown, because this clone has no ${lastDeployedCommitGitRef} (${fetchHint})\n`
   if (deployed === to) return `deploying ${target}; all hosts are already at that commit\n`
   const isRollback = ahead.length === 0 && behind.length > 0
   const head = `${isRollback ? 'rolling back' : 'updating'} from ${shortHash(deployed)} to ${target}`

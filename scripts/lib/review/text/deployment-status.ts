@@ -1,10 +1,10 @@
 /** Classifies how a deployment ended, from its outcome or, if it left none, from the command's exit code. */
 import type { DeployOutcome } from '../../deployment/outcome.ts'
-import { deploymentFailureHeading, formatNothingToDeploy, summarizeHostOutcomes } from './deployment-text.ts'
+import { deploymentFailureHeading, formatNothingToDeploy, formatHostDeployResultCounts } from './deployment-text.ts'
 
 /** The available evidence about a finished deployment. */
 export interface DeploymentExitInfo {
-  /** Null if the run left none, because it was refused before contacting a host or was aborted. */
+  /** Null if the run wrote no outcome, because it was aborted or was refused before contacting a host. */
   readonly outcome: DeployOutcome | null
   /** The command's exit code, "skipped" if it was not run, or any other string. Null if unknown. */
   readonly exit: string | null
@@ -12,10 +12,13 @@ export interface DeploymentExitInfo {
   readonly commit: string | null
 }
 
-export interface DeploymentStatus {
+export interface FinishedDeploymentStatus {
   /**
-   * held: the previous deployment is unfinished. untouched: no host was contacted. busy: another deployment is running.
-   * unknown: the run was aborted.
+   * The less obvious kinds:
+   * - held: the previous deployment is unfinished
+   * - untouched: no host was contacted
+   * - busy: another deployment is running
+   * - unknown: the run was aborted
    */
   readonly kind: 'deployed' | 'nothing' | 'reverted' | 'person' | 'held' | 'busy' | 'untouched' | 'unknown'
   /** Contains only fixed wording and numbers, and no untrusted text. */
@@ -23,19 +26,19 @@ export interface DeploymentStatus {
 }
 
 /** True if the hosts were deployed or were already up to date. */
-export function isDeploymentSuccessful({ kind }: DeploymentStatus): boolean {
+export function isDeploymentSuccessful({ kind }: FinishedDeploymentStatus): boolean {
   return kind === 'deployed' || kind === 'nothing'
 }
 
 /** A run without an outcome counts as unknown, unless it is certain that no host was touched. */
-export function classifyDeployment({ outcome, exit }: DeploymentExitInfo): DeploymentStatus {
+export function classifyDeploymentResult({ outcome, exit }: DeploymentExitInfo): FinishedDeploymentStatus {
   if (outcome === null) return classifyByExitCode(exit)
   if (outcome.held !== undefined) return { kind: 'held', description: deploymentFailureHeading(outcome) }
   switch (outcome.exit) {
     case 0:
       return Object.values(outcome.hosts).every((host) => host.outcome === 'unchanged')
         ? { kind: 'nothing', description: formatNothingToDeploy(outcome.hosts) }
-        : { kind: 'deployed', description: summarizeHostOutcomes(outcome) }
+        : { kind: 'deployed', description: formatHostDeployResultCounts(outcome) }
     case 3:
       return { kind: 'reverted', description: deploymentFailureHeading(outcome) }
     case 4:
@@ -47,7 +50,7 @@ export function classifyDeployment({ outcome, exit }: DeploymentExitInfo): Deplo
   }
 }
 
-function classifyByExitCode(exit: string | null): DeploymentStatus {
+function classifyByExitCode(exit: string | null): FinishedDeploymentStatus {
   if (exit === '1')
     return { kind: 'untouched', description: 'not deployed: the lab has errors, and no host was contacted' }
   if (exit === '2')

@@ -1,14 +1,14 @@
 /** Formats a deployment for a terminal: one progress line per event, and the final outcome. */
-import { formatAdoptedFiles, formatUnmanagedFiles } from './adopted-text.ts'
-import { formatPackageOutcomes } from './packages-text.ts'
-import { formatPasteableSnippets } from './snippets-text.ts'
-import { formatManualEdit } from './manual-edit-text.ts'
+import { formatAdoptedHostFileList, formatNoLongerManagedFiles } from './adopted-text.ts'
+import { formatPackageInstallOutcomes } from './packages-text.ts'
+import { formatPasteableConfigSnippets } from './snippets-text.ts'
+import { formatManualFileEditDiff } from './manual-edit-text.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { DeployEvent, StepPhase } from '../../deployment/event.ts'
+import type { DeployEvent, RolloutStepPhase } from '../../deployment/event.ts'
 import type { DeployOutcome } from '../../deployment/outcome.ts'
-import { formatStepRanges } from '../step-numbers.ts'
+import { formatStepNumberRanges } from '../step-numbers.ts'
 
-export interface ProgressFormatter {
+export interface DeployProgressFormatter {
   /**
    * Returns the event's lines, each with its newline. Empty while a step's phases are being collected into one line.
    */
@@ -17,7 +17,7 @@ export interface ProgressFormatter {
   close(): string
 }
 
-export interface ProgressFormatterOptions {
+export interface DeployProgressFormatterOptions {
   /** The current time in milliseconds since 1970. */
   now(): number
   /** Wrap related lines in GitHub's collapsible log groups. */
@@ -25,10 +25,13 @@ export interface ProgressFormatterOptions {
 }
 
 /** A step's line is printed after these phases. */
-const flushAfterPhases: readonly StepPhase[] = ['armed', 'confirmed']
+const flushAfterPhases: readonly RolloutStepPhase[] = ['armed', 'confirmed']
 
 /** Each line has the time (UTC), the subject, and what happened. */
-export function createProgressFormatter({ now, groups }: ProgressFormatterOptions): ProgressFormatter {
+export function createDeployProgressFormatter({
+  now,
+  groups,
+}: DeployProgressFormatterOptions): DeployProgressFormatter {
   const pendingPhases = new Map<number, string[]>()
   const describePhase = createPhaseFormatter()
   let isGroupOpen = false
@@ -103,10 +106,10 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
   const rows = hosts.map(
     ([host, { outcome: end, detail }]) => `  ${host.padEnd(width)}  ${end.padEnd(9)}  ${sanitizeForDisplay(detail)}\n`,
   )
-  const adopted = formatAdoptedFiles(outcome.adopted ?? [])
-  const left = `${formatUnmanagedFiles(outcome.left ?? [])}${formatPackageOutcomes(outcome.packages ?? [])}${formatPasteableSnippets(outcome.snippets ?? [])}`
+  const adopted = formatAdoptedHostFileList(outcome.adopted ?? [])
+  const left = `${formatNoLongerManagedFiles(outcome.left ?? [])}${formatPackageInstallOutcomes(outcome.packages ?? [])}${formatPasteableConfigSnippets(outcome.snippets ?? [])}`
   if (outcome.failure === null)
-    return `${apply ? summarizeHostOutcomes(outcome) : formatDryRun(outcome)}\n${rows.join('')}${adopted}${left}`
+    return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${rows.join('')}${adopted}${left}`
   const { what, where, now, next } = outcome.failure
   return [
     `error: ${deploymentFailureHeading(outcome)} (exit ${outcome.exit})\n`,
@@ -118,7 +121,7 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
     ...rows,
     adopted,
     left,
-    ...(outcome.edits ?? []).map(formatManualEdit),
+    ...(outcome.edits ?? []).map(formatManualFileEditDiff),
   ].join('')
 }
 
@@ -139,8 +142,8 @@ export function deploymentFailureHeading({ exit, steps, held, rollout, packages 
 }
 
 /**
- * The message for a run without steps. It does not claim that hosts are up to date if some were skipped or wait for an
- * operator.
+ * The message for a run without steps. If some hosts were skipped or wait for an operator, the message does not claim
+ * that all are up to date.
  */
 export function formatNothingToDeploy(hosts: DeployOutcome['hosts']): string {
   const allUpToDate = Object.values(hosts).every(({ outcome, behind }) => outcome === 'unchanged' && behind !== true)
@@ -150,7 +153,7 @@ export function formatNothingToDeploy(hosts: DeployOutcome['hosts']): string {
 }
 
 /** For example "3 applied, 1 unchanged". */
-export function summarizeHostOutcomes({ hosts }: DeployOutcome): string {
+export function formatHostDeployResultCounts({ hosts }: DeployOutcome): string {
   const outcomes = Object.values(hosts).map(({ outcome }) => outcome)
   const counts = (['applied', 'unchanged', 'reverted', 'unknown'] as const).flatMap((end) => {
     const count = outcomes.filter((outcome) => outcome === end).length
@@ -173,7 +176,10 @@ function formatInspection({ hosts, away, drifted }: Extract<DeployEvent, { reado
 
 /** Longer details of a passed check are printed only the first time. */
 const maxRepeatedDetailChars = 60
-const passedCheckLabels: Partial<Record<StepPhase, string>> = { validated: 'validated', gated: 'safety check passed' }
+const passedCheckLabels: Partial<Record<RolloutStepPhase, string>> = {
+  validated: 'validated',
+  gated: 'safety check passed',
+}
 
 function createPhaseFormatter(): typeof formatPhase {
   const printed = new Set<string>()
@@ -187,7 +193,7 @@ function createPhaseFormatter(): typeof formatPhase {
   }
 }
 
-function formatPhase(name: StepPhase, detail: string, takingBack: boolean): string {
+function formatPhase(name: RolloutStepPhase, detail: string, takingBack: boolean): string {
   switch (name) {
     case 'staged':
       return `${takingBack ? 'rolling back: ' : ''}staged ${detail}`
@@ -214,7 +220,7 @@ interface StepPosition {
 
 /** For example "3/12", or "3, 5–7/12" for merged steps. */
 function formatStepPosition({ step, also = [], steps }: StepPosition): string {
-  return `${formatStepRanges([step, ...also])}/${steps}`
+  return `${formatStepNumberRanges([step, ...also])}/${steps}`
 }
 
 /** Abbreviates the list, because a wave can have a hundred hosts. */

@@ -3,13 +3,13 @@ import type { SchemaKeyDoc } from '../../definition/schema/key-docs.ts'
 import { formatTextTable } from './text-table.ts'
 
 /** Lists all topics, one per line. `columns` is the available width in characters. */
-export function formatExplainTopics(topics: readonly SchemaKeyDoc[], columns: number): string {
+export function formatExplainCommandTopics(topics: readonly SchemaKeyDoc[], columns: number): string {
   const rows = topics.map(({ key, file, description }) => [[key], [file], [firstSentence(description)]])
   return `${formatTextTable(['name', 'file in the lab', 'description'], rows, columns)}\nFor details, run for example:  quorate explain haproxy\n`
 }
 
 /** Shows one file, service or key with its description, an example and its direct sub-keys. */
-export function formatExplanation(explanation: SchemaKeyDoc, columns: number): string {
+export function formatSchemaKeyDocumentation(explanation: SchemaKeyDoc, columns: number): string {
   const { key, file, title, description, example, keys } = explanation
   const parts = [
     `${key}: ${title}, in ${file}\n`,
@@ -24,7 +24,7 @@ function formatKeys({ key, keys }: SchemaKeyDoc, columns: number): string {
   const rows = keys.map((entry) => [
     [entry.key.slice(key.length + 1)],
     [entry.type],
-    [formatDefaultOrRequired(entry)],
+    [formatSchemaKeyDefaultOrRequired(entry)],
     [entry.description === '' ? entry.title : entry.description],
   ])
   const deeper = keys.find((entry) => entry.keys.length > 0)
@@ -36,7 +36,7 @@ function formatKeys({ key, keys }: SchemaKeyDoc, columns: number): string {
 }
 
 /** Says what applies if the key is omitted. */
-export function formatDefaultOrRequired({ required, default: defaultValue }: SchemaKeyDoc): string {
+export function formatSchemaKeyDefaultOrRequired({ required, default: defaultValue }: SchemaKeyDoc): string {
   return required ? 'required' : (defaultValue ?? '–')
 }
 

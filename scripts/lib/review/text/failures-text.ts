@@ -2,10 +2,10 @@
 import type { Problem } from '../../definition/problem.ts'
 import { joinWithOr } from '../../definition/schema/describe-type.ts'
 import type { FailureImpact } from '../../analysis/failure-impact.ts'
-import { failureName } from '../../analysis/failure-case.ts'
-import type { FailureFixes } from '../../analysis/failure-fixes.ts'
-import { recoversAfterFailover, type GroupCapacity } from '../../analysis/group-capacity.ts'
-import { maxNodesForAllPairs } from '../../analysis/node-pairs.ts'
+import { failureScenarioDisplayName } from '../../analysis/failure-case.ts'
+import type { FaultToleranceSuggestions } from '../../analysis/failure-fixes.ts'
+import { doesGroupRecoverAfterFailover, type GroupCapacityAfterFailure } from '../../analysis/group-capacity.ts'
+import { maxNodesForFullPairFailureAnalysis } from '../../analysis/node-pairs.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import { formatTextTable } from './text-table.ts'
 import { pluralize } from '../../plural.ts'
@@ -15,16 +15,16 @@ const outcomeLabels = { outage: 'OUTAGE', pause: 'short outage', 'no-margin': 'n
 const noMarginLegend = 'no margin: everything keeps running, but one more failure may cause an outage'
 
 /**
- * Returns a table, worst first, in which failures with the same impact share a row, followed by the fixes with their
- * source lines. It also explains why a failed node's guests may not start elsewhere, and why a broken link costs a node
- * its quorum.
+ * Returns a table of failures, worst first, followed by the fixes with their source lines. Failures with the same
+ * impact share a row. The text also explains why a failed node's guests may not start elsewhere, and why a broken link
+ * costs a node its quorum.
  */
 export function formatFailureAnalysis(
   all: readonly FailureImpact[],
-  { fixes, failoverProblems, linkProblems: linkFailures }: FailureFixes,
+  { fixes, failoverProblems, linkProblems: linkFailures }: FaultToleranceSuggestions,
   columns: number,
 ): string {
-  const { same, pairsLeftOut } = groupNotableFailures(all)
+  const { same, pairsLeftOut } = groupNotableFailuresByImpact(all)
   const rows = failureRows(same.flat())
   return [
     formatTextTable(['result', 'what fails', 'still available', 'failover'], rows, columns),
@@ -42,7 +42,7 @@ export function formatFailureAnalysis(
 /** Up to this many failures, guests or fixes are listed individually. */
 const maxListed = 6
 
-function isGuestGroup({ group }: GroupCapacity): boolean {
+function isGuestGroup({ group }: GroupCapacityAfterFailure): boolean {
   return group.startsWith('guest@')
 }
 
@@ -68,7 +68,7 @@ function failureRows(all: readonly FailureImpact[]): readonly (readonly (readonl
     const more = failures.length > maxListed ? [`and ${failures.length - 1} similar`] : []
     return [
       [outcomeLabels[first.outcome]],
-      [...failures.slice(0, more.length === 0 ? maxListed : 1).map(failureName), ...more],
+      [...failures.slice(0, more.length === 0 ? maxListed : 1).map(failureScenarioDisplayName), ...more],
       left.length > 0 ? left : [first.outcome === 'outage' ? 'nothing' : 'nothing stops working'],
       abbreviate(describeFailovers(first)),
     ]
@@ -109,7 +109,7 @@ function formatNodeFailureCosts(all: readonly FailureImpact[]): readonly string[
  * Groups failures by impact, and omits node pairs that cause no outage. `pairsLeftOut` describes the omitted pairs, or
  * is null if there are none.
  */
-export function groupNotableFailures<Failure extends FailureImpact>(all: readonly Failure[]) {
+export function groupNotableFailuresByImpact<Failure extends FailureImpact>(all: readonly Failure[]) {
   const shown = all.filter(({ kind, outcome }) => kind !== 'two-nodes' || outcome === 'outage')
   const same = groupByKey(shown, (failure) =>
     JSON.stringify([failure.outcome, failure.groups, describeFailovers(failure)]),
@@ -118,8 +118,8 @@ export function groupNotableFailures<Failure extends FailureImpact>(all: readonl
 }
 
 function describeOmittedPairs(all: readonly FailureImpact[], harmlessPairs: number): string | null {
-  if (all.filter(({ kind }) => kind === 'node').length > maxNodesForAllPairs) {
-    return `with more than ${maxNodesForAllPairs} nodes, a pair of nodes is analysed only if losing both could cause an outage that losing one does not`
+  if (all.filter(({ kind }) => kind === 'node').length > maxNodesForFullPairFailureAnalysis) {
+    return `with more than ${maxNodesForFullPairFailureAnalysis} nodes, a pair of nodes is analysed only if losing both could cause an outage that losing one does not`
   }
   return harmlessPairs === 0
     ? null
@@ -142,15 +142,15 @@ export function describeFailovers({ kind, hosts, moves, restarts, resets }: Fail
 }
 
 /** Describes what remains of a group after the failure, for example "2 of 3 votes, needs 2". */
-export function formatRemainingCapacity(remainder: GroupCapacity): string {
+export function formatGroupCapacityAfterFailure(remainder: GroupCapacityAfterFailure): string {
   const { kind, before, left, needs } = remainder
   const rest = `${left} of ${before}${kind === 'quorum' ? ' votes' : ''}, needs ${needs}`
-  return recoversAfterFailover(remainder) ? `${rest}; ${remainder.later} after failover` : rest
+  return doesGroupRecoverAfterFailover(remainder) ? `${rest}; ${remainder.later} after failover` : rest
 }
 
-function formatGroup(remainder: GroupCapacity): string {
-  const isLost = remainder.margin < 0 && !recoversAfterFailover(remainder)
-  return `${remainder.group}: ${formatRemainingCapacity(remainder)}${isLost ? ' (below minimum)' : ''}`
+function formatGroup(remainder: GroupCapacityAfterFailure): string {
+  const isLost = remainder.margin < 0 && !doesGroupRecoverAfterFailover(remainder)
+  return `${remainder.group}: ${formatGroupCapacityAfterFailure(remainder)}${isLost ? ' (below minimum)' : ''}`
 }
 
 function formatSinglePointsOfFailure(fixes: readonly Problem[]): string {

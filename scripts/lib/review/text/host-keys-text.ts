@@ -1,19 +1,23 @@
 /** Formats SSH host keys as JSON, and as text for a user who has to verify them. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import {
-  findOutdatedPins,
-  includesKey,
-  presentedKeys,
-  hostPinStatus,
+  findOutdatedHostKeyPins,
+  includesSshPublicKey,
+  listPresentedSshHostKeys,
+  classifyHostKeyPinStatus,
   type HostKeyComparison,
-  type PinStatus,
+  type HostKeyPinStatus,
 } from '../../deployment/trust/host-keys.ts'
 import { sshKeyFingerprint, sshKeyType } from '../../deployment/ssh/known-hosts.ts'
 import type { HostKeyPin } from '../../deployment/trust/edit-known-hosts.ts'
-import type { PinChange } from '../../deployment/trust/confirmed-pins.ts'
+import type { HostKeyPinChange } from '../../deployment/trust/confirmed-pins.ts'
 
 /** Builds the --json output of `quorate trust`. */
-export function buildTrustDocument(lab: string, keys: readonly HostKeyComparison[], { add, drop }: PinChange) {
+export function buildHostKeyTrustJsonOutput(
+  lab: string,
+  keys: readonly HostKeyComparison[],
+  { add, drop }: HostKeyPinChange,
+) {
   const hosts = keys.map((entry) => [entry.host, hostDocument(entry)] as const)
   return {
     format: 1,
@@ -28,16 +32,16 @@ type HostDocument = ReturnType<typeof hostDocument>
 
 function hostDocument(host: HostKeyComparison) {
   return {
-    standing: hostPinStatus(host),
+    standing: classifyHostKeyPinStatus(host),
     places: host.places.map(({ name, why }) => ({ place: name, why })),
-    keys: presentedKeys(host).map((key) => ({
+    keys: listPresentedSshHostKeys(host).map((key) => ({
       type: sshKeyType(key),
       fingerprint: sshKeyFingerprint(key),
-      places: host.places.filter(({ shown }) => includesKey(shown, key)).map(({ name }) => name),
-      isPinned: host.places.every(({ pinned }) => includesKey(pinned, key)),
-      isRevoked: includesKey(host.revoked, key),
+      places: host.places.filter(({ shown }) => includesSshPublicKey(shown, key)).map(({ name }) => name),
+      isPinned: host.places.every(({ pinned }) => includesSshPublicKey(pinned, key)),
+      isRevoked: includesSshPublicKey(host.revoked, key),
     })),
-    outdated: findOutdatedPins(host).map(pinDocument),
+    outdated: findOutdatedHostKeyPins(host).map(pinDocument),
   }
 }
 
@@ -46,7 +50,7 @@ function pinDocument({ host, place, key }: HostKeyPin) {
 }
 
 /** Shows one line per key, with instructions if a key still has to be verified. */
-export function formatHostKeyReport({ hosts, added, removed }: ReturnType<typeof buildTrustDocument>): string {
+export function formatHostKeyReport({ hosts, added, removed }: ReturnType<typeof buildHostKeyTrustJsonOutput>): string {
   const all = Object.entries(hosts)
   const changes = [
     ...removed.map(({ host, place, fingerprint }) => `removed: ${fingerprint} of ${host} (${place})`),
@@ -56,7 +60,7 @@ export function formatHostKeyReport({ hosts, added, removed }: ReturnType<typeof
   return `${lines.map(sanitizeForDisplay).join('\n')}\n`
 }
 
-const statusLabels: Readonly<Record<PinStatus, string>> = {
+const statusLabels: Readonly<Record<HostKeyPinStatus, string>> = {
   pinned: 'pinned',
   new: 'not pinned',
   changed:

@@ -3,19 +3,22 @@
  * that the user should know.
  */
 import type { HostFileLocation } from '../../../../renderers/renderer.ts'
-import { formatProblems } from '../../definition/format-problems.ts'
+import { formatLabProblemsForTerminal } from '../../definition/format-problems.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { ImportFileComparison } from '../../inventory/compare-files.ts'
-import { setSecretCommand } from '../../secrets/audit.ts'
-import { isImportDeployable, type ImportDocument } from '../import-document.ts'
+import { formatSetSecretCommandLine } from '../../secrets/audit.ts'
+import { isImportedLabDeployable, type ImportJsonOutput } from '../import-document.ts'
 import { pluralize } from '../../plural.ts'
 
-export function formatImportReport(report: ImportDocument, colour: boolean): string {
+export function formatLabImportReport(report: ImportJsonOutput, colour: boolean): string {
   const { folder, written, problems, files, disagreements, remarks, left } = report
   const parts = [
     `imported a lab of ${pluralize(written.length, 'file')} into ${folder}; nothing was changed on any host\n`,
-    // Files that are kept as found are reported below.
-    formatProblems({ problems: problems.filter(({ rule }) => rule !== 'as-found'), files: written.length }, { colour }),
+    // Files that the import keeps verbatim ("as found") are reported separately below.
+    formatLabProblemsForTerminal(
+      { problems: problems.filter(({ rule }) => rule !== 'as-found'), files: written.length },
+      { colour },
+    ),
     report.lab === null ? fixErrorsFirstNote : formatComparison(files),
     section(
       'Settings that differ between hosts (the lab uses the first value)',
@@ -87,7 +90,7 @@ function mergeAcrossHosts(lines: readonly HostLine[]): readonly string[] {
   return [...hosts].map(([line, names]) => `${names.join(', ')}:${line}`)
 }
 
-function formatSecrets({ kept, unset }: ImportDocument['secrets']): string {
+function formatSecrets({ kept, unset }: ImportJsonOutput['secrets']): string {
   const reasons = [...new Set(unset.map(({ why }) => why))]
   return section('Secrets', [
     ...(kept.length === 0 ? [] : [`encrypted in secrets.yaml: ${kept.join(', ')}`]),
@@ -95,13 +98,13 @@ function formatSecrets({ kept, unset }: ImportDocument['secrets']): string {
       `not imported, because ${sanitizeForDisplay(why)}. Files that contain these secrets are not managed. To manage them, delete their empty placeholders in as-found/ and run:`,
       ...unset
         .filter((secret) => secret.why === why)
-        .map((secret) => `  ${setSecretCommand(secret.id)}   (the value is in ${formatLocation(secret)})`),
+        .map((secret) => `  ${formatSetSecretCommandLine(secret.id)}   (the value is in ${formatLocation(secret)})`),
     ]),
   ])
 }
 
 /** The closing summary. */
-function formatSummary({ files, left, remarks }: ImportDocument): string {
+function formatSummary({ files, left, remarks }: ImportJsonOutput): string {
   const managed = files.filter(({ same }) => same === 'bytes' || same === 'meaning')
   const kept = files.filter(({ same }) => same === 'found')
   const isKept = ({ host, path }: HostFileLocation) => kept.some((file) => file.host === host && file.path === path)
@@ -110,7 +113,7 @@ function formatSummary({ files, left, remarks }: ImportDocument): string {
     `generated from the lab: ${pluralize(managed.length, 'file')}${formatServices(managed)}`,
     `kept unchanged until you delete them from as-found/: ${pluralize(kept.length, 'file')}${formatServices(kept)}`,
     `not managed: ${pluralize(left.length, 'file')}${besides}`,
-    isImportDeployable({ lab: '', files })
+    isImportedLabDeployable({ lab: '', files })
       ? 'the first deployment will not change any host'
       : 'the first deployment will stop, because some files differ',
   ])

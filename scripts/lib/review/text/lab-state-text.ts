@@ -1,11 +1,11 @@
 /** Formats the hosts' deployed state and their drift for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { HostDriftStatus, LabStatus } from '../../deployment/drift.ts'
+import type { HostDriftStatus, LabDriftStatus } from '../../deployment/drift.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
 /** Lists the hosts that have drift, have an unfinished step or are unreachable, followed by a summary line. */
-export function formatDriftReport({ hosts }: LabStatus): string {
+export function formatDriftReport({ hosts }: LabDriftStatus): string {
   const lines = Object.entries(hosts).flatMap(([host, state]) => {
     if (!state.reachable) return [`${host}  unknown: ${sanitizeForDisplay(state.why ?? '')}`]
     return [
@@ -38,7 +38,7 @@ function driftSummary(states: readonly HostDriftStatus[]): string {
  * Shows one line per host with its commit, deployment time, drift, pending changes and lease holder. `now` is in
  * milliseconds since 1970.
  */
-export function formatLabStatus({ hosts }: LabStatus, now: number): string {
+export function formatLabStatus({ hosts }: LabDriftStatus, now: number): string {
   const width = Math.max(0, ...Object.keys(hosts).map((host) => host.length))
   const lines = Object.entries(hosts).flatMap(([host, state]) => [
     `${host.padEnd(width)}  ${formatHostStatus(state, now)}`,

@@ -1,5 +1,5 @@
 /** Shows a manual edit of a file on a host, for a terminal. */
-import type { ManualEdit } from '../../deployment/state/manual-edits.ts'
+import type { ManualFileEditDiff } from '../../deployment/state/manual-edits.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Limit per file. --json has all lines. */
@@ -12,7 +12,7 @@ const headings = {
 } as const
 
 /** Starts with a blank line and ends with a newline. */
-export function formatManualEdit({ host, path, kind, from, hunks, why }: ManualEdit): string {
+export function formatManualFileEditDiff({ host, path, kind, from, hunks, why }: ManualFileEditDiff): string {
   const name = `${host}:${escapeInvisibleChars(path)}`
   if (hunks === null || from === null) return `\n${name}: ${escapeInvisibleChars(why ?? 'the file differs')}\n`
   const side = kind === 'foreign' ? kind : from
@@ -24,8 +24,8 @@ export function formatManualEdit({ host, path, kind, from, hunks, why }: ManualE
 }
 
 /**
- * The document has the host's version as the new side. If the other side is the file to be written, the diff is
- * reversed so that it reads like a plan.
+ * In the JSON output, the host's version is the new side of the diff. If the old side is the file that quorate will
+ * write, this swaps the sides so that the diff reads like a plan.
  */
 function reverseHunks(hunks: string): string {
   const withSign = (lines: string, sign: string) => lines.replaceAll(/(?<=^|\n)[-+]/g, sign)

@@ -1,16 +1,16 @@
 /** Formats the packages that hosts are missing, and those that a run installed, for a terminal. */
-import type { PackagesOutcome } from '../../deployment/outcome.ts'
+import type { HostPackageInstallOutcome } from '../../deployment/outcome.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Returns a blank line, a heading and one line per host. Empty if there are none. */
-export function formatPackageOutcomes(outcomes: readonly PackagesOutcome[]): string {
+export function formatPackageInstallOutcomes(outcomes: readonly HostPackageInstallOutcome[]): string {
   if (outcomes.length === 0) return ''
   const width = Math.max(...outcomes.map(({ host }) => host.length))
-  return `\npackages:\n${outcomes.map((entry) => `  ${entry.host.padEnd(width)}  ${describeHostPackages(entry)}\n`).join('')}`
+  return `\npackages:\n${outcomes.map((entry) => `  ${entry.host.padEnd(width)}  ${describeHostPackageInstallState(entry)}\n`).join('')}`
 }
 
 /** For example "missing tinc; --apply installs it before the first step". */
-export function describeHostPackages({ state, packages, off = [] }: PackagesOutcome): string {
+export function describeHostPackageInstallState({ state, packages, off = [] }: HostPackageInstallOutcome): string {
   const names = packages.map(escapeInvisibleChars).join(', ')
   if (state === 'lacking')
     return `missing ${names}; --apply installs ${packages.length === 1 ? 'it' : 'them'} before the first step`

@@ -1,12 +1,12 @@
 /** Lists the network access that a change opens or closes, one line each. */
-import type { ReachabilityRule, ReachabilityDiff } from '../../analysis/reachability.ts'
+import type { AllowedTrafficRule, AllowedTrafficDiff } from '../../analysis/reachability.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Longer lists are shown as a count. */
 const maxNames = 6
 
 /** Empty if nothing opens or closes. */
-export function formatReachabilityChange({ opens, closes }: ReachabilityDiff): string {
+export function formatNetworkReachabilityDiff({ opens, closes }: AllowedTrafficDiff): string {
   return [
     ...opens.map((traffic) => `opens ${formatAllowedTraffic(traffic)}\n`),
     ...closes.map((traffic) => `closes ${formatAllowedTraffic(traffic)}\n`),
@@ -14,7 +14,7 @@ export function formatReachabilityChange({ opens, closes }: ReachabilityDiff): s
 }
 
 /** For example "10.0.1.0/24 → dns1 tcp 53, udp 53". */
-export function formatAllowedTraffic({ from, to, at }: ReachabilityRule): string {
+export function formatAllowedTraffic({ from, to, at }: AllowedTrafficRule): string {
   return `${listOrCount(from, 'sources')} → ${listOrCount(to, 'hosts')} ${listOrCount(at, 'ports')}`
 }
 

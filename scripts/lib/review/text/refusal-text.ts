@@ -1,13 +1,13 @@
 /** Explains why a rollout is refused, for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { acceptAllOutagesHint } from '../../rollout/refusals.ts'
-import type { PlanRefusal } from '../../rollout/rollout.ts'
+import type { RolloutPlanRefusal } from '../../rollout/rollout.ts'
 import { formatHostList } from '../rollout-rows.ts'
 import { noPaint, type Paint } from './paint.ts'
 
 /** A reason that applies to several hosts is shown once. Ends with a newline. */
-export function formatRolloutRefusals(refusals: readonly PlanRefusal[], paint: Paint = noPaint): string {
-  const groups = new Map<string, readonly PlanRefusal[]>()
+export function formatRolloutRefusals(refusals: readonly RolloutPlanRefusal[], paint: Paint = noPaint): string {
+  const groups = new Map<string, readonly RolloutPlanRefusal[]>()
   for (const refusal of refusals) {
     const key = JSON.stringify([refusal.service, refusal.part, refusal.group])
     groups.set(key, [...(groups.get(key) ?? []), refusal])
@@ -17,7 +17,7 @@ export function formatRolloutRefusals(refusals: readonly PlanRefusal[], paint: P
   return [...[...groups.values()].map((group) => formatRefusalGroup(group, paint)), ...last].join('\n')
 }
 
-function formatRefusalGroup(refusals: readonly PlanRefusal[], paint: Paint): string {
+function formatRefusalGroup(refusals: readonly RolloutPlanRefusal[], paint: Paint): string {
   const [first, ...others] = refusals
   if (first === undefined) return ''
   const hosts = [...new Set(others.map((refusal) => refusal.host))].filter((host) => host !== first.host)

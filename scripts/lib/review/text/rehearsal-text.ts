@@ -1,5 +1,5 @@
 /** Formats a rehearsal report for a terminal. */
-import { formatOutageSeconds, type MeasuredFault, type RehearsalReport } from '../../twin/report.ts'
+import { formatOutageSeconds, type MeasuredInjectedFaultImpact, type RehearsalReport } from '../../twin/report.ts'
 import { formatTextTable } from './text-table.ts'
 
 /** `columns` is the available width in characters. */
@@ -17,9 +17,9 @@ export function formatRehearsalReport(report: RehearsalReport, columns: number):
           `${title}: ${lost} of ${asked} requests lost${longestSeconds === 0 ? '' : `, longest outage ${formatOutageSeconds(longestSeconds)} s`}`,
       ),
     ),
-    ...faults.map((fault) => list(formatInjectedFaultTitle(fault), describeFaultImpact(fault))),
+    ...faults.map((fault) => list(formatInjectedFaultTitle(fault), describeInjectedFaultImpact(fault))),
     list('problems', violations),
-    list('ran on', describeNodeImage(report)),
+    list('ran on', describeRehearsalNodeImage(report)),
     list('simulated', standIns),
     list('not rehearsed', notRehearsed),
   ].join('')
@@ -58,17 +58,17 @@ function stepTable({ steps }: RehearsalReport, columns: number): string {
   return formatTextTable(['step', 'host', 'part', 'when', 'predicted', 'measured'], rows, columns)
 }
 
-export function formatInjectedFaultTitle({ name, host, when }: MeasuredFault): string {
+export function formatInjectedFaultTitle({ name, host, when }: MeasuredInjectedFaultImpact): string {
   return `${name}${host === null ? '' : ` (${host})`}, ${when}`
 }
 
-export function describeFaultImpact({
+export function describeInjectedFaultImpact({
   rollout,
   away,
   fewest,
   predicted = [],
   wholeAfterSeconds,
-}: MeasuredFault): readonly string[] {
+}: MeasuredInjectedFaultImpact): readonly string[] {
   return [
     ...(rollout === null ? [] : [`the rollout ${rollout}`]),
     ...away.map(
@@ -89,8 +89,11 @@ function formatMinutesAndSeconds(seconds: number): string {
   return seconds < 60 ? `${Math.round(seconds)} s` : `${Math.floor(seconds / 60)} min ${Math.round(seconds % 60)} s`
 }
 
-/** Empty without a node image, because the list of simulated components then names the test doubles. */
-export function describeNodeImage({ nodeImage }: RehearsalReport): readonly string[] {
+/**
+ * Empty if the nodes did not boot from a Proxmox VE image. The report then lists their test doubles under the simulated
+ * components.
+ */
+export function describeRehearsalNodeImage({ nodeImage }: RehearsalReport): readonly string[] {
   if (nodeImage === undefined) return []
   return [`real Proxmox VE${nodeImage.version === null ? '' : ` ${nodeImage.version}`}, from ${nodeImage.path}`]
 }

@@ -1,8 +1,8 @@
 /** Formats the result of `quorate release` for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { HostRelease, ReleaseOutcome } from '../../deployment/release.ts'
+import type { UnmanagedHostResult, UnmanageHostsOutcome } from '../../deployment/release.ts'
 
-const outcomeLabels: Readonly<Record<HostRelease['outcome'], string>> = {
+const outcomeLabels: Readonly<Record<UnmanagedHostResult['outcome'], string>> = {
   held: 'would be released',
   released: 'released',
   nothing: 'has no quorate files',
@@ -10,7 +10,10 @@ const outcomeLabels: Readonly<Record<HostRelease['outcome'], string>> = {
 }
 
 /** Shows each host with the files that remain on it, then the next steps. `nodes` names the hosts that are nodes. */
-export function formatReleasedHosts({ hosts }: Pick<ReleaseOutcome, 'hosts'>, nodes: readonly string[]): string {
+export function formatHostsReleasedFromManagement(
+  { hosts }: Pick<UnmanageHostsOutcome, 'hosts'>,
+  nodes: readonly string[],
+): string {
   const all = Object.entries(hosts)
   const lines = all.flatMap(([host, { outcome, files, kept }]) => [
     `${host}  ${outcomeLabels[outcome]}${outcome === 'nothing' ? '' : `: ${describeRemainingFiles(files.length)}`}`,

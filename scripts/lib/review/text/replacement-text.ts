@@ -3,14 +3,14 @@
  * old one's guests.
  */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { ReplacementPlan } from '../../deployment/replace-node.ts'
-import type { GuestRescue } from '../../deployment/proxmox-cluster/rescue-guests.ts'
+import type { NodeReplacementPlan } from '../../deployment/replace-node.ts'
+import type { StrandedGuestConfigMove } from '../../deployment/proxmox-cluster/rescue-guests.ts'
 import type { ExitCode } from '../../failure.ts'
 
 /** Builds the --json output. `deployment` is the exit code of the subsequent deployment, or null for a dry run. */
-export function nodeReplacementDocument(
+export function buildNodeReplacementJsonOutput(
   lab: string,
-  { vacancy, guests, queryErrors, without }: ReplacementPlan,
+  { vacancy, guests, queryErrors, without }: NodeReplacementPlan,
   deployment: ExitCode | null,
 ) {
   const { node, place, onlineNodes } = vacancy
@@ -35,7 +35,7 @@ export function nodeReplacementDocument(
   } as const
 }
 
-export function formatNodeReplacement(document: ReturnType<typeof nodeReplacementDocument>): string {
+export function formatNodeReplacementReport(document: ReturnType<typeof buildNodeReplacementJsonOutput>): string {
   const { node, place, living, without, guests, silent, deployment } = document
   const others = living.join(', ')
   const steps = {
@@ -58,7 +58,7 @@ export function formatNodeReplacement(document: ReturnType<typeof nodeReplacemen
 }
 
 /** Tells the user how to recover a guest. The values that come from hosts are restricted to safe characters. */
-function recoveryInstructions({ id, kind, fate, backup, to }: GuestRescue, node: string): string {
+function recoveryInstructions({ id, kind, fate, backup, to }: StrandedGuestConfigMove, node: string): string {
   const program = kind === 'lxc' ? 'pct' : 'qm'
   if (fate.kind === 'whole') return `its disks are not on the old server; on ${node}, run: ${program} start ${id}`
   if (fate.kind === 'copied')

@@ -1,11 +1,11 @@
 /** Formats the status of a lab's requirements for a terminal. */
 import { warningFinding, type Finding } from '../../../../renderers/renderer.ts'
-import type { EvaluatedRequirement } from '../../analysis/evaluate-requirements.ts'
+import type { EvaluatedLabRequirement } from '../../analysis/evaluate-requirements.ts'
 import type { Problem } from '../../definition/problem.ts'
 
 /** One requirement in the output of `check --json`. */
-export interface RequirementReport extends Pick<
-  EvaluatedRequirement,
+export interface AvailabilityRequirementReport extends Pick<
+  EvaluatedLabRequirement,
   'priority' | 'text' | 'check' | 'kept' | 'found'
 > {
   readonly file: string
@@ -13,10 +13,10 @@ export interface RequirementReport extends Pick<
 }
 
 /** Adds the file and line where each requirement is declared. */
-export function buildRequirementReports(
-  evaluated: readonly EvaluatedRequirement[],
+export function buildLabRequirementReports(
+  evaluated: readonly EvaluatedLabRequirement[],
   located: (finding: Finding) => Problem,
-): readonly RequirementReport[] {
+): readonly AvailabilityRequirementReport[] {
   return evaluated.map(({ priority, text, check, kept, found, at }) => {
     const { file, line } = located(warningFinding('requirement', at, found, ''))
     return { priority, text, check, kept, found, file, line }
@@ -27,15 +27,15 @@ export function buildRequirementReports(
  * Shows how many "must" requirements are met, and lists the unmet "could" requirements. Other violations are reported
  * as problems. Empty if there are no requirements.
  */
-export function formatRequirementsStatus(reports: readonly RequirementReport[]): string {
+export function formatLabRequirementsStatus(reports: readonly AvailabilityRequirementReport[]): string {
   if (reports.length === 0) return ''
   const unmetOptional = reports.filter(({ priority, kept }) => priority === 'could' && !kept)
   const lines = unmetOptional.map(({ text, found }) => `  optional, not met: ${text.replace(/\.$/, '')} (${found})\n`)
-  return `requirements: ${formatMustsMet(reports)}\n${lines.join('')}`
+  return `requirements: ${formatMandatoryRequirementsMet(reports)}\n${lines.join('')}`
 }
 
 /** For example "6 of 6 mandatory met". */
-export function formatMustsMet(reports: readonly RequirementReport[]): string {
+export function formatMandatoryRequirementsMet(reports: readonly AvailabilityRequirementReport[]): string {
   const musts = reports.filter(({ priority }) => priority === 'must')
   return `${musts.filter(({ kept }) => kept).length} of ${musts.length} mandatory met`
 }

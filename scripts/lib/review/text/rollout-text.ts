@@ -3,17 +3,22 @@ import type { Id, LabEffect } from '../../../../renderers/renderer.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { estimateRolloutSeconds } from '../../rollout/duration.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
-import type { GroupMargin, RolloutPlan, Rollout, Step } from '../../rollout/rollout.ts'
-import { formatHostList, type LineCountLookup, type RolloutRow, buildRolloutRows } from '../rollout-rows.ts'
+import type { GroupFailureMargin, RolloutPlan, Rollout, Step } from '../../rollout/rollout.ts'
+import {
+  formatHostList,
+  type ChangedLineCountLookup,
+  type RolloutTableRow,
+  buildRolloutTableRows,
+} from '../rollout-rows.ts'
 import { formatRolloutRefusals } from './refusal-text.ts'
-import { condenseRolloutRows } from '../condense-rows.ts'
-import { formatRoundedSeconds, formatStepRanges, formatStepPhrase } from '../step-numbers.ts'
-import { describeEffect, formatEffectsHeadline } from '../headline.ts'
+import { condenseRolloutTableRows } from '../condense-rows.ts'
+import { formatRoundedSeconds, formatStepNumberRanges, formatStepNumbersAsProse } from '../step-numbers.ts'
+import { describeLabChangeEffect, formatLabChangeHeadline } from '../headline.ts'
 import { createPaint, noPaint, type Paint, type TextStyle } from './paint.ts'
 import { formatMargin, formatStepLayout, type StepTable } from './steps-text.ts'
 import { wrapLines } from './wrap-lines.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
-import { describeSshAccessChanges } from './ssh-access-text.ts'
+import { describeRolloutSshAccessChanges } from './ssh-access-text.ts'
 import { pluralize } from '../../plural.ts'
 
 export interface RolloutTextOptions {
@@ -24,7 +29,7 @@ export interface RolloutTextOptions {
   /** Labels of the two revisions, such as "a1b2c3d" and "9e8d7c6". Null if a side has none. */
   readonly from: string | null
   readonly to: string | null
-  readonly lines: LineCountLookup
+  readonly lines: ChangedLineCountLookup
   readonly effects?: readonly LabEffect[]
 }
 
@@ -43,12 +48,12 @@ export function formatRolloutPlan(plan: RolloutPlan, options: RolloutTextOptions
 
 function formatSteps(rollout: Rollout, options: RolloutTextOptions, paint: Paint): string {
   const steps = rollout.waves.flat()
-  const others = `${formatNewGuests(rollout, paint)}${formatManualSteps(rollout, paint)}`
+  const others = `${formatNewGuests(rollout, paint)}${formatManualTasksAfterRollout(rollout, paint)}`
   const lead = (options.effects ?? []).length === 0 ? 'nothing to roll out: ' : ''
   if (steps.length === 0) return others === '' ? `${lead}no files change on any host\n` : others
   return [
     formatHeader(rollout, options, paint),
-    formatStepLayout(buildStepTable(rollout, options.lines), options.columns, paint),
+    formatStepLayout(buildRolloutStepTable(rollout, options.lines), options.columns, paint),
     formatRolloutNotes(rollout, paint),
   ].join('\n')
 }
@@ -60,7 +65,7 @@ function formatSteps(rollout: Rollout, options: RolloutTextOptions, paint: Paint
 export function formatRolloutNotes(rollout: Rollout, paint: Paint = noPaint): string {
   const steps = rollout.waves.flat()
   const safe = steps.length === 0 ? '' : `${formatSafety(steps, paint)}\n`
-  return `${formatPackages(rollout)}${safe}${formatNewGuests(rollout, paint)}${formatManualSteps(rollout, paint)}`
+  return `${formatPackages(rollout)}${safe}${formatNewGuests(rollout, paint)}${formatManualTasksAfterRollout(rollout, paint)}`
 }
 
 /** One line per set of packages, with the hosts that newly need it. */
@@ -84,7 +89,7 @@ function formatNewGuests({ makes: all = [], waves }: Rollout, paint: Paint): str
 }
 
 /** Lists what the operator has to do after the rollout. */
-export function formatManualSteps({ byHand: all = [] }: Rollout, paint: Paint = noPaint): string {
+export function formatManualTasksAfterRollout({ byHand: all = [] }: Rollout, paint: Paint = noPaint): string {
   return all
     .map(
       ({ service, why, manual }) =>
@@ -97,12 +102,12 @@ function formatHeader(rollout: Rollout, { from, to, columns }: RolloutTextOption
   const sides =
     to === null ? '' : `   ${from === null ? '' : `${sanitizeForDisplay(from)} → `}${sanitizeForDisplay(to)}`
   const title = `rollout ${rollout.digest.slice(0, 8)}${sides}`
-  const counts = formatRolloutCounts(rollout)
+  const counts = formatRolloutSizeSummary(rollout)
   return `${paint('bold', title)}${`${title}   ${counts}`.length <= columns ? '   ' : '\n'}${counts}\n`
 }
 
 /** For example "3 hosts, 5 files, 5 steps in 4 waves, about 56 s". */
-export function formatRolloutCounts({ waves }: Rollout): string {
+export function formatRolloutSizeSummary({ waves }: Rollout): string {
   const steps = waves.flat()
   const writes = steps.flatMap((step) => step.writes)
   const files = writes.reduce((sum, write) => sum + write.changes.length, 0)
@@ -115,8 +120,8 @@ export function formatRolloutCounts({ waves }: Rollout): string {
 }
 
 /** The table has six fixed columns, plus one for each affected quorum. Each cell is a list of lines. */
-export function buildStepTable(rollout: Rollout, lines: LineCountLookup): StepTable {
-  const rows = condenseRolloutRows(buildRolloutRows(rollout, lines))
+export function buildRolloutStepTable(rollout: Rollout, lines: ChangedLineCountLookup): StepTable {
+  const rows = condenseRolloutTableRows(buildRolloutTableRows(rollout, lines))
   const quorums = quorumTotals(rollout)
   const heads = [
     'step',
@@ -134,7 +139,7 @@ export function buildStepTable(rollout: Rollout, lines: LineCountLookup): StepTa
     heads,
     sources: rows,
     rows: rows.map((row) => [
-      [formatStepRanges(row.steps.map((step) => step.id))],
+      [formatStepNumberRanges(row.steps.map((step) => step.id))],
       [formatHostList(row.hosts)],
       truncateChanges(row.changes),
       row.acts.length === 0 ? ['–'] : row.acts,
@@ -165,7 +170,7 @@ function quorumTotals(
 }
 
 /** `varies` is true if the quorum's minimum differs between steps. */
-function formatVotes(row: RolloutRow, id: Id, total: number, varies: boolean): string {
+function formatVotes(row: RolloutTableRow, id: Id, total: number, varies: boolean): string {
   const margin = row.steps[0]?.groups.find((entry) => entry.group === id)
   if (margin === undefined) return String(total)
   const needs = varies ? `, needs ${margin.needs}` : ''
@@ -189,7 +194,7 @@ function formatSafety(steps: readonly Step[], paint: Paint): string {
     ...lines,
     ...reasons,
     ...more,
-    ...describeSshAccessChanges(steps),
+    ...describeRolloutSshAccessChanges(steps),
     ...describeIrreversibleSteps(steps).map((line) => paint('yellow', line)),
   ].join('\n')
 }
@@ -207,29 +212,38 @@ function listOrderReasons(steps: readonly Step[]): readonly string[] {
 }
 
 /** Warns about steps during which one more failure would take a group below its minimum. */
-function formatZeroMarginWarning(margins: readonly (GroupMargin & { readonly id: number })[]): string {
+function formatZeroMarginWarning(margins: readonly (GroupFailureMargin & { readonly id: number })[]): string {
   const zeroMargin = margins.filter((margin) => margin.margin === 0)
   const quorum = zeroMargin.filter((margin) => margin.kind === 'quorum').map((margin) => margin.id)
   const pools = zeroMargin.filter((margin) => margin.kind === 'pool' && !isRollingPool(margin))
   const names = [...new Set(pools.map((margin) => margin.group))].toSorted()
   return [
     ...(quorum.length > 0
-      ? [` During ${formatStepPhrase(quorum)}, the cluster loses quorum if one more vote is lost.`]
+      ? [` During ${formatStepNumbersAsProse(quorum)}, the cluster loses quorum if one more vote is lost.`]
       : []),
     ...(pools.length > 0
       ? [
-          `\nDuring ${formatStepPhrase(pools.map((margin) => margin.id))}, one more failure would take ${names.join(', ')} below the minimum.`,
+          `\nDuring ${formatStepNumbersAsProse(pools.map((margin) => margin.id))}, one more failure would take ${names.join(', ')} below the minimum.`,
         ]
       : []),
   ].join('')
 }
 
-/** A pool that exists only to change its members one at a time never has a margin, so it needs no warning. */
-function isRollingPool({ before, needs }: GroupMargin): boolean {
+/**
+ * Whether the group exists only so that its members are changed one at a time. Such a group never tolerates a further
+ * failure, so a warning would be noise.
+ */
+function isRollingPool({ before, needs }: GroupFailureMargin): boolean {
   return needs === 0 || (before > 2 && needs === before - 1)
 }
 
-function formatAcceptedOutage({ id, group, before, during, needs }: GroupMargin & { readonly id: number }): string {
+function formatAcceptedOutage({
+  id,
+  group,
+  before,
+  during,
+  needs,
+}: GroupFailureMargin & { readonly id: number }): string {
   return `NOT safe (outage accepted): step ${id} reduces ${group} from ${before} to ${during} (needs ${needs}).`
 }
 
@@ -239,7 +253,7 @@ function describeIrreversibleSteps(steps: readonly Step[]): readonly string[] {
   const all = steps.flatMap((step) => listIrreversibleChanges([step]).map((what) => ({ id: step.id, what })))
   const lines = [...groupByKey(all, ({ what }) => what)].map(
     ([what, entries]) =>
-      `A rollback of ${formatStepPhrase(entries.map(({ id }) => id))} cannot undo ${sanitizeForDisplay(what)}.`,
+      `A rollback of ${formatStepNumbersAsProse(entries.map(({ id }) => id))} cannot undo ${sanitizeForDisplay(what)}.`,
   )
   const more = lines.length - maxIrreversibleLines
   return more > 0
@@ -254,11 +268,11 @@ function formatChangeEffects(all: readonly LabEffect[], rollout: Rollout, paint:
   if (all.length === 0) return ''
   const effects = mergeInterruptions(all)
   const lines = effects.slice(0, maxEffectLines).map((effect) => {
-    const text = `${effect.severity === 'info' ? '-' : '!'} ${sanitizeForDisplay(describeEffect(effect))}`
+    const text = `${effect.severity === 'info' ? '-' : '!'} ${sanitizeForDisplay(describeLabChangeEffect(effect))}`
     return `  ${paint(effectStyle(effect), text)}`
   })
   const more = effects.length > maxEffectLines ? [`  … and ${effects.length - maxEffectLines} more (see --json)`] : []
-  return [paint('bold', formatEffectsHeadline(all, rollout)), ...lines, ...more, '', ''].join('\n')
+  return [paint('bold', formatLabChangeHeadline(all, rollout)), ...lines, ...more, '', ''].join('\n')
 }
 
 /** Services that are interrupted equally long share a line. The steps below name their hosts. */

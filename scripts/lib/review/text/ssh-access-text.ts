@@ -2,21 +2,21 @@
  * Describes the steps of a rollout that affect the deployer's SSH access: which step, which endpoint, and how it is
  * confirmed.
  */
-import { formatEndpoints } from '../../bundle/ssh-endpoint.ts'
+import { formatSshEndpoints } from '../../bundle/ssh-endpoint.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { SshAccessChange } from '../../rollout/safety/ssh-access.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import { formatStepPhrase } from '../step-numbers.ts'
+import { formatStepNumbersAsProse } from '../step-numbers.ts'
 
 const headline = "these steps affect quorate's SSH access, so each is confirmed over a new connection:"
 
 const maxLines = 12
-/** If more hosts keep their endpoints unchanged, they are summarized in one line. */
+/** If more than this many hosts keep their SSH endpoints, one line summarizes them. */
 const maxUnchangedHosts = 4
 
 /** One line per host, saying how its SSH access changes. Empty if no step affects SSH access. */
-export function describeSshAccessChanges(steps: readonly Step[]): readonly string[] {
+export function describeRolloutSshAccessChanges(steps: readonly Step[]): readonly string[] {
   const all = steps.flatMap(({ id, ways }) => ways.map((way) => ({ id, way })))
   const unchangedHosts = new Set(all.map(({ way }) => way.host))
   for (const { way } of all) if (way.opens.length > 0 || way.closes.length > 0) unchangedHosts.delete(way.host)
@@ -29,7 +29,7 @@ export function describeSshAccessChanges(steps: readonly Step[]): readonly strin
         : describeAccess(way),
   }))
   const lines = [...groupByKey(entries, ({ text }) => text)].map(
-    ([text, group]) => `  ${formatStepPhrase(group.map(({ id }) => id))}: ${text}`,
+    ([text, group]) => `  ${formatStepNumbersAsProse(group.map(({ id }) => id))}: ${text}`,
   )
   const more = lines.length > maxLines ? [`  … and ${lines.length - maxLines} more (see --json)`] : []
   return lines.length === 0 ? [] : [headline, ...lines.slice(0, maxLines), ...more]
@@ -39,9 +39,9 @@ function describeAccess({ host, keeps, opens, closes, carriers }: SshAccessChang
   const over = carriers.map(({ net, interface: name }) => (name === null ? net : `${name} (${net})`))
   const swaps = keeps.length === 0
   const clauses = [
-    `${host} at ${formatEndpoints(swaps ? closes : keeps)}${over.length > 0 ? ` over ${over.join(', ')}` : ''}`,
-    ...(opens.length > 0 ? [`afterwards ${swaps ? 'only' : 'also'} at ${formatEndpoints(opens)}`] : []),
-    ...(closes.length > 0 && !swaps ? [`no longer at ${formatEndpoints(closes)}`] : []),
+    `${host} at ${formatSshEndpoints(swaps ? closes : keeps)}${over.length > 0 ? ` over ${over.join(', ')}` : ''}`,
+    ...(opens.length > 0 ? [`afterwards ${swaps ? 'only' : 'also'} at ${formatSshEndpoints(opens)}`] : []),
+    ...(closes.length > 0 && !swaps ? [`no longer at ${formatSshEndpoints(closes)}`] : []),
   ]
   return sanitizeForDisplay(clauses.join('; '))
 }

@@ -1,7 +1,7 @@
 /** Lays out the steps of a rollout for a terminal: as a table if that fits without wrapping, and otherwise as a list. */
-import type { GroupMargin } from '../../rollout/rollout.ts'
-import { formatHostList, nonBreakingSpace, type RolloutRow } from '../rollout-rows.ts'
-import { formatStepRanges } from '../step-numbers.ts'
+import type { GroupFailureMargin } from '../../rollout/rollout.ts'
+import { formatHostList, nonBreakingSpace, type RolloutTableRow } from '../rollout-rows.ts'
+import { formatStepNumberRanges } from '../step-numbers.ts'
 import type { Paint, TextStyle } from './paint.ts'
 import { formatTextTable } from './text-table.ts'
 import { visibleWidth, wrapLine } from './wrap-lines.ts'
@@ -11,7 +11,7 @@ export interface StepTable {
   /** Each cell is a list of lines. The columns are step, host, changes, actions, interrupts, time, and the quorums. */
   readonly rows: readonly (readonly (readonly string[])[])[]
   /** The steps behind each row. */
-  readonly sources: readonly RolloutRow[]
+  readonly sources: readonly RolloutTableRow[]
 }
 
 const changesColumn = 2
@@ -45,7 +45,7 @@ function votesStyle(text: string): TextStyle | null {
 
 /** Omits empty fields, and quorums that keep all their votes. */
 function formatListItem(
-  { steps, part, hosts, acts, interrupts }: RolloutRow,
+  { steps, part, hosts, acts, interrupts }: RolloutTableRow,
   cells: StepTable['rows'][number],
   columns: number,
   paint: Paint,
@@ -55,7 +55,7 @@ function formatListItem(
       const start = paint('dim', `  ${index === 0 ? label : ''}`.padEnd(labelWidth))
       return wrapLine(`${start}${value}`, columns, labelWidth + 2)
     })
-  const numbers = `${steps.length === 1 ? 'step' : 'steps'} ${formatStepRanges(steps.map(({ id }) => id))}`
+  const numbers = `${steps.length === 1 ? 'step' : 'steps'} ${formatStepNumberRanges(steps.map(({ id }) => id))}`
   const time = cells[timeColumn]?.join('').replace(' ', nonBreakingSpace)
   const votes = (steps[0]?.groups ?? []).filter(({ kind, before, during }) => kind === 'quorum' && during < before)
   const lines = [
@@ -71,6 +71,6 @@ function formatListItem(
   return `${lines.join('\n').replaceAll(nonBreakingSpace, ' ')}\n`
 }
 
-function formatLostVotes({ group, before, during, needs, margin }: GroupMargin): string {
+function formatLostVotes({ group, before, during, needs, margin }: GroupFailureMargin): string {
   return `${group} (needs ${needs}): ${before} → ${during}   ${formatMargin(margin)}`
 }

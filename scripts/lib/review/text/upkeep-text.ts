@@ -2,10 +2,10 @@
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { PackageUpdate } from '../../deployment/upkeep/pending-updates.ts'
 import type { HostUpdatePlan } from '../../deployment/upkeep/plan-updates.ts'
-import type { UpkeepOutcome } from '../../deployment/upkeep/rolling-update.ts'
+import type { RollingUpdateOutcome } from '../../deployment/upkeep/rolling-update.ts'
 import { pluralize } from '../../plural.ts'
 
-export function formatUpkeepOutcome({ hosts, failure }: UpkeepOutcome): string {
+export function formatHostUpdateRunOutcome({ hosts, failure }: RollingUpdateOutcome): string {
   const width = Math.max(0, ...hosts.map(({ host }) => host.length))
   const firstHostByPackages = new Map<string, string>()
   const lines = hosts.flatMap((update) => {
@@ -17,7 +17,7 @@ export function formatUpkeepOutcome({ hosts, failure }: UpkeepOutcome): string {
       ...formatHostUpdateNotes(update),
     ]
     return [
-      `${update.host.padEnd(width)}  ${summarizeHostUpdate(update)}`,
+      `${update.host.padEnd(width)}  ${summarizeHostPackageUpdate(update)}`,
       ...details.map((line) => `${' '.repeat(width)}    ${line}`),
     ]
   })
@@ -30,7 +30,7 @@ export function formatUpkeepOutcome({ hosts, failure }: UpkeepOutcome): string {
   return [...lines, ...end, ''].map(sanitizeForDisplay).join('\n')
 }
 
-export function summarizeHostUpdate({ state, packages, seconds, held = [] }: HostUpdatePlan): string {
+export function summarizeHostPackageUpdate({ state, packages, seconds, held = [] }: HostUpdatePlan): string {
   const security = packages.filter((update) => update.security).length
   const count =
     packages.length === 0 ? [] : [`${pluralize(packages.length, 'package')}, ${pluralize(security, 'security update')}`]

@@ -1,32 +1,39 @@
 /** Searches for another order of steps if the default order is unsafe, by postponing steps that cannot run yet. */
 import type { Group, Id } from '../../../../renderers/renderer.ts'
 import { groupsAffectedByStep } from '../safety/claims.ts'
-import type { DraftStep } from '../steps/draft.ts'
-import type { PlannerOptions } from '../planner-options.ts'
-import type { StepPrecedence } from './precedence.ts'
-import { type GroupDemand, isEstablishedGroup, computePlannedProgress } from '../safety/progress.ts'
-import { guestsLosingAddress, guestsWithChangedAddress } from '../safety/stale-members.ts'
-import { allGroupIds, type PlannerModel } from '../planner-model.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+import type { RolloutPlannerOptions } from '../planner-options.ts'
+import type { StepOrderingRules } from './precedence.ts'
+import {
+  type GroupCapacityAndMinimum,
+  wasGroupWorkingBeforeRollout,
+  computeGroupStateMidRollout,
+} from '../safety/progress.ts'
+import { guestsLosingIpInStep, guestsWithChangedIpAddress } from '../safety/stale-members.ts'
+import { allAvailabilityGroupIds, type RolloutPlannerModel } from '../planner-model.ts'
 
 /**
- * The limit on sets of completed steps that are explored per rule set. It exceeds the 512 sets that nine steps have.
+ * The search explores at most this many sets of completed steps for each set of ordering rules. Nine steps have 512
+ * such sets, so they are searched fully.
  */
 const maxSearchStates = 1000
 
 /** Whether `draft` may run next. `pending` includes `draft` itself. */
-type MayBeNext = (draft: DraftStep, pending: ReadonlySet<DraftStep>) => boolean
+type MayBeNext = (draft: DraftRolloutStep, pending: ReadonlySet<DraftRolloutStep>) => boolean
 
 /**
- * Returns the given order if it is safe, otherwise the closest safe order found, or null if none is found. It first
- * tries orders that keep every rule, then those that ignore the order within a part, and last those that put a riskier
- * layer before a cheaper one. A step never runs before new steps that it depends on.
+ * Returns the given order if it is safe, otherwise the closest safe order, or null if none is found. A step never runs
+ * before new steps that it depends on. The search tries, in turn:
+ * 1. orders that keep every rule
+ * 2. orders that ignore the sequence within a part
+ * 3. orders that put a riskier layer before a safer one
  */
 export function findSafeStepOrder(
-  model: PlannerModel,
-  drafts: readonly DraftStep[],
-  precedence: StepPrecedence,
-  options: PlannerOptions,
-): readonly DraftStep[] | null {
+  model: RolloutPlannerModel,
+  drafts: readonly DraftRolloutStep[],
+  precedence: StepOrderingRules,
+  options: RolloutPlannerOptions,
+): readonly DraftRolloutStep[] | null {
   const safety = createSafetyCheck(model, drafts, options)
   if (drafts.every((draft, index) => safety.isSafe(draft, drafts.slice(0, index)))) return drafts
   const { physical: byDependency, strictFirst } = orderingRules(precedence)
@@ -40,8 +47,8 @@ export function findSafeStepOrder(
   return leastStrict
 }
 
-function orderingRules({ batches, waitsFor, dependsOn, compare }: StepPrecedence) {
-  const hasPending = (drafts: readonly DraftStep[], pending: ReadonlySet<DraftStep>) =>
+function orderingRules({ batches, waitsFor, dependsOn, compare }: StepOrderingRules) {
+  const hasPending = (drafts: readonly DraftRolloutStep[], pending: ReadonlySet<DraftRolloutStep>) =>
     drafts.some((draft) => pending.has(draft))
   const batchByStep = new Map(batches.flatMap((batch) => batch.drafts.map((draft) => [draft, batch] as const)))
   const predecessors = new Map(batches.map((batch) => [batch, batches.filter((other) => waitsFor(batch, other))]))
@@ -66,19 +73,19 @@ function orderingRules({ batches, waitsFor, dependsOn, compare }: StepPrecedence
 }
 
 /**
- * Depth-first search. Each set of completed steps is visited once, because what can follow does not depend on their
- * order. A safe step that changes no group's demands is never postponed. A branch is abandoned if a step would stay
- * unsafe whatever else runs.
+ * Depth-first search. Each set of completed steps is visited once, because the order in which they ran does not affect
+ * the remaining steps. A safe step is never postponed if it leaves every group's requirements unchanged. A branch is
+ * abandoned if a step would stay unsafe whatever else runs.
  */
 function searchOrder(
-  drafts: readonly DraftStep[],
+  drafts: readonly DraftRolloutStep[],
   mayBeNext: MayBeNext,
   safety: SafetyCheck,
-): readonly DraftStep[] | null {
+): readonly DraftRolloutStep[] | null {
   const ids = new Map(drafts.map((draft, index) => [draft, index]))
   const visited = new Set<string>()
   let remainingTries = maxSearchStates
-  const continueFrom = (done: readonly DraftStep[]): readonly DraftStep[] | null => {
+  const continueFrom = (done: readonly DraftRolloutStep[]): readonly DraftRolloutStep[] | null => {
     const set = new Set(done)
     const pending = new Set(drafts.filter((draft) => !set.has(draft)))
     const key = [...pending].map((draft) => ids.get(draft)).join()
@@ -101,22 +108,22 @@ function searchOrder(
 }
 
 interface SafetyCheck {
-  isSafe(draft: DraftStep, done: readonly DraftStep[]): boolean
+  isSafe(draft: DraftRolloutStep, done: readonly DraftRolloutStep[]): boolean
   /** The groups that a step would take below their minimum if it ran after `done`. */
-  brokenGroupsAfter(done: ReadonlySet<DraftStep>): (draft: DraftStep) => readonly Id[]
+  brokenGroupsAfter(done: ReadonlySet<DraftRolloutStep>): (draft: DraftRolloutStep) => readonly Id[]
   /** The groups whose members or demands the step changes. */
-  changedGroups(draft: DraftStep): readonly Id[]
+  changedGroups(draft: DraftRolloutStep): readonly Id[]
   /** Whether a broken group stays broken because no other pending step changes it. */
-  staysUnsafe(draft: DraftStep, broken: readonly Id[], pending: ReadonlySet<DraftStep>): boolean
+  staysUnsafe(draft: DraftRolloutStep, broken: readonly Id[], pending: ReadonlySet<DraftRolloutStep>): boolean
 }
 
 function createSafetyCheck(
-  model: PlannerModel,
-  drafts: readonly DraftStep[],
-  { acceptOutage = [] }: PlannerOptions,
+  model: RolloutPlannerModel,
+  drafts: readonly DraftRolloutStep[],
+  { acceptOutage = [] }: RolloutPlannerOptions,
 ): SafetyCheck {
-  const protectedGroups = allGroupIds(model).filter(
-    (group) => isEstablishedGroup(model, group) && !acceptOutage.includes(group),
+  const protectedGroups = allAvailabilityGroupIds(model).filter(
+    (group) => wasGroupWorkingBeforeRollout(model, group) && !acceptOutage.includes(group),
   )
   const touched = new Map(
     drafts.map((draft) => [
@@ -125,23 +132,23 @@ function createSafetyCheck(
     ]),
   )
   const changingByGroup = new Map(protectedGroups.map((group) => [group, changingMembers(model, group)]))
-  const isMoved = (group: Id, { own: ownMembers }: DraftStep) =>
+  const isMoved = (group: Id, { own: ownMembers }: DraftRolloutStep) =>
     ownMembers.some((id) => changingByGroup.get(group)?.has(id))
   const changing = protectedGroups.filter((group) => changingByGroup.get(group)?.size !== 0)
   const moved = new Map(drafts.map((draft) => [draft, changing.filter((group) => isMoved(group, draft))]))
   // A guest's members go down when it loses its old address, and come back when its files are updated.
-  const guests = guestsWithChangedAddress(model, drafts)
-  const readdressed = (draft: DraftStep) => {
-    const hosts = [...guestsLosingAddress(draft), ...draft.writes.map(({ host }) => host)].filter((host) =>
+  const guests = guestsWithChangedIpAddress(model, drafts)
+  const readdressed = (draft: DraftRolloutStep) => {
+    const hosts = [...guestsLosingIpInStep(draft), ...draft.writes.map(({ host }) => host)].filter((host) =>
       guests.has(host),
     )
     const hasMember = (group: Id) => model.before.groups.get(group)?.members.some(({ host }) => hosts.includes(host))
     return hosts.length === 0 ? [] : protectedGroups.filter(hasMember)
   }
-  const changedGroups = (draft: DraftStep) => [...(moved.get(draft) ?? []), ...readdressed(draft)]
-  const brokenGroupsAfter = (done: ReadonlySet<DraftStep>) => {
-    const now = computePlannedProgress(model, drafts, done)
-    return (draft: DraftStep) =>
+  const changedGroups = (draft: DraftRolloutStep) => [...(moved.get(draft) ?? []), ...readdressed(draft)]
+  const brokenGroupsAfter = (done: ReadonlySet<DraftRolloutStep>) => {
+    const now = computeGroupStateMidRollout(model, drafts, done)
+    return (draft: DraftRolloutStep) =>
       (touched.get(draft) ?? []).filter((group) =>
         now.demands(group, draft).some((demand) => fallsBelowMinimum(demand, draft)),
       )
@@ -155,16 +162,16 @@ function createSafetyCheck(
   }
 }
 
-function fallsBelowMinimum({ available, needs }: GroupDemand, draft: DraftStep): boolean {
+function fallsBelowMinimum({ available, needs }: GroupCapacityAndMinimum, draft: DraftRolloutStep): boolean {
   const remaining = [...available].filter(([id]) => !draft.away.has(id))
   return remaining.reduce((sum, [, weight]) => sum + weight, 0) < needs
 }
 
 /**
- * The members whose steps change what a group has or needs: those that are added or removed, or all if the group's
- * definition changes.
+ * Returns the members whose steps change a group's size or minimum. These are the added and removed members, or all
+ * members if the group's definition changes.
  */
-function changingMembers({ before, after }: PlannerModel, group: Id): ReadonlySet<Id> {
+function changingMembers({ before, after }: RolloutPlannerModel, group: Id): ReadonlySet<Id> {
   const [old, next] = [before.groups.get(group), after.groups.get(group)]
   const votes = (side: Group | undefined) => side?.members.map((member) => [member.id, member.votes])
   const isSame = old?.minimum === next?.minimum && JSON.stringify(votes(old)) === JSON.stringify(votes(next))

@@ -2,30 +2,30 @@
  * A guest gets a new address in this order: its NIC, then its own files, then the files on other hosts that refer to
  * the address.
  */
-import { findSocketReferences } from '../address-references.ts'
-import type { StepClaims } from '../safety/claims.ts'
-import type { DraftStep } from '../steps/draft.ts'
-import type { PlannerModel } from '../planner-model.ts'
+import { findContentsMentioningIpOrSocket } from '../address-references.ts'
+import type { StepResourceLocks } from '../safety/claims.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+import type { RolloutPlannerModel } from '../planner-model.ts'
 
 /** The steps involved in changing one guest's addresses. */
-export interface GuestReaddressSteps {
+export interface GuestIpChangeSteps {
   readonly guest: string
-  readonly nic: DraftStep
+  readonly nic: DraftRolloutStep
   /** Steps that write to the guest. */
-  readonly onGuest: ReadonlySet<DraftStep>
+  readonly onGuest: ReadonlySet<DraftRolloutStep>
   /** Steps that write a file, on any host, that refers to a new address. */
-  readonly referring: ReadonlySet<DraftStep>
+  readonly referring: ReadonlySet<DraftRolloutStep>
 }
 
-export function findGuestReaddressSteps(
-  { after }: PlannerModel,
-  drafts: readonly DraftStep[],
-): readonly GuestReaddressSteps[] {
+export function findGuestIpChangeSteps(
+  { after }: RolloutPlannerModel,
+  drafts: readonly DraftRolloutStep[],
+): readonly GuestIpChangeSteps[] {
   return drafts.flatMap((nic) =>
     nic.readdresses.flatMap(({ guest, gains }) => {
       if (gains.length === 0) return []
-      const contents = findSocketReferences(after.rendering, gains)
-      const isReferring = ({ writes }: DraftStep) =>
+      const contents = findContentsMentioningIpOrSocket(after.rendering, gains)
+      const isReferring = ({ writes }: DraftRolloutStep) =>
         writes.some(({ changes }) => changes.some(({ contentAfter }) => contents.has(contentAfter ?? '')))
       const onGuest = new Set(drafts.filter(({ writes }) => writes.some(({ host }) => host === guest)))
       return { guest, nic, onGuest, referring: new Set(drafts.filter((draft) => draft !== nic && isReferring(draft))) }
@@ -34,22 +34,22 @@ export function findGuestReaddressSteps(
 }
 
 /**
- * Whether `steps` write to a guest whose NIC `others` change. A service cannot bind an address that its host does not
- * have yet.
+ * Whether `steps` write to a guest while `others` change that guest's NIC. The NIC must come first, because a service
+ * cannot bind an address that its host does not have yet.
  */
-export function needsNewGuestAddress(
-  all: readonly GuestReaddressSteps[],
-  steps: readonly DraftStep[],
-  others: readonly DraftStep[],
+export function mustWaitForGuestNicChange(
+  all: readonly GuestIpChangeSteps[],
+  steps: readonly DraftRolloutStep[],
+  others: readonly DraftRolloutStep[],
 ): boolean {
   return all.some(({ nic, onGuest }) => others.includes(nic) && steps.some((step) => onGuest.has(step)))
 }
 
 /** Whether `steps` point other hosts at an address that `others` bring up, on the NIC or in a service of the guest. */
-export function refersToNewGuestAddress(
-  all: readonly GuestReaddressSteps[],
-  steps: readonly DraftStep[],
-  others: readonly DraftStep[],
+export function mustWaitForReferencedGuestIp(
+  all: readonly GuestIpChangeSteps[],
+  steps: readonly DraftRolloutStep[],
+  others: readonly DraftRolloutStep[],
 ): boolean {
   return all.some(({ nic, onGuest, referring }) => {
     if (!steps.some((step) => referring.has(step)) || steps.some((step) => onGuest.has(step))) return false
@@ -57,8 +57,13 @@ export function refersToNewGuestAddress(
   })
 }
 
-/** Keeps the three kinds of steps in separate waves. */
-export function guestReaddressClaims(draft: DraftStep, all: readonly GuestReaddressSteps[]): StepClaims {
+/**
+ * Puts the steps for the NIC, for the guest's own files and for files that refer to the new address in separate waves.
+ */
+export function guestIpChangeOrderingLocks(
+  draft: DraftRolloutStep,
+  all: readonly GuestIpChangeSteps[],
+): StepResourceLocks {
   return new Map(
     all.flatMap(({ guest, nic, onGuest, referring }) => {
       const mode = draft === nic ? 'NIC' : onGuest.has(draft) ? 'own files' : referring.has(draft) ? 'named' : null

@@ -3,35 +3,43 @@
  * that is not up yet.
  */
 import type { Group, Id } from '../../../../renderers/renderer.ts'
-import type { StepClaims } from '../safety/claims.ts'
-import type { DraftStep } from '../steps/draft.ts'
-import { groupVirtualIps, findAddressReferences } from '../address-references.ts'
-import type { PlannerModel } from '../planner-model.ts'
+import type { StepResourceLocks } from '../safety/claims.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+import { virtualIpsOfAvailabilityGroup, findContentsMentioningIps } from '../address-references.ts'
+import type { RolloutPlannerModel } from '../planner-model.ts'
 
 /** The steps involved when a group gets a new address. */
-export interface NewVipSteps {
+export interface NewVirtualIpRolloutSteps {
   readonly group: Id
   /** Steps that change the members which will have the address. */
-  readonly providing: ReadonlySet<DraftStep>
+  readonly providing: ReadonlySet<DraftRolloutStep>
   /** Steps of other members that write a file referring to the address. */
-  readonly referring: ReadonlySet<DraftStep>
+  readonly referring: ReadonlySet<DraftRolloutStep>
 }
 
 /**
  * Covers only groups that already existed, because a new lab has no clients yet. A service that itself listens on the
  * address does not wait.
  */
-export function findNewVipSteps(model: PlannerModel, drafts: readonly DraftStep[]): readonly NewVipSteps[] {
+export function findNewVirtualIpRolloutSteps(
+  model: RolloutPlannerModel,
+  drafts: readonly DraftRolloutStep[],
+): readonly NewVirtualIpRolloutSteps[] {
   return [...model.after.groups.values()].flatMap((group) => {
     const old = model.before.groups.get(group.id)
     const addresses =
-      old === undefined ? [] : groupVirtualIps(group).filter((address) => !groupVirtualIps(old).includes(address))
+      old === undefined
+        ? []
+        : virtualIpsOfAvailabilityGroup(group).filter(
+            (address) => !virtualIpsOfAvailabilityGroup(old).includes(address),
+          )
     if (addresses.length === 0) return []
     const holders = new Set(group.members.map(({ id }) => id))
-    const contents = findAddressReferences(model.after.rendering, addresses)
+    const contents = findContentsMentioningIps(model.after.rendering, addresses)
     const listening = listeningMembers(model, addresses)
-    const isOther = ({ own: ownMembers }: DraftStep) => !ownMembers.some((id) => holders.has(id) || listening.has(id))
-    const refersToVip = ({ writes }: DraftStep) =>
+    const isOther = ({ own: ownMembers }: DraftRolloutStep) =>
+      !ownMembers.some((id) => holders.has(id) || listening.has(id))
+    const refersToVip = ({ writes }: DraftRolloutStep) =>
       writes.some(({ changes }) => changes.some(({ contentAfter }) => contents.has(contentAfter ?? '')))
     return {
       group: group.id,
@@ -41,8 +49,14 @@ export function findNewVipSteps(model: PlannerModel, drafts: readonly DraftStep[
   })
 }
 
-/** Keeps providing and referring steps in separate waves, even if their hosts are otherwise unrelated. */
-export function newVipClaims(draft: DraftStep, all: readonly NewVipSteps[]): StepClaims {
+/**
+ * Keeps the steps that bring up a virtual IP and the steps that refer to it in separate waves, even if their hosts are
+ * otherwise unrelated.
+ */
+export function newVirtualIpOrderingLocks(
+  draft: DraftRolloutStep,
+  all: readonly NewVirtualIpRolloutSteps[],
+): StepResourceLocks {
   return new Map(
     all.flatMap(({ group, providing, referring }) => {
       const mode = providing.has(draft) ? 'held' : referring.has(draft) ? 'named' : null
@@ -52,7 +66,7 @@ export function newVipClaims(draft: DraftStep, all: readonly NewVipSteps[]): Ste
 }
 
 /** The members of groups that offer a port on one of the addresses. */
-function listeningMembers({ after }: PlannerModel, addresses: readonly string[]): ReadonlySet<Id> {
+function listeningMembers({ after }: RolloutPlannerModel, addresses: readonly string[]): ReadonlySet<Id> {
   const isListening = ({ offers = [] }: Group) =>
     offers.some((offer) => offer.kind === 'port' && addresses.includes(offer.address))
   return new Set([...after.groups.values()].filter(isListening).flatMap(({ members }) => members.map(({ id }) => id)))

@@ -3,36 +3,37 @@
  * separate run.
  */
 import type { Id, PerHost } from '../../../../renderers/renderer.ts'
-import { compareCodeUnits } from '../../bundle/canonical.ts'
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
-import { computeHostCells } from './cells.ts'
+import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { computeIndependentHostCells } from './cells.ts'
 import { groupByKey } from '../group-by-key.ts'
 import type { Step } from '../rollout.ts'
-import type { StepStrand } from './strands.ts'
-import { type PlannerModel, buildPlannerModel } from '../planner-model.ts'
+import type { IndependentStepSequence } from './strands.ts'
+import { type RolloutPlannerModel, buildRolloutPlannerModel } from '../planner-model.ts'
 
 /**
- * Returns the hosts of both sides by cell, sorted. A cell is named after its first host. All hosts that a strand writes
- * to, interrupts or probes are in one cell, as are a host and its jump hosts.
+ * Returns the old and new hosts by cell (a set of hosts that can be deployed on its own), sorted. A cell is named after
+ * its first host. It contains every host that a chain of dependent steps writes to, interrupts or probes, and the jump
+ * hosts of those hosts.
  */
-export function partitionHostsIntoCells(
-  before: PerHost<Bundle>,
-  after: Rendering,
-  strands: readonly StepStrand[],
+export function partitionHostsForSeparateDeploys(
+  before: PerHost<HostConfigBundle>,
+  after: LabRendering,
+  strands: readonly IndependentStepSequence[],
 ): Readonly<Record<string, readonly string[]>> {
-  const model = buildPlannerModel({ ...after, hosts: before }, after)
+  const model = buildRolloutPlannerModel({ ...after, hosts: before }, after)
   const bundles = [...Object.values(before), ...Object.values(after.hosts)]
   const routeHosts = bundles.map(({ host, way }) => [host, ...way.via])
   const groupHosts = groupHostLookup(model)
   const strandHosts = strands.map((strand) =>
     strand.flat().flatMap((step) => [...stepHosts(step), ...[...step.gate, ...step.whole].flatMap(groupHosts)]),
   )
-  const hosts = [...new Set(bundles.map(({ host }) => host))].toSorted(compareCodeUnits)
-  const byCell = groupByKey(hosts, computeHostCells(model, [...routeHosts, ...strandHosts]).findCell)
-  return Object.fromEntries([...byCell].toSorted(([a], [b]) => compareCodeUnits(a, b)))
+  const hosts = [...new Set(bundles.map(({ host }) => host))].toSorted(compareStringsByCodeUnit)
+  const byCell = groupByKey(hosts, computeIndependentHostCells(model, [...routeHosts, ...strandHosts]).findCell)
+  return Object.fromEntries([...byCell].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)))
 }
 
-function groupHostLookup({ before, after }: PlannerModel): (group: Id) => readonly string[] {
+function groupHostLookup({ before, after }: RolloutPlannerModel): (group: Id) => readonly string[] {
   const sides = [before, after]
   return (group) => sides.flatMap(({ groups }) => groups.get(group)?.members.map(({ host }) => host) ?? [])
 }

@@ -1,64 +1,68 @@
 /** Defines which steps should, and which must, come before others. */
 import type { Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { findNewVipSteps } from './new-virtual-ips.ts'
+import { findNewVirtualIpRolloutSteps } from './new-virtual-ips.ts'
 import { stepRiskRank } from '../safety/step-risk.ts'
-import type { DraftStep } from '../steps/draft.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
 import { groupByKey } from '../group-by-key.ts'
-import { findPoolMasters } from '../safety/pool-masters.ts'
-import { createGuestPrerequisiteLookup } from '../steps/new-guests.ts'
-import { needsNewGuestAddress, findGuestReaddressSteps, refersToNewGuestAddress } from './guest-address-changes.ts'
+import { findFailoverGroupMasters } from '../safety/pool-masters.ts'
+import { createNewGuestPrerequisiteLookup } from '../steps/new-guests.ts'
+import {
+  mustWaitForGuestNicChange,
+  findGuestIpChangeSteps,
+  mustWaitForReferencedGuestIp,
+} from './guest-address-changes.ts'
 import { restartedGuestNames } from '../steps/guest-restarts.ts'
-import type { PlannerModel } from '../planner-model.ts'
+import type { RolloutPlannerModel } from '../planner-model.ts'
 
-/** All steps of one part that add or change it, or all that remove it. */
-export interface PartStepBatch {
-  readonly drafts: readonly DraftStep[]
+/** The steps of one service part: either all steps that add or change the part, or all steps that remove it. */
+export interface ServicePartStepBatch {
+  readonly drafts: readonly DraftRolloutStep[]
   readonly name: string
   /** The highest risk layer among the steps. */
   readonly layer: number
   readonly leaves: boolean
 }
 
-export interface StepPrecedence {
-  readonly batches: readonly PartStepBatch[]
+export interface StepOrderingRules {
+  readonly batches: readonly ServicePartStepBatch[]
   /**
    * Whether `batch` has to wait for `other`. A new part comes before its users, and a removed part after them. A
    * departing member is stopped before its peers drop it from their configuration, and is dropped before its network is
    * cut.
    */
-  waitsFor(batch: PartStepBatch, other: PartStepBatch): boolean
-  /** The same test for two single steps. */
-  dependsOn(draft: DraftStep, other: DraftStep): boolean
+  waitsFor(batch: ServicePartStepBatch, other: ServicePartStepBatch): boolean
+  /** Whether the step `draft` has to wait for the step `other`, by the rules of `waitsFor`. */
+  dependsOn(draft: DraftRolloutStep, other: DraftRolloutStep): boolean
   /** Compares two steps of one batch; 0 if their order does not matter. */
-  compare(a: DraftStep, b: DraftStep): number
+  compare(a: DraftRolloutStep, b: DraftRolloutStep): number
 }
 
 /** `last` lists the hosts that come last within each part. */
-export function buildStepPrecedence(
-  model: PlannerModel,
-  drafts: readonly DraftStep[],
+export function buildStepOrderingRules(
+  model: RolloutPlannerModel,
+  drafts: readonly DraftRolloutStep[],
   last: readonly string[],
-): StepPrecedence {
-  const findPrerequisites = createGuestPrerequisiteLookup(model)
+): StepOrderingRules {
+  const findPrerequisites = createNewGuestPrerequisiteLookup(model)
   const prerequisitesByStep = new Map(drafts.map((draft) => [draft, findPrerequisites(draft)]))
-  const prerequisites = (draft: DraftStep) => prerequisitesByStep.get(draft) ?? new Set<Id>()
+  const prerequisites = (draft: DraftRolloutStep) => prerequisitesByStep.get(draft) ?? new Set<Id>()
   const byPart = groupByKey(drafts, (draft) =>
     canonicalJson([draft.service, draft.part, draft.kind === 'removed', prerequisites(draft).size > 0]),
   )
   const batches = [...byPart.values()].map((ownMembers) => createBatch(model, ownMembers))
-  const readdressed = findGuestReaddressSteps(model, drafts)
+  const readdressed = findGuestIpChangeSteps(model, drafts)
   const needsRestart = restartDependency(drafts)
-  const needsGuestChange = (steps: readonly DraftStep[], others: readonly DraftStep[]) =>
-    needsRestart(steps, others) || needsNewGuestAddress(readdressed, steps, others)
+  const needsGuestChange = (steps: readonly DraftRolloutStep[], others: readonly DraftRolloutStep[]) =>
+    needsRestart(steps, others) || mustWaitForGuestNicChange(readdressed, steps, others)
   const newDependents = newDependentsLookup(model)
   const carried = new Map(
     drafts.map((draft) => [draft, draft.kind === 'changed' ? newDependents(draft) : dependentMembers(model, draft)]),
   )
-  const isPrerequisite = (draft: DraftStep, other: DraftStep) =>
+  const isPrerequisite = (draft: DraftRolloutStep, other: DraftRolloutStep) =>
     prerequisites(other).size > 0 &&
     [...prerequisites(other)].some((id) => draft.own.includes(id) || carried.get(draft)?.has(id) === true)
-  const dependsOn = (draft: DraftStep, other: DraftStep) => {
+  const dependsOn = (draft: DraftRolloutStep, other: DraftRolloutStep) => {
     if (isPrerequisite(other, draft)) return true
     if (
       draft === other ||
@@ -75,8 +79,8 @@ export function buildStepPrecedence(
     batches.map((batch) => [batch, new Set(batch.drafts.flatMap((draft) => [...(carried.get(draft) ?? [])]))]),
   )
   const cutsOffMember = removalDependency(model, batches)
-  const newVips = findNewVipSteps(model, drafts)
-  const refersToNewVip = (batch: PartStepBatch, other: PartStepBatch) =>
+  const newVips = findNewVirtualIpRolloutSteps(model, drafts)
+  const refersToNewVip = (batch: ServicePartStepBatch, other: ServicePartStepBatch) =>
     newVips.some(
       ({ referring, providing }) =>
         batch.drafts.some((draft) => referring.has(draft)) && other.drafts.some((draft) => providing.has(draft)),
@@ -87,11 +91,11 @@ export function buildStepPrecedence(
   const batchMembers = new Map(
     batches.map((batch) => [batch, new Set(batch.drafts.flatMap(({ own: ownMembers }) => ownMembers))]),
   )
-  const hasPrerequisite = (batch: PartStepBatch, other: PartStepBatch) =>
+  const hasPrerequisite = (batch: ServicePartStepBatch, other: ServicePartStepBatch) =>
     [...(batchPrerequisites.get(other) ?? [])].some(
       (id) => batchMembers.get(batch)?.has(id) === true || batchDependents.get(batch)?.has(id) === true,
     )
-  const waitsFor = (batch: PartStepBatch, other: PartStepBatch) => {
+  const waitsFor = (batch: ServicePartStepBatch, other: ServicePartStepBatch) => {
     if (hasPrerequisite(other, batch)) return true
     if (batch === other || isForcedEarlier(batch, other) || hasPrerequisite(batch, other)) return false
     if (needsGuestChange(other.drafts, batch.drafts)) return false
@@ -102,13 +106,13 @@ export function buildStepPrecedence(
       refersToNewVip(batch, other)
     )
       return true
-    if (refersToNewGuestAddress(readdressed, batch.drafts, other.drafts)) return true
+    if (mustWaitForReferencedGuestIp(readdressed, batch.drafts, other.drafts)) return true
     const [user, carrier] = batch.leaves ? [other, batch] : [batch, other]
     if (batch.leaves && !other.leaves && batch.name === other.name) return !cutsOffMember(other, batch)
     return (batch.leaves || !other.leaves) && user.drafts.some((draft) => uses(draft, batchDependents.get(carrier)))
   }
   const keys = sortKeys(model, drafts, last)
-  const compare = (a: DraftStep, b: DraftStep) => compareKeys(keys.get(a) ?? [], keys.get(b) ?? [])
+  const compare = (a: DraftRolloutStep, b: DraftRolloutStep) => compareKeys(keys.get(a) ?? [], keys.get(b) ?? [])
   return { batches, waitsFor, dependsOn, compare }
 }
 
@@ -117,8 +121,8 @@ export function buildStepPrecedence(
  * applies, such as more memory or a feature.
  */
 function restartDependency(
-  drafts: readonly DraftStep[],
-): (steps: readonly DraftStep[], others: readonly DraftStep[]) => boolean {
+  drafts: readonly DraftRolloutStep[],
+): (steps: readonly DraftRolloutStep[], others: readonly DraftRolloutStep[]) => boolean {
   const restartedByStep = new Map(
     drafts.map((draft) => [draft, restartedGuestNames(draft.restarts)] as const).filter(([, { length }]) => length > 0),
   )
@@ -133,24 +137,28 @@ function restartDependency(
  * Layer 0, which only opens access, precedes everything, and layer 9, which restricts access, follows everything,
  * regardless of dependencies.
  */
-function isForcedEarlier(a: Pick<PartStepBatch, 'layer'>, b: Pick<PartStepBatch, 'layer'>): boolean {
+function isForcedEarlier(a: Pick<ServicePartStepBatch, 'layer'>, b: Pick<ServicePartStepBatch, 'layer'>): boolean {
   return a.layer !== b.layer && (a.layer === 0 || b.layer === 9)
 }
 
 /**
- * Tests whether `batch` cuts off a departing member from another host while `other` defines that member. If `batch`
- * also defines the member, it waits only for the batch that removes the member from its host.
+ * Tests whether `batch` must wait for `other` because of a member that is being removed. This is the case if `batch`
+ * cuts the member off by a change on another host, and `other` defines the member. If `batch` defines the member too,
+ * it waits only for the batch that removes the member from its host.
  */
 function removalDependency(
-  model: PlannerModel,
-  batches: readonly PartStepBatch[],
-): (batch: PartStepBatch, other: PartStepBatch) => boolean {
+  model: RolloutPlannerModel,
+  batches: readonly ServicePartStepBatch[],
+): (batch: ServicePartStepBatch, other: ServicePartStepBatch) => boolean {
   const kept = new Set([...model.after.groups.values()].flatMap(({ members }) => members.map(({ id }) => id)))
   const leaving = model.members.filter(({ id }) => !kept.has(id))
-  // In a lockstep change that includes the member's host, the interruption is attributed to that host.
-  const isCutOff = ({ away: down, writes, move }: DraftStep, { id, host }: PlannerModel['members'][number]) =>
-    down.has(id) && writes.some((write) => write.host !== host) && move?.effects[host] === undefined
-  const membersCutOff = (draft: DraftStep) => leaving.filter((member) => isCutOff(draft, member)).map(({ id }) => id)
+  // A member does not count as cut off by another host if its own host changes in the same lockstep step.
+  const isCutOff = (
+    { away: down, writes, move }: DraftRolloutStep,
+    { id, host }: RolloutPlannerModel['members'][number],
+  ) => down.has(id) && writes.some((write) => write.host !== host) && move?.effects[host] === undefined
+  const membersCutOff = (draft: DraftRolloutStep) =>
+    leaving.filter((member) => isCutOff(draft, member)).map(({ id }) => id)
   const batchMembers = new Map(
     batches.map((batch) => [batch, new Set(batch.drafts.flatMap(({ own: ownMembers }) => ownMembers))]),
   )
@@ -161,19 +169,20 @@ function removalDependency(
     )
 }
 
-function createBatch(model: PlannerModel, drafts: readonly DraftStep[]): PartStepBatch {
+function createBatch(model: RolloutPlannerModel, drafts: readonly DraftRolloutStep[]): ServicePartStepBatch {
   const [first] = drafts
   const layer = Math.max(...drafts.map((draft) => stepRiskRank(model, draft)))
   return { drafts, name: `${first?.service} ${first?.part}`, layer, leaves: first?.kind === 'removed' }
 }
 
 /**
- * The members that will depend on something a changed part newly provides, such as a new or existing VPN on a new
- * bridge.
+ * Returns a lookup for the members that will depend on something that a step newly provides. An example is a new or
+ * existing VPN that will run over a new bridge.
  */
-function newDependentsLookup(model: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
-  const sideMembers = ({ groups }: PlannerModel['before']) => [...groups.values()].flatMap(({ members }) => members)
-  const providedIds = (side: PlannerModel['before']) =>
+function newDependentsLookup(model: RolloutPlannerModel): (draft: DraftRolloutStep) => ReadonlySet<Id> {
+  const sideMembers = ({ groups }: RolloutPlannerModel['before']) =>
+    [...groups.values()].flatMap(({ members }) => members)
+  const providedIds = (side: RolloutPlannerModel['before']) =>
     new Map(sideMembers(side).map(({ id, provides }) => [id, provides] as const))
   const [before, after] = [providedIds(model.before), providedIds(model.after)]
   return ({ own: ownMembers }) => {
@@ -192,26 +201,26 @@ function newDependentsLookup(model: PlannerModel): (draft: DraftStep) => Readonl
   }
 }
 
-/** The members that depend on those which the step adds or removes, excluding the step's own. */
-function dependentMembers(model: PlannerModel, draft: DraftStep): ReadonlySet<Id> {
+/** Returns the members that depend on a member which the step adds or removes. The step's own members are excluded. */
+function dependentMembers(model: RolloutPlannerModel, draft: DraftRolloutStep): ReadonlySet<Id> {
   const ownMembers = new Set(draft.own)
   return new Set([...model.interruption(draft.own, 'doubtful')].filter((id) => !ownMembers.has(id)))
 }
 
-function uses(user: DraftStep, carried: ReadonlySet<Id> | undefined): boolean {
+function uses(user: DraftRolloutStep, carried: ReadonlySet<Id> | undefined): boolean {
   return user.own.some((id) => carried?.has(id))
 }
 
 type SortKey = readonly number[]
 
 function sortKeys(
-  model: PlannerModel,
-  drafts: readonly DraftStep[],
+  model: RolloutPlannerModel,
+  drafts: readonly DraftRolloutStep[],
   last: readonly string[],
-): ReadonlyMap<DraftStep, SortKey> {
+): ReadonlyMap<DraftRolloutStep, SortKey> {
   const groups = [model.before, model.after].flatMap((side) => [...side.groups.values()])
   const ranks = new Map(groups.flatMap((group) => group.members.map((member, index) => [member.id, index] as const)))
-  const masters = [...findPoolMasters(model).keys()]
+  const masters = [...findFailoverGroupMasters(model).keys()]
   const kinds = { new: 0, changed: 1, removed: 2 }
   return new Map(
     drafts.map((draft) => {

@@ -1,17 +1,17 @@
 /** Explains to the user why a step has its position in the rollout. */
 import type { Group, LockstepMove } from '../../../../renderers/renderer.ts'
-import { compareCodeUnits } from '../../bundle/canonical.ts'
-import type { DraftStep } from '../steps/draft.ts'
-import { findPoolMasters } from '../safety/pool-masters.ts'
+import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+import { findFailoverGroupMasters } from '../safety/pool-masters.ts'
 import { explainGuestRestart } from '../steps/guest-restarts.ts'
-import { requirePartManifest } from '../steps/host-changes.ts'
-import { findHostPart, type PlannerModel } from '../planner-model.ts'
+import { requireServicePartManifest } from '../steps/host-changes.ts'
+import { findServicePartOnHost, type RolloutPlannerModel } from '../planner-model.ts'
 
 /** `steps` has all steps of the rollout, in order. */
 export function explainStepOrder(
-  model: PlannerModel,
-  draft: DraftStep,
-  steps: readonly DraftStep[],
+  model: RolloutPlannerModel,
+  draft: DraftRolloutStep,
+  steps: readonly DraftRolloutStep[],
   last: readonly string[],
 ): readonly string[] {
   const hosts = draft.writes.map((write) => write.host)
@@ -50,9 +50,9 @@ export function explainStepOrder(
 }
 
 /** Notes for hosts from which a part is removed. The text is the same for every host. */
-function removalNotes(model: PlannerModel, { kind, part, writes }: DraftStep): readonly string[] {
+function removalNotes(model: RolloutPlannerModel, { kind, part, writes }: DraftRolloutStep): readonly string[] {
   const changes = writes.flatMap((write) => write.changes)
-  const { afterwards } = kind === 'removed' ? requirePartManifest(model, writes[0]?.host ?? '', part) : {}
+  const { afterwards } = kind === 'removed' ? requireServicePartManifest(model, writes[0]?.host ?? '', part) : {}
   return [
     ...(changes.some(({ stays }) => stays === true)
       ? [
@@ -68,13 +68,13 @@ function removalNotes(model: PlannerModel, { kind, part, writes }: DraftStep): r
  * it by DHCP.
  */
 function abandonedAddressNotes(
-  { abandoned, before, after }: PlannerModel,
-  draft: DraftStep,
-  later: readonly DraftStep[],
+  { abandoned, before, after }: RolloutPlannerModel,
+  draft: DraftRolloutStep,
+  later: readonly DraftRolloutStep[],
 ): readonly string[] {
   return [...abandoned].flatMap(([group, addresses]) => {
     const members = new Set(before.groups.get(group)?.members.map(({ id }) => id))
-    const touchesGroup = ({ own: ownMembers }: DraftStep) => ownMembers.some((id) => members.has(id))
+    const touchesGroup = ({ own: ownMembers }: DraftRolloutStep) => ownMembers.some((id) => members.has(id))
     if (!touchesGroup(draft) || later.some(touchesGroup)) return []
     const it = addresses.length === 1 ? 'it' : 'them'
     const leaseHint = after.groups.has(group)
@@ -87,10 +87,10 @@ function abandonedAddressNotes(
 }
 
 /** A step that interrupts the master waits for the other members' steps. */
-function masterLastReasons(model: PlannerModel, draft: DraftStep): readonly string[] {
-  const hosts = draft.writes.map((write) => write.host).toSorted(compareCodeUnits)
+function masterLastReasons(model: RolloutPlannerModel, draft: DraftRolloutStep): readonly string[] {
+  const hosts = draft.writes.map((write) => write.host).toSorted(compareStringsByCodeUnit)
   const [be, it, keep] = hosts.length === 1 ? ['is', 'it', 'keeps'] : ['are', 'one of them', 'keep']
-  return [...findPoolMasters(model)]
+  return [...findFailoverGroupMasters(model)]
     .filter(([id]) => draft.away.has(id) || draft.own.includes(id))
     .map(([, group]) => {
       const others = hosts.length === 1 ? it : 'they'
@@ -108,11 +108,11 @@ function hasSingleMaster({ agree }: Group): boolean {
 
 /** Explains why several hosts must change in one step, and which one keeps running. */
 function lockstepReasons(
-  { part, writes }: DraftStep,
+  { part, writes }: DraftRolloutStep,
   { inCharge: master, why, isLast = false }: LockstepMove,
 ): readonly string[] {
   const others = writes.map(({ host }) => host).filter((host) => host !== master)
-  const names = others.toSorted(compareCodeUnits).join(', ')
+  const names = others.toSorted(compareStringsByCodeUnit).join(', ')
   const isWritten = others.length < writes.length
   if (isLast) {
     return [
@@ -126,9 +126,10 @@ function lockstepReasons(
   ]
 }
 
-function isLayerRaised(model: PlannerModel, draft: DraftStep): boolean {
+function isLayerRaised(model: RolloutPlannerModel, draft: DraftRolloutStep): boolean {
   const host = draft.writes[0]?.host ?? ''
   const part =
-    findHostPart(model.after.rendering, host, draft.part) ?? findHostPart(model.before.rendering, host, draft.part)
+    findServicePartOnHost(model.after.rendering, host, draft.part) ??
+    findServicePartOnHost(model.before.rendering, host, draft.part)
   return part !== undefined && part.layer !== draft.layer
 }

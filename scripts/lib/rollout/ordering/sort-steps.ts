@@ -1,29 +1,34 @@
 /** The default order of steps: the least risky first, and none before its dependencies. */
-import { compareCodeUnits } from '../../bundle/canonical.ts'
-import type { DraftStep } from '../steps/draft.ts'
-import type { PartStepBatch, StepPrecedence } from './precedence.ts'
+import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+import type { ServicePartStepBatch, StepOrderingRules } from './precedence.ts'
 
 /**
- * Sorts by layer, except that a part comes after new parts that it needs, and is removed before parts that it needed.
- * Within a part, additions come first, so that a group grows before it is interrupted, and removals last. Next, the
- * hosts in `last` go at the end, preceded by steps that interrupt a master. Ties follow the group's member order
- * (standbys first), then the host name.
+ * Sorts by risk layer, except that a part is added after the new parts that it needs, and removed before the parts that
+ * it needed. Within a part, the rules are:
+ * 1. Additions come first, so that a group grows before it is interrupted. Removals come last.
+ * 2. The hosts in `last` go at the end, preceded by steps that interrupt a master.
+ * 3. Ties follow the group's member order (standbys first), then the host name.
  */
-export function sortStepsByPrecedence({ batches, waitsFor, compare }: StepPrecedence): readonly DraftStep[] {
+export function sortStepsByOrderingRules({
+  batches,
+  waitsFor,
+  compare,
+}: StepOrderingRules): readonly DraftRolloutStep[] {
   const remaining = batches.toSorted(
-    (a, b) => a.layer - b.layer || compareCodeUnits(a.name, b.name) || Number(a.leaves) - Number(b.leaves),
+    (a, b) => a.layer - b.layer || compareStringsByCodeUnit(a.name, b.name) || Number(a.leaves) - Number(b.leaves),
   )
-  const done: PartStepBatch[] = []
+  const done: ServicePartStepBatch[] = []
   while (remaining.length > 0) {
     // Parts with circular dependencies are ordered by layer.
     const readyIndex = remaining.findIndex((batch) => !remaining.some((other) => waitsFor(batch, other)))
     done.push(...remaining.splice(Math.max(readyIndex, 0), 1))
   }
   return done.flatMap(({ drafts }) =>
-    drafts.toSorted((a, b) => compare(a, b) || compareCodeUnits(firstHost(a), firstHost(b))),
+    drafts.toSorted((a, b) => compare(a, b) || compareStringsByCodeUnit(firstHost(a), firstHost(b))),
   )
 }
 
-function firstHost(draft: DraftStep): string {
+function firstHost(draft: DraftRolloutStep): string {
   return draft.writes[0]?.host ?? ''
 }

@@ -2,22 +2,22 @@
  * A strand is a sequence of steps that must keep their order. Steps of different strands are independent, whichever
  * waves they are in.
  */
-import { exclusiveClaimMode, type StepClaims, joinGroupClaimMode } from '../safety/claims.ts'
+import { exclusiveStepLockMode, type StepResourceLocks, joinNewGroupLockMode } from '../safety/claims.ts'
 import { findConnectedComponents } from '../connected-components.ts'
 import { groupByKey } from '../group-by-key.ts'
 import type { Rollout, Step } from '../rollout.ts'
 
-/** The waves of one strand, in order. */
-export type StepStrand = Rollout['waves']
+/** The waves of one strand (a chain of steps that depend on each other), in order. */
+export type IndependentStepSequence = Rollout['waves']
 
 /**
  * Steps belong to one strand if they conflict, write to the same host or probe the same group, directly or through
  * other steps. `claims` has each step's claims, in wave order.
  */
-export function splitIntoIndependentStrands(
+export function splitIntoIndependentStepSequences(
   waves: Rollout['waves'],
-  claims: readonly StepClaims[],
-): readonly StepStrand[] {
+  claims: readonly StepResourceLocks[],
+): readonly IndependentStepSequence[] {
   const steps = waves.flat()
   const first = findConnectedComponents(steps, [
     ...conflictingSteps(steps, claims),
@@ -33,16 +33,19 @@ export function splitIntoIndependentStrands(
   )
 }
 
-/** For each resource, all steps that claim it, if any two conflict or they join the same new group. */
-function conflictingSteps(steps: readonly Step[], claims: readonly StepClaims[]): readonly (readonly Step[])[] {
+/**
+ * Lists the steps that claim each resource. A resource is included only if two of its steps conflict or join the same
+ * new group.
+ */
+function conflictingSteps(steps: readonly Step[], claims: readonly StepResourceLocks[]): readonly (readonly Step[])[] {
   const all = steps.flatMap((step, index) =>
     [...(claims[index] ?? [])].map(([key, mode]) => ({ step, key, company: mode })),
   )
   const byKey = [...groupByKey(all, ({ key }) => key).values()]
   const isConflict = (entries: Readonly<typeof all>) =>
     new Set(entries.map(({ company: mode }) => mode)).size > 1 ||
-    entries[0]?.company === exclusiveClaimMode ||
-    entries[0]?.company === joinGroupClaimMode
+    entries[0]?.company === exclusiveStepLockMode ||
+    entries[0]?.company === joinNewGroupLockMode
   return byKey.filter(isConflict).map((entries) => entries.map(({ step }) => step))
 }
 

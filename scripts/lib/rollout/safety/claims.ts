@@ -1,73 +1,81 @@
 /** A claim is a lock that a step holds on a resource. Steps with conflicting claims are never in the same wave. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import { compareCodeUnits } from '../../bundle/canonical.ts'
-import type { HostCells } from '../ordering/cells.ts'
-import { stepRiskRank, newGroupMemberKind } from './step-risk.ts'
-import type { DraftStep } from '../steps/draft.ts'
-import { lacksDependency } from './interruption.ts'
-import { isNewGroup, type PlannerModel } from '../planner-model.ts'
+import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import type { IndependentHostCells } from '../ordering/cells.ts'
+import { stepRiskRank, memberKindAddedToNewGroups } from './step-risk.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+import { hasLostMemberDependency } from './interruption.ts'
+import { isNewAvailabilityGroup, type RolloutPlannerModel } from '../planner-model.ts'
 
 /**
- * Maps each resource to a claim mode. Two steps conflict if they claim the same resource in different modes, or if
- * either mode is `exclusiveClaimMode`.
+ * Maps each resource that a step claims to a lock mode. Two steps conflict if they claim the same resource in different
+ * modes, or if either mode is `exclusiveStepLockMode`.
  */
-export type StepClaims = ReadonlyMap<string, string>
+export type StepResourceLocks = ReadonlyMap<string, string>
 
-export const exclusiveClaimMode = ''
+export const exclusiveStepLockMode = ''
 /** Steps with this mode run in parallel but are verified together: the last one to finish checks the whole group. */
-export const joinGroupClaimMode = 'joins'
+export const joinNewGroupLockMode = 'joins'
 
 /**
- * A step claims:
- * - the hosts that it writes to or on which it interrupts members, and the groups that it affects
- * - the members that it weakens, so that two steps cannot each cut one of a member's two paths
- * - the members that depend on its own, to exclude the steps that define them
- * - its cell, which runs one layer at a time and, from layer 4 (VPN) on, one step at a time if a group is at risk
- * Steps that only open or only restrict access never run with other steps, even in other cells, because a host's
- * clients may be in any cell.
+ * Returns the resources that a step locks:
+ * - the hosts that it writes to or interrupts members on, and the groups that it affects
+ * - members that lose one of two redundant paths, so that no other step cuts the second path
+ * - members that depend on the step's own members, so that their steps do not run at the same time
+ * - its cell (the hosts that can affect each other), which runs one risk layer at a time. From layer 4 (VPN) on, a cell
+ * runs one step at a time if a group is at risk.
+ * Steps that only open or only restrict access never run with other steps, because a host's clients may be in any cell.
  * `mode` is the step's merge key. `prerequisites` must be deployed before the step's guest is created.
  */
-export function computeStepClaims(
-  model: PlannerModel,
-  cellMap: HostCells,
-  draft: DraftStep,
+export function computeStepResourceLocks(
+  model: RolloutPlannerModel,
+  cellMap: IndependentHostCells,
+  draft: DraftRolloutStep,
   mode: string,
   prerequisites: ReadonlySet<Id>,
-): StepClaims {
+): StepResourceLocks {
   const hosts = stepAffectedHosts(model, draft, draft.away)
   const claims = new Map([...prerequisites].map((member) => [`member ${member}`, 'a guest is made']))
   for (const member of model.interruption(draft.own, 'doubtful')) claims.set(`member ${member}`, 'carried')
   for (const member of draft.own) claims.set(`member ${member}`, mode)
   for (const host of hosts) claims.set(`host ${host}`, mode)
   for (const group of groupsAffectedByStep(model, draft, true))
-    if (!isNewGroup(model, group)) claims.set(`group ${group}`, mode)
+    if (!isNewAvailabilityGroup(model, group)) claims.set(`group ${group}`, mode)
   for (const member of model.index.members(draft.away))
     if (model.before.deployed.has(member.id) && isAffected(member, draft)) claims.set(`way ${member.id}`, mode)
-  const [cost, newcomers] = [stepRiskRank(model, draft), newGroupMemberKind(model, draft)]
+  const [cost, newcomers] = [stepRiskRank(model, draft), memberKindAddedToNewGroups(model, draft)]
   const risky = draft.layer >= 4 && hosts.some((host) => cellMap.criticalHosts.has(host))
   for (const host of hosts) {
     const cell = cellMap.findCell(host)
-    claims.set(`cell ${cell}`, risky ? exclusiveClaimMode : cost < 1 ? 'interrupts nothing' : `layer ${cost}`)
+    claims.set(`cell ${cell}`, risky ? exclusiveStepLockMode : cost < 1 ? 'interrupts nothing' : `layer ${cost}`)
     if (newcomers !== null) claims.set(`newcomers of ${cell}`, newcomers)
   }
   claims.set('who comes in', [0, 9].includes(draft.layer) ? String(draft.layer) : 'stays')
-  if (draft.unlike !== null) claims.set(`service ${draft.service}`, exclusiveClaimMode)
+  if (draft.unlike !== null) claims.set(`service ${draft.service}`, exclusiveStepLockMode)
   return claims
 }
 
 /** The hosts that the step writes to, and those of the members in `down`. Sorted. */
-export function stepAffectedHosts(model: PlannerModel, draft: DraftStep, down: ReadonlySet<Id>): readonly string[] {
+export function stepAffectedHosts(
+  model: RolloutPlannerModel,
+  draft: DraftRolloutStep,
+  down: ReadonlySet<Id>,
+): readonly string[] {
   const members = [...model.index.members(down)].filter((member) => down.has(member.id))
   const hosts = [...draft.writes.map((write) => write.host), ...members.map((member) => member.host)]
-  return [...new Set(hosts)].filter((host) => host !== '').toSorted(compareCodeUnits)
+  return [...new Set(hosts)].filter((host) => host !== '').toSorted(compareStringsByCodeUnit)
 }
 
 /**
- * The groups with a member that the step changes, interrupts or weakens, and the groups that provide a weakened
- * member's remaining paths. Sorted.
- * `onlyWithMinimum` omits groups with a minimum of 0 that are affected only indirectly.
+ * Returns the groups with a member that the step changes, interrupts or deprives of a redundant path, and the groups
+ * that provide the remaining paths. Sorted. `onlyWithMinimum` omits groups with a minimum of 0 that are affected only
+ * indirectly.
  */
-export function groupsAffectedByStep(model: PlannerModel, draft: DraftStep, onlyWithMinimum: boolean): readonly Id[] {
+export function groupsAffectedByStep(
+  model: RolloutPlannerModel,
+  draft: DraftRolloutStep,
+  onlyWithMinimum: boolean,
+): readonly Id[] {
   if (draft.own.length === 0 && draft.away.size === 0) return []
   const ownMembers = new Set(draft.own)
   const fallbacks = fallbackProviders(model, draft)
@@ -77,11 +85,11 @@ export function groupsAffectedByStep(model: PlannerModel, draft: DraftStep, only
       ownMembers.has(member.id) ||
       (!(onlyWithMinimum && group.minimum === 0) && (isAffected(member, draft) || fallbacks.has(member.id))),
   )
-  return [...new Set(touched.map(({ group }) => group.id))].toSorted(compareCodeUnits)
+  return [...new Set(touched.map(({ group }) => group.id))].toSorted(compareStringsByCodeUnit)
 }
 
-/** The members that provide the remaining paths of members from which the step takes one of several. */
-function fallbackProviders(model: PlannerModel, draft: DraftStep): ReadonlySet<Id> {
+/** If the step cuts one of a member's redundant paths, returns the members that provide the remaining paths. */
+function fallbackProviders(model: RolloutPlannerModel, draft: DraftRolloutStep): ReadonlySet<Id> {
   const touched = [...model.index.members(draft.away)].filter((member) => isAffected(member, draft))
   const weakened = touched.filter((member) => !draft.away.has(member.id))
   const partlyCut = weakened.flatMap(({ needs }) =>
@@ -95,7 +103,7 @@ function fallbackProviders(model: PlannerModel, draft: DraftStep): ReadonlySet<I
 }
 
 /** Returns early, because most steps interrupt nothing and this runs for each of up to two thousand members. */
-function isAffected(member: PlannerModel['members'][number], draft: DraftStep): boolean {
+function isAffected(member: RolloutPlannerModel['members'][number], draft: DraftRolloutStep): boolean {
   if (draft.away.size === 0) return false
-  return draft.away.has(member.id) || lacksDependency(member, draft.away, 'doubtful')
+  return draft.away.has(member.id) || hasLostMemberDependency(member, draft.away, 'doubtful')
 }

@@ -1,17 +1,17 @@
 /** Computes how many more hosts could fail during a step without taking a group down. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import { indexIdsByHost, extractHostFromId } from './interruption.ts'
-import type { PlannerModel } from '../planner-model.ts'
+import { indexIdsLostWithEachHost, extractHostFromMemberId } from './interruption.ts'
+import type { RolloutPlannerModel } from '../planner-model.ts'
 
 /**
- * The limit on simulated host failures, summed over all combinations of one size. Beyond it, the largest single-host
- * losses are added up instead. Single failures are always simulated for every host, so it is exact whether a step has
- * any margin.
+ * The maximum number of host failures to simulate, summed over all combinations of the same size. Above this limit, the
+ * margin is estimated by adding up the largest single-host losses. Every single-host failure is always simulated, so
+ * the result still shows exactly whether a step has any margin.
  */
 const maxSimulatedFailures = 1500
 
 /** Returns what is left of a group during a step, and how many more host failures it tolerates. */
-export type GroupMarginCalculator = (
+export type FailureMarginCalculator = (
   available: ReadonlyMap<Id, number>,
   needs: number,
 ) => { readonly during: number; readonly margin: number }
@@ -20,13 +20,13 @@ export type GroupMarginCalculator = (
  * Returns a calculator for each set of ids that a step interrupts. Any host that is up may fail, with everything that
  * runs or depends on it. A margin of −1 means that the step alone takes the group below its minimum.
  */
-export function createMarginCalculator(
-  model: PlannerModel,
+export function createFailureMarginCalculator(
+  model: RolloutPlannerModel,
   lost: readonly string[],
-): (down: ReadonlySet<Id>) => GroupMarginCalculator {
-  const names = model.members.flatMap((member) => [member.host, ...member.needs.flat().map(extractHostFromId)])
+): (down: ReadonlySet<Id>) => FailureMarginCalculator {
+  const names = model.members.flatMap((member) => [member.host, ...member.needs.flat().map(extractHostFromMemberId)])
   const hosts = [...new Set(names)].filter((host) => host !== '' && !lost.includes(host))
-  const losses = indexIdsByHost(model.members)
+  const losses = indexIdsLostWithEachHost(model.members)
   const hostsAffectingId = new Map<Id, string[]>()
   for (const host of hosts) {
     for (const id of model.interruption(losses.get(host) ?? [], 'doubtful')) {

@@ -9,7 +9,7 @@ import {
   type GroupMember,
   type PerHost,
 } from '../../../../renderers/renderer.ts'
-import { indexIdsByHost, createInterruptionModel } from './interruption.ts'
+import { indexIdsLostWithEachHost, createOutagePropagationModel } from './interruption.ts'
 
 export interface HostDowntimeImpact {
   /** Sorted. */
@@ -38,7 +38,7 @@ export function createHostDowntimeModel(
   const members = groups.flatMap((group) =>
     group.members.map((member) => (group.id === `guest@${member.host}` ? relocateMember(member, nodes) : member)),
   )
-  const [interruption, losses] = [createInterruptionModel(members), indexIdsByHost(members)]
+  const [interruption, losses] = [createOutagePropagationModel(members), indexIdsLostWithEachHost(members)]
   const hostIds = (host: string) =>
     [host, ...Object.keys(nodes).filter((guest) => nodes[guest] === host)].flatMap((name) => [
       ...(losses.get(name) ?? []),
@@ -61,7 +61,7 @@ export function createHostDowntimeModel(
 }
 
 /** Sorts standbys before masters, by each host's position in the groups that have a master. */
-export function sortStandbysFirst(hosts: readonly string[], groups: readonly Group[]): readonly string[] {
+export function sortStandbyHostsFirst(hosts: readonly string[], groups: readonly Group[]): readonly string[] {
   const withMaster = groups.filter(({ agree }) => agree.some(({ across }) => across === 'one'))
   const rank = (host: string) =>
     Math.max(0, ...withMaster.map(({ members }) => members.findIndex((member) => member.host === host)))

@@ -2,20 +2,24 @@
 import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
 import { groupByKey } from '../group-by-key.ts'
 
-/** lost: only what is certainly down. doubtful: also what has lost one of several paths to a dependency. */
-export type InterruptionMode = 'lost' | 'doubtful'
+/**
+ * Selects what counts as down. "lost" counts only what is certainly down. "doubtful" also counts whatever has lost one
+ * of several paths to a dependency.
+ */
+export type OutagePropagationMode = 'lost' | 'doubtful'
 
 /** Returns everything that is down if `start` is down, including `start`. */
-export type InterruptionModel = (start: Iterable<Id>, mode?: InterruptionMode) => ReadonlySet<Id>
+export type OutagePropagationModel = (start: Iterable<Id>, mode?: OutagePropagationMode) => ReadonlySet<Id>
 
 /**
- * A member is down if one of its dependencies has no alternative left, and everything that it provides is then down
- * too. An id that no member provides is always up, unless it is in `start`. If a member has several definitions, all of
- * them apply.
- * The result is the least fixed point, so members that depend on each other stay up until something else takes one
- * down. Conditional dependencies (`needsWhile`) are evaluated last, once it is known which members are up.
+ * Propagates outages by these rules:
+ * - A member is down if one of its dependencies has no alternative left. Everything that it provides is then down too.
+ * - An id that no member provides is up, unless it is in `start`.
+ * - If a member has several definitions, all of them apply.
+ * - Members that depend on each other stay up until something else takes one down (least fixed point).
+ * - Conditional dependencies (`needsWhile`) are evaluated last, once it is known which members are up.
  */
-export function createInterruptionModel(members: readonly GroupMember[]): InterruptionModel {
+export function createOutagePropagationModel(members: readonly GroupMember[]): OutagePropagationModel {
   const definitions = groupByKey(members, (member) => member.id)
   const uses = members.flatMap((member) => [...new Set(member.needs.flat())].map((id) => ({ id, member })))
   const dependents = groupByKey(uses, (use) => use.id)
@@ -32,21 +36,25 @@ export function createInterruptionModel(members: readonly GroupMember[]): Interr
     return down
   }
 
-  function propagate(queue: Id[], down: Set<Id>, mode: InterruptionMode): void {
+  function propagate(queue: Id[], down: Set<Id>, mode: OutagePropagationMode): void {
     for (let id = queue.pop(); id !== undefined; id = queue.pop()) {
       if (down.has(id)) continue
       down.add(id)
       for (const member of definitions.get(id) ?? []) queue.push(...member.provides)
-      for (const { member } of dependents.get(id) ?? []) if (lacksDependency(member, down, mode)) queue.push(member.id)
+      for (const { member } of dependents.get(id) ?? [])
+        if (hasLostMemberDependency(member, down, mode)) queue.push(member.id)
     }
   }
 }
 
-/** Whether this member has no path left to a peer that is up (lost), or has lost any path to a peer (doubtful). */
+/**
+ * In "lost" mode, whether the member has no path left to a running peer. In "doubtful" mode, whether it has lost any
+ * path to a peer.
+ */
 function lacksConditionalDependency(
   { needsWhile = {} }: GroupMember,
   down: ReadonlySet<Id>,
-  mode: InterruptionMode,
+  mode: OutagePropagationMode,
 ): boolean {
   return Object.entries(needsWhile).some(([other, alternatives]) => {
     if (mode === 'doubtful') return alternatives.some((id) => down.has(id))
@@ -58,7 +66,10 @@ function lacksConditionalDependency(
  * Wraps a model for the case that `lostIds` are permanently down. They contribute to what else goes down, but are not
  * reported as interrupted.
  */
-export function excludeLostIds(interruption: InterruptionModel, lostIds: ReadonlySet<Id>): InterruptionModel {
+export function excludeAlreadyDownFromOutages(
+  interruption: OutagePropagationModel,
+  lostIds: ReadonlySet<Id>,
+): OutagePropagationModel {
   if (lostIds.size === 0) return interruption
   return (start, mode = 'lost') => {
     const down = interruption(mode === 'lost' ? [...lostIds, ...start] : start, mode)
@@ -70,7 +81,11 @@ export function excludeLostIds(interruption: InterruptionModel, lostIds: Readonl
  * Whether one of the member's dependencies has lost all its alternatives (lost) or at least one (doubtful). The
  * doubtful mode includes conditional dependencies.
  */
-export function lacksDependency(member: GroupMember, down: ReadonlySet<Id>, mode: InterruptionMode): boolean {
+export function hasLostMemberDependency(
+  member: GroupMember,
+  down: ReadonlySet<Id>,
+  mode: OutagePropagationMode,
+): boolean {
   if (mode === 'doubtful' && lacksConditionalDependency(member, down, mode)) return true
   return member.needs.some((alternatives) => {
     if (mode === 'doubtful') return alternatives.some((id) => down.has(id))
@@ -79,21 +94,21 @@ export function lacksDependency(member: GroupMember, down: ReadonlySet<Id>, mode
 }
 
 /**
- * For each host, the ids that go down directly when it fails: its members, what they provide, and the ids on that host
- * that any member needs.
+ * For each host, the ids that go down directly when the host fails: its group members, everything that they provide,
+ * and anything else on the host that a member needs.
  */
-export function indexIdsByHost(members: readonly GroupMember[]): ReadonlyMap<string, ReadonlySet<Id>> {
+export function indexIdsLostWithEachHost(members: readonly GroupMember[]): ReadonlyMap<string, ReadonlySet<Id>> {
   const losses = new Map<string, Set<Id>>()
   const add = (host: string, id: Id) => losses.set(host, (losses.get(host) ?? new Set()).add(id))
   for (const member of members) {
     for (const id of [member.id, ...member.provides]) add(member.host, id)
-    for (const id of member.needs.flat()) add(extractHostFromId(id), id)
+    for (const id of member.needs.flat()) add(extractHostFromMemberId(id), id)
   }
   return losses
 }
 
 /** Returns "pve1" for "net:cluster@pve1", and an empty string if the id names no host. */
-export function extractHostFromId(id: Id): string {
+export function extractHostFromMemberId(id: Id): string {
   const at = id.lastIndexOf('@')
   return at === -1 ? '' : id.slice(at + 1)
 }

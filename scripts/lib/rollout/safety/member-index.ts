@@ -1,24 +1,29 @@
 /**
- * Indexes members by the ids that they involve, so that planning a step does not scan the members of every other cell.
+ * Indexes group members by the ids that they provide or need, so that planning a step does not scan unrelated members.
  */
 import type { Group, Id, GroupMember } from '../../../../renderers/renderer.ts'
 
 /** A member as defined in one group, before or after the rollout. */
-export interface GroupMembership {
+export interface AvailabilityGroupMembership {
   readonly group: Group
   readonly member: GroupMember
 }
 
-export interface MemberIndex {
+export interface GroupMemberLookupIndex {
   /** The members that are, provide or need one of the ids, including conditional needs. */
   members(ids: Iterable<Id>): ReadonlySet<GroupMember>
-  /** The same members with their groups, on both sides. */
-  memberships(ids: Iterable<Id>): ReadonlySet<GroupMembership>
+  /** Like `members`, but pairs each member with its groups before and after the rollout. */
+  memberships(ids: Iterable<Id>): ReadonlySet<AvailabilityGroupMembership>
 }
 
-/** `members` has every member definition, and `groups` the groups of both sides. */
-export function buildMemberIndex(members: readonly GroupMember[], groups: readonly Group[]): MemberIndex {
-  const memberships = groups.flatMap((group) => group.members.map((member): GroupMembership => ({ group, member })))
+/** `members` has every member definition, and `groups` has the groups before and after the rollout. */
+export function indexGroupMembersById(
+  members: readonly GroupMember[],
+  groups: readonly Group[],
+): GroupMemberLookupIndex {
+  const memberships = groups.flatMap((group) =>
+    group.members.map((member): AvailabilityGroupMembership => ({ group, member })),
+  )
   return {
     members: createLookup(members, (member) => member),
     memberships: createLookup(memberships, ({ member }) => member),

@@ -1,10 +1,10 @@
 /** The state at one point of a rollout: which members are deployed, and what each group requires. */
 import type { Group, Id } from '../../../../renderers/renderer.ts'
-import type { DraftStep } from '../steps/draft.ts'
-import type { PlannerModel } from '../planner-model.ts'
-import { guestsWithChangedAddress, findStaleMembers } from './stale-members.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+import type { RolloutPlannerModel } from '../planner-model.ts'
+import { guestsWithChangedIpAddress, findMembersConfiguredForOldIp } from './stale-members.ts'
 
-export interface PlannedProgress {
+export interface GroupStateMidRollout {
   /**
    * Whether the member is deployed before the step. A new member counts once all its steps are done, and a departing
    * one until its first step.
@@ -14,15 +14,15 @@ export interface PlannedProgress {
    * The group's old members that are unavailable: on a lost host, not yet deployed, or configured for an old address
    * before or after `draft`.
    */
-  missing(group: Id, draft: DraftStep): readonly Id[]
+  missing(group: Id, draft: DraftRolloutStep): readonly Id[]
   /**
    * What the group has and needs while `draft` runs. Every returned demand must be met. New members do not count before
    * the group's last step, because they cannot be up until their peers know them.
    */
-  demands(group: Id, draft: DraftStep): readonly GroupDemand[]
+  demands(group: Id, draft: DraftRolloutStep): readonly GroupCapacityAndMinimum[]
 }
 
-export interface GroupDemand {
+export interface GroupCapacityAndMinimum {
   /** The votes of each member that is deployed before the step. In a pool, each member counts as 1. */
   readonly available: ReadonlyMap<Id, number>
   readonly needs: number
@@ -31,16 +31,16 @@ export interface GroupDemand {
 }
 
 /** `done` has the steps of earlier waves, and `all` has every step. */
-export function computePlannedProgress(
-  model: PlannerModel,
-  all: readonly DraftStep[],
-  done: ReadonlySet<DraftStep>,
-): PlannedProgress {
+export function computeGroupStateMidRollout(
+  model: RolloutPlannerModel,
+  all: readonly DraftRolloutStep[],
+  done: ReadonlySet<DraftRolloutStep>,
+): GroupStateMidRollout {
   const started = new Set([...done].flatMap((draft) => draft.own))
   const pending = new Set(all.flatMap((draft) => (done.has(draft) ? [] : draft.own)))
-  const moved = guestsWithChangedAddress(model, all)
+  const moved = guestsWithChangedIpAddress(model, all)
   const pendingSteps = moved.size === 0 ? [] : all.filter((draft) => !done.has(draft))
-  const stale = findStaleMembers(model, moved, pendingSteps)
+  const stale = findMembersConfiguredForOldIp(model, moved, pendingSteps)
   const isDeployed = (id: Id) => {
     if (model.lostIds.has(id)) return false
     if (stale.has(id)) return false
@@ -52,7 +52,7 @@ export function computePlannedProgress(
     isDeployed,
     missing: (group, draft) => {
       const others = pendingSteps.filter((other) => other !== draft)
-      const staleAfter = findStaleMembers(model, moved, others)
+      const staleAfter = findMembersConfiguredForOldIp(model, moved, others)
       return (model.before.groups.get(group)?.members ?? [])
         .map(({ id }) => id)
         .filter(
@@ -83,28 +83,29 @@ export function computePlannedProgress(
 /**
  * Whether the group worked before the rollout and before any hosts were lost. Only such a group can suffer an outage.
  */
-export function isEstablishedGroup(model: PlannerModel, group: Id): boolean {
+export function wasGroupWorkingBeforeRollout(model: RolloutPlannerModel, group: Id): boolean {
   const before = model.before.groups.get(group)
   if (before === undefined) return false
   const { available, needs } = groupDemand(before, (id) => model.before.deployed.has(id))
   return available.size > 0 && sum(available) >= needs
 }
 
-function groupDemand(group: Group | undefined, isDeployed: (id: Id) => boolean): GroupDemand {
+function groupDemand(group: Group | undefined, isDeployed: (id: Id) => boolean): GroupCapacityAndMinimum {
   const weights = (group?.members ?? []).map(({ id, votes }) => [id, group?.kind === 'quorum' ? votes : 1] as const)
   const available = new Map(weights.filter(([id]) => isDeployed(id)))
   return { available, needs: group?.minimum ?? 0, total: sum(new Map(weights)) }
 }
 
 /**
- * While a pool moves from one definition to another, the smaller minimum applies until the last step. With
- * `keepsOldMinimum` the old one applies. That is the case before anything has changed, unless the first step itself
- * removes a member, and for a removed pool whose addresses are still referred to.
+ * While a pool's definition changes, the smaller of its old and new minimum applies until the last step. With
+ * `keepsOldMinimum`, the old minimum applies instead. The flag is set:
+ * - before anything has changed, unless the first step itself removes a member
+ * - for a removed pool whose addresses are still referred to
  */
 function transitionalPoolDemand(
-  [old, next]: readonly [GroupDemand, GroupDemand],
+  [old, next]: readonly [GroupCapacityAndMinimum, GroupCapacityAndMinimum],
   keepsOldMinimum: boolean,
-): GroupDemand {
+): GroupCapacityAndMinimum {
   const available = new Map([...next.available, ...old.available])
   return {
     available,

@@ -3,12 +3,17 @@
  * would cause a lockout.
  */
 import type { Id } from '../../../../renderers/renderer.ts'
-import { type SshEndpoint, filterEndpoints, routeEndpoints, formatEndpoints } from '../../bundle/ssh-endpoint.ts'
-import type { SshCarrier } from '../../bundle/rendering.ts'
-import type { DraftStep } from '../steps/draft.ts'
-import type { PlannerOptions } from '../planner-options.ts'
-import type { PlanRefusal } from '../rollout.ts'
-import { findHostBundle, type PlannerModel } from '../planner-model.ts'
+import {
+  type SshEndpoint,
+  intersectOrSubtractSshEndpoints,
+  listSshRouteEndpoints,
+  formatSshEndpoints,
+} from '../../bundle/ssh-endpoint.ts'
+import type { SshRouteNetworkDependency } from '../../bundle/rendering.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+import type { RolloutPlannerOptions } from '../planner-options.ts'
+import type { RolloutPlanRefusal } from '../rollout.ts'
+import { findRenderedHostBundle, type RolloutPlannerModel } from '../planner-model.ts'
 
 /**
  * How a step affects SSH access to one host. The step is confirmed only if new connections succeed to `opens` and to
@@ -18,11 +23,11 @@ export interface SshAccessChange {
   readonly host: string
   /** Endpoints in both the old and the new definition. */
   readonly keeps: readonly SshEndpoint[]
-  /** New endpoints. They must respond after this step, which is the last to affect the host's access. */
+  /** New SSH endpoints. They must respond after this step, because no later step affects SSH access to the host. */
   readonly opens: readonly SshEndpoint[]
   /** Endpoints that the new definition no longer has. */
   readonly closes: readonly SshEndpoint[]
-  readonly carriers: readonly SshCarrier[]
+  readonly carriers: readonly SshRouteNetworkDependency[]
 }
 
 /** The layers that control SSH access: sshd, firewall, keys and network interfaces. */
@@ -30,9 +35,9 @@ const accessLayers: readonly number[] = [5, 7, 9]
 
 /** For each step, its effect on SSH access to the hosts that it writes to, sorted by host. `ordered` has all steps. */
 export function findSshAccessChanges(
-  model: PlannerModel,
-  ordered: readonly DraftStep[],
-): ReadonlyMap<DraftStep, readonly SshAccessChange[]> {
+  model: RolloutPlannerModel,
+  ordered: readonly DraftRolloutStep[],
+): ReadonlyMap<DraftRolloutStep, readonly SshAccessChange[]> {
   const touching = ordered.map((draft) => [draft, hostsWithAccessRisk(model, draft)] as const)
   const final = new Map(touching.flatMap(([draft, hosts]) => hosts.map((host) => [host, draft] as const)))
   return new Map(
@@ -49,12 +54,13 @@ export function sshAccessOutageId(host: string): Id {
 }
 
 /**
- * Refuses changes in which the old and new definitions share no SSH endpoint, so that both never work at the same time.
+ * Refuses changes in which a host's old and new definitions share no SSH endpoint, because no endpoint would then work
+ * throughout the change.
  */
-export function findLockoutRefusals(
-  accessChanges: ReadonlyMap<DraftStep, readonly SshAccessChange[]>,
-  { acceptOutage = [] }: Pick<PlannerOptions, 'acceptOutage'>,
-): readonly PlanRefusal[] {
+export function findSshLockoutRefusals(
+  accessChanges: ReadonlyMap<DraftRolloutStep, readonly SshAccessChange[]>,
+  { acceptOutage = [] }: Pick<RolloutPlannerOptions, 'acceptOutage'>,
+): readonly RolloutPlanRefusal[] {
   return [...accessChanges].flatMap(([draft, touched]) =>
     touched
       .filter(
@@ -65,7 +71,7 @@ export function findLockoutRefusals(
   )
 }
 
-function hostsWithAccessRisk(model: PlannerModel, draft: DraftStep): readonly string[] {
+function hostsWithAccessRisk(model: RolloutPlannerModel, draft: DraftRolloutStep): readonly string[] {
   const hosts = draft.writes.filter(({ changes }) => changes.length > 0).map(({ host }) => host)
   return [...new Set(hosts)].toSorted().filter((host) => {
     const sides = oldAndNewRoutes(model, host)
@@ -76,35 +82,35 @@ function hostsWithAccessRisk(model: PlannerModel, draft: DraftStep): readonly st
 }
 
 /** A new host is reached by its new route from the start, and a removed host by its old route. */
-function oldAndNewRoutes(model: PlannerModel, host: string) {
-  const before = findHostBundle(model.before.rendering, host)?.way
-  const after = findHostBundle(model.after.rendering, host)?.way
+function oldAndNewRoutes(model: RolloutPlannerModel, host: string) {
+  const before = findRenderedHostBundle(model.before.rendering, host)?.way
+  const after = findRenderedHostBundle(model.after.rendering, host)?.way
   return [before ?? after, after ?? before].filter((route) => route !== undefined)
 }
 
-function describeAccessChange(model: PlannerModel, host: string, isFinal: boolean): SshAccessChange {
+function describeAccessChange(model: RolloutPlannerModel, host: string, isFinal: boolean): SshAccessChange {
   const [before, after] = oldAndNewRoutes(model, host)
-  const [old, next] = [before, after].map((route) => (route === undefined ? [] : routeEndpoints(route))) as [
+  const [old, next] = [before, after].map((route) => (route === undefined ? [] : listSshRouteEndpoints(route))) as [
     SshEndpoint[],
     SshEndpoint[],
   ]
   return {
     host,
-    keeps: filterEndpoints(next, 'also', old),
-    opens: isFinal ? filterEndpoints(next, 'not', old) : [],
-    closes: filterEndpoints(old, 'not', next),
+    keeps: intersectOrSubtractSshEndpoints(next, 'also', old),
+    opens: isFinal ? intersectOrSubtractSshEndpoints(next, 'not', old) : [],
+    closes: intersectOrSubtractSshEndpoints(old, 'not', next),
     carriers: after?.carriers ?? before?.carriers ?? [],
   }
 }
 
-function lockoutRefusal({ service, part }: DraftStep, change: SshAccessChange): PlanRefusal {
+function lockoutRefusal({ service, part }: DraftRolloutStep, change: SshAccessChange): RolloutPlanRefusal {
   const { host, opens, closes } = change
   return {
     group: sshAccessOutageId(host),
     service,
     part,
     host,
-    why: `quorate connects to ${host} at ${formatEndpoints(closes)}, but the changed lab has only ${formatEndpoints(opens)}, so the old and the new connection would never work at the same time`,
+    why: `quorate connects to ${host} at ${formatSshEndpoints(closes)}, but the changed lab has only ${formatSshEndpoints(opens)}, so the old and the new connection would never work at the same time`,
     waysOut: [
       `${overlapHint(change)}; deploy that, then switch to the new one alone in a separate commit`,
       `rely only on ${host}'s rollback timer to undo a lockout with  deploy --accept-outage ${sshAccessOutageId(host)}`,

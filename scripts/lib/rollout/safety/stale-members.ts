@@ -1,41 +1,44 @@
 /** Tracks the services on a guest that has lost an address. Each counts as down until its files use the new address. */
 import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { hasGuestLostAddress } from '../../bundle/ssh-endpoint.ts'
-import type { DraftStep } from '../steps/draft.ts'
-import { findHostBundle, type PlannerSide, type PlannerModel } from '../planner-model.ts'
+import { hasGuestSshAddressBeenRemoved } from '../../bundle/ssh-endpoint.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+import { findRenderedHostBundle, type PlannerRevisionSnapshot, type RolloutPlannerModel } from '../planner-model.ts'
 
 /**
- * The guests that lose an address in one of these steps, or that lost it in an earlier run and still have their old
- * files.
+ * Returns the guests that lose an IP address in one of the given steps. Also returns guests that lost one in an earlier
+ * run and still have their old files.
  */
-export function guestsWithChangedAddress(
-  { before, after }: PlannerModel,
-  all: readonly DraftStep[],
+export function guestsWithChangedIpAddress(
+  { before, after }: RolloutPlannerModel,
+  all: readonly DraftRolloutStep[],
 ): ReadonlySet<string> {
   const earlier = Object.keys(after.rendering.guests ?? {}).filter((guest) =>
-    hasGuestLostAddress(findHostBundle(before.rendering, guest)?.way, findHostBundle(after.rendering, guest)?.way),
+    hasGuestSshAddressBeenRemoved(
+      findRenderedHostBundle(before.rendering, guest)?.way,
+      findRenderedHostBundle(after.rendering, guest)?.way,
+    ),
   )
-  return new Set([...earlier, ...all.flatMap(guestsLosingAddress)])
+  return new Set([...earlier, ...all.flatMap(guestsLosingIpInStep)])
 }
 
-export function guestsLosingAddress({ readdresses }: DraftStep): readonly string[] {
+export function guestsLosingIpInStep({ readdresses }: DraftRolloutStep): readonly string[] {
   return readdresses.flatMap(({ guest, loses }) => (loses.length > 0 ? [guest] : []))
 }
 
 /** The members on `moved` guests that are down until the `pending` steps have run. */
-export function findStaleMembers(
-  model: PlannerModel,
+export function findMembersConfiguredForOldIp(
+  model: RolloutPlannerModel,
   moved: ReadonlySet<string>,
-  pending: readonly DraftStep[],
+  pending: readonly DraftRolloutStep[],
 ): ReadonlySet<Id> {
   const guests = [...moved].filter(
     (guest) =>
-      !pending.some((draft) => guestsLosingAddress(draft).includes(guest)) &&
+      !pending.some((draft) => guestsLosingIpInStep(draft).includes(guest)) &&
       pending.some(({ writes }) => writes.some(({ host }) => host === guest)),
   )
   if (guests.length === 0) return new Set()
-  const guestMembers = ({ groups }: PlannerSide) =>
+  const guestMembers = ({ groups }: PlannerRevisionSnapshot) =>
     [...groups.values()].flatMap(({ members }) => members.filter(({ host }) => guests.includes(host)))
   const probes = new Map(guestMembers(model.after).map(({ id, up }) => [id, canonicalJson(up)]))
   const isStale = ({ id, up }: GroupMember) =>

@@ -1,42 +1,43 @@
 /** Ranks steps by the worst damage that they can cause. */
 import type { GroupMember } from '../../../../renderers/renderer.ts'
-import type { DraftStep } from '../steps/draft.ts'
-import { isNewGroup, type PlannerModel } from '../planner-model.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+import { isNewAvailabilityGroup, type RolloutPlannerModel } from '../planner-model.ts'
 
 /** Whether the step cannot break SSH access, a network or a quorum. */
-export function isLowRiskStep({ layer }: Pick<DraftStep, 'layer'>): boolean {
+export function isLowRiskStep({ layer }: Pick<DraftRolloutStep, 'layer'>): boolean {
   return layer >= 1 && layer <= 3
 }
 
 /**
- * The rank is the step's layer, except that a low-risk step that interrupts nothing ranks below layer 1 and so runs
- * earlier. Among steps that add members to new groups, voters come first, because a service may store data in the
- * quorum without declaring that dependency.
+ * The rank is the step's risk layer, with two exceptions:
+ * - A low-risk step that interrupts nothing ranks below layer 1, so it runs earlier.
+ * - When new groups get their members, voters come first, because a service may store data in the quorum without
+ * declaring that dependency.
  */
-export function stepRiskRank(model: PlannerModel, draft: DraftStep): number {
+export function stepRiskRank(model: RolloutPlannerModel, draft: DraftRolloutStep): number {
   if (!isLowRiskStep(draft) || !isNonDisruptiveStep(model, draft)) return draft.layer
-  return newGroupMemberKind(model, draft) === 'others' ? 0.75 : 0.5
+  return memberKindAddedToNewGroups(model, draft) === 'others' ? 0.75 : 0.5
 }
 
 /** The kind of members that a step adds to new groups; null if it adds none. */
-export function newGroupMemberKind(
-  model: PlannerModel,
-  { own: ownMembers }: Pick<DraftStep, 'own'>,
+export function memberKindAddedToNewGroups(
+  model: RolloutPlannerModel,
+  { own: ownMembers }: Pick<DraftRolloutStep, 'own'>,
 ): 'voters' | 'others' | null {
   if (ownMembers.length === 0) return null
   const isOwn = ({ id }: GroupMember) => ownMembers.includes(id)
   const groups = [...model.index.memberships(ownMembers)]
     .filter(({ member }) => isOwn(member))
     .map(({ group }) => group)
-  const newGroups = groups.filter(({ id }) => model.after.groups.has(id) && isNewGroup(model, id))
+  const newGroups = groups.filter(({ id }) => model.after.groups.has(id) && isNewAvailabilityGroup(model, id))
   if (newGroups.length === 0) return null
   return newGroups.some(({ kind }) => kind === 'quorum') ? 'voters' : 'others'
 }
 
 /** Whether the step interrupts nothing except members that it adds itself. */
 export function isNonDisruptiveStep(
-  { before, index }: PlannerModel,
-  { own: ownMembers, away: down }: DraftStep,
+  { before, index }: RolloutPlannerModel,
+  { own: ownMembers, away: down }: DraftRolloutStep,
 ): boolean {
   if (down.size === 0) return true
   const members = [...index.members(down)].filter(({ id }) => down.has(id))

@@ -1,20 +1,21 @@
 /**
- * Refuses to change a network's carrier in place, because the first host to switch would be cut off from the others.
+ * Refuses to replace the service that carries an existing network, such as its VPN. The first host to switch would be
+ * cut off from the others.
  */
 import type { Id } from '../../../../renderers/renderer.ts'
-import { listGroups } from '../../bundle/list-groups.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
-import type { PlanRefusal } from '../rollout.ts'
+import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { RolloutPlanRefusal } from '../rollout.ts'
 
 /** `carriers` are the services that carry networks. */
-export function findCarrierChangeRefusals(
-  before: Rendering,
-  after: Rendering,
+export function findNetworkCarrierChangeRefusals(
+  before: LabRendering,
+  after: LabRendering,
   carriers: readonly string[],
-): readonly PlanRefusal[] {
-  const carrierByNetwork = (side: Rendering) =>
+): readonly RolloutPlanRefusal[] {
+  const carrierByNetwork = (side: LabRendering) =>
     new Map<Id, { service: string; part: string; host: string }>(
-      listGroups(side).flatMap(({ id, members }) => {
+      listRenderedAvailabilityGroups(side).flatMap(({ id, members }) => {
         const [service = '', network = ''] = id.split('.')
         return carriers.includes(service) ? [[network, { service, part: id, host: members[0]?.host ?? '' }]] : []
       }),

@@ -7,40 +7,45 @@ import type {
   LockstepMove,
   GuestRestart,
 } from '../../../../renderers/renderer.ts'
-import { compareCodeUnits, canonicalJson } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit, canonicalJson } from '../../bundle/canonical.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
-import type { PartManifest } from '../../bundle/rendering.ts'
-import { mergeUnitActions } from './merge-unit-actions.ts'
-import type { PlannerOptions } from '../planner-options.ts'
+import type { ServicePartManifest } from '../../bundle/rendering.ts'
+import { mergeSystemdUnitActions } from './merge-unit-actions.ts'
+import type { RolloutPlannerOptions } from '../planner-options.ts'
 import { groupByKey } from '../group-by-key.ts'
-import { restartedGuestNames, collectGuestRestarts, applyRestartPolicy, idsOnGuests } from './guest-restarts.ts'
-import type { HostWrite } from '../rollout.ts'
 import {
-  requireFileManifest,
-  keepsAllFiles,
-  requirePartManifest,
-  type HostPartChange,
-  splitChangesByHost,
-  type EffectOverrides,
+  restartedGuestNames,
+  collectGuestRestarts,
+  applyGuestRestartPolicy,
+  groupMemberIdsOnGuests,
+} from './guest-restarts.ts'
+import type { StepChangesOnHost } from '../rollout.ts'
+import {
+  requireChangedFileManifest,
+  removalLeavesAllFilesOnHost,
+  requireServicePartManifest,
+  type ServicePartChangeOnHost,
+  splitFileChangesByHost,
+  type ServiceReloadEffectOverrides,
 } from './host-changes.ts'
-import { partMemberIds, type PlannerModel } from '../planner-model.ts'
+import { groupMemberIdsOfServicePart, type RolloutPlannerModel } from '../planner-model.ts'
 
-export interface DraftStep {
+export interface DraftRolloutStep {
   readonly service: string
   readonly part: string
   readonly layer: RolloutLayer
-  readonly reach: PartManifest['reach']
+  readonly reach: ServicePartManifest['reach']
   /** Whether the part is added to, changed on or removed from its hosts. */
-  readonly kind: HostPartChange['kind']
-  readonly writes: readonly HostWrite[]
-  /** The members that the written parts define, on either side. */
+  readonly kind: ServicePartChangeOnHost['kind']
+  readonly writes: readonly StepChangesOnHost[]
+  /** The group members that the written parts define, before or after the change. */
   readonly own: readonly Id[]
-  /** Everything that is down during the step, including dependent members, on either side. */
+  /** Everything that is down during the step, including dependent members, under the old or the new definition. */
   readonly away: ReadonlySet<Id>
   readonly maxSeconds: number
   /**
-   * Why it is unknown whether the old and new files are compatible, in which case the service changes one host at a
-   * time. Null if that is known.
+   * Set if quorate cannot tell whether the old and new files are compatible, and gives the reason. The service then
+   * changes one host at a time. Null otherwise.
    */
   readonly unlike: string | null
   /** The lockstep sequence of the step's hosts; null if their order does not matter. */
@@ -57,11 +62,11 @@ export interface DraftStep {
  * Drafts the steps for one service's changes: one per host and part, or a single one for a cluster-wide part or a
  * lockstep change.
  */
-export function draftServiceSteps(
-  model: PlannerModel,
+export function draftRolloutStepsForService(
+  model: RolloutPlannerModel,
   changes: readonly FileChange[],
   last: readonly string[],
-  overrides: EffectOverrides,
+  overrides: ServiceReloadEffectOverrides,
   unknownTransition: string | null,
   {
     moves = [],
@@ -71,9 +76,9 @@ export function draftServiceSteps(
   }: Partial<Pick<ServiceStepOptions, 'stores' | 'first' | 'spared'>> & {
     readonly moves?: readonly LockstepMove[]
   } = {},
-): readonly DraftStep[] {
+): readonly DraftRolloutStep[] {
   const parts = groupByKey(changes, (change) => {
-    const reach = requirePartManifest(model, change.host, change.part).reach
+    const reach = requireServicePartManifest(model, change.host, change.part).reach
     const hosts = reach === 'cluster' ? '' : (findLockstepMove(moves, change)?.inCharge ?? change.host)
     return canonicalJson([change.service, change.part, hosts])
   })
@@ -96,11 +101,11 @@ function findLockstepMove(moves: readonly LockstepMove[], { host, part }: FileCh
   return moves.find((move) => move.part === part && Object.hasOwn(move.effects, host)) ?? null
 }
 
-function lockstepEffects({ part, effects }: LockstepMove): EffectOverrides {
+function lockstepEffects({ part, effects }: LockstepMove): ServiceReloadEffectOverrides {
   return Object.fromEntries(Object.entries(effects).map(([host, effect]) => [host, { [part]: effect }]))
 }
 
-/** Options for all steps of a service. `carriers` are its parts that carry a quorum on any host. */
+/** Options for all steps of a service. `carriers` are the service's parts that a quorum depends on, on any host. */
 interface ServiceStepOptions {
   readonly unknownTransition: string | null
   readonly carriers: ReadonlySet<string>
@@ -111,19 +116,19 @@ interface ServiceStepOptions {
   readonly spared: boolean
 }
 
-/** Identifies each host's /etc/pve (see PlannerOptions). */
-type PmxcfsByHost = NonNullable<PlannerOptions['stores']>
+/** Identifies each host's /etc/pve (see RolloutPlannerOptions). */
+type PmxcfsByHost = NonNullable<RolloutPlannerOptions['stores']>
 
 function buildDraft(
-  model: PlannerModel,
+  model: RolloutPlannerModel,
   changes: readonly FileChange[],
   last: readonly string[],
-  overrides: EffectOverrides,
+  overrides: ServiceReloadEffectOverrides,
   { unknownTransition, carriers, move, stores, first, spared }: ServiceStepOptions,
-): DraftStep {
+): DraftRolloutStep {
   const { service, part, host } = changes[0] as FileChange
-  const all = splitChangesByHost(model, changes, last, overrides).map((hostChange) =>
-    applyRestartPolicy(hostChange, spared),
+  const all = splitFileChangesByHost(model, changes, last, overrides).map((hostChange) =>
+    applyGuestRestartPolicy(hostChange, spared),
   )
   const hostChanges = masterFirst(all, move)
   const restarts = collectGuestRestarts(hostChanges)
@@ -133,25 +138,25 @@ function buildDraft(
     ...readdresses.flatMap(({ guest, loses }) => (loses.length > 0 ? [guest] : [])),
   ]
   const ownMembers = [
-    ...new Set(hostChanges.flatMap((hostChange) => partMemberIds(model, hostChange.host, part))),
-  ].toSorted(compareCodeUnits)
+    ...new Set(hostChanges.flatMap((hostChange) => groupMemberIdsOfServicePart(model, hostChange.host, part))),
+  ].toSorted(compareStringsByCodeUnit)
   const leaving = hostChanges.flatMap((hostChange) =>
-    hostChange.kind === 'removed' && !keepsAllFiles(hostChange.changes)
-      ? partMemberIds(model, hostChange.host, part)
+    hostChange.kind === 'removed' && !removalLeavesAllFilesOnHost(hostChange.changes)
+      ? groupMemberIdsOfServicePart(model, hostChange.host, part)
       : [],
   )
   const interrupts = hostChanges.flatMap((hostChange) => hostChange.effects.flatMap((effect) => effect.interrupts))
   const kinds = new Set(hostChanges.map((hostChange) => hostChange.kind))
-  const manifest = requirePartManifest(model, host, part)
+  const manifest = requireServicePartManifest(model, host, part)
   return {
     service,
     part,
     layer: manifest.layer === 4 && carriers.has(part) ? 6 : manifest.layer,
     reach: manifest.reach,
-    kind: kinds.size === 1 ? (hostChanges[0] as HostPartChange).kind : 'changed',
+    kind: kinds.size === 1 ? (hostChanges[0] as ServicePartChangeOnHost).kind : 'changed',
     writes: manifest.reach === 'cluster' ? clusterWrites(model, hostChanges, stores) : hostChanges.map(toHostWrite),
     own: ownMembers,
-    away: model.interruption([...interrupts, ...leaving, ...idsOnGuests(model, cutOff)]),
+    away: model.interruption([...interrupts, ...leaving, ...groupMemberIdsOnGuests(model, cutOff)]),
     maxSeconds: Math.max(...hostChanges.map((hostChange) => totalInterruptionSeconds(hostChange.effects))),
     unlike: unknownTransition,
     move,
@@ -161,16 +166,19 @@ function buildDraft(
   }
 }
 
-function masterFirst(hostChanges: readonly HostPartChange[], move: LockstepMove | null): readonly HostPartChange[] {
-  const isMaster = ({ host }: HostPartChange) => host === move?.inCharge
+function masterFirst(
+  hostChanges: readonly ServicePartChangeOnHost[],
+  move: LockstepMove | null,
+): readonly ServicePartChangeOnHost[] {
+  const isMaster = ({ host }: ServicePartChangeOnHost) => host === move?.inCharge
   return [...hostChanges.filter(isMaster), ...hostChanges.filter((hostChange) => !isMaster(hostChange))]
 }
 
-function toHostWrite(hostChange: HostPartChange): HostWrite {
+function toHostWrite(hostChange: ServicePartChangeOnHost): StepChangesOnHost {
   return {
     host: hostChange.host,
     changes: hostChange.changes,
-    acts: mergeUnitActions(hostChange.effects.map((effect) => effect.acts)),
+    acts: mergeSystemdUnitActions(hostChange.effects.map((effect) => effect.acts)),
   }
 }
 
@@ -179,30 +187,32 @@ function toHostWrite(hostChange: HostPartChange): HostWrite {
  * preferred to a new one, on which nothing runs yet. The other hosts write only their local files.
  */
 function clusterWrites(
-  model: PlannerModel,
-  hostChanges: readonly HostPartChange[],
+  model: RolloutPlannerModel,
+  hostChanges: readonly ServicePartChangeOnHost[],
   stores: PmxcfsByHost,
-): readonly HostWrite[] {
+): readonly StepChangesOnHost[] {
   const first =
     hostChanges.find(({ kind }) => kind === 'changed') ??
     hostChanges.find(({ kind }) => kind === 'new') ??
     hostChanges[0]
   const taken = new Set<string>()
-  return [first as HostPartChange, ...hostChanges.filter((hostChange) => hostChange !== first)].map((hostChange) => {
-    const changes = hostChange.changes.filter((change) => {
-      if (requireFileManifest(model, change).store === 'disk') return true
-      const file = `${stores[hostChange.host] ?? ''} ${change.path}`
-      if (taken.has(file) || (change.kind === 'removed' && isShared(model, change, stores))) return false
-      taken.add(file)
-      return true
-    })
-    const effects = hostChange === first || hostChange.isHostSpecific ? hostChange.effects : []
-    return toHostWrite({ ...hostChange, changes, effects })
-  })
+  return [first as ServicePartChangeOnHost, ...hostChanges.filter((hostChange) => hostChange !== first)].map(
+    (hostChange) => {
+      const changes = hostChange.changes.filter((change) => {
+        if (requireChangedFileManifest(model, change).store === 'disk') return true
+        const file = `${stores[hostChange.host] ?? ''} ${change.path}`
+        if (taken.has(file) || (change.kind === 'removed' && isShared(model, change, stores))) return false
+        taken.add(file)
+        return true
+      })
+      const effects = hostChange === first || hostChange.isHostSpecific ? hostChange.effects : []
+      return toHostWrite({ ...hostChange, changes, effects })
+    },
+  )
 }
 
 /** Whether another host still needs the shared file, in which case a departing host must not delete it. */
-function isShared(model: PlannerModel, { host, path }: FileChange, stores: PmxcfsByHost): boolean {
+function isShared(model: RolloutPlannerModel, { host, path }: FileChange, stores: PmxcfsByHost): boolean {
   const bundles = Object.values(model.after.rendering.hosts).filter((bundle) => stores[bundle.host] === stores[host])
   return bundles.some((bundle) => bundle.parts.some((part) => part.files.some((file) => file.path === path)))
 }
@@ -218,9 +228,9 @@ function totalInterruptionSeconds(effects: readonly HostEffect[]): number {
 }
 
 /** Whether a quorum depends on members that the part defines. */
-function carriesQuorum(model: PlannerModel, part: string): boolean {
+function carriesQuorum(model: RolloutPlannerModel, part: string): boolean {
   const hosts = new Set(model.members.map((member) => member.host))
-  const reached = model.interruption([...hosts].flatMap((host) => partMemberIds(model, host, part)))
+  const reached = model.interruption([...hosts].flatMap((host) => groupMemberIdsOfServicePart(model, host, part)))
   return [model.before, model.after].some((side) =>
     [...side.groups.values()].some(
       (group) => group.kind === 'quorum' && group.members.some((member) => reached.has(member.id)),

@@ -3,42 +3,46 @@
  * afterwards.
  */
 import type { Id, LockstepMove } from '../../../../renderers/renderer.ts'
-import { compareCodeUnits } from '../../bundle/canonical.ts'
-import { findCanarySteps, canaryReason } from '../ordering/canary.ts'
+import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { findCanarySteps, explainCanaryStep } from '../ordering/canary.ts'
 import { stepAffectedHosts, groupsAffectedByStep } from '../safety/claims.ts'
-import type { DraftStep } from './draft.ts'
+import type { DraftRolloutStep } from './draft.ts'
 import { groupByKey } from '../group-by-key.ts'
-import { estimateStepSeconds } from '../duration.ts'
-import { findLockoutRefusals, findSshAccessChanges } from '../safety/ssh-access.ts'
-import { type GroupMarginCalculator, createMarginCalculator } from '../safety/failure-margin.ts'
-import type { PlannerOptions } from '../planner-options.ts'
-import { isEstablishedGroup, type PlannedProgress, computePlannedProgress } from '../safety/progress.ts'
+import { estimateRolloutStepSeconds } from '../duration.ts'
+import { findSshLockoutRefusals, findSshAccessChanges } from '../safety/ssh-access.ts'
+import { type FailureMarginCalculator, createFailureMarginCalculator } from '../safety/failure-margin.ts'
+import type { RolloutPlannerOptions } from '../planner-options.ts'
+import {
+  wasGroupWorkingBeforeRollout,
+  type GroupStateMidRollout,
+  computeGroupStateMidRollout,
+} from '../safety/progress.ts'
 import { explainStepOrder } from '../ordering/reasons.ts'
-import { danglingAddressRefusal, outageRefusal } from '../refusals.ts'
+import { buildIpStillReferencedRefusal, buildGroupOutageRefusal } from '../refusals.ts'
 import { restartedGuestNames } from './guest-restarts.ts'
-import type { GroupMargin, LockstepPlan, PlanRefusal, Step } from '../rollout.ts'
-import { allGroupIds, type PlannerModel } from '../planner-model.ts'
+import type { GroupFailureMargin, LockstepSwitchoverPlan, RolloutPlanRefusal, Step } from '../rollout.ts'
+import { allAvailabilityGroupIds, type RolloutPlannerModel } from '../planner-model.ts'
 
-export interface FinalizedWaves {
+export interface FinalizedRolloutWaves {
   readonly waves: readonly (readonly Step[])[]
-  readonly refusals: readonly PlanRefusal[]
+  readonly refusals: readonly RolloutPlanRefusal[]
 }
 
-export function finalizeSteps(
-  model: PlannerModel,
-  waves: readonly (readonly DraftStep[])[],
-  options: PlannerOptions,
-): FinalizedWaves {
+export function finalizeDraftRolloutSteps(
+  model: RolloutPlannerModel,
+  waves: readonly (readonly DraftRolloutStep[])[],
+  options: RolloutPlannerOptions,
+): FinalizedRolloutWaves {
   const all = waves.flat()
   const ids = new Map(all.map((draft, index) => [draft, index + 1]))
   const completed = completedGroupsByStep(model, waves.flatMap(sortByStartOrder))
-  const margins = createMarginCalculator(model, options.lost ?? [])
+  const margins = createFailureMarginCalculator(model, options.lost ?? [])
   const accessChanges = findSshAccessChanges(model, all)
   const canaryByStep = findCanarySteps(all, accessChanges)
-  const refusals: PlanRefusal[] = [...findLockoutRefusals(accessChanges, options)]
-  const done = new Set<DraftStep>()
+  const refusals: RolloutPlanRefusal[] = [...findSshLockoutRefusals(accessChanges, options)]
+  const done = new Set<DraftRolloutStep>()
   const steps = waves.map((wave) => {
-    const state = computePlannedProgress(model, all, done)
+    const state = computeGroupStateMidRollout(model, all, done)
     const finalized = wave.map((draft): Step => {
       const results = groupMargins(model, state, margins(draft.away), draft)
       const groups = results.map(({ margin }) => margin)
@@ -55,14 +59,14 @@ export function finalizeSteps(
         writes: draft.writes,
         ...interruptionScope(model, state, draft),
         maxSeconds: draft.maxSeconds,
-        seconds: estimateStepSeconds(model, draft, [...gate, ...completes]),
+        seconds: estimateRolloutStepSeconds(model, draft, [...gate, ...completes]),
         groups,
         gate,
         missing: sortUnique(gate.flatMap((group) => state.missing(group, draft))),
         whole: sortUnique([...gate, ...completes]),
         completes: sortUnique(completes),
         ways: accessChanges.get(draft) ?? [],
-        because: [...explainStepOrder(model, draft, all, options.last), ...canaryReason(draft, canaryByStep)],
+        because: [...explainStepOrder(model, draft, all, options.last), ...explainCanaryStep(draft, canaryByStep)],
         ...(restartedGuestNames(draft.restarts).length === 0 ? {} : { restarts: restartedGuestNames(draft.restarts) }),
         ...(draft.readdresses.length === 0 ? {} : { readdresses: draft.readdresses }),
         ...(draft.move === null ? {} : { lockstep: buildLockstep(draft.move, draft) }),
@@ -75,24 +79,29 @@ export function finalizeSteps(
 }
 
 /** A host with nothing to write is not stopped. */
-function buildLockstep({ inCharge, isLast, stop, apartSeconds }: LockstepMove, { writes }: DraftStep): LockstepPlan {
+function buildLockstep(
+  { inCharge, isLast, stop, apartSeconds }: LockstepMove,
+  { writes }: DraftRolloutStep,
+): LockstepSwitchoverPlan {
   const stopped = Object.entries(stop).filter(([host]) => writes.some((write) => write.host === host))
   return { inCharge, ...(isLast === undefined ? {} : { isLast }), stop: Object.fromEntries(stopped), apartSeconds }
 }
 
 /** `total` is the group's votes or members when all are up. */
 interface MarginWithTotal {
-  readonly margin: GroupMargin
+  readonly margin: GroupFailureMargin
   readonly total: number
 }
 
 function groupMargins(
-  model: PlannerModel,
-  state: PlannedProgress,
-  margin: GroupMarginCalculator,
-  draft: DraftStep,
+  model: RolloutPlannerModel,
+  state: GroupStateMidRollout,
+  margin: FailureMarginCalculator,
+  draft: DraftRolloutStep,
 ): readonly MarginWithTotal[] {
-  const touched = groupsAffectedByStep(model, draft, false).filter((group) => isEstablishedGroup(model, group))
+  const touched = groupsAffectedByStep(model, draft, false).filter((group) =>
+    wasGroupWorkingBeforeRollout(model, group),
+  )
   return touched.map((group) => {
     const kind = model.before.groups.get(group)?.kind ?? 'pool'
     const results = state.demands(group, draft).map(({ available, needs, total }): MarginWithTotal => {
@@ -106,32 +115,32 @@ function groupMargins(
   })
 }
 
-function spare({ during, needs }: GroupMargin): number {
+function spare({ during, needs }: GroupFailureMargin): number {
   return during - needs
 }
 
 function outageRefusals(
-  model: PlannerModel,
-  draft: DraftStep,
+  model: RolloutPlannerModel,
+  draft: DraftRolloutStep,
   results: readonly MarginWithTotal[],
-  options: PlannerOptions,
-): readonly PlanRefusal[] {
+  options: RolloutPlannerOptions,
+): readonly RolloutPlanRefusal[] {
   return results
     .filter(({ margin }) => margin.during < margin.needs && !options.acceptOutage?.includes(margin.group))
     .map(({ margin, total }) => {
       const dangling = model.dangling.get(margin.group)
-      if (dangling !== undefined) return danglingAddressRefusal(draft, margin.group, dangling)
+      if (dangling !== undefined) return buildIpStillReferencedRefusal(draft, margin.group, dangling)
       const { waysOut = [], members = [] } = model.before.groups.get(margin.group) ?? {}
       const isCarried = members.every(({ id }) => !draft.own.includes(id))
-      return outageRefusal(draft, margin, total, { waysOut, isCarried })
+      return buildGroupOutageRefusal(draft, margin, total, { waysOut, isCarried })
     })
 }
 
-/** Counts only what is deployed by then as interrupted, and not members that are still to be added. */
+/** Counts only already deployed members as interrupted, and not members that a later step adds. */
 function interruptionScope(
-  model: PlannerModel,
-  state: PlannedProgress,
-  draft: DraftStep,
+  model: RolloutPlannerModel,
+  state: GroupStateMidRollout,
+  draft: DraftRolloutStep,
 ): Pick<Step, 'affects' | 'interrupts'> {
   const related = [...model.index.members(draft.away)]
   const touched = related.filter(({ id, provides }) => [id, ...provides].some((value) => draft.away.has(value)))
@@ -143,15 +152,21 @@ function interruptionScope(
 }
 
 /** Steps on the same host start together, because they are merged (see merge-steps.ts). */
-function sortByStartOrder(wave: readonly DraftStep[]): readonly DraftStep[] {
+function sortByStartOrder(wave: readonly DraftRolloutStep[]): readonly DraftRolloutStep[] {
   return [...groupByKey(wave, ({ writes }) => writes[0]?.host).values()].flat()
 }
 
-/** Maps each step to the groups of the new definition whose members no later step changes. `all` is in start order. */
-function completedGroupsByStep(model: PlannerModel, all: readonly DraftStep[]): ReadonlyMap<DraftStep, readonly Id[]> {
-  const completed = new Map<DraftStep, Id[]>()
+/**
+ * Maps each step to the groups that it completes, meaning that no later step changes a member of their new definition.
+ * `all` is in start order.
+ */
+function completedGroupsByStep(
+  model: RolloutPlannerModel,
+  all: readonly DraftRolloutStep[],
+): ReadonlyMap<DraftRolloutStep, readonly Id[]> {
+  const completed = new Map<DraftRolloutStep, Id[]>()
   const lastAt = new Map(all.flatMap(({ own: ownMembers }, index) => ownMembers.map((id) => [id, index] as const)))
-  for (const id of allGroupIds(model)) {
+  for (const id of allAvailabilityGroupIds(model)) {
     const after = model.after.groups.get(id)
     if (after === undefined) continue
     const members = [...after.members, ...(model.before.groups.get(id)?.members ?? [])]
@@ -162,5 +177,5 @@ function completedGroupsByStep(model: PlannerModel, all: readonly DraftStep[]): 
 }
 
 function sortUnique(ids: readonly Id[]): readonly Id[] {
-  return [...new Set(ids)].toSorted(compareCodeUnits)
+  return [...new Set(ids)].toSorted(compareStringsByCodeUnit)
 }

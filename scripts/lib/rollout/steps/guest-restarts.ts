@@ -1,12 +1,15 @@
 /** Handles the guests that a step restarts: what that interrupts, and which restarts are left to the administrator. */
 import type { HostEffect, Id, GuestRestart } from '../../../../renderers/renderer.ts'
-import { unsafeChangeRefusal } from '../refusals.ts'
-import type { PlanRefusal } from '../rollout.ts'
-import type { HostPartChange } from './host-changes.ts'
-import type { PlannerModel } from '../planner-model.ts'
+import { buildUnsafeServiceChangeRefusal } from '../refusals.ts'
+import type { RolloutPlanRefusal } from '../rollout.ts'
+import type { ServicePartChangeOnHost } from './host-changes.ts'
+import type { RolloutPlannerModel } from '../planner-model.ts'
 
 /** Removes the actions and interruptions of restarts that are manual. `postponeRestarts` makes all restarts manual. */
-export function applyRestartPolicy(hostChange: HostPartChange, postponeRestarts: boolean): HostPartChange {
+export function applyGuestRestartPolicy(
+  hostChange: ServicePartChangeOnHost,
+  postponeRestarts: boolean,
+): ServicePartChangeOnHost {
   const applyPolicy = (effect: HostEffect): HostEffect => {
     const { restarts } = effect
     if (restarts === undefined || (!postponeRestarts && restarts.byHand !== true)) return effect
@@ -17,7 +20,7 @@ export function applyRestartPolicy(hostChange: HostPartChange, postponeRestarts:
     : hostChange
 }
 
-export function collectGuestRestarts(hostChanges: readonly HostPartChange[]): readonly GuestRestart[] {
+export function collectGuestRestarts(hostChanges: readonly ServicePartChangeOnHost[]): readonly GuestRestart[] {
   return hostChanges.flatMap(({ effects }) => effects.flatMap(({ restarts }) => restarts ?? []))
 }
 
@@ -27,22 +30,25 @@ export function restartedGuestNames(restarts: readonly GuestRestart[]): readonly
 }
 
 /** Refuses to postpone a restart without which the guest would be unreachable. */
-export function refusePostponedRestarts(step: {
+export function refusePostponingVitalGuestRestart(step: {
   readonly service: string
   readonly part: string
   readonly restarts: readonly GuestRestart[]
-}): readonly PlanRefusal[] {
+}): readonly RolloutPlanRefusal[] {
   return step.restarts
     .filter(({ byHand, isRequired }) => byHand === true && isRequired === true)
     .map(({ guest }) => {
       const why = `${guest} moves to another network, and would be unreachable until its next reboot`
       const manual = `deploy without --postpone-restarts, and without "restart: false" in guests/${guest}.yaml`
-      return unsafeChangeRefusal(step.service, step.part, guest, why, manual)
+      return buildUnsafeServiceChangeRefusal(step.service, step.part, guest, why, manual)
     })
 }
 
-/** The members on these guests, and everything that they provide. */
-export function idsOnGuests({ members }: Pick<PlannerModel, 'members'>, guests: readonly string[]): readonly Id[] {
+/** Returns the ids of the group members on `guests`, and of everything that those members provide. */
+export function groupMemberIdsOnGuests(
+  { members }: Pick<RolloutPlannerModel, 'members'>,
+  guests: readonly string[],
+): readonly Id[] {
   if (guests.length === 0) return []
   return members.flatMap(({ id, host, provides }) => (guests.includes(host) ? [id, ...provides] : []))
 }

@@ -1,22 +1,28 @@
 /**
- * Decides which steps on a host can be merged, which is safe if together they interrupt no more than the worst of them
- * alone.
+ * Decides which steps on a host can be merged. A merge is safe if the merged step interrupts no more than the most
+ * disruptive single step.
  */
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { exclusiveClaimMode } from '../safety/claims.ts'
+import { exclusiveStepLockMode } from '../safety/claims.ts'
 import { isLowRiskStep, isNonDisruptiveStep } from '../safety/step-risk.ts'
-import type { DraftStep } from './draft.ts'
-import type { PlannerModel } from '../planner-model.ts'
+import type { DraftRolloutStep } from './draft.ts'
+import type { RolloutPlannerModel } from '../planner-model.ts'
 
 /**
  * Steps with the same key may be merged, because they are on one host and interrupt the same things or nothing. Returns
- * `exclusiveClaimMode` for steps that involve several hosts, whose failure should be seen in isolation, or that may
- * break SSH access.
+ * `exclusiveStepLockMode`, which prevents merging, if the step:
+ * - involves several hosts
+ * - should be seen to fail in isolation, or
+ * - may break SSH access
  */
-export function stepMergeKey(model: PlannerModel, draft: DraftStep, affectsSshAccess: boolean): string {
+export function rolloutStepMergeKey(
+  model: RolloutPlannerModel,
+  draft: DraftRolloutStep,
+  affectsSshAccess: boolean,
+): string {
   const { reach, writes, move, unlike: unknownTransition } = draft
   const [write, ...others] = writes
   const isPlain = reach === 'host' && others.length === 0 && move === null && unknownTransition === null
-  if (write === undefined || !isPlain || !isLowRiskStep(draft) || affectsSshAccess) return exclusiveClaimMode
+  if (write === undefined || !isPlain || !isLowRiskStep(draft) || affectsSshAccess) return exclusiveStepLockMode
   return canonicalJson([write.host, isNonDisruptiveStep(model, draft) ? [] : [...draft.away].toSorted()])
 }

@@ -3,24 +3,24 @@
  * derived. Storing merged steps would duplicate that information and change the format of older plans.
  */
 import type { Id } from '../../../../renderers/renderer.ts'
-import { compareCodeUnits } from '../../bundle/canonical.ts'
-import { mergeUnitActions } from './merge-unit-actions.ts'
-import { mergeRollbacks } from './rollback.ts'
+import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { mergeSystemdUnitActions } from './merge-unit-actions.ts'
+import { mergeRollbackScopes } from './rollback.ts'
 import { groupByKey } from '../group-by-key.ts'
-import type { GroupMargin, Rollout, Step } from '../rollout.ts'
+import type { GroupFailureMargin, Rollout, Step } from '../rollout.ts'
 
 /**
  * One change to a host, or to several hosts together, that is applied, tested and then confirmed or rolled back as a
  * whole.
  */
-export interface MergedStep extends Omit<Step, 'service' | 'part'> {
+export interface MergedRolloutStep extends Omit<Step, 'service' | 'part'> {
   /** The ids of the merged steps, in order. `id` is the first. */
   readonly ids: readonly number[]
   readonly parts: readonly string[]
 }
 
 /** Merges the steps of a wave that write to the same single host. All other steps stay separate. */
-export function mergeWaveSteps(wave: readonly Step[]): readonly MergedStep[] {
+export function mergeSameHostStepsInWave(wave: readonly Step[]): readonly MergedRolloutStep[] {
   return [...groupByKey(wave, ({ id, writes }) => (writes.length === 1 ? writes[0]?.host : id)).values()].map(
     mergeSteps,
   )
@@ -28,14 +28,15 @@ export function mergeWaveSteps(wave: readonly Step[]): readonly MergedStep[] {
 
 /** The step ids of each merged step that consists of more than one. */
 export function listMergedStepIds({ waves }: Pick<Rollout, 'waves'>): readonly (readonly number[])[] {
-  return waves.flatMap((wave) => mergeWaveSteps(wave).flatMap(({ ids }) => (ids.length > 1 ? [ids] : [])))
+  return waves.flatMap((wave) => mergeSameHostStepsInWave(wave).flatMap(({ ids }) => (ids.length > 1 ? [ids] : [])))
 }
 
 /** The planner merges steps only if they interrupt the same things, so each step's margins hold for the merged step. */
-function mergeSteps(steps: readonly Step[]): MergedStep {
+function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
   const { service: _, part, ...first } = steps[0] as Step
   if (steps.length === 1) return { ...first, ids: [first.id], parts: [part] }
-  const union = (ids: (step: Step) => readonly Id[]) => [...new Set(steps.flatMap(ids))].toSorted(compareCodeUnits)
+  const union = (ids: (step: Step) => readonly Id[]) =>
+    [...new Set(steps.flatMap(ids))].toSorted(compareStringsByCodeUnit)
   const writes = steps.flatMap((step) => step.writes)
   const restarts = union((step) => step.restarts ?? [])
   const readdresses = steps.flatMap((step) => step.readdresses ?? [])
@@ -48,8 +49,8 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
       {
         host: writes[0]?.host ?? '',
         changes: writes.flatMap(({ changes }) => changes),
-        acts: mergeUnitActions(writes.map(({ acts }) => acts)),
-        ...mergeRollbacks(writes.flatMap(({ rollback }) => rollback ?? [])),
+        acts: mergeSystemdUnitActions(writes.map(({ acts }) => acts)),
+        ...mergeRollbackScopes(writes.flatMap(({ rollback }) => rollback ?? [])),
       },
     ],
     affects: union(({ affects }) => affects),
@@ -69,7 +70,7 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
   }
 }
 
-function smallestMargins(margins: readonly GroupMargin[]): readonly GroupMargin[] {
-  const sorted = margins.toSorted((a, b) => compareCodeUnits(a.group, b.group) || a.margin - b.margin)
-  return [...groupByKey(sorted, ({ group }) => group).values()].map(([smallest]) => smallest as GroupMargin)
+function smallestMargins(margins: readonly GroupFailureMargin[]): readonly GroupFailureMargin[] {
+  const sorted = margins.toSorted((a, b) => compareStringsByCodeUnit(a.group, b.group) || a.margin - b.margin)
+  return [...groupByKey(sorted, ({ group }) => group).values()].map(([smallest]) => smallest as GroupFailureMargin)
 }

@@ -9,7 +9,7 @@ const ranks = { stop: 0, disable: 1, enable: 2, start: 3, reload: 4, restart: 4 
  * Merges action lists without duplicates. A restart replaces a start or reload of the same unit. Enable precedes start,
  * and start precedes reload and restart. Otherwise each list keeps its order, and the first list wins in a conflict.
  */
-export function mergeUnitActions(lists: readonly (readonly HostAction[])[]): readonly HostAction[] {
+export function mergeSystemdUnitActions(lists: readonly (readonly HostAction[])[]): readonly HostAction[] {
   const restarted = new Set(lists.flat().flatMap((act) => ('unit' in act && act.do === 'restart' ? [act.unit] : [])))
   // Deduplicate first, because the files of a part usually share one list.
   const chains = [...new Set(lists)].map((list) => list.map((act) => promoteToRestart(act, restarted)))

@@ -1,18 +1,21 @@
 /** Handles the guests that a rollout adds. A deployment creates each one just before its first step. */
 import type { Id, GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
-import type { DraftStep } from './draft.ts'
-import type { HostWrite } from '../rollout.ts'
-import type { PlannerModel } from '../planner-model.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { DraftRolloutStep } from './draft.ts'
+import type { StepChangesOnHost } from '../rollout.ts'
+import type { RolloutPlannerModel } from '../planner-model.ts'
 
-/** The guests to which nothing has been deployed yet, by name. Only the cluster knows whether one already exists. */
-export function findNewGuests(before: Rendering, { guests = {} }: Rendering): PerHost<GuestCreationPlan> {
+/**
+ * Returns the guests to which nothing has been deployed yet, by name. Such a guest may already exist, which only a
+ * query to the cluster can show.
+ */
+export function findNewGuests(before: LabRendering, { guests = {} }: LabRendering): PerHost<GuestCreationPlan> {
   return Object.fromEntries(Object.entries(guests).filter(([name]) => !Object.hasOwn(before.hosts, name)))
 }
 
 /**
- * Whether a change adds the Proxmox VE configuration file of one of these guests. That file is created with the guest.
+ * Whether a change adds the Proxmox VE configuration file of a guest in `guests`. That file is created with the guest.
  */
 export function isNewGuestConfig(
   { path, kind }: FileChange,
@@ -23,12 +26,12 @@ export function isNewGuestConfig(
 }
 
 /**
- * Returns a function that lists which of these guests must exist before some writes, because the writes are on the
- * guest or to a file that refers to it.
+ * Returns a function that lists the `guests` that must exist before the given writes. A guest must exist before a write
+ * to the guest itself, or to a file that refers to it.
  */
-export function createRequiredGuestLookup(
+export function createLookupOfGuestsNeededByWrites(
   guests: PerHost<GuestCreationPlan>,
-): (writes: readonly HostWrite[]) => readonly string[] {
+): (writes: readonly StepChangesOnHost[]) => readonly string[] {
   const guestsByFile = new Map<string, string[]>()
   for (const [name, { namedIn = [] }] of Object.entries(guests))
     for (const file of namedIn) guestsByFile.set(file, [...(guestsByFile.get(file) ?? []), name])
@@ -41,10 +44,13 @@ export function createRequiredGuestLookup(
 }
 
 /**
- * Returns a function that gives what must be deployed before a step's new guests can be created: their attachments to
- * the node's networks and their other dependencies. The set is empty for a step that needs no new guest.
+ * Returns a function that lists the prerequisites for creating a step's new guests: their attachments to the node's
+ * networks, and their other dependencies. The set is empty for a step that needs no new guest.
  */
-export function createGuestPrerequisiteLookup({ before, after }: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
+export function createNewGuestPrerequisiteLookup({
+  before,
+  after,
+}: RolloutPlannerModel): (draft: DraftRolloutStep) => ReadonlySet<Id> {
   const newGuests = findNewGuests(before.rendering, after.rendering)
   const prerequisites = new Map(
     Object.entries(newGuests).map(([name, { needs }]) => {
@@ -52,7 +58,7 @@ export function createGuestPrerequisiteLookup({ before, after }: PlannerModel): 
       return [name, new Set([...attachments, ...needs])] as const
     }),
   )
-  const requiredGuests = createRequiredGuestLookup(newGuests)
+  const requiredGuests = createLookupOfGuestsNeededByWrites(newGuests)
   return ({ writes }) => {
     const [first = none, ...more] = requiredGuests(writes).flatMap((guest) => prerequisites.get(guest) ?? [])
     return more.length === 0 ? first : new Set([first, ...more].flatMap((ids) => [...ids]))

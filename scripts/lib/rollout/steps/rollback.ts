@@ -1,4 +1,4 @@
-/** Adds to each write of a rollout what a rollback has to restore on its host, and what it cannot. */
+/** Records, for each host that a rollout step writes to, what a rollback has to restore and what it cannot undo. */
 import {
   inferRollbackScope,
   type ChangedFile,
@@ -7,18 +7,18 @@ import {
   type RollbackScope,
 } from '../../../../renderers/renderer.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
-import type { Step, HostWrite } from '../rollout.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { Step, StepChangesOnHost } from '../rollout.ts'
 
-type Sides = { readonly before: Rendering; readonly after: Rendering }
+type Sides = { readonly before: LabRendering; readonly after: LabRendering }
 
-export function addRollbackInfo(
+export function addRollbackScopesToSteps(
   waves: readonly (readonly Step[])[],
   sides: Sides,
   renderers: readonly Renderer[],
 ): readonly (readonly Step[])[] {
   const byService = new Map(renderers.map((renderer) => [renderer.service, renderer]))
-  const annotate = ({ service, layer }: Step, write: HostWrite): HostWrite => {
+  const annotate = ({ service, layer }: Step, write: StepChangesOnHost): StepChangesOnHost => {
     const renderer = byService.get(service)
     const activation = {
       layer,
@@ -27,7 +27,7 @@ export function addRollbackInfo(
       before: hostSettings(sides.before, write.host, renderer),
       after: hostSettings(sides.after, write.host, renderer),
     }
-    return { ...write, ...mergeRollbacks([renderer?.rollback?.(activation) ?? inferRollbackScope(activation)]) }
+    return { ...write, ...mergeRollbackScopes([renderer?.rollback?.(activation) ?? inferRollbackScope(activation)]) }
   }
   return waves.map((wave) => wave.map((step) => ({ ...step, writes: step.writes.map((item) => annotate(step, item)) })))
 }
@@ -35,7 +35,7 @@ export function addRollbackInfo(
 /**
  * Merges rollbacks into the `rollback` field of one write. Omits empty lists, and the field itself if nothing remains.
  */
-export function mergeRollbacks(all: readonly RollbackScope[]): Pick<HostWrite, 'rollback'> {
+export function mergeRollbackScopes(all: readonly RollbackScope[]): Pick<StepChangesOnHost, 'rollback'> {
   const state = [...new Set(all.flatMap((item) => item.state ?? []))].toSorted()
   const created = all.flatMap((item) => item.created ?? [])
   const irreversible = [...new Set(all.flatMap((item) => item.irreversible ?? []))]
@@ -53,12 +53,12 @@ export function listIrreversibleChanges(steps: readonly Pick<Step, 'writes'>[]):
   return [...new Set(steps.flatMap(({ writes }) => writes.flatMap(({ rollback }) => rollback?.irreversible ?? [])))]
 }
 
-function changedFile({ path, kind, contentAfter }: FileChange, { contents }: Rendering): ChangedFile {
+function changedFile({ path, kind, contentAfter }: FileChange, { contents }: LabRendering): ChangedFile {
   const text = () => (contents[contentAfter ?? ''] ?? []).filter((piece) => typeof piece === 'string').join('')
   return { path, kind, text }
 }
 
-function hostSettings({ hosts }: Rendering, host: string, renderer: Renderer | undefined): Json | null {
+function hostSettings({ hosts }: LabRendering, host: string, renderer: Renderer | undefined): Json | null {
   const service = hosts[host]?.services[renderer?.service ?? '']
   return service !== undefined && service.version === renderer?.version ? service.settings : null
 }

@@ -3,10 +3,10 @@
  * communicate.
  */
 import type { Id, LockstepMove } from '../../../../renderers/renderer.ts'
-import { compareCodeUnits } from '../../bundle/canonical.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
-import { unsafeChangeRefusal } from '../refusals.ts'
-import type { PlanRefusal } from '../rollout.ts'
+import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { buildUnsafeServiceChangeRefusal } from '../refusals.ts'
+import type { RolloutPlanRefusal } from '../rollout.ts'
 
 interface SecretUse {
   readonly host: string
@@ -15,17 +15,18 @@ interface SecretUse {
 }
 
 /**
- * Refuses a changed secret that several hosts use before or after the change, such as a VRRP password or the two halves
- * of a VPN key, unless one of the lockstep `moves` covers them all. Returns null if there is no such secret.
+ * Refuses to change a secret that several hosts use before or after the change, such as a VRRP password or the two
+ * halves of a VPN key. The change is allowed if one of the `moves` switches all those hosts together. Returns null if
+ * there is nothing to refuse.
  */
-export function findSharedSecretRefusal(
-  before: Rendering,
-  after: Rendering,
+export function findMultiHostSecretChangeRefusal(
+  before: LabRendering,
+  after: LabRendering,
   service: string,
   moves: readonly LockstepMove[] = [],
-): PlanRefusal | null {
+): RolloutPlanRefusal | null {
   for (const { id, first, all } of findChangedSecrets(before, after, service)) {
-    // A certificate is presented to clients, each of which talks to one host. The hosts do not use it with each other.
+    // A certificate can change one host at a time, because hosts present it only to clients and not to each other.
     if (after.secrets[id]?.kind === 'certificate-and-key') continue
     const hosts = [...new Set(all.map(({ host }) => host))]
     const isLockstep = moves.some((move) =>
@@ -37,25 +38,25 @@ export function findSharedSecretRefusal(
 }
 
 /** The service's secrets whose ciphertext changed on a host that already had them. */
-export function changedSecretIds(before: Rendering, after: Rendering, service: string): ReadonlySet<Id> {
+export function changedSecretIds(before: LabRendering, after: LabRendering, service: string): ReadonlySet<Id> {
   return new Set(findChangedSecrets(before, after, service).map(({ id }) => id))
 }
 
 interface ChangedSecret {
   readonly id: Id
-  /** One use in which the secret changed. */
+  /** One of the places that use the changed secret. */
   readonly first: SecretUse
-  /** All uses, before and after. */
+  /** All places that use the secret, before and after the change. */
   readonly all: readonly SecretUse[]
 }
 
 /**
  * Sorted by id. A changed ciphertext counts as a changed value, because the two cannot be told apart without the key.
  */
-function findChangedSecrets(before: Rendering, after: Rendering, service: string): readonly ChangedSecret[] {
+function findChangedSecrets(before: LabRendering, after: LabRendering, service: string): readonly ChangedSecret[] {
   const old = secretUses(before, service)
   const next = secretUses(after, service)
-  return [...next.keys()].toSorted(compareCodeUnits).flatMap((id) => {
+  return [...next.keys()].toSorted(compareStringsByCodeUnit).flatMap((id) => {
     const [oldUses = [], newUses = []] = [old.get(id), next.get(id)]
     const first = newUses.find(({ host, fingerprint }) =>
       oldUses.some((use) => use.host === host && use.fingerprint !== fingerprint),
@@ -64,7 +65,7 @@ function findChangedSecrets(before: Rendering, after: Rendering, service: string
   })
 }
 
-function secretUses(rendering: Rendering, service: string): ReadonlyMap<Id, readonly SecretUse[]> {
+function secretUses(rendering: LabRendering, service: string): ReadonlyMap<Id, readonly SecretUse[]> {
   const found = new Map<Id, SecretUse[]>()
   for (const { host, parts } of Object.values(rendering.hosts)) {
     for (const part of parts.filter((candidate) => candidate.service === service)) {
@@ -81,9 +82,9 @@ function sharedSecretRefusal(
   id: Id,
   { host, part }: SecretUse,
   hosts: readonly string[],
-): PlanRefusal {
-  const names = hosts.toSorted(compareCodeUnits).join(', ')
+): RolloutPlanRefusal {
+  const names = hosts.toSorted(compareStringsByCodeUnit).join(', ')
   const why = `the secret ${id}, which ${names} share, has changed, and hosts with the old value cannot communicate with hosts that have the new one`
   const manual = `If the secret was only re-encrypted, restore the old ciphertext. Changing it interrupts ${service}: put the new value on ${names} manually, restart ${service} on all of them at once, then run: quorate deploy --adopt`
-  return unsafeChangeRefusal(service, part, host, why, manual)
+  return buildUnsafeServiceChangeRefusal(service, part, host, why, manual)
 }

@@ -1,26 +1,27 @@
 /** Determines how a service moves from its old settings to its new ones. */
 import type { Json, PerHost, Renderer, RolloutTransition } from '../../../../renderers/renderer.ts'
 import { sortedEntries } from '../../bundle/canonical.ts'
-import type { Rendering } from '../../bundle/rendering.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import { changedSecretIds } from './shared-secret.ts'
 
 /**
- * "unlike" means that the settings do not show what differs, so the files' own effects apply, one host at a time.
- * `because` is a clause that can start a sentence.
+ * The kind "unlike" means that the settings do not explain the difference between the files. Hosts then change one at a
+ * time, with the actions that the changed files declare. `because` gives the reason, as a clause that can start a
+ * sentence.
  */
-export type PlannedTransition = RolloutTransition | { readonly kind: 'unlike'; readonly because: string }
+export type PlannedServiceRolloutStrategy = RolloutTransition | { readonly kind: 'unlike'; readonly because: string }
 
 /**
- * Falls back to the files' own effects if the service's renderer no longer exists or its version differs from either
- * side's. Lost hosts are ignored.
+ * Falls back to the effects that the changed files declare if the service's renderer no longer exists, or if either
+ * revision was rendered by another version of it. Lost hosts are ignored.
  */
-export function resolveServiceTransition(
-  before: Rendering,
-  after: Rendering,
+export function resolveServiceRolloutStrategy(
+  before: LabRendering,
+  after: LabRendering,
   service: string,
   renderers: readonly Renderer[],
   lost: readonly string[],
-): PlannedTransition {
+): PlannedServiceRolloutStrategy {
   const renderer = renderers.find((candidate) => candidate.service === service)
   if (renderer === undefined) return { kind: 'rolling' }
   const old = serviceSettings(before, service, lost)
@@ -34,9 +35,12 @@ export function resolveServiceTransition(
   return { kind: 'unlike', because: `${service} has as-found files` }
 }
 
-/** The hosts on which a file of the service changes and is kept as found on one of the two sides. */
-function hostsWithAsFoundChanges(before: Rendering, after: Rendering, service: string): ReadonlySet<string> {
-  const serviceFiles = (rendering: Rendering, host: string) =>
+/**
+ * Returns the hosts on which the service changes a file that is kept verbatim ("as found") in the old or the new
+ * revision.
+ */
+function hostsWithAsFoundChanges(before: LabRendering, after: LabRendering, service: string): ReadonlySet<string> {
+  const serviceFiles = (rendering: LabRendering, host: string) =>
     (rendering.hosts[host]?.parts ?? []).filter((part) => part.service === service).flatMap(({ files }) => files)
   const hasAsFoundChange = (host: string) => {
     const [old, next] = [serviceFiles(before, host), serviceFiles(after, host)]
@@ -49,7 +53,7 @@ function hostsWithAsFoundChanges(before: Rendering, after: Rendering, service: s
   return new Set(Object.keys(after.hosts).filter(hasAsFoundChange))
 }
 
-function serviceSettings(rendering: Rendering, service: string, lost: readonly string[]) {
+function serviceSettings(rendering: LabRendering, service: string, lost: readonly string[]) {
   const entries = sortedEntries(rendering.hosts).flatMap(([host, bundle]) =>
     !lost.includes(host) && Object.hasOwn(bundle.services, service) ? [{ host, ...bundle.services[service] }] : [],
   ) as readonly { readonly host: string; readonly version: number; readonly settings: Json }[]

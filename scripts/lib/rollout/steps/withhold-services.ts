@@ -1,8 +1,12 @@
 /** Keeps some services at their old version for this rollout. */
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 
 /** Returns `after`, with the parts, settings and groups of `services` taken from `before`. */
-export function withholdServiceChanges(before: Rendering, after: Rendering, services: readonly string[]): Rendering {
+export function keepServicesAtOldRevision(
+  before: LabRendering,
+  after: LabRendering,
+  services: readonly string[],
+): LabRendering {
   if (services.length === 0) return after
   const hosts = Object.entries(after.hosts).map(([host, bundle]) => {
     const old = Object.hasOwn(before.hosts, host) ? before.hosts[host] : undefined
@@ -11,7 +15,11 @@ export function withholdServiceChanges(before: Rendering, after: Rendering, serv
   return { ...after, hosts: Object.fromEntries(hosts) }
 }
 
-function keepOldServices(bundle: Bundle, old: Bundle | undefined, services: readonly string[]): Bundle {
+function keepOldServices(
+  bundle: HostConfigBundle,
+  old: HostConfigBundle | undefined,
+  services: readonly string[],
+): HostConfigBundle {
   const isHeld = (service: string) => services.includes(service)
   const parts = [
     ...bundle.parts.filter(({ service }) => !isHeld(service)),

@@ -1,14 +1,14 @@
 /** Defines the faults that a rehearsal can inject, and when they occur. */
-import type { StepPhase } from '../../deployment/event.ts'
+import type { RolloutStepPhase } from '../../deployment/event.ts'
 import { FailureError } from '../../failure.ts'
-import { parseLinkEnds, linkFaultNames, isLinkFault } from './link-fault.ts'
-import type { UnitFaultName } from './unit-fault.ts'
+import { parseHyphenatedNodePair, networkLinkFaultNames, isNetworkLinkFault } from './link-fault.ts'
+import type { SystemdUnitFaultName } from './unit-fault.ts'
 
 export const rehearsalFaultNames = [
   'config-refused',
   'deployer-killed',
   'disk-full',
-  ...linkFaultNames,
+  ...networkLinkFaultNames,
   'node-frozen',
   'node-killed',
   'node-rebooted',
@@ -24,13 +24,13 @@ const phases = [
   'activated',
   'probed',
   'confirmed',
-] as const satisfies readonly StepPhase[]
+] as const satisfies readonly RolloutStepPhase[]
 
 /**
- * The phases in which a unit fault can still be set up. Later is too late, because unit actions run directly after
- * arming.
+ * The step phases in which a systemd unit fault can still be set up. Any later phase is too late, because units are
+ * reloaded or restarted directly after the rollback timer is armed.
  */
-const phasesBeforeArming = ['staged', 'validated', 'gated'] as const satisfies readonly StepPhase[]
+const phasesBeforeArming = ['staged', 'validated', 'gated'] as const satisfies readonly RolloutStepPhase[]
 
 export interface RehearsalFault {
   readonly name: (typeof rehearsalFaultNames)[number]
@@ -40,27 +40,27 @@ export interface RehearsalFault {
   readonly ends?: readonly [string, string]
   /** 0 means after the rollout, while nothing else is running. */
   readonly step: number
-  readonly phase: StepPhase
+  readonly phase: RolloutStepPhase
 }
 
 /**
  * Parses "NAME", "NAME:HOST", "NAME@STEP" or "NAME:HOST@STEP.PHASE". The default is the first step, or after the
  * rollout for link faults. The default phase is "armed", or "gated" for unit faults.
  */
-export function parseFaultOption(text: string, nodes: readonly string[]): RehearsalFault {
+export function parseFaultInjectionCliOption(text: string, nodes: readonly string[]): RehearsalFault {
   const [, name = '', host, step, phase] = /^([a-z-]+)(?::([^@]+))?(?:@(\d+)(?:\.([a-z]+))?)?$/.exec(text) ?? []
   const faultName = rehearsalFaultNames.find((candidate) => candidate === name)
   if (faultName === undefined)
     throw invalidFaultFailure(text, `unknown fault "${name || text}"`, `use one of: ${rehearsalFaultNames.join(', ')}`)
-  const when = phases.find((candidate) => candidate === (phase ?? (isUnitFault(faultName) ? 'gated' : 'armed')))
+  const when = phases.find((candidate) => candidate === (phase ?? (isSystemdUnitFault(faultName) ? 'gated' : 'armed')))
   if (when === undefined)
     throw invalidFaultFailure(text, `unknown phase "${phase}"`, `use one of: ${phases.join(', ')}`)
-  if (isUnitFault(faultName) && !phasesBeforeArming.some((candidate) => candidate === when)) {
+  if (isSystemdUnitFault(faultName) && !phasesBeforeArming.some((candidate) => candidate === when)) {
     const reason = `phase "${when}" is too late for ${faultName}, which must be injected before the step is armed`
     throw invalidFaultFailure(text, reason, `use one of: ${phasesBeforeArming.join(', ')}`)
   }
-  if (isLinkFault(faultName)) {
-    const ends = parseLinkEnds(host ?? '', nodes)
+  if (isNetworkLinkFault(faultName)) {
+    const ends = parseHyphenatedNodePair(host ?? '', nodes)
     if (ends === null) {
       const reason =
         host === undefined
@@ -76,17 +76,17 @@ export function parseFaultOption(text: string, nodes: readonly string[]): Rehear
 }
 
 /** Whether the fault targets the unit that a step starts, reloads or restarts. */
-export function isUnitFault(name: RehearsalFault['name']): name is UnitFaultName {
+export function isSystemdUnitFault(name: RehearsalFault['name']): name is SystemdUnitFaultName {
   return name === 'config-refused' || name === 'unit-dies'
 }
 
 /** Returns text such as "node-killed on pve1 at step 1, phase armed". */
 export function describeRehearsalFault(fault: RehearsalFault): string {
-  return `${fault.name}${fault.host === null ? '' : ` on ${fault.host}`} ${describeFaultTiming(fault)}`
+  return `${fault.name}${fault.host === null ? '' : ` on ${fault.host}`} ${describeFaultInjectionTiming(fault)}`
 }
 
 /** Returns text such as "at step 1, phase armed". */
-export function describeFaultTiming({ step, phase }: Pick<RehearsalFault, 'step' | 'phase'>): string {
+export function describeFaultInjectionTiming({ step, phase }: Pick<RehearsalFault, 'step' | 'phase'>): string {
   return step === 0 ? 'after the rollout' : `at step ${step}, phase ${phase}`
 }
 

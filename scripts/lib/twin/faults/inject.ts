@@ -1,14 +1,14 @@
-/** Injects faults into a twin and repairs them. */
+/** Injects faults into a rehearsal environment and repairs them. */
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Group } from '../../../../renderers/renderer.ts'
-import { isUnitFault, type RehearsalFault } from './fault.ts'
-import { injectLinkFault } from './link-fault.ts'
-import type { Twin } from '../twin.ts'
-import { twinHealthTimeoutMs, type RehearsalContext } from '../rehearsal-context.ts'
-import { installUnitFault, removeUnitFault } from './unit-fault.ts'
-import { waitForTwinGroups } from '../sampling/group-health.ts'
+import { isSystemdUnitFault, type RehearsalFault } from './fault.ts'
+import { injectNetworkLinkFault } from './link-fault.ts'
+import type { RehearsalEnvironment } from '../twin.ts'
+import { rehearsalHealthTimeoutMs, type RehearsalContext } from '../rehearsal-context.ts'
+import { installSystemdUnitFault, removeSystemdUnitFault } from './unit-fault.ts'
+import { waitForHealthyRehearsalGroups } from '../sampling/group-health.ts'
 
 /** How long a killed node stays off while the other hosts are monitored. */
 const downtimeMs = 12_000
@@ -23,8 +23,8 @@ export interface InjectedFault {
   readonly unit: string | null
 }
 
-export async function injectFault(
-  twin: Twin,
+export async function injectRehearsalFault(
+  twin: RehearsalEnvironment,
   { fault: { name, step, ends }, host, unit }: InjectedFault,
   killDeployer: () => void,
 ): Promise<void> {
@@ -32,7 +32,7 @@ export async function injectFault(
     case 'config-refused':
     case 'unit-dies':
       if (unit === null) throw new Error(`step ${step} does not restart any unit on ${host}`)
-      return await installUnitFault(twin.machine(host), name, unit)
+      return await installSystemdUnitFault(twin.machine(host), name, unit)
     case 'deployer-killed':
       return killDeployer()
     case 'node-killed':
@@ -48,18 +48,18 @@ export async function injectFault(
     case 'line-flapping':
     case 'line-refused':
       if (ends === undefined) throw new Error(`${name} has no link to act on`)
-      return await injectLinkFault(twin, name, ends)
+      return await injectNetworkLinkFault(twin, name, ends)
     case 'disk-full':
       await twin.machine(host).exec(['sh', '-c', 'dd if=/dev/zero of=/var/tmp/filler bs=1M 2>/dev/null; sync; true'])
   }
 }
 
-export async function repairFault(
-  twin: Twin,
+export async function repairInjectedFault(
+  twin: RehearsalEnvironment,
   { fault: { name }, host, unit }: InjectedFault,
   resume: (host: string) => void,
 ): Promise<void> {
-  if (isUnitFault(name) && unit !== null) await removeUnitFault(twin.machine(host), unit)
+  if (isSystemdUnitFault(name) && unit !== null) await removeSystemdUnitFault(twin.machine(host), unit)
   if (name === 'node-killed') await twin.powerOn(host, resume)
   if (name === 'node-rebooted') for (const rebooted of twin.nodeWithGuests(host)) resume(rebooted)
   if (name === 'node-frozen') await twin.machine(host).thaw()
@@ -67,8 +67,8 @@ export async function repairFault(
   if (name === 'disk-full') await rm(join(twin.machine(host).root, 'var/tmp/filler'), { force: true })
 }
 
-/** Waits until no machine has a step that is armed or rolling back, for about three minutes at most. */
-export async function waitForRollbackTimers(twin: Twin): Promise<void> {
+/** Waits until no machine has an armed rollback timer or a rollback in progress, for about three minutes at most. */
+export async function waitForRollbackTimers(twin: RehearsalEnvironment): Promise<void> {
   for (let attempt = 0; attempt < 180; attempt += 1) {
     const pending = await Promise.all(
       twin.names.map(async (name) => {
@@ -85,7 +85,7 @@ export async function waitForRollbackTimers(twin: Twin): Promise<void> {
   }
 }
 
-export interface NodeKillResult {
+export interface NodePowerLossTestResult {
   readonly host: string
   /**
    * `at` is the time of the kill, and `until` the time of recovery or of giving up. Both are milliseconds since the
@@ -101,14 +101,14 @@ export interface NodeKillResult {
  * Kills and restarts the active node, or the first node if none is active. With `eachNode`, continues with the other
  * nodes as long as the lab recovers each time.
  */
-export async function killNodesOneByOne(
+export async function testPowerLossNodeByNode(
   context: RehearsalContext,
   resume: (host: string) => void,
   eachNode: boolean,
-): Promise<readonly NodeKillResult[]> {
+): Promise<readonly NodePowerLossTestResult[]> {
   const { twin, groups, nodes } = context
-  const first = (await findActiveNode(twin, groups, nodes)) ?? nodes[0] ?? ''
-  const killed: NodeKillResult[] = []
+  const first = (await findFailoverMasterNode(twin, groups, nodes)) ?? nodes[0] ?? ''
+  const killed: NodePowerLossTestResult[] = []
   for (const host of [first, ...(eachNode ? nodes.filter((node) => node !== first) : [])]) {
     killed.push(await killAndWatch(context, host, resume))
     if (killed.at(-1)?.wholeAfterSeconds === null) break
@@ -121,7 +121,7 @@ async function killAndWatch(
   { twin, groups, reportStage }: RehearsalContext,
   host: string,
   resume: (host: string) => void,
-): Promise<NodeKillResult> {
+): Promise<NodePowerLossTestResult> {
   reportStage(`killing ${host}`)
   const at = Date.now()
   await twin.powerOff(host)
@@ -129,7 +129,7 @@ async function killAndWatch(
   reportStage(`powering ${host} on again`)
   const poweredOnAt = performance.now()
   await twin.powerOn(host, resume)
-  const healthProblem = await waitForTwinGroups(groups, twin.machine, twinHealthTimeoutMs)
+  const healthProblem = await waitForHealthyRehearsalGroups(groups, twin.machine, rehearsalHealthTimeoutMs)
   const wholeAfterSeconds = healthProblem === null ? Math.round((performance.now() - poweredOnAt) / 100) / 10 : null
   return { host, at, until: Date.now(), wholeAfterSeconds }
 }
@@ -138,8 +138,8 @@ async function killAndWatch(
  * Returns the first of `nodes` that owns an exclusive resource of its group, such as a virtual IP. Guests that own one
  * are ignored.
  */
-export async function findActiveNode(
-  twin: Pick<Twin, 'machine'>,
+export async function findFailoverMasterNode(
+  twin: Pick<RehearsalEnvironment, 'machine'>,
   groups: readonly Pick<Group, 'agree' | 'members'>[],
   nodes: readonly string[],
 ): Promise<string | null> {

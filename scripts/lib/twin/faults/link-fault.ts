@@ -1,28 +1,28 @@
 /** Breaks the link between two nodes while both still reach all other hosts, as can happen between two providers. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Twin } from '../twin.ts'
+import type { RehearsalEnvironment } from '../twin.ts'
 
 /**
  * line-cut drops packets silently, line-refused makes a router reject them, and line-flapping drops them
  * intermittently.
  */
-export const linkFaultNames = ['line-cut', 'line-flapping', 'line-refused'] as const
+export const networkLinkFaultNames = ['line-cut', 'line-flapping', 'line-refused'] as const
 
-export type LinkFaultName = (typeof linkFaultNames)[number]
+export type NetworkLinkFaultName = (typeof networkLinkFaultNames)[number]
 
-export function isLinkFault(name: string): name is LinkFaultName {
-  return linkFaultNames.some((fault) => fault === name)
+export function isNetworkLinkFault(name: string): name is NetworkLinkFaultName {
+  return networkLinkFaultNames.some((fault) => fault === name)
 }
 
-/** Longer than a node can run without quorum before it is reset. */
+/** How long the link stays broken. This is longer than a node can run without quorum before HA resets it. */
 const outageMs = 120_000
 /** How long a flapping link stays down, and then up, in each cycle. */
 const flapMs = 20_000
 
 /** Breaks the link between the two nodes in `ends`, and restores it before returning. */
-export async function injectLinkFault(
-  twin: Pick<Twin, 'setLinkState'>,
-  name: LinkFaultName,
+export async function injectNetworkLinkFault(
+  twin: Pick<RehearsalEnvironment, 'setLinkState'>,
+  name: NetworkLinkFaultName,
   ends: readonly [string, string],
 ) {
   const state = name === 'line-refused' ? 'refused' : 'silent'
@@ -39,7 +39,7 @@ export async function injectLinkFault(
  * Parses "pve1-pve2" into two node names. Returns null if the text does not name two nodes, or is ambiguous because
  * node names contain hyphens.
  */
-export function parseLinkEnds(text: string, nodes: readonly string[]): readonly [string, string] | null {
+export function parseHyphenatedNodePair(text: string, nodes: readonly string[]): readonly [string, string] | null {
   const found = nodes.flatMap((one): readonly (readonly [string, string])[] => {
     const other = text.slice(one.length + 1)
     return text.startsWith(`${one}-`) && other !== one && nodes.includes(other) ? [[one, other]] : []

@@ -4,9 +4,9 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Rollout } from '../../rollout/rollout.ts'
-import type { TwinMachine } from '../machines/machine.ts'
+import type { RehearsalMachine } from '../machines/machine.ts'
 
-export type UnitFaultName = 'config-refused' | 'unit-dies'
+export type SystemdUnitFaultName = 'config-refused' | 'unit-dies'
 
 /** How long an installed fault may take to trigger after the rollout has ended. */
 const triggerTimeoutMs = 15_000
@@ -16,13 +16,13 @@ const triggeredMarker = `${folder}/came`
 const timer = 'quorate-fault'
 
 /**
- * The fault triggers only while a step is armed, so the daemon accepts its configuration before the step and after the
- * rollback.
+ * The fault triggers only while a step's rollback timer is armed, so the daemon accepts its configuration before the
+ * step and after the rollback.
  */
 const onlyWhileArmed = 'set -- /var/lib/quorate/generations/*/armed\n[ -e "$1" ] || exit 0\n'
 
 /** Returns the last unit that a step starts, reloads or restarts on a host, or null if there is none. */
-export function findFaultTargetUnit(rollout: Rollout | null, step: number, host: string): string | null {
+export function findSystemdUnitToInjectFault(rollout: Rollout | null, step: number, host: string): string | null {
   const write = rollout?.waves
     .flat()
     .find(({ id }) => id === step)
@@ -36,7 +36,7 @@ export function findFaultTargetUnit(rollout: Rollout | null, step: number, host:
 const loadingActions: readonly string[] = ['start', 'reload', 'restart']
 
 /** Returns the systemd drop-in and the scripts that it calls, keyed by path. */
-export function unitFaultFiles(name: UnitFaultName, unit: string): Readonly<Record<string, string>> {
+export function systemdFaultInjectionFiles(name: SystemdUnitFaultName, unit: string): Readonly<Record<string, string>> {
   const dropIn = dropInPath(unit)
   const call = `+/bin/sh ${folder}/${name}`
   if (name === 'config-refused') {
@@ -54,15 +54,19 @@ export function unitFaultFiles(name: UnitFaultName, unit: string): Readonly<Reco
 }
 
 /** Installs the fault without triggering it. Throws if a command on the machine fails. */
-export async function installUnitFault(machine: TwinMachine, name: UnitFaultName, unit: string): Promise<void> {
-  for (const [path, text] of Object.entries(unitFaultFiles(name, unit))) {
+export async function installSystemdUnitFault(
+  machine: RehearsalMachine,
+  name: SystemdUnitFaultName,
+  unit: string,
+): Promise<void> {
+  for (const [path, text] of Object.entries(systemdFaultInjectionFiles(name, unit))) {
     await execOrThrow(machine, ['sh', '-c', 'mkdir -p "${1%/*}" && cat >"$1"', 'sh', path], text)
   }
   await execOrThrow(machine, ['systemctl', 'daemon-reload'])
 }
 
 /** Waits until the fault has triggered, and throws on timeout. */
-export async function waitForUnitFault(machine: TwinMachine, unit: string): Promise<void> {
+export async function waitForSystemdUnitFault(machine: RehearsalMachine, unit: string): Promise<void> {
   const deadline = performance.now() + triggerTimeoutMs
   while ((await machine.exec(['test', '-e', triggeredMarker])).exit !== 0) {
     if (performance.now() > deadline) throw new Error(`${unit} was not restarted, or has no main process`)
@@ -71,16 +75,16 @@ export async function waitForUnitFault(machine: TwinMachine, unit: string): Prom
 }
 
 /** Returns the systemd state, such as "active", "failed" or "inactive". */
-export async function queryMachineUnitState(machine: TwinMachine, unit: string): Promise<string> {
+export async function querySystemdUnitStateOnMachine(machine: RehearsalMachine, unit: string): Promise<string> {
   return (await machine.exec(['systemctl', 'is-active', unit])).stdout.trim()
 }
 
 /** Removes the fault and starts the unit if it has failed, as an administrator would. */
-export async function removeUnitFault(machine: TwinMachine, unit: string): Promise<void> {
+export async function removeSystemdUnitFault(machine: RehearsalMachine, unit: string): Promise<void> {
   await machine.exec(['systemctl', 'stop', `${timer}.timer`])
   await execOrThrow(machine, ['rm', '-rf', dropInPath(unit), folder])
   await execOrThrow(machine, ['systemctl', 'daemon-reload'])
-  if ((await queryMachineUnitState(machine, unit)) !== 'failed') return
+  if ((await querySystemdUnitStateOnMachine(machine, unit)) !== 'failed') return
   await execOrThrow(machine, ['systemctl', 'reset-failed', unit])
   await execOrThrow(machine, ['systemctl', 'start', unit])
 }
@@ -90,7 +94,7 @@ function dropInPath(unit: string): string {
   return `/run/systemd/system/${unit}.d/zz-quorate-fault.conf`
 }
 
-async function execOrThrow(machine: TwinMachine, argv: readonly string[], input?: string): Promise<void> {
+async function execOrThrow(machine: RehearsalMachine, argv: readonly string[], input?: string): Promise<void> {
   const { exit, stderr } = await machine.exec(argv, input)
   if (exit !== 0) throw new Error(`${argv.slice(0, 3).join(' ')} exited with ${exit ?? 'a signal'}: ${stderr.trim()}`)
 }

@@ -1,14 +1,14 @@
 /**
- * Chooses the package sources for a twin's images: this machine's apt sources, adapted to the release that the lab's
+ * Chooses the package sources for rehearsal images: this machine's apt sources, adapted to the release that the lab's
  * hosts run.
  */
 import { access, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defaultDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
-import { compareCodeUnits } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
 import { FailureError } from '../../failure.ts'
 
-export interface ImageAptSources {
+export interface RehearsalImageAptSources {
   /** A release name such as "trixie". */
   readonly suite: string
   /** In the form that mmdebstrap accepts: file paths, or sources.list(5) lines. */
@@ -24,7 +24,10 @@ const keyring = 'usr/share/keyrings/debian-archive-keyring.gpg'
  * `debian` is the release set in the lab. If it is undefined, an Ubuntu machine uses its own packages. `root` is this
  * machine's root directory. Throws a FailureError if Debian's archive keyring is needed but missing.
  */
-export async function resolveImageAptSources(debian: DebianRelease | undefined, root = '/'): Promise<ImageAptSources> {
+export async function resolveRehearsalImageAptSources(
+  debian: DebianRelease | undefined,
+  root = '/',
+): Promise<RehearsalImageAptSources> {
   const { isDebian, codename: localSuite } = await readOsRelease(root)
   const suite = debian === undefined && !isDebian ? localSuite : codenames[debian ?? defaultDebianRelease]
   const files = await readSourceFiles(root)
@@ -124,7 +127,7 @@ async function readSourceFiles(root: string): Promise<readonly { readonly path: 
   const names = await readdir(folder).catch(() => [])
   const paths = [
     join(root, 'etc/apt/sources.list'),
-    ...names.toSorted(compareCodeUnits).map((name) => join(folder, name)),
+    ...names.toSorted(compareStringsByCodeUnit).map((name) => join(folder, name)),
   ]
   const read = paths
     .filter((path) => /\.(list|sources)$/.test(path))

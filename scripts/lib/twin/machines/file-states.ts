@@ -1,15 +1,15 @@
 /** Determines whether each machine ends up with the files of the old or the new revision. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { compareRenderings } from '../../bundle/compare.ts'
-import { fillPlaceholders, type SecretSource } from '../../bundle/fill-placeholders.ts'
+import { listRenderedFileChanges } from '../../bundle/compare.ts'
+import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../../bundle/meaning/equivalent-config.ts'
-import type { FileManifest, Rendering } from '../../bundle/rendering.ts'
-import type { Twin } from '../twin.ts'
+import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
+import type { RehearsalEnvironment } from '../twin.ts'
 
-export interface RenderingWithSecrets {
-  readonly rendering: Rendering
-  readonly secrets: SecretSource
+export interface RenderedLabWithSecrets {
+  readonly rendering: LabRendering
+  readonly secrets: SecretValueProvider
 }
 
 /**
@@ -20,8 +20,8 @@ export interface RenderingWithSecrets {
 async function classifyFiles(
   host: string,
   root: string,
-  before: RenderingWithSecrets,
-  after: RenderingWithSecrets,
+  before: RenderedLabWithSecrets,
+  after: RenderedLabWithSecrets,
   unmanaged: ReadonlySet<string>,
 ): Promise<string> {
   const both = new Set([...diskFiles(before, host).keys(), ...diskFiles(after, host).keys()])
@@ -43,7 +43,7 @@ async function classifyFiles(
   return `mixed: ${states.map(({ path, state }) => `${path} ${state}`).join(', ')}`
 }
 
-function diskFiles({ rendering }: RenderingWithSecrets, host: string): ReadonlyMap<string, FileManifest> {
+function diskFiles({ rendering }: RenderedLabWithSecrets, host: string): ReadonlyMap<string, ManagedFileMetadata> {
   const parts = rendering.hosts[host]?.parts ?? []
   // Skip files that the nodes share, because they are not on a node's own disk.
   const onDisk = parts.flatMap((part) => part.files).filter(({ store }) => store === 'disk')
@@ -56,7 +56,7 @@ const anyRsaKeyPattern = String.raw`-----BEGIN RSA \w+ KEY-----[^-]+-----END RSA
 /**
  * Returns a pattern for the file's content that accepts any serial number, or null if the revision has no such file.
  */
-function expectedPattern(side: RenderingWithSecrets, host: string, path: string): RegExp | null {
+function expectedPattern(side: RenderedLabWithSecrets, host: string, path: string): RegExp | null {
   const file = diskFiles(side, host).get(path)
   const text = file === undefined ? undefined : side.rendering.contents[file.content]
   if (text === undefined) return null
@@ -65,7 +65,7 @@ function expectedPattern(side: RenderingWithSecrets, host: string, path: string)
     if (typeof piece !== 'string' && piece.madeOn !== undefined)
       return piece.kind === 'x25519-key-pair' ? '[A-Za-z0-9+/]{43}=' : anyRsaKeyPattern
     const next = text[index + 1]
-    const filled = fillPlaceholders(typeof next === 'string' ? [piece, next] : [piece], side.secrets, {})
+    const filled = fillSecretAndSerialPlaceholders(typeof next === 'string' ? [piece, next] : [piece], side.secrets, {})
     const literal =
       typeof piece === 'string' ? piece : filled.slice(0, typeof next === 'string' ? -next.length : undefined)
     return literal.replaceAll(/[.*+?^${}()|[\]\\]/g, String.raw`\$&`)
@@ -74,14 +74,14 @@ function expectedPattern(side: RenderingWithSecrets, host: string, path: string)
 }
 
 /** Whether the content has the same meaning as the revision's file, even if the text differs. */
-function isEquivalent(side: RenderingWithSecrets, host: string, path: string, content: string | null): boolean {
+function isEquivalent(side: RenderedLabWithSecrets, host: string, path: string, content: string | null): boolean {
   const file = diskFiles(side, host).get(path)
   const text = file === undefined ? undefined : side.rendering.contents[file.content]
   if (file?.syntax === undefined || text === undefined || content === null) return false
   const isPlain = text.every(
     (piece) => typeof piece === 'string' || (!('serial' in piece) && piece.madeOn === undefined),
   )
-  return isPlain && isEquivalentConfig(file.syntax, fillPlaceholders(text, side.secrets, {}), content)
+  return isPlain && isEquivalentConfig(file.syntax, fillSecretAndSerialPlaceholders(text, side.secrets, {}), content)
 }
 
 function matches(expectation: RegExp | null, content: string | null): boolean {
@@ -90,12 +90,12 @@ function matches(expectation: RegExp | null, content: string | null): boolean {
 }
 
 /** Returns the file state of every host in either revision, keyed by host. */
-export async function classifyHostFiles(
-  { machine }: Pick<Twin, 'machine'>,
-  { before, after }: { readonly before: RenderingWithSecrets; readonly after: RenderingWithSecrets },
+export async function classifyHostFilesAsOldOrNew(
+  { machine }: Pick<RehearsalEnvironment, 'machine'>,
+  { before, after }: { readonly before: RenderedLabWithSecrets; readonly after: RenderedLabWithSecrets },
 ): Promise<Readonly<Record<string, string>>> {
   const hosts = Object.keys({ ...before.rendering.hosts, ...after.rendering.hosts })
-  const staying = compareRenderings(before.rendering, after.rendering).filter(({ stays }) => stays === true)
+  const staying = listRenderedFileChanges(before.rendering, after.rendering).filter(({ stays }) => stays === true)
   const states = hosts.map(async (host) => {
     const unmanaged = new Set(staying.filter((change) => change.host === host).map(({ path }) => path))
     return [host, await classifyFiles(host, machine(host).root, before, after, unmanaged)] as const

@@ -1,12 +1,12 @@
 /**
- * Builds the root file systems that a twin's machines boot from. Each is built once per package set and cached in a
+ * Builds the root file systems that rehearsal machines boot from. Each is built once per package set and cached in a
  * folder named by a hash of its inputs.
  */
 import { mkdir, readdir, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
-import { compareCodeUnits, canonicalJson, sha256 } from '../../bundle/canonical.ts'
-import { resolveImageAptSources } from './apt-sources.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { compareStringsByCodeUnit, canonicalJson, sha256 } from '../../bundle/canonical.ts'
+import { resolveRehearsalImageAptSources } from './apt-sources.ts'
 import { runProcessOrThrow } from '../run-process.ts'
 
 /** Increment this when the way images are built changes. */
@@ -20,31 +20,33 @@ const basePackages = ['dbus', 'iproute2', 'openssh-server', 'procps', 'systemd',
 const pmxcfsDoublePackages = ['python3-fusepy']
 
 /** Returns the sorted packages for these hosts: a minimal server plus what their parts need. */
-export function imagePackages(bundles: readonly Bundle[]): readonly string[] {
+export function rehearsalImageAptPackages(bundles: readonly HostConfigBundle[]): readonly string[] {
   const doubles = bundles.some(({ platform, kind }) => platform === 'proxmox' && kind === 'node')
     ? pmxcfsDoublePackages
     : []
-  return [...new Set([...basePackages, ...requiredServicePackages(bundles), ...doubles])].toSorted(compareCodeUnits)
+  return [...new Set([...basePackages, ...requiredServicePackages(bundles), ...doubles])].toSorted(
+    compareStringsByCodeUnit,
+  )
 }
 
 /**
  * Returns the sorted packages that the services of these bundles need, plus sudo if quorate does not log in as root.
  */
-export function requiredServicePackages(bundles: readonly Bundle[]): readonly string[] {
+export function requiredServicePackages(bundles: readonly HostConfigBundle[]): readonly string[] {
   const needed = bundles.flatMap(({ parts }) =>
     parts.flatMap(({ needs }) => Object.keys({ ...needs.packages, ...needs.installed })),
   )
   const sudo = bundles.some(({ way }) => way.user !== 'root') ? ['sudo'] : []
-  return [...new Set([...needed, ...sudo])].toSorted(compareCodeUnits)
+  return [...new Set([...needed, ...sudo])].toSorted(compareStringsByCodeUnit)
 }
 
 /** The root file system that a machine boots from. */
-export interface MachineImage {
+export interface RehearsalRootfsImage {
   readonly folder: string
   readonly packages: readonly string[]
 }
 
-export interface ImageCache {
+export interface RehearsalImageCache {
   /** The cache folder, which is created if missing. */
   readonly folder: string
   /** Called before an image is built, which takes a minute or more. */
@@ -52,25 +54,28 @@ export interface ImageCache {
 }
 
 /**
- * Returns an image for each host of the given revisions, of which the last takes precedence. Hosts of the same kind and
- * Debian release share an image. Throws a FailureError if an image cannot be built.
+ * Returns an image for each host of the given revisions. If a host is in several revisions, the last one applies. Hosts
+ * of the same kind and Debian release share an image. Throws a FailureError if an image cannot be built.
  */
-export async function ensureHostImages(
-  sides: readonly Pick<Rendering, 'hosts'>[],
-  cache: ImageCache,
-): Promise<Readonly<Record<string, MachineImage>>> {
+export async function ensureRootfsImageForEachHost(
+  sides: readonly Pick<LabRendering, 'hosts'>[],
+  cache: RehearsalImageCache,
+): Promise<Readonly<Record<string, RehearsalRootfsImage>>> {
   const bundles = sides.flatMap(({ hosts }) => Object.values(hosts))
   const latest = new Map(bundles.map((bundle) => [bundle.host, bundle]))
-  const shared = new Map<string, Promise<MachineImage>>()
-  const sharedImage = ({ kind, debian }: Bundle) => {
+  const shared = new Map<string, Promise<RehearsalRootfsImage>>()
+  const sharedImage = ({ kind, debian }: HostConfigBundle) => {
     const key = `${kind} ${debian ?? ''}`
     const image = shared.get(key) ?? build(kind, debian)
     shared.set(key, image)
     return image
   }
-  const build = async (kind: Bundle['kind'], debian: Bundle['debian']): Promise<MachineImage> => {
-    const packages = imagePackages(bundles.filter((bundle) => bundle.kind === kind))
-    return { packages, folder: await ensureMachineImage({ packages, debian }, cache) }
+  const build = async (
+    kind: HostConfigBundle['kind'],
+    debian: HostConfigBundle['debian'],
+  ): Promise<RehearsalRootfsImage> => {
+    const packages = rehearsalImageAptPackages(bundles.filter((bundle) => bundle.kind === kind))
+    return { packages, folder: await ensureRootfsImageWithPackages({ packages, debian }, cache) }
   }
   const all = [...latest.values()].map(async (bundle) => [bundle.host, await sharedImage(bundle)] as const)
   return Object.fromEntries(await Promise.all(all))
@@ -80,11 +85,11 @@ export async function ensureHostImages(
  * Returns the folder of an image with these packages, building it from this machine's apt sources if needed. Throws a
  * FailureError if the build fails.
  */
-export async function ensureMachineImage(
-  { packages, debian }: { readonly packages: readonly string[]; readonly debian: Bundle['debian'] },
-  { folder, making: onImageBuild }: ImageCache,
+export async function ensureRootfsImageWithPackages(
+  { packages, debian }: { readonly packages: readonly string[]; readonly debian: HostConfigBundle['debian'] },
+  { folder, making: onImageBuild }: RehearsalImageCache,
 ): Promise<string> {
-  const { suite, sources } = await resolveImageAptSources(debian)
+  const { suite, sources } = await resolveRehearsalImageAptSources(debian)
   const name = sha256(canonicalJson({ recipe: recipeVersion, suite, architecture: process.arch, packages })).slice(
     0,
     16,

@@ -1,14 +1,14 @@
 /** The files that a rented or newly installed machine has before quorate first deploys to it. Pure. */
 import type { SshKeyPair } from '../simulated/ssh-server.ts'
-import type { TwinNodePort, TwinGuestWiring, TwinNodeWiring } from './topology.ts'
+import type { RehearsalNodeNic, RehearsalGuestNetworkLayout, RehearsalNodeNetworkLayout } from './topology.ts'
 
-export interface MachineFile {
+export interface RehearsalMachineFile {
   readonly path: string
   readonly mode: number
   readonly content: string | Buffer
 }
 
-export interface InitialFilesOptions {
+export interface FreshInstallFilesOptions {
   readonly hostKey: SshKeyPair
   /** The only account that may log in, which has full privileges, and its public key. */
   readonly login: { readonly user: string; readonly key: string }
@@ -21,10 +21,10 @@ export interface InitialFilesOptions {
 }
 
 /** The node has only its physical ports, with no VPN and no bridge for guests. */
-export function initialNodeFiles(
-  { name, cables }: TwinNodeWiring,
-  options: InitialFilesOptions,
-): readonly MachineFile[] {
+export function freshlyInstalledNodeFiles(
+  { name, cables }: RehearsalNodeNetworkLayout,
+  options: FreshInstallFilesOptions,
+): readonly RehearsalMachineFile[] {
   const address = cables[0]?.addresses[0]?.ip ?? '127.0.1.1'
   const network = options.ifupdown
     ? [{ path: '/etc/network/interfaces', mode: 0o644, content: renderInterfaces(cables) }]
@@ -33,16 +33,16 @@ export function initialNodeFiles(
 }
 
 /** The guest has the addresses and default route that its node would set up. */
-export function initialGuestFiles(
-  { name, ports }: TwinGuestWiring,
-  options: InitialFilesOptions,
-): readonly MachineFile[] {
+export function freshlyInstalledGuestFiles(
+  { name, ports }: RehearsalGuestNetworkLayout,
+  options: FreshInstallFilesOptions,
+): readonly RehearsalMachineFile[] {
   const address = ports[0]?.addresses[0]?.ip ?? '127.0.1.1'
   return [...commonFiles(name, address, options), ...ports.map((port) => networkdFile(port.port, port)), enableNetworkd]
 }
 
 /** Equivalent to enabling systemd-networkd. */
-const enableNetworkd: MachineFile = {
+const enableNetworkd: RehearsalMachineFile = {
   path: '/etc/systemd/system/multi-user.target.d/networkd.conf',
   mode: 0o644,
   content: '[Unit]\nWants=systemd-networkd.service\n',
@@ -51,8 +51,8 @@ const enableNetworkd: MachineFile = {
 function commonFiles(
   name: string,
   address: string,
-  { hostKey, login, chrony, authkey }: InitialFilesOptions,
-): readonly MachineFile[] {
+  { hostKey, login, chrony, authkey }: FreshInstallFilesOptions,
+): readonly RehearsalMachineFile[] {
   const cluster = authkey === null ? [] : [{ path: '/etc/corosync/authkey', mode: 0o400, content: authkey }]
   return [
     { path: '/etc/hostname', mode: 0o644, content: `${name}\n` },
@@ -73,12 +73,12 @@ function commonFiles(
   ]
 }
 
-function authorizedKeysFile(home: string, mode: number, key: string): MachineFile {
+function authorizedKeysFile(home: string, mode: number, key: string): RehearsalMachineFile {
   return { path: `${home}/.ssh/authorized_keys`, mode, content: `${key}\n` }
 }
 
 /** Creates a non-root user with the sudo rule that quorate requires. */
-function sudoUserFiles({ user, key }: InitialFilesOptions['login']): readonly MachineFile[] {
+function sudoUserFiles({ user, key }: FreshInstallFilesOptions['login']): readonly RehearsalMachineFile[] {
   const home = `/home/${user}`
   return [
     // The file must be world-readable, because root owns it here and sshd reads it as the user.
@@ -92,7 +92,7 @@ function sudoUserFiles({ user, key }: InitialFilesOptions['login']): readonly Ma
  * Non-network sysctls belong to the shared kernel, and systemd-nspawn makes them read-only, so each machine mounts
  * private copies over them. /proc/sys/kernel/random stays real, because it identifies the current boot.
  */
-const privateSysctlFiles: readonly MachineFile[] = [
+const privateSysctlFiles: readonly RehearsalMachineFile[] = [
   {
     path: '/usr/local/lib/quorate-twin/variables.sh',
     mode: 0o644,
@@ -130,12 +130,12 @@ ExecStart=/bin/sh /usr/local/lib/quorate-twin/variables.sh
  * These generators do nothing in a container, but systemd runs them on every reload. An empty file masks a generator
  * (systemd.generator(7)).
  */
-const maskedGenerators: readonly MachineFile[] = 'debug getty gpt-auto hibernate-resume run system-update tpm2'
+const maskedGenerators: readonly RehearsalMachineFile[] = 'debug getty gpt-auto hibernate-resume run system-update tpm2'
   .split(' ')
   .map((name) => ({ path: `/etc/systemd/system-generators/systemd-${name}-generator`, mode: 0o644, content: '' }))
 
 /** All machines share the kernel's clock, so chronyd queries the time but does not set it (-x). */
-const chronyMonitorOnlyFiles: readonly MachineFile[] = [
+const chronyMonitorOnlyFiles: readonly RehearsalMachineFile[] = [
   { path: '/etc/default/chrony', mode: 0o644, content: 'DAEMON_OPTS="-F 1 -x"\n' },
   {
     path: '/etc/systemd/system/chrony.service.d/twin.conf',
@@ -145,7 +145,7 @@ const chronyMonitorOnlyFiles: readonly MachineFile[] = [
 ]
 
 /** Renders /etc/network/interfaces as the Proxmox VE or Debian installer writes it. */
-function renderInterfaces(cables: readonly TwinNodePort[]): string {
+function renderInterfaces(cables: readonly RehearsalNodeNic[]): string {
   const stanzas = cables.map(({ port, bridge, addresses, gateways }) => {
     const name = bridge ?? port
     const families = (['inet', 'inet6'] as const).flatMap((family) => {
@@ -169,8 +169,8 @@ function renderInterfaces(cables: readonly TwinNodePort[]): string {
 
 function networkdFile(
   port: string,
-  { addresses, gateways, mtu }: Pick<TwinNodePort, 'addresses' | 'gateways' | 'mtu'>,
-): MachineFile {
+  { addresses, gateways, mtu }: Pick<RehearsalNodeNic, 'addresses' | 'gateways' | 'mtu'>,
+): RehearsalMachineFile {
   const lines = [
     ...addresses.map(({ ip, prefix }) => `Address=${ip}/${prefix}`),
     ...gateways.map((ip) => `Gateway=${ip}`),

@@ -1,6 +1,6 @@
 /**
- * One machine of a twin. It runs Debian with systemd as PID 1, in its own cgroup and network namespace, on top of a
- * read-only image.
+ * One machine of a rehearsal. It runs Debian with systemd as PID 1, in its own cgroup and network namespace, on top of
+ * a read-only image.
  */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -8,12 +8,12 @@ import { mkdir, readdir, readFile, rmdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { FailureError } from '../../failure.ts'
-import type { MachineFile } from './initial-files.ts'
+import type { RehearsalMachineFile } from './initial-files.ts'
 import { runProcessOrThrow, runProcess, type ProcessResult } from '../run-process.ts'
-import { nestedGuestNspawnArgs, prepareCgroupV2, type NestedGuestSupport } from './nested-guests.ts'
-import { removeMachinePaths, writeMachineFiles } from './write-files.ts'
+import { nestedGuestNspawnArgs, prepareCgroupV2ForNspawn, type NestedGuestNspawnSettings } from './nested-guests.ts'
+import { removePathsFromMachineRootfs, writeFilesIntoMachineRootfs } from './write-files.ts'
 
-export interface TwinMachineOptions {
+export interface RehearsalMachineOptions {
   readonly name: string
   /** The folder of the image. */
   readonly image: string
@@ -21,14 +21,14 @@ export interface TwinMachineOptions {
   readonly folder: string
   /** The cgroup path relative to each hierarchy's root, such as "quorate-twin/4711/pve1". */
   readonly cgroup: string
-  readonly files: readonly MachineFile[]
+  readonly files: readonly RehearsalMachineFile[]
   /** A saved disk (see `copyDisk`) to restore before `files` are written, or null for an empty disk. */
   readonly disk: string | null
   /** Absent if the machine runs no guests of its own. */
-  readonly hypervisor?: NestedGuestSupport
+  readonly hypervisor?: NestedGuestNspawnSettings
 }
 
-export interface TwinMachine {
+export interface RehearsalMachine {
   readonly name: string
   /** The machine's root directory, which is accessible even while it is off. */
   readonly root: string
@@ -71,7 +71,7 @@ const tarOptions = [
 ]
 
 /** Mounts the machine's disk as an overlay on the image. The machine is not booted. */
-export async function createTwinMachine(options: TwinMachineOptions): Promise<TwinMachine> {
+export async function createRehearsalMachine(options: RehearsalMachineOptions): Promise<RehearsalMachine> {
   const { name, image, folder, cgroup, files, disk, hypervisor } = options
   const subfolder = (entry: string) => join(folder, entry)
   // Each machine gets its own tmpfs, so that one disk can fill up without affecting the others.
@@ -90,8 +90,8 @@ export async function createTwinMachine(options: TwinMachineOptions): Promise<Tw
     await runProcessOrThrow(['tar', '--extract', ...tarOptions, '--file', disk, '--directory', subfolder('upper')])
   const layers = `lowerdir=${image},upperdir=${subfolder('upper')},workdir=${subfolder('work')}`
   await runProcessOrThrow(['mount', '-t', 'overlay', `twin-${name}`, '-o', layers, subfolder('root')])
-  await removeMachinePaths(subfolder('root'), hypervisor?.removed ?? [])
-  await writeMachineFiles(subfolder('root'), files)
+  await removePathsFromMachineRootfs(subfolder('root'), hypervisor?.removed ?? [])
+  await writeFilesIntoMachineRootfs(subfolder('root'), files)
   const cgroups = cgroupFolders(cgroup)
   let child: ChildProcess | null = null
   let init: number | null = null
@@ -103,7 +103,7 @@ export async function createTwinMachine(options: TwinMachineOptions): Promise<Tw
     let consoleOutput = ''
     const stopped = new AbortController()
     const argv = [
-      ...(hypervisor === undefined ? [] : await prepareCgroupV2(cgroups[0] as string)),
+      ...(hypervisor === undefined ? [] : await prepareCgroupV2ForNspawn(cgroups[0] as string)),
       'systemd-nspawn',
       '--quiet',
       `--directory=${subfolder('root')}`,
@@ -214,7 +214,7 @@ function cgroupFolders(name: string): readonly string[] {
 }
 
 /** Removes a cgroup and its descendants, leaves first. Their processes must already have been killed. */
-export async function removeCgroups(name: string): Promise<void> {
+export async function removeCgroupInAllHierarchies(name: string): Promise<void> {
   for (const folder of cgroupFolders(name)) await removeCgroupTree(folder)
 }
 

@@ -1,15 +1,15 @@
-/** Handles services whose program must be installed manually and is therefore in no twin image. Pure. */
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+/** Handles services whose program must be installed manually and is therefore in no rehearsal image. Pure. */
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 
 /** Returns the sorted names of the services whose parts all need a manually installed program. */
-export function manuallyInstalledServices(sides: readonly Rendering[]): readonly string[] {
+export function manuallyInstalledServices(sides: readonly LabRendering[]): readonly string[] {
   const parts = sides.flatMap(({ hosts }) => Object.values(hosts).flatMap((bundle) => bundle.parts))
   const automatic = new Set(parts.filter(({ needs }) => needs.byHand === undefined).map(({ service }) => service))
   return [...new Set(parts.map(({ service }) => service))].filter((service) => !automatic.has(service)).toSorted()
 }
 
 /** Returns the rendering as if the lab did not have these services. */
-export function withoutServices(rendering: Rendering, services: readonly string[]): Rendering {
+export function omitServicesFromRenderedLab(rendering: LabRendering, services: readonly string[]): LabRendering {
   const hosts = Object.entries(rendering.hosts).map(
     ([host, bundle]) => [host, bundleWithoutServices(bundle, services)] as const,
   )
@@ -17,7 +17,7 @@ export function withoutServices(rendering: Rendering, services: readonly string[
 }
 
 /** A group's ID is its service's name, optionally followed by a dot and a suffix. */
-function bundleWithoutServices(bundle: Bundle, names: readonly string[]): Bundle {
+function bundleWithoutServices(bundle: HostConfigBundle, names: readonly string[]): HostConfigBundle {
   return {
     ...bundle,
     services: Object.fromEntries(Object.entries(bundle.services).filter(([service]) => !names.includes(service))),

@@ -6,7 +6,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 
-export interface NestedGuestSupport {
+export interface NestedGuestNspawnSettings {
   readonly diskMib: number
   /** Paths to remove from the image before the first boot. */
   readonly removed: readonly string[]
@@ -20,7 +20,7 @@ export interface NestedGuestSupport {
  */
 const capabilities = ['CAP_NET_ADMIN', 'CAP_SYS_NICE', 'CAP_IPC_LOCK']
 
-export function nestedGuestNspawnArgs({ writable, readOnly }: NestedGuestSupport): readonly string[] {
+export function nestedGuestNspawnArgs({ writable, readOnly }: NestedGuestNspawnSettings): readonly string[] {
   // pct needs a loop device to mount a disk image from a directory storage.
   const loops = readdirSync('/dev').filter((name) => /^loop(\d+|-control)$/.test(name))
   return [
@@ -33,10 +33,10 @@ export function nestedGuestNspawnArgs({ writable, readOnly }: NestedGuestSupport
 }
 
 /**
- * Proxmox VE needs cgroup v2 at /sys/fs/cgroup. Delegates the controllers to `cgroup` and returns a command prefix for
- * systemd-nspawn, which hides cgroup v1 on a machine that has both versions.
+ * Delegates the cgroup controllers to `cgroup` and returns a command prefix for systemd-nspawn. If this machine has
+ * both cgroup versions, the prefix hides v1, because Proxmox VE needs v2 at /sys/fs/cgroup.
  */
-export async function prepareCgroupV2(cgroup: string): Promise<readonly string[]> {
+export async function prepareCgroupV2ForNspawn(cgroup: string): Promise<readonly string[]> {
   const parent = dirname(cgroup)
   const controllers = (await readFile(join(parent, 'cgroup.controllers'), 'utf8')).split(/\s+/)
   for (const name of controllers.filter((controller) => ['cpu', 'cpuset', 'io', 'memory', 'pids'].includes(controller)))

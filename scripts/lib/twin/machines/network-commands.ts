@@ -1,41 +1,46 @@
-/** Generates the commands that build a twin's network, mostly as ordered `ip -batch` lines. Pure. */
-import type { TwinGuestPort, TwinNodeWiring, TwinTestClient, TwinTopology } from './topology.ts'
+/** Generates the commands that build a rehearsal's network, mostly as ordered `ip -batch` lines. Pure. */
+import type {
+  RehearsalGuestNic,
+  RehearsalNodeNetworkLayout,
+  RehearsalTestClient,
+  RehearsalNetworkTopology,
+} from './topology.ts'
 
 /**
  * Namespaces that belong to no machine have a dot in their name. Machine namespaces are named after hosts, which have
  * no dots.
  */
-export const wanNamespace = 'wan.'
-export function testClientNamespace(network: string): string {
+export const simulatedWanNetnsName = 'wan.'
+export function testClientNetnsName(network: string): string {
   return `visit.${network}`
 }
 
 /**
- * Creates the simulated internet: one bridge per segment with the provider's gateways, and a routed link to the runner.
- * Run these in the runner's namespace.
+ * Creates the simulated internet: one bridge per segment with the provider's gateways, and a routed link to the
+ * deployer (the "runner"). Run the commands in the deployer's network namespace.
  */
-export function wanSetupCommands({ segments, runner, beyond }: TwinTopology): readonly string[] {
+export function simulatedWanSetupIpCommands({ segments, runner, beyond }: RehearsalNetworkTopology): readonly string[] {
   return [
     'link set lo up',
-    `netns add ${wanNamespace}`,
-    `-n ${wanNamespace} link set lo up`,
-    `-n ${wanNamespace} addr add ${beyond}/32 dev lo`,
-    `link add up0 type veth peer name runner netns ${wanNamespace}`,
+    `netns add ${simulatedWanNetnsName}`,
+    `-n ${simulatedWanNetnsName} link set lo up`,
+    `-n ${simulatedWanNetnsName} addr add ${beyond}/32 dev lo`,
+    `link add up0 type veth peer name runner netns ${simulatedWanNetnsName}`,
     ...runner.addresses.map((address) => `addr add ${address} dev up0${nodad(address)}`),
     'link set up0 up',
-    ...runner.gateways.map((address) => `-n ${wanNamespace} addr add ${address} dev runner${nodad(address)}`),
-    `-n ${wanNamespace} link set runner up`,
+    ...runner.gateways.map((address) => `-n ${simulatedWanNetnsName} addr add ${address} dev runner${nodad(address)}`),
+    `-n ${simulatedWanNetnsName} link set runner up`,
     ...runner.gateways.map((address) => `route add default via ${stripPrefix(address)} dev up0`),
     ...segments.flatMap(({ gateways }, index) => [
-      `-n ${wanNamespace} link add s${index} type bridge`,
-      ...gateways.map((address) => `-n ${wanNamespace} addr add ${address} dev s${index}${nodad(address)}`),
-      `-n ${wanNamespace} link set s${index} up`,
+      `-n ${simulatedWanNetnsName} link add s${index} type bridge`,
+      ...gateways.map((address) => `-n ${simulatedWanNetnsName} addr add ${address} dev s${index}${nodad(address)}`),
+      `-n ${simulatedWanNetnsName} link set s${index} up`,
     ]),
   ]
 }
 
 /** Creates a node's network namespace and connects its ports. */
-export function nodeNetworkCommands(node: TwinNodeWiring): readonly string[] {
+export function nodeNetnsSetupIpCommands(node: RehearsalNodeNetworkLayout): readonly string[] {
   return [
     `netns add ${node.name}`,
     `-n ${node.name} link set lo up`,
@@ -46,12 +51,15 @@ export function nodeNetworkCommands(node: TwinNodeWiring): readonly string[] {
 /**
  * Returns the tc-netem(8) argument lists that apply the lab's latency and packet loss to both ends of a node's links.
  */
-export function netemCommands({ name, cables }: TwinNodeWiring): readonly (readonly string[])[] {
+export function netemLatencyAndLossCommands({
+  name,
+  cables,
+}: RehearsalNodeNetworkLayout): readonly (readonly string[])[] {
   return cables.flatMap(({ port, line }, index) => {
     if (line === null) return []
     const { latencyMs, lossPercent } = line
     const ends = [
-      { namespace: wanNamespace, device: wanPortName(name, index) },
+      { namespace: simulatedWanNetnsName, device: wanPortName(name, index) },
       { namespace: name, device: port },
     ]
     const netem = ['root', 'netem', 'delay', `${latencyMs}ms`, 'loss', `${lossPercent}%`]
@@ -60,34 +68,40 @@ export function netemCommands({ name, cables }: TwinNodeWiring): readonly (reado
 }
 
 /** Deletes the links first, because the namespace may be destroyed only some time later. */
-export function nodeTeardownCommands({ name, cables }: TwinNodeWiring): readonly string[] {
-  return [...cables.map((_, index) => `-n ${wanNamespace} link del ${wanPortName(name, index)}`), `netns del ${name}`]
+export function nodeNetnsTeardownIpCommands({ name, cables }: RehearsalNodeNetworkLayout): readonly string[] {
+  return [
+    ...cables.map((_, index) => `-n ${simulatedWanNetnsName} link del ${wanPortName(name, index)}`),
+    `netns del ${name}`,
+  ]
 }
 
 /** Takes all physical links of a node down or up, as if its cables were unplugged or plugged in. */
-export function uplinkStateCommands({ name, cables }: TwinNodeWiring, state: 'down' | 'up'): readonly string[] {
-  return cables.map((_, index) => `-n ${wanNamespace} link set ${wanPortName(name, index)} ${state}`)
+export function nodeUplinkUpDownIpCommands(
+  { name, cables }: RehearsalNodeNetworkLayout,
+  state: 'down' | 'up',
+): readonly string[] {
+  return cables.map((_, index) => `-n ${simulatedWanNetnsName} link set ${wanPortName(name, index)} ${state}`)
 }
 
 /**
  * The state of the link between two nodes: working ('whole'), dropping packets ('silent'), or rejected by a router
  * ('refused').
  */
-export type TwinLinkState = 'whole' | 'silent' | 'refused'
+export type RehearsalNodeLinkState = 'whole' | 'silent' | 'refused'
 
 /**
  * Switches a link from 'whole' to a broken state, or back. Between nodes on the same switch, packets are always
  * dropped, because there is no router to reject them.
  */
-export function linkStateCommands(
-  one: TwinNodeWiring,
-  other: TwinNodeWiring,
-  from: TwinLinkState,
-  to: TwinLinkState,
+export function cutOrRestoreNodeLinkCommands(
+  one: RehearsalNodeNetworkLayout,
+  other: RehearsalNodeNetworkLayout,
+  from: RehearsalNodeLinkState,
+  to: RehearsalNodeLinkState,
 ): readonly string[] {
   const [verb, state] = to === 'whole' ? (['del', from] as const) : (['add', to] as const)
   const action = state === 'refused' ? 'prohibit' : 'blackhole'
-  const addresses = ({ cables }: TwinNodeWiring) => cables.flatMap((cable) => cable.addresses)
+  const addresses = ({ cables }: RehearsalNodeNetworkLayout) => cables.flatMap((cable) => cable.addresses)
   const directions = addresses(one).flatMap((a) =>
     addresses(other).flatMap((b) => (a.family === b.family ? [[a, b] as const, [b, a] as const] : [])),
   )
@@ -97,21 +111,23 @@ export function linkStateCommands(
   })
   return [
     ...directions.map(
-      ([a, b]) => `${a.family === 6 ? '-6 ' : ''}-n ${wanNamespace} rule ${verb} from ${a.ip} to ${b.ip} ${action}`,
+      ([a, b]) =>
+        `${a.family === 6 ? '-6 ' : ''}-n ${simulatedWanNetnsName} rule ${verb} from ${a.ip} to ${b.ip} ${action}`,
     ),
     ...shared.map(
-      (port) => `-n ${wanNamespace} link set ${port} type bridge_slave isolated ${to === 'whole' ? 'off' : 'on'}`,
+      (port) =>
+        `-n ${simulatedWanNetnsName} link set ${port} type bridge_slave isolated ${to === 'whole' ? 'off' : 'on'}`,
     ),
   ]
 }
 
-function connectPortCommands({ name, cables }: TwinNodeWiring, index: number): readonly string[] {
+function connectPortCommands({ name, cables }: RehearsalNodeNetworkLayout, index: number): readonly string[] {
   const cable = cables[index]
   if (cable === undefined) return []
   return [
-    `-n ${wanNamespace} link add ${wanPortName(name, index)} type veth peer name ${cable.port} netns ${name}`,
-    `-n ${wanNamespace} link set ${wanPortName(name, index)} master s${cable.segment}`,
-    `-n ${wanNamespace} link set ${wanPortName(name, index)} up`,
+    `-n ${simulatedWanNetnsName} link add ${wanPortName(name, index)} type veth peer name ${cable.port} netns ${name}`,
+    `-n ${simulatedWanNetnsName} link set ${wanPortName(name, index)} master s${cable.segment}`,
+    `-n ${simulatedWanNetnsName} link set ${wanPortName(name, index)} up`,
   ]
 }
 
@@ -128,7 +144,7 @@ export function createNetnsCommands(name: string): readonly string[] {
 }
 
 /** Connects a guest's port to a bridge on its node. */
-export function connectGuestCommands(name: string, node: string, port: TwinGuestPort): readonly string[] {
+export function attachGuestToBridgeIpCommands(name: string, node: string, port: RehearsalGuestNic): readonly string[] {
   const mtu = port.mtu === null ? '' : ` mtu ${port.mtu}`
   return [
     `-n ${node} link add ${port.peer}${mtu} type veth peer name ${port.port}${mtu} netns ${name}`,
@@ -138,11 +154,11 @@ export function connectGuestCommands(name: string, node: string, port: TwinGuest
 }
 
 /** Connects a test client to a bridge and configures its address. */
-export function connectTestClientCommands(
-  { network, node, bridge, address, gateways, mtu }: TwinTestClient,
+export function attachTestClientIpCommands(
+  { network, node, bridge, address, gateways, mtu }: RehearsalTestClient,
   index: number,
 ): readonly string[] {
-  const name = testClientNamespace(network)
+  const name = testClientNetnsName(network)
   const size = mtu === null ? '' : ` mtu ${mtu}`
   // Keep the MAC address when the client moves, because other hosts have it cached.
   const mac = `02:71:75:6f:76:${index.toString(16).padStart(2, '0')}`
@@ -160,8 +176,8 @@ export function connectTestClientCommands(
  * Deletes the link from the test client's end. The node's end would otherwise last as long as any process remains in
  * the node's namespace.
  */
-export function disconnectTestClientCommands({ network }: TwinTestClient): readonly string[] {
-  return [`-n ${testClientNamespace(network)} link del eth0`]
+export function detachTestClientIpCommands({ network }: RehearsalTestClient): readonly string[] {
+  return [`-n ${testClientNetnsName(network)} link del eth0`]
 }
 
 function nodad(address: string): string {

@@ -1,6 +1,6 @@
 /**
- * Isolates a twin in network, mount and PID namespaces that end with the creating process, and records what must be
- * cleaned up afterwards.
+ * Isolates a rehearsal in network, mount and PID namespaces that end with the creating process, and records what must
+ * be cleaned up afterwards.
  */
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
@@ -8,7 +8,7 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { FailureError } from '../../failure.ts'
-import { removeCgroups } from './machine.ts'
+import { removeCgroupInAllHierarchies } from './machine.ts'
 
 /** Stored on disk while a rehearsal runs, so that the next rehearsal can clean up if this one is killed. */
 interface SandboxRecord {
@@ -22,7 +22,7 @@ interface SandboxRecord {
   readonly inside: number
 }
 
-export interface TwinSandbox {
+export interface RehearsalSandbox {
   readonly lab: string
   readonly folder: string
   readonly cgroup: string
@@ -44,8 +44,8 @@ const requiredPrograms: Readonly<Record<string, string>> = {
   sysctl: 'procps',
 }
 
-/** Returns why this machine cannot run a twin and how to fix that, or null if it can. */
-export async function checkTwinPrerequisites(
+/** Returns why this machine cannot run a rehearsal and how to fix that, or null if it can. */
+export async function checkRehearsalPrerequisites(
   hasProgram: (program: string) => Promise<boolean>,
 ): Promise<{ readonly what: string; readonly next: string } | null> {
   if (process.platform !== 'linux')
@@ -66,8 +66,8 @@ export async function checkTwinPrerequisites(
 }
 
 /** Cleans up after killed rehearsals, then creates a folder and picks a cgroup name. `lab` is the lab folder. */
-export async function createTwinSandbox(lab: string): Promise<TwinSandbox> {
-  await removeStaleSandboxes()
+export async function createRehearsalSandbox(lab: string): Promise<RehearsalSandbox> {
+  await removeStaleRehearsalSandboxes()
   const name = `${process.pid}-${randomBytes(4).toString('hex')}`
   const folder = join(sandboxesFolder, name)
   await mkdir(folder, { recursive: true, mode: 0o700 })
@@ -77,18 +77,21 @@ export async function createTwinSandbox(lab: string): Promise<TwinSandbox> {
   return sandbox
 }
 
-export async function removeTwinSandbox({ folder, cgroup }: Pick<TwinSandbox, 'folder' | 'cgroup'>): Promise<void> {
-  await removeCgroups(cgroup)
+export async function removeRehearsalSandbox({
+  folder,
+  cgroup,
+}: Pick<RehearsalSandbox, 'folder' | 'cgroup'>): Promise<void> {
+  await removeCgroupInAllHierarchies(cgroup)
   await rm(folder, { recursive: true, force: true })
 }
 
 /** Removes only sandboxes that have a record and whose owning process has exited. */
-export async function removeStaleSandboxes(): Promise<void> {
+export async function removeStaleRehearsalSandboxes(): Promise<void> {
   for (const name of await readdir(sandboxesFolder).catch(() => [])) {
     const folder = join(sandboxesFolder, name)
     const record = await readRecord(folder)
     if (record === null || (await isAlive(record))) continue
-    await removeTwinSandbox({ folder, cgroup: record.cgroup })
+    await removeRehearsalSandbox({ folder, cgroup: record.cgroup })
   }
 }
 
@@ -111,8 +114,8 @@ async function isAlive({ pid, started }: SandboxRecord): Promise<boolean> {
  * Runs `argv` in the sandbox with `input` on standard input, and passes each output line to `onLine`. Resolves to the
  * exit code, or null after a signal. If this process dies for any reason, the kernel kills everything in the sandbox.
  */
-export async function runInTwinSandbox(
-  sandbox: TwinSandbox,
+export async function runInRehearsalSandbox(
+  sandbox: RehearsalSandbox,
   argv: readonly string[],
   input: string,
   onLine: (line: string) => void,
@@ -160,8 +163,8 @@ export async function runInTwinSandbox(
   return exit
 }
 
-const recorded = new WeakSet<TwinSandbox>()
-async function recordInnerPid(sandbox: TwinSandbox, outer: number): Promise<void> {
+const recorded = new WeakSet<RehearsalSandbox>()
+async function recordInnerPid(sandbox: RehearsalSandbox, outer: number): Promise<void> {
   if (recorded.has(sandbox)) return
   recorded.add(sandbox)
   const children = await readFile(`/proc/${outer}/task/${outer}/children`, 'utf8').catch(() => '')
@@ -182,7 +185,7 @@ function isolationFailure(error: Error): FailureError {
   )
 }
 
-async function writeRecord({ folder, ...rest }: TwinSandbox, inside: number): Promise<void> {
+async function writeRecord({ folder, ...rest }: RehearsalSandbox, inside: number): Promise<void> {
   const record: SandboxRecord = {
     pid: process.pid,
     started: (await processStartTime(process.pid)) ?? '',

@@ -1,27 +1,27 @@
 /**
- * Adapts network interfaces for a twin. A bond becomes a single port, because its members would be only names there and
- * few container hosts have the bonding driver. Addresses from an external DHCP server become static. Pure.
+ * Adapts network interfaces for a rehearsal. A bond becomes a single port, because rehearsal machines have no real NICs
+ * to bond and few container hosts have the bonding driver. Addresses from an external DHCP server become static. Pure.
  */
-import { replaceDhcpWithStatic } from '../../../../renderers/shared/formats/normalize-interfaces.ts'
+import { replaceDhcpWithStaticAddresses } from '../../../../renderers/shared/formats/normalize-interfaces.ts'
 import type { FileContent } from '../../../../renderers/renderer.ts'
 import { canonicalJson, sha256 } from '../../bundle/canonical.ts'
-import type { FileManifest, Rendering, Sha256 } from '../../bundle/rendering.ts'
+import type { ManagedFileMetadata, LabRendering, Sha256 } from '../../bundle/rendering.ts'
 
 /** Matches the bond options of ifupdown2 (ifupdown-addons-interfaces(5)). */
 const bondOptionPattern = /^[ \t]+bond-.*\n/gm
 
 /** Returns the sorted names of the hosts that use a bond. */
-export function hostsWithBonds({ hosts, contents }: Rendering): readonly string[] {
-  const isBonded = ({ path, content }: FileManifest) =>
+export function hostsWithNetworkBonds({ hosts, contents }: LabRendering): readonly string[] {
+  const isBonded = ({ path, content }: ManagedFileMetadata) =>
     isInterfacesFile(path) && mapLiteralText(contents[content], withoutBonds) !== null
   const found = Object.values(hosts).filter(({ parts }) => parts.some(({ files }) => files.some(isBonded)))
   return found.map(({ host }) => host).toSorted()
 }
 
 /** Replaces each bond with a plain port of the same name, and makes all addresses static. */
-export function simplifyInterfacesForTwin(rendering: Rendering): Rendering {
+export function simplifyNetworkConfigForRehearsal(rendering: LabRendering): LabRendering {
   const contents = new Map(Object.entries(rendering.contents))
-  const simplifyFile = (file: FileManifest): FileManifest => {
+  const simplifyFile = (file: ManagedFileMetadata): ManagedFileMetadata => {
     const text = isInterfacesFile(file.path) ? mapLiteralText(contents.get(file.content), simplify) : null
     if (text === null) return file
     const content: Sha256 = sha256(canonicalJson(text))
@@ -44,7 +44,7 @@ function withoutBonds(text: string): string {
 }
 
 function simplify(text: string): string {
-  return replaceDhcpWithStatic(withoutBonds(text))
+  return replaceDhcpWithStaticAddresses(withoutBonds(text))
 }
 
 /** Returns null if nothing changes. */

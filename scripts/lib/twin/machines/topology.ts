@@ -1,4 +1,4 @@
-/** Derives a twin's topology from the lab: its machines and how they are connected. Pure. */
+/** Derives a rehearsal's topology from the lab: its machines and how they are connected. Pure. */
 import {
   networkAttachmentId,
   type InterfaceAddress,
@@ -7,35 +7,43 @@ import {
   type Lab,
   type LinkQuality,
 } from '../../../../renderers/renderer.ts'
-import { nextFreeAddress, isIpInSubnet, doSubnetsOverlap, containingSubnet } from '../../definition/ip-address.ts'
-import { compareCodeUnits } from '../../bundle/canonical.ts'
+import {
+  nextFreeIpInSubnet,
+  isIpInSubnet,
+  doSubnetsOverlap,
+  subnetOfInterfaceAddress,
+} from '../../definition/ip-address.ts'
+import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
 import { FailureError } from '../../failure.ts'
 
-export interface TwinTopology {
+export interface RehearsalNetworkTopology {
   /** Sorted by name. */
-  readonly nodes: readonly TwinNodeWiring[]
-  readonly guests: readonly TwinGuestWiring[]
+  readonly nodes: readonly RehearsalNodeNetworkLayout[]
+  readonly guests: readonly RehearsalGuestNetworkLayout[]
   /** Guests that the real pct creates and connects. Absent without a node image. */
   readonly containers?: readonly { readonly name: string; readonly node: string; readonly vmid: number }[]
   /** The segments that simulate the internet and the providers' networks. */
-  readonly segments: readonly TwinNetworkSegment[]
+  readonly segments: readonly RehearsalNetworkSegment[]
   /** The network connection of the deployer. */
-  readonly runner: RunnerUplink
+  readonly runner: RehearsalDeployerUplink
   /** A simulated internet address, used to test outbound connectivity from guest networks. */
   readonly beyond: string
   /** Test clients that use the lab's services, one per guest network. */
-  readonly visitors: readonly TwinTestClient[]
-  /** For each node attachment, such as "net:cluster@pve1", the address to ping and the nodes that ping it. */
-  readonly attachments: readonly AttachmentPingTarget[]
+  readonly visitors: readonly RehearsalTestClient[]
+  /**
+   * For each node's connection to a network, such as "net:cluster@pve1", the address to ping and the nodes that ping
+   * it.
+   */
+  readonly attachments: readonly NodeNetworkPingTarget[]
 }
 
-export interface TwinNodeWiring {
+export interface RehearsalNodeNetworkLayout {
   readonly name: string
-  readonly cables: readonly TwinNodePort[]
+  readonly cables: readonly RehearsalNodeNic[]
 }
 
 /** A node's physical port, connected to a segment. */
-export interface TwinNodePort {
+export interface RehearsalNodeNic {
   readonly port: string
   readonly network: string
   /** Index into `segments`. */
@@ -48,13 +56,13 @@ export interface TwinNodePort {
   readonly line: LinkQuality | null
 }
 
-export interface TwinGuestWiring {
+export interface RehearsalGuestNetworkLayout {
   readonly name: string
   readonly node: string
-  readonly ports: readonly TwinGuestPort[]
+  readonly ports: readonly RehearsalGuestNic[]
 }
 
-export interface TwinGuestPort {
+export interface RehearsalGuestNic {
   /** The interface name inside the guest, such as "eth0". */
   readonly port: string
   /** The other end of the veth pair, on the node. It is named as in Proxmox VE and has at most 15 bytes. */
@@ -67,20 +75,23 @@ export interface TwinGuestPort {
 }
 
 /** A layer 2 segment. Its gateways are addresses in the WAN namespace, with prefix length. */
-export interface TwinNetworkSegment {
+export interface RehearsalNetworkSegment {
   readonly gateways: readonly string[]
 }
 
-export interface RunnerUplink {
+export interface RehearsalDeployerUplink {
   /** With prefix length. */
   readonly addresses: readonly string[]
   readonly gateways: readonly string[]
 }
 
-export interface TwinTestClient {
+export interface RehearsalTestClient {
   readonly network: string
   readonly node: string
-  /** Other nodes with the same bridge. If its node fails, the client moves to the first one that is running. */
+  /**
+   * Other nodes with the same bridge. If the client's node fails, the client moves to the first of these nodes that is
+   * running.
+   */
   readonly elsewhere: readonly string[]
   readonly bridge: string
   /** With prefix length. */
@@ -89,18 +100,18 @@ export interface TwinTestClient {
   readonly mtu: number | null
 }
 
-export interface AttachmentPingTarget {
+export interface NodeNetworkPingTarget {
   readonly id: string
   readonly network: string
   readonly node: string
   readonly address: string
-  /** The nodes that send the pings. If empty, the runner sends them. */
+  /** The nodes that send the pings. If empty, the pings come from the deployer's network namespace. */
   readonly from: readonly string[]
 }
 
 /**
- * How many neighbours ping a VPN attachment. Two covers a three-node cluster fully, and is enough to locate an outage
- * in larger ones.
+ * How many neighbours ping a node's VPN address. Two covers a three-node cluster fully, and is enough to locate an
+ * outage in larger ones.
  */
 const pingingNeighbours = 2
 
@@ -111,11 +122,11 @@ const reservedSubnets = ['198.18.0.0/15', '2001:2::/48'] as const
  * `labs` are the revisions before and after the change. Hosts that are in only one of them are included, and the last
  * revision decides where a host is placed.
  */
-export function buildTwinTopology(labs: readonly Lab[]): TwinTopology {
+export function buildRehearsalNetworkTopology(labs: readonly Lab[]): RehearsalNetworkTopology {
   const hosts = new Map(
     labs.flatMap((lab) => Object.values(lab.hosts).map((host) => [host.name, { lab, host }] as const)),
   )
-  const all = [...hosts.values()].toSorted((a, b) => compareCodeUnits(a.host.name, b.host.name))
+  const all = [...hosts.values()].toSorted((a, b) => compareStringsByCodeUnit(a.host.name, b.host.name))
   const nodes = all.filter(({ host }) => host.kind === 'node')
   const segments: { readonly network: string; readonly subnets: Set<string>; readonly gateways: Set<string> }[] = []
   const wired = nodes.map(({ host }) => ({
@@ -144,11 +155,11 @@ function connectNodePort(
   { name }: Host,
   { network, port }: Attachment,
   segments: SegmentDraft[],
-): readonly TwinNodePort[] {
+): readonly RehearsalNodeNic[] {
   // A port that has the same name as the bridge means that the bridge has no physical port.
   if (port === null || labs.some((lab) => lab.networks[network]?.bridge === port)) return []
   const attachments = labs.flatMap((lab) => lab.hosts[name]?.addresses[network] ?? [])
-  const subnets = attachments.flatMap(({ addresses }) => addresses.map(containingSubnet))
+  const subnets = attachments.flatMap(({ addresses }) => addresses.map(subnetOfInterfaceAddress))
   const found = segments.find(
     (candidate) => candidate.network === network && subnets.some((subnet) => candidate.subnets.has(subnet)),
   )
@@ -175,7 +186,7 @@ function connectNodePort(
   ]
 }
 
-function guestWiring(lab: Lab, { name, guest, addresses }: Host): readonly TwinGuestWiring[] {
+function guestWiring(lab: Lab, { name, guest, addresses }: Host): readonly RehearsalGuestNetworkLayout[] {
   if (guest === null) return []
   const ports = Object.values(addresses).flatMap((attachment) => {
     const network = lab.networks[attachment.network]
@@ -197,7 +208,7 @@ function guestWiring(lab: Lab, { name, guest, addresses }: Host): readonly TwinG
   ]
 }
 
-function externalAddresses(taken: readonly string[]): Pick<TwinTopology, 'runner' | 'beyond'> {
+function externalAddresses(taken: readonly string[]): Pick<RehearsalNetworkTopology, 'runner' | 'beyond'> {
   const clash = taken.find((subnet) => reservedSubnets.some((reserved) => doSubnetsOverlap(subnet, reserved)))
   if (clash !== undefined)
     throw new FailureError(
@@ -217,7 +228,7 @@ function externalAddresses(taken: readonly string[]): Pick<TwinTopology, 'runner
 }
 
 /** Places each test client on the last node without guests if possible, so that its requests cross the VPN. */
-function placeTestClients(labs: readonly Lab[]): readonly TwinTestClient[] {
+function placeTestClients(labs: readonly Lab[]): readonly RehearsalTestClient[] {
   const lab = labs.at(-1) as Lab
   const taken = new Set(
     labs.flatMap((candidate) => [
@@ -237,7 +248,7 @@ function placeTestClients(labs: readonly Lab[]): readonly TwinTestClient[] {
       ({ kind, addresses }) => kind === 'node' && addresses[network.name] !== undefined,
     )
     const node = nodes.findLast(({ name }) => !nodesWithGuests.includes(name)) ?? nodes.at(-1)
-    const address = nextFreeAddress(subnet, taken)
+    const address = nextFreeIpInSubnet(subnet, taken)
     if (node === undefined || address === null) return []
     return [
       {
@@ -253,7 +264,7 @@ function placeTestClients(labs: readonly Lab[]): readonly TwinTestClient[] {
   })
 }
 
-function attachmentPingTargets(lab: Lab): readonly AttachmentPingTarget[] {
+function attachmentPingTargets(lab: Lab): readonly NodeNetworkPingTarget[] {
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
   return Object.values(lab.networks).flatMap((network) => {
     const attached = nodes.flatMap((node) => {

@@ -2,11 +2,11 @@
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { FailureError } from '../../failure.ts'
-import type { TwinMachine } from './machine.ts'
+import type { RehearsalMachine } from './machine.ts'
 
 /** Waits for systemd to finish booting, because sshd starts long before the Proxmox VE daemons. */
-export async function waitForMachineBoot(machine: TwinMachine, ms: number): Promise<void> {
-  await waitForTwinCondition(`${machine.name} to finish booting`, ms, async () => {
+export async function waitForMachineBoot(machine: RehearsalMachine, ms: number): Promise<void> {
+  await pollRehearsalConditionOrThrow(`${machine.name} to finish booting`, ms, async () => {
     const { stdout } = await machine.exec(['timeout', '5', 'systemctl', 'is-system-running', '--wait'])
     return /^(running|degraded)/.test(stdout)
   })
@@ -29,12 +29,16 @@ export async function waitForSshBanner(
       socket.once('error', () => end(false))
       socket.once('timeout', () => end(false))
     })
-  await waitForTwinCondition(`sshd on ${name}`, ms, async () =>
+  await pollRehearsalConditionOrThrow(`sshd on ${name}`, ms, async () =>
     (await Promise.all(addresses.map(tryAddress))).includes(true),
   )
 }
 
-export async function waitForTwinCondition(what: string, ms: number, check: () => Promise<boolean>): Promise<void> {
+export async function pollRehearsalConditionOrThrow(
+  what: string,
+  ms: number,
+  check: () => Promise<boolean>,
+): Promise<void> {
   const deadline = performance.now() + ms
   while (!(await check())) {
     if (performance.now() > deadline) {

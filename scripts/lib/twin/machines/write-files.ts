@@ -5,12 +5,12 @@
 import { chmod, mkdir, readdir, realpath, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { FailureError } from '../../failure.ts'
-import type { MachineFile } from './initial-files.ts'
+import type { RehearsalMachineFile } from './initial-files.ts'
 
 /**
  * Overwrites existing files. Throws a FailureError (exit 4) if a parent directory resolves to a path outside `root`.
  */
-export async function writeMachineFiles(root: string, files: readonly MachineFile[]): Promise<void> {
+export async function writeFilesIntoMachineRootfs(root: string, files: readonly RehearsalMachineFile[]): Promise<void> {
   for (const { path, content, mode } of files) {
     const target = join(await ensureDirectoryInside(root, dirname(path)), basename(path))
     await rm(target, { force: true })
@@ -19,8 +19,11 @@ export async function writeMachineFiles(root: string, files: readonly MachineFil
   }
 }
 
-/** A name that ends in * matches by prefix. Throws like `writeMachineFiles`. */
-export async function removeMachinePaths(root: string, paths: readonly string[]): Promise<void> {
+/**
+ * A name that ends in * matches by prefix. Throws a FailureError (exit 4) if a parent directory resolves to a path
+ * outside `root`.
+ */
+export async function removePathsFromMachineRootfs(root: string, paths: readonly string[]): Promise<void> {
   for (const path of paths) {
     const directory = await ensureDirectoryInside(root, dirname(path))
     const name = basename(path)

@@ -1,8 +1,8 @@
 /** Adapts guests with "create" for a rehearsal whose nodes run the real Proxmox VE. Pure. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { nodeIndependentPath } from '../../bundle/guest-config.ts'
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
-import { rehearsalSharedMount } from './node-files.ts'
+import { wildcardNodeInGuestConfigPath } from '../../bundle/guest-config.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { rehearsalSharedStoragePath } from './node-files.ts'
 
 /**
  * A directory storage that all nodes share. It replaces the storages that a rehearsal cannot provide: LVM, NFS, Ceph
@@ -10,14 +10,14 @@ import { rehearsalSharedMount } from './node-files.ts'
  */
 const rehearsalStorage = 'rehearsal'
 
-export const rehearsalStorageConfig = `dir: ${rehearsalStorage}\n\tpath ${rehearsalSharedMount}\n\tcontent rootdir,vztmpl\n\tshared 1\n`
+export const rehearsalStorageConfig = `dir: ${rehearsalStorage}\n\tpath ${rehearsalSharedStoragePath}\n\tcontent rootdir,vztmpl\n\tshared 1\n`
 
 /** The path of a container's template on the nodes. */
-export function rehearsalTemplatePath(host: string): string {
-  return `${rehearsalSharedMount}/template/cache/${host}.tar.gz`
+export function rehearsalLxcTemplatePath(host: string): string {
+  return `${rehearsalSharedStoragePath}/template/cache/${host}.tar.gz`
 }
 
-export function zfsDatasetsByStorage({ hosts }: Rendering): ReadonlyMap<string, string> {
+export function zfsDatasetsByStorage({ hosts }: LabRendering): ReadonlyMap<string, string> {
   const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
   const entries = files
     .filter(({ path }) => path === '/etc/pve/storage.cfg')
@@ -31,10 +31,11 @@ export function zfsDatasetsByStorage({ hosts }: Rendering): ReadonlyMap<string, 
 }
 
 /**
- * Containers are created from a template that has their packages. VMs need a cloud image and KVM, so they become guests
- * that quorate does not create. `missing` lists the programs that are test doubles, whose guests are left unchanged.
+ * Containers are created from a template that has their packages. VMs are marked as not created by quorate, because
+ * they would need a cloud image and KVM. `missing` lists the programs that test doubles replace; guests created with
+ * those programs are left unchanged.
  */
-export function adaptGuestsToNodeImage(rendering: Rendering, missing: readonly string[]): Rendering {
+export function adaptGuestsForRealPveRehearsal(rendering: LabRendering, missing: readonly string[]): LabRendering {
   if (rendering.guests === undefined) return rendering
   const all = Object.entries(rendering.guests)
   const vms = new Map(all.filter(([, { tool }]) => tool === 'qm' && !missing.includes(tool)))
@@ -63,12 +64,14 @@ function useRehearsalTemplate(
   return { ...guest, template, commands, storage: rehearsalStorage }
 }
 
-function withoutVms(bundle: Bundle, vms: ReadonlyMap<string, GuestCreationPlan>): Bundle {
+function withoutVms(bundle: HostConfigBundle, vms: ReadonlyMap<string, GuestCreationPlan>): HostConfigBundle {
   const { guest: _, ...way } = bundle.way
   if (vms.has(bundle.host)) return { ...bundle, way }
   const configs = new Set([...vms.values()].map(({ vmid }) => `/etc/pve/nodes/*/qemu-server/${vmid}.conf`))
   return {
     ...bundle,
-    parts: bundle.parts.filter(({ files }) => !files.some(({ path }) => configs.has(nodeIndependentPath(path)))),
+    parts: bundle.parts.filter(
+      ({ files }) => !files.some(({ path }) => configs.has(wildcardNodeInGuestConfigPath(path))),
+    ),
   }
 }

@@ -1,48 +1,53 @@
 /** Adapts a rehearsal so that its Proxmox VE nodes boot from a node image instead of using test doubles. */
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
-import { ensureHostImages, imagePackages, requiredServicePackages, type ImageCache } from '../machines/image.ts'
+import {
+  ensureRootfsImageForEachHost,
+  rehearsalImageAptPackages,
+  requiredServicePackages,
+  type RehearsalImageCache,
+} from '../machines/image.ts'
 import type { RehearsalRequest } from '../request.ts'
-import { readNodeImage } from './read-node-image.ts'
+import { inspectPveNodeRootfsImage } from './read-node-image.ts'
 import {
   rehearsalStorageConfig,
-  rehearsalTemplatePath,
-  adaptGuestsToNodeImage,
+  rehearsalLxcTemplatePath,
+  adaptGuestsForRealPveRehearsal,
   zfsDatasetsByStorage,
 } from './adapt-guests.ts'
-import { buildContainerTemplate } from './container-template.ts'
+import { buildLxcTemplateArchive } from './container-template.ts'
 
 type Machines = Pick<RehearsalRequest, 'before' | 'after' | 'wiring'>
 
 /**
  * Builds any missing images and templates. Throws a FailureError (exit 2) if the lab cannot be rehearsed on this image.
  */
-export async function applyNodeImage(
+export async function usePveNodeImageInRehearsal(
   path: string,
   machines: Machines,
-  cache: ImageCache,
+  cache: RehearsalImageCache,
 ): Promise<Machines & Pick<RehearsalRequest, 'images' | 'realNodes' | 'uncreatedVms'>> {
   const bundles = [machines.before, machines.after].flatMap(({ hosts }) => Object.values(hosts))
   const nodes = bundles.filter(isProxmoxNode)
   if (nodes.length === 0) throw noProxmoxNodeFailure()
-  const image = await readNodeImage(path, requiredServicePackages(nodes))
-  const before = adaptGuestsToNodeImage(machines.before, image.missing)
-  const after = adaptGuestsToNodeImage(machines.after, image.missing)
+  const image = await inspectPveNodeRootfsImage(path, requiredServicePackages(nodes))
+  const before = adaptGuestsForRealPveRehearsal(machines.before, image.missing)
+  const after = adaptGuestsForRealPveRehearsal(machines.after, image.missing)
   const created = { ...before.guests, ...after.guests }
   const containers = Object.entries(created)
     .filter(([, { tool }]) => !image.missing.includes(tool))
     .map(([name, { node, vmid }]) => ({ name, node, vmid }))
   const isContainer = (host: string) => containers.some(({ name }) => name === host)
-  const otherHosts = ({ hosts }: Rendering) => ({
+  const otherHosts = ({ hosts }: LabRendering) => ({
     hosts: Object.fromEntries(
       Object.entries(hosts).filter(([host, bundle]) => !isProxmoxNode(bundle) && !isContainer(host)),
     ),
   })
-  const guestPackages = imagePackages(bundles.filter(({ kind }) => kind === 'guest'))
+  const guestPackages = rehearsalImageAptPackages(bundles.filter(({ kind }) => kind === 'guest'))
   const files: Record<string, string> = {}
   for (const { name } of containers) {
     const { debian } = bundles.findLast(({ host }) => host === name) ?? {}
-    files[rehearsalTemplatePath(name)] = await buildContainerTemplate(guestPackages, debian, cache)
+    files[rehearsalLxcTemplatePath(name)] = await buildLxcTemplateArchive(guestPackages, debian, cache)
   }
   const datasets = [...new Set([before, after].flatMap((side) => [...zfsDatasetsByStorage(side).values()]))]
   return {
@@ -50,7 +55,7 @@ export async function applyNodeImage(
     after,
     wiring: { ...machines.wiring, guests: machines.wiring.guests.filter(({ name }) => !isContainer(name)), containers },
     images: {
-      ...(await ensureHostImages([otherHosts(before), otherHosts(after)], cache)),
+      ...(await ensureRootfsImageForEachHost([otherHosts(before), otherHosts(after)], cache)),
       ...Object.fromEntries(nodes.map(({ host }) => [host, image])),
     },
     realNodes: { image, storage: rehearsalStorageConfig, datasets, files },
@@ -60,7 +65,7 @@ export async function applyNodeImage(
   }
 }
 
-function isProxmoxNode({ kind, platform }: Bundle): boolean {
+function isProxmoxNode({ kind, platform }: HostConfigBundle): boolean {
   return kind === 'node' && platform === 'proxmox'
 }
 

@@ -3,18 +3,18 @@ import { randomBytes } from 'node:crypto'
 import { rename, utimes } from 'node:fs/promises'
 import type { DebianRelease } from '../../../../renderers/renderer.ts'
 import { runProcessOrThrow } from '../run-process.ts'
-import { ensureMachineImage, type ImageCache } from '../machines/image.ts'
+import { ensureRootfsImageWithPackages, type RehearsalImageCache } from '../machines/image.ts'
 
 /** Included because pct writes /etc/network/interfaces. Proxmox VE's own Debian template has it too. */
 const networkPackage = 'ifupdown2'
 
 /** Returns the path of the archive, which is cached beside the images. Throws a FailureError if the build fails. */
-export async function buildContainerTemplate(
+export async function buildLxcTemplateArchive(
   packages: readonly string[],
   debian: DebianRelease | undefined,
-  images: ImageCache,
+  images: RehearsalImageCache,
 ): Promise<string> {
-  const image = await ensureMachineImage(
+  const image = await ensureRootfsImageWithPackages(
     { packages: [...new Set([...packages, networkPackage])].toSorted(), debian },
     images,
   )

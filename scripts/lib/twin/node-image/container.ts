@@ -2,10 +2,14 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runProcess } from '../run-process.ts'
-import type { TwinMachine } from '../machines/machine.ts'
+import type { RehearsalMachine } from '../machines/machine.ts'
 
 /** `nodes` are all nodes that may run the container, because HA can move it. Power operations are not supported. */
-export function containerAsMachine(nodes: readonly TwinMachine[], name: string, vmid: number): TwinMachine {
+export function wrapLxcAsRehearsalMachine(
+  nodes: readonly RehearsalMachine[],
+  name: string,
+  vmid: number,
+): RehearsalMachine {
   const findInit = () => nodes.map((node) => findContainerInitPid(node, vmid)).find((pid) => pid !== null) ?? null
   const nsenterPrefix = () => {
     const pid = findInit()
@@ -42,7 +46,7 @@ export function containerAsMachine(nodes: readonly TwinMachine[], name: string, 
  * Returns the PID of the container's systemd, or null if the container is not running on this node. The kernel
  * translates the PIDs in cgroup.procs into the reader's namespace.
  */
-export function findContainerInitPid({ pid }: Pick<TwinMachine, 'pid'>, vmid: number): number | null {
+export function findContainerInitPid({ pid }: Pick<RehearsalMachine, 'pid'>, vmid: number): number | null {
   if (pid === null) return null
   try {
     const procs = readFileSync(join(`/proc/${pid}/root/sys/fs/cgroup/lxc`, String(vmid), 'ns/init.scope/cgroup.procs'))

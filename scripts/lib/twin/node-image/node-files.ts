@@ -1,11 +1,11 @@
 /** The files that turn a node image into a newly installed node. Pure. */
-import type { MachineFile } from '../machines/initial-files.ts'
+import type { RehearsalMachineFile } from '../machines/initial-files.ts'
 import { proxmoxTestDoubleFiles } from '../machines/proxmox-doubles.ts'
 import zfs from '../proxmox/zfs.py'
-import type { NodeImage } from './read-node-image.ts'
+import type { PveNodeRootfsImage } from './read-node-image.ts'
 
-export interface NodeImageSetup {
-  readonly image: NodeImage
+export interface RehearsalPveNodeImageSetup {
+  readonly image: PveNodeRootfsImage
   /** The initial storage.cfg of every node. */
   readonly storage: string
   /** The datasets that every node has in the ZFS test double, such as "rpool/data". */
@@ -15,7 +15,7 @@ export interface NodeImageSetup {
 }
 
 /** The path of the directory that all nodes share. */
-export const rehearsalSharedMount = '/mnt/rehearsal'
+export const rehearsalSharedStoragePath = '/mnt/rehearsal'
 
 const folder = '/usr/local/lib/quorate-twin'
 
@@ -51,8 +51,8 @@ ExecStart=/usr/bin/touch ${folder}/installed
 `
 
 /**
- * These units access the internet, or the disks, memory and AppArmor profiles of the machine that runs the rehearsal.
- * An empty unit file masks a unit.
+ * These units are masked with an empty unit file. They would access the internet, or the disks, memory and AppArmor
+ * profiles of the machine that runs the rehearsal.
  */
 const maskedUnits = [
   'apt-daily.timer',
@@ -66,10 +66,14 @@ const maskedUnits = [
 ]
 
 /** Added on top of a node's initial files. */
-export function nodeImageOverlayFiles({ image, storage, datasets }: NodeImageSetup): readonly MachineFile[] {
-  const file = (path: string, content: string, mode = 0o644): MachineFile => ({ path, mode, content })
+export function pveNodeImageOverlayFiles({
+  image,
+  storage,
+  datasets,
+}: RehearsalPveNodeImageSetup): readonly RehearsalMachineFile[] {
+  const file = (path: string, content: string, mode = 0o644): RehearsalMachineFile => ({ path, mode, content })
   const units = '/etc/systemd/system'
-  const isDouble = ({ path }: MachineFile) =>
+  const isDouble = ({ path }: RehearsalMachineFile) =>
     path.startsWith(folder) || image.missing.some((name) => path.endsWith(`/${name}`))
   return [
     ...(image.missing.length === 0 ? [] : proxmoxTestDoubleFiles.filter(isDouble)),

@@ -1,8 +1,8 @@
 /** Prepares the disk size, mounts and identity reset for all nodes that boot from a node image. */
 import { mkdir } from 'node:fs/promises'
 import { runProcessOrThrow } from '../run-process.ts'
-import type { NestedGuestSupport } from '../machines/nested-guests.ts'
-import { rehearsalSharedMount, type NodeImageSetup } from './node-files.ts'
+import type { NestedGuestNspawnSettings } from '../machines/nested-guests.ts'
+import { rehearsalSharedStoragePath, type RehearsalPveNodeImageSetup } from './node-files.ts'
 
 /** Large enough for guests and their backups. Memory is taken only as the disk fills. */
 const diskMib = 6144
@@ -21,11 +21,11 @@ const identityPaths: readonly string[] = [
 ]
 
 /** `shared` is the mount point on this machine for the directory that all nodes share. */
-export async function prepareNestedGuestSupport(
-  { files }: NodeImageSetup,
+export async function prepareNestedGuestNspawnSettings(
+  { files }: RehearsalPveNodeImageSetup,
   shared: string,
-): Promise<NestedGuestSupport> {
+): Promise<NestedGuestNspawnSettings> {
   await mkdir(shared)
   await runProcessOrThrow(['mount', '-t', 'tmpfs', '-o', `size=${diskMib}m,mode=755`, 'twin-shared', shared])
-  return { diskMib, removed: identityPaths, writable: { [rehearsalSharedMount]: shared }, readOnly: files }
+  return { diskMib, removed: identityPaths, writable: { [rehearsalSharedStoragePath]: shared }, readOnly: files }
 }

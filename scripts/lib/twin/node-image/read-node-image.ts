@@ -5,9 +5,9 @@
 import { lstat, readFile, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
 import { FailureError, type Failure } from '../../failure.ts'
-import type { MachineImage } from '../machines/image.ts'
+import type { RehearsalRootfsImage } from '../machines/image.ts'
 
-export interface NodeImage extends MachineImage {
+export interface PveNodeRootfsImage extends RehearsalRootfsImage {
   /** The pve-manager version, such as "9.2.11". Null if it cannot be determined. */
   readonly version: string | null
   /** Programs that the image lacks and that test doubles replace, such as "qm". */
@@ -21,7 +21,10 @@ const replaceablePrograms = ['pct', 'pveam', 'pvesh', 'qm']
  * `packages` are those that the lab needs on its nodes. Does not modify the folder. Throws a FailureError (exit 2) if
  * nodes cannot boot from the image.
  */
-export async function readNodeImage(path: string, packages: readonly string[]): Promise<NodeImage> {
+export async function inspectPveNodeRootfsImage(
+  path: string,
+  packages: readonly string[],
+): Promise<PveNodeRootfsImage> {
   const install = 'specify the root directory of a Debian system with Proxmox VE installed'
   const folder = await realpath(path).catch(() => null)
   if (folder === null) throw unusableImageFailure(path, 'does not exist', install)

@@ -1,23 +1,23 @@
 /**
- * Detects whether this machine was too busy for reliable measurements, because a twin's daemons share its CPUs with all
- * other processes.
+ * Detects whether this machine was too busy for reliable measurements, because the rehearsal's daemons share the CPUs
+ * with all other processes.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
-import { minOutageSeconds } from '../report.ts'
-import type { Twin } from '../twin.ts'
+import { minReportedOutageSeconds } from '../report.ts'
+import type { RehearsalEnvironment } from '../twin.ts'
 
 export interface CpuLoadMonitor {
   /**
    * Describes the CPU starvation in one sentence. Resolves to null if no delay was long enough to be mistaken for an
    * outage.
    */
-  describeStarvation(twin: Pick<Twin, 'machine'>, nodes: readonly string[]): Promise<string | null>
+  describeStarvation(twin: Pick<RehearsalEnvironment, 'machine'>, nodes: readonly string[]): Promise<string | null>
   stop(): void
 }
 
 /**
- * corosync runs at top priority and logs when it was not scheduled. It then loses its token regardless of the change
- * being rehearsed.
+ * Matches the message that corosync logs if it got no CPU time despite its top priority. corosync then loses its token
+ * regardless of the change being rehearsed.
  */
 const notScheduledPattern = /not scheduled.* for ([\d.]+) ms \(threshold is ([\d.]+) ms\)/g
 
@@ -32,7 +32,7 @@ export function startCpuLoadMonitor(): CpuLoadMonitor {
         running.map(async (node) => {
           const argv = ['journalctl', '--unit=corosync', '--output=cat', '--no-pager', '--grep=not scheduled']
           const { stdout } = await twin.machine(node).exec(argv)
-          return [node, longestCorosyncStall(stdout)] as const
+          return [node, longestCorosyncSchedulingStall(stdout)] as const
         }),
       )
       const [node, stall] = stalls.toSorted(([, a], [, b]) => (b?.ms ?? 0) - (a?.ms ?? 0))[0] ?? ['', null]
@@ -41,7 +41,7 @@ export function startCpuLoadMonitor(): CpuLoadMonitor {
         return `corosync on ${node} got no CPU time for ${waited} s, and its token timeout allows ${allowed} s`
       }
       const maxDelaySeconds = delay.max / 1e9
-      return maxDelaySeconds < minOutageSeconds
+      return maxDelaySeconds < minReportedOutageSeconds
         ? null
         : `programs waited up to ${maxDelaySeconds.toFixed(1)} s for CPU time`
     },
@@ -50,7 +50,9 @@ export function startCpuLoadMonitor(): CpuLoadMonitor {
 }
 
 /** Parses corosync's journal. Returns null if corosync was always scheduled in time. */
-export function longestCorosyncStall(journal: string): { readonly ms: number; readonly threshold: number } | null {
+export function longestCorosyncSchedulingStall(
+  journal: string,
+): { readonly ms: number; readonly threshold: number } | null {
   const all = [...journal.matchAll(notScheduledPattern)].map(([, ms, threshold]) => ({
     ms: Number(ms),
     threshold: Number(threshold),
@@ -59,7 +61,7 @@ export function longestCorosyncStall(journal: string): { readonly ms: number; re
 }
 
 /** If the machine was overloaded, marks the findings as inconclusive and puts an explanation in front of them. */
-export function addOverloadCaveat(
+export function addCpuOverloadCaveatToFindings(
   findings: readonly string[],
   starvation: string | null | undefined,
 ): readonly string[] {

@@ -1,11 +1,11 @@
-/** Checks the health of a lab's groups by running probes directly on the twin's machines. */
+/** Checks the health of a lab's groups by running probes directly on the rehearsal machines. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Group } from '../../../../renderers/renderer.ts'
-import { extractAgreementValue } from '../../deployment/groups/group-health.ts'
+import { extractValueMembersMustAgreeOn } from '../../deployment/groups/group-health.ts'
 import { describeProbeFailure, type CommandResult } from '../../deployment/host/probe-failure.ts'
-import type { TwinMachine } from '../machines/machine.ts'
+import type { RehearsalMachine } from '../machines/machine.ts'
 
-type ProbedMachine = Pick<TwinMachine, 'name' | 'on' | 'exec'>
+type ProbedMachine = Pick<RehearsalMachine, 'name' | 'on' | 'exec'>
 
 /** Returns the unhealthy groups, each with all its failures. */
 async function findUnhealthyGroups(
@@ -25,7 +25,7 @@ async function findUnhealthyGroups(
     const disagreements = group.agree.flatMap((agreement) => {
       const key = agreement.run.join('\n')
       const picks = group.members.map(({ host }) =>
-        extractAgreementValue(agreement, results.get(host)?.get(key) ?? machineOffResult),
+        extractValueMembersMustAgreeOn(agreement, results.get(host)?.get(key) ?? machineOffResult),
       )
       const agrees =
         agreement.across === 'one'
@@ -42,7 +42,7 @@ async function findUnhealthyGroups(
  * Waits until all groups are healthy at the same time and returns null. After `ms`, returns the failures from the last
  * check.
  */
-export async function waitForTwinGroups(
+export async function waitForHealthyRehearsalGroups(
   groups: readonly Group[],
   machine: (host: string) => ProbedMachine,
   ms: number,

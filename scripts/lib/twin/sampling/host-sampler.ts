@@ -1,24 +1,27 @@
 /**
- * Samples member health and agreement values from inside a machine, so that network faults do not affect the sampling.
+ * Samples the health of group members, and the values that they must agree on. It runs inside each machine, so that
+ * network faults do not affect the sampling.
  */
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import type { AgreementCheck, Group, GroupMember, Probe } from '../../../../renderers/renderer.ts'
-import { extractAgreementValue } from '../../deployment/groups/group-health.ts'
+import { extractValueMembersMustAgreeOn } from '../../deployment/groups/group-health.ts'
 import { describeProbeFailure, type CommandResult } from '../../deployment/host/probe-failure.ts'
-import type { TwinMachine } from '../machines/machine.ts'
+import type { RehearsalMachine } from '../machines/machine.ts'
 import script from './host-sampler.sh'
-import type { AvailabilitySample, AvailabilitySeries } from './series.ts'
+import type { AvailabilitySample, AvailabilityTimeSeries } from './series.ts'
 
-/** The probes and agreements to sample on one machine. */
-export interface HostSamplingPlan {
+/** The health probes and agreement checks to sample on one machine. */
+export interface HostHealthSamplingPlan {
   readonly host: string
   readonly members: readonly { readonly id: string; readonly probes: readonly Probe[] }[]
   readonly agreements: readonly { readonly group: string; readonly agreement: AgreementCheck }[]
 }
 
-/** The values that one member reported for an agreement over time. */
-export interface AgreementHistory {
+/**
+ * The values that one group member reported over time for an agreement check, which compares values across the members.
+ */
+export interface MemberConsensusValueHistory {
   readonly group: string
   readonly title: string
   readonly across: AgreementCheck['across']
@@ -26,13 +29,13 @@ export interface AgreementHistory {
   readonly readings: readonly { readonly at: number; readonly picked: string }[]
 }
 
-export interface HostSamples {
-  readonly series: readonly AvailabilitySeries[]
-  readonly agreementHistories: readonly AgreementHistory[]
+export interface HostHealthSamples {
+  readonly series: readonly AvailabilityTimeSeries[]
+  readonly agreementHistories: readonly MemberConsensusValueHistory[]
 }
 
-export interface HostSampler {
-  stop(): Promise<HostSamples>
+export interface HostHealthSampler {
+  stop(): Promise<HostHealthSamples>
 }
 
 /** The exit code of timeout(1) if the command timed out. */
@@ -42,9 +45,10 @@ const timeoutExitCode = 124
 const cycleMs = 700
 
 /**
- * Lists, for each host, its members with the probes that do not depend on peers. Members without any probe are skipped.
+ * Lists each host's group members, each with those of its probes that do not depend on peers. Members without any probe
+ * are skipped.
  */
-export function planHostSampling(groups: readonly Group[]): readonly HostSamplingPlan[] {
+export function planHostHealthSampling(groups: readonly Group[]): readonly HostHealthSamplingPlan[] {
   const members = groups.flatMap((group) => group.members.map((member) => ({ group, member })))
   const hosts = [...new Set(members.map(({ member }) => member.host))].filter((host) => host !== '')
   return hosts.flatMap((host) => {
@@ -67,7 +71,7 @@ function localProbes({ up }: GroupMember): readonly Probe[] {
 }
 
 /** Samples until it is stopped or the machine goes down. */
-export function startHostSampler(machine: TwinMachine, plan: HostSamplingPlan): HostSampler {
+export function startHostHealthSampler(machine: RehearsalMachine, plan: HostHealthSamplingPlan): HostHealthSampler {
   const calls = batchCalls(plan)
   const [program = '', ...args]: readonly string[] = [...machine.nsenterPrefix(), '/bin/sh', '-c', script.text]
   const offset = Date.now() - uptimeMs()
@@ -83,8 +87,8 @@ export function startHostSampler(machine: TwinMachine, plan: HostSamplingPlan): 
     child.once('exit', () => resolve())
     child.once('error', () => resolve())
   })
-  // A machine that shuts down briefly stops all processes. nsenter then stops itself too, and would block the shutdown
-  // forever without SIGCONT.
+  // During shutdown, a machine briefly suspends all its processes. nsenter then suspends itself too, and would block
+  // the shutdown forever without SIGCONT.
   const resumeTimer = setInterval(() => child.kill('SIGCONT'), 1000).unref()
   void exited.then(() => clearInterval(resumeTimer))
   return {
@@ -93,7 +97,7 @@ export function startHostSampler(machine: TwinMachine, plan: HostSamplingPlan): 
       await exited
       // The script inside the machine survives the kill, and exits when its output is closed.
       child.stdout.destroy()
-      return parseHostSamplerOutput(Buffer.concat(output).toString(), plan, offset)
+      return parseHostHealthSamplerOutput(Buffer.concat(output).toString(), plan, offset)
     },
   }
 }
@@ -106,7 +110,7 @@ interface SamplerCall {
   readonly commandKeys: readonly string[]
 }
 
-function batchCalls({ members, agreements }: HostSamplingPlan): readonly SamplerCall[] {
+function batchCalls({ members, agreements }: HostHealthSamplingPlan): readonly SamplerCall[] {
   const all = [
     ...members.flatMap(({ probes }) => probes.map(({ run }) => run)),
     ...agreements.map(({ agreement }) => agreement.run),
@@ -145,7 +149,11 @@ function splitResults(
  * Converts the sampler's output to series. `offset` is the time at which the machine's uptime was 0, in milliseconds
  * since the epoch.
  */
-export function parseHostSamplerOutput(text: string, plan: HostSamplingPlan, offset: number): HostSamples {
+export function parseHostHealthSamplerOutput(
+  text: string,
+  plan: HostHealthSamplingPlan,
+  offset: number,
+): HostHealthSamples {
   const calls = batchCalls(plan)
   const latest = new Map<string, CommandResult>()
   const samples = new Map<string, AvailabilitySample[]>()
@@ -161,7 +169,7 @@ export function parseHostSamplerOutput(text: string, plan: HostSamplingPlan, off
       latest.set(key, result)
       for (const [agreementIndex, { agreement }] of plan.agreements.entries())
         if (commandKey(agreement.run) === key)
-          readings[agreementIndex]?.push({ at, picked: extractAgreementValue(agreement, result) })
+          readings[agreementIndex]?.push({ at, picked: extractValueMembersMustAgreeOn(agreement, result) })
     }
     if (Number(index) !== calls.length - 1) continue
     for (const { id, probes } of plan.members) {
@@ -188,7 +196,7 @@ export function parseHostSamplerOutput(text: string, plan: HostSamplingPlan, off
   }
 }
 
-/** All machines share the kernel, and therefore this clock. */
+/** All machines share one kernel, so they all read the same uptime. */
 function uptimeMs(): number {
   return Number(readFileSync('/proc/uptime', 'utf8').split(' ')[0]) * 1000
 }

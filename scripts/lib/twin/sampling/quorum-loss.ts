@@ -3,21 +3,21 @@
  * without quorum. Pure.
  */
 import type { Group } from '../../../../renderers/renderer.ts'
-import { isLinkFault } from '../faults/link-fault.ts'
-import { minOutageSeconds, formatOutageSeconds } from '../report.ts'
-import type { RehearsalAttempt } from '../attempts.ts'
-import { findAvailabilityGaps, longestGapSeconds, type AvailabilitySeries } from './series.ts'
+import { isNetworkLinkFault } from '../faults/link-fault.ts'
+import { minReportedOutageSeconds, formatOutageSeconds } from '../report.ts'
+import type { RehearsalRolloutAttempt } from '../attempts.ts'
+import { findAvailabilityGaps, longestAvailabilityGapSeconds, type AvailabilityTimeSeries } from './series.ts'
 
 /**
  * Returns one sentence per voter. Voters that a rollout step interrupts are skipped, because they are expected to be
  * down.
  */
-export function findQuorumLosses(
-  { rolled: { struck: injected, rollout }, whole: checkedAt }: RehearsalAttempt,
+export function findQuorumLossesDuringLinkFault(
+  { rolled: { struck: injected, rollout }, whole: checkedAt }: RehearsalRolloutAttempt,
   groups: readonly Pick<Group, 'kind' | 'members'>[],
-  series: readonly AvailabilitySeries[],
+  series: readonly AvailabilityTimeSeries[],
 ): readonly string[] {
-  if (injected === null || !isLinkFault(injected.fault.name)) return []
+  if (injected === null || !isNetworkLinkFault(injected.fault.name)) return []
   const interrupted = new Set((rollout?.waves ?? []).flat().flatMap(({ interrupts }) => interrupts))
   const voters = groups.filter(({ kind }) => kind === 'quorum').flatMap(({ members }) => members)
   return voters.flatMap(({ id }) => {
@@ -25,7 +25,7 @@ export function findQuorumLosses(
     const seconds =
       memberSeries === undefined || interrupted.has(id)
         ? 0
-        : longestGapSeconds(findAvailabilityGaps(memberSeries, injected.at, checkedAt))
-    return seconds < minOutageSeconds ? [] : [`${id} had no quorum for ${formatOutageSeconds(seconds)} s`]
+        : longestAvailabilityGapSeconds(findAvailabilityGaps(memberSeries, injected.at, checkedAt))
+    return seconds < minReportedOutageSeconds ? [] : [`${id} had no quorum for ${formatOutageSeconds(seconds)} s`]
   })
 }

@@ -7,8 +7,8 @@ export interface AvailabilitySample {
   readonly well: boolean
 }
 
-export interface AvailabilitySeries {
-  /** An ID such as "net:cluster@pve1" or "corosync@pve1", or an offer's title. */
+export interface AvailabilityTimeSeries {
+  /** An ID such as "net:cluster@pve1" or "corosync@pve1", or the title of a client-facing service. */
   readonly id: string
   readonly kind: 'attachment' | 'member' | 'offer'
   /** The approximate time between two checks. */
@@ -42,7 +42,7 @@ export type MissingSamplePolicy = 'unknown' | 'away'
 
 /** Returns all periods without a successful check between `from` and `to`. */
 export function findAvailabilityGaps(
-  { samples, intervalMs }: Pick<AvailabilitySeries, 'samples' | 'intervalMs'>,
+  { samples, intervalMs }: Pick<AvailabilityTimeSeries, 'samples' | 'intervalMs'>,
   from: number,
   to: number,
   missingSamples: MissingSamplePolicy = 'unknown',
@@ -71,8 +71,8 @@ export function findAvailabilityGaps(
 }
 
 /** Counts all checks (`asked`) and the failed ones (`lost`) between `from` and `to`. */
-export function countFailedSamples(
-  { samples }: Pick<AvailabilitySeries, 'samples'>,
+export function countFailedAvailabilityChecks(
+  { samples }: Pick<AvailabilityTimeSeries, 'samples'>,
   from: number,
   to: number,
 ): { readonly asked: number; readonly lost: number } {
@@ -81,6 +81,6 @@ export function countFailedSamples(
 }
 
 /** Returns 0 if there are no gaps. */
-export function longestGapSeconds(gaps: readonly AvailabilityGap[]): number {
+export function longestAvailabilityGapSeconds(gaps: readonly AvailabilityGap[]): number {
   return Math.max(0, ...gaps.map(({ seconds }) => seconds))
 }

@@ -1,47 +1,65 @@
 /**
- * Runs all samplers of a twin: host probes from inside, pings between nodes, and service requests from test clients.
+ * Runs all samplers of a rehearsal: probes inside the hosts, pings between nodes, and service requests from test
+ * clients.
  */
 import type { Group, ClientFacingService } from '../../../../renderers/renderer.ts'
-import { planHostSampling, startHostSampler, type HostSampler, type AgreementHistory } from './host-sampler.ts'
+import {
+  planHostHealthSampling,
+  startHostHealthSampler,
+  type HostHealthSampler,
+  type MemberConsensusValueHistory,
+} from './host-sampler.ts'
 import { pingIntervalMs, startPingSampler, type PingSampler } from './ping.ts'
-import type { AvailabilitySeries } from './series.ts'
-import type { Twin } from '../twin.ts'
-import { startTestClient, type RequestableOffer, type TestClientProcess } from './test-client.ts'
-import { testClientNamespace } from '../machines/network-commands.ts'
-import type { TwinTopology } from '../machines/topology.ts'
+import type { AvailabilityTimeSeries } from './series.ts'
+import type { RehearsalEnvironment } from '../twin.ts'
+import {
+  spawnRehearsalTestClient,
+  type ServiceTestableByRequest,
+  type RehearsalTestClientProcess,
+} from './test-client.ts'
+import { testClientNetnsName } from '../machines/network-commands.ts'
+import type { RehearsalNetworkTopology } from '../machines/topology.ts'
 
-export interface TwinSamples {
-  readonly series: readonly AvailabilitySeries[]
-  readonly agreementHistories: readonly AgreementHistory[]
+export interface RehearsalAvailabilitySamples {
+  readonly series: readonly AvailabilityTimeSeries[]
+  readonly agreementHistories: readonly MemberConsensusValueHistory[]
 }
 
-export interface TwinSampler {
+export interface RehearsalAvailabilitySampler {
   /** Resumes sampling on a machine that was powered on again. */
   resume(host: string): void
   /** Stops all samplers and returns their samples. */
-  stop(): Promise<TwinSamples>
+  stop(): Promise<RehearsalAvailabilitySamples>
 }
 
-export interface TwinSamplerOptions {
-  readonly twin: Twin
-  readonly wiring: TwinTopology
+export interface RehearsalSamplerOptions {
+  readonly twin: RehearsalEnvironment
+  readonly wiring: RehearsalNetworkTopology
   readonly groups: readonly Group[]
-  /** The command that runs a test client. See `startTestClient`. */
+  /** The command that runs a test client. See `spawnRehearsalTestClient`. */
   readonly clientCommand: readonly string[]
 }
 
-/** Returns the offers that cannot be tested because their network has no test client. */
-export function untestableOffers(groups: readonly Group[], { visitors }: TwinTopology): readonly ClientFacingService[] {
+/** Returns the client-facing services that cannot be tested because their network has no test client. */
+export function clientServicesWithoutTestClient(
+  groups: readonly Group[],
+  { visitors }: RehearsalNetworkTopology,
+): readonly ClientFacingService[] {
   return groups.flatMap(({ offers = [] }) =>
     offers.filter(({ network }) => !visitors.some((client) => client.network === network)),
   )
 }
 
-export function startTwinSampler({ twin, wiring, groups, clientCommand }: TwinSamplerOptions): TwinSampler {
-  const hosts: HostSampler[] = []
-  const plans = planHostSampling(groups)
+export function startRehearsalAvailabilitySampler({
+  twin,
+  wiring,
+  groups,
+  clientCommand,
+}: RehearsalSamplerOptions): RehearsalAvailabilitySampler {
+  const hosts: HostHealthSampler[] = []
+  const plans = planHostHealthSampling(groups)
   const resume = (host: string) => {
-    for (const own of plans) if (own.host === host) hosts.push(startHostSampler(twin.machine(host), own))
+    for (const own of plans) if (own.host === host) hosts.push(startHostHealthSampler(twin.machine(host), own))
   }
   for (const { host } of plans) if (twin.machine(host).on) resume(host)
 
@@ -51,18 +69,18 @@ export function startTwinSampler({ twin, wiring, groups, clientCommand }: TwinSa
   }))
   const offers = groups.flatMap(({ offers: own = [] }) => own)
   const pinged: { readonly id: string; readonly ping: PingSampler }[] = []
-  const clients: TestClientProcess[] = []
+  const clients: RehearsalTestClientProcess[] = []
   for (const { network } of wiring.visitors) {
     const networkOffers = offers.filter((offer) => offer.network === network)
-    const namespace = testClientNamespace(network)
+    const namespace = testClientNetnsName(network)
     for (const offer of networkOffers) {
       if (offer.kind === 'address') pinged.push({ id: offer.title, ping: startPingSampler(namespace, offer.address) })
       if (offer.kind === 'way-out') pinged.push({ id: offer.title, ping: startPingSampler(namespace, wiring.beyond) })
     }
     const requested = networkOffers.filter(
-      (offer): offer is RequestableOffer => offer.kind !== 'address' && offer.kind !== 'way-out',
+      (offer): offer is ServiceTestableByRequest => offer.kind !== 'address' && offer.kind !== 'way-out',
     )
-    if (requested.length > 0) clients.push(startTestClient(clientCommand, namespace, requested))
+    if (requested.length > 0) clients.push(spawnRehearsalTestClient(clientCommand, namespace, requested))
   }
 
   return {
@@ -71,7 +89,7 @@ export function startTwinSampler({ twin, wiring, groups, clientCommand }: TwinSa
       const [hostSamples, attachmentSeries, pingSeries, clientSeries] = await Promise.all([
         Promise.all(hosts.map((sampler) => sampler.stop())),
         Promise.all(
-          attachments.map(async ({ id, pings }): Promise<AvailabilitySeries> => ({
+          attachments.map(async ({ id, pings }): Promise<AvailabilityTimeSeries> => ({
             id,
             kind: 'attachment',
             intervalMs: pingIntervalMs,
@@ -81,7 +99,7 @@ export function startTwinSampler({ twin, wiring, groups, clientCommand }: TwinSa
           })),
         ),
         Promise.all(
-          pinged.map(async ({ id, ping }): Promise<AvailabilitySeries> => ({
+          pinged.map(async ({ id, ping }): Promise<AvailabilityTimeSeries> => ({
             id,
             kind: 'offer',
             intervalMs: pingIntervalMs,
@@ -103,8 +121,8 @@ export function startTwinSampler({ twin, wiring, groups, clientCommand }: TwinSa
   }
 }
 
-/** An attachment counts as up while any neighbour reaches it, because a neighbour may be down itself. */
-function mergePingSamples(all: readonly Pick<AvailabilitySeries, 'samples'>[]): AvailabilitySeries['samples'] {
+/** A node's address counts as up while any neighbour reaches it, because a neighbour may be down itself. */
+function mergePingSamples(all: readonly Pick<AvailabilityTimeSeries, 'samples'>[]): AvailabilityTimeSeries['samples'] {
   const samples = all.flatMap(({ samples: sourceSamples }) => sourceSamples).toSorted((a, b) => a.at - b.at)
   const good = samples.filter(({ well: ok }) => ok)
   // A lost packet counts only if no other ping succeeded at about the same time.
@@ -117,7 +135,7 @@ function mergePingSamples(all: readonly Pick<AvailabilitySeries, 'samples'>[]): 
 }
 
 /** Joins a machine's series from before and after a power cycle. */
-function joinSeries(series: readonly AvailabilitySeries[]): readonly AvailabilitySeries[] {
+function joinSeries(series: readonly AvailabilityTimeSeries[]): readonly AvailabilityTimeSeries[] {
   const ids = [...new Set(series.map(({ id }) => id))]
   return ids.flatMap((id) => {
     const parts = series.filter((part) => part.id === id)
@@ -126,7 +144,9 @@ function joinSeries(series: readonly AvailabilitySeries[]): readonly Availabilit
   })
 }
 
-function joinAgreementHistories(agreementHistories: readonly AgreementHistory[]): readonly AgreementHistory[] {
+function joinAgreementHistories(
+  agreementHistories: readonly MemberConsensusValueHistory[],
+): readonly MemberConsensusValueHistory[] {
   const keys = [...new Set(agreementHistories.map(({ group, title, host }) => JSON.stringify([group, title, host])))]
   return keys.flatMap((key) => {
     const parts = agreementHistories.filter(({ group, title, host }) => JSON.stringify([group, title, host]) === key)

@@ -9,16 +9,16 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientFacingService } from '../../../../renderers/renderer.ts'
 import { createDhcpClient, type DhcpLease } from './dhcp-client.ts'
-import type { AvailabilitySample, AvailabilitySeries } from './series.ts'
+import type { AvailabilitySample, AvailabilityTimeSeries } from './series.ts'
 
-/** Offers that the test client checks with a request. Plain addresses are pinged instead. */
-export type RequestableOffer = Extract<ClientFacingService, { readonly kind: 'names' | 'leases' | 'port' }>
+/** The client-facing services that the test client checks with a request. Plain addresses are pinged instead. */
+export type ServiceTestableByRequest = Extract<ClientFacingService, { readonly kind: 'names' | 'leases' | 'port' }>
 
-export interface TestClientProcess {
-  stop(): Promise<readonly AvailabilitySeries[]>
+export interface RehearsalTestClientProcess {
+  stop(): Promise<readonly AvailabilityTimeSeries[]>
 }
 
-/** The MAC address for DHCP requests. Nothing else in the twin uses it. */
+/** The MAC address for DHCP requests. Nothing else in the rehearsal uses it. */
 const mac = '02:71:75:6f:72:01'
 
 interface CheckResult {
@@ -27,20 +27,24 @@ interface CheckResult {
   readonly well: boolean
 }
 
-/** The interval between checks and the timeout of each check, by kind of offer. */
-const timing: Readonly<Record<RequestableOffer['kind'], { readonly intervalMs: number; readonly timeoutMs: number }>> =
-  {
-    names: { intervalMs: 100, timeoutMs: 1000 },
-    leases: { intervalMs: 500, timeoutMs: 2000 },
-    port: { intervalMs: 200, timeoutMs: 1000 },
-  }
+/** The interval between checks and the timeout of each check, by kind of service. */
+const timing: Readonly<
+  Record<ServiceTestableByRequest['kind'], { readonly intervalMs: number; readonly timeoutMs: number }>
+> = {
+  names: { intervalMs: 100, timeoutMs: 1000 },
+  leases: { intervalMs: 500, timeoutMs: 2000 },
+  port: { intervalMs: 200, timeoutMs: 1000 },
+}
 
-/** Starts `argv` in the client's namespace. The program must run `runTestClient` on its standard input and output. */
-export function startTestClient(
+/**
+ * Starts `argv` in the client's namespace. The program must run `runTestClientRequestLoop` on its standard input and
+ * output.
+ */
+export function spawnRehearsalTestClient(
   argv: readonly string[],
   namespace: string,
-  offers: readonly RequestableOffer[],
-): TestClientProcess {
+  offers: readonly ServiceTestableByRequest[],
+): RehearsalTestClientProcess {
   const child = spawn('ip', ['netns', 'exec', namespace, ...argv], { stdio: ['pipe', 'pipe', 'inherit'] })
   const output: Buffer[] = []
   child.stdout.on('data', (chunk: Buffer) => output.push(chunk))
@@ -70,10 +74,14 @@ export function startTestClient(
 }
 
 /**
- * Runs in the child process. Reads the offers from `input` and checks each one repeatedly until the process is killed.
+ * Runs in the child process. Reads the services to test from `input`, and checks each one repeatedly until the process
+ * is killed.
  */
-export async function runTestClient(input: NodeJS.ReadableStream, print: (line: string) => void): Promise<void> {
-  const offers = JSON.parse(await text(input)) as readonly RequestableOffer[]
+export async function runTestClientRequestLoop(
+  input: NodeJS.ReadableStream,
+  print: (line: string) => void,
+): Promise<void> {
+  const offers = JSON.parse(await text(input)) as readonly ServiceTestableByRequest[]
   await Promise.all(
     offers.map(async (offer, index) => {
       const check = await createCheck(offer)
@@ -88,7 +96,7 @@ export async function runTestClient(input: NodeJS.ReadableStream, print: (line: 
   )
 }
 
-async function createCheck(offer: RequestableOffer): Promise<() => Promise<boolean>> {
+async function createCheck(offer: ServiceTestableByRequest): Promise<() => Promise<boolean>> {
   const { timeoutMs } = timing[offer.kind]
   if (offer.kind === 'port') return () => isPortOpen(offer.address, offer.port, timeoutMs)
   if (offer.kind === 'names') {

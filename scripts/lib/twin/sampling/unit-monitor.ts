@@ -1,11 +1,14 @@
-/** Keeps checking units after a shortened soak, for the rest of the real soak time, while the rollout continues. */
+/**
+ * If a rehearsal shortens the health watch after a step (the soak), keeps checking the step's units for the rest of the
+ * real soak time while the rollout continues.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DeployEvent } from '../../deployment/event.ts'
-import { unitStabilitySeconds } from '../../rollout/duration.ts'
+import { systemdUnitMinUptimeSeconds } from '../../rollout/duration.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import type { TwinMachine } from '../machines/machine.ts'
+import type { RehearsalMachine } from '../machines/machine.ts'
 
-export interface UnitStabilityMonitor {
+export interface SystemdUnitStabilityMonitor {
   /** Must receive every deployment event. */
   onEvent(event: DeployEvent): void
   /** Waits until the units of these steps have been watched long enough, then returns one sentence per problem. */
@@ -23,7 +26,9 @@ interface WatchedUnit {
 
 const loadingActions: readonly string[] = ['start', 'reload', 'restart']
 
-export function createUnitStabilityMonitor(machine: (host: string) => Pick<TwinMachine, 'exec'>): UnitStabilityMonitor {
+export function createSystemdUnitStabilityMonitor(
+  machine: (host: string) => Pick<RehearsalMachine, 'exec'>,
+): SystemdUnitStabilityMonitor {
   let steps = new Map<number, Step>()
   /** The latest start, reload or restart of each unit, keyed by host and unit. */
   const watched = new Map<string, WatchedUnit>()
@@ -57,13 +62,13 @@ export function createUnitStabilityMonitor(machine: (host: string) => Pick<TwinM
     async collectProblems(shortened) {
       const all = [...watched.values()].filter(({ step }) => shortened.includes(step))
       const problems = all.map(async ({ step, host, unit, at, initialState }) => {
-        await sleep(Math.max(0, at + unitStabilitySeconds * 1000 - Date.now()))
+        await sleep(Math.max(0, at + systemdUnitMinUptimeSeconds * 1000 - Date.now()))
         const [before, now] = [await initialState, await queryState(host, unit)]
         if (before === now || before.includes('Type=oneshot')) return []
         const isUp = now.includes('ActiveState=active')
         // A later step on the host may have restarted this unit through another unit.
         if (isUp && (lastActivated.get(host) ?? 0) > at) return []
-        const since = `within ${unitStabilitySeconds} s of passing the health check of step ${step}`
+        const since = `within ${systemdUnitMinUptimeSeconds} s of passing the health check of step ${step}`
         return [`${unit} on ${host} ${isUp ? 'exited and was restarted' : 'went down'} ${since}`]
       })
       return (await Promise.all(problems)).flat()

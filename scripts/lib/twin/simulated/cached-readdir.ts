@@ -2,8 +2,8 @@
 import { readdirSync, statSync } from 'node:fs'
 
 /**
- * File timestamps are coarse, so a change within the same tick leaves a folder's mtime as it was. Only folders older
- * than this, which is more than one tick, are cached.
+ * A folder is cached only if its mtime is older than this, which is more than one timestamp tick. File timestamps are
+ * coarse, so a second change within the same tick would not change the mtime.
  */
 const settledMs = 50
 

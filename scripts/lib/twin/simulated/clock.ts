@@ -26,9 +26,9 @@ interface PendingTimer {
 const maxRealWaitMs = 20
 
 /**
- * Creates a clock that starts at the current time. `pace` must be greater than 0. Only waiting is sped up, because
- * multiplying the work time of a slow machine would exceed deadlines that a real host meets easily. The clock therefore
- * jumps by the intended amount after each wait, and time spent computing or waiting for a CPU counts only once.
+ * Creates a clock that starts at the current time. `pace` must be greater than 0. Only waiting is sped up: after each
+ * wait, the clock jumps ahead by the intended amount. Time spent computing or waiting for a CPU passes at real speed.
+ * If that time were sped up too, a slow machine would miss deadlines that a real host meets easily.
  */
 export function createSimulatedClock(pace: number): SimulatedClock {
   if (!(pace > 0 && Number.isFinite(pace))) throw new RangeError(`pace must be a number greater than 0, not ${pace}`)

@@ -7,7 +7,11 @@ import { basename, dirname, join, resolve, sep } from 'node:path'
  * `follow` decides whether a symbolic link in the last component is followed, and is false for exclusive creation.
  * Throws EACCES for a path outside `folders`, and ENOENT if the parent is missing.
  */
-export async function resolveConfinedPath(path: string, folders: readonly string[], follow: boolean): Promise<string> {
+export async function resolvePathWithinAllowedFolders(
+  path: string,
+  folders: readonly string[],
+  follow: boolean,
+): Promise<string> {
   const wanted = resolve(folders[0] ?? '/', path)
   if (folders.includes(wanted)) return wanted
   const real =
@@ -18,7 +22,7 @@ export async function resolveConfinedPath(path: string, folders: readonly string
 }
 
 async function confinedRealpath(folder: string, folders: readonly string[]): Promise<string> {
-  // Check this first, so that ENOENT does not reveal which folders exist outside.
+  // Check that the folder is allowed first, so that ENOENT does not reveal which folders exist outside the host's own.
   if (!isInside(folder, folders)) throw outsideError(folder)
   return realpath(folder)
 }

@@ -8,7 +8,7 @@ import type { SimulatedHost } from './host.ts'
  * Returns a function to call after every change. `uncreated` has the guests that do not exist yet, by name. `nodes` are
  * the folders of their nodes.
  */
-export function createGuestPowerSync(
+export function createSimulatedGuestPowerSync(
   uncreated: PerHost<GuestCreationPlan>,
   nodes: readonly string[],
   findGuest: (name: string) => SimulatedHost | undefined,
@@ -37,10 +37,11 @@ export function createGuestPowerSync(
 }
 
 /**
- * Returns the addresses on which a guest currently responds, based on its configuration on one of `nodes`. A VM keeps
- * those in [special:cloudinit] until its next start. `planned` are its addresses from when the lab started.
+ * Returns the addresses on which a guest currently responds, based on its configuration on one of `nodes`. A VM's
+ * current addresses stay in the [special:cloudinit] section until its next start. `planned` are the guest's addresses
+ * from when the lab started.
  */
-export function currentGuestAddresses(
+export function currentSimulatedGuestIps(
   guest: GuestCreationPlan,
   nodes: readonly string[],
   planned: readonly string[],

@@ -4,7 +4,7 @@ import type { Readable, Writable } from 'node:stream'
 import type { SshExecChannel } from './ssh-server.ts'
 
 /** Hooks around each request to a persistent shell, which the deployer reuses for several calls. */
-export interface ShellRequestHooks {
+export interface PersistentSshShellHooks {
   /** Resolves to false if the request is to be dropped. */
   onRequest(): Promise<boolean>
   onResponse(): void
@@ -14,10 +14,10 @@ export interface ShellRequestHooks {
  * Resolves when the command has exited and all its output has been sent. If the client disconnects, the command's input
  * and output are closed but it keeps running, as under sshd. `hooks.onRequest` is not called for the first request.
  */
-export async function pipeProcessToChannel(
+export async function pipeProcessToSshChannel(
   child: ChildProcessWithoutNullStreams,
   channel: SshExecChannel,
-  hooks: ShellRequestHooks,
+  hooks: PersistentSshShellHooks,
 ): Promise<void> {
   let isRequestPending = true
   const closed = new Promise<void>((resolve) => channel.once('close', resolve))

@@ -7,15 +7,15 @@ import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { SimulatedClock } from './clock.ts'
 import atHand from './at-hand.sh'
-import { trackBusyProgram } from './track-busy.ts'
-import { pipeProcessToChannel } from './exec-channel.ts'
-import { simulationStateFolder } from './install-debian.ts'
+import { markSimulatedClockBusyForProgram } from './track-busy.ts'
+import { pipeProcessToSshChannel } from './exec-channel.ts'
+import { simulatedHostStateFolder } from './install-debian.ts'
 import type { SimulatedProcessManager } from './process-manager.ts'
 import { serveSftp } from './sftp-server.ts'
 import { createSshServer, type SshExecChannel, type SshKeyPair } from './ssh-server.ts'
-import { openSimulatedTimeFiles } from './time-files.ts'
-import { watchTransientServices } from './transient-services.ts'
-import { watchTransientTimers } from './transient-timers.ts'
+import { openSimulatedUptimeAndDateFiles } from './time-files.ts'
+import { runSimulatedTransientServices } from './transient-services.ts'
+import { runSimulatedTransientTimers } from './transient-timers.ts'
 
 /** A message is one client request: a command, the start of SFTP, a jump to another host, or one SFTP request. */
 export interface SimulatedHost {
@@ -45,7 +45,7 @@ export interface SimulatedHost {
   failNextExec(result: { readonly exit: number; readonly stderr: string }): void
   /** Cuts the power. Connections, programs and timers stop immediately, and files are kept. */
   kill(): Promise<void>
-  /** Powers the host on. Starts the guard unit first if it is enabled, then the other enabled units. */
+  /** Powers the host on. Starts quorate's guard unit first if it is enabled, then the other enabled units. */
   boot(): Promise<void>
 }
 
@@ -67,7 +67,7 @@ export interface SimulatedHostOptions {
   onChange(): void
 }
 
-export interface SimulatedHostHandle {
+export interface SimulatedHostLifecycleHandle {
   readonly node: SimulatedHost
   /** Runs a program on the host and resolves when it exits. Resolves immediately if the host is off. */
   run(argv: readonly string[]): Promise<void>
@@ -79,9 +79,9 @@ export interface SimulatedHostHandle {
 const volatileFolders = ['units', 'ip', 'link', 'firing', 'loaded']
 
 /** Boots a host whose folder was populated by `installSimulatedDebian`. */
-export async function startSimulatedHost(options: SimulatedHostOptions): Promise<SimulatedHostHandle> {
+export async function startSimulatedHost(options: SimulatedHostOptions): Promise<SimulatedHostLifecycleHandle> {
   const { name, folder, clock, processes } = options
-  const sim = join(folder, simulationStateFolder)
+  const sim = join(folder, simulatedHostStateFolder)
   const sockets = new Set<Socket>()
   let messages = 0
   let on = false
@@ -103,7 +103,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
     SHELL: '/bin/sh',
     LANG: 'C.UTF-8',
   }
-  const time = openSimulatedTimeFiles(folder, clock)
+  const time = openSimulatedUptimeAndDateFiles(folder, clock)
   const writeTime = () => time.update(booted)
   const ticking = setInterval(writeTime, 100).unref()
 
@@ -127,7 +127,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
   const run = (argv: readonly string[]) =>
     new Promise<void>((resolve) => {
       if (!on) return resolve()
-      const done = trackBusyProgram(clock, sim)
+      const done = markSimulatedClockBusyForProgram(clock, sim)
       const child = spawn(argv)
       child.stdin.end()
       child.stdout.resume()
@@ -140,8 +140,8 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
       child.once('close', onExit)
     }).then(settle)
 
-  const timers = watchTransientTimers(sim, clock, run)
-  const services = watchTransientServices(sim, clock, spawn, settle)
+  const timers = runSimulatedTransientTimers(sim, clock, run)
+  const services = runSimulatedTransientServices(sim, clock, spawn, settle)
   // Coalesce change events, because programs write several files at once.
   let isScheduled = false
   const scheduleSettle = () => {
@@ -193,7 +193,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
       done = clock.markBusy()
       return true
     }
-    await pipeProcessToChannel(child, channel, { onRequest, onResponse })
+    await pipeProcessToSshChannel(child, channel, { onRequest, onResponse })
     onResponse()
   }
   const canRun = async (channel: SshExecChannel): Promise<boolean> => {
@@ -303,7 +303,10 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
   }
 }
 
-/** Provider addresses that the host no longer has configured, while another of its addresses still works. */
+/**
+ * Returns the provider-assigned addresses that are unreachable because the host no longer configures them. Applies only
+ * while another address of the host still works.
+ */
 function unreachableAddresses(sim: string): readonly string[] {
   const file = join(sim, 'dead')
   return existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []

@@ -5,15 +5,15 @@
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { HostAction } from '../../../../renderers/renderer.ts'
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { writeSimulatedPackageDatabase } from './package-database.ts'
-import { simulatedProviderNetwork } from './provider-network.ts'
+import { deriveHostingProviderNetwork } from './provider-network.ts'
 
 /**
  * The folder, relative to a host's root, where the simulated programs keep their state. It survives reboots, except for
  * the volatile parts that host.ts clears.
  */
-export const simulationStateFolder = 'run/sim'
+export const simulatedHostStateFolder = 'run/sim'
 
 const folders = [
   'etc/network',
@@ -37,12 +37,12 @@ const debianUnits = ['networking.service', 'ssh.service', 'systemd-sysctl.servic
  */
 export function installSimulatedDebian(
   folder: string,
-  bundle: Bundle,
-  rendering: Rendering,
+  bundle: HostConfigBundle,
+  rendering: LabRendering,
   shared: string,
   routed: readonly string[] = [],
 ): void {
-  const sim = join(folder, simulationStateFolder)
+  const sim = join(folder, simulatedHostStateFolder)
   for (const name of folders) mkdirSync(join(folder, name), { recursive: true })
   for (const name of stateSubfolders) mkdirSync(join(sim, name), { recursive: true })
   for (const { needs } of bundle.parts) {
@@ -59,7 +59,7 @@ export function installSimulatedDebian(
   writeFileSync(join(sim, 'lab'), `${dirname(shared)}\n`)
   writeFileSync(join(sim, 'kind'), `${bundle.kind}\n`)
   writeFileSync(join(sim, 'via'), bundle.way.via.map((node) => `${node}\n`).join(''))
-  const { addresses, gateways, ports } = simulatedProviderNetwork(bundle, rendering)
+  const { addresses, gateways, ports } = deriveHostingProviderNetwork(bundle, rendering)
   writeFileSync(join(sim, 'public'), addresses.map(({ device, address }) => `${device} ${address}\n`).join(''))
   const extraAddresses = routed.filter((address) => !bundle.way.addresses.includes(address))
   writeFileSync(join(sim, 'routed'), extraAddresses.map((address) => `${address}\n`).join(''))
@@ -76,8 +76,10 @@ function writeProgramStub(path: string): void {
   chmodSync(path, 0o755)
 }
 
-/** The Debian units plus those that the bundle acts on, except units whose file is in the bundle. */
-function requiredUnits(bundle: Bundle): readonly string[] {
+/**
+ * Returns Debian's own units plus the units that the bundle acts on. Units whose file is in the bundle are left out.
+ */
+function requiredUnits(bundle: HostConfigBundle): readonly string[] {
   const effects = bundle.parts.flatMap((part) => [part.onRemove, ...part.files.map((file) => file.onChange)])
   const actedOn = effects.flatMap(({ acts }) => acts).flatMap((act: HostAction) => ('unit' in act ? [act.unit] : []))
   const provided = new Set(bundle.parts.flatMap((part) => part.files.map((file) => file.path.split('/').at(-1))))

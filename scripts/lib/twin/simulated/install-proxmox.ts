@@ -4,12 +4,12 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { simulationStateFolder } from './install-debian.ts'
-import { ensureHostSymlink } from './symlink.ts'
+import { simulatedHostStateFolder } from './install-debian.ts'
+import { ensureSymlinkInSimulatedHost } from './symlink.ts'
 import { generateSshKeyPair, type SshKeyPair } from './ssh-server.ts'
 
 /** The host's own pmxcfs contents, used while it does not share a cluster's. */
-export const localPmxcfsTree = 'var/lib/pve-cluster/tree'
+export const simulatedLocalPmxcfsPath = 'var/lib/pve-cluster/tree'
 
 const units = ['pve-cluster.service', 'corosync.service', 'pvedaemon.service', 'pveproxy.service']
 
@@ -29,24 +29,28 @@ export function installSimulatedProxmox(folder: string, name: string, login: str
   write('etc/ssh/sshd_config', 'Include /etc/ssh/sshd_config.d/*.conf\nPermitRootLogin yes\n')
   write('etc/ssh/ssh_host_rsa_key.pub', `${fakePublicKey(`${name}, the host`)}\n`)
   for (const kind of ['lxc', 'qemu-server', 'openvz', 'priv'])
-    mkdirSync(join(folder, localPmxcfsTree, 'nodes', name, kind), { recursive: true })
-  write(`${dirname(localPmxcfsTree)}/config.db`, 'stands for the database: what is in it is in tree/\n')
-  write(`${localPmxcfsTree}/priv/authorized_keys`, `${rootKey}\n`)
+    mkdirSync(join(folder, simulatedLocalPmxcfsPath, 'nodes', name, kind), { recursive: true })
+  write(`${dirname(simulatedLocalPmxcfsPath)}/config.db`, 'stands for the database: what is in it is in tree/\n')
+  write(`${simulatedLocalPmxcfsPath}/priv/authorized_keys`, `${rootKey}\n`)
   for (const tree of pmxcfsTrees(folder)) authorizeKey(join(tree, 'priv/authorized_keys'), login)
   for (const unit of units) write(`lib/systemd/system/${unit}`, `[Unit]\nDescription=${unit}\n`)
-  ensureHostSymlink(folder, 'root/.ssh/authorized_keys', '../../etc/pve/priv/authorized_keys')
+  ensureSymlinkInSimulatedHost(folder, 'root/.ssh/authorized_keys', '../../etc/pve/priv/authorized_keys')
   mkdirSync(join(folder, 'var/lib/pve-cluster/unmounted'), { recursive: true })
-  ensureHostSymlink(folder, 'etc/pve', '../var/lib/pve-cluster/unmounted')
+  ensureSymlinkInSimulatedHost(folder, 'etc/pve', '../var/lib/pve-cluster/unmounted')
   for (const unit of units.slice(0, 2))
-    ensureHostSymlink(folder, `etc/systemd/system/multi-user.target.wants/${unit}`, `/lib/systemd/system/${unit}`)
-  write(`${simulationStateFolder}/pmxcfs`, 'stopped\n')
+    ensureSymlinkInSimulatedHost(
+      folder,
+      `etc/systemd/system/multi-user.target.wants/${unit}`,
+      `/lib/systemd/system/${unit}`,
+    )
+  write(`${simulatedHostStateFolder}/pmxcfs`, 'stopped\n')
 }
 
 /**
  * Returns the host's SSH key, generating it if needed. The public key is stored where the programs of other hosts look
  * for it.
  */
-export function loadOrCreateHostKey(folder: string): SshKeyPair {
+export function loadOrCreateSshHostKey(folder: string): SshKeyPair {
   const file = join(folder, 'etc/ssh/ssh_host_ed25519_key')
   if (existsSync(file)) {
     return { privateKey: readFileSync(file, 'utf8'), publicKey: readFileSync(`${file}.pub`, 'utf8').trim() }
@@ -62,7 +66,7 @@ export function loadOrCreateHostKey(folder: string): SshKeyPair {
 function pmxcfsTrees(folder: string): readonly string[] {
   const shared = join(dirname(folder), '.lab/pve')
   const names = existsSync(shared) ? readdirSync(shared) : []
-  return [join(folder, localPmxcfsTree), ...names.map((name) => join(shared, name))]
+  return [join(folder, simulatedLocalPmxcfsPath), ...names.map((name) => join(shared, name))]
 }
 
 function authorizeKey(file: string, key: string): void {

@@ -8,33 +8,33 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import { routeEndpoints, type SshEndpoint } from '../../bundle/ssh-endpoint.ts'
-import type { SecretSource } from '../../bundle/fill-placeholders.ts'
-import type { Bundle, Rendering, SshRoute } from '../../bundle/rendering.ts'
-import { packageRoot } from '../../roots.ts'
+import { listSshRouteEndpoints, type SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
+import type { HostConfigBundle, LabRendering, SshRoute } from '../../bundle/rendering.ts'
+import { quoratePackageRoot } from '../../roots.ts'
 import type { Clock } from '../../deployment/clock.ts'
 import { createSimulatedClock } from './clock.ts'
 import { preconfigureSimulatedHost } from './preconfigure-host.ts'
 import { createSimulatedCluster } from './preformed-cluster.ts'
-import { installSimulatedDebian, simulationStateFolder } from './install-debian.ts'
-import { loadOrCreateHostKey, installSimulatedProxmox } from './install-proxmox.ts'
+import { installSimulatedDebian, simulatedHostStateFolder } from './install-debian.ts'
+import { loadOrCreateSshHostKey, installSimulatedProxmox } from './install-proxmox.ts'
 import { isAuthorizedRootKey } from './authorized-keys.ts'
-import { createGuestPowerSync, currentGuestAddresses, writeSimulatedGuestConfig } from './created-guests.ts'
-import { startSimulatedHost, type SimulatedHost, type SimulatedHostHandle } from './host.ts'
-import { startProcessManager } from './process-manager.ts'
+import { createSimulatedGuestPowerSync, currentSimulatedGuestIps, writeSimulatedGuestConfig } from './created-guests.ts'
+import { startSimulatedHost, type SimulatedHost, type SimulatedHostLifecycleHandle } from './host.ts'
+import { startSimulatedHostProcessManager } from './process-manager.ts'
 import { generateSshKeyPair } from './ssh-server.ts'
-import { createPmxcfsSync } from './pmxcfs-sync.ts'
+import { createSimulatedPmxcfsSync } from './pmxcfs-sync.ts'
 
 export interface SimulatedLabOptions {
   /** Defines the hosts, their requirements and their addresses. */
-  readonly rendering: Rendering
+  readonly rendering: LabRendering
   /** Gets one sub-folder per host, and is created if missing. Nothing outside it is touched. */
   readonly folder: string
   /**
    * If set, the hosts start with the rendered files and these secrets, as if configured manually. Otherwise they start
    * as fresh installations.
    */
-  readonly configured?: SecretSource
+  readonly configured?: SecretValueProvider
   /**
    * The initial state of Proxmox VE nodes. 'as-installed' (default): each has its own /etc/pve and a cluster must be
    * created with pvecm, unless the hosts are `configured` and the lab has corosync. 'clustered': they already form a
@@ -50,13 +50,13 @@ export interface SimulatedLabOptions {
    * Further addresses (routed by the provider) and ports on which hosts may accept SSH. They are included in
    * `knownHosts`.
    */
-  readonly extraEndpoints?: PerHost<readonly SimulatedEndpoint[]>
+  readonly extraEndpoints?: PerHost<readonly SimulatedSshEndpoint[]>
   /** How many times faster simulated time runs than real time. */
   readonly pace: number
 }
 
 /** An SSH address and port of a simulated host, optionally with a user. */
-export type SimulatedEndpoint = Pick<SshEndpoint, 'address' | 'port'> & Partial<Pick<SshEndpoint, 'user'>>
+export type SimulatedSshEndpoint = Pick<SshEndpoint, 'address' | 'port'> & Partial<Pick<SshEndpoint, 'user'>>
 
 export interface SimulatedLab {
   /** Connects to one of a host's management addresses. Rejects with the error that a real network would give. */
@@ -78,11 +78,11 @@ export interface SimulatedLab {
   close(how?: 'for good'): Promise<void>
 }
 
-export const simulatedProgramsFolder = join(packageRoot, 'scripts/lib/twin/simulated/bin')
+export const simulatedProgramsFolder = join(quoratePackageRoot, 'scripts/lib/twin/simulated/bin')
 
 /**
- * These need no simulation if this process runs as root and every file owner exists on this machine. The real programs
- * are faster.
+ * These programs need no simulation if this process runs as root and every file owner exists on this machine. The real
+ * programs are then used, because they are faster.
  */
 const ownershipPrograms = ['chgrp', 'chown', 'install', 'stat']
 
@@ -111,13 +111,13 @@ export async function startSimulatedLab({
   for (const name of readdirSync(join(shared, 'bin'))) chmodSync(join(shared, 'bin', name), 0o755)
   if (canSetOwners(rendering)) for (const name of ownershipPrograms) rmSync(join(shared, 'bin', name))
   const client = generateSshKeyPair()
-  const processes = startProcessManager()
+  const processes = startSimulatedHostProcessManager()
   const nodes = new Map<
     string,
-    SimulatedHostHandle & { readonly way: SshRoute; readonly endpoints: readonly SimulatedEndpoint[] }
+    SimulatedHostLifecycleHandle & { readonly way: SshRoute; readonly endpoints: readonly SimulatedSshEndpoint[] }
   >()
   const knownHostsLines: string[] = []
-  const trees = createPmxcfsSync(shared, () => [...nodes.values()])
+  const trees = createSimulatedPmxcfsSync(shared, () => [...nodes.values()])
 
   const findHost = (address: string, port: number) =>
     [...nodes].find(
@@ -132,12 +132,12 @@ export async function startSimulatedLab({
         const guest = rendering.guests?.[name]
         if (guest !== undefined)
           return (
-            currentGuestAddresses(guest, nodeFolders, way.addresses).includes(address) &&
+            currentSimulatedGuestIps(guest, nodeFolders, way.addresses).includes(address) &&
             endpoints.some((place) => place.port === port) &&
             sshdPorts(root, way.port).includes(port)
           )
         const isRouted =
-          way.addresses.includes(address) || readLines(join(root, simulationStateFolder, 'routed')).includes(address)
+          way.addresses.includes(address) || readLines(join(root, simulatedHostStateFolder, 'routed')).includes(address)
         return isRouted && includesEndpoint(endpoints, { address, port }) && sshdPorts(root, way.port).includes(port)
       },
     )?.[1]
@@ -167,7 +167,7 @@ export async function startSimulatedLab({
   }
 
   mkdirSync(join(shared, 'pve'), { recursive: true })
-  const isNode = ({ platform, kind }: Bundle) => platform === 'proxmox' && kind === 'node'
+  const isNode = ({ platform, kind }: HostConfigBundle) => platform === 'proxmox' && kind === 'node'
   const isClustered = proxmox === 'clustered' || (configured !== undefined && hasCorosync(rendering))
   const cluster = isClustered ? createSimulatedCluster(labFolder, rendering.lab) : null
   const isUncreated = (name: string) => (uncreatedGuests === undefined ? !isClustered : uncreatedGuests.includes(name))
@@ -196,7 +196,7 @@ export async function startSimulatedLab({
   const nodeFolders = Object.values(rendering.hosts)
     .filter(isNode)
     .map(({ host }) => join(labFolder, hostFolderName(host)))
-  const syncGuests = createGuestPowerSync(missing, nodeFolders, (name) => nodes.get(name)?.node)
+  const syncGuests = createSimulatedGuestPowerSync(missing, nodeFolders, (name) => nodes.get(name)?.node)
   const changed = () => {
     trees.poll()
     syncGuests()
@@ -207,8 +207,8 @@ export async function startSimulatedLab({
     const { way } = bundle
     const isStrict = isNode(bundle)
     const isNew = Object.hasOwn(missing, name)
-    const hostKey = isStrict || isNew ? loadOrCreateHostKey(join(labFolder, name)) : generateSshKeyPair()
-    const endpoints = [...routeEndpoints(way), ...(extraEndpoints[name] ?? [])]
+    const hostKey = isStrict || isNew ? loadOrCreateSshHostKey(join(labFolder, name)) : generateSshKeyPair()
+    const endpoints = [...listSshRouteEndpoints(way), ...(extraEndpoints[name] ?? [])]
     // The key of a new guest is omitted, because the deployer learns it when it creates the guest.
     if (!isNew)
       knownHostsLines.push(
@@ -260,13 +260,13 @@ export async function startSimulatedLab({
   }
 }
 
-function hasCorosync({ hosts }: Rendering): boolean {
+function hasCorosync({ hosts }: LabRendering): boolean {
   return Object.values(hosts).some(({ parts }) =>
     parts.some(({ files }) => files.some(({ path }) => path === corosyncConf)),
   )
 }
 
-function canSetOwners({ hosts }: Rendering): boolean {
+function canSetOwners({ hosts }: LabRendering): boolean {
   if (process.getuid?.() !== 0) return false
   const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
   const owners = new Set(files.filter(({ store }) => store === 'disk').map(({ owner }) => owner))
@@ -286,13 +286,16 @@ function isInDatabase(database: 'passwd' | 'group', name: string): boolean {
   return exists
 }
 
-function includesEndpoint(endpoints: readonly SimulatedEndpoint[], { address, port }: SimulatedEndpoint): boolean {
+function includesEndpoint(
+  endpoints: readonly SimulatedSshEndpoint[],
+  { address, port }: SimulatedSshEndpoint,
+): boolean {
   return endpoints.some((endpoint) => endpoint.address === address && endpoint.port === port)
 }
 
-/** The ports that sshd loaded at its last reload or restart. Before that, returns the port from the lab. */
+/** Returns the ports that sshd loaded at its last reload or restart, or the port from the lab if there was none yet. */
 function sshdPorts(root: string, port: number): readonly number[] {
-  const file = join(root, simulationStateFolder, 'loaded/ssh')
+  const file = join(root, simulatedHostStateFolder, 'loaded/ssh')
   if (!existsSync(file)) return [port]
   const ports = readLines(file)
   return ports.length === 0 ? [22] : ports.map(Number)

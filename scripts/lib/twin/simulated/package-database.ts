@@ -1,14 +1,14 @@
 /** Writes the package database for the simulated apt and dpkg. See bin/packages.sh. */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Bundle } from '../../bundle/rendering.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 
 /**
  * Marks every package that the host's parts need as available and installed. A rendering does not say which package
  * provides a unit, so units are assigned to the first package of their part. `sim` is the host's simulation state
  * folder.
  */
-export function writeSimulatedPackageDatabase(sim: string, { parts }: Bundle): void {
+export function writeSimulatedPackageDatabase(sim: string, { parts }: HostConfigBundle): void {
   const packages = new Map<string, Set<string>>()
   for (const { needs, onRemove, files } of parts) {
     const acts = [onRemove, ...files.map(({ onChange }) => onChange)].flatMap((effect) => effect.acts)

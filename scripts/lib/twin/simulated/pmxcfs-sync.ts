@@ -4,20 +4,23 @@
  */
 import { existsSync, readFileSync, readlinkSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { simulationStateFolder } from './install-debian.ts'
-import { localPmxcfsTree } from './install-proxmox.ts'
+import { simulatedHostStateFolder } from './install-debian.ts'
+import { simulatedLocalPmxcfsPath } from './install-proxmox.ts'
 import { createCachedReaddir } from './cached-readdir.ts'
-import type { SimulatedHostHandle } from './host.ts'
+import type { SimulatedHostLifecycleHandle } from './host.ts'
 
 const guestKinds = { 'qemu-server': 'qemu', openvz: 'openvz', lxc: 'lxc' } as const
 
-export interface PmxcfsSync {
+export interface SimulatedPmxcfsSync {
   /** Checks for changes in quorum membership and in the shared corosync.conf. */
   poll(): void
 }
 
 /** Covers the hosts that run a simulated pmxcfs. `shared` is the folder that all hosts share. */
-export function createPmxcfsSync(shared: string, hosts: () => readonly SimulatedHostHandle[]): PmxcfsSync {
+export function createSimulatedPmxcfsSync(
+  shared: string,
+  hosts: () => readonly SimulatedHostLifecycleHandle[],
+): SimulatedPmxcfsSync {
   let network = ''
   let isSyncing = false
   const confs = new Map<string, string>()
@@ -26,14 +29,14 @@ export function createPmxcfsSync(shared: string, hosts: () => readonly Simulated
   const listFolder: ListFolder = (folder) => ignoreRaces(() => read(folder)) ?? []
   return {
     poll() {
-      const nodes = hosts().filter(({ node }) => existsSync(join(node.folder, simulationStateFolder, 'pmxcfs')))
-      const first = nodes.find(({ node }) => existsSync(join(node.folder, simulationStateFolder, 'on')))
+      const nodes = hosts().filter(({ node }) => existsSync(join(node.folder, simulatedHostStateFolder, 'pmxcfs')))
+      const first = nodes.find(({ node }) => existsSync(join(node.folder, simulatedHostStateFolder, 'on')))
       if (first === undefined) return
       const trees = listFolder(join(shared, 'pve'))
       // Skip the local tree of a host that has the shared tree mounted, because nothing reads it.
       const standalone = nodes.filter(({ node }) => !mountedTree(node.folder).includes('/.lab/pve/'))
       const all = [
-        ...standalone.map(({ node }) => join(node.folder, localPmxcfsTree)),
+        ...standalone.map(({ node }) => join(node.folder, simulatedLocalPmxcfsPath)),
         ...trees.map((at) => join(shared, 'pve', at)),
       ]
       for (const tree of all) {
@@ -43,7 +46,7 @@ export function createPmxcfsSync(shared: string, hosts: () => readonly Simulated
         if (lists.get(tree) !== state && ignoreRaces(() => syncVmList(file, list)) === true) lists.set(tree, state)
       }
       const now = nodes
-        .map(({ node }) => connectivityFingerprint(join(node.folder, simulationStateFolder), listFolder))
+        .map(({ node }) => connectivityFingerprint(join(node.folder, simulatedHostStateFolder), listFolder))
         .join('\n')
       // Changes during a running sync are picked up by the next poll.
       if (now !== network && !isSyncing) {

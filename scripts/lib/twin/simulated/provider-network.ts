@@ -2,11 +2,11 @@
  * The network that a rented server is delivered with. It cannot be changed, and a host that leaves it becomes
  * unreachable.
  */
-import { replaceDhcpWithStatic } from '../../../../renderers/shared/formats/normalize-interfaces.ts'
+import { replaceDhcpWithStaticAddresses } from '../../../../renderers/shared/formats/normalize-interfaces.ts'
 import type { FileContent } from '../../../../renderers/renderer.ts'
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 
-export interface SimulatedProviderNetwork {
+export interface SimulatedHostingProviderNetwork {
   /** Addresses include the prefix length, as in "198.51.100.11/24". */
   readonly addresses: readonly { readonly device: string; readonly address: string }[]
   readonly gateways: readonly string[]
@@ -23,7 +23,10 @@ interface Stanza {
  * Reads a host's management addresses and their gateways from its rendered /etc/network/interfaces (interfaces(5)).
  * Falls back to the management addresses on eth0.
  */
-export function simulatedProviderNetwork(bundle: Bundle, rendering: Rendering): SimulatedProviderNetwork {
+export function deriveHostingProviderNetwork(
+  bundle: HostConfigBundle,
+  rendering: LabRendering,
+): SimulatedHostingProviderNetwork {
   const managementAddresses = new Set(bundle.way.addresses)
   const isManagementAddress = (address: string) => managementAddresses.has(address.split('/')[0] ?? '')
   const all = parseStanzas(renderedInterfaces(bundle, rendering))
@@ -54,10 +57,10 @@ function defaultInterface(address: string): { device: string; address: string } 
   return { device: 'eth0', address: `${address}/${address.includes(':') ? 64 : 24}` }
 }
 
-function renderedInterfaces(bundle: Bundle, rendering: Rendering): string {
+function renderedInterfaces(bundle: HostConfigBundle, rendering: LabRendering): string {
   const file = bundle.parts.flatMap((part) => part.files).find(({ path }) => path === '/etc/network/interfaces')
   const text: FileContent = file === undefined ? [] : (rendering.contents[file.content] ?? [])
-  return replaceDhcpWithStatic(text.filter((piece) => typeof piece === 'string').join(''))
+  return replaceDhcpWithStaticAddresses(text.filter((piece) => typeof piece === 'string').join(''))
 }
 
 function parseStanzas(text: string): readonly Stanza[] {

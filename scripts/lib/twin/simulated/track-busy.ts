@@ -10,7 +10,7 @@ import type { SimulatedClock } from './clock.ts'
  * Marks the clock as busy until the returned function is called, except while a program on the host is waiting. A
  * program signals that by writing its PID to run/sim/waits.
  */
-export function trackBusyProgram(clock: SimulatedClock, sim: string): () => void {
+export function markSimulatedClockBusyForProgram(clock: SimulatedClock, sim: string): () => void {
   let done: (() => void) | null = clock.markBusy()
   const poller = setInterval(() => {
     if (isWaiting(join(sim, 'waits'))) {

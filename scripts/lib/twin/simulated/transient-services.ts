@@ -5,10 +5,10 @@
 import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { trackBusyProgram } from './track-busy.ts'
+import { markSimulatedClockBusyForProgram } from './track-busy.ts'
 import type { SimulatedClock } from './clock.ts'
 
-export interface TransientServiceRunner {
+export interface SimulatedSystemdServiceRunner {
   /** Handles the services that were started or stopped since the last call. */
   poll(): void
   /** Forgets all services, as a power failure would. The caller kills their processes. */
@@ -16,12 +16,12 @@ export interface TransientServiceRunner {
 }
 
 /** `start` starts a program on the host. `onExit` is called when a service has exited. */
-export function watchTransientServices(
+export function runSimulatedTransientServices(
   sim: string,
   clock: SimulatedClock,
   start: (argv: readonly string[]) => ChildProcessWithoutNullStreams,
   onExit: () => void,
-): TransientServiceRunner {
+): SimulatedSystemdServiceRunner {
   const requestFolder = join(sim, 'services')
   const running = new Map<string, ChildProcessWithoutNullStreams>()
   mkdirSync(requestFolder, { recursive: true })
@@ -32,7 +32,7 @@ export function watchTransientServices(
     const child = start(argv)
     running.set(unit, child)
     let result = 'exit-code'
-    const done = trackBusyProgram(clock, sim)
+    const done = markSimulatedClockBusyForProgram(clock, sim)
     const limit = Number(seconds)
     const cancelTimeout =
       limit === 0 ? () => {} : clock.after(limit * 1000, () => terminate(child, () => (result = 'timeout')))

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, s
 import { join } from 'node:path'
 import type { SimulatedClock } from './clock.ts'
 
-export interface TransientTimerRunner {
+export interface SimulatedSystemdTimerRunner {
   /** Handles the timers that were armed or stopped since the last call. */
   poll(): void
   /** Forgets all timers, as a power failure would. */
@@ -14,11 +14,11 @@ export interface TransientTimerRunner {
 }
 
 /** `run` executes a timer's command on the host. */
-export function watchTransientTimers(
+export function runSimulatedTransientTimers(
   sim: string,
   clock: SimulatedClock,
   run: (argv: readonly string[]) => Promise<void>,
-): TransientTimerRunner {
+): SimulatedSystemdTimerRunner {
   const armed = join(sim, 'timers')
   const firing = join(sim, 'firing')
   // Keyed by unit. `file` is the inode of the timer file, so that a timer that is stopped and armed again restarts its

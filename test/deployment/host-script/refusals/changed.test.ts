@@ -1,7 +1,7 @@
 /** The host script does not overwrite a file that has changed since the deployer inspected it, at whatever moment that happens. */
 import { rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { inspectFiles } from '../../../../scripts/lib/deployment/state/inspect.ts'
+import { inspectFilesOnHost } from '../../../../scripts/lib/deployment/state/inspect.ts'
 import { injectBeforeSwap, contentSha256 } from '../../local-host.ts'
 import {
   givenCall,
@@ -110,7 +110,7 @@ refuses('a file in /etc/pve that is edited while it is being written is reported
 const guest = '/etc/pve/nodes/n1/lxc/100.conf'
 
 const stageMoreMemory: HostSetup = async (host) => {
-  const found = (await inspectFiles('host', host.session, [guest])).paths[guest]
+  const found = (await inspectFilesOnHost('host', host.session, [guest])).paths[guest]
   const source = 'memory: 1024\n'
   const expect = found?.kind === 'file' ? found.content : 'absent'
   const change = {

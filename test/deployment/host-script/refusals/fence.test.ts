@@ -4,7 +4,7 @@ import { existsSync, rmSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { hostScript } from '../../../../scripts/lib/deployment/host-script/host-script.ts'
+import { fullHostShellScript } from '../../../../scripts/lib/deployment/host-script/host-script.ts'
 import { decodeBase64Text } from '../../../../scripts/lib/deployment/host/script-call.ts'
 import {
   givenActivated,
@@ -121,7 +121,7 @@ refuses('no generation is opened while an earlier one is unfinished', {
 
 /** Runs a call that the deployer would not send, and returns the code and text of the refusal. */
 function rawCall(call: string, options: SpawnSyncOptions): string {
-  const input = `${hostScript}\nmain '${call}\nfence\t1\ttoken\nend'\n`
+  const input = `${fullHostShellScript}\nmain '${call}\nfence\t1\ttoken\nend'\n`
   const { stdout } = spawnSync('/bin/sh', ['-s'], { ...options, input, encoding: 'utf8' })
   const [, code, reason] = /^refused\t(\w+)\t(.*)$/m.exec(stdout) ?? []
   return `${code}: ${decodeBase64Text(reason)}`

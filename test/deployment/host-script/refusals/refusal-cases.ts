@@ -6,8 +6,8 @@ import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:f
 import { dirname, join } from 'node:path'
 import * as assert from 'uvu/assert'
 import {
-  stageGeneration,
-  type StageRequest,
+  uploadAndStageHostFiles,
+  type FileStagingRequest,
   type StagedFile,
 } from '../../../../scripts/lib/deployment/host/client/stage.ts'
 import { callFencedVerb, minimalManifest, contentSha256, suiteWithHost, type LocalHost } from '../../local-host.ts'
@@ -94,9 +94,9 @@ export function stagedFileLine({
 
 /** Stages generation g1, which replaces the managed file and reloads web.service, unless `more` overrides that. */
 export const givenStaged =
-  (more: Partial<StageRequest> = {}): HostSetup =>
+  (more: Partial<FileStagingRequest> = {}): HostSetup =>
   (host) =>
-    stageGeneration(host.session, {
+    uploadAndStageHostFiles(host.session, {
       host: 'host',
       generation: 'g1',
       files: [newStagedFile],
@@ -112,8 +112,11 @@ export const givenCall =
   (host) =>
     callFencedVerb(host, verb, ...args)
 
-export const givenArmed = (more: Partial<StageRequest> = {}) => [givenStaged(more), givenCall('arm', 'g1', '600')]
-export const givenActivated = (more: Partial<StageRequest> = {}) => [...givenArmed(more), givenCall('activate', 'g1')]
+export const givenArmed = (more: Partial<FileStagingRequest> = {}) => [givenStaged(more), givenCall('arm', 'g1', '600')]
+export const givenActivated = (more: Partial<FileStagingRequest> = {}) => [
+  ...givenArmed(more),
+  givenCall('activate', 'g1'),
+]
 
 export const givenFile =
   (at: string, content = ''): HostSetup =>

@@ -5,11 +5,11 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Rendering } from '../../../../scripts/lib/bundle/rendering.ts'
-import type { StepPhase } from '../../../../scripts/lib/deployment/event.ts'
+import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
+import type { RolloutStepPhase } from '../../../../scripts/lib/deployment/event.ts'
 import { waitForRollbackTimers } from '../../../../scripts/lib/twin/faults/inject.ts'
-import { twinHealthTimeoutMs } from '../../../../scripts/lib/twin/rehearsal-context.ts'
-import { waitForTwinGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import { rehearsalHealthTimeoutMs } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
 import { openTestTwin } from './own-stage.ts'
 
 export interface CorosyncChangeResult {
@@ -72,7 +72,7 @@ await twin.close()
 process.stdout.write(JSON.stringify(results), () => process.exit(0))
 
 interface Interruption {
-  readonly at: StepPhase
+  readonly at: RolloutStepPhase
   happens(): void | Promise<void>
 }
 
@@ -82,7 +82,7 @@ interface Interruption {
  */
 async function tryChange(
   name: string,
-  target: Rendering,
+  target: LabRendering,
   interruption: Interruption | null,
 ): Promise<CorosyncChangeResult> {
   log(`change: ${name}`)
@@ -109,7 +109,7 @@ async function tryChange(
   const outcome = await deployer.outcome
   await happened
   if (interruption !== null) await waitForRollbackTimers(twin)
-  const unwell = await waitForTwinGroups(groups, twin.machine, twinHealthTimeoutMs)
+  const unwell = await waitForHealthyRehearsalGroups(groups, twin.machine, rehearsalHealthTimeoutMs)
   watching.on = false
   await watch
   const since = (moment: number) => (moment === 0 ? null : Math.round((moment - watching.activated) / 100) / 10)
@@ -152,13 +152,13 @@ async function powerCycle(node: string): Promise<void> {
   await execOrThrow(node, ['systemd-run', '--unit=hasty', '/bin/sh', '-c', packetDropScript()])
 }
 
-async function deployTarget(target: Rendering, adopt: boolean) {
+async function deployTarget(target: LabRendering, adopt: boolean) {
   const how = { former: base, adopt, without: guests }
   return context.deploy(sideOf(target), how, context.reportEvent).outcome
 }
 
 async function waitUntilHealthy(): Promise<void> {
-  const unwell = await waitForTwinGroups(groups, twin.machine, twinHealthTimeoutMs)
+  const unwell = await waitForHealthyRehearsalGroups(groups, twin.machine, rehearsalHealthTimeoutMs)
   if (unwell !== null) throw new Error(unwell)
 }
 

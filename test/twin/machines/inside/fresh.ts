@@ -3,7 +3,7 @@
  * have no tinc and no cluster, and follows the commands that the deployment suggests. Prints the observations as JSON.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Rendering } from '../../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
 import type { DeployOutcome } from '../../../../scripts/lib/deployment/outcome.ts'
 import { openTestTwin } from './own-stage.ts'
 import { sampleArchiveScript, sampleDaemonEdits } from './sample-package.ts'
@@ -44,7 +44,7 @@ const sh = async (node: string, script: string) => {
   process.stderr.write(`${node}: ${script}: ${exit} ${stdout}${stderr}\n`)
   return { exit, said: stdout.trim() }
 }
-const run = async (target: Rendering): Promise<DeployOutcome | null> => {
+const run = async (target: LabRendering): Promise<DeployOutcome | null> => {
   const options = { former: base, adopt: false, without: [] }
   return await context.deploy(sideOf(target), options, context.reportEvent).outcome
 }

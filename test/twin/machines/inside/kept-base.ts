@@ -1,9 +1,9 @@
 /** Starts the base lab, either on fresh machines or from the disks that an earlier run saved. */
-import { classifyHostFiles } from '../../../../scripts/lib/twin/machines/file-states.ts'
+import { classifyHostFilesAsOldOrNew } from '../../../../scripts/lib/twin/machines/file-states.ts'
 import {
-  deployBaseRevision,
+  deployRehearsalBaseline,
   type RehearsalContext,
-  bootCachedBase,
+  bootCachedRehearsalBaseline,
 } from '../../../../scripts/lib/twin/rehearsal-context.ts'
 
 export interface BaseStartResult {
@@ -19,7 +19,7 @@ export interface BaseStartResult {
 export async function startBase(context: RehearsalContext): Promise<BaseStartResult> {
   const { twin, sides, nodes } = context
   await twin.startNodes(nodes)
-  await (context.hasCachedBase ? bootCachedBase(context) : deployBaseRevision(context))
+  await (context.hasCachedBase ? bootCachedRehearsalBaseline(context) : deployRehearsalBaseline(context))
   const options = { former: sides.before.rendering, adopt: false, without: [] }
   const outcome = await context.deploy(sides.before, options, context.reportEvent).outcome
   const votes = nodes.map(async (node) => {
@@ -29,7 +29,7 @@ export async function startBase(context: RehearsalContext): Promise<BaseStartRes
   return {
     wasKept: context.hasCachedBase,
     again: [outcome?.exit ?? null, outcome?.steps.length ?? null],
-    held: await classifyHostFiles(twin, sides),
+    held: await classifyHostFilesAsOldOrNew(twin, sides),
     votes: await Promise.all(votes),
   }
 }

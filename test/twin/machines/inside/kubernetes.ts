@@ -9,15 +9,15 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import { k3sSettings } from '../../../../renderers/k3s/settings.ts'
+import { k3sSettingsByHost } from '../../../../renderers/k3s/settings.ts'
 import {
   findAvailabilityGaps,
-  longestGapSeconds,
-  countFailedSamples,
+  longestAvailabilityGapSeconds,
+  countFailedAvailabilityChecks,
   type AvailabilitySample,
 } from '../../../../scripts/lib/twin/sampling/series.ts'
-import { testClientNamespace } from '../../../../scripts/lib/twin/machines/network-commands.ts'
-import { waitForTwinGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import { testClientNetnsName } from '../../../../scripts/lib/twin/machines/network-commands.ts'
+import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
 import { renderEdited, type LabEdit } from '../../edited-lab.ts'
 import { startOperatedTwin } from './operator.ts'
 import { nodeTypeScriptArgs } from '../../../tools/typescript.ts'
@@ -26,7 +26,7 @@ const server = execFileSync('/bin/sh', ['-c', 'command -v kube-apiserver'], { en
 const { sh, deploy, twin, nodes, context, pass } = await startOperatedTwin()
 const token = randomUUID()
 const key = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ type: 'pkcs1', format: 'pem' })
-for (const { name, address, cluster } of Object.values(k3sSettings((await renderEdited('lab', [])).lab))) {
+for (const { name, address, cluster } of Object.values(k3sSettingsByHost((await renderEdited('lab', [])).lab))) {
   const { root } = twin.machine(name)
   const flags = [
     `--etcd-servers=${cluster.datastore.join(',')} --advertise-address=${address} --service-cluster-ip-range=${cluster.services}`,
@@ -44,7 +44,7 @@ for (const { name, address, cluster } of Object.values(k3sSettings((await render
 
 const responses: (AvailabilitySample & { readonly isLost: boolean })[] = []
 const client = [process.execPath, ...nodeTypeScriptArgs(join(import.meta.dirname, 'kubernetes-client.ts'))]
-const { stdout } = spawn('ip', ['netns', 'exec', testClientNamespace('services'), ...client], {
+const { stdout } = spawn('ip', ['netns', 'exec', testClientNetnsName('services'), ...client], {
   env: { ...process.env, TOKEN: token },
 })
 createInterface({ input: stdout }).on('line', (line) =>
@@ -65,11 +65,11 @@ async function measureOutage(title: string, act: () => Promise<unknown>): Promis
   await act()
   await waitUntilServing(`after ${title}`)
   const [to, samples] = [Date.now(), responses.toSorted((a, b) => a.at - b.at)]
-  const { asked, lost } = countFailedSamples({ samples }, from, to)
+  const { asked, lost } = countFailedAvailabilityChecks({ samples }, from, to)
   const gaps = findAvailabilityGaps({ samples, intervalMs: 100 }, from, to)
   const span = ((gaps.at(-1)?.to ?? 0) - (gaps[0]?.from ?? 0)) / 1000
   process.stderr.write(
-    `client, ${title}: ${lost} of ${asked} failed, within ${span.toFixed(0)} s; none went through for ${longestGapSeconds(gaps).toFixed(1)} s\n`,
+    `client, ${title}: ${lost} of ${asked} failed, within ${span.toFixed(0)} s; none went through for ${longestAvailabilityGapSeconds(gaps).toFixed(1)} s\n`,
   )
 }
 
@@ -85,7 +85,7 @@ for (const node of nodes) {
   await measureOutage(`the death of ${node}`, () => twin.powerOff(node))
   await measureOutage(`the return of ${node}`, async () => {
     await twin.powerOn(node)
-    assert.is(await waitForTwinGroups(context.groups, twin.machine, 120_000), null)
+    assert.is(await waitForHealthyRehearsalGroups(context.groups, twin.machine, 120_000), null)
   })
 }
 assert.equal(

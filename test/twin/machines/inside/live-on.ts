@@ -5,7 +5,7 @@
 import * as assert from 'uvu/assert'
 import { haFailoverPolicy } from '../../../../renderers/proxmox/ha/failover.ts'
 import { predictGuestFailovers } from '../../../../scripts/lib/analysis/guest-failover.ts'
-import { waitForTwinGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
 import { renderEdited, type LabEdit } from '../../edited-lab.ts'
 import { startOperatedTwin } from './operator.ts'
 
@@ -51,7 +51,7 @@ assert.is(
   'copied',
 )
 await twin.powerOn('pve1')
-assert.is(await waitForTwinGroups(context.groups, twin.machine, 120_000), null)
+assert.is(await waitForHealthyRehearsalGroups(context.groups, twin.machine, 120_000), null)
 const unitTimestamp = async (unit: string, what: string) =>
   Number(await sh('pve1', `systemctl show --value -p ExecMain${what}TimestampMonotonic ${unit}`))
 const held = await unitTimestamp('quorate-hold', 'Exit')

@@ -2,11 +2,11 @@
  * A program for `runTwinProgram`. Deploys the lab "trio" on a twin, then several changes that each lock the deployer
  * out of a host, and one change while a host lacks a program. Prints the result of each as JSON.
  */
-import { emptyRendering } from '../../../../scripts/lib/bundle/render.ts'
+import { emptyLabDesiredState } from '../../../../scripts/lib/bundle/render.ts'
 import type { DeployEvent } from '../../../../scripts/lib/deployment/event.ts'
 import type { Failure } from '../../../../scripts/lib/failure.ts'
-import { classifyHostFiles } from '../../../../scripts/lib/twin/machines/file-states.ts'
-import { deployBaseRevision } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import { classifyHostFilesAsOldOrNew } from '../../../../scripts/lib/twin/machines/file-states.ts'
+import { deployRehearsalBaseline } from '../../../../scripts/lib/twin/rehearsal-context.ts'
 import type { LabEdit } from '../../edited-lab.ts'
 import { openTestTwin } from './own-stage.ts'
 
@@ -60,7 +60,7 @@ const cuts: readonly { readonly name: string; readonly edits: readonly LabEdit[]
 
 const { context, changed, sideOf } = await openTestTwin()
 await context.twin.startNodes(context.nodes)
-await deployBaseRevision(context)
+await deployRehearsalBaseline(context)
 const { before } = context.sides
 const attempts: LockoutAttempt[] = []
 for (const { name, edits } of cuts) {
@@ -71,10 +71,10 @@ for (const { name, edits } of cuts) {
     if (event.kind === 'reverted') back.push(event.detail)
   }
   const outcome = await context.deploy(side, { former: before.rendering, adopt: false, without: [] }, report).outcome
-  const held = await classifyHostFiles(context.twin, { before, after: side })
+  const held = await classifyHostFilesAsOldOrNew(context.twin, { before, after: side })
   const again = await context.deploy(
     before,
-    { former: emptyRendering('trio'), adopt: false, without: [] },
+    { former: emptyLabDesiredState('trio'), adopt: false, without: [] },
     context.reportEvent,
   ).outcome
   attempts.push({

@@ -7,9 +7,12 @@ import { once } from 'node:events'
 import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { deployBaseRevision, shortenAllSoaks } from '../../../../scripts/lib/twin/rehearsal-context.ts'
-import { startTwinSampler } from '../../../../scripts/lib/twin/sampling/start-sampling.ts'
-import { buildTwinTopology } from '../../../../scripts/lib/twin/machines/topology.ts'
+import {
+  deployRehearsalBaseline,
+  stepThresholdToShortenAllSoaks,
+} from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import { startRehearsalAvailabilitySampler } from '../../../../scripts/lib/twin/sampling/start-sampling.ts'
+import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/twin/machines/topology.ts'
 import { fakeProxmoxPrograms } from '../../../deployment/labs/stand-in-cluster.ts'
 import { repositoryRoot } from '../../../house/source-tree.ts'
 import { applyLabEdit, type LabEdit } from '../../edited-lab.ts'
@@ -28,7 +31,7 @@ export async function startOperatedTwin() {
   writeFileSync(join(lab, 'known_hosts'), twin.knownHosts)
   writeFileSync(join(folder, 'identity'), twin.privateKey, { mode: 0o600 })
   await twin.startNodes(nodes)
-  await deployBaseRevision(context)
+  await deployRehearsalBaseline(context)
   let former = stage.base
   return {
     ...stage,
@@ -64,16 +67,16 @@ export async function startOperatedTwin() {
     /** Deploys the initial lab with these edits. */
     async deploy(edits: readonly LabEdit[], acceptKey: readonly string[] = [], exit = 0) {
       const target = await stage.changed(edits)
-      const options = { former, acceptKey, adopt: true, without: [], fullSoaksFrom: shortenAllSoaks }
+      const options = { former, acceptKey, adopt: true, without: [], fullSoaksFrom: stepThresholdToShortenAllSoaks }
       const outcome = await context.deploy(stage.sideOf(target), options, context.reportEvent).outcome
       assert.is(outcome?.exit, exit, JSON.stringify(outcome?.failure))
       if (exit === 0) former = target
     },
     sample: () =>
-      startTwinSampler({
+      startRehearsalAvailabilitySampler({
         twin,
         groups,
-        wiring: buildTwinTopology([stage.lab]),
+        wiring: buildRehearsalNetworkTopology([stage.lab]),
         clientCommand: [process.execPath, launcher, 'rehearse-part', 'visitor'],
       }),
     /** Installs pve-guests.py in front of the twin's own test doubles. */

@@ -4,12 +4,12 @@
  */
 import { join } from 'node:path'
 import type { Lab } from '../../../../renderers/renderer.ts'
-import type { Rendering } from '../../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
 import { createFakeSecrets } from '../../../../scripts/lib/deployment/secrets/sources.ts'
-import type { MachineImage } from '../../../../scripts/lib/twin/machines/image.ts'
-import type { RehearsalRevision } from '../../../../scripts/lib/twin/throwaway-secrets.ts'
+import type { RehearsalRootfsImage } from '../../../../scripts/lib/twin/machines/image.ts'
+import type { RehearsalRevisionWithSecrets } from '../../../../scripts/lib/twin/throwaway-secrets.ts'
 import { createRehearsalContext, type RehearsalContext } from '../../../../scripts/lib/twin/rehearsal-context.ts'
-import { buildTwinTopology } from '../../../../scripts/lib/twin/machines/topology.ts'
+import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/twin/machines/topology.ts'
 import { repositoryRoot } from '../../../house/source-tree.ts'
 import { renderEdited, type LabEdit } from '../../edited-lab.ts'
 
@@ -23,7 +23,7 @@ export interface TwinProgramInput {
   readonly change: readonly LabEdit[]
   readonly folder: string
   readonly cgroup: string
-  readonly images: Readonly<Record<string, MachineImage>>
+  readonly images: Readonly<Record<string, RehearsalRootfsImage>>
 }
 
 export interface TestTwin {
@@ -31,11 +31,11 @@ export interface TestTwin {
   readonly folder: string
   readonly context: RehearsalContext
   readonly lab: Lab
-  readonly base: Rendering
+  readonly base: LabRendering
   /** Renders the lab with these edits in addition to the initial ones. */
-  changed(edits: readonly LabEdit[]): Promise<Rendering>
+  changed(edits: readonly LabEdit[]): Promise<LabRendering>
   /** Combines a rendering with the secrets that the machines have. */
-  sideOf(rendering: Rendering): RehearsalRevision
+  sideOf(rendering: LabRendering): RehearsalRevisionWithSecrets
 }
 
 /** Logs progress to standard error. `bases` is the folder in which deployed bases are cached. */
@@ -48,7 +48,7 @@ export async function openTestTwin(cacheOptions: { readonly bases?: string } = {
   const context = await createRehearsalContext(
     {
       ...cacheOptions,
-      wiring: buildTwinTopology([base.lab, after.lab]),
+      wiring: buildRehearsalNetworkTopology([base.lab, after.lab]),
       before: base.rendering,
       after: after.rendering,
       absent: [],

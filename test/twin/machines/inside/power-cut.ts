@@ -3,8 +3,8 @@
  * command.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Rendering } from '../../../../scripts/lib/bundle/rendering.ts'
-import { shortenAllSoaks } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
+import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/twin/rehearsal-context.ts'
 import type { LabEdit } from '../../edited-lab.ts'
 import type { TestTwin } from './own-stage.ts'
 
@@ -52,7 +52,7 @@ test -e /run/new-started && echo new has started; sysctl net.ipv4.tcp_mtu_probin
  */
 export async function cutPowerInStep(
   { context, changed, sideOf }: TestTwin,
-  deployed: Rendering,
+  deployed: LabRendering,
   edits: readonly LabEdit[],
 ): Promise<AfterPowerCut> {
   const shell = async (host: string, lines: string) =>
@@ -60,7 +60,11 @@ export async function cutPowerInStep(
   const options = { former: deployed, adopt: false, without: [] }
   await shell('n3', units)
   const old = sideOf(await changed([...edits, ...switched('net.ipv4.tcp_syncookies', '')]))
-  const outcome = await context.deploy(old, { ...options, fullSoaksFrom: shortenAllSoaks }, context.reportEvent).outcome
+  const outcome = await context.deploy(
+    old,
+    { ...options, fullSoaksFrom: stepThresholdToShortenAllSoaks },
+    context.reportEvent,
+  ).outcome
   if (outcome?.exit !== 0) throw new Error(JSON.stringify(outcome?.failure))
 
   const next = sideOf(await changed([...edits, ...switched('net.ipv4.tcp_mtu_probing', swap)]))

@@ -4,15 +4,15 @@
  * JSON.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Rendering } from '../../../../scripts/lib/bundle/rendering.ts'
+import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
 import type { DeployEvent } from '../../../../scripts/lib/deployment/event.ts'
 import {
-  deployBaseRevision,
-  twinHealthTimeoutMs,
-  shortenAllSoaks,
+  deployRehearsalBaseline,
+  rehearsalHealthTimeoutMs,
+  stepThresholdToShortenAllSoaks,
 } from '../../../../scripts/lib/twin/rehearsal-context.ts'
-import { listGroups } from '../../../../scripts/lib/bundle/list-groups.ts'
-import { waitForTwinGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import { listRenderedAvailabilityGroups } from '../../../../scripts/lib/bundle/list-groups.ts'
+import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
 import { withFailingProbe } from '../../../deployment/labs/failing-parts.ts'
 import { addedCases, everyAddition, rollbackCases } from '../rollback-cases.ts'
 import { cutPowerInStep, type AfterPowerCut } from './power-cut.ts'
@@ -53,7 +53,7 @@ cat /etc/hosts /etc/resolv.conf`
 const stage = await openTestTwin()
 const { context, changed, sideOf } = stage
 await context.twin.startNodes(context.nodes)
-await deployBaseRevision(context)
+await deployRehearsalBaseline(context)
 let deployed = stage.base
 const attempts: RollbackAttempt[] = []
 
@@ -70,10 +70,10 @@ await attempt('custom and sysctl are confirmed before interfaces fails', lastFai
 const powerCut = await cutPowerInStep(stage, deployed, everyAddition)
 process.stdout.write(JSON.stringify({ attempts, powerCut } satisfies RollbackResults), () => process.exit(0))
 
-function deploy(target: Rendering, report: (event: DeployEvent) => void) {
+function deploy(target: LabRendering, report: (event: DeployEvent) => void) {
   return context.deploy(
     sideOf(target),
-    { former: deployed, adopt: true, without: [], fullSoaksFrom: shortenAllSoaks },
+    { former: deployed, adopt: true, without: [], fullSoaksFrom: stepThresholdToShortenAllSoaks },
     report,
   ).outcome
 }
@@ -85,9 +85,13 @@ async function deployAll(): Promise<void> {
   deployed = all
 }
 
-async function attempt(name: string, target: Rendering): Promise<void> {
+async function attempt(name: string, target: LabRendering): Promise<void> {
   context.reportStage(name)
-  const unhealthy = await waitForTwinGroups(listGroups(deployed), context.twin.machine, twinHealthTimeoutMs)
+  const unhealthy = await waitForHealthyRehearsalGroups(
+    listRenderedAvailabilityGroups(deployed),
+    context.twin.machine,
+    rehearsalHealthTimeoutMs,
+  )
   if (unhealthy !== null) throw new Error(`before "${name}": ${unhealthy}`)
   const before = await readRunningState()
   let wasActivated = false

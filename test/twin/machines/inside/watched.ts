@@ -3,8 +3,8 @@
  * state of the targets beforehand, and the alerts that fired.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { twinHealthTimeoutMs } from '../../../../scripts/lib/twin/rehearsal-context.ts'
-import { waitForTwinGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import { rehearsalHealthTimeoutMs } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
 import { openTestTwin } from './own-stage.ts'
 
 export interface MonitoringResult {
@@ -28,7 +28,7 @@ const outcome = await context.deploy(sideOf(base), { former: base, adopt: true, 
   .outcome
 if (outcome?.exit !== 0) throw new Error(JSON.stringify(outcome?.failure))
 const nodeGroups = groups.filter(({ members }) => members.every(({ host }) => nodes.includes(host)))
-const unhealthy = await waitForTwinGroups(nodeGroups, twin.machine, twinHealthTimeoutMs)
+const unhealthy = await waitForHealthyRehearsalGroups(nodeGroups, twin.machine, rehearsalHealthTimeoutMs)
 if (unhealthy !== null) throw new Error(unhealthy)
 
 const up = async () => {

@@ -2,8 +2,8 @@
  * A program for `runTwinProgram`. Deploys a lab on Proxmox VE nodes and, between rollouts, edits files below /etc/pve
  * as the web interface does. Prints the results as JSON.
  */
-import type { Rendering } from '../../../../scripts/lib/bundle/rendering.ts'
-import type { ManualEdit as HostEdit } from '../../../../scripts/lib/deployment/state/manual-edits.ts'
+import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
+import type { ManualFileEditDiff as HostEdit } from '../../../../scripts/lib/deployment/state/manual-edits.ts'
 import { openTestTwin } from './own-stage.ts'
 
 export interface WebEditsResult {
@@ -62,7 +62,7 @@ const result: WebEditsResult = {
 await twin.close()
 process.stdout.write(JSON.stringify(result), () => process.exit(0))
 
-async function run(target: Rendering, adopt: boolean) {
+async function run(target: LabRendering, adopt: boolean) {
   return context.deploy(sideOf(target), { former: base, adopt, without: guests }, context.reportEvent).outcome
 }
 

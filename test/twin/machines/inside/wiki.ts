@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DeployEvent } from '../../../../scripts/lib/deployment/event.ts'
-import type { DeployerProcess } from '../../../../scripts/lib/twin/deployer-process.ts'
+import type { RehearsalDeploySubprocess } from '../../../../scripts/lib/twin/deployer-process.ts'
 import { type BaseStartResult, startBase } from './kept-base.ts'
 import { openTestTwin } from './own-stage.ts'
 
@@ -41,7 +41,7 @@ const sh = async (host: string, script: string) => {
 const guestEvents: string[] = []
 const deploy = (shouldKill: (event: DeployEvent) => boolean = () => false) => {
   const options = { former: sides.before.rendering, adopt: true, without: [] }
-  const run: DeployerProcess = context.deploy(sides.after, options, (event) => {
+  const run: RehearsalDeploySubprocess = context.deploy(sides.after, options, (event) => {
     context.reportEvent(event)
     if (event.kind === 'guest') guestEvents.push(event.detail)
     if (shouldKill(event)) run.kill()

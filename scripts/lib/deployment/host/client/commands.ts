@@ -1,18 +1,18 @@
 /** Runs commands on a host. */
-import { malformedReply } from '../malformed-reply.ts'
+import { createMalformedHostReplyError } from '../malformed-reply.ts'
 import { probeTimeoutSeconds, type CommandResult } from '../probe-failure.ts'
-import { call, type VerbReply } from '../protocol/call.ts'
+import { callHostScriptVerb, type HostScriptVerbReply } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
-import { encodeCommandFields } from '../encode-command.ts'
-import type { GenerationRef } from './generation.ts'
+import { encodeArgvAsTabSeparatedFields } from '../encode-command.ts'
+import type { HostFileGenerationRef } from './generation.ts'
 
 type Argv = readonly string[]
 
-export type TaskStatus =
+export type HostBackgroundTaskStatus =
   | { readonly kind: 'running' }
   /** The task never started, or a reboot ended it. */
   | { readonly kind: 'unknown' }
-  /** Both of its output streams are in `stdout`. */
+  /** The task's stdout and stderr are both in `stdout`. */
   | { readonly kind: 'ended'; readonly result: CommandResult }
 
 const querySeconds = 300
@@ -29,17 +29,20 @@ export async function runProbeCommands(
     input: commands.map(runLine),
     timeoutMs: batchTimeoutMs(commands.length),
   }
-  return splitOutput(host, await call(session, host, 'probe', options), commands.length)
+  return splitOutput(host, await callHostScriptVerb(session, host, 'probe', options), commands.length)
 }
 
-/** Runs the daemons' own checkers on staged files. `atRealPaths` is false if the host denies mounts, so that they saw a copy. */
-export async function runCheckers(
+/**
+ * Runs the daemons' own configuration checkers on the staged files. `atRealPaths` is false if the host denies mounts,
+ * in which case the checkers read a copy at another path.
+ */
+export async function runConfigCheckersOnStagedFiles(
   session: Session,
-  { host, generation }: GenerationRef,
+  { host, generation }: HostFileGenerationRef,
   commands: readonly Argv[],
 ): Promise<{ readonly results: readonly CommandResult[]; readonly atRealPaths: boolean }> {
   const timeoutMs = 2 * batchTimeoutMs(commands.length)
-  const reply = await call(session, host, 'validate', {
+  const reply = await callHostScriptVerb(session, host, 'validate', {
     args: [generation, checkerSeconds],
     input: commands.map(runLine),
     timeoutMs,
@@ -48,37 +51,45 @@ export async function runCheckers(
 }
 
 /** Runs one read-only command for up to five minutes. */
-export async function runQueryCommand(session: Session, host: string, command: Argv): Promise<CommandResult> {
+export async function runReadOnlyHostCommand(session: Session, host: string, command: Argv): Promise<CommandResult> {
   const options = { args: [querySeconds], input: [runLine(command)], timeoutMs: (querySeconds + 15) * 1000 }
-  return (await call(session, host, 'ask', options)).ended
+  return (await callHostScriptVerb(session, host, 'ask', options)).ended
 }
 
 /** Starts a command in a systemd unit that outlives the connection. A host runs one task at a time. */
-export async function startTask(
+export async function startHostBackgroundTask(
   session: Session,
   host: string,
   { name, command }: { readonly name: string; readonly command: Argv },
 ): Promise<void> {
-  await call(session, host, 'task', { args: [name], input: [runLine(command)], timeoutMs: 30_000 })
+  await callHostScriptVerb(session, host, 'task', { args: [name], input: [runLine(command)], timeoutMs: 30_000 })
 }
 
 /** The status is "running" while any task runs, whatever its name. */
-export async function queryTask(session: Session, host: string, name: string): Promise<TaskStatus> {
-  const { running, ended } = await call(session, host, 'tasked', { args: [name], timeoutMs: 30_000 })
+export async function queryHostBackgroundTask(
+  session: Session,
+  host: string,
+  name: string,
+): Promise<HostBackgroundTaskStatus> {
+  const { running, ended } = await callHostScriptVerb(session, host, 'tasked', { args: [name], timeoutMs: 30_000 })
   if (running !== undefined) return { kind: 'running' }
   if (ended === undefined) return { kind: 'unknown' }
   return { kind: 'ended', result: { exit: ended.exit, stdout: ended.output, stderr: '' } }
 }
 
 function runLine(command: Argv): Argv {
-  return ['run', ...encodeCommandFields(command)]
+  return ['run', ...encodeArgvAsTabSeparatedFields(command)]
 }
 
 function batchTimeoutMs(count: number): number {
   return Math.ceil(count / 8) * (probeTimeoutSeconds + 2) * 1000 + 10_000
 }
 
-function splitOutput(host: string, { ran, said }: VerbReply<'probe'>, count: number): readonly CommandResult[] {
+function splitOutput(
+  host: string,
+  { ran, said }: HostScriptVerbReply<'probe'>,
+  count: number,
+): readonly CommandResult[] {
   const output = said?.output ?? Buffer.alloc(0)
   let offset = 0
   const take = (length: number) => output.subarray(offset, (offset += length)).toString()
@@ -88,9 +99,15 @@ function splitOutput(host: string, { ran, said }: VerbReply<'probe'>, count: num
     stderr: take(stderrBytes),
   }))
   if (results.length !== count)
-    throw malformedReply(host, `${count} commands were sent, but ${results.length} results were returned`)
-  // A background process that kept writing has shifted the rest, so the output cannot be assigned to commands.
+    throw createMalformedHostReplyError(
+      host,
+      `${count} commands were sent, but ${results.length} results were returned`,
+    )
+  // The lengths do not add up if a background process kept writing output. The output then cannot be split by command.
   if (offset !== output.length)
-    throw malformedReply(host, `expected ${offset} bytes of command output, but received ${output.length}`)
+    throw createMalformedHostReplyError(
+      host,
+      `expected ${offset} bytes of command output, but received ${output.length}`,
+    )
   return results
 }

@@ -1,21 +1,21 @@
-/** Moves a staged generation through the phases of a step. */
-import { malformedReply } from '../malformed-reply.ts'
-import { call, type VerbReply } from '../protocol/call.ts'
+/** Moves a generation (one version of a host's files) through the phases of a rollout step. */
+import { createMalformedHostReplyError } from '../malformed-reply.ts'
+import { callHostScriptVerb, type HostScriptVerbReply } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
-/** One generation on one host. */
-export interface GenerationRef {
+/** Identifies a generation, which is one deployed version of a host's files. */
+export interface HostFileGenerationRef {
   readonly host: string
   readonly generation: string
 }
 
 /** Settings that a running guest only gets at its next start. `keys` are separated by spaces. */
-export type PendingGuestChange = VerbReply<'activate'>['waits'][number]
+export type GuestChangeAwaitingRestart = HostScriptVerbReply<'activate'>['waits'][number]
 
-export interface ActivationResult {
+export interface StagedFilesActivationResult {
   /** VMIDs of guests that were not restarted because they are stopped. */
   readonly stoppedGuests: readonly number[]
-  readonly pendingChanges: readonly PendingGuestChange[]
+  readonly pendingChanges: readonly GuestChangeAwaitingRestart[]
 }
 
 /** A rollback that the host could not finish. */
@@ -30,9 +30,9 @@ export interface StuckRollback {
 
 export interface CompletedRollback {
   readonly kind: 'rolled-back'
-  /** The host's timer or an earlier call had done it. */
+  /** The host's rollback timer or an earlier call had already done the rollback. */
   readonly wasAlreadyDone: boolean
-  /** Shared files that still have our entries, because someone else wrote to them at the same time. */
+  /** Shared files that still have quorate's entries, because another program wrote to the files at the same time. */
   readonly conflictingFiles: readonly string[]
   /** Files that keep their new content, because the saved copy is damaged. */
   readonly unrestorableFiles: readonly string[]
@@ -40,82 +40,109 @@ export interface CompletedRollback {
 
 export type RollbackResult = CompletedRollback | ({ readonly kind: 'stuck' } & StuckRollback)
 
-/** For a caller that has another time limit than the verb's own. */
+/** Lets a caller override the command's default time limit. */
 interface TimeLimit {
   readonly timeoutMs?: number
 }
 
-/** Deletes a generation that was never armed. */
-export async function discardGeneration(
+/** Deletes uploaded files whose rollback timer was never started. */
+export async function discardStagedGeneration(
   session: Session,
-  { host, generation }: GenerationRef,
+  { host, generation }: HostFileGenerationRef,
   { timeoutMs = 30_000 }: TimeLimit = {},
 ): Promise<void> {
-  await call(session, host, 'discard', { args: [generation], timeoutMs })
+  await callHostScriptVerb(session, host, 'discard', { args: [generation], timeoutMs })
 }
 
-/** Starts the timer that rolls the generation back unless it is confirmed within `seconds`. */
+/** Starts the timer that restores the host's previous files unless the change is confirmed within `seconds`. */
 export async function armRollbackTimer(
   session: Session,
-  { host, generation }: GenerationRef,
+  { host, generation }: HostFileGenerationRef,
   { seconds }: { readonly seconds: number },
 ): Promise<void> {
-  await call(session, host, 'arm', { args: [generation, seconds], timeoutMs: 30_000 })
+  await callHostScriptVerb(session, host, 'arm', { args: [generation, seconds], timeoutMs: 30_000 })
 }
 
-/** In a lockstep step, runs the actions that come before any host's files change. `seconds` is the rollback timer's. */
-export async function beginLockstep(
+/**
+ * For a step that changes several hosts together (lockstep), runs the actions that come before any host's files change.
+ * `seconds` is the duration of the rollback timer.
+ */
+export async function runLockstepPreActions(
   session: Session,
-  { host, generation }: GenerationRef,
+  { host, generation }: HostFileGenerationRef,
   { seconds }: { readonly seconds: number },
 ): Promise<void> {
-  await call(session, host, 'begin', { args: [generation], timeoutMs: seconds * 1000 })
+  await callHostScriptVerb(session, host, 'begin', { args: [generation], timeoutMs: seconds * 1000 })
 }
 
-/** Moves the staged files into place and runs the unit actions. `seconds` is the rollback timer's. */
-export async function activateGeneration(
+/**
+ * Moves the staged files into place and runs the systemd unit actions. `seconds` is the duration of the rollback timer.
+ */
+export async function activateStagedGeneration(
   session: Session,
-  { host, generation }: GenerationRef,
+  { host, generation }: HostFileGenerationRef,
   { seconds }: { readonly seconds: number },
-): Promise<ActivationResult> {
-  const { off, waits } = await call(session, host, 'activate', { args: [generation], timeoutMs: seconds * 1000 })
+): Promise<StagedFilesActivationResult> {
+  const { off, waits } = await callHostScriptVerb(session, host, 'activate', {
+    args: [generation],
+    timeoutMs: seconds * 1000,
+  })
   return { stoppedGuests: off.map(({ vmid }) => vmid), pendingChanges: waits }
 }
 
-/** In a lockstep step, makes the host wait for the leader's outcome. From now on its timer stops the units instead of rolling back. */
-export async function prepareGeneration(session: Session, { host, generation }: GenerationRef): Promise<void> {
-  await call(session, host, 'prepare', { args: [generation], timeoutMs: 30_000 })
+/**
+ * For a step that changes several hosts together (lockstep), makes this host wait for the leading host's outcome. From
+ * now on, this host's rollback timer stops the units instead of rolling back.
+ */
+export async function prepareLockstepCommit(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+): Promise<void> {
+  await callHostScriptVerb(session, host, 'prepare', { args: [generation], timeoutMs: 30_000 })
 }
 
-/** In a lockstep step, stops the generation's units before the leader rolls back. */
-export async function stopGenerationUnits(session: Session, { host, generation }: GenerationRef): Promise<void> {
-  await call(session, host, 'hold', { args: [generation], timeoutMs: 60_000 })
+/**
+ * For a step that changes several hosts together (lockstep), stops this host's affected units before the leading host
+ * rolls back.
+ */
+export async function stopUnitsBeforeLockstepRollback(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+): Promise<void> {
+  await callHostScriptVerb(session, host, 'hold', { args: [generation], timeoutMs: 60_000 })
 }
 
 /** Stops the rollback timer and records the new files. Returns the replaced files that quorate had not written, and where each is saved. */
-export async function confirmGeneration(
+export async function confirmDeployedGeneration(
   session: Session,
-  { host, generation }: GenerationRef,
+  { host, generation }: HostFileGenerationRef,
   { timeoutMs = 30_000 }: TimeLimit = {},
-): Promise<VerbReply<'confirm'>['kept']> {
-  return (await call(session, host, 'confirm', { args: [generation], timeoutMs })).kept
+): Promise<HostScriptVerbReply<'confirm'>['kept']> {
+  return (await callHostScriptVerb(session, host, 'confirm', { args: [generation], timeoutMs })).kept
 }
 
-/** Records a generation that a killed run had confirmed. */
-export async function settleGeneration(session: Session, { host, generation }: GenerationRef): Promise<void> {
-  await call(session, host, 'settle', { args: [generation], timeoutMs: 120_000 })
-}
-
-export async function rollBackGeneration(
+/**
+ * Finishes a change that an earlier run confirmed just before it was killed. Stops the rollback timer and records the
+ * new files as deployed.
+ */
+export async function finishInterruptedConfirmation(
   session: Session,
-  { host, generation }: GenerationRef,
+  { host, generation }: HostFileGenerationRef,
+): Promise<void> {
+  await callHostScriptVerb(session, host, 'settle', { args: [generation], timeoutMs: 120_000 })
+}
+
+export async function rollBackHostFileGeneration(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
 ): Promise<RollbackResult> {
-  const { reverted, stuck, left, lost } = await call(session, host, 'revert', {
+  const { reverted, stuck, left, lost } = await callHostScriptVerb(session, host, 'revert', {
     args: [generation],
     timeoutMs: 120_000,
   })
   if (stuck !== undefined) return { kind: 'stuck', ...stuck, problem: stuck.problem.trim() }
-  if (reverted === undefined) throw malformedReply(host, 'it reports neither a finished nor a stuck rollback')
+  if (reverted === undefined)
+    throw createMalformedHostReplyError(host, 'it reports neither a finished nor a stuck rollback')
   return {
     kind: 'rolled-back',
     wasAlreadyDone: reverted.by === 'already',
@@ -124,16 +151,22 @@ export async function rollBackGeneration(
   }
 }
 
-/** Confirms a staged generation that changes no file, without a step. */
-export async function recordGeneration(session: Session, { host, generation }: GenerationRef): Promise<void> {
-  await call(session, host, 'record', { args: [generation], timeoutMs: 60_000 })
+/**
+ * Records a staged generation (a version of the host's files) as deployed. No rollout step is needed, because no file
+ * changes.
+ */
+export async function recordUnchangedGeneration(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+): Promise<void> {
+  await callHostScriptVerb(session, host, 'record', { args: [generation], timeoutMs: 60_000 })
 }
 
-/** Deletes every finished generation except those in `keep`. */
-export async function pruneGenerations(
+/** Deletes the host's finished generations (saved versions of its files), except those in `keep`. */
+export async function pruneOldFileGenerations(
   session: Session,
   host: string,
   { keep }: { readonly keep: readonly string[] },
 ): Promise<void> {
-  await call(session, host, 'prune', { input: keep.map((name) => ['keep', name]), timeoutMs: 60_000 })
+  await callHostScriptVerb(session, host, 'prune', { input: keep.map((name) => ['keep', name]), timeoutMs: 60_000 })
 }

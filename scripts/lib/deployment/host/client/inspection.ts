@@ -1,24 +1,24 @@
 /** Read-only queries about a host and its files. */
 import type { Id } from '../../../../../renderers/shared/model/lab.ts'
-import { call, type VerbReply } from '../protocol/call.ts'
+import { callHostScriptVerb, type HostScriptVerbReply } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
-export type HostStatusReply = VerbReply<'inspect'>
-export type FileStatusReply = VerbReply<'look'>
+export type HostStatusReply = HostScriptVerbReply<'inspect'>
+export type FileStatusReply = HostScriptVerbReply<'look'>
 
-export interface FileQuery {
+export interface HostFileStatusQuery {
   /** Files whose hash, mode and owner are wanted. */
   readonly paths?: readonly string[]
   /** Files whose content is wanted. */
   readonly texts?: readonly string[]
   /** Paths that must exist. Those that do not are reported as missing. */
   readonly needs?: readonly string[]
-  /** By path in `needs`, the package that provides it. The host reports whether apt knows that package. */
+  /** For each path in `needs`, the package that provides the path. The host reports whether apt knows that package. */
   readonly packages?: Readonly<Record<string, string>>
 }
 
-export interface HostQuery extends FileQuery {
-  /** Files with a serial number after the prefix. */
+export interface HostStatusQuery extends HostFileStatusQuery {
+  /** Files to read a serial number from. The number follows `prefix` in the file. */
   readonly serials?: readonly { readonly path: string; readonly prefix: string }[]
   /** Key pairs that are generated on the host. */
   readonly keys?: readonly Id[]
@@ -30,29 +30,29 @@ export interface HostQuery extends FileQuery {
 
 const timeoutMs = 30_000
 
-export function queryHostStatus(session: Session, host: string, query: HostQuery): Promise<HostStatusReply> {
-  return call(session, host, 'inspect', { input: queryLines(query), timeoutMs })
+export function queryHostStatus(session: Session, host: string, query: HostStatusQuery): Promise<HostStatusReply> {
+  return callHostScriptVerb(session, host, 'inspect', { input: queryLines(query), timeoutMs })
 }
 
-export function queryFileStatus(session: Session, host: string, query: FileQuery): Promise<FileStatusReply> {
-  return call(session, host, 'look', { input: queryLines(query), timeoutMs })
+export function queryFileStatus(session: Session, host: string, query: HostFileStatusQuery): Promise<FileStatusReply> {
+  return callHostScriptVerb(session, host, 'look', { input: queryLines(query), timeoutMs })
 }
 
-export function queryHaStatus(session: Session, host: string): Promise<VerbReply<'fencing'>> {
-  return call(session, host, 'fencing', { timeoutMs })
+export function queryHaStatus(session: Session, host: string): Promise<HostScriptVerbReply<'fencing'>> {
+  return callHostScriptVerb(session, host, 'fencing', { timeoutMs })
 }
 
 /** Returns each file as it is now (`live`) and as it was last deployed (`written`). Files above 64 KiB are left out. */
-export function readFileVersions(
+export function readLiveAndDeployedFiles(
   session: Session,
   host: string,
   files: readonly { readonly path: string; readonly withContent: boolean }[],
-): Promise<VerbReply<'show'>> {
+): Promise<HostScriptVerbReply<'show'>> {
   const input = files.map(({ path, withContent }) => [withContent ? 'path' : 'access', path])
-  return call(session, host, 'show', { input, timeoutMs })
+  return callHostScriptVerb(session, host, 'show', { input, timeoutMs })
 }
 
-function queryLines(query: HostQuery): readonly (readonly string[])[] {
+function queryLines(query: HostStatusQuery): readonly (readonly string[])[] {
   const { paths = [], texts = [], needs = [], packages = {}, serials = [], keys = [], guests = [], repository } = query
   return [
     ...paths.map((path) => ['path', path]),

@@ -1,10 +1,10 @@
-/** The lease and the fencing number on one host. */
-import type { HostRefusal } from '../host-refusal.ts'
-import { call, tryCall } from '../protocol/call.ts'
+/** Manages one host's deployment lease (a lock that expires) and its fencing number, which locks out older runs. */
+import type { HostRefusedCallError } from '../host-refusal.ts'
+import { callHostScriptVerb, tryHostScriptVerb } from '../protocol/call.ts'
 import { encodeBase64 } from '../protocol/fields.ts'
 import type { Session } from '../session.ts'
 
-export interface LeaseHolder {
+export interface DeployLeaseHolder {
   /** Who is deploying. Shown to anyone who finds the lease taken. */
   readonly owner: string
   /** The URL of the workflow run, or "by hand". */
@@ -14,21 +14,21 @@ export interface LeaseHolder {
   readonly seconds: number
 }
 
-export type LeaseDenial =
+export type DeployLeaseDenial =
   | { readonly kind: 'held'; readonly owner: string; readonly run: string; readonly leftSeconds: number }
   /** The rollback timer of a killed run can still fire. */
   | { readonly kind: 'timer-pending'; readonly seconds: number }
-  | { readonly kind: 'refused'; readonly refusal: HostRefusal }
+  | { readonly kind: 'refused'; readonly refusal: HostRefusedCallError }
 
 const timeoutMs = 15_000
 
 /** `fence` is the highest fencing number that the host has seen. */
-export async function takeHostLease(
+export async function takeDeployLeaseOnHost(
   session: Session,
   host: string,
-  holder: LeaseHolder,
-): Promise<{ readonly kind: 'granted'; readonly fence: number } | LeaseDenial> {
-  const { refusal, reply } = await tryCall(session, host, 'lease', {
+  holder: DeployLeaseHolder,
+): Promise<{ readonly kind: 'granted'; readonly fence: number } | DeployLeaseDenial> {
+  const { refusal, reply } = await tryHostScriptVerb(session, host, 'lease', {
     args: ['take'],
     input: [leaseLine(holder)],
     timeoutMs,
@@ -38,22 +38,27 @@ export async function takeHostLease(
   return reply.held === undefined ? { kind: 'refused', refusal } : { kind: 'held', ...reply.held }
 }
 
-export async function renewHostLease(session: Session, host: string, holder: LeaseHolder): Promise<void> {
+export async function renewDeployLeaseOnHost(session: Session, host: string, holder: DeployLeaseHolder): Promise<void> {
   const overrides = { purpose: 'renew the lock' }
-  await call(session, host, 'lease', { args: ['renew'], input: [leaseLine(holder)], timeoutMs, overrides })
+  await callHostScriptVerb(session, host, 'lease', {
+    args: ['renew'],
+    input: [leaseLine(holder)],
+    timeoutMs,
+    overrides,
+  })
 }
 
-export async function dropHostLease(session: Session, host: string, holder: LeaseHolder): Promise<void> {
-  await call(session, host, 'lease', { args: ['drop'], input: [leaseLine(holder)], timeoutMs })
+export async function dropDeployLeaseOnHost(session: Session, host: string, holder: DeployLeaseHolder): Promise<void> {
+  await callHostScriptVerb(session, host, 'lease', { args: ['drop'], input: [leaseLine(holder)], timeoutMs })
 }
 
 /** Returns null on success. */
-export async function raiseHostFence(
+export async function tryRaiseFencingTokenOnHost(
   session: Session,
   host: string,
   { fence, token }: { readonly fence: number; readonly token: string },
-): Promise<Exclude<LeaseDenial, { readonly kind: 'timer-pending' }> | null> {
-  const { refusal, reply } = await tryCall(session, host, 'fence', {
+): Promise<Exclude<DeployLeaseDenial, { readonly kind: 'timer-pending' }> | null> {
+  const { refusal, reply } = await tryHostScriptVerb(session, host, 'fence', {
     input: [['raise', String(fence), token]],
     timeoutMs,
   })
@@ -61,7 +66,7 @@ export async function raiseHostFence(
   return reply.held === undefined ? { kind: 'refused', refusal } : { kind: 'held', ...reply.held }
 }
 
-function leaseLine({ seconds, token, owner, run }: LeaseHolder): readonly string[] {
+function leaseLine({ seconds, token, owner, run }: DeployLeaseHolder): readonly string[] {
   const encode = (value: string) => encodeBase64(value === '' ? '-' : value)
   return ['lease', String(seconds), token, encode(owner), encode(run)]
 }

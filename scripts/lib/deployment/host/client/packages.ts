@@ -1,6 +1,6 @@
 /** Runs apt on a host, in a systemd unit that outlives the connection. */
-import { malformedReply } from '../malformed-reply.ts'
-import { call, scriptLine } from '../protocol/call.ts'
+import { createMalformedHostReplyError } from '../malformed-reply.ts'
+import { callHostScriptVerb, hostScriptUploadInputLine } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
 export interface AptJob {
@@ -19,7 +19,7 @@ export interface AptJobResult {
   readonly exit: number
   /** The output of "apt-get -s". Empty if the job did not get that far. */
   readonly plan: string
-  /** Packages that the plan upgrades and that have a running daemon. */
+  /** Packages that apt would upgrade and that have a running daemon. */
   readonly running: readonly string[]
   readonly room: { readonly neededKib: number; readonly freeKib: number } | null
   /** New units that stay disabled until a step deploys their files. */
@@ -33,9 +33,9 @@ export async function startAptJob(session: Session, host: string, job: AptJob): 
     ...startAtOnce.map((name) => ['starts', name]),
     ...units.map((unit) => ['unit', unit]),
     ...paths.map((path) => ['path', path]),
-    scriptLine(),
+    hostScriptUploadInputLine(),
   ]
-  await call(session, host, 'packages', { args: [action], input, timeoutMs: 60_000 })
+  await callHostScriptVerb(session, host, 'packages', { args: [action], input, timeoutMs: 60_000 })
 }
 
 /** Returns up to 64 KiB of the log after `skipLines`. `result` is null while the job runs. */
@@ -44,12 +44,12 @@ export async function queryAptJob(
   host: string,
   { skipLines }: { readonly skipLines: number },
 ): Promise<{ readonly log: string; readonly result: AptJobResult | null }> {
-  const reply = await call(session, host, 'installing', { args: [skipLines], timeoutMs: 30_000 })
+  const reply = await callHostScriptVerb(session, host, 'installing', { args: [skipLines], timeoutMs: 30_000 })
   const { state } = reply.installing
   const log = reply.log?.text ?? ''
   if (state === 'running') return { log, result: null }
   const exit = state === 'lost' ? 1 : reply.installing.exit
-  if (exit === null) throw malformedReply(host, 'exit in the "installing" record is missing')
+  if (exit === null) throw createMalformedHostReplyError(host, 'exit in the "installing" record is missing')
   const result = {
     exit,
     plan: reply.plan?.text ?? '',
@@ -60,16 +60,19 @@ export async function queryAptJob(
   return { log, result }
 }
 
-/** Stops and disables the units in `disable`, and takes enabled units off the host's list of held-back ones. */
-export async function updateHeldBackUnits(
+/**
+ * Stops and disables the units in `disable`. The host keeps a list of units that stay disabled until their files are
+ * deployed, and units that are now enabled are removed from that list.
+ */
+export async function updateUnitsDisabledUntilDeployed(
   session: Session,
   host: string,
   { disable }: { readonly disable: readonly string[] },
 ): Promise<void> {
-  await call(session, host, 'held', { input: disable.map((unit) => ['off', unit]), timeoutMs: 60_000 })
+  await callHostScriptVerb(session, host, 'held', { input: disable.map((unit) => ['off', unit]), timeoutMs: 60_000 })
 }
 
 /** Switches apt to Proxmox's "enterprise" or "no-subscription" repositories. */
 export async function setProxmoxRepository(session: Session, host: string, repository: string): Promise<void> {
-  await call(session, host, 'repository', { args: [repository], timeoutMs: 60_000 })
+  await callHostScriptVerb(session, host, 'repository', { args: [repository], timeoutMs: 60_000 })
 }

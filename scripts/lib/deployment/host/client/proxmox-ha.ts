@@ -1,41 +1,59 @@
 /** Disarms Proxmox VE's HA for a step, and arms it again. */
-import { malformedReply } from '../malformed-reply.ts'
-import { call, scriptLine } from '../protocol/call.ts'
+import { createMalformedHostReplyError } from '../malformed-reply.ts'
+import { callHostScriptVerb, hostScriptUploadInputLine } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
 const timeoutMs = 90_000
 
-/** Leaves a note and a timer on the node, so that it arms HA again by itself after `seconds`, even after a reboot. */
+/**
+ * Leaves a marker file and a timer on the node, so that the node re-arms HA by itself after `seconds`, even after a
+ * reboot.
+ */
 export async function scheduleHaRearm(
   session: Session,
   node: string,
   { step, seconds }: { readonly step: string; readonly seconds: number },
 ): Promise<void> {
-  await call(session, node, 'note-ha', { args: [step, seconds], input: [scriptLine()], timeoutMs })
+  await callHostScriptVerb(session, node, 'note-ha', {
+    args: [step, seconds],
+    input: [hostScriptUploadInputLine()],
+    timeoutMs,
+  })
 }
 
-/** The node refuses if its timer fires in less than `neededSeconds`. Returns ha-manager's error, after which HA may be disarmed all the same, or null. */
+/**
+ * Returns ha-manager's error, or null on success. HA may be disarmed even after an error. The node refuses if its
+ * re-arm timer fires in less than `neededSeconds`.
+ */
 export async function requestHaDisarm(
   session: Session,
   node: string,
   { step, neededSeconds }: { readonly step: string; readonly neededSeconds: number },
 ): Promise<string | null> {
-  const { told, failed } = await call(session, node, 'disarm-ha', { args: [step, neededSeconds], timeoutMs })
+  const { told, failed } = await callHostScriptVerb(session, node, 'disarm-ha', {
+    args: [step, neededSeconds],
+    timeoutMs,
+  })
   if (failed !== undefined) return failed.reason
-  if (told === undefined) throw malformedReply(node, 'the "told" record is missing')
+  if (told === undefined) throw createMalformedHostReplyError(node, 'the "told" record is missing')
   return null
 }
 
 export async function requestHaArm(session: Session, node: string, step: string): Promise<void> {
-  await call(session, node, 'arm-ha', { args: [step], timeoutMs })
+  await callHostScriptVerb(session, node, 'arm-ha', { args: [step], timeoutMs })
 }
 
-/** Removes the note and the timer. The node refuses unless it has quorum and sees HA armed. */
+/**
+ * Removes the marker file and the timer that would re-arm HA. The node refuses unless it has quorum and sees HA armed.
+ */
 export async function completeHaRearm(session: Session, node: string, step: string): Promise<void> {
-  await call(session, node, 'drop-ha', { args: [step], timeoutMs })
+  await callHostScriptVerb(session, node, 'drop-ha', { args: [step], timeoutMs })
 }
 
-/** Removes the note and the timer without a check. Only for a step that never requested to disarm HA. */
+/**
+ * Removes the marker file and the timer that would re-arm HA, without checking HA's state. Only for a step that never
+ * requested to disarm HA.
+ */
 export async function cancelHaRearm(session: Session, node: string, step: string): Promise<void> {
-  await call(session, node, 'forget-ha', { args: [step], timeoutMs })
+  await callHostScriptVerb(session, node, 'forget-ha', { args: [step], timeoutMs })
 }

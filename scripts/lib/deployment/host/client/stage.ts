@@ -1,35 +1,43 @@
-/** Uploads a generation, which the host verifies and syncs to disk. No file is moved into place yet. */
+/**
+ * Uploads a generation (a new version of a host's files), which the host verifies and syncs to disk. No file is moved
+ * into place yet.
+ */
 import { createHash } from 'node:crypto'
 import { join } from 'node:path/posix'
 import type { HostAction, RollbackScope } from '../../../../../renderers/renderer.ts'
-import { hostScript } from '../../host-script/host-script.ts'
-import type { LineFields } from '../script-call.ts'
-import { call } from '../protocol/call.ts'
+import { fullHostShellScript } from '../../host-script/host-script.ts'
+import type { TabSeparatedFields } from '../script-call.ts'
+import { callHostScriptVerb } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
-import { encodeCommandFields } from '../encode-command.ts'
-import type { GenerationRef } from './generation.ts'
+import { encodeArgvAsTabSeparatedFields } from '../encode-command.ts'
+import type { HostFileGenerationRef } from './generation.ts'
 
-/** One generation on one host. */
-export interface StageRequest extends GenerationRef {
+/** The files and actions to upload to one host for one step. */
+export interface FileStagingRequest extends HostFileGenerationRef {
   readonly files: readonly StagedFile[]
   readonly acts: readonly HostAction[]
   /** The running state that the host saves before the step. */
   readonly rollback?: RollbackScope
-  /** Confirmed generations that this one rolls back, oldest first. The host also restores the running state that they changed. */
+  /**
+   * The earlier, confirmed generations (versions of the host's files) that this one rolls back, oldest first. The host
+   * also restores the running state that those generations changed.
+   */
   readonly undoes?: readonly string[]
   /** Folders that are created before any action runs, and are never removed. */
   readonly made?: readonly string[]
-  /** Actions to run if a "copy" file had to be restored. */
+  /** Actions to run if a rollback had to restore a file of kind "copy", which is a local copy of a pmxcfs file. */
   readonly copied: readonly HostAction[]
-  /** Set if the hosts change in lockstep. `first` runs before the files change on any host. */
+  /**
+   * Set if several hosts change together (lockstep). The actions in `first` run before the files change on any host.
+   */
   readonly inTurn?: { readonly first: readonly HostAction[] }
   /** Files that were edited by hand after their deployment. Their content is kept permanently. */
   readonly unmanaged?: readonly string[]
-  /** What the host records when the generation is confirmed. Null for a host that is only armed. */
-  readonly record: HostRecord | null
+  /** What the host records when the change is confirmed. Null for a host that only gets a rollback timer. */
+  readonly record: HostDeploymentRecord | null
 }
 
-export interface HostRecord {
+export interface HostDeploymentRecord {
   /** The host's new manifest.json. */
   readonly manifest: string
   /** The host's new "deployed" file, with commit, rollout and time. */
@@ -80,19 +88,20 @@ export type StagedFile = {
 const stageTimeoutMs = 60_000
 
 /**
- * Uploads and stages a generation. If it throws a FailureError, no file was installed and the next run discards the
- * upload.
+ * Uploads a new version of the host's files without installing it. After a FailureError no file has been installed, and
+ * the next run discards the upload.
  */
-export async function stageGeneration(session: Session, request: StageRequest): Promise<void> {
+export async function uploadAndStageHostFiles(session: Session, request: FileStagingRequest): Promise<void> {
   const { host, generation } = request
-  const folder = (await call(session, host, 'open', { args: [generation], timeoutMs: stageTimeoutMs })).folder.path
+  const folder = (await callHostScriptVerb(session, host, 'open', { args: [generation], timeoutMs: stageTimeoutMs }))
+    .folder.path
   const isGenerationFolder = folder.endsWith(`/var/lib/quorate/generations/${generation}`)
   if (!isGenerationFolder && folder !== `/run/quorate-upload-${generation}`) {
     throw new Error(`${host} returned the unexpected folder "${folder}" for generation ${generation}`)
   }
   const { record } = request
   const written = record === null ? {} : { 'manifest.json': record.manifest, deployed: record.deployed }
-  const extra = { 'host.sh': hostScript, ...written }
+  const extra = { 'host.sh': fullHostShellScript, ...written }
   const uploads = [
     ...Object.entries(extra).map(([name, content]) => ({ path: join(folder, name), content: Buffer.from(content) })),
     ...request.files.flatMap((file, index) =>
@@ -125,15 +134,15 @@ export async function stageGeneration(session: Session, request: StageRequest): 
     ...sharedFileLines,
     ...sums,
   ]
-  await call(session, host, 'stage', { args: [generation], input: lines, timeoutMs: stageTimeoutMs })
+  await callHostScriptVerb(session, host, 'stage', { args: [generation], input: lines, timeoutMs: stageTimeoutMs })
 }
 
 /** An action as the argument vector that the host runs. */
-function actionLine(kind: 'act' | 'copied' | 'first', act: HostAction): LineFields {
-  return 'run' in act ? [kind, ...encodeCommandFields(act.run)] : [kind, 'systemctl', act.do, act.unit]
+function actionLine(kind: 'act' | 'copied' | 'first', act: HostAction): TabSeparatedFields {
+  return 'run' in act ? [kind, ...encodeArgvAsTabSeparatedFields(act.run)] : [kind, 'systemctl', act.do, act.unit]
 }
 
-function stateLines({ rollback = {}, undoes = [] }: StageRequest): readonly LineFields[] {
+function stateLines({ rollback = {}, undoes = [] }: FileStagingRequest): readonly TabSeparatedFields[] {
   const { state = [], created = [], rerun } = rollback
   return [
     ...state.map((kind) => ['state', kind]),
@@ -143,7 +152,7 @@ function stateLines({ rollback = {}, undoes = [] }: StageRequest): readonly Line
   ]
 }
 
-function fileLine(file: StagedFile, index: number): LineFields {
+function fileLine(file: StagedFile, index: number): TabSeparatedFields {
   const serial = file.op === 'put' || file.op === 'copy' ? file.serial : null
   const source = file.op === 'put' ? file.source : file.op === 'copy' ? file.of : null
   return [

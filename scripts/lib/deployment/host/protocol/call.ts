@@ -1,31 +1,33 @@
-/** Calls a verb of the host script and decodes its reply. */
-import { hostScript } from '../../host-script/host-script.ts'
-import { hostRefusal, type HostRefusal } from '../host-refusal.ts'
-import type { LineFields } from '../script-call.ts'
+/** Calls a command (verb) of the host script and decodes its reply. */
+import { fullHostShellScript } from '../../host-script/host-script.ts'
+import { createHostRefusedCallError, type HostRefusedCallError } from '../host-refusal.ts'
+import type { TabSeparatedFields } from '../script-call.ts'
 import { encodeBase64 } from './fields.ts'
-import { sendRawCall, type RawCallSender } from './raw-call.ts'
-import { decodeReply, type DecodedReply, type ReplyLayout } from './records.ts'
-import { hostVerbs, type HostVerb } from './verbs.ts'
+import { sendRawHostScriptCall, type RawHostScriptCallSender } from './raw-call.ts'
+import { decodeHostScriptReply, type DecodedHostReply, type HostReplyLayout } from './records.ts'
+import { hostScriptVerbs, type HostScriptVerb } from './verbs.ts'
 
-export type VerbName = keyof typeof hostVerbs
-export type VerbReply<Verb extends VerbName> = DecodedReply<(typeof hostVerbs)[Verb]['reply']>
+export type HostScriptVerbName = keyof typeof hostScriptVerbs
+export type HostScriptVerbReply<Verb extends HostScriptVerbName> = DecodedHostReply<
+  (typeof hostScriptVerbs)[Verb]['reply']
+>
 
 interface CallOptions {
   readonly args?: readonly (string | number)[]
-  readonly input?: readonly LineFields[]
+  readonly input?: readonly TabSeparatedFields[]
   readonly timeoutMs: number
-  /** For a verb whose first argument decides these. */
-  readonly overrides?: Partial<Pick<HostVerb, 'isFenced' | 'purpose'>>
+  /** Overrides the command's fencing and purpose, for commands in which both depend on the first argument. */
+  readonly overrides?: Partial<Pick<HostScriptVerb, 'isFenced' | 'purpose'>>
 }
 
-/** Throws a HostRefusal if the host refuses, and another FailureError if the outcome is unknown. */
-export async function call<Verb extends VerbName>(
-  session: RawCallSender,
+/** Throws a HostRefusedCallError if the host refuses, and another FailureError if the outcome is unknown. */
+export async function callHostScriptVerb<Verb extends HostScriptVerbName>(
+  session: RawHostScriptCallSender,
   host: string,
   verb: Verb,
   options: CallOptions,
-): Promise<VerbReply<Verb>> {
-  const result = await tryCall(session, host, verb, options)
+): Promise<HostScriptVerbReply<Verb>> {
+  const result = await tryHostScriptVerb(session, host, verb, options)
   if (result.refusal !== null) throw result.refusal
   return result.reply
 }
@@ -33,23 +35,27 @@ export async function call<Verb extends VerbName>(
 type CallResult<Reply> =
   | { readonly refusal: null; readonly reply: Reply }
   /** The records that the host printed before it refused. */
-  | { readonly refusal: HostRefusal; readonly reply: Partial<Reply> }
+  | { readonly refusal: HostRefusedCallError; readonly reply: Partial<Reply> }
 
-/** Like `call`, but returns a refusal. */
-export async function tryCall<Verb extends VerbName>(
-  session: RawCallSender,
+/** Like `callHostScriptVerb`, but returns a refusal instead of throwing it. */
+export async function tryHostScriptVerb<Verb extends HostScriptVerbName>(
+  session: RawHostScriptCallSender,
   host: string,
   verb: Verb,
   { args = [], input = [], timeoutMs, overrides }: CallOptions,
-): Promise<CallResult<VerbReply<Verb>>> {
-  const { isFenced, reply, purpose = `run "${verb}"` }: HostVerb = { ...hostVerbs[verb], ...overrides }
+): Promise<CallResult<HostScriptVerbReply<Verb>>> {
+  const { isFenced, reply, purpose = `run "${verb}"` }: HostScriptVerb = { ...hostScriptVerbs[verb], ...overrides }
   const raw = { verb, args: args.map(String), input, timeoutMs, isFenced }
-  const { records, refused } = await session[sendRawCall](host, raw)
-  const decoded = decodeReply(host, refused === null ? reply : allOptional(reply), records) as VerbReply<Verb>
-  return { refusal: refused === null ? null : hostRefusal(host, purpose, refused), reply: decoded }
+  const { records, refused } = await session[sendRawHostScriptCall](host, raw)
+  const decoded = decodeHostScriptReply(
+    host,
+    refused === null ? reply : allOptional(reply),
+    records,
+  ) as HostScriptVerbReply<Verb>
+  return { refusal: refused === null ? null : createHostRefusedCallError(host, purpose, refused), reply: decoded }
 }
 
-function allOptional(reply: ReplyLayout): ReplyLayout {
+function allOptional(reply: HostReplyLayout): HostReplyLayout {
   return Object.fromEntries(
     Object.entries(reply).map(([kind, layout]) => [
       kind,
@@ -58,7 +64,10 @@ function allOptional(reply: ReplyLayout): ReplyLayout {
   )
 }
 
-/** The input line that leaves the whole script on a host, for a systemd unit that outlives the connection. */
-export function scriptLine(): LineFields {
-  return ['script', encodeBase64(hostScript)]
+/**
+ * Returns an input line that makes the host save the whole script, so that a systemd unit can run the script after the
+ * connection has closed.
+ */
+export function hostScriptUploadInputLine(): TabSeparatedFields {
+  return ['script', encodeBase64(fullHostShellScript)]
 }

@@ -1,19 +1,22 @@
-/** The untyped call beneath the client. Only deployment/host/ may import this folder. */
-import type { LineFields, HostScriptResponse } from '../script-call.ts'
+/**
+ * The untyped call to the host script, on which the typed functions in client/ are built. Only deployment/host/ may
+ * import this folder.
+ */
+import type { TabSeparatedFields, HostScriptResponse } from '../script-call.ts'
 
-export interface RawCall {
+export interface RawHostScriptCall {
   readonly verb: string
-  readonly args: LineFields
-  readonly input: readonly LineFields[]
+  readonly args: TabSeparatedFields
+  readonly input: readonly TabSeparatedFields[]
   readonly timeoutMs: number
   /** Puts the run's fencing number before the input. */
   readonly isFenced: boolean
 }
 
-/** A symbol, so that code which holds a session but cannot import this file cannot send a raw call. */
-export const sendRawCall: unique symbol = Symbol('sendRawCall')
+/** The method's key is a symbol, so that only code that may import this file can send a raw call through a session. */
+export const sendRawHostScriptCall: unique symbol = Symbol('sendRawHostScriptCall')
 
-export interface RawCallSender {
+export interface RawHostScriptCallSender {
   /** Throws a FailureError if the connection is lost or the reply is cut off. A refusal is returned. */
-  [sendRawCall](host: string, call: RawCall): Promise<HostScriptResponse>
+  [sendRawHostScriptCall](host: string, call: RawHostScriptCall): Promise<HostScriptResponse>
 }

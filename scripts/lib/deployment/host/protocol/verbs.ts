@@ -1,11 +1,26 @@
-/** Every verb of the host script that the deployer calls, with the records of its reply. A test compares this table with the script. */
+/**
+ * Every command (verb) of the host script that the deployer calls, with the records of its reply. A test compares this
+ * table with the script.
+ */
 import * as fields from './fields.ts'
-import { many, one, optional, type ReplyLayout } from './records.ts'
+import { repeatedRecord, requiredRecord, optionalRecord, type HostReplyLayout } from './records.ts'
 
-const { anyText, bytes, either, encodedText, exitCode, integer, listOf, nullable, oneOf, sha256, trailing, word } =
-  fields
+const {
+  anyTextField,
+  base64BytesField,
+  eitherField,
+  base64TextField,
+  exitCodeField,
+  integerField,
+  commaListField,
+  nullableField,
+  enumField,
+  sha256Field,
+  optionalLastField,
+  nonEmptyField,
+} = fields
 
-export interface HostVerb<Reply extends ReplyLayout = ReplyLayout> {
+export interface HostScriptVerb<Reply extends HostReplyLayout = HostReplyLayout> {
   /** The call carries the run's fencing number, and the host refuses it if a newer run has taken over. */
   readonly isFenced: boolean
   readonly reply: Reply
@@ -13,162 +28,203 @@ export interface HostVerb<Reply extends ReplyLayout = ReplyLayout> {
   readonly purpose?: string
 }
 
-const unfenced = <R extends ReplyLayout>(purpose: string, reply: R): HostVerb<R> => ({
+const unfenced = <R extends HostReplyLayout>(purpose: string, reply: R): HostScriptVerb<R> => ({
   isFenced: false,
   reply,
   purpose,
 })
-const fenced = <R extends ReplyLayout>(reply: R): HostVerb<R> => ({ isFenced: true, reply })
+const fenced = <R extends HostReplyLayout>(reply: R): HostScriptVerb<R> => ({ isFenced: true, reply })
 
-/** A record without fields that confirms success, and one that reports a condition. */
-const done = one({})
-const flag = optional({})
+/** Records without fields. `done` is required and confirms success. `flag` is optional and reports a condition. */
+const done = requiredRecord({})
+const flag = optionalRecord({})
 
-/** The state of a command in a systemd unit of its own: its exit code once it has ended; "broken" if it vanished without one. */
-const jobState = either(oneOf('none', 'running', 'broken'), exitCode)
+/**
+ * The state of a command that runs in its own systemd unit. Once the command has ended, the state is its exit code, or
+ * "broken" if it vanished without one.
+ */
+const jobState = eitherField(enumField('none', 'running', 'broken'), exitCodeField)
 
-/** "pve1:2". */
-const guestCount: fields.FieldDecoder<readonly [node: string, count: number]> = (field) => {
+/** Decodes a node name and its number of guests, such as "pve1:2". */
+const guestCount: fields.ReplyFieldDecoder<readonly [node: string, count: number]> = (field) => {
   const [, node, count] = /^([^:]+):(\d{1,9})$/.exec(field ?? '') ?? []
   return node === undefined ? undefined : [node, Number(count)]
 }
 
-const leaseHolder = optional({ leftSeconds: integer, owner: encodedText, run: encodedText })
-const keyPairs = many({ id: word, hash: either(oneOf('absent'), sha256), publicHalf: trailing(word) })
-const pendingChanges = many({ tool: oneOf('pct', 'qm'), vmid: integer, keys: word })
-const heldUnits = many({ unit: word })
-const adoptedFiles = many({ path: word, savedAt: word })
-const fileContents = many({ path: word, mode: word, owner: word, content: bytes })
-const commandOutputs = many({ name: word, exit: exitCode, stdout: encodedText, stderr: encodedText })
-
-const guests = many({
-  vmid: integer,
-  note: nullable(word),
-  notedName: nullable(word),
-  node: nullable(word),
-  tool: nullable(oneOf('pct', 'qm')),
-  name: nullable(anyText),
-  lock: nullable(anyText),
-  creation: anyText,
+const leaseHolder = optionalRecord({ leftSeconds: integerField, owner: base64TextField, run: base64TextField })
+const keyPairs = repeatedRecord({
+  id: nonEmptyField,
+  hash: eitherField(enumField('absent'), sha256Field),
+  publicHalf: optionalLastField(nonEmptyField),
+})
+const pendingChanges = repeatedRecord({ tool: enumField('pct', 'qm'), vmid: integerField, keys: nonEmptyField })
+const heldUnits = repeatedRecord({ unit: nonEmptyField })
+const adoptedFiles = repeatedRecord({ path: nonEmptyField, savedAt: nonEmptyField })
+const fileContents = repeatedRecord({
+  path: nonEmptyField,
+  mode: nonEmptyField,
+  owner: nonEmptyField,
+  content: base64BytesField,
+})
+const commandOutputs = repeatedRecord({
+  name: nonEmptyField,
+  exit: exitCodeField,
+  stdout: base64TextField,
+  stderr: base64TextField,
 })
 
-/** "said" is the output of all commands in one piece, which the lengths in "ran" divide. */
+const guests = repeatedRecord({
+  vmid: integerField,
+  note: nullableField(nonEmptyField),
+  notedName: nullableField(nonEmptyField),
+  node: nullableField(nonEmptyField),
+  tool: nullableField(enumField('pct', 'qm')),
+  name: nullableField(anyTextField),
+  lock: nullableField(anyTextField),
+  creation: anyTextField,
+})
+
+/**
+ * The record "said" holds the concatenated output of all commands. The "ran" records give the lengths needed to split
+ * that output.
+ */
 const commandResults = {
-  ran: many({ index: integer, exit: exitCode, stdoutBytes: integer, stderrBytes: integer }),
-  said: optional({ output: bytes }),
+  ran: repeatedRecord({
+    index: integerField,
+    exit: exitCodeField,
+    stdoutBytes: integerField,
+    stderrBytes: integerField,
+  }),
+  said: optionalRecord({ output: base64BytesField }),
 }
 
 const haStatus = {
-  ha: one({ state: oneOf('none', 'idle', 'armed', 'disarming', 'disarmed', 'unknown') }),
+  ha: requiredRecord({ state: enumField('none', 'idle', 'armed', 'disarming', 'disarmed', 'unknown') }),
   disarms: flag,
 }
 
 const fileStatus = {
-  managed: many({
-    path: word,
-    mode: word,
-    owner: word,
-    store: word,
-    renderHash: word,
-    intact: oneOf('yes', 'pending', 'edited', 'mode', 'missing'),
+  managed: repeatedRecord({
+    path: nonEmptyField,
+    mode: nonEmptyField,
+    owner: nonEmptyField,
+    store: nonEmptyField,
+    renderHash: nonEmptyField,
+    intact: enumField('yes', 'pending', 'edited', 'mode', 'missing'),
   }),
-  path: many({
-    path: word,
-    content: either(oneOf('absent', 'other'), sha256),
-    mode: trailing(word),
-    owner: trailing(word),
+  path: repeatedRecord({
+    path: nonEmptyField,
+    content: eitherField(enumField('absent', 'other'), sha256Field),
+    mode: optionalLastField(nonEmptyField),
+    owner: optionalLastField(nonEmptyField),
   }),
-  text: many({ path: word, content: bytes }),
-  missing: many({ path: word }),
+  text: repeatedRecord({ path: nonEmptyField, content: base64BytesField }),
+  missing: repeatedRecord({ path: nonEmptyField }),
   'half-installed': flag,
 }
 
 const hostStatus = {
-  root: one({ path: word }),
-  clock: one({ uptimeSeconds: integer, boot: word }),
-  fence: one({ number: integer }),
+  root: requiredRecord({ path: nonEmptyField }),
+  clock: requiredRecord({ uptimeSeconds: integerField, boot: nonEmptyField }),
+  fence: requiredRecord({ number: integerField }),
   lease: leaseHolder,
-  manifest: optional({ json: encodedText }),
-  deployed: { ...optional({ json: word }), endsInText: true as const },
-  failed: optional({ json: encodedText }),
-  generation: many({
-    name: word,
-    state: oneOf('open', 'staged', 'armed', 'prepared', 'confirmed', 'done', 'reverting', 'reverted'),
-    timerSeconds: integer,
+  manifest: optionalRecord({ json: base64TextField }),
+  deployed: { ...optionalRecord({ json: nonEmptyField }), endsInText: true as const },
+  failed: optionalRecord({ json: base64TextField }),
+  generation: repeatedRecord({
+    name: nonEmptyField,
+    state: enumField('open', 'staged', 'armed', 'prepared', 'confirmed', 'done', 'reverting', 'reverted'),
+    timerSeconds: integerField,
   }),
-  trouble: many({ generation: word, problem: encodedText, next: oneOf('again', 'given-up') }),
-  free: one({ kib: integer }),
-  debian: { ...optional({ version: word }), endsInText: true as const },
+  trouble: repeatedRecord({
+    generation: nonEmptyField,
+    problem: base64TextField,
+    next: enumField('again', 'given-up'),
+  }),
+  free: requiredRecord({ kib: integerField }),
+  debian: { ...optionalRecord({ version: nonEmptyField }), endsInText: true as const },
   'interfaces-new': flag,
   'no-systemd': flag,
-  rearm: optional({ step: word, leftSeconds: integer }),
+  rearm: optionalRecord({ step: nonEmptyField, leftSeconds: integerField }),
   held: heldUnits,
-  pve: optional({
-    mount: oneOf('mounted', 'down'),
-    cluster: nullable(sha256),
-    nodes: listOf(anyText),
-    guests: listOf(guestCount),
-    formed: nullable(anyText),
+  pve: optionalRecord({
+    mount: enumField('mounted', 'down'),
+    cluster: nullableField(sha256Field),
+    nodes: commaListField(anyTextField),
+    guests: commaListField(guestCount),
+    formed: nullableField(anyTextField),
     move: jobState,
   }),
-  replaced: many({ path: word }),
+  replaced: repeatedRecord({ path: nonEmptyField }),
   'pve-firewall': flag,
   waits: pendingChanges,
   'task-running': flag,
   'upkeep-open': flag,
-  'kernel-pin': optional({ pinned: nullable(word), failed: nullable(word) }),
-  troubles: optional({ lines: encodedText }),
+  'kernel-pin': optionalRecord({ pinned: nullableField(nonEmptyField), failed: nullableField(nonEmptyField) }),
+  troubles: optionalRecord({ lines: base64TextField }),
   'troubles-unknown': flag,
-  unavailable: many({ name: word }),
-  serial: many({ path: word, number: integer }),
+  unavailable: repeatedRecord({ name: nonEmptyField }),
+  serial: repeatedRecord({ path: nonEmptyField, number: integerField }),
   key: keyPairs,
   guest: guests,
-  'other-repository': many({ path: word }),
+  'other-repository': repeatedRecord({ path: nonEmptyField }),
 }
 
-export const hostVerbs = {
+export const hostScriptVerbs = {
   // Inspection
   inspect: unfenced('be inspected', { ...hostStatus, ...haStatus, ...fileStatus }),
   look: unfenced('be inspected', fileStatus),
   fencing: unfenced('be inspected', haStatus),
   show: unfenced('show files', { live: fileContents, written: fileContents }),
-  sockets: unfenced('list its sockets', { output: commandOutputs, client: one({ connection: nullable(word) }) }),
+  sockets: unfenced('list its sockets', {
+    output: commandOutputs,
+    client: requiredRecord({ connection: nullableField(nonEmptyField) }),
+  }),
   pvefirewall: unfenced('show its firewall', { output: commandOutputs }),
 
-  // The lease and the fence
+  // The deployment lease and the fencing number
   lease: unfenced('grant the lock', {
-    fence: one({ number: integer }),
+    fence: requiredRecord({ number: integerField }),
     held: leaseHolder,
-    pending: optional({ seconds: integer }),
+    pending: optionalRecord({ seconds: integerField }),
   }),
-  fence: unfenced('raise the fencing number', { fence: one({ number: integer }), held: leaseHolder }),
+  fence: unfenced('raise the fencing number', { fence: requiredRecord({ number: integerField }), held: leaseHolder }),
 
   // Commands
   probe: unfenced('run probes', commandResults),
-  ask: unfenced('run a query', { ended: one({ exit: exitCode, stdout: encodedText, stderr: encodedText }) }),
+  ask: unfenced('run a query', {
+    ended: requiredRecord({ exit: exitCodeField, stdout: base64TextField, stderr: base64TextField }),
+  }),
   task: fenced({}),
   tasked: unfenced('report the status of its command', {
     running: flag,
-    ended: optional({ exit: exitCode, output: encodedText }),
+    ended: optionalRecord({ exit: exitCodeField, output: base64TextField }),
   }),
 
   // The phases of a step
-  open: fenced({ folder: one({ path: word }) }),
+  open: fenced({ folder: requiredRecord({ path: nonEmptyField }) }),
   stage: fenced({ staged: done }),
-  validate: unfenced('check the new files', { checked: one({ on: oneOf('real', 'copy') }), ...commandResults }),
+  validate: unfenced('check the new files', {
+    checked: requiredRecord({ on: enumField('real', 'copy') }),
+    ...commandResults,
+  }),
   discard: fenced({ discarded: done }),
-  arm: fenced({ armed: one({ seconds: integer }) }),
+  arm: fenced({ armed: requiredRecord({ seconds: integerField }) }),
   begin: fenced({ begun: done }),
-  activate: fenced({ activated: done, off: many({ vmid: integer }), waits: pendingChanges }),
+  activate: fenced({ activated: done, off: repeatedRecord({ vmid: integerField }), waits: pendingChanges }),
   prepare: fenced({ prepared: done }),
   hold: fenced({ held: done }),
   confirm: fenced({ confirmed: done, kept: adoptedFiles }),
   settle: fenced({ confirmed: done }),
   revert: fenced({
-    reverted: optional({ by: oneOf('deployer', 'already') }),
-    stuck: optional({ problem: encodedText, on: oneOf('files', 'units', 'state'), retrySeconds: integer }),
-    left: many({ path: word }),
-    lost: many({ path: word }),
+    reverted: optionalRecord({ by: enumField('deployer', 'already') }),
+    stuck: optionalRecord({
+      problem: base64TextField,
+      on: enumField('files', 'units', 'state'),
+      retrySeconds: integerField,
+    }),
+    left: repeatedRecord({ path: nonEmptyField }),
+    lost: repeatedRecord({ path: nonEmptyField }),
   }),
 
   // quorate's own state
@@ -176,52 +232,67 @@ export const hostVerbs = {
   prune: fenced({ pruned: done }),
   failed: fenced({ kept: done }),
   keys: fenced({ key: keyPairs }),
-  release: fenced({ state: flag, kept: many({ path: word, was: nullable(word) }), released: flag }),
+  release: fenced({
+    state: flag,
+    kept: repeatedRecord({ path: nonEmptyField, was: nullableField(nonEmptyField) }),
+    released: flag,
+  }),
 
   // Packages
   repository: fenced({}),
   packages: fenced({ begun: done }),
   installing: unfenced('report the status of its package installation', {
-    installing: one({ state: oneOf('running', 'plan', 'install', 'lost'), exit: trailing(exitCode) }),
-    log: optional({ text: encodedText }),
-    plan: optional({ text: encodedText }),
-    room: optional({ neededKib: integer, freeKib: integer }),
-    running: many({ name: word }),
+    installing: requiredRecord({
+      state: enumField('running', 'plan', 'install', 'lost'),
+      exit: optionalLastField(exitCodeField),
+    }),
+    log: optionalRecord({ text: base64TextField }),
+    plan: optionalRecord({ text: base64TextField }),
+    room: optionalRecord({ neededKib: integerField, freeKib: integerField }),
+    running: repeatedRecord({ name: nonEmptyField }),
     held: heldUnits,
   }),
   held: fenced({}),
 
   // Proxmox VE: HA
-  'note-ha': fenced({ noted: one({ seconds: integer }) }),
-  'disarm-ha': fenced({ told: flag, failed: optional({ reason: encodedText }) }),
+  'note-ha': fenced({ noted: requiredRecord({ seconds: integerField }) }),
+  'disarm-ha': fenced({ told: flag, failed: optionalRecord({ reason: base64TextField }) }),
   'arm-ha': fenced({ told: done }),
   'drop-ha': fenced({ dropped: done }),
   'forget-ha': fenced({ dropped: done }),
 
   // Proxmox VE: guests
   make: fenced({ making: done }),
-  made: fenced({ making: one({ state: jobState, output: encodedText }), guest: guests }),
+  made: fenced({ making: requiredRecord({ state: jobState, output: base64TextField }), guest: guests }),
   seen: fenced({ seen: done }),
   stop: fenced({ stopped: done }),
   volumes: unfenced("list the guests' volumes", {
-    volume: many({ node: word, folder: oneOf('lxc', 'qemu-server'), vmid: word, volume: word }),
+    volume: repeatedRecord({
+      node: nonEmptyField,
+      folder: enumField('lxc', 'qemu-server'),
+      vmid: nonEmptyField,
+      volume: nonEmptyField,
+    }),
   }),
 
   // Proxmox VE: the cluster
-  parse: unfenced("run Proxmox VE's parsers", { parsed: flag, complaint: many({ file: word, message: encodedText }) }),
+  parse: unfenced("run Proxmox VE's parsers", {
+    parsed: flag,
+    complaint: repeatedRecord({ file: nonEmptyField, message: base64TextField }),
+  }),
   'cluster-move': fenced({ moving: done }),
-  'cluster-moved': fenced({ move: one({ state: jobState, output: encodedText }) }),
+  'cluster-moved': fenced({ move: requiredRecord({ state: jobState, output: base64TextField }) }),
   'cluster-settled': fenced({}),
   'cluster-restart': fenced({ restarted: done }),
-  'cluster-tell': fenced({ told: one({ exit: exitCode, output: encodedText }) }),
-  'cluster-enter': fenced({ enters: one({ file: word }) }),
-  'cluster-key': fenced({ key: one({ line: encodedText }) }),
+  'cluster-tell': fenced({ told: requiredRecord({ exit: exitCodeField, output: base64TextField }) }),
+  'cluster-enter': fenced({ enters: requiredRecord({ file: nonEmptyField }) }),
+  'cluster-key': fenced({ key: requiredRecord({ line: base64TextField }) }),
   'cluster-let': fenced({}),
   'cluster-known': fenced({}),
   'cluster-save': fenced({}),
   'cluster-leave': fenced({ left: done }),
   'cluster-revoke': fenced({}),
   'cluster-rescue': fenced({ rescued: done }),
-  'cluster-certificates': fenced({ certificates: optional({ archive: bytes }) }),
+  'cluster-certificates': fenced({ certificates: optionalRecord({ archive: base64BytesField }) }),
   'cluster-certify': fenced({}),
 } as const

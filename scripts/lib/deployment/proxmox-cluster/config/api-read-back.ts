@@ -1,30 +1,30 @@
 /** Verifies through the API that Proxmox VE accepts the files that a step has written, before the step is confirmed. */
-import { queryPveApi, apiValueToString, type PveApiRow } from '../pvesh-api.ts'
-import { createCommandRunner, type HostCommandRunner } from '../../host/command-runner.ts'
+import { queryPveApi, pveApiValueToString, type PveApiRow } from '../pvesh-api.ts'
+import { createHostCommandRunner, type HostCommandRunner } from '../../host/command-runner.ts'
 import type { Session } from '../../host/session.ts'
 import { wallClock } from '../../wall-clock.ts'
-import { findBackupLoss, listUnprotectedBackups, type RetentionChange } from './backup-loss.ts'
-import type { PveConfigFileName, ClusterConfigSection } from './config-files.ts'
+import { findBackupsLostToRetention, listUnprotectedBackups, type BackupRetentionChange } from './backup-loss.ts'
+import type { PveConfigFileName, PveConfigFileSection } from './config-files.ts'
 
 /** The checks to run after a file has been written. */
-export interface PveReadBackCheck {
+export interface PveConfigReadBackCheck {
   readonly file: PveConfigFileName
   /** The entries that the API must list. Empty if the node has no real API. */
   readonly names: readonly string[]
-  /** The storages that this run adds. Their backups could not be listed earlier. */
+  /** The storages that this run adds. The backups on them could not be listed before the storages were added. */
   readonly newStorages: readonly NewBackupStorage[]
 }
 
 export interface NewBackupStorage {
-  readonly storage: ClusterConfigSection
+  readonly storage: PveConfigFileSection
   readonly nodes: readonly string[]
-  readonly changes: readonly RetentionChange[]
+  readonly changes: readonly BackupRetentionChange[]
 }
 
 /** The time to allow for one API call on a busy node. */
 const apiCallSeconds = 15
 
-export function estimateReadBackSeconds(checks: readonly PveReadBackCheck[]): number {
+export function estimatePveApiReadBackSeconds(checks: readonly PveConfigReadBackCheck[]): number {
   return checks.reduce((sum, { file, names, newStorages }) => {
     const lists = names.length === 0 ? 0 : file === 'user.cfg' ? 3 : 1
     return sum + apiCallSeconds * (lists + 2 * newStorages.length)
@@ -32,18 +32,18 @@ export function estimateReadBackSeconds(checks: readonly PveReadBackCheck[]): nu
 }
 
 /** Returns a message for each failed check. `now` is in milliseconds. */
-export async function verifyConfigThroughApi(
+export async function verifyConfigThroughPveApi(
   session: Session,
   node: string,
-  { file, names, newStorages }: PveReadBackCheck,
+  { file, names, newStorages }: PveConfigReadBackCheck,
   now: number,
 ) {
-  const commands = createCommandRunner(session, wallClock, () => Promise.resolve())
+  const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
   const failures = names.length === 0 ? [] : findIgnoredEntries(file, names, await listEntries(commands, node, file))
   for (const { storage, nodes, changes } of newStorages) {
     const backups = await listUnprotectedBackups(session, nodes, storage)
     if (typeof backups === 'string') continue
-    const losses = changes.flatMap((change) => findBackupLoss(change, backups, now) ?? [])
+    const losses = changes.flatMap((change) => findBackupsLostToRetention(change, backups, now) ?? [])
     failures.push(...losses.map(({ what, fix, accept }) => `${what} (${fix}, or add --accept-loss ${accept})`))
   }
   return failures
@@ -54,7 +54,7 @@ function findIgnoredEntries(
   names: readonly string[],
   listed: ReadonlyMap<string, PveApiRow>,
 ): string[] {
-  // Members and permissions are skipped, because their users may appear later.
+  // Group members and permissions are not verified, because the users that they refer to may be created later.
   const expected = file === 'user.cfg' ? names.filter((name) => /^(?:group|role|pool) \S+$/.test(name)) : names
   return expected.flatMap((name) => {
     const row = listed.get(name)
@@ -72,7 +72,7 @@ async function listEntries(
 ): Promise<ReadonlyMap<string, PveApiRow>> {
   const list = async (path: string, key: string, prefix = '') =>
     (await queryPveApi(commands, node, path)).map(
-      (row) => [`${prefix}${apiValueToString(row[key]).replace(/^\w+:/, '')}`, row] as const,
+      (row) => [`${prefix}${pveApiValueToString(row[key]).replace(/^\w+:/, '')}`, row] as const,
     )
   const readers: Readonly<Record<PveConfigFileName, () => Promise<readonly (readonly [string, PveApiRow])[]>>> = {
     'datacenter.cfg': async () =>

@@ -4,24 +4,24 @@
  */
 import { FailureError } from '../../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import { parseApiRows, apiValueToString } from '../pvesh-api.ts'
+import { parsePveApiRows, pveApiValueToString } from '../pvesh-api.ts'
 import { requireCommandSuccess } from '../../host/command-runner.ts'
 import type { Session } from '../../host/session.ts'
-import { runPveQuery } from '../run-pve-query.ts'
-import { formatTruncatedList, parseUserCfgRecords, parsePveSectionsById, splitPveList } from './config-files.ts'
-import type { PveConfigFiles, PveConfigChange, PveConfigObjection, ClusterConfigSection } from './config-files.ts'
+import { runReadOnlyPveCommand } from '../run-pve-query.ts'
+import { formatTruncatedList, parseUserCfgRecords, parsePveSectionsById, splitPveListValue } from './config-files.ts'
+import type { PveConfigFiles, PveConfigChange, PveConfigProblem, PveConfigFileSection } from './config-files.ts'
 import {
-  findPrunedBackups,
-  formatRetention,
-  keepsMoreBackups,
-  parseRetention,
-  suggestKeepSetting,
+  predictPrunedBackups,
+  formatBackupRetention,
+  retentionKeepsMoreBackups,
+  parseBackupRetention,
+  suggestBackupKeepSetting,
   type BackupRetention,
 } from './retention.ts'
-import { isStorageOnNode, isSharedStorageSection, parseStorages } from './storages.ts'
+import { isStorageOnNode, isSharedStorageSection, parsePveStorageCfg } from './storages.ts'
 
 /** A guest whose backups on a storage get a new or shorter retention. */
-export interface RetentionChange {
+export interface BackupRetentionChange {
   readonly vmid: string
   readonly storage: string
   readonly job: string
@@ -48,26 +48,31 @@ export interface ExistingBackup {
 }
 
 /** `previousJobs` are the IDs of the jobs that the lab had before this run. */
-export function findRetentionChanges(
+export function findBackupRetentionChanges(
   { before, after, ours }: PveConfigChange,
   previousJobs: readonly string[],
-): readonly RetentionChange[] {
+): readonly BackupRetentionChange[] {
   const labJobs = new Set([...previousJobs, ...(ours['jobs.cfg'] ?? [])])
   const oldJobs = [...parsePveSectionsById(before['jobs.cfg']).values()].filter(({ type }) => type === 'vzdump')
   const jobs = [...parsePveSectionsById(after['jobs.cfg']).values()].filter(({ id }) => ours['jobs.cfg']?.includes(id))
-  const storages = parseStorages(before['storage.cfg'])
+  const storages = parsePveStorageCfg(before['storage.cfg'])
   return jobs.flatMap((job) => {
-    const [storage, retention] = [jobStorage(job), parseRetention(job.get('prune-backups'))]
+    const [storage, retention] = [jobStorage(job), parseBackupRetention(job.get('prune-backups'))]
     const storageRetention = storages.get(storage)?.get('prune-backups')
-    return job.list('vmid').flatMap((vmid): readonly RetentionChange[] => {
+    return job.list('vmid').flatMap((vmid): readonly BackupRetentionChange[] => {
       const covering = oldJobs.filter((old) => jobStorage(old) === storage && coversGuest(old, vmid, before))
       const rules = covering.map(({ id, get }): RetentionRule => {
-        const kept = get('remove') === '0' ? null : parseRetention(get('prune-backups') ?? storageRetention)
+        const kept = get('remove') === '0' ? null : parseBackupRetention(get('prune-backups') ?? storageRetention)
         return { kind: labJobs.has(id) ? 'lab' : 'job', id, retention: kept }
       })
       const labRules = rules.filter(({ kind }) => kind === 'lab')
-      if (labRules.length > 0 && !labRules.some((rule) => keepsMoreBackups(rule.retention, retention))) return []
-      const fallback: RetentionRule = { kind: 'storage', id: storage, retention: parseRetention(storageRetention) }
+      if (labRules.length > 0 && !labRules.some((rule) => retentionKeepsMoreBackups(rule.retention, retention)))
+        return []
+      const fallback: RetentionRule = {
+        kind: 'storage',
+        id: storage,
+        retention: parseBackupRetention(storageRetention),
+      }
       return [
         {
           vmid,
@@ -81,14 +86,14 @@ export function findRetentionChanges(
   })
 }
 
-function jobStorage(job: ClusterConfigSection): string {
+function jobStorage(job: PveConfigFileSection): string {
   return job.get('storage') ?? 'local'
 }
 
-function coversGuest({ get, isSet, list }: ClusterConfigSection, vmid: string, config: PveConfigFiles): boolean {
+function coversGuest({ get, isSet, list }: PveConfigFileSection, vmid: string, config: PveConfigFiles): boolean {
   if (isSet('all')) return !list('exclude').includes(vmid)
   const pools = parseUserCfgRecords(config['user.cfg'], 'pool').filter(([name]) => name === get('pool'))
-  return [...list('vmid'), ...pools.flatMap(([, , members = '']) => splitPveList(members))].includes(vmid)
+  return [...list('vmid'), ...pools.flatMap(([, , members = '']) => splitPveListValue(members))].includes(vmid)
 }
 
 /**
@@ -98,7 +103,7 @@ function coversGuest({ get, isSet, list }: ClusterConfigSection, vmid: string, c
 export async function listUnprotectedBackups(
   session: Session,
   nodes: readonly string[],
-  storage: ClusterConfigSection,
+  storage: PveConfigFileSection,
 ): Promise<readonly ExistingBackup[] | string> {
   const storageNodes = nodes.filter((node) => isStorageOnNode(storage, node))
   try {
@@ -106,16 +111,16 @@ export async function listUnprotectedBackups(
       isSharedStorageSection(storage) ? storageNodes.slice(0, 1) : storageNodes,
       async (node) => {
         const command = ['pvesh', 'get', `/nodes/${node}/storage/${storage.id}/content`, '--content', 'backup']
-        const result = await runPveQuery(session, node, [...command, '--output-format', 'json'])
-        return parseApiRows(node, requireCommandSuccess(node, `listing the backups on ${node}`, result))
+        const result = await runReadOnlyPveCommand(session, node, [...command, '--output-format', 'json'])
+        return parsePveApiRows(node, requireCommandSuccess(node, `listing the backups on ${node}`, result))
       },
     )
     return lists
       .flat()
       .filter((row) => !['1', 'true'].includes(JSON.stringify(row['protected'] ?? 0).replaceAll('"', '')))
       .map((row) => ({
-        vmid: apiValueToString(row['vmid']),
-        volume: apiValueToString(row['volid']),
+        vmid: pveApiValueToString(row['vmid']),
+        volume: pveApiValueToString(row['volid']),
         time: Number(row['ctime']) || 0,
       }))
   } catch (error) {
@@ -128,25 +133,29 @@ export async function listUnprotectedBackups(
  * `backups` are the backups on the affected storage, or null if they are unknown. `now` is in milliseconds. Returns
  * null if no backup is lost.
  */
-export function findBackupLoss(
-  { vmid, storage, job, retention, rules }: RetentionChange,
+export function findBackupsLostToRetention(
+  { vmid, storage, job, retention, rules }: BackupRetentionChange,
   backups: readonly ExistingBackup[] | null,
   now: number,
-): PveConfigObjection | null {
+): PveConfigProblem | null {
   const guestBackups = backups?.filter((backup) => backup.vmid === vmid).toSorted((a, b) => a.time - b.time)
-  const pruned = findPrunedBackups([...(guestBackups ?? []).map(({ time }) => time), Math.floor(now / 1000)], retention)
+  const pruned = predictPrunedBackups(
+    [...(guestBackups ?? []).map(({ time }) => time), Math.floor(now / 1000)],
+    retention,
+  )
   const prunedNextRun = guestBackups?.filter(({ time }) => pruned.includes(time)) ?? []
-  const longer = rules.filter((rule) => keepsMoreBackups(rule.retention, retention))
-  // Another job is always at risk, because it keeps creating backups. Keep-all on a storage is the default, so it does
-  // not suggest that backups exist.
+  const longer = rules.filter((rule) => retentionKeepsMoreBackups(rule.retention, retention))
+  // Backups of a job outside the lab are always at risk, because that job keeps creating them. A storage's keep-all
+  // setting is only the default, so it is no evidence that backups exist.
   const isAtRisk = (rule: RetentionRule) =>
     rule.kind === 'job' ||
     (guestBackups === undefined ? rule.kind === 'lab' || rule.retention !== null : guestBackups.length > 0)
   const isManual = rules[0]?.kind === 'storage' && guestBackups !== undefined && guestBackups.length > 0
   if (prunedNextRun.length === 0 && !isManual && !longer.some(isAtRisk)) return null
-  const keep = longer.length === 0 ? null : suggestKeepSetting([retention, ...longer.map((rule) => rule.retention)])
+  const keep =
+    longer.length === 0 ? null : suggestBackupKeepSetting([retention, ...longer.map((rule) => rule.retention)])
   const what = [
-    `the job ${job} would prune all backups of guest ${vmid} on "${storage}" to ${formatRetention(retention)}`,
+    `the job ${job} would prune all backups of guest ${vmid} on "${storage}" to ${formatBackupRetention(retention)}`,
     ...longer.map(describeRule),
     ...listVolumes('its next run would remove', prunedNextRun),
     ...listVolumes('later runs would remove', guestBackups?.filter((backup) => !prunedNextRun.includes(backup)) ?? []),
@@ -161,7 +170,7 @@ export function findBackupLoss(
 
 function describeRule({ kind, id, retention }: RetentionRule): string {
   const subject = { lab: 'the lab previously had', job: `the job ${id} has`, storage: `the storage has` }[kind]
-  return `${subject} ${formatRetention(retention)}`
+  return `${subject} ${formatBackupRetention(retention)}`
 }
 
 function listVolumes(prefix: string, backups: readonly ExistingBackup[]): readonly string[] {

@@ -1,9 +1,9 @@
 /** Reads and parses the cluster-wide configuration files of Proxmox VE. */
-import { parseConfigEntries } from '../../../bundle/entries/format.ts'
-import { sectionTypeField } from '../../../bundle/entries/merge-entry.ts'
-import { sectionFormat } from '../../../bundle/entries/section-format.ts'
+import { parseSharedConfigFileEntries } from '../../../bundle/entries/format.ts'
+import { pveSectionTypeFieldName } from '../../../bundle/entries/merge-entry.ts'
+import { pveSectionConfigFormat } from '../../../bundle/entries/section-format.ts'
 import type { Session } from '../../host/session.ts'
-import { inspectFiles } from '../../state/inspect.ts'
+import { inspectFilesOnHost } from '../../state/inspect.ts'
 
 export const pveConfigFileNames = [
   'datacenter.cfg',
@@ -31,14 +31,14 @@ export interface PveConfigChange {
 }
 
 /** A problem that stops the run or is reported as a warning. */
-export interface PveConfigObjection {
+export interface PveConfigProblem {
   readonly what: string
   readonly fix: string
-  /** The --accept-loss value that overrides this objection. Absent if it cannot be overridden. */
+  /** The --accept-loss value that overrides this problem. Absent if it cannot be overridden. */
   readonly accept?: string
 }
 
-export interface ClusterConfigSection {
+export interface PveConfigFileSection {
   readonly id: string
   readonly type: string
   readonly text: string
@@ -48,25 +48,25 @@ export interface ClusterConfigSection {
   readonly list: (key: string) => readonly string[]
 }
 
-export function pveConfigFileName(path: string): PveConfigFileName | undefined {
+export function pveConfigFileNameFromPath(path: string): PveConfigFileName | undefined {
   return pveConfigFileNames.find((name) => path === `/etc/pve/${name}`)
 }
 
 export async function readPveConfigFiles(session: Session, node: string): Promise<PveConfigFiles> {
   const paths = pveConfigFileNames.map((name) => `/etc/pve/${name}`)
-  const { texts } = await inspectFiles(node, session, [], paths)
+  const { texts } = await inspectFilesOnHost(node, session, [], paths)
   return Object.fromEntries(pveConfigFileNames.map((name) => [name, texts[`/etc/pve/${name}`] ?? ''])) as PveConfigFiles
 }
 
 /** Returns the sections of a file by ID. */
-export function parsePveSectionsById(text: string): ReadonlyMap<string, ClusterConfigSection> {
-  const all = [...parseConfigEntries(sectionFormat, text)].map(
-    ([id, entry]): readonly [string, ClusterConfigSection] => {
-      const fields = sectionFormat.fields(entry)
+export function parsePveSectionsById(text: string): ReadonlyMap<string, PveConfigFileSection> {
+  const all = [...parseSharedConfigFileEntries(pveSectionConfigFormat, text)].map(
+    ([id, entry]): readonly [string, PveConfigFileSection] => {
+      const fields = pveSectionConfigFormat.fields(entry)
       const get = (key: string) => fields.get(key)
       const isSet = (key: string) => ['', '1'].includes(fields.get(key) ?? '0')
-      const list = (key: string) => splitPveList(fields.get(key) ?? '')
-      return [id, { id, type: get(sectionTypeField) ?? '', text: entry, get, isSet, list }]
+      const list = (key: string) => splitPveListValue(fields.get(key) ?? '')
+      return [id, { id, type: get(pveSectionTypeFieldName) ?? '', text: entry, get, isSet, list }]
     },
   )
   return new Map(all)
@@ -78,7 +78,7 @@ export function parseUserCfgRecords(text: string, kind: string): readonly (reado
   return lines.filter(([first]) => first === kind).map((fields) => fields.slice(1))
 }
 
-export function splitPveList(text: string): readonly string[] {
+export function splitPveListValue(text: string): readonly string[] {
   return text.split(/[,;\s]+/).filter((item) => item !== '')
 }
 

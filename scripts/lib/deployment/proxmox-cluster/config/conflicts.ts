@@ -5,15 +5,15 @@
 import {
   parseUserCfgRecords,
   parsePveSectionsById,
-  splitPveList,
+  splitPveListValue,
   type PveConfigFiles,
   type PveConfigChange,
 } from './config-files.ts'
-import type { PveConfigObjection } from './config-files.ts'
+import type { PveConfigProblem } from './config-files.ts'
 
 type ManagedEntries = PveConfigChange['ours']
 
-export function findPveConfigConflicts(config: PveConfigFiles, ours: ManagedEntries): readonly PveConfigObjection[] {
+export function findPveConfigConflicts(config: PveConfigFiles, ours: ManagedEntries): readonly PveConfigProblem[] {
   return [
     ...findRuleConflicts(config, ours),
     ...findPoolConflicts(config, ours),
@@ -26,7 +26,7 @@ export function findPveConfigConflicts(config: PveConfigFiles, ours: ManagedEntr
 function findRuleConflicts(
   config: PveConfigFiles,
   { 'ha/rules.cfg': ours = [] }: ManagedEntries,
-): readonly PveConfigObjection[] {
+): readonly PveConfigProblem[] {
   const rules = [...parsePveSectionsById(config['ha/rules.cfg']).values()].filter(
     ({ type, isSet }) => type === 'node-affinity' && !isSet('disable'),
   )
@@ -47,9 +47,9 @@ function findRuleConflicts(
 function findPoolConflicts(
   config: PveConfigFiles,
   { 'user.cfg': ours = [] }: ManagedEntries,
-): readonly PveConfigObjection[] {
+): readonly PveConfigProblem[] {
   const members = parseUserCfgRecords(config['user.cfg'], 'pool').flatMap(([pool = '', , vmids = '']) =>
-    splitPveList(vmids).map((vmid) => ({ pool, vmid })),
+    splitPveListValue(vmids).map((vmid) => ({ pool, vmid })),
   )
   return members
     .filter(({ pool, vmid }) => ours.includes(`pool ${pool} ${vmid}`))
@@ -65,7 +65,7 @@ function findPoolConflicts(
 function findDefaultRealmConflicts(
   config: PveConfigFiles,
   { 'domains.cfg': ours = [] }: ManagedEntries,
-): readonly PveConfigObjection[] {
+): readonly PveConfigProblem[] {
   const defaults = [...parsePveSectionsById(config['domains.cfg']).values()].filter(({ isSet }) => isSet('default'))
   const labRealm = defaults.find(({ id }) => ours.includes(id))
   const other = defaults.find(({ id }) => !ours.includes(id))
@@ -80,7 +80,7 @@ function findDefaultRealmConflicts(
 }
 
 /** Proxmox VE 8 refuses to delete an HA group that is in use. */
-function findMissingGroups(config: PveConfigFiles): readonly PveConfigObjection[] {
+function findMissingGroups(config: PveConfigFiles): readonly PveConfigProblem[] {
   const groups = parsePveSectionsById(config['ha/groups.cfg'])
   return [...parsePveSectionsById(config['ha/resources.cfg']).values()].flatMap(({ id, type, get }) => {
     const group = get('group')

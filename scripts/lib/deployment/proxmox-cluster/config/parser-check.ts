@@ -1,25 +1,25 @@
 /** Runs Proxmox VE's own parsers and HA rule checks on the merged files, before any is written. */
 import { truncateOutput } from '../../host/truncate-output.ts'
-import { runBatchedCommands } from '../../host/probe.ts'
+import { runBatchedHostCommands } from '../../host/probe.ts'
 import type { Session } from '../../host/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import {
   pveConfigFileNames,
   type PveConfigChange,
-  type PveConfigObjection,
-  type ClusterConfigSection,
+  type PveConfigProblem,
+  type PveConfigFileSection,
 } from './config-files.ts'
-import { isStorageOnNode, parseStorages, storageLocation } from './storages.ts'
-import { runConfigParsers } from '../../host/client/proxmox-cluster.ts'
+import { isStorageOnNode, parsePveStorageCfg, storageDataLocationKey } from './storages.ts'
+import { runPveConfigParsersOnNode } from '../../host/client/proxmox-cluster.ts'
 
 export interface PveConfigCheckResult {
-  readonly objections: readonly PveConfigObjection[]
+  readonly objections: readonly PveConfigProblem[]
   readonly warnings: readonly string[]
 }
 
 /**
- * These messages are only warnings, because a user may appear later through a realm sync, and the API itself deletes
- * roles and groups without checking permissions that use them.
+ * Parser messages that match this pattern are only warnings. A missing user may appear later through a realm sync. A
+ * missing role or group is normal, because the API itself deletes them without checking the permissions that use them.
  */
 const harmlessMessage = /^user config - ignore invalid (?:group member|acl )/
 
@@ -34,7 +34,7 @@ export async function checkWithPveParsers(
   const { node, before, after } = change
   const changed = pveConfigFileNames.filter((name) => before[name] !== after[name])
   const files = changed.map((name) => ({ name, before: before[name], after: after[name] }))
-  const messages = await runConfigParsers(session, node, { nodes, files })
+  const messages = await runPveConfigParsersOnNode(session, node, { nodes, files })
   if (messages === null) return null
   const complaints = messages.map(({ file, message }) => ({ name: file, message: truncateOutput(message.trim(), 300) }))
   const objections = complaints
@@ -56,17 +56,17 @@ export async function checkStoragePoolsExist(
   change: PveConfigChange,
   nodes: readonly string[],
 ): Promise<PveConfigCheckResult> {
-  const old = parseStorages(change.before['storage.cfg'])
-  const newStorages = [...parseStorages(change.after['storage.cfg']).values()].filter((storage) => {
+  const old = parsePveStorageCfg(change.before['storage.cfg'])
+  const newStorages = [...parsePveStorageCfg(change.after['storage.cfg']).values()].filter((storage) => {
     const previous = old.get(storage.id)
-    return previous === undefined || storageLocation(previous) !== storageLocation(storage)
+    return previous === undefined || storageDataLocationKey(previous) !== storageDataLocationKey(storage)
   })
   const found = await mapConcurrently(newStorages, async (storage) => {
     const command = poolLookupCommand(storage)
     const storageNodes = command === null ? [] : nodes.filter((node) => isStorageOnNode(storage, node))
     const exitCodes = await mapConcurrently(
       storageNodes,
-      async (node) => (await runBatchedCommands(node, session, [command ?? []]))[0]?.exit,
+      async (node) => (await runBatchedHostCommands(node, session, [command ?? []]))[0]?.exit,
     )
     const missingOn = storageNodes.filter((_, index) => exitCodes[index] !== 0)
     const what = `the storage "${storage.id}" uses ${command?.at(-1)}, which "${command?.join(' ')}" does not find on ${missingOn.join(', ')}`
@@ -81,7 +81,7 @@ export async function checkStoragePoolsExist(
   }
 }
 
-function poolLookupCommand({ type, get }: ClusterConfigSection): readonly string[] | null {
+function poolLookupCommand({ type, get }: PveConfigFileSection): readonly string[] | null {
   if (type === 'zfspool') return ['zfs', 'list', '-H', '-o', 'name', get('pool') ?? '']
   if (type === 'lvm') return ['vgs', get('vgname') ?? '']
   return type === 'lvmthin' ? ['lvs', `${get('vgname')}/${get('thinpool')}`] : null

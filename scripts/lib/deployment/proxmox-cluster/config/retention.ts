@@ -11,13 +11,13 @@ type Period = (typeof periods)[number]
 export type BackupRetention = Readonly<Record<Period, number>> | null
 
 /** Parses a prune-backups value such as "keep-daily=7,keep-weekly=4". */
-export function parseRetention(text = ''): BackupRetention {
+export function parseBackupRetention(text = ''): BackupRetention {
   const count = (name: string) => Number(new RegExp(`keep-${name}=(\\d+)`).exec(text)?.[1] ?? 0)
   if (count('all') > 0 || periods.every((period) => count(period) === 0)) return null
   return Object.fromEntries(periods.map((period) => [period, count(period)])) as BackupRetention
 }
 
-export function formatRetention(retention: BackupRetention): string {
+export function formatBackupRetention(retention: BackupRetention): string {
   if (retention === null) return 'keep-all=1'
   return periods.flatMap((period) => (retention[period] === 0 ? [] : [`keep-${period}=${retention[period]}`])).join(',')
 }
@@ -28,7 +28,7 @@ function countDays({ last, hourly, daily }: NonNullable<BackupRetention>): numbe
 }
 
 /** Whether `other` keeps backups that `retention` does not. */
-export function keepsMoreBackups(other: BackupRetention, retention: BackupRetention): boolean {
+export function retentionKeepsMoreBackups(other: BackupRetention, retention: BackupRetention): boolean {
   if (retention === null || other === null) return retention !== null
   const longer = ['weekly', 'monthly', 'yearly'] as const
   return countDays(other) > countDays(retention) || longer.some((period) => other[period] > retention[period])
@@ -38,7 +38,7 @@ export function keepsMoreBackups(other: BackupRetention, retention: BackupRetent
  * Returns a value for the lab's "keep" setting that keeps as much as each given retention. Null if one of them keeps
  * all backups.
  */
-export function suggestKeepSetting(all: readonly BackupRetention[]): string | null {
+export function suggestBackupKeepSetting(all: readonly BackupRetention[]): string | null {
   const limited = all.filter((retention) => retention !== null)
   if (limited.length < all.length) return null
   const maximum = (period: Period) => Math.max(...limited.map((retention) => retention[period]))
@@ -64,7 +64,7 @@ const periodIds: Readonly<Record<Period, (seconds: number) => number | string>> 
 }
 
 /** Takes the times (in seconds) of one guest's unprotected backups, and returns those that pruning removes. */
-export function findPrunedBackups(times: readonly number[], retention: BackupRetention): readonly number[] {
+export function predictPrunedBackups(times: readonly number[], retention: BackupRetention): readonly number[] {
   if (retention === null) return []
   const newestFirst = times.toSorted((a, b) => b - a)
   const marks = new Map<number, 'keep' | 'remove'>()

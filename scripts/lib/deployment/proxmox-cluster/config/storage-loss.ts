@@ -4,10 +4,10 @@ import {
   formatTruncatedList,
   parsePveSectionsById,
   type PveConfigChange,
-  type PveConfigObjection,
-  type ClusterConfigSection,
+  type PveConfigProblem,
+  type PveConfigFileSection,
 } from './config-files.ts'
-import { isStorageOnNode, parseStorages, storageLocation } from './storages.ts'
+import { isStorageOnNode, parsePveStorageCfg, storageDataLocationKey } from './storages.ts'
 import { queryGuestVolumes } from '../../host/client/proxmox-guests.ts'
 
 /** A volume that a guest's configuration, or one of its snapshots, refers to. */
@@ -29,13 +29,13 @@ export async function listGuestVolumes(session: Session, node: string): Promise<
   })
 }
 
-export function findStorageLosses(
+export function findGuestsAndJobsLosingStorage(
   change: PveConfigChange,
   volumes: readonly GuestVolume[],
-): readonly PveConfigObjection[] {
-  const after = parseStorages(change.after['storage.cfg'])
+): readonly PveConfigProblem[] {
+  const after = parsePveStorageCfg(change.after['storage.cfg'])
   const jobs = [...parsePveSectionsById(change.after['jobs.cfg']).values()]
-  return [...parseStorages(change.before['storage.cfg'])].flatMap(([id, old]): readonly PveConfigObjection[] => {
+  return [...parsePveStorageCfg(change.before['storage.cfg'])].flatMap(([id, old]): readonly PveConfigProblem[] => {
     const storage = after.get(id)
     const lost = volumes.flatMap((each) => {
       const why = each.volume.startsWith(`${id}:`) ? cutOffReason(old, storage, each) : null
@@ -60,18 +60,19 @@ export function findStorageLosses(
 const removedReason = 'be removed'
 
 function cutOffReason(
-  old: ClusterConfigSection,
-  storage: ClusterConfigSection | undefined,
+  old: PveConfigFileSection,
+  storage: PveConfigFileSection | undefined,
   { node, content }: GuestVolume,
 ): string | null {
   if (storage === undefined) return removedReason
-  if (storageLocation(storage) !== storageLocation(old)) return `point to ${storageLocation(storage)}`
+  if (storageDataLocationKey(storage) !== storageDataLocationKey(old))
+    return `point to ${storageDataLocationKey(storage)}`
   if (isStorageOnNode(old, node) && !isStorageOnNode(storage, node)) return `no longer be available on ${node}`
   return content !== null && allowsContent(old, content) && !allowsContent(storage, content)
     ? `lose the content type "${content}"`
     : null
 }
 
-function allowsContent({ list }: ClusterConfigSection, content: string): boolean {
+function allowsContent({ list }: PveConfigFileSection, content: string): boolean {
   return list('content').includes(content)
 }

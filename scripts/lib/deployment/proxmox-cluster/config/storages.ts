@@ -1,5 +1,5 @@
 /** Interprets the sections of storage.cfg. Source: pve-storage 9.1.7, Plugin.pm. */
-import { parsePveSectionsById, type ClusterConfigSection } from './config-files.ts'
+import { parsePveSectionsById, type PveConfigFileSection } from './config-files.ts'
 
 const sharedTypes = ['iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'iscsidirect', 'zfs', 'drbd', 'pbs']
 
@@ -7,16 +7,16 @@ const sharedTypes = ['iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'iscsidirect', 'zf
 const locationKeys = ['pool', 'vgname', 'thinpool', 'export', 'share', 'subdir', 'datastore', 'namespace', 'target']
 
 /** Returns the storages by ID. Adds "local" if the file does not define it, as Proxmox VE does. */
-export function parseStorages(text: string): ReadonlyMap<string, ClusterConfigSection> {
+export function parsePveStorageCfg(text: string): ReadonlyMap<string, PveConfigFileSection> {
   const local = 'dir: local\n\tpath /var/lib/vz\n\tcontent images,rootdir,iso,vztmpl,backup,snippets\n'
   return new Map([...parsePveSectionsById(local), ...parsePveSectionsById(text)])
 }
 
-export function isSharedStorageSection({ type, isSet }: ClusterConfigSection): boolean {
+export function isSharedStorageSection({ type, isSet }: PveConfigFileSection): boolean {
   return sharedTypes.includes(type) || isSet('shared')
 }
 
-export function isStorageOnNode({ get, list }: ClusterConfigSection, node: string): boolean {
+export function isStorageOnNode({ get, list }: PveConfigFileSection, node: string): boolean {
   return get('nodes') === undefined || list('nodes').includes(node)
 }
 
@@ -24,7 +24,7 @@ export function isStorageOnNode({ get, list }: ClusterConfigSection, node: strin
  * Returns a string that is equal for two definitions that point to the same data. The path of a network storage is
  * ignored, because it is only the mount point.
  */
-export function storageLocation({ type, get }: ClusterConfigSection): string {
+export function storageDataLocationKey({ type, get }: PveConfigFileSection): string {
   const keys = sharedTypes.includes(type) ? locationKeys : ['path', ...locationKeys]
   return [type, ...keys.flatMap((key) => get(key) ?? [])].join(' ')
 }

@@ -2,18 +2,18 @@
  * Determines whether a commit changes the files on which the previous deployment failed. Such a commit does not have to
  * be named with --at.
  */
-import type { Rendering } from '../../../bundle/rendering.ts'
+import type { LabRendering } from '../../../bundle/rendering.ts'
 import { FailureError } from '../../../failure.ts'
 import type { Clock } from '../../clock.ts'
-import { findLastFailedRun, type FailedRunRecord } from './failed-files.ts'
-import { findFileManifest } from '../../state/bundle-lookup.ts'
+import { findLastFailedDeployment, type FailedDeploymentRecord } from './failed-files.ts'
+import { findBundleFileByPath } from '../../state/bundle-lookup.ts'
 import { abbreviateFileList } from './unfinished-deployment.ts'
-import type { HostConnector } from '../../ssh/remote.ts'
-import { openSession } from '../../host/session.ts'
-import { hostsToInspect, surveyHosts } from '../../state/survey.ts'
-import { mergeSshRoutes } from '../../ssh/routes.ts'
+import type { SshHostConnector } from '../../ssh/remote.ts'
+import { openMultiHostSshSession } from '../../host/session.ts'
+import { hostsToInspect, inspectHostsConcurrently } from '../../state/survey.ts'
+import { mergeOldAndNewSshRoutes } from '../../ssh/routes.ts'
 
-export type FixVerdict =
+export type CommitFixesFailureVerdict =
   /**
    * `commit` is the commit whose deployment failed. `files` are the failed files that have changed since, as
    * "host:path".
@@ -24,18 +24,22 @@ export type FixVerdict =
 
 /** Queries every host of the target and writes nothing. If anything is unknown, the commit does not count as a fix. */
 export async function checkCommitFixesFailure(
-  target: Rendering,
-  connect: () => Promise<HostConnector>,
+  target: LabRendering,
+  connect: () => Promise<SshHostConnector>,
   clock: Clock,
-): Promise<FixVerdict> {
+): Promise<CommitFixesFailureVerdict> {
   try {
-    const session = openSession(await connect(), mergeSshRoutes(target, {}), '-', clock)
+    const session = openMultiHostSshSession(await connect(), mergeOldAndNewSshRoutes(target, {}), '-', clock)
     try {
-      const { facts, unreachable } = await surveyHosts(session, { ...target, hosts: {} }, hostsToInspect(target))
+      const { facts, unreachable } = await inspectHostsConcurrently(
+        session,
+        { ...target, hosts: {} },
+        hostsToInspect(target),
+      )
       const [unreachableHost] = unreachable.keys()
       if (unreachableHost !== undefined)
         return { kind: 'other', why: `${unreachableHost} is unreachable, so its state is unknown` }
-      return compareWithFailedRun(target, findLastFailedRun([...facts.values()]))
+      return compareWithFailedRun(target, findLastFailedDeployment([...facts.values()]))
     } finally {
       session.close()
     }
@@ -45,9 +49,9 @@ export async function checkCommitFixesFailure(
   }
 }
 
-function compareWithFailedRun(target: Rendering, failed: FailedRunRecord | null): FixVerdict {
+function compareWithFailedRun(target: LabRendering, failed: FailedDeploymentRecord | null): CommitFixesFailureVerdict {
   if (failed === null) return { kind: 'other', why: 'the hosts have no record that it was rolled back completely' }
-  const isChanged = (files: FailedRunRecord['steps'][number]) => (name: string) =>
+  const isChanged = (files: FailedDeploymentRecord['steps'][number]) => (name: string) =>
     targetRenderHash(target, name) !== files[name]
   const changed = failed.steps.map((files) => Object.keys(files).filter(isChanged(files)))
   const unchanged = failed.steps
@@ -58,9 +62,9 @@ function compareWithFailedRun(target: Rendering, failed: FailedRunRecord | null)
 }
 
 /** `name` is "host:path". Returns null if the target has no such file. */
-function targetRenderHash({ hosts }: Rendering, name: string): string | null {
+function targetRenderHash({ hosts }: LabRendering, name: string): string | null {
   const end = name.indexOf(':')
   const host = name.slice(0, end)
   const bundle = Object.hasOwn(hosts, host) ? hosts[host] : undefined
-  return bundle === undefined ? null : (findFileManifest(bundle, name.slice(end + 1))?.renderHash ?? null)
+  return bundle === undefined ? null : (findBundleFileByPath(bundle, name.slice(end + 1))?.renderHash ?? null)
 }

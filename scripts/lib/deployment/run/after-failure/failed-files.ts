@@ -4,34 +4,35 @@
  */
 import type { PerHost } from '../../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../../bundle/canonical.ts'
-import { compareRenderings } from '../../../bundle/compare.ts'
-import type { Bundle, Sha256 } from '../../../bundle/rendering.ts'
+import { listRenderedFileChanges } from '../../../bundle/compare.ts'
+import type { HostConfigBundle, Sha256 } from '../../../bundle/rendering.ts'
 import { FailureError } from '../../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { HostFacts } from '../../state/facts.ts'
 import type { DeploymentRun } from '../run.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
-import type { StepResult } from '../../step/step-result.ts'
-import { storeFailedRun } from '../../host/client/host-state.ts'
+import type { RolloutStepResult } from '../../step/step-result.ts'
+import { storeFailedRunOnHost } from '../../host/client/host-state.ts'
 
-export interface FailedRunRecord {
+export interface FailedDeploymentRecord {
   /** The commit that was being deployed. */
   readonly commit: string
-  /** The run's fencing number. Generations of later runs have a higher one. */
+  /** The run's fencing number. Anything that a later run deployed has a higher number. */
   readonly fence: number
   /** For each failed step, the intended renderHash by "host:path", or null for a file that was to be removed. */
   readonly steps: readonly Readonly<Record<string, Sha256 | null>>[]
 }
 
 /**
- * Call this after a complete rollback. Returns the failed files as "host:path". Returns none if a host was not at
- * `deployed` (the last fully deployed state) before the run, or if no host could store the record. The lab must not be
- * assumed consistent then.
+ * Call this after a complete rollback. Returns the failed files as "host:path". Returns an empty list if the lab cannot
+ * be assumed consistent, which is the case if:
+ * - a host was not at `deployed` (the last fully deployed state) before the run, or
+ * - no host could store the record
  */
-export async function recordFailedFiles(
+export async function recordFilesOfFailedSteps(
   { session, progress: { stepResults } }: DeploymentRun,
   state: RolloutState,
-  deployed: PerHost<Bundle>,
+  deployed: PerHost<HostConfigBundle>,
 ): Promise<readonly string[]> {
   const { commit } = state
   const failed = state.rollout.waves.flat().filter(({ id }) => isCausedByFiles(stepResults.get(id)))
@@ -43,7 +44,7 @@ export async function recordFailedFiles(
   const json = `${canonicalJson({ commit, fence: session.fence, steps })}\n`
   const stored = await mapConcurrently([...new Set(changes.flat().map(({ host }) => host))], async (host) => {
     try {
-      await storeFailedRun(session, host, json)
+      await storeFailedRunOnHost(session, host, json)
       return true
     } catch (error) {
       if (error instanceof FailureError) return false
@@ -54,18 +55,20 @@ export async function recordFailedFiles(
 }
 
 /** A step that did not start for another reason, such as an unhealthy group, did not fail because of its files. */
-function isCausedByFiles(result: StepResult | undefined): boolean {
+function isCausedByFiles(result: RolloutStepResult | undefined): boolean {
   return result?.kind === 'undone' || (result?.kind === 'not-started' && result.exit === 3)
 }
 
 /** Compares file contents only, because a rendering does not know the keys generated on the hosts. */
-function wereHostsAtDeployed({ before, facts }: RolloutState, deployed: PerHost<Bundle>): boolean {
+function wereHostsAtDeployed({ before, facts }: RolloutState, deployed: PerHost<HostConfigBundle>): boolean {
   const inspected = Object.fromEntries(Object.entries(deployed).filter(([host]) => facts.has(host)))
-  return compareRenderings({ hosts: before }, { hosts: inspected }).every((change) => change.before === change.after)
+  return listRenderedFileChanges({ hosts: before }, { hosts: inspected }).every(
+    (change) => change.before === change.after,
+  )
 }
 
 /** The record of the last failed run. Returns null if there is none, or if anything has been deployed since. */
-export function findLastFailedRun(facts: readonly HostFacts[]): FailedRunRecord | null {
+export function findLastFailedDeployment(facts: readonly HostFacts[]): FailedDeploymentRecord | null {
   const all = facts.flatMap(({ failed }) => (failed === undefined ? [] : (parseFailedRun(failed) ?? [])))
   const last = all.toSorted((a, b) => b.fence - a.fence)[0]
   const fences = facts.flatMap(({ generations }) =>
@@ -75,9 +78,9 @@ export function findLastFailedRun(facts: readonly HostFacts[]): FailedRunRecord 
 }
 
 /** Returns null for a record that is not in this version's format. */
-function parseFailedRun(json: string): FailedRunRecord | null {
+function parseFailedRun(json: string): FailedDeploymentRecord | null {
   try {
-    const { commit, fence, steps } = JSON.parse(json) as Partial<FailedRunRecord>
+    const { commit, fence, steps } = JSON.parse(json) as Partial<FailedDeploymentRecord>
     const isValid = Array.isArray(steps) && steps.length > 0 && steps.every((files) => Object.keys(files).length > 0)
     return typeof commit === 'string' && typeof fence === 'number' && isValid ? { commit, fence, steps } : null
   } catch {

@@ -1,18 +1,22 @@
 /** Finishes or rolls back what a killed run left on the hosts. Requires the lease and a raised fencing number. */
 import { FailureError } from '../../../failure.ts'
 import { rearmHaAfterKilledRun } from '../../step/proxmox-ha/rearm.ts'
-import { describeInterruptedClusterJobs } from '../../proxmox-cluster/recover-cluster-jobs.ts'
-import type { HostFacts, HostGeneration, GenerationState } from '../../state/facts.ts'
+import { describeInterruptedClusterJoins } from '../../proxmox-cluster/recover-cluster-jobs.ts'
+import type { HostFacts, HostConfigGeneration, ConfigGenerationState } from '../../state/facts.ts'
 import { describeIncompleteRollback } from '../../step/roll-back-step.ts'
-import type { StepContext } from '../../step/context.ts'
-import { stuckRollbackRemedy, describeStuckHost, describeRollbackRetries } from '../../state/stuck-rollback.ts'
+import type { RolloutStepContext } from '../../step/context.ts'
 import {
-  confirmGeneration,
-  discardGeneration,
-  rollBackGeneration,
-  settleGeneration,
+  stuckRollbackRemedy,
+  describeHostWithStuckRollback,
+  describeRollbackRetries,
+} from '../../state/stuck-rollback.ts'
+import {
+  confirmDeployedGeneration,
+  discardStagedGeneration,
+  rollBackHostFileGeneration,
+  finishInterruptedConfirmation,
   type RollbackResult,
-  type GenerationRef,
+  type HostFileGenerationRef,
 } from '../../host/client/generation.ts'
 import type { Session } from '../../host/session.ts'
 
@@ -26,7 +30,10 @@ const recoveryActions = {
 type RecoveryAction = (typeof recoveryActions)[keyof typeof recoveryActions] | 'confirm'
 
 /** Returns whether anything was pending. Throws a FailureError if it cannot be resolved. */
-export async function finishKilledRun(run: StepContext, facts: readonly HostFacts[]): Promise<boolean> {
+export async function recoverFromKilledDeployment(
+  run: RolloutStepContext,
+  facts: readonly HostFacts[],
+): Promise<boolean> {
   const wasDisarmed = await rearmHaAfterKilledRun(run, facts)
   const all = facts.flatMap(({ host, generations }) => generations.map((generation) => ({ host, generation })))
   const unfinished = all.filter(({ generation: { state } }) => state !== 'done' && state !== 'reverted')
@@ -35,7 +42,8 @@ export async function finishKilledRun(run: StepContext, facts: readonly HostFact
     if (state === 'done' || state === 'reverted' || state === 'prepared') continue
     await recoverGeneration(run, host, generation, recoveryActions[state])
   }
-  // Prepared generations come last, because they follow the result on another host, which is final by now.
+  // Changes in the state "prepared" are handled last. They belong to a multi-host step and follow the outcome on
+  // another host, which is final by now.
   for (const { host, generation } of unfinished.filter(({ generation: { state } }) => state === 'prepared')) {
     const others = all
       .filter((entry) => entry.generation.name === generation.name)
@@ -45,11 +53,14 @@ export async function finishKilledRun(run: StepContext, facts: readonly HostFact
   return wasDisarmed || unfinished.length > 0
 }
 
-/** No host is confirmed before all others are prepared, so any host in another state shows how the step ended. */
+/**
+ * In a multi-host step, no host is confirmed until all the others are in the state "prepared". So any host in a
+ * different state shows how the step ended.
+ */
 function decidePreparedGeneration(
   host: string,
-  { name }: HostGeneration,
-  states: readonly GenerationState[],
+  { name }: HostConfigGeneration,
+  states: readonly ConfigGenerationState[],
 ): RecoveryAction {
   if (states.some((state) => state === 'confirmed' || state === 'done')) return 'confirm'
   if (states.some((state) => state !== 'prepared')) return 'revert'
@@ -66,25 +77,25 @@ function decidePreparedGeneration(
 }
 
 /** Describes what a killed run left behind, for a dry run to report. */
-export function describeUnfinishedWork(facts: readonly HostFacts[]): readonly string[] {
+export function describeKilledRunLeftovers(facts: readonly HostFacts[]): readonly string[] {
   const steps = facts.flatMap(({ host, generations, rearm }) => [
     ...(rearm === undefined ? [] : [`${host}: HA is disarmed, and this node will rearm it in ${rearm.leftSeconds} s`]),
     ...generations
       .filter(({ state }) => state !== 'done' && state !== 'reverted')
       .map(({ name, state, trouble }) => `${host}: generation ${name} is ${state}${formatRollbackProblem(trouble)}`),
   ])
-  return [...steps, ...describeInterruptedClusterJobs(facts)]
+  return [...steps, ...describeInterruptedClusterJoins(facts)]
 }
 
-function formatRollbackProblem(trouble: HostGeneration['trouble']): string {
+function formatRollbackProblem(trouble: HostConfigGeneration['trouble']): string {
   if (trouble === undefined) return ''
   return `, but the rollback is stuck: ${trouble.what}${trouble.willRetry ? '' : '; it will not be retried automatically'}`
 }
 
 async function recoverGeneration(
-  { session, report }: StepContext,
+  { session, report }: RolloutStepContext,
   host: string,
-  { name, state }: HostGeneration,
+  { name, state }: HostConfigGeneration,
   action: RecoveryAction,
 ): Promise<void> {
   const result = await runRecoveryAction(session, { host, generation: name }, action)
@@ -94,7 +105,7 @@ async function recoverGeneration(
         code: 'rollback-stuck',
         what: `${host} cannot roll back the changes of an earlier run: ${result.problem}`,
         where: host,
-        now: `${describeStuckHost(result)}; ${describeRollbackRetries(host, result)}`,
+        now: `${describeHostWithStuckRollback(result)}; ${describeRollbackRetries(host, result)}`,
         next: stuckRollbackRemedy(host, result),
       },
       4,
@@ -106,17 +117,17 @@ async function recoverGeneration(
   report({ kind: 'recovered', host, detail })
 }
 
-/** Returns null unless the generation is rolled back. */
+/** Returns the rollback's result, or null if the recovery action is not a rollback. */
 async function runRecoveryAction(
   session: Session,
-  ref: GenerationRef,
+  ref: HostFileGenerationRef,
   action: RecoveryAction,
 ): Promise<RollbackResult | null> {
-  if (action === 'revert') return await rollBackGeneration(session, ref)
+  if (action === 'revert') return await rollBackHostFileGeneration(session, ref)
   // The host may still be busy with the killed run's last call.
   const limit = { timeoutMs: 120_000 }
-  if (action === 'discard') await discardGeneration(session, ref, limit)
-  else if (action === 'confirm') await confirmGeneration(session, ref, limit)
-  else await settleGeneration(session, ref)
+  if (action === 'discard') await discardStagedGeneration(session, ref, limit)
+  else if (action === 'confirm') await confirmDeployedGeneration(session, ref, limit)
+  else await finishInterruptedConfirmation(session, ref)
   return null
 }

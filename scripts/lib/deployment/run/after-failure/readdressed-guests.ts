@@ -2,20 +2,27 @@
  * Retries the rollback of a guest whose services need its old address. That rollback can finish only after the guest's
  * NIC has been rolled back too.
  */
-import { mergeWaveSteps } from '../../../rollout/steps/merge-steps.ts'
+import { mergeSameHostStepsInWave } from '../../../rollout/steps/merge-steps.ts'
 import type { Step } from '../../../rollout/rollout.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
 import { rollBackStepOnHost, type HostRollbackOutcome } from '../../step/roll-back-step.ts'
-import { toRolloutFailure, addConcurrentFailures, type RolloutFailure } from '../exit-code.ts'
+import { stepResultToRolloutFailure, addConcurrentStepFailures, type RolloutFailure } from '../exit-code.ts'
 import type { DeploymentRun } from '../run.ts'
 
 /** Whether the host's rollback is stuck, and the host is a guest that lost an address in one of the `confirmed` steps. */
-export function waitsForOldAddress(confirmed: readonly Step[], host: string, { stuck }: HostRollbackOutcome): boolean {
+export function isRollbackBlockedByGuestIpChange(
+  confirmed: readonly Step[],
+  host: string,
+  { stuck }: HostRollbackOutcome,
+): boolean {
   const changes = confirmed.flatMap(({ readdresses = [] }) => readdresses)
   return stuck !== undefined && changes.some(({ guest, loses }) => guest === host && loses.length > 0)
 }
 
-/** Retries those rollbacks and records the results in the run's progress. Returns the updated failure. */
+/**
+ * Retries the guest rollbacks that were stuck waiting for an old address, and records the results in the run's
+ * progress. Returns the updated failure.
+ */
 export async function retryStuckGuestRollbacks(
   run: DeploymentRun,
   state: RolloutState,
@@ -24,13 +31,13 @@ export async function retryStuckGuestRollbacks(
 ): Promise<RolloutFailure> {
   const { stepResults } = run.progress
   let hasRetried = false
-  const steps = state.rollout.waves.flatMap(mergeWaveSteps)
+  const steps = state.rollout.waves.flatMap(mergeSameHostStepsInWave)
   for (const { id, ids } of steps) {
     const result = stepResults.get(id)
     if (result?.kind !== 'undone') continue
     const hosts = { ...result.hosts }
     for (const [host, reverted] of Object.entries(hosts)) {
-      if (!waitsForOldAddress(confirmed, host, reverted)) continue
+      if (!isRollbackBlockedByGuestIpChange(confirmed, host, reverted)) continue
       hosts[host] = await rollBackStepOnHost(run, { host, generation: reverted.stuck ?? '' }, run.clock.now())
       hasRetried = true
     }
@@ -39,5 +46,5 @@ export async function retryStuckGuestRollbacks(
   const step = steps.find(({ id }) => id === failed.step)
   const result = stepResults.get(step?.id ?? 0)
   if (!hasRetried || step === undefined || result === undefined) return failed
-  return addConcurrentFailures(toRolloutFailure(step, result), state, run.progress)
+  return addConcurrentStepFailures(stepResultToRolloutFailure(step, result), state, run.progress)
 }

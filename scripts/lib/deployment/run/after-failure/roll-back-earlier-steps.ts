@@ -2,48 +2,48 @@
  * Rolls back the confirmed steps of a failed rollout. The rollback is an ordinary rollout of its own, with planning,
  * gates, rollback timers and probes.
  */
-import { compareRenderings } from '../../../bundle/compare.ts'
-import type { Bundle, Rendering } from '../../../bundle/rendering.ts'
+import { listRenderedFileChanges } from '../../../bundle/compare.ts'
+import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
 import { planRollout } from '../../../rollout/plan.ts'
-import { mergeWaveSteps } from '../../../rollout/steps/merge-steps.ts'
+import { mergeSameHostStepsInWave } from '../../../rollout/steps/merge-steps.ts'
 import { listIrreversibleChanges } from '../../../rollout/steps/rollback.ts'
 import type { Rollout, Step } from '../../../rollout/rollout.ts'
-import { appendStatus, escalateToManualCheck, type RolloutFailure } from '../exit-code.ts'
-import { retryStuckGuestRollbacks, waitsForOldAddress } from './readdressed-guests.ts'
+import { appendStatusToFailureMessage, markFailureAsNeedingAdminCheck, type RolloutFailure } from '../exit-code.ts'
+import { retryStuckGuestRollbacks, isRollbackBlockedByGuestIpChange } from './readdressed-guests.ts'
 import { executeRollout } from '../waves.ts'
-import { intermediateBundle } from '../../state/deployed-rendering.ts'
-import type { LockedRun, RunProgress, DeploymentRun } from '../run.ts'
+import { buildMidRolloutHostBundle } from '../../state/deployed-rendering.ts'
+import type { LockedDeploymentRun, DeploymentRunProgress, DeploymentRun } from '../run.ts'
 import { overwrittenUnmanagedFiles } from '../../state/overwritten-files.ts'
-import { buildCurrentGroupViews } from '../../step/job.ts'
-import { withAssumedParts } from '../../state/assumed-state.ts'
-import { waitForHealthAndSoak, type HealthFailure } from '../../step/soak.ts'
-import type { GenerationState } from '../../state/facts.ts'
-import { surveyHosts } from '../../state/survey.ts'
+import { buildMidRolloutGroupViews } from '../../step/job.ts'
+import { addAssumedServiceParts } from '../../state/assumed-state.ts'
+import { waitUntilGroupsStayHealthy, type GroupHealthCheckFailure } from '../../step/soak.ts'
+import type { ConfigGenerationState } from '../../state/facts.ts'
+import { inspectHostsConcurrently } from '../../state/survey.ts'
 import { discardStagedFiles } from '../../step/files/stage-step.ts'
-import { withStepConfirmed, changedPartsByHost, type RolloutState } from '../../step/rollout-state.ts'
-import type { StepResult } from '../../step/step-result.ts'
-import type { RunFailure } from '../../outcome.ts'
+import { markRolloutStepConfirmed, changedServicePartsByHost, type RolloutState } from '../../step/rollout-state.ts'
+import type { RolloutStepResult } from '../../step/step-result.ts'
+import type { RunFailureWithExitCode } from '../../outcome.ts'
 
 /** Returns exit code 3 if everything is as before, or 4 if changes remain that an administrator must check. */
 export async function rollBackConfirmedSteps(
-  run: LockedRun,
+  run: LockedDeploymentRun,
   state: RolloutState,
   failed: RolloutFailure,
-): Promise<RunFailure> {
+): Promise<RunFailureWithExitCode> {
   const { progress } = run
   const confirmed = state.rollout.waves.flat().filter(({ id }) => progress.stepResults.get(id)?.kind === 'confirmed')
   const { ending } = failed
   if (confirmed.length === 0)
     return failed.hold === undefined
-      ? appendStatus(ending, 'nothing else was changed')
-      : escalateToManualCheck(ending, failed.hold)
+      ? appendStatusToFailureMessage(ending, 'nothing else was changed')
+      : markFailureAsNeedingAdminCheck(ending, failed.hold)
   const isOne = confirmed.length === 1
   const steps = `${isOne ? 'step' : 'steps'} ${confirmed.map(({ id }) => id).join(', ')}`
   const stay = `${steps} ${isOne ? 'remains' : 'remain'} applied`
-  if (failed.hold !== undefined) return escalateToManualCheck(ending, `${stay}: ${failed.hold}`)
-  if (run.keep) return escalateToManualCheck(ending, `${stay} (--keep)`)
+  if (failed.hold !== undefined) return markFailureAsNeedingAdminCheck(ending, `${stay}: ${failed.hold}`)
+  if (run.keep) return markFailureAsNeedingAdminCheck(ending, `${stay} (--keep)`)
   if ([...progress.stepResults.values()].some((result) => mayStillBeApplied(result, confirmed))) {
-    return escalateToManualCheck(
+    return markFailureAsNeedingAdminCheck(
       ending,
       `${stay}: nothing else is changed until the failed step is known to be rolled back`,
     )
@@ -53,15 +53,15 @@ export async function rollBackConfirmedSteps(
   const unmanaged = overwrittenUnmanagedFiles(state.facts, state.target.hosts, confirmed)
   if (unmanaged.length > 0) {
     const reason = `unmanaged files were replaced (${unmanaged.join(', ')}); the originals are saved in /var/lib/quorate/adopted on each host`
-    return escalateToManualCheck(ending, `${stay}: ${reason}`)
+    return markFailureAsNeedingAdminCheck(ending, `${stay}: ${reason}`)
   }
   const healthProblem = await waitForHealthyGroups(run, state, confirmed)
   if (healthProblem !== null)
-    return escalateToManualCheck(ending, `${stay}: a rollback is not safe (${healthProblem.why})`)
+    return markFailureAsNeedingAdminCheck(ending, `${stay}: a rollback is not safe (${healthProblem.why})`)
   run.report({ kind: 'waiting', detail: `all groups are healthy; rolling back ${steps}` })
   const rollback = await planRollback(run, state, confirmed)
-  if (typeof rollback === 'string') return escalateToManualCheck(ending, `${stay}: ${rollback}`)
-  const ends: RunProgress['stepResults'] = new Map()
+  if (typeof rollback === 'string') return markFailureAsNeedingAdminCheck(ending, `${stay}: ${rollback}`)
+  const ends: DeploymentRunProgress['stepResults'] = new Map()
   const rollbackFailure = await executeRollout({ ...run, progress: { ...progress, stepResults: ends } }, rollback)
   const stuck = confirmed.filter((step) => !isFullyRolledBack(step, rollback, ends))
   for (const step of confirmed) {
@@ -73,31 +73,32 @@ export async function rollBackConfirmedSteps(
     const except = irreversible.length === 0 ? '' : `, except for ${irreversible.join('; ')}`
     const last = await retryStuckGuestRollbacks(run, state, confirmed, failed)
     if ([...progress.stepResults.values()].some((result) => mayStillBeApplied(result)))
-      return escalateToManualCheck(last.ending, `${steps} ${isOne ? 'was' : 'were'} rolled back`)
-    return appendStatus(
+      return markFailureAsNeedingAdminCheck(last.ending, `${steps} ${isOne ? 'was' : 'were'} rolled back`)
+    return appendStatusToFailureMessage(
       last.ending,
       `${steps} ${isOne ? 'was' : 'were'} rolled back, so all hosts are in their previous state${except}`,
     )
   }
   if (rollbackFailure === null)
-    return escalateToManualCheck(
+    return markFailureAsNeedingAdminCheck(
       ending,
       `of ${steps}, ${stuck.map(({ id }) => id).join(', ')} could not be rolled back completely`,
     )
   const { what, now, next } = rollbackFailure.ending.failure
   const reason = `the rollback failed: ${what} (${now})`
   const both = { ...ending, failure: { ...ending.failure, next: `${next}; ${ending.failure.next}` } }
-  return escalateToManualCheck(rollbackFailure.hold === undefined ? ending : both, reason)
+  return markFailureAsNeedingAdminCheck(rollbackFailure.hold === undefined ? ending : both, reason)
 }
 
 /**
- * Whether a host may still have the step's changes. A guest that only waits for the rollback of one of the `confirmed`
- * steps does not count.
+ * Whether a host may still have the step's changes. A guest does not count if its rollback is only waiting for one of
+ * the `confirmed` steps to be rolled back.
  */
-function mayStillBeApplied(result: StepResult, confirmed: readonly Step[] = []): boolean {
+function mayStillBeApplied(result: RolloutStepResult, confirmed: readonly Step[] = []): boolean {
   if (result.kind !== 'undone') return false
   return Object.entries(result.hosts).some(
-    ([host, hostResult]) => hostResult.state !== 'reverted' && !waitsForOldAddress(confirmed, host, hostResult),
+    ([host, hostResult]) =>
+      hostResult.state !== 'reverted' && !isRollbackBlockedByGuestIpChange(confirmed, host, hostResult),
   )
 }
 
@@ -109,15 +110,18 @@ function waitForHealthyGroups(
   run: DeploymentRun,
   state: RolloutState,
   confirmed: readonly Step[],
-): Promise<HealthFailure | null> {
+): Promise<GroupHealthCheckFailure | null> {
   const ids = [...new Set(state.rollout.waves.flat().flatMap(({ gate }) => gate))]
   const missing = confirmed.flatMap((step) => step.missing)
-  const groups = buildCurrentGroupViews(stateAfterSteps(state, confirmed), ids, () => missing)
-  return waitForHealthAndSoak(run, { groups, lost: state.lost, until: run.clock.now() + 120_000 })
+  const groups = buildMidRolloutGroupViews(stateAfterSteps(state, confirmed), ids, () => missing)
+  return waitUntilGroupsStayHealthy(run, { groups, lost: state.lost, until: run.clock.now() + 120_000 })
 }
 
 function stateAfterSteps(state: RolloutState, steps: readonly Step[]): RolloutState {
-  return steps.reduce((current, { writes, part }) => withStepConfirmed(current, { writes, parts: [part] }), state)
+  return steps.reduce(
+    (current, { writes, part }) => markRolloutStepConfirmed(current, { writes, parts: [part] }),
+    state,
+  )
 }
 
 async function planRollback(
@@ -125,10 +129,15 @@ async function planRollback(
   state: RolloutState,
   confirmed: readonly Step[],
 ): Promise<RolloutState | string> {
-  const changed = changedPartsByHost(state.rollout)
+  const changed = changedServicePartsByHost(state.rollout)
   const { done } = stateAfterSteps(state, confirmed)
   const current = mapBundles(state, (host, target) =>
-    intermediateBundle(state.before[host] ?? null, target, changed.get(host) ?? new Set(), done.get(host) ?? new Set()),
+    buildMidRolloutHostBundle(
+      state.before[host] ?? null,
+      target,
+      changed.get(host) ?? new Set(),
+      done.get(host) ?? new Set(),
+    ),
   )
   const before = mapBundles(
     state,
@@ -139,9 +148,10 @@ async function planRollback(
       writes.flatMap(({ host, changes }) => changes.map(({ path }) => `${host}:${path}`)),
     ),
   )
-  const changes = compareRenderings(current, before).filter(({ host, path }) => touched.has(`${host}:${path}`))
+  const changes = listRenderedFileChanges(current, before).filter(({ host, path }) => touched.has(`${host}:${path}`))
   const lost = [...state.lost]
-  const withAssumedState = (rendering: Rendering) => withAssumedParts(rendering, state.target, state.running, lost)
+  const withAssumedState = (rendering: LabRendering) =>
+    addAssumedServiceParts(rendering, state.target, state.running, lost)
   const { renderers, last, acceptOutage, postponeRestarts = false } = run
   const result = planRollout(withAssumedState(current), withAssumedState(before), changes, renderers, {
     last,
@@ -151,8 +161,10 @@ async function planRollback(
   })
   if (result.kind === 'refused')
     return `there is no safe order for a rollback (${result.refusals.map(({ why: reason }) => reason).join('; ')})`
-  const { facts } = await surveyHosts(run.session, { ...state.target, hosts: current.hosts }, [...state.facts.keys()])
-  // Discards prestaged files that could not be removed earlier because their host was unreachable.
+  const { facts } = await inspectHostsConcurrently(run.session, { ...state.target, hosts: current.hosts }, [
+    ...state.facts.keys(),
+  ])
+  // Discards files that were uploaded in advance and could not be removed earlier, because their host was unreachable.
   const leftovers = [...facts.values()].flatMap(({ host, generations }) =>
     generations.flatMap((each) => (isOnlyStaged(each.state) ? [{ host, generation: each.name }] : [])),
   )
@@ -177,19 +189,25 @@ async function planRollback(
   }
 }
 
-function mapBundles(state: RolloutState, transform: (host: string, target: Bundle) => Bundle): Rendering {
+function mapBundles(
+  state: RolloutState,
+  transform: (host: string, target: HostConfigBundle) => HostConfigBundle,
+): LabRendering {
   const hosts = Object.entries(state.target.hosts).map(([host, target]) => [host, transform(host, target)] as const)
   return { ...state.target, hosts: Object.fromEntries(hosts) }
 }
 
-function isOnlyStaged(state: GenerationState): boolean {
+function isOnlyStaged(state: ConfigGenerationState): boolean {
   return state === 'open' || state === 'staged'
 }
 
 /** The location on the host of each file version that a confirmed step replaced, by "host:path". */
-function locatePreviousFiles({ waves }: Rollout, ends: RunProgress['stepResults']): ReadonlyMap<string, string> {
+function locatePreviousFiles(
+  { waves }: Rollout,
+  ends: DeploymentRunProgress['stepResults'],
+): ReadonlyMap<string, string> {
   return new Map(
-    waves.flatMap(mergeWaveSteps).flatMap(({ id, writes }) => {
+    waves.flatMap(mergeSameHostStepsInWave).flatMap(({ id, writes }) => {
       const result = ends.get(id)
       if (result?.kind !== 'confirmed') return []
       return writes.flatMap(({ host, changes }) =>
@@ -203,7 +221,7 @@ function locatePreviousFiles({ waves }: Rollout, ends: RunProgress['stepResults'
 function isFullyRolledBack(
   step: Step,
   { rollout }: Pick<RolloutState, 'rollout'>,
-  ends: RunProgress['stepResults'],
+  ends: DeploymentRunProgress['stepResults'],
 ): boolean {
   const done = new Set(listChangedFiles(rollout.waves.flat().filter(({ id }) => ends.get(id)?.kind === 'confirmed')))
   return listChangedFiles([step]).every((file) => done.has(file))
@@ -213,9 +231,9 @@ function isFullyRolledBack(
 function mayBePartlyRolledBack(
   step: Step,
   { rollout }: Pick<RolloutState, 'rollout'>,
-  ends: RunProgress['stepResults'],
+  ends: DeploymentRunProgress['stepResults'],
 ): boolean {
-  const mayHaveRun = (result: StepResult | undefined) =>
+  const mayHaveRun = (result: RolloutStepResult | undefined) =>
     result !== undefined && (result.kind === 'confirmed' || mayStillBeApplied(result))
   const maybe = new Set(listChangedFiles(rollout.waves.flat().filter(({ id }) => mayHaveRun(ends.get(id)))))
   return listChangedFiles([step]).some((file) => maybe.has(file))

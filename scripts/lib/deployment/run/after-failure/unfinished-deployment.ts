@@ -1,7 +1,7 @@
 /** Decides whether a deployment may start while the previous one is unfinished. */
-import { unfinishedRef, type GitRepository } from '../../../bundle/revisions/git.ts'
+import { unfinishedDeploymentGitRef, type GitRepository } from '../../../bundle/revisions/git.ts'
 import type { CommitsSinceDeployment } from '../../../bundle/revisions/since-deployed.ts'
-import { type Failure, nothingChanged } from '../../../failure.ts'
+import { type Failure, nothingChangedMessage } from '../../../failure.ts'
 import type { UnfinishedDeployment, DeployOutcome } from '../../outcome.ts'
 
 /**
@@ -9,7 +9,7 @@ import type { UnfinishedDeployment, DeployOutcome } from '../../outcome.ts'
  * be retried. A commit identical to the deployed one, such as a revert, is also allowed, because it includes no other
  * changes.
  */
-export async function findDeploymentHold(
+export async function findBlockingUnfinishedDeployment(
   git: GitRepository,
   commit: string,
   unfinished: string | null,
@@ -24,7 +24,7 @@ export async function findDeploymentHold(
 /**
  * The outcome of a deployment that was blocked. `reason` is a sentence on why the commit is not deployed automatically.
  */
-export function buildHeldOutcome(
+export function buildBlockedDeploymentOutcome(
   lab: string,
   commit: string,
   held: UnfinishedDeployment,
@@ -49,7 +49,7 @@ export function wasRunRolledBack({ exit, steps }: Pick<DeployOutcome, 'exit' | '
 }
 
 /** If the run left the deployment unfinished, adds a hint on how to deploy the next commit. */
-export function addNextCommitHint(outcome: DeployOutcome): DeployOutcome {
+export function addHintToDeployNextCommit(outcome: DeployOutcome): DeployOutcome {
   const { failure, failedFiles = [] } = outcome
   if (failure === null || !isLeftUnfinished(outcome)) return outcome
   const next = failedFiles.length === 0 ? 'to deploy another commit, specify it with --at' : fixCommitHint(failedFiles)
@@ -57,11 +57,11 @@ export function addNextCommitHint(outcome: DeployOutcome): DeployOutcome {
 }
 
 /**
- * Records after a run whether another commit may be deployed automatically, and returns a message about it.
+ * After a run, records whether another commit may be deployed automatically, and returns a message that says so.
  * `isFullyDeployed` is true if all hosts are at the commit. `previous` is the commit that was unfinished before the
- * run, and remains so if this run started no step.
+ * run. That commit stays unfinished if this run started no step.
  */
-export async function updateUnfinishedRef(
+export async function updateUnfinishedDeployGitRef(
   git: GitRepository,
   outcome: DeployOutcome,
   isFullyDeployed: boolean,
@@ -69,11 +69,13 @@ export async function updateUnfinishedRef(
 ): Promise<string> {
   if (isFullyDeployed) {
     await git.setUnfinished(null)
-    return previous === null ? '' : `${unfinishedRef} was deleted (to share this: git push origin :${unfinishedRef})\n`
+    return previous === null
+      ? ''
+      : `${unfinishedDeploymentGitRef} was deleted (to share this: git push origin :${unfinishedDeploymentGitRef})\n`
   }
   if (isLeftUnfinished(outcome)) {
     const exception = outcome.failedFiles === undefined ? '' : ' or changes the files that failed'
-    return `${unfinishedRef} is at ${shortHash(outcome.commit ?? '')}, so no other commit is deployed unless it is specified with --at${exception} (to share this: git push --force origin ${unfinishedRef})\n`
+    return `${unfinishedDeploymentGitRef} is at ${shortHash(outcome.commit ?? '')}, so no other commit is deployed unless it is specified with --at${exception} (to share this: git push --force origin ${unfinishedDeploymentGitRef})\n`
   }
   await git.setUnfinished(previous)
   return ''
@@ -113,8 +115,8 @@ function buildHoldFailure(
   return {
     code: 'deployment-held',
     what: `the deployment of ${shortHash(unfinished)} did not finish on all hosts, and ${reason}; this deployment would include ${includedCommits}`,
-    where: unfinishedRef,
-    now: nothingChanged,
+    where: unfinishedDeploymentGitRef,
+    now: nothingChangedMessage,
     next: `find out what happened, then continue with "quorate deploy --apply --at ${shortHash(commit)}"${rollbackHint}; "quorate status" shows each host's commit`,
   }
 }

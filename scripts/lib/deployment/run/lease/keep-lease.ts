@@ -1,11 +1,11 @@
 /** Renews the lease while a run is active. The lease is short, so that a killed run does not block others for long. */
 import { FailureError, type Failure } from '../../../failure.ts'
 import type { Clock } from '../../clock.ts'
-import { releaseLease, majorityCount, renewLease } from './lease.ts'
-import type { LeaseHolder } from '../../host/client/lease.ts'
+import { releaseDeployLeaseOnNodes, majorityCount, renewDeployLeaseOnNodes } from './lease.ts'
+import type { DeployLeaseHolder } from '../../host/client/lease.ts'
 import type { Session } from '../../host/session.ts'
 
-export interface LeaseKeeper {
+export interface DeployLeaseRenewer {
   /**
    * Verifies before a step that this run still holds the lease. Throws a FailureError with exit 5 if another run holds
    * it, or exit 4 if too few nodes respond.
@@ -21,13 +21,13 @@ const maxStepSeconds = 900
 const minRenewalIntervalSeconds = 5
 
 /** `leaseHosts` are the nodes that granted the lease. A majority of `nodeCount` must renew it before each step. */
-export function keepLeaseAlive(
+export function keepDeployLeaseAlive(
   session: Session,
   clock: Clock,
   leaseHosts: readonly string[],
   nodeCount: number,
-  holder: LeaseHolder,
-): LeaseKeeper {
+  holder: DeployLeaseHolder,
+): DeployLeaseRenewer {
   const intervalMs = Math.max(minRenewalIntervalSeconds, holder.seconds / 3) * 1000
   let renewedAt = clock.now()
   let lastStepAt = clock.now()
@@ -39,7 +39,7 @@ export function keepLeaseAlive(
 
   const needed = nodeCount === 0 ? 0 : majorityCount(nodeCount)
   const renew = () => {
-    const { answered, over } = renewLease(session, leaseHosts, holder, needed)
+    const { answered, over } = renewDeployLeaseOnNodes(session, leaseHosts, holder, needed)
     inFlight = Promise.all([inFlight, over])
     return answered
   }
@@ -78,7 +78,7 @@ export function keepLeaseAlive(
       cancel()
       // Waits for pending renewals, because one that arrives after the release would take the lease again.
       await inFlight
-      await releaseLease(session, leaseHosts, holder)
+      await releaseDeployLeaseOnNodes(session, leaseHosts, holder)
     },
   }
 }

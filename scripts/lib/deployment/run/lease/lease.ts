@@ -1,20 +1,20 @@
 /** Allows one deployment at a time, using a lease on a majority of the nodes and a fencing number on every host. */
 import pLimit from 'p-limit'
-import { runRefusedError, FailureError } from '../../../failure.ts'
+import { createRunRefusedError, FailureError } from '../../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { Session } from '../../host/session.ts'
 import { maxConcurrentHosts } from '../../state/survey.ts'
 import {
-  dropHostLease,
-  raiseHostFence,
-  renewHostLease,
-  takeHostLease,
-  type LeaseDenial,
-  type LeaseHolder,
+  dropDeployLeaseOnHost,
+  tryRaiseFencingTokenOnHost,
+  renewDeployLeaseOnHost,
+  takeDeployLeaseOnHost,
+  type DeployLeaseDenial,
+  type DeployLeaseHolder,
 } from '../../host/client/lease.ts'
-import { HostRefusal } from '../../host/host-refusal.ts'
+import { HostRefusedCallError } from '../../host/host-refusal.ts'
 
-export type LeaseAttempt =
+export type DeployLeaseAttemptResult =
   | { readonly kind: 'held'; readonly hosts: readonly string[]; readonly fence: number }
   /** A killed run's rollback timer can still fire on this host. */
   | { readonly kind: 'wait'; readonly host: string; readonly seconds: number }
@@ -25,20 +25,20 @@ export type LeaseAttempt =
  * any node has seen. Throws a FailureError with exit 5 if another run holds the lease, or exit 4 if too few nodes
  * respond.
  */
-export async function takeLease(
+export async function takeDeployLeaseOnMajority(
   session: Session,
   nodes: readonly string[],
-  holder: LeaseHolder,
-): Promise<LeaseAttempt> {
+  holder: DeployLeaseHolder,
+): Promise<DeployLeaseAttemptResult> {
   const sorted = nodes.toSorted()
   const needed = majorityCount(sorted.length)
   const held: string[] = []
   const unreachable: string[] = []
-  const refusals: { readonly node: string; readonly denial: LeaseDenial }[] = []
+  const refusals: { readonly node: string; readonly denial: DeployLeaseDenial }[] = []
   let fence = 0
   const take = async (node: string): Promise<void> => {
     if (refusals.length > 0) return
-    const response = await takeHostLease(session, node, holder).catch((error: unknown) => {
+    const response = await takeDeployLeaseOnHost(session, node, holder).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
       unreachable.push(`${node}: ${error.failure.what}`)
       return null
@@ -55,13 +55,13 @@ export async function takeLease(
   const [refused] = refusals
   if (refused !== undefined) {
     const { node, denial } = refused
-    await releaseLease(session, held, holder)
+    await releaseDeployLeaseOnNodes(session, held, holder)
     if (denial.kind === 'timer-pending') return { kind: 'wait', host: node, seconds: denial.seconds }
     throw denialError(node, denial)
   }
   if (held.length >= needed) return { kind: 'held', hosts: held.toSorted(), fence: fence + 1 }
-  await releaseLease(session, held, holder)
-  throw runRefusedError(
+  await releaseDeployLeaseOnNodes(session, held, holder)
+  throw createRunRefusedError(
     'lease-no-majority',
     `the lock was acquired on only ${held.length} of ${sorted.length} nodes, but ${needed} are needed (${unreachable.join('; ')})`,
     'lock',
@@ -73,17 +73,17 @@ export async function takeLease(
  * Raises a host's fencing number, so that it rejects any further calls from earlier runs. Throws a FailureError (exit
  * 5) if another run holds the host's lease.
  */
-export async function raiseFencingNumber(
+export async function fenceOutOlderDeployRuns(
   session: Session,
   host: string,
   fence: number,
-  holder: LeaseHolder,
+  holder: DeployLeaseHolder,
 ): Promise<void> {
-  const denial = await raiseHostFence(session, host, { fence, token: holder.token })
+  const denial = await tryRaiseFencingTokenOnHost(session, host, { fence, token: holder.token })
   if (denial !== null) throw denialError(host, denial)
 }
 
-export interface LeaseRenewal {
+export interface PendingDeployLeaseRenewal {
   /**
    * The number of nodes that renewed the lease. Resolves as soon as `needed` have, or when all requests have ended.
    * Rejects with exit 5 if another run holds the lease.
@@ -94,21 +94,21 @@ export interface LeaseRenewal {
 }
 
 /** Extends the lease. An unreachable node is not retried, and is not waited for if enough others respond. */
-export function renewLease(
+export function renewDeployLeaseOnNodes(
   session: Session,
   hosts: readonly string[],
-  holder: LeaseHolder,
+  holder: DeployLeaseHolder,
   needed: number,
-): LeaseRenewal {
+): PendingDeployLeaseRenewal {
   let answered = 0
   let resolveMajority = () => {}
   const majorityReached = new Promise<void>((resolve) => (resolveMajority = resolve))
   const limit = pLimit(maxConcurrentHosts)
   const requests = hosts.map(async (host) => {
     try {
-      await limit(renewHostLease, session, host, holder)
+      await limit(renewDeployLeaseOnHost, session, host, holder)
     } catch (error) {
-      if (error instanceof HostRefusal || !(error instanceof FailureError)) throw error
+      if (error instanceof HostRefusedCallError || !(error instanceof FailureError)) throw error
       return
     }
     answered += 1
@@ -125,19 +125,26 @@ export function majorityCount(nodeCount: number): number {
 }
 
 /** Releases the lease. On a node where that fails, the lease simply expires. */
-export async function releaseLease(session: Session, hosts: readonly string[], holder: LeaseHolder): Promise<void> {
+export async function releaseDeployLeaseOnNodes(
+  session: Session,
+  hosts: readonly string[],
+  holder: DeployLeaseHolder,
+): Promise<void> {
   const limit = pLimit(maxConcurrentHosts)
   await mapConcurrently(hosts, (host) =>
-    limit(dropHostLease, session, host, holder).catch((error: unknown) => {
+    limit(dropDeployLeaseOnHost, session, host, holder).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
     }),
   )
 }
 
-function denialError(node: string, denial: Exclude<LeaseDenial, { readonly kind: 'timer-pending' }>): FailureError {
+function denialError(
+  node: string,
+  denial: Exclude<DeployLeaseDenial, { readonly kind: 'timer-pending' }>,
+): FailureError {
   if (denial.kind === 'refused') return denial.refusal
   const { owner, run, leftSeconds: seconds } = denial
-  return runRefusedError(
+  return createRunRefusedError(
     'lease-held',
     `${owner} is deploying and holds the lock on ${node} (${run}); the lock expires in ${seconds} s unless that run renews it`,
     node,

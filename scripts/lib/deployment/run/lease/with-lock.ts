@@ -1,16 +1,16 @@
 /** Runs other work on the hosts under the deployment lock, so that it never overlaps with a deployment. */
-import type { Rendering } from '../../../bundle/rendering.ts'
+import type { LabRendering } from '../../../bundle/rendering.ts'
 import { FailureError } from '../../../failure.ts'
 import type { Clock } from '../../clock.ts'
-import { createCommandRunner, waitForHostTask, type HostCommandRunner } from '../../host/command-runner.ts'
+import { createHostCommandRunner, waitForHostTask, type HostCommandRunner } from '../../host/command-runner.ts'
 import type { Session } from '../../host/session.ts'
 import { inspectHost } from '../../state/inspect.ts'
-import { describeUnfinishedWork } from '../after-failure/finish-killed-run.ts'
-import { keepLeaseAlive } from './keep-lease.ts'
-import { raiseFencingNumber, takeLease } from './lease.ts'
-import type { LeaseHolder } from '../../host/client/lease.ts'
+import { describeKilledRunLeftovers } from '../after-failure/finish-killed-run.ts'
+import { keepDeployLeaseAlive } from './keep-lease.ts'
+import { fenceOutOlderDeployRuns, takeDeployLeaseOnMajority } from './lease.ts'
+import type { DeployLeaseHolder } from '../../host/client/lease.ts'
 
-export interface LockedContext {
+export interface DeploymentLockContext {
   readonly commands: HostCommandRunner
   /** Sleeping on this clock renews the lock. */
   readonly clock: Clock
@@ -26,26 +26,31 @@ export async function withDeploymentLock<T>(
     clock,
     target,
     holder,
-  }: { readonly session: Session; readonly clock: Clock; readonly target: Rendering; readonly holder: LeaseHolder },
-  work: (context: LockedContext) => Promise<T>,
+  }: {
+    readonly session: Session
+    readonly clock: Clock
+    readonly target: LabRendering
+    readonly holder: DeployLeaseHolder
+  },
+  work: (context: DeploymentLockContext) => Promise<T>,
 ): Promise<T> {
   const nodes = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'node')
-  const lease = await takeLease(session, nodes, holder)
+  const lease = await takeDeployLeaseOnMajority(session, nodes, holder)
   if (lease.kind === 'wait') throw unfinishedDeploymentError(lease.host)
   session.setFence(lease.fence)
-  const { keep, release } = keepLeaseAlive(session, clock, lease.hosts, nodes.length, holder)
+  const { keep, release } = keepDeployLeaseAlive(session, clock, lease.hosts, nodes.length, holder)
   // Tolerates a missing majority, because there is none while one of two nodes reboots.
   const tryRenewLease = () =>
     keep().catch((error: unknown) => {
       if (!(error instanceof FailureError) || error.exit === 5) throw error
     })
-  const rawCommands = createCommandRunner(session, clock, tryRenewLease)
+  const rawCommands = createHostCommandRunner(session, clock, tryRenewLease)
   const lockedHosts = new Set<string>()
   const lockHost = async (host: string) => {
     if (lockedHosts.has(host)) return
-    await raiseFencingNumber(session, host, lease.fence, holder)
+    await fenceOutOlderDeployRuns(session, host, lease.fence, holder)
     await waitForHostTask(session, clock, tryRenewLease, host, 'none')
-    if (describeUnfinishedWork([await inspectHost(host, session)]).length > 0) throw unfinishedDeploymentError(host)
+    if (describeKilledRunLeftovers([await inspectHost(host, session)]).length > 0) throw unfinishedDeploymentError(host)
     lockedHosts.add(host)
   }
   const commands: HostCommandRunner = {

@@ -1,9 +1,9 @@
 /** Refuses a change that would remove the deployer's SSH key from the last file that authorizes it. */
-import type { SshRoute, Rendering } from '../../../bundle/rendering.ts'
-import { runRefusedError } from '../../../failure.ts'
+import type { SshRoute, LabRendering } from '../../../bundle/rendering.ts'
+import { createRunRefusedError } from '../../../failure.ts'
 import type { Rollout } from '../../../rollout/rollout.ts'
-import { inspectFiles } from '../../state/inspect.ts'
-import { runBatchedCommands } from '../../host/probe.ts'
+import { inspectFilesOnHost } from '../../state/inspect.ts'
+import { runBatchedHostCommands } from '../../host/probe.ts'
 import type { Session } from '../../host/session.ts'
 
 /** Matches the files of any service, such as /root/.ssh/authorized_keys2 or /etc/ssh/authorized_keys/anna. */
@@ -19,7 +19,7 @@ type PlannedContents = ReadonlyMap<string, string | null>
  * Throws a FailureError (exit 4) before the first step. The step would detect the lockout and roll back, but it can be
  * predicted now. Only hosts whose authorized_keys files change are queried.
  */
-export async function refuseSshKeyLockout(session: Session, target: Rendering, rollout: Rollout): Promise<void> {
+export async function refuseSshKeyLockout(session: Session, target: LabRendering, rollout: Rollout): Promise<void> {
   const changes = rollout.waves.flat().flatMap(({ writes }) => writes.flatMap((write) => write.changes))
   const keyFileChanges = changes.filter(({ path, stays }) => authorizedKeysPattern.test(path) && stays !== true)
   const hosts = [...new Set(keyFileChanges.map(({ host }) => host))].toSorted()
@@ -32,7 +32,7 @@ export async function refuseSshKeyLockout(session: Session, target: Rendering, r
   const first = lost[0]
   if (first === undefined) return
   const names = lost.map(({ host }) => host).join(', ')
-  throw runRefusedError(
+  throw createRunRefusedError(
     'ssh-lockout',
     `quorate would lose SSH access to ${names}, because this change removes its key from ${first.path}, the only file that has it`,
     lost.map(({ host, path }) => `${host}:${path}`).join(', '),
@@ -40,7 +40,7 @@ export async function refuseSshKeyLockout(session: Session, target: Rendering, r
   )
 }
 
-function targetFileText(target: Rendering, host: string, path: string): string | null {
+function targetFileText(target: LabRendering, host: string, path: string): string | null {
   const file = target.hosts[host]?.parts.flatMap(({ files }) => files).find((candidate) => candidate.path === path)
   const text = file === undefined ? undefined : target.contents[file.content]
   return text?.filter((piece) => typeof piece === 'string').join('') ?? null
@@ -57,15 +57,16 @@ async function findFileLosingKey(
   planned: PlannedContents,
 ): Promise<string | null> {
   const keys = await session.loginKeys(host)
-  const [sshdConfig, account] = await runBatchedCommands(host, session, [
+  const [sshdConfig, account] = await runBatchedHostCommands(host, session, [
     ['sshd', '-T', '-C', `user=${user},host=localhost,addr=127.0.0.1`],
     ['getent', 'passwd', user],
   ])
   const home = account?.stdout.split(':')[5] ?? (user === 'root' ? '/root' : `/home/${user}`)
   const files = parseAuthorizedKeysFiles(sshdConfig?.stdout ?? '', user, home)
-  const { paths, texts } = await inspectFiles(host, session, files, [...files, clusterAuthorizedKeys])
+  const { paths, texts } = await inspectFilesOnHost(host, session, files, [...files, clusterAuthorizedKeys])
   const isLink = (file: string) => paths[file]?.kind === 'other'
-  // The target of any other symlink is unknown.
+  // A symlinked key file is assumed to point to the cluster's authorized_keys. If that file is missing or empty, the
+  // link's target is unknown.
   if (files.some(isLink) && (texts[clusterAuthorizedKeys] ?? '') === '') return null
   const containsKey = (text: string | null | undefined) => keys.some((key) => text?.split(/\s+/).includes(key) === true)
   const filesWithKey = files.filter((file) => containsKey(texts[isLink(file) ? clusterAuthorizedKeys : file]))

@@ -1,19 +1,19 @@
 /** Detects hosts at a commit that the checkout does not contain, usually because of a forgotten "git pull". */
-import { FailureError, nothingChanged } from '../../../failure.ts'
+import { FailureError, nothingChangedMessage } from '../../../failure.ts'
 import { abbreviateHostList } from '../deployment-coverage.ts'
 import type { HostFacts } from '../../state/facts.ts'
-import { isManifestCurrent } from '../record-manifests.ts'
+import { isHostManifestUpToDate } from '../record-manifests.ts'
 import type { DeployRequest } from '../../request.ts'
 
 /** The commit deployed on a host. */
-export interface HostCommit {
+export interface HostDeployedCommit {
   readonly host: string
   /** The full hash, or null if the host is not at any commit. */
   readonly commit: string | null
 }
 
 /** Returns the hosts whose commit is not in the history of the checkout. */
-export async function findHostsAheadOfCheckout<T extends HostCommit>(
+export async function findHostsAheadOfCheckout<T extends HostDeployedCommit>(
   all: readonly T[],
   isInHistory: (commit: string) => Promise<boolean>,
 ): Promise<readonly T[]> {
@@ -24,7 +24,7 @@ export async function findHostsAheadOfCheckout<T extends HostCommit>(
 }
 
 /** For example "n1, n2 are at 1234567, which …". Requires at least one host. */
-export function describeHostsAhead(newer: readonly HostCommit[]): string {
+export function describeHostsAheadOfCheckout(newer: readonly HostDeployedCommit[]): string {
   const commits = [...new Set(newer.map(({ commit }) => commit))]
   const texts = commits.map((commit) => {
     const hosts = newer.filter((entry) => entry.commit === commit).map(({ host }) => host)
@@ -37,7 +37,7 @@ export function describeHostsAhead(newer: readonly HostCommit[]): string {
  * Throws a FailureError (exit 4) if the run would revert hosts from a commit that this clone does not contain. A dry
  * run only reports it. Hosts that are already up to date are ignored, whatever their commit.
  */
-export async function refuseStaleCheckout(
+export async function refuseStaleGitCheckout(
   facts: ReadonlyMap<string, HostFacts>,
   { target, apply, report, isInHistory }: Pick<DeployRequest, 'target' | 'apply' | 'report' | 'isInHistory'>,
   next = 'run "git pull" and deploy again; to roll back deliberately: quorate deploy --apply --at HEAD',
@@ -45,13 +45,13 @@ export async function refuseStaleCheckout(
   if (isInHistory === undefined) return
   const all = [...facts.values()].map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
   const newer = await findHostsAheadOfCheckout(all, isInHistory)
-  const changing = newer.filter(({ host, fact }) => !isManifestCurrent(fact, target.hosts[host]))
+  const changing = newer.filter(({ host, fact }) => !isHostManifestUpToDate(fact, target.hosts[host]))
   if (changing.length === 0) return
-  const what = describeHostsAhead(changing)
+  const what = describeHostsAheadOfCheckout(changing)
   const where = changing.map(({ host }) => host)
   if (apply)
     throw new FailureError(
-      { code: 'hosts-ahead', what, where: abbreviateHostList(where), now: nothingChanged, next },
+      { code: 'hosts-ahead', what, where: abbreviateHostList(where), now: nothingChangedMessage, next },
       4,
     )
   report({ kind: 'waiting', detail: `${what}, so --apply would refuse to start (${next})` })

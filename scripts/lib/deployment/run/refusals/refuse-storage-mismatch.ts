@@ -1,6 +1,6 @@
 import type { PerHost } from '../../../../../renderers/renderer.ts'
-import type { Bundle } from '../../../bundle/rendering.ts'
-import { runRefusedError } from '../../../failure.ts'
+import type { HostConfigBundle } from '../../../bundle/rendering.ts'
+import { createRunRefusedError } from '../../../failure.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
 
 /**
@@ -18,7 +18,7 @@ export function refuseGuestStorageMismatch({
     const actual = /^(?:rootfs|scsi0): ([^:\n]+):/m.exec(facts.get(node)?.texts[old.path] ?? '')?.[1]
     if (actual === undefined || actual === storage) continue
     const what = `the replication of ${host} would be changed for the storage ${storage}, but its disk is on ${actual}`
-    throw runRefusedError(
+    throw createRunRefusedError(
       'storage-mismatch',
       what,
       host,
@@ -27,6 +27,6 @@ export function refuseGuestStorageMismatch({
   }
 }
 
-function findDefinition(bundles: PerHost<Bundle>, node: string, vmid: number) {
+function findDefinition(bundles: PerHost<HostConfigBundle>, node: string, vmid: number) {
   return bundles[node]?.parts.find(({ files }) => files[0]?.path.endsWith(`/${vmid}.conf`) === true)?.files[0]
 }

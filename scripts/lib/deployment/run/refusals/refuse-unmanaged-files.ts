@@ -1,23 +1,23 @@
 /** Stops a run that would overwrite edited or unmanaged files without permission, and shows those files. */
-import type { Rendering } from '../../../bundle/rendering.ts'
-import { FailureError, nothingChanged } from '../../../failure.ts'
+import type { LabRendering } from '../../../bundle/rendering.ts'
+import { FailureError, nothingChangedMessage } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
-import type { ChangeAssessment } from '../../state/assess.ts'
+import type { PendingFileChangeAssessment } from '../../state/assess.ts'
 import { isPmxcfsPath } from '../../proxmox-cluster/predict-joined-facts.ts'
-import { dedupeClusterFiles, clusterFileId, hostsSharingPmxcfs } from '../../state/pmxcfs-sharing.ts'
-import { diffManualEdits, type ManualEdit, type ConflictingFile } from '../../state/manual-edits.ts'
+import { dedupeFilesSharedByPmxcfs, clusterWideFileIdentity, hostsSharingPmxcfs } from '../../state/pmxcfs-sharing.ts'
+import { diffManualEdits, type ManualFileEditDiff, type ManuallyEditedFile } from '../../state/manual-edits.ts'
 import type { HostFacts } from '../../state/facts.ts'
 import type { DeploymentRun } from '../run.ts'
-import { isSelectedByOnly } from '../../host-selection.ts'
+import { isHostSelectedByOnlyOption } from '../../host-selection.ts'
 import type { DeployRequest } from '../../request.ts'
-import { findRunningParts } from '../../state/running-parts.ts'
+import { findUnmanagedRunningServiceParts } from '../../state/running-parts.ts'
 import type { Session } from '../../host/session.ts'
 
 /** `target` includes the deployed files of the hosts that --only excludes. */
 interface UnmanagedCheckInput {
   readonly facts: ReadonlyMap<string, HostFacts>
-  readonly target: Rendering
-  readonly found: ChangeAssessment
+  readonly target: LabRendering
+  readonly found: PendingFileChangeAssessment
   /** Whether nodes join or leave the cluster, which cannot be done partially with --only. */
   readonly isForming: boolean
 }
@@ -29,18 +29,18 @@ const backupDirectory = '/var/lib/quorate/adopted/'
  * Throws a FailureError if a host to be changed has files that were edited after deployment or that quorate never
  * wrote. Records their content in the run's progress. With --only, files on other hosts are ignored.
  */
-export async function refuseUnmanagedFiles(run: DeploymentRun, input: UnmanagedCheckInput): Promise<void> {
+export async function refuseOverwritingUnmanagedFiles(run: DeploymentRun, input: UnmanagedCheckInput): Promise<void> {
   const { facts, target, found } = input
   refuseNeedlessOverrides(found, run)
-  const unmanaged = dedupeClusterFiles(facts, findBlockingFiles(facts, found, run))
+  const unmanaged = dedupeFilesSharedByPmxcfs(facts, findBlockingFiles(facts, found, run))
   if (unmanaged.length === 0) return
   run.progress.edits = await diffManualEdits(run.session, facts, target, unmanaged, run.secrets)
   throw unmanagedFilesError(unmanaged, await describeUnblockedHosts(run, input, unmanaged))
 }
 
 /** Throws a FailureError (exit 2) if --override names a file on a host that --only excludes. */
-export function refuseOverrideOutsideOnly(request: Pick<DeployRequest, 'override' | 'only'>): void {
-  const outside = request.override.filter((name) => !isSelectedByOnly(request, parseHostPath(name).host))
+export function refuseOverrideOnUnselectedHost(request: Pick<DeployRequest, 'override' | 'only'>): void {
+  const outside = request.override.filter((name) => !isHostSelectedByOnlyOption(request, parseHostPath(name).host))
   if (outside.length === 0) return
   const next = `add ${outside.map((name) => parseHostPath(name).host).join(', ')} to --only`
   throw refusalError(
@@ -55,19 +55,19 @@ export function refuseOverrideOutsideOnly(request: Pick<DeployRequest, 'override
 
 function findBlockingFiles(
   facts: ReadonlyMap<string, HostFacts>,
-  { drifted, kept, foreign, exposed }: ChangeAssessment,
+  { drifted, kept, foreign, exposed }: PendingFileChangeAssessment,
   run: DeploymentRun,
-): readonly ConflictingFile[] {
+): readonly ManuallyEditedFile[] {
   // An edit that has been copied into the lab does not block, because the file already has the desired content.
   const isWanted = (host: string, path: string) => kept[host]?.some(({ file }) => file.path === path) === true
-  const overridden = new Set(run.override.map((name) => clusterFileId(facts, parseHostPath(name))))
+  const overridden = new Set(run.override.map((name) => clusterWideFileIdentity(facts, parseHostPath(name))))
   const edited = drifted.filter(
     (file) =>
-      isSelectedByOnly(run, file.host) &&
+      isHostSelectedByOnlyOption(run, file.host) &&
       !isWanted(file.host, file.path) &&
-      !overridden.has(clusterFileId(facts, file)),
+      !overridden.has(clusterWideFileIdentity(facts, file)),
   )
-  const withReason = (entry: ConflictingFile): ConflictingFile => {
+  const withReason = (entry: ManuallyEditedFile): ManuallyEditedFile => {
     const why = exposed[`${entry.host}:${entry.path}`]
     return why === undefined ? entry : { ...entry, why }
   }
@@ -75,12 +75,12 @@ function findBlockingFiles(
   return run.adopt ? [] : foreign.map((name) => withReason({ ...parseHostPath(name), kind: 'foreign' }))
 }
 
-function parseHostPath(name: string): Pick<ManualEdit, 'host' | 'path'> {
+function parseHostPath(name: string): Pick<ManualFileEditDiff, 'host' | 'path'> {
   const end = name.indexOf(':')
   return { host: name.slice(0, end), path: name.slice(end + 1) }
 }
 
-function refuseNeedlessOverrides({ drifted, foreign }: ChangeAssessment, { override }: DeploymentRun): void {
+function refuseNeedlessOverrides({ drifted, foreign }: PendingFileChangeAssessment, { override }: DeploymentRun): void {
   const isEdited = (name: string) => drifted.some(({ host, path }) => name === `${host}:${path}`)
   const needless = override.filter((name) => !isEdited(name))
   const [first] = needless
@@ -94,7 +94,7 @@ function refuseNeedlessOverrides({ drifted, foreign }: ChangeAssessment, { overr
       'nothing-to-override',
       `${needless.join(', ')} ${needless.length === 1 ? 'has' : 'have'} not been edited`,
       needless.join(', '),
-      nothingChanged,
+      nothingChangedMessage,
       next,
       2,
     )
@@ -105,9 +105,10 @@ function refuseNeedlessOverrides({ drifted, foreign }: ChangeAssessment, { overr
 async function describeUnblockedHosts(
   run: DeploymentRun,
   { facts, target, found, isForming }: UnmanagedCheckInput,
-  unmanaged: readonly ConflictingFile[],
+  unmanaged: readonly ManuallyEditedFile[],
 ): Promise<string> {
-  // Edits are reported first, but foreign files would stop the next run. A file below /etc/pve blocks every node that shares it.
+  // Includes files that quorate never wrote. Only edited files are reported now, but the others would stop the next
+  // run. A file below /etc/pve blocks every node that shares it.
   const files = [
     ...unmanaged,
     ...findBlockingFiles(facts, found, run),
@@ -118,7 +119,7 @@ async function describeUnblockedHosts(
       isPmxcfsPath(path) ? hostsSharingPmxcfs(facts, host).map((entry) => entry.host) : [host],
     ),
   )
-  const selected = [...facts.keys()].filter((host) => isSelectedByOnly(run, host))
+  const selected = [...facts.keys()].filter((host) => isHostSelectedByOnlyOption(run, host))
   const unblocked = selected.filter((host) => !blocked.has(host))
   const idle = await findIdleHosts(run.session, new Map([...facts].filter(([host]) => blocked.has(host))), target)
   const groups = unblocked.flatMap((host) => target.hosts[host]?.groups ?? [])
@@ -132,28 +133,28 @@ async function describeUnblockedHosts(
     needsBlocked ||
     groups.some(({ members }) => members.some(({ host }) => idle.includes(host)))
   )
-    return nothingChanged
+    return nothingChangedMessage
   const names = [...blocked].toSorted().join(', ')
-  return `${nothingChanged}; only ${names} ${blocked.size === 1 ? 'is' : 'are'} blocked, so you can deploy the rest with --only ${unblocked.join(' ')}`
+  return `${nothingChangedMessage}; only ${names} ${blocked.size === 1 ? 'is' : 'are'} blocked, so you can deploy the rest with --only ${unblocked.join(' ')}`
 }
 
 /**
- * Finds the hosts that were never deployed to and that do not already run all their parts. A group cannot become
- * healthy without them.
+ * Finds the hosts that were never deployed to and that do not already run all their services. A group cannot become
+ * healthy without those hosts.
  */
 async function findIdleHosts(
   session: Session,
   facts: ReadonlyMap<string, HostFacts>,
-  target: Rendering,
+  target: LabRendering,
 ): Promise<readonly string[]> {
   const neverDeployed = new Map([...facts].filter(([, { manifest }]) => manifest === null))
-  const running = await findRunningParts(session, neverDeployed, target)
+  const running = await findUnmanagedRunningServiceParts(session, neverDeployed, target)
   return [...neverDeployed.keys()].filter(
     (host) => (running.get(host)?.size ?? 0) < (target.hosts[host]?.parts.length ?? 0),
   )
 }
 
-function unmanagedFilesError(unmanaged: readonly ConflictingFile[], now: string): FailureError {
+function unmanagedFilesError(unmanaged: readonly ManuallyEditedFile[], now: string): FailureError {
   const names = unmanaged.map(({ host, path }) => `${host}:${path}`)
   const all = names.join(', ')
   const isOne = names.length === 1

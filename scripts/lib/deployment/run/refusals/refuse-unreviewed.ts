@@ -1,28 +1,32 @@
-import { runRefusedError } from '../../../failure.ts'
+import { createRunRefusedError } from '../../../failure.ts'
 import type { Rollout } from '../../../rollout/rollout.ts'
 import type { DeployRequest } from '../../request.ts'
-import { planOrRefuse, type PlannerInput } from '../plan-or-refuse.ts'
+import { planSafeRolloutOrThrow, type RolloutPlannerInput } from '../plan-or-refuse.ts'
 
 /**
  * Throws a FailureError if --reviewed names another rollout. `input` has all changes, because the review could not know which files are already up to date.
  */
-export function refuseUnreviewed(request: DeployRequest, rollout: Rollout, input: PlannerInput): void {
+export function refuseUnreviewedRollout(request: DeployRequest, rollout: Rollout, input: RolloutPlannerInput): void {
   const { reviewed } = request
   if (reviewed === null || reviewed === rollout.digest) return
   const asReviewed = { ...request, postponeRestarts: false }
-  // The review could not ask the nodes whether they share /etc/pve, or which guests exist.
+  // The reviewed plan was made without contacting the nodes, so it could not know whether they share /etc/pve or which
+  // guests exist.
   const { stores, existing, settled } = input.observed
   const variants = [
     input.observed,
     { settled, existing },
     { settled, stores },
     { settled },
-  ] as PlannerInput['observed'][]
-  if (variants.some((observed) => planOrRefuse(asReviewed, { ...input, observed }).rollout.digest === reviewed)) return
+  ] as RolloutPlannerInput['observed'][]
+  if (
+    variants.some((observed) => planSafeRolloutOrThrow(asReviewed, { ...input, observed }).rollout.digest === reviewed)
+  )
+    return
   const steps = rollout.waves
     .flat()
     .map(({ id, part, writes }) => `${id} ${part} on ${writes.map(({ host }) => host).join(', ')}`)
-  throw runRefusedError(
+  throw createRunRefusedError(
     'rollout-not-reviewed',
     `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; its steps are: ${steps.join('; ') || 'none'}`,
     '--reviewed',

@@ -1,5 +1,5 @@
 /** Refuses hosts that could not roll back a step on their own. */
-import { runRefusedError } from '../../../failure.ts'
+import { createRunRefusedError } from '../../../failure.ts'
 import type { Rollout } from '../../../rollout/rollout.ts'
 import type { HostFacts } from '../../state/facts.ts'
 
@@ -13,7 +13,7 @@ export function refuseHostsWithoutSystemd(facts: ReadonlyMap<string, HostFacts>,
   if (unsupported.length === 0) return
   const names = unsupported.join(', ')
   const isOne = unsupported.length === 1
-  throw runRefusedError(
+  throw createRunRefusedError(
     'host-unsupported',
     `${names} ${isOne ? 'does' : 'do'} not run systemd, which the rollback timer requires`,
     names,

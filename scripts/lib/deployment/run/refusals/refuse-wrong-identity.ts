@@ -2,12 +2,12 @@
  * Guards a node's identity. Proxmox VE takes a node's name from its host name, and its address from what that name
  * resolves to.
  */
-import { textWithPlaceholders } from '../../../bundle/text.ts'
-import { runRefusedError } from '../../../failure.ts'
+import { formatTextWithPlaceholderNames } from '../../../bundle/text.ts'
+import { createRunRefusedError } from '../../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { ClusterMembershipPlan } from '../../proxmox-cluster/plan-membership.ts'
-import { parseMembersFile, readMembersFile } from '../../proxmox-cluster/members-file.ts'
-import { findFileManifest } from '../../state/bundle-lookup.ts'
+import { parsePmxcfsMembersFile, readPmxcfsMembersFile } from '../../proxmox-cluster/members-file.ts'
+import { findBundleFileByPath } from '../../state/bundle-lookup.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
 import type { DeploymentRun } from '../run.ts'
 
@@ -22,11 +22,11 @@ export async function refuseHostNameMismatch(
   if (formation === null) return
   const entering = [...(formation.founder === null ? [] : [formation.founder]), ...formation.joins]
   const named = await mapConcurrently(entering, async ({ host }) => {
-    return { host, name: parseMembersFile(await readMembersFile(session, host)).name }
+    return { host, name: parsePmxcfsMembersFile(await readPmxcfsMembersFile(session, host)).name }
   })
   const wrong = named.filter(({ host, name }) => name !== host)
   if (wrong.length === 0) return
-  throw runRefusedError(
+  throw createRunRefusedError(
     'node-identity-mismatch',
     wrong
       .map(
@@ -60,12 +60,14 @@ export async function refuseNodeAddressChange(
   const found = await mapConcurrently(nodes, async (host) => {
     const bundle = target.hosts[host]
     const fileText = (path: string) =>
-      textWithPlaceholders(target.contents[(bundle && findFileManifest(bundle, path)?.content) ?? ''] ?? [])
+      formatTextWithPlaceholderNames(
+        target.contents[(bundle && findBundleFileByPath(bundle, path)?.content) ?? ''] ?? [],
+      )
     const lines = fileText('/etc/hosts')
       .split('\n')
       .map((line) => line.split(/\s+/))
     const wanted = lines.find(([first = '#', ...names]) => !first.startsWith('#') && names.includes(host))?.[0]
-    const address = parseMembersFile(await readMembersFile(session, host)).addresses.get(host)
+    const address = parsePmxcfsMembersFile(await readPmxcfsMembersFile(session, host)).addresses.get(host)
     if (address === undefined || wanted === undefined || wanted === address) return []
     const keepsOldAddress =
       bundle?.way.addresses.includes(address) === true || fileText('/etc/network/interfaces').includes(` ${address}/`)
@@ -75,7 +77,7 @@ export async function refuseNodeAddressChange(
   })
   const moved = found.flat()
   if (moved.length === 0) return
-  throw runRefusedError(
+  throw createRunRefusedError(
     'node-identity-mismatch',
     `${moved.map(({ what }) => what).join('; ')}; the other nodes would not use the new address until after a reboot`,
     moved.map(({ host }) => host).join(', '),

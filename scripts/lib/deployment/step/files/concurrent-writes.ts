@@ -1,22 +1,22 @@
 /** Handles files in /etc/pve that others can write at any time, and retries a step that conflicts with such a write. */
 import type { EntryOwnership } from '../../../../../renderers/renderer.ts'
-import type { DeployedEntryVersions } from '../../../bundle/entries/merge-file.ts'
+import type { DeployedConfigEntryVersions } from '../../../bundle/entries/merge-file.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import { hasSameEntries } from '../../state/shared-entries.ts'
-import { inspectFiles } from '../../state/inspect.ts'
-import { HostRefusal } from '../../host/host-refusal.ts'
+import { haveSameConfigFileEntries } from '../../state/shared-entries.ts'
+import { inspectFilesOnHost } from '../../state/inspect.ts'
+import { HostRefusedCallError } from '../../host/host-refusal.ts'
 import type { Session } from '../../host/session.ts'
-import type { StepResult } from '../step-result.ts'
-import type { StepContext } from '../context.ts'
+import type { RolloutStepResult } from '../step-result.ts'
+import type { RolloutStepContext } from '../context.ts'
 
 /** A step's write to a file that others also write. */
-export interface SharedFileWrite {
+export interface CoManagedFileWrite {
   readonly host: string
   readonly path: string
   readonly own: EntryOwnership
   /** The names of the entries that the step sets or removes. */
   readonly names: readonly string[]
-  readonly ours: DeployedEntryVersions
+  readonly ours: DeployedConfigEntryVersions
   /** The whole file before the step. */
   readonly before: string
   /** The whole file as the step writes it. */
@@ -30,21 +30,21 @@ const firstPauseMs = 2000
 const maxPauseMs = 40_000
 
 /**
- * Whether the host reported a conflict with another writer of a shared file. In that case it wrote none of the step's
- * changes there.
+ * Whether the host reported a conflict with another writer of a shared file. If so, the host wrote none of the step's
+ * changes to that file.
  */
 export function isConcurrentWriteError(error: unknown): boolean {
-  return error instanceof HostRefusal && ['shared', 'held'].includes(error.reason)
+  return error instanceof HostRefusedCallError && ['shared', 'held'].includes(error.reason)
 }
 
 /**
- * Retries a step on top of the other writer's changes if it failed because of them and was fully rolled back. `attempt`
- * receives the number of previous attempts.
+ * Retries a step that failed because of a concurrent write and was fully rolled back. The retry builds on the other
+ * writer's changes. `attempt` receives the number of previous attempts.
  */
 export async function retryOnConcurrentWrite(
-  { clock, report }: Omit<StepContext, 'session'>,
-  attempt: (previousAttempts: number) => Promise<StepResult>,
-): Promise<StepResult> {
+  { clock, report }: Omit<RolloutStepContext, 'session'>,
+  attempt: (previousAttempts: number) => Promise<RolloutStepResult>,
+): Promise<RolloutStepResult> {
   const until = clock.now() + retryTimeoutMs
   for (let previousAttempts = 0; ; previousAttempts += 1) {
     const result = await attempt(previousAttempts)
@@ -54,7 +54,7 @@ export async function retryOnConcurrentWrite(
   }
 }
 
-function canRetry(result: StepResult): result is Exclude<StepResult, { readonly kind: 'confirmed' }> {
+function canRetry(result: RolloutStepResult): result is Exclude<RolloutStepResult, { readonly kind: 'confirmed' }> {
   if (result.kind === 'confirmed' || result.disturbed !== true || result.ha?.kind === 'disarmed') return false
   return result.kind === 'not-started' || Object.values(result.hosts).every(({ state }) => state === 'reverted')
 }
@@ -63,19 +63,19 @@ function canRetry(result: StepResult): result is Exclude<StepResult, { readonly 
  * A writer that ignores the lock may have undone the step's changes. Returns a message that names those files, or null
  * if all changes are intact.
  */
-export async function detectOverwrittenEntries(
+export async function detectOverwrittenConfigEntries(
   session: Session,
-  files: readonly SharedFileWrite[],
+  files: readonly CoManagedFileWrite[],
 ): Promise<string | null> {
   const hosts = [...new Set(files.map(({ host }) => host))]
   const changed = await mapConcurrently(hosts, async (host) => {
     const hostFiles = files.filter((file) => file.host === host)
     const paths = hostFiles.map(({ path }) => path)
-    const { texts } = await inspectFiles(host, session, [], paths)
+    const { texts } = await inspectFilesOnHost(host, session, [], paths)
     return hostFiles.filter(({ path, own: format, names, ours, text }) => {
       const current = texts[path] ?? ''
       const isGone = current === '' && format.by === 'keys' && format.waits === true
-      return !isGone && !hasSameEntries(format, current, text, names, ours)
+      return !isGone && !haveSameConfigFileEntries(format, current, text, names, ours)
     })
   })
   const paths = changed.flat().map(({ path }) => path)

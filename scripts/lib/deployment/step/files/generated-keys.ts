@@ -3,45 +3,47 @@
  * generates those that never existed.
  */
 import type { Id } from '../../../../../renderers/shared/model/lab.ts'
-import type { SecretSource } from '../../../bundle/fill-placeholders.ts'
+import type { SecretValueProvider } from '../../../bundle/fill-placeholders.ts'
 import {
   publicKeyToFingerprint,
   publicKeyFromFingerprint,
-  findHostGeneratedKey,
+  findHostGeneratedKeyPairId,
 } from '../../../bundle/host-generated-keys.ts'
-import type { Bundle, Rendering } from '../../../bundle/rendering.ts'
-import { runRefusedError } from '../../../failure.ts'
+import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
+import { createRunRefusedError } from '../../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import { isSelectedByOnly } from '../../host-selection.ts'
-import { unavailableSecrets } from '../../state/assess.ts'
-import { parseKeyPairRecords } from '../../state/key-pairs.ts'
-import type { HostFacts, HostGeneratedKey } from '../../state/facts.ts'
+import { isHostSelectedByOnlyOption } from '../../host-selection.ts'
+import { emptySecretSource } from '../../state/assess.ts'
+import { parseHostKeyPairRecords } from '../../state/key-pairs.ts'
+import type { HostFacts, KeyPairGeneratedOnHost } from '../../state/facts.ts'
 import { sshKeyFingerprint } from '../../ssh/known-hosts.ts'
 import type { DeployRequest } from '../../request.ts'
-import type { StepContext } from '../context.ts'
-import { generateKeyPairs, type KeyPairRequest } from '../../host/client/host-state.ts'
+import type { RolloutStepContext } from '../context.ts'
+import { generateKeyPairsOnHost, type KeyPairGenerationRequest } from '../../host/client/host-state.ts'
 
 /** A key pair that the target's files need. */
 interface RequiredKeyPair {
   readonly id: Id
   readonly host: string
   /** Null if the host has no such key or is lost. */
-  readonly found: HostGeneratedKey | null
+  readonly found: KeyPairGeneratedOnHost | null
   /**
-   * The public keys that are deployed on the hosts. There is only one, unless a run was killed while deploying another.
+   * The public keys of this pair that are deployed on the hosts. Normally there is one. There are more if a run was
+   * killed while deploying a new key.
    */
   readonly deployed: readonly string[]
 }
 
 /** The parts of a run that key handling needs. */
-type KeyPairRun = DeployRequest & Pick<StepContext, 'session'>
+type KeyPairRun = DeployRequest & Pick<RolloutStepContext, 'session'>
 
 /**
  * Returns the run with the public keys added to its secrets and manifests. A dry run generates no keys and continues
- * without the missing ones. Throws a FailureError (exit 4) if a host's key is missing or differs from the deployed one
- * and that was not accepted, or if the public key of a lost host is unknown.
+ * without the missing ones. Throws a FailureError (exit 4) if:
+ * - a host's key is missing or differs from the deployed one, and the user has not accepted that
+ * - the public key of a lost host is unknown
  */
-export async function resolveGeneratedKeys<R extends KeyPairRun>(
+export async function loadOrGenerateHostKeyPairs<R extends KeyPairRun>(
   run: R,
   facts: ReadonlyMap<string, HostFacts>,
 ): Promise<R> {
@@ -76,7 +78,7 @@ function listRequiredKeyPairs(
   const { target } = request
   const all = Object.keys(target.secrets).filter((id) => target.secrets[id]?.madeOn !== undefined)
   if (all.length === 0) return []
-  const bundles = Object.values(target.hosts).filter(({ host }) => isSelectedByOnly(request, host))
+  const bundles = Object.values(target.hosts).filter(({ host }) => isHostSelectedByOnlyOption(request, host))
   const needed = new Set(bundles.flatMap(listBundleSecrets).map(([id]) => id))
   const ids = all.filter((id) => needed.has(id))
   const deployed = new Map(ids.map((id) => [id, new Set<string>()]))
@@ -92,7 +94,7 @@ function listRequiredKeyPairs(
   })
 }
 
-function listBundleSecrets({ parts }: Bundle): readonly (readonly [Id, string])[] {
+function listBundleSecrets({ parts }: HostConfigBundle): readonly (readonly [Id, string])[] {
   return parts.flatMap(({ files }) => files.flatMap(({ secrets }) => Object.entries(secrets)))
 }
 
@@ -107,23 +109,23 @@ function existingKey({ id, host, found, deployed }: RequiredKeyPair, facts: Read
   if (half !== undefined && more.length === 0) return [[id, { publicHalf: half, hash: '' }] as const]
   const what = `${host} is skipped, and ${half === undefined ? 'no other host has' : 'its peers disagree about'} its public key "${id}"`
   const next = `bring ${host} back online, or remove it from the lab if it is permanently lost`
-  throw runRefusedError('generated-key-unknown', what, host, next, 4)
+  throw createRunRefusedError('generated-key-unknown', what, host, next, 4)
 }
 
 async function generateMissingKeys(
   { session, report, target }: KeyPairRun,
   missing: readonly RequiredKeyPair[],
   facts: ReadonlyMap<string, HostFacts>,
-): Promise<readonly (readonly [Id, HostGeneratedKey])[]> {
+): Promise<readonly (readonly [Id, KeyPairGeneratedOnHost])[]> {
   const hosts = [...new Set(missing.map(({ host }) => host))]
   const all = await mapConcurrently(hosts, async (host) => {
     const ids = missing.filter((pair) => pair.host === host).map(({ id }) => id)
-    const requests = ids.map((id): KeyPairRequest => ({
+    const requests = ids.map((id): KeyPairGenerationRequest => ({
       id,
       algorithm: target.secrets[id]?.kind === 'x25519-key-pair' ? 'x25519' : 'rsa',
       adoptFrom: findAdoptableKeyFile(id, facts.get(host), target),
     }))
-    const generated = parseKeyPairRecords(host, await generateKeyPairs(session, host, requests))
+    const generated = parseHostKeyPairRecords(host, await generateKeyPairsOnHost(session, host, requests))
     return ids.map((id) => {
       const key = generated[id]
       if (key === undefined) throw new Error(`${host} did not report the generated key "${id}"`)
@@ -138,17 +140,17 @@ async function generateMissingKeys(
  * The path of an existing key on an adopted host, which is reused because the peers know that key. Files that quorate
  * wrote are excluded, because their key was stored in the lab.
  */
-function findAdoptableKeyFile(id: Id, fact: HostFacts | undefined, { hosts, contents }: Rendering): string | null {
+function findAdoptableKeyFile(id: Id, fact: HostFacts | undefined, { hosts, contents }: LabRendering): string | null {
   const files = hosts[fact?.host ?? '']?.parts.flatMap((part) => part.files) ?? []
   const path = files.find(
-    ({ secrets, content }) => id in secrets && findHostGeneratedKey(contents[content] ?? []) === id,
+    ({ secrets, content }) => id in secrets && findHostGeneratedKeyPairId(contents[content] ?? []) === id,
   )?.path
   if (path === undefined || fact?.paths[path]?.kind !== 'file') return null
   return fact.managed.some((file) => file.path === path) ? null : path
 }
 
 /** Records in each file's manifest the public keys that the file refers to. */
-function pinPublicKeys(target: Rendering, keys: ReadonlyMap<Id, HostGeneratedKey>): Rendering {
+function pinPublicKeys(target: LabRendering, keys: ReadonlyMap<Id, KeyPairGeneratedOnHost>): LabRendering {
   const pins = new Map([...keys].map(([id, { publicHalf }]) => [id, publicKeyToFingerprint(publicHalf)]))
   const pin = (secrets: Readonly<Record<Id, string>>) =>
     Object.fromEntries(Object.entries(secrets).map(([id, fingerprint]) => [id, pins.get(id) ?? fingerprint]))
@@ -162,8 +164,11 @@ function pinPublicKeys(target: Rendering, keys: ReadonlyMap<Id, HostGeneratedKey
   return { ...target, hosts: Object.fromEntries(hosts) }
 }
 
-function addKeysToSecrets({ secrets, target }: DeployRequest, keys: ReadonlyMap<Id, HostGeneratedKey>): SecretSource {
-  const labSecrets = secrets ?? unavailableSecrets
+function addKeysToSecrets(
+  { secrets, target }: DeployRequest,
+  keys: ReadonlyMap<Id, KeyPairGeneratedOnHost>,
+): SecretValueProvider {
+  const labSecrets = secrets ?? emptySecretSource
   const requireKey = (id: Id) => {
     const key = keys.get(id)
     if (key === undefined) throw new Error(`the key "${id}" has not been generated yet`)
@@ -192,12 +197,12 @@ function formatRsaPublicPem(publicHalf: string): string {
 function refuseInvalidAcceptKey({ acceptKey, only }: DeployRequest, changed: readonly RequiredKeyPair[]): void {
   if (acceptKey.length > 0 && only.length > 0) {
     const next = 'omit --only, because every host that has the old public key must get the new one'
-    throw runRefusedError('usage', 'a new key cannot be accepted on only some hosts', '--accept-key', next, 2)
+    throw createRunRefusedError('usage', 'a new key cannot be accepted on only some hosts', '--accept-key', next, 2)
   }
   const needless = acceptKey.filter((id) => !changed.some((pair) => pair.id === id))
   if (needless.length === 0) return
   const next = 'omit --accept-key, which is needed only if a key differs from the deployed one'
-  throw runRefusedError(
+  throw createRunRefusedError(
     'usage',
     `there is no changed key to accept for ${needless.join(', ')}`,
     '--accept-key',
@@ -219,7 +224,7 @@ function refuseChangedKeys(changed: readonly RequiredKeyPair[]): void {
   const locations = changed.map(({ id, host }) => `${host}:/var/lib/quorate/keys/${id}.pem`)
   const accepted = changed.map(({ id }) => `--accept-key ${id}`).join(' ')
   const next = `find out why. If the host was reinstalled, or you removed the key to get a new one, deploy with  ${accepted}; otherwise, another machine may be impersonating the host, or the file must be restored from a backup`
-  throw runRefusedError('generated-key-changed', what.join('; '), locations.join(', '), next, 4)
+  throw createRunRefusedError('generated-key-changed', what.join('; '), locations.join(', '), next, 4)
 }
 
 /** The fingerprint in the form "SHA256:…". */

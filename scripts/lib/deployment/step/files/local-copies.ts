@@ -4,10 +4,10 @@
  */
 import type { HostAction, NodeLocalCopy } from '../../../../../renderers/renderer.ts'
 import { FailureError } from '../../../failure.ts'
-import { findFileManifest } from '../../state/bundle-lookup.ts'
-import { inspectFiles } from '../../state/inspect.ts'
+import { findBundleFileByPath } from '../../state/bundle-lookup.ts'
+import { inspectFilesOnHost } from '../../state/inspect.ts'
 import type { Session } from '../../host/session.ts'
-import type { StageRequest, StagedFile } from '../../host/client/stage.ts'
+import type { FileStagingRequest, StagedFile } from '../../host/client/stage.ts'
 import type { RolloutState } from '../rollout-state.ts'
 
 type PutFile = Extract<StagedFile, { readonly op: 'put' }>
@@ -19,15 +19,15 @@ interface ReplicatedFile {
 }
 
 /**
- * Adds the local copies to the stages, and adds stages for hosts that have only a copy. Those come first, so that they
- * are confirmed while the writing host can still restore the old content for all. Throws a FailureError if a copy
+ * Adds the hosts' local copies of pmxcfs files to the staging requests. Hosts that have only a copy come first, so that
+ * they are confirmed while the writing host can still restore the old content for all. Throws a FailureError if a copy
  * differs from pmxcfs, because the result of a rollback would then be unknown.
  */
-export async function addLocalCopyStages(
+export async function stageLocalCopiesOfPmxcfsFiles(
   session: Session,
   state: RolloutState,
-  stages: readonly StageRequest[],
-): Promise<readonly StageRequest[]> {
+  stages: readonly FileStagingRequest[],
+): Promise<readonly FileStagingRequest[]> {
   const replicated = stages.flatMap(({ files }) => files.flatMap((file) => findReplicatedFile(state, file) ?? []))
   if (replicated.length === 0) return stages
   const hosts = [...new Set(replicated.flatMap(({ copies }) => [...copies.keys()]))].toSorted()
@@ -54,14 +54,14 @@ function findReplicatedFile(state: RolloutState, file: StagedFile): ReplicatedFi
   const copies = hosts.flatMap((host) => {
     const bundles = [state.target.hosts[host], state.before[host]]
     const copy = bundles.flatMap((bundle) =>
-      bundle === undefined ? [] : (findFileManifest(bundle, file.path)?.copy ?? []),
+      bundle === undefined ? [] : (findBundleFileByPath(bundle, file.path)?.copy ?? []),
     )[0]
     return copy === undefined ? [] : [[host, copy] as const]
   })
   return copies.length === 0 ? null : { file: { ...file, serial: file.serial }, copies: new Map(copies) }
 }
 
-type LocalCopyStage = Pick<StageRequest, 'files' | 'copied'>
+type LocalCopyStage = Pick<FileStagingRequest, 'files' | 'copied'>
 
 async function stageLocalCopies(
   session: Session,
@@ -72,7 +72,7 @@ async function stageLocalCopies(
     const copy = copies.get(host)
     return copy === undefined ? [] : [{ file, copy }]
   })
-  const { paths } = await inspectFiles(
+  const { paths } = await inspectFilesOnHost(
     host,
     session,
     local.map(({ copy }) => copy.path),

@@ -3,46 +3,46 @@
  * record.
  */
 import type { Session } from '../../host/session.ts'
-import { withStepConfirmed, changedPartsByHost, type RolloutState } from '../rollout-state.ts'
-import type { MergedStep } from '../../../rollout/steps/merge-steps.ts'
-import type { HostWrite } from '../../../rollout/rollout.ts'
-import type { StageRequest, StagedFile } from '../../host/client/stage.ts'
+import { markRolloutStepConfirmed, changedServicePartsByHost, type RolloutState } from '../rollout-state.ts'
+import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
+import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
+import type { FileStagingRequest, StagedFile } from '../../host/client/stage.ts'
 import {
-  isSharedFile,
-  liveSharedFile,
-  type SharedFileManifest,
-  formatManagedEntries,
-  managedEntryVersions,
-  hasSameEntries,
-  desiredSharedContent,
+  isCoManagedFile,
+  currentCoManagedFileOnHost,
+  type CoManagedFileManifest,
+  formatManagedConfigEntries,
+  deployedAndDesiredEntryTexts,
+  haveSameConfigFileEntries,
+  mergeEntriesIntoCoManagedFile,
   sha256Hex,
-  waitsForFileCreation,
+  isFileCreatedByOtherProgram,
 } from '../../state/shared-entries.ts'
-import { inspectFiles, type FileFacts } from '../../state/inspect.ts'
-import { intermediateBundle } from '../../state/deployed-rendering.ts'
-import { findDrift, isForeignFile } from '../../state/assess.ts'
+import { inspectFilesOnHost, type InspectedHostFiles } from '../../state/inspect.ts'
+import { buildMidRolloutHostBundle } from '../../state/deployed-rendering.ts'
+import { findDriftedFiles, wouldOverwriteUnmanagedFile } from '../../state/assess.ts'
 import { canonicalJson } from '../../../bundle/canonical.ts'
-import { sharedFileFormat } from '../../../bundle/entries/format.ts'
-import { revertSharedFile } from '../../../bundle/entries/merge-file.ts'
+import { selectSharedConfigFileFormat } from '../../../bundle/entries/format.ts'
+import { revertSharedConfigFileChange } from '../../../bundle/entries/merge-file.ts'
 import type { FileChange } from '../../../bundle/file-change.ts'
 import { buildDesiredFile, type DesiredFile } from '../../state/desired-file.ts'
-import type { FileManifest } from '../../../bundle/rendering.ts'
-import { findFileManifest, findPartManifest } from '../../state/bundle-lookup.ts'
+import type { ManagedFileMetadata } from '../../../bundle/rendering.ts'
+import { findBundleFileByPath, findBundleServicePartById } from '../../state/bundle-lookup.ts'
 import { isPmxcfsPath } from '../../proxmox-cluster/predict-joined-facts.ts'
 import { FailureError } from '../../../failure.ts'
-import { startHeldBackUnits } from '../first-start.ts'
+import { addFirstStartUnitActions } from '../first-start.ts'
 
-export async function buildHostStage(
+export async function buildHostFileStagingRequest(
   session: Session,
   state: RolloutState,
-  step: MergedStep,
-  write: HostWrite,
+  step: MergedRolloutStep,
+  write: StepChangesOnHost,
   generation: string,
-): Promise<StageRequest> {
+): Promise<FileStagingRequest> {
   const { host, changes, acts } = write
   const paths = changes.map(({ path }) => path)
-  const sharedChanges = changes.filter((change) => isSharedFile(changedFileManifest(state, change)))
-  const fresh = await inspectFiles(
+  const sharedChanges = changes.filter((change) => isCoManagedFile(manifestOfChangedFile(state, change)))
+  const fresh = await inspectFilesOnHost(
     host,
     session,
     paths,
@@ -52,32 +52,34 @@ export async function buildHostStage(
   const kept = state.done.has(host)
     ? []
     : (state.kept[host] ?? []).filter((wanted) => canRecordNow(state, host, wanted))
-  const changed = changedPartsByHost(state.rollout).get(host) ?? new Set()
-  const confirmed = withStepConfirmed(state, step).done.get(host) ?? new Set()
+  const changed = changedServicePartsByHost(state.rollout).get(host) ?? new Set()
+  const confirmed = markRolloutStepConfirmed(state, step).done.get(host) ?? new Set()
   const complete = [...changed].every((part) => confirmed.has(part))
   const target = state.target.hosts[host]
   const before = state.before[host] ?? null
-  const manifest = target === undefined ? before : intermediateBundle(before, target, changed, confirmed)
+  const manifest = target === undefined ? before : buildMidRolloutHostBundle(before, target, changed, confirmed)
   const deployed = { commit: complete ? state.commit : null, rollout: state.rollout.digest, at: state.at }
   return {
     host,
     generation,
     files: [...files, ...kept.map(stageUnchangedFile)],
-    acts: state.rollbackSources === null ? startHeldBackUnits(acts, state.facts.get(host)?.heldBack ?? []) : acts,
+    acts: state.rollbackSources === null ? addFirstStartUnitActions(acts, state.facts.get(host)?.heldBack ?? []) : acts,
     made: step.parts.flatMap(
-      (part) => (findPartManifest(target, part) ?? findPartManifest(before ?? undefined, part))?.needs.made ?? [],
+      (part) =>
+        (findBundleServicePartById(target, part) ?? findBundleServicePartById(before ?? undefined, part))?.needs.made ??
+        [],
     ),
     ...(write.rollback === undefined ? {} : { rollback: write.rollback }),
     undoes: undoneGenerations(state, step, write),
     copied: [],
     ...(step.lockstep === undefined ? {} : { inTurn: { first: step.lockstep.stop[host] ?? [] } }),
     unmanaged: [
-      ...findDrift(state.facts)
+      ...findDriftedFiles(state.facts)
         .filter((entry) => entry.host === host && entry.kind === 'edited' && paths.includes(entry.path))
         .map(({ path }) => path),
-      ...listAdoptedPaths(kept),
+      ...listAdoptedFilePaths(kept),
       ...sharedChanges
-        .filter((change) => isForeignFile(state.facts, changedFileManifest(state, change), host))
+        .filter((change) => wouldOverwriteUnmanagedFile(state.facts, manifestOfChangedFile(state, change), host))
         .map(({ path }) => path),
     ],
     record: { manifest: `${canonicalJson(manifest)}\n`, deployed: `${canonicalJson(deployed)}\n` },
@@ -85,23 +87,24 @@ export async function buildHostStage(
 }
 
 /**
- * Cluster membership is excluded, because its daemon may only be started or stopped by a step that the planner has
+ * In a rollback, returns the generations (deployed versions of the host's files) that this write undoes. Returns none
+ * for cluster membership (layer 8), because its daemon may only be started or stopped by a step that the planner has
  * checked.
  */
 function undoneGenerations(
   { rollbackSources }: RolloutState,
-  { layer }: MergedStep,
-  { host, changes }: HostWrite,
+  { layer }: MergedRolloutStep,
+  { host, changes }: StepChangesOnHost,
 ): readonly string[] {
   if (rollbackSources === null || layer === 8) return []
   const generations = changes.flatMap(({ path }) => rollbackSources.get(`${host}:${path}`)?.split('/')[0] ?? [])
   return [...new Set(generations)].toSorted()
 }
 
-function buildStagedFile(state: RolloutState, change: FileChange, fresh: FileFacts): StagedFile {
+function buildStagedFile(state: RolloutState, change: FileChange, fresh: InspectedHostFiles): StagedFile {
   const { host, path } = change
-  const file = changedFileManifest(state, change)
-  if (isSharedFile(file)) return buildStagedSharedFile(state, change, file, fresh)
+  const file = manifestOfChangedFile(state, change)
+  if (isCoManagedFile(file)) return buildStagedSharedFile(state, change, file, fresh)
   const expect = expectedContent(state, change, fresh)
   const base = { path, mode: file.mode, owner: file.owner, store: file.store, expect }
   if (change.kind === 'removed') {
@@ -119,7 +122,13 @@ function buildStagedFile(state: RolloutState, change: FileChange, fresh: FileFac
     return { ...base, op: 'put', hash: '-', renderHash: file.renderHash, source, serial }
   }
   const next = Object.fromEntries(Object.entries(state.serials).map(([id, live]) => [id, live + 1]))
-  const wanted = buildDesiredFile(state.target, file, state.secrets, next, liveSharedFile(state.facts, host, file))
+  const wanted = buildDesiredFile(
+    state.target,
+    file,
+    state.secrets,
+    next,
+    currentCoManagedFileOnHost(state.facts, host, file),
+  )
   const serial =
     wanted.serial === null
       ? null
@@ -128,9 +137,9 @@ function buildStagedFile(state: RolloutState, change: FileChange, fresh: FileFac
 }
 
 /** The manifest of the file after the change, or before it if the file is removed. */
-export function changedFileManifest(state: RolloutState, { host, path, kind }: FileChange): FileManifest {
+export function manifestOfChangedFile(state: RolloutState, { host, path, kind }: FileChange): ManagedFileMetadata {
   const bundle = kind === 'removed' ? state.before[host] : state.target.hosts[host]
-  const file = bundle === undefined ? null : findFileManifest(bundle, path)
+  const file = bundle === undefined ? null : findBundleFileByPath(bundle, path)
   if (file === null) throw new Error(`the rollout changes ${host}:${path}, which is in neither rendering`)
   return file
 }
@@ -141,20 +150,20 @@ export function changedFileManifest(state: RolloutState, { host, path, kind }: F
 function buildStagedSharedFile(
   state: RolloutState,
   { host, path, kind, stays }: FileChange,
-  file: SharedFileManifest,
-  fresh: FileFacts,
+  file: CoManagedFileManifest,
+  fresh: InspectedHostFiles,
 ): StagedFile {
   const text = fresh.texts[path] ?? ''
-  const live = { ...liveSharedFile(state.facts, host, file), text }
+  const live = { ...currentCoManagedFileOnHost(state.facts, host, file), text }
   const leaves = kind === 'removed' ? 'leaves' : null
   const planned =
-    state.facts.get(host)?.texts[path] ?? (existedAtPlanning(state, host, path) ? formatManagedEntries(file) : '')
-  const ours = managedEntryVersions(file, live)
+    state.facts.get(host)?.texts[path] ?? (existedAtPlanning(state, host, path) ? formatManagedConfigEntries(file) : '')
+  const ours = deployedAndDesiredEntryTexts(file, live)
   const isLeftInPlace = stays === true && state.rollbackSources === null
-  if (!isLeftInPlace && !hasSameEntries(file.own, planned, text, ours.keys(), ours))
+  if (!isLeftInPlace && !haveSameConfigFileEntries(file.own, planned, text, ours.keys(), ours))
     throw concurrentChangeError(host, path)
   const unmerged = isLeftInPlace ? text : undoSharedWrites(state, host, file, text)
-  const bytes = unmerged === null ? desiredSharedContent(file, live, leaves) : Buffer.from(unmerged, 'latin1')
+  const bytes = unmerged === null ? mergeEntriesIntoCoManagedFile(file, live, leaves) : Buffer.from(unmerged, 'latin1')
   const currentKind = fresh.paths[path]?.kind ?? 'absent'
   const expect = currentKind === 'file' ? sha256Hex(Buffer.from(text, 'latin1')) : currentKind
   const base = {
@@ -166,26 +175,28 @@ function buildStagedSharedFile(
     amongOthers: true,
     before: text,
   } as const
-  if (bytes.length === 0 && (currentKind === 'absent' || !waitsForFileCreation(file))) return { ...base, op: 'remove' }
+  if (bytes.length === 0 && (currentKind === 'absent' || !isFileCreatedByOtherProgram(file)))
+    return { ...base, op: 'remove' }
   const renderHash = leaves === null ? file.renderHash : '-'
   return { ...base, op: 'put', hash: sha256Hex(bytes), renderHash, source: bytes, serial: null }
 }
 
 /**
- * In a rollback, returns the text without the run's changes. A removed storage regains the keys that the lab never set,
- * and an entry that predates the lab's remains. Returns null in a forward rollout, and for a guest, whose disks cannot
- * shrink.
+ * In a rollback, returns the file's text without the run's changes. A removed storage gets back even the keys that the
+ * lab never set, and an entry that existed before quorate managed it remains. Returns null in a forward rollout, and
+ * for a guest's configuration, because disks cannot shrink.
  */
 function undoSharedWrites(
   { sharedWrites = [] }: RolloutState,
   host: string,
-  file: SharedFileManifest,
+  file: CoManagedFileManifest,
   text: string,
 ): string | null {
   const writes = sharedWrites.filter((write) => write.host === host && write.path === file.path)
-  if (writes.length === 0 || waitsForFileCreation(file)) return null
+  if (writes.length === 0 || isFileCreatedByOtherProgram(file)) return null
   return writes.reduceRight(
-    (current, write) => revertSharedFile(sharedFileFormat(file.own), current, write.before, write.text),
+    (current, write) =>
+      revertSharedConfigFileChange(selectSharedConfigFileFormat(file.own), current, write.before, write.text),
     text,
   )
 }
@@ -199,7 +210,7 @@ function existedAtPlanning({ facts }: RolloutState, host: string, path: string):
 }
 
 /** The paths of the unchanged files whose content quorate did not write. */
-export function listAdoptedPaths(kept: readonly DesiredFile[]): readonly string[] {
+export function listAdoptedFilePaths(kept: readonly DesiredFile[]): readonly string[] {
   return kept.flatMap(({ file, theirs }) => (theirs === true ? [file.path] : []))
 }
 
@@ -213,16 +224,17 @@ export function stageUnchangedFile({ file, hash }: DesiredFile): StagedFile {
  */
 function canRecordNow({ formation }: RolloutState, host: string, { file }: DesiredFile): boolean {
   const isInside = formation === null || formation.inside.some((member) => member.host === host)
-  return !isSharedFile(file) && (isInside || !isPmxcfsPath(file.path))
+  return !isCoManagedFile(file) && (isInside || !isPmxcfsPath(file.path))
 }
 
 /** What the host must find when it activates the file, which is what was there when the rollout was planned. */
-function expectedContent(state: RolloutState, { host, path }: FileChange, fresh: FileFacts): string {
-  const content = (facts: FileFacts | undefined) => {
+function expectedContent(state: RolloutState, { host, path }: FileChange, fresh: InspectedHostFiles): string {
+  const content = (facts: InspectedHostFiles | undefined) => {
     const fact = facts?.paths[path]
     return fact === undefined ? null : fact.kind === 'file' ? fact.content : fact.kind
   }
-  const intact = (facts: FileFacts | undefined) => facts?.managed.find((entry) => entry.path === path)?.intact ?? null
+  const intact = (facts: InspectedHostFiles | undefined) =>
+    facts?.managed.find((entry) => entry.path === path)?.intact ?? null
   const planned = state.facts.get(host)
   const seen = content(planned)
   const current = content(fresh) ?? 'absent'

@@ -1,13 +1,13 @@
 import type { Probe } from '../../../../../renderers/renderer.ts'
 import { FailureError } from '../../../failure.ts'
-import { runCheckers } from '../../host/client/commands.ts'
-import { HostRefusal } from '../../host/host-refusal.ts'
+import { runConfigCheckersOnStagedFiles } from '../../host/client/commands.ts'
+import { HostRefusedCallError } from '../../host/host-refusal.ts'
 import { describeProbeFailure, type CommandResult } from '../../host/probe-failure.ts'
 import type { Session } from '../../host/session.ts'
 
 /**
- * Runs the daemons' own validators on the staged files, and throws if one rejects them. `real` is false if they only
- * saw a copy.
+ * Runs the daemons' own validators on the staged files, and throws if one rejects them. In the result, `real` is false
+ * if the validators saw only a copy instead of the files at their real paths.
  */
 export async function validateStagedFiles(
   session: Session,
@@ -17,9 +17,9 @@ export async function validateStagedFiles(
 ): Promise<{ readonly real: boolean }> {
   if (checks.length === 0) return { real: true }
   const commands = checks.map((check) => check.run)
-  const { results, atRealPaths } = await runCheckers(session, { host, generation }, commands).catch(
+  const { results, atRealPaths } = await runConfigCheckersOnStagedFiles(session, { host, generation }, commands).catch(
     (error: unknown) => {
-      throw error instanceof HostRefusal ? validationError(host, error.detail) : error
+      throw error instanceof HostRefusedCallError ? validationError(host, error.detail) : error
     },
   )
   const faults = checks.flatMap((check, index) => describeProbeFailure(check, results[index] as CommandResult) ?? [])

@@ -1,27 +1,30 @@
 /**
- * Disarms HA for a step that could not finish before a watchdog resets a node, and rearms it whatever the step's
+ * Disarms HA for a step that takes so long that the watchdog could reset a node first. Rearms HA whatever the step's
  * result.
  */
 import { FailureError, type Failure } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
-import type { MergedStep } from '../../../rollout/steps/merge-steps.ts'
+import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { rearmHa, haStillDisarmedFailure } from './rearm.ts'
-import { estimateReadBackSeconds } from '../../proxmox-cluster/config/api-read-back.ts'
-import { guestUpdateSeconds } from '../../state/guest-options.ts'
-import { computeStepDeadline, isQuorumAtRisk, type StepDeadline } from '../deadline.ts'
+import { estimatePveApiReadBackSeconds } from '../../proxmox-cluster/config/api-read-back.ts'
+import { estimateGuestReconfigureSeconds } from '../../state/guest-options.ts'
+import { computeStepRollbackDeadline, isQuorumAtRisk, type StepRollbackDeadline } from '../deadline.ts'
 import { hostsWithActiveWatchdog, readCurrentHaStates, type HostHaState } from './read-state.ts'
-import { HostRefusal } from '../../host/host-refusal.ts'
-import { type StepJob, stepEventNumbers } from '../job.ts'
-import type { StepResult } from '../step-result.ts'
-import type { StepContext } from '../context.ts'
-import type { RunFailure } from '../../outcome.ts'
+import { HostRefusedCallError } from '../../host/host-refusal.ts'
+import { type PreparedRolloutStep, stepNumbersForProgressEvents } from '../job.ts'
+import type { RolloutStepResult } from '../step-result.ts'
+import type { RolloutStepContext } from '../context.ts'
+import type { RunFailureWithExitCode } from '../../outcome.ts'
 import { cancelHaRearm, requestHaDisarm, scheduleHaRearm } from '../../host/client/proxmox-ha.ts'
 
 export type HaRearmResult = { readonly kind: 'armed-again' } | { readonly kind: 'disarmed'; readonly failure: Failure }
 
 /** How long the step may stay unconfirmed, and for how much of that time the groups must stay stable. In seconds. */
-export type StepTiming = Pick<Extract<StepDeadline, { readonly kind: 'armed' }>, 'seconds' | 'soak'>
+export type StepDeadlineAndSoakSeconds = Pick<
+  Extract<StepRollbackDeadline, { readonly kind: 'armed' }>,
+  'seconds' | 'soak'
+>
 
 export interface HaDisarmWindow {
   /**
@@ -47,12 +50,12 @@ const pollIntervalMs = 2000
 
 /** Runs a step, and rearms HA if the step disarmed it, even if the step throws. */
 export async function withHaDisarmWindow(
-  context: StepContext,
-  job: StepJob,
-  execute: (ha: HaDisarmWindow) => Promise<StepResult>,
-): Promise<StepResult> {
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  execute: (ha: HaDisarmWindow) => Promise<RolloutStepResult>,
+): Promise<RolloutStepResult> {
   const window = createDisarmWindow(context, job)
-  let result: StepResult
+  let result: RolloutStepResult
   try {
     result = await execute(window)
   } catch (error) {
@@ -66,27 +69,30 @@ export async function withHaDisarmWindow(
 /**
  * Returns the step's deadline and soak time. If the step is too long only because HA is armed, HA is disarmed for it.
  */
-export async function resolveStepTiming(
-  { session, clock }: StepContext,
-  job: StepJob,
+export async function computeDeadlineDisarmingHaIfNeeded(
+  { session, clock }: RolloutStepContext,
+  job: PreparedRolloutStep,
   ha: HaDisarmWindow,
-): Promise<StepTiming> {
+): Promise<StepDeadlineAndSoakSeconds> {
   const facts = isQuorumAtRisk(job.step) ? await readCurrentHaStates(session, job.haHosts) : []
   const options = {
     views: [...job.hostViews, ...job.verifyViews],
     pace: clock.pace ?? 1,
-    guestSeconds: guestUpdateSeconds(job.shared) + estimateReadBackSeconds(job.readBacks),
+    guestSeconds: estimateGuestReconfigureSeconds(job.shared) + estimatePveApiReadBackSeconds(job.readBacks),
   }
-  const deadline = computeStepDeadline(job.step, { ...options, fencing: hostsWithActiveWatchdog(facts) })
+  const deadline = computeStepRollbackDeadline(job.step, { ...options, fencing: hostsWithActiveWatchdog(facts) })
   if (deadline.kind === 'armed') return deadline
-  const withoutHa = computeStepDeadline(job.step, { ...options, fencing: [] })
+  const withoutHa = computeStepRollbackDeadline(job.step, { ...options, fencing: [] })
   if (withoutHa.kind === 'refused') throw haArmedError('step-too-long', withoutHa.why)
   refuseUnknownHaState(facts)
   await ha.open(facts, deadline.why, withoutHa.seconds)
   return withoutHa
 }
 
-/** A node whose HA state could not be read may have an active watchdog, but the advice to disarm HA could be wrong. */
+/**
+ * Throws if a node's HA state could not be read. That node may have an active watchdog, but advising the user to disarm
+ * HA could be wrong.
+ */
 function refuseUnknownHaState(facts: readonly HostHaState[]): void {
   const unknown = facts.filter(({ ha }) => ha === 'unknown')
   if (unknown.length === 0) return
@@ -101,11 +107,11 @@ function refuseUnknownHaState(facts: readonly HostHaState[]): void {
  * The exit code and message of a run that leaves HA disarmed. An administrator must check first, whatever the step's
  * result.
  */
-export function haLeftDisarmedExit(
-  { id }: MergedStep,
-  ending: RunFailure | null,
+export function exitStatusForHaLeftDisarmed(
+  { id }: MergedRolloutStep,
+  ending: RunFailureWithExitCode | null,
   haFailure: Failure,
-): { readonly ending: RunFailure; readonly hold: string } {
+): { readonly ending: RunFailureWithExitCode; readonly hold: string } {
   const hold = 'nothing else is changed until HA is known to be armed'
   if (ending === null) {
     return { ending: { failure: { ...haFailure, now: `step ${id} is confirmed; ${haFailure.now}` }, exit: 4 }, hold }
@@ -121,7 +127,7 @@ export function haLeftDisarmedExit(
   return { ending: { failure, exit: 4 }, hold }
 }
 
-function createDisarmWindow(context: StepContext, job: StepJob) {
+function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutStep) {
   const { session, clock, report } = context
   const { step, haHosts } = job
   const name = job.stages[0]?.generation ?? ''
@@ -132,9 +138,9 @@ function createDisarmWindow(context: StepContext, job: StepJob) {
   let isDisarmRequested = false
 
   const reportHa = (ha: 'disarmed' | 'armed-again', detail: string) =>
-    report({ kind: 'ha', ...stepEventNumbers(job), ha, detail })
+    report({ kind: 'ha', ...stepNumbersForProgressEvents(job), ha, detail })
 
-  /** The rearm may be scheduled on a host even if this call fails. */
+  /** Schedules the automatic rearm on the hosts. Even if this call fails, a host may have scheduled it. */
   const scheduleRearm = async (seconds: number) => {
     autoRearmAt = clock.now() + seconds * 1000
     await mapConcurrently(haHosts, (host) => scheduleHaRearm(session, host, { step: name, seconds }))
@@ -153,7 +159,7 @@ function createDisarmWindow(context: StepContext, job: StepJob) {
       } catch (error) {
         if (!(error instanceof FailureError)) throw error
         // It is unknown whether the host processed the request. Polling the HA state will show.
-        if (!(error instanceof HostRefusal)) {
+        if (!(error instanceof HostRefusedCallError)) {
           isDisarmRequested = true
           return null
         }

@@ -2,7 +2,7 @@
 import { FailureError, type Failure } from '../../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { HostFacts } from '../../state/facts.ts'
-import type { StepContext } from '../context.ts'
+import type { RolloutStepContext } from '../context.ts'
 import { completeHaRearm, requestHaArm } from '../../host/client/proxmox-ha.ts'
 
 /** The HA master reads its commands every 10 s (PVE/HA/CRM.pm). */
@@ -12,11 +12,11 @@ const cleanupTimeoutSeconds = 15
 const pollIntervalMs = 2000
 
 /**
- * `step` is the name under which `hosts` have scheduled the rearm. Returns null if a host with quorum saw HA armed,
- * otherwise the reason. A host whose rearm is still scheduled keeps trying on its own.
+ * Returns null if a host with quorum saw HA armed, and otherwise the reason for the failure. `step` is the name under
+ * which `hosts` have scheduled the automatic rearm. A host whose rearm is still scheduled keeps trying on its own.
  */
 export async function rearmHa(
-  { session, clock }: StepContext,
+  { session, clock }: RolloutStepContext,
   step: string,
   hosts: readonly string[],
 ): Promise<string | null> {
@@ -70,7 +70,10 @@ export function haStillDisarmedFailure(reason: string, hosts: readonly string[],
  * Rearms HA if a killed run left it disarmed, and returns whether that was the case. Throws a FailureError if it cannot
  * be armed.
  */
-export async function rearmHaAfterKilledRun(context: StepContext, facts: readonly HostFacts[]): Promise<boolean> {
+export async function rearmHaAfterKilledRun(
+  context: RolloutStepContext,
+  facts: readonly HostFacts[],
+): Promise<boolean> {
   const scheduled = facts.flatMap(({ host, rearm }) => (rearm === undefined ? [] : [{ host, ...rearm }]))
   for (const step of new Set(scheduled.map((entry) => entry.step))) {
     const stepEntries = scheduled.filter((entry) => entry.step === step)

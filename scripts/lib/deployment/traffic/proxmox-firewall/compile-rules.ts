@@ -4,7 +4,7 @@
  */
 import { portlessProtocolNumbers } from '../../../../../renderers/renderer.ts'
 import type { PortRange } from '../address-and-port-ranges.ts'
-import { resolveRuleAddresses, type PveAddressSet, type PveFirewallScope } from './address-set.ts'
+import { resolveFirewallRuleAddresses, type PveFirewallAddressSet, type PveFirewallAliasScope } from './address-set.ts'
 import { expandFirewallMacro, type FirewallMacroEntry } from './macros.ts'
 import type { PveFirewallFile, FirewallRuleLine } from './parse-firewall-file.ts'
 
@@ -13,10 +13,10 @@ export type FirewallDirection = 'in' | 'out'
 /** A compiled rule. An absent condition matches everything. */
 export interface PveFirewallRule {
   readonly accepts: boolean
-  /** The interface of the rule, and that of the line that includes its group. All of them must match. */
+  /** The interfaces that must all match: the rule's own, and that of the GROUP line that includes the rule. */
   readonly interfaces?: readonly string[]
-  readonly source?: PveAddressSet | undefined
-  readonly dest?: PveAddressSet | undefined
+  readonly source?: PveFirewallAddressSet | undefined
+  readonly dest?: PveFirewallAddressSet | undefined
   /** The IP protocol number. */
   readonly protocol?: number | undefined
   readonly dport?: readonly PortRange[] | undefined
@@ -29,15 +29,15 @@ export interface PveFirewallRule {
   readonly overriddenIn: string | null
 }
 
-export interface PveRuleScope extends PveFirewallScope {
+export interface PveFirewallRuleScope extends PveFirewallAliasScope {
   /** Port numbers by name, from the node's /etc/services. Null if that file is missing. */
   readonly portNames: ReadonlyMap<string, number> | null
 }
 
 export const ipProtocolNumbers: Readonly<Record<string, number>> = { tcp: 6, udp: 17, ...portlessProtocolNumbers }
 
-export function compileFirewallRules(
-  scope: PveRuleScope,
+export function compilePveFirewallRules(
+  scope: PveFirewallRuleScope,
   config: PveFirewallFile,
   direction: FirewallDirection,
 ): readonly PveFirewallRule[] {
@@ -57,10 +57,14 @@ export function compileFirewallRules(
   })
 }
 
-function compileRule(scope: PveRuleScope, config: PveFirewallFile, rule: FirewallRuleLine): readonly PveFirewallRule[] {
+function compileRule(
+  scope: PveFirewallRuleScope,
+  config: PveFirewallFile,
+  rule: FirewallRuleLine,
+): readonly PveFirewallRule[] {
   const { options, macro, line } = rule
   const [source, dest] = [options.source, options.dest].map((text) =>
-    text === undefined ? undefined : resolveRuleAddresses(scope, text, { config, line }),
+    text === undefined ? undefined : resolveFirewallRuleAddresses(scope, text, { config, line }),
   )
   const entries: readonly Partial<FirewallMacroEntry>[] = macro === null ? [{}] : expandFirewallMacro(macro)
   const contradicts = (entry: Partial<FirewallMacroEntry>): boolean =>
@@ -112,7 +116,10 @@ function parseProtocol(text: string | undefined): number | null | undefined {
 }
 
 /** Parses a list such as "22,80,8000:8010,https". Returns null if the list is invalid. */
-function parsePorts({ portNames, variant }: PveRuleScope, text: string): readonly PortRange[] | 'unknown' | null {
+function parsePorts(
+  { portNames, variant }: PveFirewallRuleScope,
+  text: string,
+): readonly PortRange[] | 'unknown' | null {
   const ranges: PortRange[] = []
   for (const item of text.split(',')) {
     const [, first, last = first] = /^(\d+)(?::(\d+))?$/.exec(item) ?? []

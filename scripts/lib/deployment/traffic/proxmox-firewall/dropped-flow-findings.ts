@@ -1,21 +1,22 @@
 /** Turns dropped flows into blockers, warnings and firewall rules to paste. Pure. */
 import { groupByKey } from '../../../rollout/group-by-key.ts'
-import { formatSortedShortList, type TrafficBlocker, type TrafficFindings } from '../findings.ts'
+import { formatSortedShortList, type BlockingFirewallFinding, type FirewallCheckFindings } from '../findings.ts'
 import { mergePortRanges } from '../address-and-port-ranges.ts'
-import type { FlowDrop } from './dropped-flows.ts'
+import type { FlowDroppedByPveFirewall } from './dropped-flows.ts'
 import { suggestFirewallRules } from './rule-snippets.ts'
 
 /**
  * `introduced` are the drops that are new in this run, `nodes` are the nodes with an active firewall, and `accepted`
  * are the --accept-outage values.
  */
-export function droppedFlowFindings(
-  drops: readonly FlowDrop[],
-  introduced: ReadonlySet<FlowDrop>,
+export function findingsForFirewallDroppedFlows(
+  drops: readonly FlowDroppedByPveFirewall[],
+  introduced: ReadonlySet<FlowDroppedByPveFirewall>,
   nodes: readonly string[],
   accepted: readonly string[],
-): TrafficFindings {
-  const isBlocking = (drop: FlowDrop): boolean => introduced.has(drop) && !accepted.includes(outageId(drop.at.host))
+): FirewallCheckFindings {
+  const isBlocking = (drop: FlowDroppedByPveFirewall): boolean =>
+    introduced.has(drop) && !accepted.includes(outageId(drop.at.host))
   const blocking = drops.filter(isBlocking)
   const warnings = describeDrops(drops.filter((drop) => !isBlocking(drop)))
   const snippets = suggestFirewallRules(drops, nodes)
@@ -28,7 +29,7 @@ export function droppedFlowFindings(
   const changes = [...new Set(unfixable)].map(
     (origin) => `no rule overrides ${origin}: change the flow or the firewall's configuration`,
   )
-  const blocker: TrafficBlocker = {
+  const blocker: BlockingFirewallFinding = {
     hosts,
     what: `this run introduces traffic that would be dropped: ${describeDrops(blocking).join('; ')}`,
     fix: [...additions, ...changes].join('; '),
@@ -41,15 +42,15 @@ function outageId(host: string): string {
   return `pve-firewall@${host}`
 }
 
-const verbs: Readonly<Record<FlowDrop['extent'], string>> = {
+const verbs: Readonly<Record<FlowDroppedByPveFirewall['extent'], string>> = {
   complete: 'drops',
   partial: 'drops part of',
   unknown: 'may drop',
 }
 
 /** Returns one sentence per flow and cause. */
-function describeDrops(drops: readonly FlowDrop[]): readonly string[] {
-  const key = ({ flow, direction, extent, rule }: FlowDrop): string =>
+function describeDrops(drops: readonly FlowDroppedByPveFirewall[]): readonly string[] {
+  const key = ({ flow, direction, extent, rule }: FlowDroppedByPveFirewall): string =>
     [flow.title, direction, extent, rule.origin].join('\n')
   return [...groupByKey(drops, key).values()].flatMap((group) => {
     const [first] = group
@@ -64,7 +65,7 @@ function describeDrops(drops: readonly FlowDrop[]): readonly string[] {
   })
 }
 
-function formatTraffic(drops: readonly FlowDrop[]): string {
+function formatTraffic(drops: readonly FlowDroppedByPveFirewall[]): string {
   return Array.from(
     groupByKey(drops, ({ protocol }) => protocol),
     ([protocol, group]) => {

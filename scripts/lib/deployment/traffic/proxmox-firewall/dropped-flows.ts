@@ -1,23 +1,32 @@
 /** Finds the parts of the lab's flows that the Proxmox VE firewall drops. Pure. */
-import type { LabAddress, LabTraffic, ServiceFlow } from '../../../bundle/lab-traffic.ts'
-import { parseAddressRange, toPortRange, type AddressRange, type PortRange } from '../address-and-port-ranges.ts'
+import type {
+  LabIpAddressAssignment,
+  LabAddressesAndNetworkFlows,
+  ServiceNetworkFlow,
+} from '../../../bundle/lab-traffic.ts'
+import { parseIpOrSubnetAsRange, toPortRange, type IpAddressRange, type PortRange } from '../address-and-port-ranges.ts'
 import { ipProtocolNumbers, type FirewallDirection, type PveFirewallRule } from './compile-rules.ts'
-import type { PveFilteredHost } from './filtered-hosts.ts'
-import { createFlowPathResolver, type FlowClient, type FlowPathResolver, type FlowSourceAddress } from './flow-paths.ts'
+import type { HostBehindPveFirewall } from './filtered-hosts.ts'
 import {
-  sampleSourceAddresses,
-  splitPortsAtRuleEdges,
+  createTrafficFlowEndpointResolver,
+  type TrafficFlowClient,
+  type TrafficFlowEndpointResolver,
+  type TrafficFlowSourceAddress,
+} from './flow-paths.ts'
+import {
+  sampleSourceIpsForFirewallRules,
+  splitPortRangeAtRuleBoundaries,
   evaluateFirewallRules,
   type FirewallVerdict,
 } from './evaluate-rules.ts'
 
-export interface FlowDrop {
-  readonly flow: ServiceFlow
+export interface FlowDroppedByPveFirewall {
+  readonly flow: ServiceNetworkFlow
   /** The host whose rules drop the traffic: the destination for "in", the client for "out". */
-  readonly at: PveFilteredHost
+  readonly at: HostBehindPveFirewall
   readonly direction: FirewallDirection
-  readonly client: FlowClient
-  readonly source: FlowSourceAddress
+  readonly client: TrafficFlowClient
+  readonly source: TrafficFlowSourceAddress
   readonly to: string
   /** An address of `to` that the source would use. */
   readonly destination: string
@@ -26,25 +35,29 @@ export interface FlowDrop {
   readonly ports: PortRange | null
   readonly rule: PveFirewallRule
   /**
-   * partial: the client can still connect from another address, or a flow from anywhere is limited to some sources.
-   * unknown: `rule` cannot be evaluated.
+   * How much of the flow is dropped.
+   * - partial: the client can still connect from another address, or a flow from anywhere is limited to some sources.
+   * - unknown: `rule` cannot be evaluated.
    */
   readonly extent: 'complete' | 'partial' | 'unknown'
 }
 
-type FlowPath = Pick<FlowDrop, 'flow' | 'at' | 'direction' | 'client' | 'to'>
-type TrafficCase = FlowPath & Pick<FlowDrop, 'protocol' | 'ports'>
+type FlowPath = Pick<FlowDroppedByPveFirewall, 'flow' | 'at' | 'direction' | 'client' | 'to'>
+type TrafficCase = FlowPath & Pick<FlowDroppedByPveFirewall, 'protocol' | 'ports'>
 
 /** The verdict for one source. `isLimited` is true if only some of its addresses are dropped. */
 interface SourceResult {
-  readonly source: FlowSourceAddress
+  readonly source: TrafficFlowSourceAddress
   readonly destination: string
   readonly verdict: FirewallVerdict
   readonly isLimited: boolean
 }
 
-export function findDroppedFlows(traffic: LabTraffic, hosts: readonly PveFilteredHost[]): readonly FlowDrop[] {
-  const paths = createFlowPathResolver(traffic)
+export function findFlowsDroppedByPveFirewall(
+  traffic: LabAddressesAndNetworkFlows,
+  hosts: readonly HostBehindPveFirewall[],
+): readonly FlowDroppedByPveFirewall[] {
+  const paths = createTrafficFlowEndpointResolver(traffic)
   const filtered = new Map(hosts.map((host) => [host.host, host]))
   const filteredOut = new Map([...filtered].filter(([, { ruleset }]) => ruleset.out.some(({ accepts }) => !accepts)))
   return traffic.flows.flatMap((flow) => {
@@ -70,12 +83,12 @@ function listTrafficCases(path: FlowPath): readonly TrafficCase[] {
     if (!('ports' in traffic)) return [{ ...path, protocol, ports: null }]
     const rules = path.at.ruleset[path.direction]
     return traffic.ports
-      .flatMap((ports) => splitPortsAtRuleEdges(rules, toPortRange(ports)))
+      .flatMap((ports) => splitPortRangeAtRuleBoundaries(rules, toPortRange(ports)))
       .map((ports) => ({ ...path, protocol, ports }))
   })
 }
 
-function findDrops(trafficCase: TrafficCase, paths: FlowPathResolver): readonly FlowDrop[] {
+function findDrops(trafficCase: TrafficCase, paths: TrafficFlowEndpointResolver): readonly FlowDroppedByPveFirewall[] {
   const { flow, client, to } = trafficCase
   const results = client.sources.flatMap(
     (source) => evaluateSource(trafficCase, source, paths.listDestinations(flow, source, to)) ?? [],
@@ -84,7 +97,7 @@ function findDrops(trafficCase: TrafficCase, paths: FlowPathResolver): readonly 
     verdict.kind === 'dropped' && (!isLimited || client.kind !== 'anywhere')
   // Within one network, a service uses only the host's first address.
   const isComplete = (flow.network === null ? results : results.slice(0, 1)).every(isDropped)
-  return results.flatMap(({ source, destination, verdict }): readonly FlowDrop[] => {
+  return results.flatMap(({ source, destination, verdict }): readonly FlowDroppedByPveFirewall[] => {
     if (verdict.kind === 'accepted') return []
     const extent = verdict.kind === 'unknown' ? 'unknown' : isComplete ? 'complete' : 'partial'
     return [{ ...trafficCase, source, destination, rule: verdict.rule, extent }]
@@ -94,18 +107,20 @@ function findDrops(trafficCase: TrafficCase, paths: FlowPathResolver): readonly 
 /** Returns null if the destination has no address that this source could use. */
 function evaluateSource(
   trafficCase: TrafficCase,
-  source: FlowSourceAddress,
-  destinations: readonly LabAddress[],
+  source: TrafficFlowSourceAddress,
+  destinations: readonly LabIpAddressAssignment[],
 ): SourceResult | null {
-  const range = parseAddressRange(source.text)
+  const range = parseIpOrSubnetAsRange(source.text)
   const [first] = destinations
   if (range === null || first === undefined) return null
-  const verdicts = sampleSourceAddresses(trafficCase.at.ruleset[trafficCase.direction], range).map((sample) => {
-    const all = destinations.map((destination) => packetVerdict(trafficCase, sample, source.address, destination))
-    return (
-      all.find(({ kind }) => kind === 'accepted') ?? all.find(({ kind }) => kind === 'unknown') ?? all[0] ?? accepted
-    )
-  })
+  const verdicts = sampleSourceIpsForFirewallRules(trafficCase.at.ruleset[trafficCase.direction], range).map(
+    (sample) => {
+      const all = destinations.map((destination) => packetVerdict(trafficCase, sample, source.address, destination))
+      return (
+        all.find(({ kind }) => kind === 'accepted') ?? all.find(({ kind }) => kind === 'unknown') ?? all[0] ?? accepted
+      )
+    },
+  )
   const isLimited = verdicts.some(({ kind }) => kind === 'accepted')
   // A rule that matches only some addresses of a subnet is treated as a deliberate exception.
   const failures = verdicts.filter(
@@ -119,13 +134,13 @@ const accepted: FirewallVerdict = { kind: 'accepted' }
 
 function packetVerdict(
   trafficCase: TrafficCase,
-  source: AddressRange,
-  from: LabAddress | null,
-  to: LabAddress,
+  source: IpAddressRange,
+  from: LabIpAddressAssignment | null,
+  to: LabIpAddressAssignment,
 ): FirewallVerdict {
   const { at, direction, protocol, ports } = trafficCase
   const interfaces = at.interfaceNames(direction === 'out' && from !== null ? from : to)
-  const dest = parseAddressRange(to.ip)
+  const dest = parseIpOrSubnetAsRange(to.ip)
   if (interfaces === null || dest === null) return accepted
   return evaluateFirewallRules(at.ruleset[direction], {
     interfaces,

@@ -1,13 +1,13 @@
 /** Evaluates a list of firewall rules for the first packet of a connection. Pure. */
-import { containsPorts, type AddressRange, type PortRange } from '../address-and-port-ranges.ts'
-import { containsAddress } from './address-set.ts'
+import { portListContainsRange, type IpAddressRange, type PortRange } from '../address-and-port-ranges.ts'
+import { addressSetContainsIp } from './address-set.ts'
 import type { PveFirewallRule } from './compile-rules.ts'
 
-export interface FirewallPacket {
+export interface SimulatedFirewallPacket {
   /** The current and planned names of the packet's interface. Empty if they are unknown. */
   readonly interfaces: readonly string[]
-  readonly source: AddressRange
-  readonly dest: AddressRange
+  readonly source: IpAddressRange
+  readonly dest: IpAddressRange
   readonly protocol: number
   /** 0 for a protocol without ports. */
   readonly port: number
@@ -20,7 +20,10 @@ export type FirewallVerdict =
 /** Linux's default for net.ipv4.ip_local_port_range. */
 const ephemeralPorts: PortRange = [32_768, 60_999]
 
-export function evaluateFirewallRules(rules: readonly PveFirewallRule[], packet: FirewallPacket): FirewallVerdict {
+export function evaluateFirewallRules(
+  rules: readonly PveFirewallRule[],
+  packet: SimulatedFirewallPacket,
+): FirewallVerdict {
   const uncertain: PveFirewallRule[] = []
   for (const rule of rules) {
     if (!matches(rule, packet)) continue
@@ -36,7 +39,7 @@ export function evaluateFirewallRules(rules: readonly PveFirewallRule[], packet:
 }
 
 /** Splits a port range into subranges within which every rule treats all ports alike. */
-export function splitPortsAtRuleEdges(
+export function splitPortRangeAtRuleBoundaries(
   rules: readonly PveFirewallRule[],
   [first, last]: PortRange,
 ): readonly PortRange[] {
@@ -50,7 +53,10 @@ export function splitPortsAtRuleEdges(
 }
 
 /** Returns one address from each part of the range that the rules can distinguish. */
-export function sampleSourceAddresses(rules: readonly PveFirewallRule[], range: AddressRange): readonly AddressRange[] {
+export function sampleSourceIpsForFirewallRules(
+  rules: readonly PveFirewallRule[],
+  range: IpAddressRange,
+): readonly IpAddressRange[] {
   const { family, first, last } = range
   if (first === last) return [range]
   const edges = rules
@@ -60,17 +66,17 @@ export function sampleSourceAddresses(rules: readonly PveFirewallRule[], range: 
   return [...starts].map((start) => ({ family, first: start, last: start }))
 }
 
-function matches(rule: PveFirewallRule, packet: FirewallPacket): boolean {
+function matches(rule: PveFirewallRule, packet: SimulatedFirewallPacket): boolean {
   const { interfaces = [], source, dest, protocol, dport, sport } = rule
   return (
     (protocol === undefined || protocol === packet.protocol) &&
-    (dport === undefined || containsPorts(dport, packet.port)) &&
+    (dport === undefined || portListContainsRange(dport, packet.port)) &&
     // UDP peers such as VPNs and DHCP send from their own well-known port.
     (sport === undefined ||
-      containsPorts(sport, ephemeralPorts) ||
-      (protocol === 17 && containsPorts(sport, packet.port === 67 ? 68 : packet.port))) &&
+      portListContainsRange(sport, ephemeralPorts) ||
+      (protocol === 17 && portListContainsRange(sport, packet.port === 67 ? 68 : packet.port))) &&
     (packet.interfaces.length === 0 || interfaces.every((name) => packet.interfaces.includes(name))) &&
-    (source === undefined || containsAddress(source, packet.source)) &&
-    (dest === undefined || containsAddress(dest, packet.dest))
+    (source === undefined || addressSetContainsIp(source, packet.source)) &&
+    (dest === undefined || addressSetContainsIp(dest, packet.dest))
   )
 }

@@ -1,17 +1,17 @@
 /** Builds the firewall rulesets of a node and its guests from the node's response. Pure. */
-import type { LabAddress, LabTraffic } from '../../../bundle/lab-traffic.ts'
-import { optionalCommandOutput, TrafficQueryError } from '../command-output.ts'
+import type { LabIpAddressAssignment, LabAddressesAndNetworkFlows } from '../../../bundle/lab-traffic.ts'
+import { optionalCommandOutput, HostNetworkQueryError } from '../command-output.ts'
 import { parseInterfaceAddresses, type LiveInterfaceAddress } from '../parse-addresses.ts'
-import { canonicalAddressKey, isWithinSubnet } from '../address-and-port-ranges.ts'
-import type { PveRuleScope } from './compile-rules.ts'
+import { canonicalIpAddressKey, isWithinSubnet } from '../address-and-port-ranges.ts'
+import type { PveFirewallRuleScope } from './compile-rules.ts'
 import { parsePveFirewallFile, type PveFirewallFile } from './parse-firewall-file.ts'
-import { buildGuestRuleset, buildNodeRuleset, type PveFirewallRuleset } from './ruleset.ts'
-import type { NamedOutputs } from '../../host/client/traffic.ts'
+import { buildGuestFirewallRuleset, buildNodeFirewallRuleset, type PveFirewallRuleset } from './ruleset.ts'
+import type { NamedCommandOutputs } from '../../host/client/traffic.ts'
 
 export const clusterFirewallPath = '/etc/pve/firewall/cluster.fw'
 
 /** A node or guest whose traffic is filtered by the Proxmox VE firewall. */
-export interface PveFilteredHost {
+export interface HostBehindPveFirewall {
   readonly host: string
   /** The node from which the host's firewall files were read. */
   readonly node: string
@@ -19,26 +19,26 @@ export interface PveFilteredHost {
   readonly file: string
   readonly ruleset: PveFirewallRuleset
   /** Returns the names that rules may use for the interface of an address. Null if that interface is not filtered. */
-  interfaceNames(address: LabAddress): readonly string[] | null
+  interfaceNames(address: LabIpAddressAssignment): readonly string[] | null
 }
 
 /**
- * `planned` returns the contents of a file if the lab deploys it. Throws a TrafficQueryError if the response is
+ * `planned` returns the contents of a file if the lab deploys it. Throws a HostNetworkQueryError if the response is
  * incomplete.
  */
-export function buildPveFilteredHosts(
+export function listHostsBehindPveFirewall(
   node: string,
-  outputs: NamedOutputs,
-  traffic: LabTraffic,
+  outputs: NamedCommandOutputs,
+  traffic: LabAddressesAndNetworkFlows,
   planned: (path: string) => string | null,
-): readonly PveFilteredHost[] {
+): readonly HostBehindPveFirewall[] {
   const read = (path: string): PveFirewallFile =>
     parsePveFirewallFile(path, planned(path) ?? optionalCommandOutput(outputs, path, `reading ${path}`) ?? '')
   const cluster = read(clusterFirewallPath)
   if (cluster.options.get('enable') !== '1') return []
   const hostConfig = read(`/etc/pve/nodes/${node}/host.fw`)
   const addresses = parseInterfaceAddresses(outputs)
-  const scope: PveRuleScope = {
+  const scope: PveFirewallRuleScope = {
     variant: hostConfig.options.get('nftables') === '1' ? 'nftables' : 'iptables',
     cluster,
     guest: null,
@@ -46,22 +46,22 @@ export function buildPveFilteredHosts(
     portNames: parsePortNames(optionalCommandOutput(outputs, 'services', 'reading /etc/services')),
   }
   const nodeAddresses = traffic.addresses.filter(({ host }) => host !== null && !Object.hasOwn(traffic.guests, host))
-  const ruleset = buildNodeRuleset(
+  const ruleset = buildNodeFirewallRuleset(
     scope,
     hostConfig,
     nodeAddresses.map(({ ip }) => ip),
   )
-  const interfaceNames = ({ ip, interface: inLab }: LabAddress): readonly string[] => [
+  const interfaceNames = ({ ip, interface: inLab }: LabIpAddressAssignment): readonly string[] => [
     ...addresses
-      .filter((address) => canonicalAddressKey(address.ip) === canonicalAddressKey(ip))
+      .filter((address) => canonicalIpAddressKey(address.ip) === canonicalIpAddressKey(ip))
       .map((address) => address.interface),
     ...(inLab === null ? [] : [inLab]),
   ]
   const guests = Object.entries(traffic.guests)
     .filter(([, guest]) => guest.node === node)
-    .flatMap(([host, { vmid }]): readonly PveFilteredHost[] => {
+    .flatMap(([host, { vmid }]): readonly HostBehindPveFirewall[] => {
       const config = read(`/etc/pve/firewall/${vmid}.fw`)
-      const rules = buildGuestRuleset(scope, config)
+      const rules = buildGuestFirewallRuleset(scope, config)
       const nics = optionalCommandOutput(outputs, `nics-${vmid}`, `reading the configuration of guest ${vmid}`) ?? ''
       return rules === null
         ? []
@@ -79,9 +79,9 @@ export function buildPveFilteredHosts(
  */
 function findLocalNetwork(
   node: string,
-  outputs: NamedOutputs,
+  outputs: NamedCommandOutputs,
   addresses: readonly LiveInterfaceAddress[],
-  traffic: LabTraffic,
+  traffic: LabAddressesAndNetworkFlows,
 ): string | null {
   const candidates = [
     ...resolvedAddresses(outputs),
@@ -95,11 +95,11 @@ function findLocalNetwork(
   )
 }
 
-function resolvedAddresses(outputs: NamedOutputs): readonly string[] {
+function resolvedAddresses(outputs: NamedCommandOutputs): readonly string[] {
   try {
     return optionalCommandOutput(outputs, 'resolved', 'getent')?.match(/^\S+/gm) ?? []
   } catch (error) {
-    if (error instanceof TrafficQueryError) return []
+    if (error instanceof HostNetworkQueryError) return []
     throw error
   }
 }
@@ -115,7 +115,7 @@ function parsePortNames(services: string | null): ReadonlyMap<string, number> | 
  * `nics` are the "netN:" lines of the guest's configuration. A VM's lines contain no addresses, so its NIC is
  * identified by the bridge.
  */
-function filteredNics(nics: string, { ip, interface: bridge }: LabAddress): readonly string[] | null {
+function filteredNics(nics: string, { ip, interface: bridge }: LabIpAddressAssignment): readonly string[] | null {
   const all = Array.from(nics.matchAll(/^(net\d+):\s*(\S+)/gm), ([, name = '', settings = '']) => ({
     name,
     settings: settings.split(','),

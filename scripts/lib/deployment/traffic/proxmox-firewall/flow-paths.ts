@@ -1,31 +1,42 @@
 /** Splits a flow into its clients and the destination addresses that each client uses. Pure. */
-import type { LabAddress, LabTraffic, ServiceFlow } from '../../../bundle/lab-traffic.ts'
+import type {
+  LabIpAddressAssignment,
+  LabAddressesAndNetworkFlows,
+  ServiceNetworkFlow,
+} from '../../../bundle/lab-traffic.ts'
 import { groupByKey } from '../../../rollout/group-by-key.ts'
-import { canonicalAddressKey, isWithinSubnet } from '../address-and-port-ranges.ts'
+import { canonicalIpAddressKey, isWithinSubnet } from '../address-and-port-ranges.ts'
 
 /** A client of a flow: a host of the lab with its addresses, a subnet, or anywhere. */
-export interface FlowClient {
+export interface TrafficFlowClient {
   readonly kind: 'host' | 'subnet' | 'anywhere'
   /** The host's name, the subnet, or "anywhere". */
   readonly name: string
-  readonly sources: readonly FlowSourceAddress[]
+  readonly sources: readonly TrafficFlowSourceAddress[]
 }
 
-export interface FlowSourceAddress {
+export interface TrafficFlowSourceAddress {
   /** An address or a subnet. */
   readonly text: string
   /** The lab's entry for the address, if it has one. */
-  readonly address: LabAddress | null
+  readonly address: LabIpAddressAssignment | null
 }
 
-export interface FlowPathResolver {
-  listClients(flow: ServiceFlow): readonly FlowClient[]
+export interface TrafficFlowEndpointResolver {
+  listClients(flow: ServiceNetworkFlow): readonly TrafficFlowClient[]
   /** Returns the addresses at which a source may reach a host. At least one of them must be reachable. */
-  listDestinations(flow: ServiceFlow, source: FlowSourceAddress, host: string): readonly LabAddress[]
+  listDestinations(
+    flow: ServiceNetworkFlow,
+    source: TrafficFlowSourceAddress,
+    host: string,
+  ): readonly LabIpAddressAssignment[]
 }
 
-export function createFlowPathResolver({ addresses, networks }: LabTraffic): FlowPathResolver {
-  const byKey = new Map(addresses.map((address) => [canonicalAddressKey(address.ip), address]))
+export function createTrafficFlowEndpointResolver({
+  addresses,
+  networks,
+}: LabAddressesAndNetworkFlows): TrafficFlowEndpointResolver {
+  const byKey = new Map(addresses.map((address) => [canonicalIpAddressKey(address.ip), address]))
   const byHost = groupByKey(addresses, ({ host }) => host)
   return {
     listClients({ from }) {
@@ -39,7 +50,7 @@ export function createFlowPathResolver({ addresses, networks }: LabTraffic): Flo
         ]
       const all = [...new Set(from)].map((text) => ({
         text,
-        address: text.includes('/') ? null : (byKey.get(canonicalAddressKey(text)) ?? null),
+        address: text.includes('/') ? null : (byKey.get(canonicalIpAddressKey(text)) ?? null),
       }))
       // Skip virtual IPs, which flows list only because the kernel may choose one as the source address.
       const fixed = all.filter(({ address }) => address?.host !== null)
@@ -54,7 +65,7 @@ export function createFlowPathResolver({ addresses, networks }: LabTraffic): Flo
     },
     listDestinations({ network }, { text, address }, host) {
       const hostAddresses = (byHost.get(host) ?? []).filter(({ ip }) => ip.includes(':') === text.includes(':'))
-      const isNear = (each: LabAddress): boolean =>
+      const isNear = (each: LabIpAddressAssignment): boolean =>
         each.network === address?.network ||
         (networks[each.network] ?? []).some((subnet) => isWithinSubnet(text, subnet))
       const near = hostAddresses.filter(network === null ? isNear : (each) => each.network === network)

@@ -1,20 +1,20 @@
 /** Determines whether dropped traffic is new in this run or was already part of the lab. Pure. */
 import type { Renderer } from '../../../../../renderers/renderer.ts'
-import type { ServiceFlow } from '../../../bundle/lab-traffic.ts'
+import type { ServiceNetworkFlow } from '../../../bundle/lab-traffic.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
-import { settingNumbersAndAddresses } from '../deployed-flows.ts'
-import { bundlePacketFilter } from '../filter-changes.ts'
+import { numbersAndIpsInServiceSettings } from '../deployed-flows.ts'
+import { packetFilterFromHostBundle } from '../filter-changes.ts'
 import { matchingAcceptRules } from '../filter-rules.ts'
-import { containsPorts, isWithinSubnet, toPortRange } from '../address-and-port-ranges.ts'
-import type { FlowDrop } from './dropped-flows.ts'
+import { portListContainsRange, isWithinSubnet, toPortRange } from '../address-and-port-ranges.ts'
+import type { FlowDroppedByPveFirewall } from './dropped-flows.ts'
 
 /** `deployedFlows` are the flows of the commits that are deployed on the hosts, or null if they are unknown. */
-export function createNewTrafficPredicate(
+export function createIsNewlyAddedFlowPredicate(
   state: RolloutState,
   renderers: readonly Renderer[],
-  deployedFlows: readonly ServiceFlow[] | null,
-): (drop: FlowDrop) => boolean {
-  const predicates = new Map<string, (drop: FlowDrop) => boolean>()
+  deployedFlows: readonly ServiceNetworkFlow[] | null,
+): (drop: FlowDroppedByPveFirewall) => boolean {
+  const predicates = new Map<string, (drop: FlowDroppedByPveFirewall) => boolean>()
   for (const renderer of renderers) {
     if (state.rollout.waves.flat().some(({ service }) => service === renderer.service)) {
       predicates.set(renderer.service, createServicePredicate(state, renderer, deployedFlows))
@@ -26,8 +26,8 @@ export function createNewTrafficPredicate(
 function createServicePredicate(
   state: RolloutState,
   renderer: Renderer,
-  deployedFlows: readonly ServiceFlow[] | null,
-): (drop: FlowDrop) => boolean {
+  deployedFlows: readonly ServiceNetworkFlow[] | null,
+): (drop: FlowDroppedByPveFirewall) => boolean {
   const { service } = renderer
   const steps = state.rollout.waves.flat().filter((step) => step.service === service)
   const written = new Set(steps.flatMap(({ writes }) => writes.map(({ host }) => host)))
@@ -39,12 +39,12 @@ function createServicePredicate(
   )
   const isNewMember = (host: string): boolean => written.has(host) && !members.has(host)
   const [before, after] = [state.before, state.target.hosts].map((hosts) =>
-    settingNumbersAndAddresses(Object.values(hosts), service),
+    numbersAndIpsInServiceSettings(Object.values(hosts), service),
   )
   return (drop) => {
     const { to, client, source, destination, protocol, ports } = drop
     if (renderer.packetFilter !== undefined) {
-      const filter = bundlePacketFilter(state.before[to], renderer)
+      const filter = packetFilterFromHostBundle(state.before[to], renderer)
       if (filter === null || !written.has(to)) return isNewMember(to)
       const from = client.kind === 'anywhere' ? null : source.text
       if (ports !== null)
@@ -62,20 +62,21 @@ function createServicePredicate(
   }
 }
 
-function includesDrop(flow: ServiceFlow, { to, source, protocol, ports }: FlowDrop): boolean {
+function includesDrop(flow: ServiceNetworkFlow, { to, source, protocol, ports }: FlowDroppedByPveFirewall): boolean {
   return (
     flow.to.includes(to) &&
     (flow.from === null || flow.from.some((from) => isWithinSubnet(source.text, from))) &&
     flow.traffic.some(
-      (each) => each.protocol === protocol && (ports === null || ('ports' in each && containsPorts(each.ports, ports))),
+      (each) =>
+        each.protocol === protocol && (ports === null || ('ports' in each && portListContainsRange(each.ports, ports))),
     )
   )
 }
 
-/** Returns the first port of each range of the flow that contains the dropped ports. */
-function firstPorts({ flow, ports }: FlowDrop): readonly string[] {
+/** Finds the flow's port ranges that contain the dropped ports, and returns the first port of each. */
+function firstPorts({ flow, ports }: FlowDroppedByPveFirewall): readonly string[] {
   return flow.traffic
     .flatMap((traffic) => ('ports' in traffic ? traffic.ports : []))
-    .filter((range) => ports !== null && containsPorts([range], ports))
+    .filter((range) => ports !== null && portListContainsRange([range], ports))
     .map((range) => String(toPortRange(range)[0]))
 }

@@ -1,9 +1,9 @@
 /** Generates the rules to paste into the Proxmox VE firewall files so that dropped flows pass. Pure. */
 import type { PortOrRange, ConfigSnippet } from '../../../../../renderers/renderer.ts'
 import { groupByKey } from '../../../rollout/group-by-key.ts'
-import { parseAddressRange, mergePortRanges } from '../address-and-port-ranges.ts'
+import { parseIpOrSubnetAsRange, mergePortRanges } from '../address-and-port-ranges.ts'
 import { ipProtocolNumbers } from './compile-rules.ts'
-import type { FlowDrop } from './dropped-flows.ts'
+import type { FlowDroppedByPveFirewall } from './dropped-flows.ts'
 import { clusterFirewallPath } from './filtered-hosts.ts'
 
 /** A rule accepts at most 15 port numbers, and a range counts as two. */
@@ -13,7 +13,10 @@ const rangesPerRule = 7
  * `nodes` are the nodes with an active firewall. If all of them drop a flow, its rule goes into cluster.fw. Other rules
  * go into the host's own file.
  */
-export function suggestFirewallRules(drops: readonly FlowDrop[], nodes: readonly string[]): readonly ConfigSnippet[] {
+export function suggestFirewallRules(
+  drops: readonly FlowDroppedByPveFirewall[],
+  nodes: readonly string[],
+): readonly ConfigSnippet[] {
   const fixable = drops.filter(({ rule, extent }) => rule.overriddenIn !== null || extent === 'unknown')
   const placed = [...groupByKey(fixable, ({ flow, direction }) => `${direction} ${flow.title}`).values()].flatMap(
     (group) => {
@@ -34,9 +37,9 @@ export function suggestFirewallRules(drops: readonly FlowDrop[], nodes: readonly
   )
 }
 
-function ruleLines(drops: readonly FlowDrop[]): readonly string[] {
+function ruleLines(drops: readonly FlowDroppedByPveFirewall[]): readonly string[] {
   // One rule cannot mix address families.
-  const key = (drop: FlowDrop): string =>
+  const key = (drop: FlowDroppedByPveFirewall): string =>
     [drop.flow.title, drop.direction, drop.protocol, peerAddress(drop)?.includes(':')].join(' ')
   return [...groupByKey(drops, key).values()].flatMap((group) => {
     const [first] = group
@@ -57,7 +60,7 @@ function ruleLines(drops: readonly FlowDrop[]): readonly string[] {
 }
 
 /** Returns null if the client is "anywhere". */
-function peerAddress({ direction, destination, client, source }: FlowDrop): string | null {
+function peerAddress({ direction, destination, client, source }: FlowDroppedByPveFirewall): string | null {
   if (direction === 'out') return destination
   return client.kind === 'anywhere' ? null : withoutHostBits(source.text)
 }
@@ -65,8 +68,8 @@ function peerAddress({ direction, destination, client, source }: FlowDrop): stri
 /** Proxmox VE rejects "192.0.2.7/24". */
 function withoutHostBits(text: string): string {
   const [ip = '', prefix] = text.split('/')
-  const range = parseAddressRange(text)
-  if (range === null || range.first === parseAddressRange(ip)?.first) return text
+  const range = parseIpOrSubnetAsRange(text)
+  if (range === null || range.first === parseIpOrSubnetAsRange(ip)?.first) return text
   const [count, bits, radix, separator] = range.family === 4 ? [4, 8, 10, '.'] : [8, 16, 16, ':']
   const parts = Array.from({ length: count }, (_, index) =>
     BigInt.asUintN(bits, range.first >> BigInt(bits * (count - 1 - index))),

@@ -3,13 +3,13 @@
  * pve-firewall(8), "Default firewall rules", and the behaviour of pve-firewall 6.0 (iptables) and proxmox-firewall 1.2
  * (nftables).
  */
-import { parseAddressRange, type PortRange } from '../address-and-port-ranges.ts'
-import { resolveClusterIpset, type PveAddressSet } from './address-set.ts'
+import { parseIpOrSubnetAsRange, type PortRange } from '../address-and-port-ranges.ts'
+import { resolveClusterIpset, type PveFirewallAddressSet } from './address-set.ts'
 import {
-  compileFirewallRules,
+  compilePveFirewallRules,
   type FirewallDirection,
   type PveFirewallRule,
-  type PveRuleScope,
+  type PveFirewallRuleScope,
 } from './compile-rules.ts'
 import type { PveFirewallFile } from './parse-firewall-file.ts'
 
@@ -25,15 +25,15 @@ const managementPorts: readonly PortRange[] = [
 ]
 
 /** Returns null if the node's firewall is disabled. `nodeAddresses` are the addresses of all cluster nodes. */
-export function buildNodeRuleset(
-  scope: PveRuleScope,
+export function buildNodeFirewallRuleset(
+  scope: PveFirewallRuleScope,
   host: PveFirewallFile,
   nodeAddresses: readonly string[],
 ): PveFirewallRuleset | null {
   if (host.options.get('enable') === '0') return null
   const { cluster } = scope
   const configured = (direction: FirewallDirection): readonly PveFirewallRule[] =>
-    [host, cluster].flatMap((config) => compileFirewallRules(scope, config, direction))
+    [host, cluster].flatMap((config) => compilePveFirewallRules(scope, config, direction))
   const management = resolveClusterIpset(scope, 'management')
   const builtIn = { accepts: true, origin: 'a built-in rule', overriddenIn: null }
   if (scope.variant === 'nftables') {
@@ -67,8 +67,8 @@ export function buildNodeRuleset(
       out: [...configured('out'), defaultPolicyRule(cluster, 'out')],
     }
   }
-  // Only corosync link 0 has a rule, but the other links pass too. Both ends send from their listening port, so each
-  // packet counts as a reply.
+  // Proxmox VE has a rule only for corosync link 0, but the other links pass too. Both ends send from their listening
+  // port, so connection tracking treats each packet as a reply.
   const nodes = toAddressSet(nodeAddresses)
   const local = toAddressSet([cluster.aliases.get('local_network')?.address ?? scope.localNetwork ?? ''])
   return {
@@ -89,16 +89,19 @@ export function buildNodeRuleset(
 }
 
 /** Returns null if the guest's file does not enable its firewall. The rules apply to NICs with firewall=1. */
-export function buildGuestRuleset(node: PveRuleScope, guest: PveFirewallFile): PveFirewallRuleset | null {
+export function buildGuestFirewallRuleset(
+  node: PveFirewallRuleScope,
+  guest: PveFirewallFile,
+): PveFirewallRuleset | null {
   if (guest.options.get('enable') !== '1') return null
   const scope = { ...node, guest }
   return {
     in: [
       ...(scope.variant === 'iptables' ? [blacklistRule(scope)] : []),
-      ...compileFirewallRules(scope, guest, 'in'),
+      ...compilePveFirewallRules(scope, guest, 'in'),
       defaultPolicyRule(guest, 'in'),
     ],
-    out: [...compileFirewallRules(scope, guest, 'out'), defaultPolicyRule(guest, 'out')],
+    out: [...compilePveFirewallRules(scope, guest, 'out'), defaultPolicyRule(guest, 'out')],
   }
 }
 
@@ -112,11 +115,13 @@ function defaultPolicyRule({ options, path }: PveFirewallFile, direction: Firewa
   }
 }
 
-function blacklistRule(scope: PveRuleScope): PveFirewallRule {
+function blacklistRule(scope: PveFirewallRuleScope): PveFirewallRule {
   const origin = `the IP set "blacklist" in ${scope.cluster.path}`
   return { accepts: false, source: resolveClusterIpset(scope, 'blacklist'), origin, overriddenIn: null }
 }
 
-function toAddressSet(addresses: readonly string[]): PveAddressSet {
-  return addresses.flatMap((address) => parseAddressRange(address) ?? []).map((range) => ({ range, isExcluded: false }))
+function toAddressSet(addresses: readonly string[]): PveFirewallAddressSet {
+  return addresses
+    .flatMap((address) => parseIpOrSubnetAsRange(address) ?? [])
+    .map((range) => ({ range, isExcluded: false }))
 }
