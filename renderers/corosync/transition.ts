@@ -44,7 +44,7 @@ export function corosyncRolloutStrategy(
     const membershipChange = isProxmox ? describeNodeJoinsAndLeaves(old.cluster, next.cluster) : null
     return {
       kind: 'rolling',
-      ...(membershipChange === null ? {} : { first: `${membershipChange} just before this step (pvecm)` }),
+      ...(membershipChange === null ? {} : { first: `${membershipChange} just before corosync is changed (pvecm)` }),
     }
   }
   const { why, byHand: rest } = refusal

@@ -63,7 +63,7 @@ function checkServerAddress(
 
 function unknownServer(lab: Lab, server: string, at: Finding['at']): Finding {
   const finding = unknownHostError(Object.keys(lab.hosts), server, at)
-  return { ...finding, help: `add "address:" if the server is not a host in the lab; ${finding.help}` }
+  return { ...finding, help: `${finding.help} (for a server outside the lab, add "address:" instead)` }
 }
 
 /** Checks whether the last server in the list duplicates an earlier one or points at an HAProxy frontend. */

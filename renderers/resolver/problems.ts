@@ -27,7 +27,7 @@ export function validateResolverService(lab: Lab): readonly Finding[] {
 function circularDependencyProblems(lab: Lab, { hosts, servers }: ResolverService): readonly Finding[] {
   const node = selectHosts(lab, hosts).find(({ kind }) => kind === 'node')
   if (node === undefined || servers.some((ip) => !dependsOnLab(lab, ip))) return []
-  const message = `${node.name} cannot resolve names while the lab's own DNS servers are down, because all its servers (${servers.join(', ')}) depend on the lab`
+  const message = `all DNS servers of ${node.name} (${servers.join(', ')}) depend on the lab, so it cannot resolve names while the lab is down`
   const help =
     "add an external DNS server, such as your provider's or a public one; it is queried only if the servers listed before it do not respond"
   return [errorFinding('resolvers-all-of-lab', serviceLabPath('resolver', 'servers'), message, help)]

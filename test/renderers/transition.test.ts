@@ -119,7 +119,7 @@ test('a node joins corosync and leaves it again, and on Proxmox VE the plan says
     assert.is(move('corosync', platform(before, 'debian'), platform(after, 'debian')).kind, 'rolling')
     assert.equal(move('corosync', before, after), {
       kind: 'rolling',
-      first: `pve3 ${word} the cluster just before this step (pvecm)`,
+      first: `pve3 ${word} the cluster just before corosync is changed (pvecm)`,
     })
     const both = move('corosync', before, withLabValue(after, ['services', 'corosync', 'crypto'], false))
     assert.match(both.kind === 'refuse' ? both.why : both.kind, 'encryption', 'what is refused anyway is not hidden')

@@ -43,7 +43,7 @@ test('a base that the hosts are at is nothing to tell', () => {
   assert.is(formatUndeployedCommits({ deployed: a, ahead: [], behind: commits(1) }), '')
   assert.is(formatUndeployedCommits({ deployed: null, ahead: [], behind: [] }), '')
   assert.is(formatUndeployedCommits(null), '')
-  assert.match(formatNeverDeployedWarning({ deployed: null, ahead: [], behind: [] }), 'will apply the whole lab')
+  assert.match(formatNeverDeployedWarning({ deployed: null, ahead: [], behind: [] }), 'applies the whole lab')
   assert.is(formatNeverDeployedWarning({ deployed: a, ahead: [], behind: [] }) + formatNeverDeployedWarning(null), '')
 })
 

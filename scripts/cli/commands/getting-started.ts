@@ -35,7 +35,7 @@ function addInit(add: RegisterCliCommand): void {
     .argument('<dir>', 'a new or empty folder')
     .option(
       '--node <name=address...>',
-      'a node with its address and prefix length, such as pve1=198.51.100.11/24. Separate further addresses with commas. Add the gateway in the same way, unless it is the first address of the subnet. Without --node, init asks for all settings',
+      'a node with its address and prefix length, such as pve1=198.51.100.11/24. Append any further addresses and the gateway, separated by commas. The gateway defaults to the first address of the subnet. Without --node, init asks for all settings',
       [],
     )
     .option('--name <name>', "the lab's name (default: the folder's name)")

@@ -42,7 +42,7 @@ export function registerGitHubCliCommands(add: RegisterCliCommand): void {
     .addOption(
       new Option(
         '--held <state>',
-        '"yes", the default, reports that refs/quorate/unfinished is blocking later commits',
+        'whether to report that the failed deployment blocks later commits (default: yes)',
       ).choices(['yes', 'no']),
     )
     .option('--repository <owner/name>', 'the repository to report to (default: GITHUB_REPOSITORY)')

@@ -23,7 +23,7 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
     .option('--override <host:path...>', 'overwrite these files even though they were edited on the host', [])
     .option(
       '--accept-outage <group...>',
-      'allow these groups to fall below their minimum. Also accepts way@HOST (change SSH access in a single step), ports@HOST (close ports that are in use), pve-firewall@HOST (add flows that the Proxmox VE firewall drops) and address@NODE (change its address in /etc/hosts)',
+      'allow these groups to fall below their minimum. To override other safety checks, pass way@HOST (change the SSH port or address without keeping the old one), ports@HOST (close ports that are in use), pve-firewall@HOST (add flows that the Proxmox VE firewall drops) and address@NODE (change its address in /etc/hosts)',
       [],
     )
     .option(
@@ -86,7 +86,7 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
   addUpkeep(add)
 
   const loadKeep = async () => (await import('../../keep.ts')).runNodeBackupCommand
-  const keepSummary = 'save an encrypted backup of each node outside the lab'
+  const keepSummary = 'save encrypted node backups on a machine outside the lab'
   addSshAccessCliOptions(add('keep', keepSummary, 'keep --to /srv/kept', loadKeep))
     .requiredOption('--to <dir>', 'backup folder, on a machine that is not part of the lab')
     .option('--now', 'back up every node, even if its last backup is recent enough (see "keep" in lab.yaml)', false)
@@ -102,7 +102,11 @@ function addUpkeep(add: RegisterCliCommand): void {
     .option('--accept-outage <group...>', 'allow these groups to fall below their minimum', [])
     .option('--fresh', 'download the latest packages instead of installing those from an earlier run', false)
     .option('--postpone-restarts', 'do not reboot any host', false)
-    .option('--power-switch-tried', 'boot a new kernel even if a power cycle would not fall back to the old one', false)
+    .option(
+      '--power-switch-tried',
+      'confirm that you have tested the power switch and rescue system of your provider, so that a new kernel may be booted without a fallback',
+      false,
+    )
     .option('--retry-kernel', 'retry a kernel that failed to boot', false)
     .option('--backup-first', 'back up each guest that has "backup" in its file before updating it', false)
     .option('--unattended', 'follow the "upkeep" settings in lab.yaml, for scheduled runs', false)

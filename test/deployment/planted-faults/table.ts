@@ -633,12 +633,12 @@ export const table: GuardTable = {
   'secrets/sources.ts': [
     ['loadSopsSecrets: unset.length > 0', 'deployment/secrets/sources', 'every declared secret without a value is'],
     ['loadSopsSecrets: value === undefined', 'deployment/refusals/secrets', 'a secret that was not loaded has'],
-    ['exportRsaKey', 'secrets/verbs', 'is no RSA private key'],
+    ['exportRsaKey', 'secrets/verbs', 'is not an RSA private key'],
   ],
   'secrets/set-secret.ts': [
     ['requireDeclaredSecret: usage', 'secrets/verbs', 'a key that its host makes is'],
     ['requireDeclaredSecret: secret-unused', 'secrets/verbs', 'did you mean "tinc\\.cluster\\.pve1"'],
-    ['updateSecretsFile: plaintextError', 'secrets/verbs', 'would leave the secret .* in clear'],
+    ['updateSecretsFile: plaintextError', 'secrets/verbs', 'would leave the secret .* in plain text'],
     ['updateSecretsFile: createSopsFailureError', 'secrets/verbs', 'what sops says is passed on without'],
     ['createSecretsFile: noRecipientsError', 'secrets/verbs', 'the first secret makes the file, encrypted'],
     ['createSecretsFile: createSopsFailureError', 'deployment/refusals/secrets', 'no file of secrets is created if'],

@@ -132,7 +132,7 @@ const refusals: readonly (readonly [
     { text: `@revoked ${line('*', young)}` },
     {
       code: 'host-key-revoked',
-      data: [`${sshKeyFingerprint(young)}`],
+      data: [sshKeyFingerprint(young)],
       where: 'pve1',
       next: 'rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh',
     },

@@ -30,7 +30,10 @@ export function validateDefaultGateways(draft: PartiallyResolvedLab): readonly F
         errorFinding('gateway-is-self', at, `${ip} is the host's own address, and cannot be its gateway`, help),
       )
     } else if (!hasHostPrefix && !subnets.some((subnet) => isIpInSubnet(ip, subnet) || isIpInSubnet(ip, linkLocal))) {
-      const message = `the gateway ${ip} is not in a subnet of this host (${subnets.join(', ') || `no IPv${family} address`})`
+      const message =
+        subnets.length === 0
+          ? `the gateway ${ip} is IPv${family}, but this host has no IPv${family} address in this network`
+          : `the gateway ${ip} is not in a subnet of this host (${subnets.join(', ')})`
       const onlinkHint = `use ${family === 4 ? '/32' : '/128'} if your provider's gateway is outside the subnet`
       const help = `correct the gateway or the address's prefix length${sameFamily.length > 0 ? ` (${onlinkHint})` : ''}`
       findings.push(errorFinding('gateway-outside-subnet', at, message, help))

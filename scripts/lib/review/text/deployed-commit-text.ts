@@ -21,7 +21,7 @@ export function formatUndeployedCommits(since: CommitsSinceDeployment | null): s
  */
 export function formatNeverDeployedWarning(since: CommitsSinceDeployment | null): string {
   if (since === null || since.deployed !== null) return ''
-  return 'no deployment is recorded in this clone, so the first one will apply the whole lab\n'
+  return 'this clone has no record of a deployment; a first deployment applies the whole lab\n'
 }
 
 /** For `status`: the deployed commit, and the later commits that wait to be deployed. */

@@ -223,7 +223,7 @@ function formatZeroMarginWarning(margins: readonly (GroupFailureMargin & { reado
       : []),
     ...(pools.length > 0
       ? [
-          `\nDuring ${formatStepNumbersAsProse(pools.map((margin) => margin.id))}, one more failure would take ${names.join(', ')} below the minimum.`,
+          `\nDuring ${formatStepNumbersAsProse(pools.map((margin) => margin.id))}, these groups fall below their minimum if one more member fails: ${names.join(', ')}.`,
         ]
       : []),
   ].join('')

@@ -40,7 +40,7 @@ export function explainStepOrder(
     ),
     ...(draft.reach === 'cluster' ? [`${draft.part} is shared by all its hosts, so it is deployed in one step`] : []),
     ...(isLayerRaised(model, draft)
-      ? [`less critical changes are deployed first, because quorum depends on ${draft.part}`]
+      ? [`${draft.part} is changed after less critical services, because quorum depends on it`]
       : []),
     ...(draft.move === null ? [] : lockstepReasons(draft, draft.move)),
     ...(draft.unlike === null ? [] : [`${draft.unlike}, so hosts are changed one at a time`]),
@@ -97,7 +97,7 @@ function masterLastReasons(model: RolloutPlannerModel, draft: DraftRolloutStep):
       const reason = hasSingleMaster(group)
         ? `${it} is the active member of ${group.id}`
         : `${others} ${keep} ${group.id} available while the other members change`
-      return `${hosts.join(', ')} ${be} changed last, because ${reason}`
+      return `${hosts.join(', ')} ${be} changed last in the group, because ${reason}`
     })
 }
 

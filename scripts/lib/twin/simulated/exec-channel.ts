@@ -1,7 +1,7 @@
 /** Connects a command to an SSH channel, forwarding its input, output and exit status. */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import type { Readable, Writable } from 'node:stream'
-import type { SshExecChannel } from './ssh-server.ts'
+import type { SimulatedExecChannel } from './ssh-server.ts'
 
 /** Hooks around each request to a persistent shell, which the deployer reuses for several calls. */
 export interface PersistentSshShellHooks {
@@ -16,7 +16,7 @@ export interface PersistentSshShellHooks {
  */
 export async function pipeProcessToSshChannel(
   child: ChildProcessWithoutNullStreams,
-  channel: SshExecChannel,
+  channel: SimulatedExecChannel,
   hooks: PersistentSshShellHooks,
 ): Promise<void> {
   let isRequestPending = true

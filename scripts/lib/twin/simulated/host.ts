@@ -12,7 +12,7 @@ import { pipeProcessToSshChannel } from './exec-channel.ts'
 import { simulatedHostStateFolder } from './install-debian.ts'
 import type { SimulatedProcessManager } from './process-manager.ts'
 import { serveSftp } from './sftp-server.ts'
-import { createSshServer, type SshExecChannel, type SshKeyPair } from './ssh-server.ts'
+import { createSshServer, type SimulatedExecChannel, type SshKeyPair } from './ssh-server.ts'
 import { openSimulatedUptimeAndDateFiles } from './time-files.ts'
 import { runSimulatedTransientServices } from './transient-services.ts'
 import { runSimulatedTransientTimers } from './transient-timers.ts'
@@ -177,7 +177,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
     return false
   }
 
-  const exec = async (command: string, channel: SshExecChannel) => {
+  const exec = async (command: string, channel: SimulatedExecChannel) => {
     if (!(await canRun(channel))) return
     let done = clock.markBusy()
     const onResponse = () => {
@@ -196,7 +196,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
     await pipeProcessToSshChannel(child, channel, { onRequest, onResponse })
     onResponse()
   }
-  const canRun = async (channel: SshExecChannel): Promise<boolean> => {
+  const canRun = async (channel: SimulatedExecChannel): Promise<boolean> => {
     await waitUntilThawed()
     if (!on) channel.close()
     if (!on || failure === null) return on

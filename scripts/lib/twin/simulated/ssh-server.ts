@@ -18,7 +18,7 @@ export interface SshKeyPair {
 export interface SshRequestHandlers {
   /** The users that may log in. */
   readonly users: readonly string[]
-  exec(command: string, channel: SshExecChannel): Promise<void>
+  exec(command: string, channel: SimulatedExecChannel): Promise<void>
   sftp(stream: SftpServerStream): void
   /** Connects to another host. Resolves to null if that host is unreachable. */
   jump(address: string, port: number): Promise<Duplex | null>
@@ -26,7 +26,7 @@ export interface SshRequestHandlers {
   acceptMessage(): boolean
 }
 
-export interface SshExecChannel extends Duplex {
+export interface SimulatedExecChannel extends Duplex {
   readonly stderr: Writable
   exit(code: number): void
   exit(signal: string, dumped: boolean, message: string): void
