@@ -152,4 +152,20 @@ test('an installation without an exit code has not succeeded', () =>
 test('a request to disarm HA without a result has not succeeded', () =>
   assertRefused(requestHaDisarm(replying(), 'n1', { step: 's1', neededSeconds: 60 }), 'malformed-reply', ['"told"']))
 
+test('a file that cannot be read does not fail the inspection, and matches no hash', async () => {
+  const { paths } = await inspected(['path', '/etc/pve/corosync.conf', '', '', ''])
+  assert.equal(paths['/etc/pve/corosync.conf'], { kind: 'file', content: '', mode: '', owner: '' })
+})
+
+test('a torn line in the journal does not hide that a rollback has finished', async () => {
+  const session = replying(['left', ''], ['reverted', 'deployer'])
+  assert.is((await rollBackHostFileGeneration(session, { host: 'n1', generation: 'g1' })).kind, 'rolled-back')
+})
+
+test('a torn line in the list of adopted files does not stop a release', () =>
+  removeQuorateStateFromHost(
+    replying(['kept', '/var/lib/quorate/adopted/a', '/etc/foa', '/etc/foo'], ['released']),
+    'n1',
+  ))
+
 test.run()

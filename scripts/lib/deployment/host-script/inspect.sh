@@ -25,7 +25,8 @@ verb_inspect() {
     case $state in armed | prepared | reverting | confirmed) collect_pending_files "$each" ;; esac
   done
   read_free_space
-  record free "$free_kib"
+  # If df fails, the disk counts as full, and the rest of the reply is still usable.
+  record free "${free_kib:-0}"
   if [ -r "$R/etc/debian_version" ] && IFS= read -r debian_version <"$R/etc/debian_version"; then record debian "${debian_version:--}"; fi
   [ ! -e "$R/etc/network/interfaces.new" ] || record interfaces-new
   # The same test as sd_booted(3).

@@ -104,7 +104,7 @@ verb_installing() {
   [ ! -s "$packages/log" ] || record log "$(tail -n "+$(($1 + 1))" "$packages/log" | head -c 65536 | base64 -w0)"
   [ "$installing" != running ] || return 0
   [ ! -s "$packages/plan" ] || record plan "$(base64 -w0 <"$packages/plan")"
-  [ ! -s "$packages/room" ] || { IFS=' ' read -r space_needed space_free <"$packages/room" && record room "$space_needed" "$space_free"; }
+  [ ! -s "$packages/room" ] || { IFS=' ' read -r space_needed space_free <"$packages/room" && record room "$space_needed" "${space_free:-0}"; }
   [ ! -f "$packages/running" ] || while IFS= read -r running; do record running "$running"; done <"$packages/running"
   show_held_units
 }

@@ -114,9 +114,10 @@ const fileStatus = {
   }),
   path: repeatedRecord({
     path: nonEmptyField,
-    content: eitherField(enumField('absent', 'other'), sha256Field),
-    mode: optionalLastField(nonEmptyField),
-    owner: optionalLastField(nonEmptyField),
+    // Empty if the file cannot be read, as happens while pmxcfs restarts. That differs from every expected hash.
+    content: eitherField(enumField('absent', 'other', ''), sha256Field),
+    mode: optionalLastField(anyTextField),
+    owner: optionalLastField(anyTextField),
   }),
   text: repeatedRecord({ path: nonEmptyField, content: base64BytesField }),
   missing: repeatedRecord({ path: nonEmptyField }),
@@ -223,8 +224,9 @@ export const hostScriptVerbs = {
       on: enumField('files', 'units', 'state'),
       retrySeconds: integerField,
     }),
-    left: repeatedRecord({ path: nonEmptyField }),
-    lost: repeatedRecord({ path: nonEmptyField }),
+    // A full disk may have cut the journal's line off before the path.
+    left: repeatedRecord({ path: anyTextField }),
+    lost: repeatedRecord({ path: anyTextField }),
   }),
 
   // quorate's own state
@@ -234,7 +236,8 @@ export const hostScriptVerbs = {
   keys: fenced({ key: keyPairs }),
   release: fenced({
     state: flag,
-    kept: repeatedRecord({ path: nonEmptyField, was: nullableField(nonEmptyField) }),
+    // A full disk may have joined two lines of the host's list.
+    kept: { ...repeatedRecord({ path: nonEmptyField, was: nullableField(anyTextField) }), endsInText: true as const },
     released: flag,
   }),
 
