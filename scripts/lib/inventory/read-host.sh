@@ -1,8 +1,8 @@
 #!/bin/sh
-# Tells what a running host has of the files that are asked for. It only reads, and runs nothing that it finds.
+# Reports the requested files of a running host. It is read-only and never executes anything that it finds.
 #
-# It arrives as host.sh of the deployment does: on the standard input of `sh -s`, followed by "main TEXT". The first line of the text is "read",
-# the others are "path PATTERN", "needs PATH" and, last, "end". Lines of the answer are fields between tabs, no field empty, and its last line is "end".
+# Like the deployment's host.sh, this script is sent to the standard input of `sh -s`, followed by "main TEXT". The first line of TEXT is "read", followed by "path
+# PATTERN" and "needs PATH" lines and finally "end". The response consists of lines of non-empty, tab-separated fields, and its last line is "end".
 
 set -u
 LC_ALL=C
@@ -12,11 +12,11 @@ R=${QUORATE_ROOT-}
 TAB='	'
 NL='
 '
-# On a real host PATH is what sshd was built with, and that may lack the sbin folders.
+# On a real host, PATH is sshd's compiled-in default, which may lack the sbin directories.
 [ -n "$R" ] || PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export PATH
 
-# Bytes: of one file, and of all of them.
+# Size limits in bytes, per file and in total.
 most_of_file=262144
 most_of_all=16777216
 read_so_far=0
@@ -28,9 +28,9 @@ record() {
   printf '\n'
 }
 
-# $1 a file of the host, as this shell sees it.
+# $1 is the path of a host file as this shell sees it.
 tell() {
-  # A pattern that nothing fits stands for itself.
+  # A glob without matches expands to itself.
   [ -e "$1" ] || [ -L "$1" ] || return 0
   path=${1#"$R"}
   case $path in *[!A-Za-z0-9._@:+/-]*)
@@ -52,14 +52,14 @@ tell() {
   record file "$path" "${access% *}" "${access#* }" "${bytes:--}"
 }
 
-# $1 the text of the call.
+# $1 is the request text.
 main() {
   set -f
   IFS=$NL
   # shellcheck disable=SC2086 # One word a line.
   set -- $1
   set +f
-  # From here on a pattern is one word, whatever the host's files are called.
+  # Disables word splitting, so that any file name stays one word.
   IFS=
   for line; do
     case $line in "path$TAB"*)
@@ -80,7 +80,7 @@ main() {
   debian=
   [ ! -r "$R/etc/debian_version" ] || IFS= read -r debian <"$R/etc/debian_version"
   record debian "${debian:--}"
-  # What packages brought and nobody changed is nobody's configuration.
+  # Lists package conffiles, because unmodified ones are not user configuration.
   status=$R/var/lib/dpkg/status
   [ ! -r "$status" ] || awk '/^Conffiles:/ { on = 1; next } /^[^ ]/ { on = 0 } on && $1 ~ /^\/etc\// { print "packaged\t" $1 "\t" $2 }' "$status"
   record end

@@ -1,11 +1,11 @@
 #!/bin/sh
-# Tells all that a node cannot be made again without, as one archive. Nothing on the host changes: copies are made in /run, and go again.
+# Outputs one archive with everything needed to rebuild a node. The host is not modified; temporary copies are created in /run and then removed.
 #
-# It arrives as host.sh of the deployment does: on the standard input of `sh -s`, followed by "main TEXT". The text is "keep", and "end" as its last
-# line. Lines of the answer are fields between tabs, and its last line is "end".
+# Like the deployment's host.sh, this script is sent to the standard input of `sh -s`, followed by "main TEXT". TEXT is "keep", with "end" as its last line. The response
+# consists of lines of tab-separated fields, and its last line is "end".
 #
-# In the archive: etc, root/.ssh and var/lib/quorate/keys as they are on the host; on Proxmox VE also pve, the files of /etc/pve as they can be read
-# without pmxcfs, and config.db, the database that pmxcfs makes them from.
+# The archive contains etc, root/.ssh and var/lib/quorate/keys unchanged. On Proxmox VE it also contains pve (the files of /etc/pve, readable without pmxcfs) and
+# config.db (the pmxcfs database).
 
 set -u
 umask 077
@@ -14,11 +14,11 @@ export LC_ALL
 
 R=${QUORATE_ROOT-}
 TAB='	'
-# On a real host PATH is what sshd was built with, and that may lack the sbin folders.
+# On a real host, PATH is sshd's compiled-in default, which may lack the sbin directories.
 [ -n "$R" ] || PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export PATH
 
-# $1 what is the matter.
+# $1 is the error message.
 refuse() {
   printf 'refused%s%s\nend\n' "$TAB" "$(printf '%s: %s' "$1" "$(tail -n 2 "$T/err" 2>/dev/null | head -c 300)" | base64 -w0)"
   exit 3
@@ -26,13 +26,13 @@ refuse() {
 
 main() {
   T=$(mktemp -d "$R/run/quorate.XXXXXX") || exit 4
-  # Who is gone before the end leaves nothing: dash runs what EXIT names only where the shell itself exits.
+  # Cleans up after a disconnect too. dash runs the EXIT trap only if the shell itself exits, not if a signal kills it.
   trap 'exit 1' HUP INT TERM PIPE
   trap 'rm -rf "$T"' EXIT
   mkdir "$T/own"
   database=$R/var/lib/pve-cluster/config.db
   if [ -f "$database" ]; then
-    # pmxcfs goes on writing: only sqlite3 makes a copy that is whole (it comes with pve-cluster).
+    # pmxcfs keeps writing, so only sqlite3 (installed with pve-cluster) can take a consistent copy.
     sqlite3 "$database" ".backup '$T/own/config.db'" 2>"$T/err" </dev/null || refuse 'the database of /etc/pve cannot be copied'
     mkdir "$T/own/pve"
     cp -r "$R"/etc/pve/* "$T/own/pve/" 2>"$T/err" || refuse '/etc/pve cannot be read'
@@ -41,7 +41,7 @@ main() {
   for path in etc root/.ssh var/lib/quorate/keys; do
     [ ! -e "$R/$path" ] || set -- "$@" "$path"
   done
-  # 1: a file changed while it was read, which is a log or a lease.
+  # Exit code 1 means that a file, such as a log or a lease, changed while it was read.
   tar -czf "$T/archive" --one-file-system --exclude=etc/pve -C "$R/" "$@" -C "$T/own" . 2>"$T/err" </dev/null ||
     [ $? -eq 1 ] || refuse 'tar failed'
   printf 'archive%s%s\nend\n' "$TAB" "$(base64 -w0 <"$T/archive")"

@@ -1,4 +1,4 @@
-"""What pvecm leaves on a node besides corosync.conf: keys, known hosts, folders and certificates (PVE::Cluster::Setup, pve-cluster 9.1.6)."""
+"""The files that pvecm creates besides corosync.conf: keys, known hosts, directories and certificates (PVE::Cluster::Setup, pve-cluster 9.1.6)."""
 import os
 import re
 import socket
@@ -23,7 +23,7 @@ def read(path):
 
 
 def put(path, text, mode=None):
-    """In the place of what is there, in one step."""
+    """Replaces the file atomically."""
     new = f'{path}.tmp.{os.getpid()}'
     with open(new, 'w', encoding='utf-8') as file:
         file.write(text)
@@ -37,7 +37,7 @@ def run(*argv, **more):
 
 
 def is_quorate():
-    """As Proxmox VE asks it: whether the link may be written."""
+    """Checks quorum as Proxmox VE does, by testing whether the symlink is writable."""
     try:
         return os.lstat(f'{PVE}/local').st_mode & 0o200 != 0
     except FileNotFoundError:
@@ -56,14 +56,14 @@ def setup_sshd():
 def setup_root_keys():
     os.makedirs(SSH, mode=0o700, exist_ok=True)
     if not os.path.exists(f'{SSH}/id_rsa.pub'):
-        # Proxmox VE takes 4096 bits, which take seconds to be found.
+        # Proxmox VE uses 4096 bits, but such a key takes seconds to generate.
         run('ssh-keygen', '-q', '-t', 'rsa', '-N', '', '-b', '2048', '-f', f'{SSH}/id_rsa')
     if not os.path.exists(f'{SSH}/config'):
         put(f'{SSH}/config', 'Ciphers aes128-ctr,aes192-ctr,aes256-ctr,aes128-gcm@openssh.com,aes256-gcm@openssh.com,chacha20-poly1305@openssh.com\n', 0o640)
 
 
 def link_authorized_keys():
-    """root's keys become a link into /etc/pve. What was there goes along only where /etc/pve has none yet; else it is put aside."""
+    """Turns root's authorized_keys into a symlink into /etc/pve. Existing keys are carried over if /etc/pve has none yet, and set aside otherwise."""
     os.makedirs(f'{PVE}/priv', exist_ok=True)
     own, aside = f'{SSH}/authorized_keys', f'{SSH}/authorized_keys.org'
     is_first = not os.path.exists(KEYS)
@@ -78,7 +78,7 @@ def link_authorized_keys():
 
 
 def merge_keys():
-    """Every RSA key once: those of all, those put aside, and the node's own."""
+    """Merges the shared keys, the keys set aside and the node's own key, keeping each RSA key once."""
     aside = f'{SSH}/authorized_keys.org'
     seen, lines = set(), []
     for line in '\n'.join(text.strip('\n') for text in (read(KEYS), read(aside), read(f'{SSH}/id_rsa.pub')) if text).split('\n'):
@@ -94,13 +94,13 @@ def merge_keys():
 
 
 def host_key():
-    """Proxmox VE's hosts have an RSA key; those of a twin have only the other one."""
+    """Proxmox VE hosts have an RSA host key, but rehearsal hosts have only an Ed25519 key."""
     text = read('/etc/ssh/ssh_host_rsa_key.pub') or read('/etc/ssh/ssh_host_ed25519_key.pub')
     return ' '.join(text.split()[:2])
 
 
 def share_known_hosts(address):
-    """The system's known hosts become those in /etc/pve. Of what was known before, only RSA keys are taken over."""
+    """Replaces the system's known hosts with those in /etc/pve. Of the existing entries, only RSA keys are kept."""
     old = [] if os.path.islink(SYSTEM_KNOWN) else [line for line in read(SYSTEM_KNOWN).splitlines() if ' ssh-rsa ' in line]
     known = {}
     for line in [*read(KNOWN).splitlines(), *old, f'{NODE} {host_key()}', f'{address} {host_key()}']:
@@ -122,7 +122,7 @@ def node_folders(name):
 
 
 def node_files(renews):
-    """Keys and certificates, of which only the names are real here. `renews`: the node gets another certificate."""
+    """Creates placeholder keys and certificates under the real file names. With `renews`, the node gets a new certificate."""
     node_folders(NODE)
     own = f'nodes/{NODE}/pve-ssl.pem'
     for name in ('authkey.pub', 'priv/authkey.key', 'pve-www.key', 'priv/pve-root-ca.key', 'pve-root-ca.pem', f'nodes/{NODE}/pve-ssl.key', own):
@@ -131,7 +131,7 @@ def node_files(renews):
 
 
 def update_files(renews):
-    """What every start of the web interface does, and the end of a join."""
+    """Proxmox VE runs this on every start of the web interface and at the end of a join."""
     link_authorized_keys()
     print('(re)generate node files' + ('\ngenerate new node certificate' if renews else ''))
     node_files(renews)

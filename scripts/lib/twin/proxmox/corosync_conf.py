@@ -1,11 +1,11 @@
-"""corosync.conf as Proxmox VE reads and writes it (PVE::Corosync, pve-cluster 9.1.6)."""
+"""Parses and writes corosync.conf as Proxmox VE does (PVE::Corosync, pve-cluster 9.1.6)."""
 
 MANY = {'node': ('name', 'ring0_addr'), 'interface': ('linknumber', 'ringnumber')}
 LINKS = range(8)
 
 
 def parse(text):
-    """Sections as dictionaries; nodes and interfaces by what they are sorted by. Comments are lost, as in Proxmox VE."""
+    """Returns sections as dictionaries, with nodes and interfaces indexed by their sort key. Comments are dropped, as in Proxmox VE."""
     words = ' '.join(line.split('#')[0] for line in text.splitlines()).split()
     top = {}
     stack = [top]
@@ -33,7 +33,7 @@ def parse(text):
 
 
 def write(conf):
-    """Sorted by name on every level."""
+    """Sorts by name at every level."""
     return ''.join(section(conf, ''))
 
 
@@ -50,12 +50,12 @@ def section(values, indent):
 
 
 def links_of(node):
-    """Link number → address."""
+    """Maps link numbers to addresses."""
     return {link: node[f'ring{link}_addr'] for link in LINKS if f'ring{link}_addr' in node}
 
 
 def faults(conf):
-    """What is not as it has to be before a node can be added."""
+    """Returns the errors that must be fixed before a node can be added."""
     nodes = conf['nodelist']['node']
     if not nodes:
         return ['no nodes found']

@@ -1,4 +1,4 @@
-"""corosync's groups and quorum for a program (libcpg, libquorum 3.1): messages that all members get in the same order."""
+"""Bindings for corosync's process groups and quorum (libcpg, libquorum 3.1). All members receive messages in the same order."""
 import ctypes
 import threading
 import time
@@ -6,7 +6,7 @@ import time
 OK, TRY_AGAIN = 1, 6
 BLOCKING = 3
 AGREED = 2
-# Seconds between two tries to reach corosync (loop.c, pve-cluster 9.1.6). The first one fails as a rule: pmxcfs is started before corosync.
+# Seconds between attempts to connect to corosync (loop.c, pve-cluster 9.1.6). The first usually fails, because pmxcfs starts before corosync.
 AGAIN = 6
 
 
@@ -38,10 +38,10 @@ class Callbacks(ctypes.Structure):
 
 
 class Group:
-    """Joins a group once it finds corosync running, and again whenever that was away."""
+    """Joins a group once corosync is running, and rejoins after every corosync outage."""
 
     def __init__(self, name, delivered, changed):
-        """`delivered` gets a sender and its bytes, `changed` the members, sorted; a member is its nodeid and its process. No members: corosync is away."""
+        """`delivered` receives a sender and its bytes. `changed` receives the sorted (nodeid, pid) members, or none if corosync is down."""
         self.cpg = ctypes.CDLL('libcpg.so.4')
         self.name = Name(len(name), name.encode())
         self.delivered, self.changed = delivered, changed
@@ -72,7 +72,7 @@ class Group:
         self.changed(sorted((members[at].nodeid, members[at].pid) for at in range(count)))
 
     def send(self, message):
-        """Whether corosync took it; while it looks for its members it takes nothing, and is asked again for 10 s."""
+        """Returns whether corosync accepted the message. Retries for 10 s, because corosync accepts nothing while it forms a membership."""
         vector = Vector(message, len(message))
         for _ in range(100):
             handle = self.handle
@@ -87,7 +87,7 @@ class Group:
 
 
 class Quorum:
-    """Asks corosync whether this node is in the quorum."""
+    """Queries corosync for whether this node is quorate."""
 
     def __init__(self):
         self.quorum = ctypes.CDLL('libquorum.so.5')
@@ -96,7 +96,7 @@ class Quorum:
 
     def is_there(self):
         with self.guard:
-            # A corosync that was started anew is another one to ask.
+            # A restarted corosync needs a new connection.
             for _ in range(2):
                 if self.handle is None and not self.connect():
                     return False

@@ -1,4 +1,4 @@
-"""How the members of a cluster keep one tree (dcdb.c, dfsm.c, pve-cluster 9.1.6): who was away gets the newest one, then all carry out every change."""
+"""Keeps the tree in sync across the cluster (dcdb.c, dfsm.c, pve-cluster 9.1.6). A returning member gets the newest tree, then all apply every change."""
 import errno
 import json
 import threading
@@ -12,13 +12,13 @@ PART = 256 * 1024
 
 class Members:
     def __init__(self, tree, name, address, changed):
-        """`changed` is called with a path that was changed, and whether this node did it; with None after another tree was taken over."""
+        """`changed` receives the changed path and whether this node changed it. The path is None after the whole tree was replaced."""
         self.tree, self.name, self.address, self.changed = tree, name, address, changed
         self.guard = threading.RLock()
         self.members, self.states, self.parts, self.queue = [], {}, [], []
         self.is_synced = False
         self.waiting = {}
-        # Node → address, of everybody who was ever here.
+        # Maps every node that was ever a member to its address.
         self.addresses = {name: address}
         self.quorum = Quorum()
         self.group = Group('pve_dcdb_v1', self.delivered, self.regrouped)
@@ -30,7 +30,7 @@ class Members:
         return {nodeid for nodeid, _ in self.members}
 
     def change(self, change):
-        """Carries out a change everywhere. 0, or the number of the error; who begins as the quorum goes is answered when corosync has settled."""
+        """Applies a change on all members and returns 0 or an errno. A call that starts as quorum is lost returns once corosync has settled."""
         if not self.is_quorate():
             return errno.EACCES
         number = uuid.uuid4().hex
@@ -47,7 +47,7 @@ class Members:
         return self.group.send(json.dumps(message).encode())
 
     def send_apart(self, messages):
-        """corosync waits for nobody who is being told something."""
+        """Sends from another thread, because a corosync callback must not block."""
         threading.Thread(target=lambda: [self.send(message) for message in messages], daemon=True).start()
 
     def regrouped(self, members):
@@ -81,7 +81,7 @@ class Members:
         if len({state['digest'] for state in self.states.values()}) == 1:
             self.synced()
             return
-        # The newest tree counts, and of several that are as new the one of the lowest node.
+        # The newest tree wins. On a tie, the lowest node ID wins.
         (nodeid, _), _ = leader = max(self.states.items(), key=lambda item: (item[1]['version'], -item[0][0]))
         if self.name == leader[1]['name']:
             packed = b64encode(self.tree.packed()).decode()

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""/etc/pve on a twin's node, where Proxmox VE cannot be installed: a stand-in for pmxcfs, by the rules of its source (pve-cluster 9.1.6).
+"""A test double for pmxcfs, based on its source (pve-cluster 9.1.6). Provides /etc/pve on rehearsal nodes, which cannot install Proxmox VE.
 
-A node without a corosync.conf in its own database is alone (local mode); with one it shares its tree with the others, by the corosync that runs.
-Words: the database, the host's own corosync.conf, and where to mount.
+A node without a corosync.conf in its database runs in local mode. Otherwise it shares its tree with the other nodes through the running corosync.
+Arguments: the database, the host's local corosync.conf, and the mount point.
 """
 import errno
 import os
@@ -60,7 +60,7 @@ class Node(Operations):
             self.follow(by_us)
 
     def follow(self, tells):
-        """The host's own corosync.conf follows the shared one, never an older version over a newer one. `tells`: corosync hears of it from here."""
+        """Copies the shared corosync.conf to the local one, unless the local one is newer. With `tells`, this node also reloads corosync."""
         new, old = self.tree.get(CONF).data, read(self.host_conf)
         version = corosync_conf.version(new.decode(errors='replace'))
         if new == old or not version:
@@ -93,7 +93,7 @@ class Node(Operations):
             raise FuseOSError(error)
 
     def played(self, name):
-        """What pmxcfs says of itself (status.c)."""
+        """Returns the content of a pmxcfs status file (status.c)."""
         if name == '.version':
             return f'{{\n"starttime": {self.started},\n"clinfo": 1,\n"vmlist": {self.tree.version}\n}}\n'
         if name == '.vmlist':

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""pvecm on a twin's node: a stand-in by the rules of Proxmox's source (pve-cluster 9.1.6), with the same checks in the same order.
+"""A test double for pvecm on rehearsal nodes. It runs the same checks in the same order as the Proxmox source (pve-cluster 9.1.6).
 
-It joins over SSH only (--use_ssh); quorum devices are not played.
+It joins over SSH only (--use_ssh). Quorum devices are not simulated.
 """
 import argparse
 import contextlib
@@ -44,7 +44,7 @@ def own_address():
 
 
 def links_of(words):
-    """Link number → address and priority, of --linkN ADDRESS[,priority=P]."""
+    """Parses the --linkN ADDRESS[,priority=P] options into a map from link number to address and priority."""
     links = {}
     for link in corosync_conf.LINKS:
         text = getattr(words, f'link{link}', None)
@@ -63,7 +63,7 @@ def write_conf(conf):
 
 @contextlib.contextmanager
 def changing():
-    """One at a time on this node, and in a cluster of several in all of it."""
+    """Takes a lock on this node, and also a cluster-wide lock if there are several nodes."""
     with open('/var/lock/pvecm.lock', 'a', encoding='utf-8') as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         conf = corosync_conf.parse(setup.read(CONF))
@@ -91,7 +91,7 @@ def take(lock):
 
 
 def worker(job, *words):
-    """A task in front of the user: what comes of it is only said, and pvecm ends with 0 (PVE::RESTEnvironment, fork_worker)."""
+    """Runs a foreground task. A failure is only printed, and pvecm exits with 0 (PVE::RESTEnvironment, fork_worker)."""
     try:
         job(*words)
     except (Refused, OSError, subprocess.CalledProcessError) as error:
@@ -140,7 +140,7 @@ def local_addresses():
 
 
 def need_joinable(address, links, is_forced):
-    """All that speaks against it is said at once."""
+    """Reports all reasons that prevent a join at once."""
     here = local_addresses()
     guests = [found for kind in ('qemu-server', 'lxc') for found in glob.glob(f'{setup.PVE}/nodes/*/{kind}/*.conf')]
     is_running = subprocess.run(['corosync-quorumtool', '-l'], capture_output=True, check=False).returncode == 0
@@ -190,7 +190,7 @@ def join(words):
     sys.stdout.flush()
     refuse_if(subprocess.run(asks, check=False).returncode, f'unable to add node: command failed ({" ".join(asks)})')
     print('copy corosync auth key')
-    # Proxmox VE copies both with rsync.
+    # Proxmox VE copies both files with rsync.
     taken = [subprocess.run([*ssh, 'cat', path], capture_output=True, check=False) for path in (AUTHKEY, CONF)]
     refuse_if(any(one.returncode for one in taken), f"can't rsync data from host '{peer}'")
     finish(*(one.stdout for one in taken))
@@ -211,7 +211,7 @@ def finish(authkey, conf):
     setup.run('systemctl', 'start', 'corosync', 'pve-cluster')
     if not setup.is_quorate():
         print('waiting for quorum...', end='', flush=True)
-        # Without a limit.
+        # There is no timeout.
         while not setup.is_quorate():
             time.sleep(1)
         print('OK')
@@ -254,7 +254,7 @@ def addnode(words):
 
 
 def matched(links, there, fallback):
-    """The new node's address for each link of the cluster. One alone is for the only one there is: over SSH a node says no version of itself."""
+    """Returns the new node's address for each cluster link. A single address maps to the only link, because a node sends no version over SSH."""
     if len(links) == 1 and fallback is None:
         refuse_if(len(there) != 1, f'cluster has {len(there)} links, but only 1 given')
         return dict(zip(there, links.values()))
@@ -275,7 +275,7 @@ def delnode(words):
         nodes = conf['nodelist']['node']
         found = [name for name, node in nodes.items() if words.name in (name, node.get('ring0_addr'), node.get('ring1_addr'))]
         refuse_if(not found, f'Node/IP: {words.name} is not a known host of the cluster.')
-        # One that is away needs no end.
+        # Failure is ignored, because a node that is down need not be stopped.
         subprocess.run(['corosync-cfgtool', '-k', str(nodes[found[0]]['nodeid'])], check=False)
         del nodes[found[0]]
         write_conf(conf)

@@ -1,4 +1,4 @@
-"""What is in /etc/pve, with the rules of pmxcfs (memdb.c, pve-cluster 9.1.6): one tree, and changes that every member carries out alike."""
+"""The contents of /etc/pve, following pmxcfs (memdb.c, pve-cluster 9.1.6): one tree, and changes that every member applies identically."""
 import errno
 import hashlib
 import json
@@ -17,7 +17,7 @@ KINDS = {'qemu-server': 'qemu', 'openvz': 'openvz', 'lxc': 'lxc'}
 
 class Entry:
     def __init__(self, data, mtime, version):
-        # None for a folder.
+        # `data` is None for a directory.
         self.data, self.mtime, self.version = data, mtime, version
 
 
@@ -26,7 +26,7 @@ def is_lock(path):
 
 
 class Tree:
-    """Paths have no slash in front; '' is the top. Changes are in `database` at once."""
+    """Paths have no leading slash, and '' is the root. Changes are written to `database` immediately."""
 
     def __init__(self, database):
         self.guard = threading.RLock()
@@ -50,13 +50,13 @@ class Tree:
             return [name[len(start):] for name in self.entries if name and name.startswith(start) and '/' not in name[len(start):]]
 
     def guests(self):
-        """Number → node, kind and version."""
+        """Maps each VMID to its node, guest type and version."""
         with self.guard:
             found = [(GUEST.fullmatch(path), entry) for path, entry in self.entries.items()]
             return {match[3]: (match[1], KINDS[match[2]], entry.version) for match, entry in found if match}
 
     def apply(self, change):
-        """Carries out a change: what (write, create, mkdir, delete, rename, mtime), path, and what belongs to it. 0, or the number of the error."""
+        """Applies a change: `what` (write, create, mkdir, delete, rename, mtime), a path and further arguments. Returns 0 or an errno."""
         with self.guard:
             return getattr(self, 'do_' + change['what'])(**{name: value for name, value in change.items() if name != 'what'})
 
@@ -72,14 +72,14 @@ class Tree:
         self.database.execute('DELETE FROM tree WHERE path = ?', (path,))
 
     def refusal(self, path):
-        """Why nothing can be made there."""
+        """Returns the errno that prevents creating this path, if any."""
         parent = self.entries.get(os.path.dirname(path))
         if parent is None:
             return errno.ENOENT
         return errno.ENOTDIR if parent.data is not None else 0
 
     def is_second(self, path):
-        """Whether a guest of this number is there already, on another node or of another kind."""
+        """Whether this VMID is already in use on another node or by another guest type."""
         match = GUEST.fullmatch(path)
         known = self.guests().get(match[3]) if match else None
         return known is not None and known[:2] != (match[1], KINDS[match[2]])
@@ -146,19 +146,19 @@ class Tree:
         entry = self.entries.get(path)
         if entry is None:
             return errno.ENOENT
-        # Setting a lock's time back only asks for it.
+        # Setting a lock's mtime back is only an unlock request.
         if is_lock(path) and mtime < entry.mtime:
             return errno.EACCES
         self.keep(path, entry.data, mtime)
         return 0
 
     def lock_expired(self, path, now):
-        """Whether a lock was held for too long; one that is seen for the first time is as old as that."""
+        """Whether a lock has expired. Its age counts from when it was first seen."""
         with self.guard:
             return now - self.locks.setdefault(path, now) > LOCK_SECONDS
 
     def state(self):
-        """Version and digest: members with the same ones have the same."""
+        """Returns the version and digest. Members with equal values have identical trees."""
         with self.guard:
             return self.version, hashlib.sha256(self.packed()).hexdigest()
 
@@ -172,7 +172,7 @@ class Tree:
             return zlib.compress(json.dumps(rows).encode(), 1)
 
     def unpack(self, packed):
-        """Takes over another one's tree, whole."""
+        """Replaces the whole tree with another member's tree."""
         rows = [(path, None if data is None else b64decode(data), *rest) for path, data, *rest in json.loads(zlib.decompress(packed))]
         with self.guard:
             self.entries = {'': Entry(None, 0, 0), **{path: Entry(*rest) for path, *rest in rows}}

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Asks a host the same questions again and again, and prints every answer with the time since boot. Standard input: a question per line, its
-# words between 0x1f characters. An answer begins with 0x1e, the time, the question's number and the exit code; what was printed follows.
+# Runs the same queries on a host repeatedly and prints each result with the uptime. Standard input has one query per line, with arguments separated by 0x1f. Each result
+# starts with 0x1e, the time, the query's number and the exit code, followed by the output.
 set -fu
 LC_ALL=C
 export LC_ALL

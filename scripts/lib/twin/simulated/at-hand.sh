@@ -1,4 +1,4 @@
-# What a host's shell has at hand before it reads what it is sent: as bin/sync, without a program for each of many hundred calls.
+# Functions preloaded into a host's shell before it reads its input. They act like bin/sync, but avoid a process for each of several hundred calls.
 sync() {
   for sync_file; do
     case $sync_file in -*) continue ;; esac
@@ -8,9 +8,9 @@ sync() {
     }
   done
 }
-# A host has 10 GiB free, whatever this machine has.
+# A simulated host always has 10 GiB free, regardless of the real disk.
 df() { printf 'Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/sda1 20971520 10485760 10485760 50%% /\n'; }
-# pmxcfs decides what may be changed below /etc/pve; root may do everything in a plain folder.
+# pmxcfs decides which changes are allowed below /etc/pve. In a plain directory, root may change anything.
 sim_may() {
   case " $*" in *" $QUORATE_ROOT/etc/pve/"*) ;; *) return 0 ;; esac
   [ ! -e "$QUORATE_ROOT/run/sim/pmxcfs" ] || pmxcfs may "$@"
@@ -21,7 +21,7 @@ mv() { sim_may mv "$@" && command mv "$@"; }
 cp() { sim_may cp "$@" && command cp "$@"; }
 touch() {
   sim_may touch "$@" || return
-  # A lock is only asked for by its time.
+  # Touching a lock is only an unlock request.
   case " $*" in *" $QUORATE_ROOT/etc/pve/priv/lock/"*) [ ! -e "$QUORATE_ROOT/run/sim/pmxcfs" ] || return 0 ;; esac
   command touch "$@"
 }

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Ends what an embedded lab started when the process that held the lab is gone, however it went.
-# Standard input: "+ GROUP" and "- GROUP", a process group each; its end is the end of that process.
-# A variable for each: to cut one out of a list of hundreds takes the shell long.
+# Kills the processes of a simulated lab once the process that owns the lab has exited for any reason.
+# Standard input has "+ GROUP" and "- GROUP" lines, one process group each. End of input means that the owner has exited.
+# Each group has its own variable, because removing an entry from a list of hundreds is slow in the shell.
 while read -r sign group; do
   case $group in '' | *[!0-9]*) continue ;; esac
   case $sign in

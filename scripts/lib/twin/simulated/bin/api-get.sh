@@ -1,6 +1,6 @@
 #!/bin/sh
-# pvesh get PATH [--OPTION VALUE …], answered from /etc/pve and from what the test doubles of pct and qm have created. test/proxmox/contract has the real answers.
-# $1 is the path. node_root is the folder of the node that the path names.
+# Simulates pvesh get PATH [--OPTION VALUE …] from /etc/pve and from what the pct and qm test doubles have created. The real responses are in test/proxmox/contract.
+# $1 is the API path. node_root is the directory of the node named in the path.
 set -u
 pve=${QUORATE_ROOT-}/etc/pve
 root=${node_root-}
@@ -18,13 +18,13 @@ die() {
   exit 255
 }
 
-# Joins the lines of its input.
+# Joins the input lines into a JSON array.
 json_list() { awk '{ all = all (NR > 1 ? "," : "") $0 } END { print "[" all "]" }'; }
 
-# $1 a file below /etc/pve, which need not exist.
+# $1 is a file below /etc/pve, which need not exist.
 show() { [ ! -f "$pve/$1" ] || cat "$pve/$1"; }
 
-# One line for each storage of the node: ID, type, content, shared. Every node has the two of the installer.
+# Prints one line per storage of the node: ID, type, content, shared. Every node has the installer's two default storages.
 storages() {
   show storage.cfg | awk -v "node=$node" '
     BEGIN { type["local"] = "dir"; has["local"] = "backup,iso,vztmpl"; type["local-lvm"] = "lvmthin"; has["local-lvm"] = "images,rootdir" }
@@ -44,7 +44,7 @@ list_storages() {
   done
 }
 
-# $1 storage. Images to import are listed for every VMID.
+# $1 is the storage. Importable images are listed for every VMID.
 list_content() {
   [ "$content" != backup ] || return 0
   for file in "$root/run/volumes/$1.vm-${vmid:+$vmid-}"*; do
@@ -56,7 +56,7 @@ list_content() {
   done
 }
 
-# $1 the folder of a node, $2 VMID.
+# $1 is the node's directory, $2 the VMID.
 status_of() { if [ -e "$1/run/guests/$2" ]; then status=running; else status=stopped; fi; }
 
 list_guests() {
@@ -98,7 +98,7 @@ case $path in
   storages | grep -q "^$storage " || die "storage '$storage' does not exist"
   list_content "$storage" | json_list
   ;;
-# Every image exists, and is as small as a disk can be.
+# Every image exists and has the minimum disk size.
 /nodes/*/storage/*/content/*:import/*) echo '{"size":1073741824}' ;;
 /nodes/*/status/current)
   id=${path%/status/current}

@@ -1,11 +1,11 @@
 #!/bin/sh
-# The cluster as corosync on this host sees it. It is read with "." after sim.sh and net.sh, never run.
-# Variables are shared with sim.sh, net.sh and the program.
+# The cluster as seen by corosync on this host. Source this file after sim.sh and net.sh; do not execute it.
+# Variables are shared with sim.sh, net.sh and the calling program.
 # shellcheck disable=SC2034,SC2154
 CONF=$SIM/loaded/corosync.conf
 
-# read_conf FILE: sets `nodes` to "NODEID VOTES NAME ADDRESS…" for each node of a corosync.conf, `links` to the numbers of the links that these are of,
-# and some of its settings.
+# read_conf FILE: parses a corosync.conf. Sets `nodes` to one "NODEID VOTES NAME ADDRESS…" line per node, `links` to the link numbers of those addresses, and variables
+# for some settings.
 read_conf() {
   nodes='' links='' id='' cluster_name='' config_version='' two_node='' token='' token_coefficient='' secauth=''
   while IFS=' 	:' read -r word value || [ -n "$word" ]; do
@@ -32,7 +32,7 @@ read_conf() {
   done <"$1"
 }
 
-# Whether two of `nodes` have the same nodeid.
+# Whether `nodes` contains a duplicate nodeid.
 has_twins() {
   seen=' '
   while read -r id _; do
@@ -44,7 +44,7 @@ LIST
   return 1
 }
 
-# Whether `nodes` and `links` give a link that stays another address: a running corosync refuses them whole (3.1.7: "To reconfigure an interface it must
+# Whether `nodes` and `links` change the address of an existing link. A running corosync then rejects the whole configuration (3.1.7: "To reconfigure an interface it must
 # be deleted and recreated").
 moves_link() {
   first_line "$SIM/loaded/corosync.links"
@@ -73,7 +73,7 @@ LIST
   return 1
 }
 
-# Sets `self` to the nodeid of the node one of whose addresses is on this host.
+# Sets `self` to the nodeid of the node that has an address on this host.
 own_node() {
   self=
   while read -r id _ _ rings; do
@@ -88,7 +88,7 @@ ${nodes%"$NL"}
 LIST
 }
 
-# Sets `authkey` to what tells one cluster from another of its name: who has another authkey is not heard. Only where pmxcfs plays by the rules.
+# Sets `authkey`, which distinguishes clusters with the same name. Nodes with a different authkey are ignored. Applies only if pmxcfs is simulated.
 own_key() {
   authkey=
   [ -e "$1/run/sim/pmxcfs" ] && [ -e "$1/etc/corosync/authkey" ] || return 0
@@ -96,7 +96,7 @@ own_key() {
   authkey=.${authkey%% *}
 }
 
-# Who joins does so before a reload or after it, never in between: it would stay in a ring that all others have left.
+# Serializes joins and reloads. A node that joined during a reload would stay in a ring that all other nodes have left.
 lock_ring() {
   [ -n "$LAB" ] || return 0
   exec 6>"$LAB/.lab/ring.lock"
@@ -104,7 +104,7 @@ lock_ring() {
 }
 unlock_ring() { exec 6>&-; }
 
-# load FOLDER: what corosync on that host keeps in memory, from its corosync.conf.
+# load FOLDER: loads that host's corosync.conf into the simulated daemon's state.
 load() {
   own_key "$1"
   cp "$1/etc/corosync/corosync.conf" "$1/run/sim/loaded/corosync.conf"
@@ -117,8 +117,8 @@ load() {
   rm -f "$1/run/sim/loaded/corosync.expected"
 }
 
-# Sets `self` to the own nodeid and `list` to "NODEID VOTES NAME FOLDER" of the members that this host has, by nodeid. corosync leaves a ring
-# whose members have another config_version, and hears nobody whose answer takes longer than its token: run/sim/latency, in milliseconds.
+# Sets `self` to this host's nodeid and `list` to "NODEID VOTES NAME FOLDER" for each member it sees, ordered by nodeid. corosync leaves a ring whose members have a
+# different config_version, and ignores nodes whose latency (run/sim/latency, in milliseconds) exceeds its token timeout.
 members() {
   first_line "$SIM/loaded/corosync.self"
   self=$line
@@ -134,7 +134,7 @@ members() {
   list=${list%"$NL"}
 }
 
-# $1 folder of a host: whether its corosync hears nobody.
+# Whether latency isolates corosync on the host whose directory is $1.
 is_deaf() {
   [ -e "$1/run/sim/latency" ] && [ -e "$1/run/sim/loaded/corosync.token" ] || return 1
   first_line "$1/run/sim/loaded/corosync.token"
@@ -143,8 +143,8 @@ is_deaf() {
   [ "$line" -gt "$deaf_token" ]
 }
 
-# Who starts and finds a higher config_version ends itself; with the highest one it is let in, whatever the others have (tried on a twin: cmap
-# compares in the first sync only). Who is deaf takes part in no sync. Sets `highest`.
+# A starting node exits if it finds a higher config_version. With the highest version it is admitted, whatever the others have (tested in a rehearsal: cmap compares
+# versions only in the first sync). An isolated node takes part in no sync. Sets `highest`.
 let_in() {
   highest=0 let_in_as=
   while read -r id _ _ rings; do
@@ -161,7 +161,7 @@ let_in() {
   [ -z "$let_in_as" ] || printf '%s\n' "$let_in_as" >"$SIM/loaded/corosync.identity"
 }
 
-# Sets `place` to the host that answers at one of `rings`.
+# Sets `place` to the host that responds at one of the addresses in `rings`.
 find_member() {
   for address in $rings; do
     reaches "$address" || continue
@@ -170,7 +170,7 @@ find_member() {
   done
 }
 
-# Sets `quorate` to Yes or No for the members in `list`, and what that was counted from; the ring is theirs from now on.
+# Sets `quorate` to Yes or No for the members in `list`, along with the vote counts. These members become the current ring.
 count_votes() {
   expected=0 total=0 count=0
   while read -r _ votes _; do
@@ -180,7 +180,7 @@ count_votes() {
   while read -r _ votes _ place; do
     total=$((total + votes))
     count=$((count + 1))
-    # Who was not told expects what the file says, and the highest counts.
+    # A member without an override expects the votes from the file. The highest value wins.
     if [ -e "$place/run/sim/loaded/corosync.expected" ]; then
       read -r line <"$place/run/sim/loaded/corosync.expected"
       [ "${lowered:-0}" -ge "$line" ] || lowered=$line
@@ -200,7 +200,7 @@ LIST
   ring "$list"
 }
 
-# Whether this host is in the quorum. In a process of its own, for variables are shared: `(has_quorum)`.
+# Whether this host is quorate. Call it in a subshell, `(has_quorum)`, because variables are shared.
 has_quorum() {
   [ -e "$CONF" ] || return 1
   members
@@ -208,7 +208,7 @@ has_quorum() {
   [ "$quorate" = Yes ]
 }
 
-# The ring of these members: the same on all of them, and higher with every change. Sets `sequence`.
+# Sets `sequence` to the ring's sequence number, which is the same on all members and increases with every change.
 ring() {
   key=
   while read -r id _ _ place; do
@@ -217,12 +217,12 @@ ring() {
   done <<LIST
 $1
 LIST
-  # A ring that is as it was needs no lock: whoever changes one takes the place of its file in one step.
+  # An unchanged ring needs no lock, because ring files are replaced atomically.
   ! is_agreed "$key" || return 0
   lock=${LAB:+$LAB/.lab}
   lock=${lock:-$SIM}/ring-lock
   tries=0
-  # One at a time in the whole lab; a lock that was left behind is broken.
+  # Takes a lab-wide lock. A stale lock is broken.
   while ! mkdir "$lock" 2>/dev/null; do
     tries=$((tries + 1))
     [ "$tries" -lt 300 ] || break
@@ -232,7 +232,7 @@ LIST
   rmdir "$lock" 2>/dev/null || :
 }
 
-# Sets `sequence` to the number that this host has for the ring; it stands unless it is another ring, or another host has a higher number for it.
+# Sets `sequence` to this host's number for the ring. It is valid unless the ring has changed or another host has a higher number for it.
 is_agreed() {
   last=0 agreed=0
   for place in $HOSTS; do
@@ -243,12 +243,12 @@ is_agreed() {
   done
   sequence=0 known=
   [ ! -e "$SIM/ring" ] || read -r sequence known <"$SIM/ring"
-  # Where another member has seen somebody leave and come back meanwhile, its number counts here too.
+  # If another member has seen a node leave and rejoin in the meantime, its number applies here too.
   [ "$known" = "$1" ] && [ "$agreed" -le "$sequence" ]
 }
 
 next_ring() {
-  # Another member was first to see this ring; an older one that looks the same does not count.
+  # Adopts the number of a member that saw this ring first, but not that of an older ring with the same members.
   if [ "$agreed" -gt "$sequence" ]; then sequence=$agreed; else sequence=$((last + 4)); fi
   printf '%s %s\n' "$sequence" "$1" >"$SIM/ring.$$"
   mv "$SIM/ring.$$" "$SIM/ring"

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Shared by guests.sh and new-guests.sh. It is read with ".", never run.
+# Shared by guests.sh and new-guests.sh. Source this file; do not execute it.
 
-# $1 VMID, $2 netN, $3 its properties. Prints them as Proxmox VE stores them: the name first and the others sorted, with a MAC address and a type.
+# $1 is the VMID, $2 netN, $3 its properties. Prints them as Proxmox VE stores them: the name first, the rest sorted, with a MAC address and a type.
 container_nic() {
   nic=$3
   case ,$nic in *,hwaddr=*) ;; *) nic=$nic,hwaddr=BC:24:11:00:0${2#net}:$(printf %02X $(($1 % 256))) ;; esac

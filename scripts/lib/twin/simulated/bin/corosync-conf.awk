@@ -1,8 +1,8 @@
-# Reads a corosync.conf as PVE::Corosync does (pve-cluster 9.1.6) and writes it as that writes it: sorted, and without comments.
-#   show=1                     prints "node NAME NODEID VOTES LINK=ADDRESS…" for each node, and "fault WHAT" for what is not as it has to be
-#   node="NAME NODEID VOTES LINK=ADDRESS…"   puts this node into the list, or in the place of one of that name
-#   gone=NAME                  takes a node out of it
-# What is written has the next config_version.
+# Parses and writes corosync.conf as PVE::Corosync does (pve-cluster 9.1.6). The output is sorted and has no comments.
+#   show=1                     prints "node NAME NODEID VOTES LINK=ADDRESS…" for each node, and "fault WHAT" for each error
+#   node="NAME NODEID VOTES LINK=ADDRESS…"   adds this node, or replaces the node with that name
+#   gone=NAME                  removes a node
+# The output has an incremented config_version.
 
 { sub(/#.*/, ""); text = text " " $0 }
 
@@ -49,7 +49,7 @@ function remember(section, name) {
   names[section] = names[section] " " name
 }
 
-# What a node or an interface is sorted by.
+# Returns the sort key of a node or an interface.
 function key_of(section, name) {
   if (name == "node") return (section, "name") in value ? value[section, "name"] : value[section, "ring0_addr"]
   return (section, "linknumber") in value ? value[section, "linknumber"] : value[section, "ringnumber"]
@@ -101,7 +101,7 @@ function print_one(section, name, indent) {
   if (indent == "") print ""
 }
 
-# The sections of one kind in the order of their keys, with a space between them.
+# Returns the sections of one kind, sorted by key and separated by spaces.
 function sorted(section, name,   i, key, keys, of, all) {
   for (i = 1; i <= number[section, name]; i++) {
     key[i] = key_of(each[section, name, i], name) ""

@@ -1,7 +1,7 @@
 #!/bin/sh
-# qm and pct, as far as they set what a guest is to have: a stand-in by the rules of qemu-server 9.2.6 and pve-container 6.1.10. Which of the two it is its name says.
+# A test double for configuring guests with qm and pct, based on qemu-server 9.2.6 and pve-container 6.1.10. The program name selects qm or pct.
 #   set VMID --KEY VALUE … [--delete KEY,…] [--revert KEY,…]
-# A guest runs while run/guests/VMID is there. What cannot be changed of a running one waits below [PENDING], or [pve:pending] for a container.
+# A guest is running while run/guests/VMID exists. Changes that cannot be hot-plugged go to [PENDING], or [pve:pending] for a container.
 # The old ipconfigN of a running VM is kept below [special:cloudinit]. With run/sim/fails-to-hotplug a new mount point stays pending, and the call fails.
 set -fu
 # shellcheck source=container-nic.sh
@@ -16,7 +16,7 @@ refuse() {
   exit 255
 }
 
-# $1 key, $2 why.
+# $1 is the key, $2 the reason.
 refuse_value() { refuse "400 Parameter verification failed.$NL$1: $2"; }
 
 [ "${1-}" = set ] || refuse "ERROR: unknown command '$program ${1-}'"
@@ -27,7 +27,7 @@ case $program in
 pct) kind=lxc what=CT ;;
 *) kind=qemu-server what=VM ;;
 esac
-# Simulated hosts with one /etc/pve have no link to their own part of it.
+# Simulated hosts that share one /etc/pve have no symlink to their own node directory.
 if [ -r "$R/run/sim/host" ]; then
   node=nodes/$(cat "$R/run/sim/host")
 else
@@ -36,7 +36,7 @@ fi
 conf=$R/etc/pve/$node/$kind/$vmid.conf
 [ -f "$conf" ] || refuse "Configuration file '$node/$kind/$vmid.conf' does not exist"
 
-# $1 key, $2 value.
+# $1 is the key, $2 the value.
 check() {
   case $program:$1 in
   *:onboot | *:protection) case $2 in 0 | 1) ;; *) refuse_value "$1" "type check ('boolean') failed - got '$2'" ;; esac ;;
@@ -67,7 +67,7 @@ check() {
   esac
 }
 
-# $1 "STORE:GIB,mp=…": sets `value` to what the configuration says of it. A volume is a file with a random word in it.
+# $1 is "STORE:GIB,mp=…". Sets `value` to the volume's configuration entry. A volume is a file that contains a random token.
 new_volume() {
   storage=${1%%:*} size=${1%%,*} number=1
   while [ -e "$R/run/volumes/$storage.vm-$vmid-disk-$number" ]; do number=$((number + 1)); done
@@ -90,7 +90,7 @@ while [ $# -gt 0 ]; do
     check "$key" "$2"
     value=$2
     case $program:$key in pct:net*) value=$(container_nic "$vmid" "$key" "$2") ;; esac
-    # "STORE:GIB" stands for a new volume.
+    # "STORE:GIB" requests a new volume.
     case $program:$key:${2%%,*} in pct:mp*:*:*[!0-9]*) ;; pct:mp*)
       [ -e "$R/run/sim/fails-to-hotplug" ] || new_volume "$2"
       ;;
@@ -113,7 +113,7 @@ if [ -e "$R/run/guests/$vmid" ]; then runs=1; else runs=0; fi
 stuck=
 [ "$runs" = 0 ] || [ ! -e "$R/run/sim/fails-to-hotplug" ] || stuck=$(printf '%s' "$changes" | sed -n 's/^\(mp[0-9]*\):.*/\1/p' | head -n 1)
 
-# Proxmox VE writes the keys in order, what waits behind them, and the snapshots last.
+# Proxmox VE writes the sorted keys first, then pending changes, then snapshots.
 # shellcheck disable=SC2016 # awk's own variables
 text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "reverted=$reverted" -v "stuck=$stuck" -v "program=$program" '
   function at_once(key) {

@@ -1,19 +1,19 @@
 #!/bin/sh
-# The lab's network as the host $QUORATE_ROOT sees it. It is read with "." after sim.sh, never run. A host is named by its folder.
+# The lab's network as seen by the host $QUORATE_ROOT. Source this file after sim.sh; do not execute it. A host is identified by its directory.
 
 # Variables are shared with sim.sh.
 # shellcheck disable=SC2154
 
-# The folders of the hosts that are switched on, the last one first; a folder without a lab stands for itself.
+# The directories of the powered-on hosts, in reverse order. A host without a lab lists only itself.
 HOSTS=
 [ -n "$LAB" ] || HOSTS=$QUORATE_ROOT
 for each in ${LAB:+"$LAB"/*/run/sim/on}; do
   [ ! -e "$each" ] || HOSTS="${each%/run/sim/on} $HOSTS"
 done
-# The host whose packets are followed.
+# The host that sends the packets.
 from=$QUORATE_ROOT
 
-# reaches ADDRESS: whether a packet from the host `from` comes to it. Sets `holder` and `held_on` to the host and the device that have it.
+# reaches ADDRESS: whether ADDRESS is reachable from the host `from`. Sets `holder` and `held_on` to the host and the device that have the address.
 reaches() {
   find_holder "$1" || return 1
   [ "$holder" != "$from" ] || return 0
@@ -31,9 +31,8 @@ reaches() {
   return 1
 }
 
-# An address that is on the host itself is never looked for elsewhere. One that several other hosts have is that of the last of them. A name stands for what
-# /etc/hosts of the host `from` says. Sets `held_on` to the interfaces that have it: where two do, both answer (measured with Linux 6, a bridge without ports and
-# a port beside it).
+# A local address always takes precedence. If several other hosts have the address, the last one wins. Names are resolved through /etc/hosts of the host `from`. Sets
+# `held_on` to the interfaces that have the address. If two have it, both respond (measured on Linux 6, with a bridge without ports and a separate port).
 find_holder() {
   case $1 in
     *:*) ;;
@@ -56,7 +55,7 @@ is_held_on() {
   case $held_on in *" $1 "*) ;; *) return 1 ;; esac
 }
 
-# Sets `ground` to the node on which a guest runs; a node is its own.
+# Sets `ground` to the node that a guest runs on, or to the host itself if it is a node.
 ground() {
   ground=$1
   first_line "$1/run/sim/kind"
@@ -65,7 +64,7 @@ ground() {
   ground=$LAB/$line
 }
 
-# Both ends are the nodes themselves, and no guests on them.
+# Whether both endpoints are nodes rather than guests.
 is_between_nodes() {
   [ "$here" = "$from" ] && [ "$there" = "$holder" ]
 }
@@ -78,7 +77,7 @@ by_public_network() {
   return 1
 }
 
-# Over a physical network of the lab's own: its devices on a node are in a file, where there is one. A guest hangs on one of them.
+# Checks reachability over one of the lab's physical networks. An optional file lists a node's devices on it, and a guest is attached to one of them.
 by_cable() {
   [ -e "$here/run/sim/cabled" ] && [ -e "$there/run/sim/cabled" ] || return 1
   [ "$there" = "$holder" ] || return 0
@@ -88,7 +87,7 @@ by_cable() {
   return 1
 }
 
-# by_vpn TAP: over the VPN that has this tap on the node `there`.
+# by_vpn TAP: checks reachability over the VPN that has this tap on the node `there`.
 by_vpn() {
   first_line "$1"
   vpn=$line
@@ -98,7 +97,7 @@ by_vpn() {
     [ "$line" != "$vpn" ] || near=${each%.tap}
   done
   [ -n "$near" ] && { is_allowed "$here" "$there" && is_allowed "$there" "$here" || in_session || by_way_of_others; } || return 1
-  # A guest hangs on the bridge that the tap is a port of; a node has its address there, or on the tap itself.
+  # A guest is attached to the bridge that the tap is a port of. A node has its address on that bridge or on the tap itself.
   [ -e "$near.master" ] || { [ "$here" = "$from" ] && [ -s "$here/run/sim/ip/${near##*/}" ]; } || return 1
   far=${1%.tap}
   if [ "$there" = "$holder" ] && is_held_on "${far##*/}"; then return 0; fi
@@ -108,12 +107,12 @@ by_vpn() {
   is_held_on "$line"
 }
 
-# is_allowed FOLDER PEER: whether a host's WireGuard on the interface `vpn` has the other one as its peer.
+# is_allowed FOLDER PEER: whether the host's WireGuard interface `vpn` lists the other host as a peer.
 is_allowed() {
   [ -e "$1/run/sim/link/$vpn.allowed" ] && read -r _ each <"$2/run/sim/ip/$vpn" && has_line "$1/run/sim/link/$vpn.allowed" "${each%/*}"
 }
 
-# tinc's ends `here` and `there` of the VPN `vpn` have each other's key, and one is told to connect to the other, which knows it, at its port.
+# Whether the tinc endpoints `here` and `there` of `vpn` have each other's key, and one is configured to connect to the other's port and is known there.
 in_session() {
   near_peers=$here/run/sim/loaded/tinc.$vpn/peers
   far_peers=$there/run/sim/loaded/tinc.$vpn/peers
@@ -128,7 +127,7 @@ in_session() {
   [ "$out:$is_known" = "yes:$far_port:yes" ] || [ "$is_told:$port:$far_is_known" = "yes:$near_port:yes" ]
 }
 
-# by_way_of_others: whether there is a way from `here` to `there` over sessions of others: tinc passes keys and packets on (tinc 1.0.36, TunnelServer = no).
+# by_way_of_others: whether `here` reaches `there` through other hosts' sessions. tinc forwards keys and packets (tinc 1.0.36, TunnelServer = no).
 by_way_of_others() {
   [ -s "$there/run/sim/loaded/tinc.$vpn/peers" ] || return 1
   goal=$there start=$here
@@ -153,11 +152,11 @@ by_way_of_others() {
   return 1
 }
 
-# is_its_key FOLDER NAME KEY: whether a tincd's files have this key of a host: they are read whenever a connection is made (tinc 1.0.36,
-# protocol_auth.c), and a session that is there goes on whatever they hold.
+# is_its_key FOLDER NAME KEY: whether a tincd's host files contain this key. They are read on every new connection (tinc 1.0.36, protocol_auth.c), and an established
+# session continues regardless of their content.
 is_its_key() {
   ours=$1/etc/tinc/$vpn/hosts/$2
-  # HERE is where the programs are, as sim.sh has it; here is another word.
+  # `here` is not a misspelling of HERE, the program directory set by sim.sh.
   # shellcheck disable=SC2153
   [ -s "$ours" ] && awk -v own="$2" -f "$HERE/peers.awk" -- "$1/etc/tinc/$vpn/tinc.conf" "$ours" | {
     read -r _ _ key_now _
@@ -165,7 +164,7 @@ is_its_key() {
   }
 }
 
-# known_as PEERS NAME: sets what a tincd knows of a host, as peers.awk writes it.
+# known_as PEERS NAME: loads a tincd's record of a host, in the format of peers.awk.
 known_as() {
   while read -r each port key is_known is_told; do
     [ "$each" != "$2" ] || return 0
@@ -173,7 +172,7 @@ known_as() {
   port=- key=- is_known=no is_told=no
 }
 
-# is_fit FOLDER UNITS: whether all of a host's units that keepalived asks for are active; else it gives the address up.
+# is_fit FOLDER UNITS: whether all units that keepalived tracks on the host are active. If not, keepalived releases the virtual IP.
 is_fit() {
   asked=$2
   while [ -n "$asked" ]; do
@@ -183,7 +182,7 @@ is_fit() {
   done
 }
 
-# outranked ROUTER PRIORITY: whether keepalived on the host `from` hears a peer that ranks higher; where it hears none it is the master.
+# outranked ROUTER PRIORITY: whether keepalived on the host `from` sees a higher-priority peer. If not, it is the master.
 outranked() {
   for peer in $HOSTS; do
     if [ "$peer" = "$from" ] || [ ! -e "$peer/run/sim/loaded/vrrp" ]; then continue; fi
@@ -195,7 +194,7 @@ outranked() {
   return 1
 }
 
-# node_address FOLDER: sets `address` to the one that a node's name stands for, by its /etc/hosts; else to the one that it was delivered with.
+# node_address FOLDER: sets `address` to the address of the node's name in its /etc/hosts, or else to its provider-assigned address.
 node_address() {
   first_line "$1/run/sim/host"
   address=

@@ -1,8 +1,9 @@
 #!/bin/sh
-# pct and qm, as far as they make guests, start and stop them: a stand-in by the rules of pve-container 6.1.10 and qemu-server 9.2.6. Which of the two it is
-# its name says. The options that it knows, and their forms, are an excerpt of Proxmox VE's API schema (API2/LXC.pm, API2/Qemu.pm).
+# A test double for creating, starting and stopping guests with pct and qm, based on pve-container 6.1.10 and qemu-server 9.2.6. The program name selects pct or qm. The
+# supported options and their formats are a subset of the Proxmox VE API schema (API2/LXC.pm, API2/Qemu.pm).
 #
-# A twin's nodes have it, too; their guests are machines that run from the beginning. A guest runs while run/guests/VMID is there on its node. A volume is a file in run/volumes with a random word in it, so that a test can tell whether it is the same.
+# Rehearsal nodes use it too; their guests are machines that run from the start. A guest is running while run/guests/VMID exists on its node. A volume is a file in
+# run/volumes that contains a random token, so that a test can detect whether it was replaced.
 set -u
 # shellcheck source=container-nic.sh
 . "${0%/*}/container-nic.sh"
@@ -11,7 +12,7 @@ SIM=$R/run/sim
 NL='
 '
 program=${guest_program:-pct}
-# The folder that simulated hosts are in; nothing on a twin.
+# The directory that contains the simulated hosts. Empty in a rehearsal.
 lab=
 [ ! -r "$SIM/lab" ] || IFS= read -r lab <"$SIM/lab"
 IFS=. read -r node _ <"$R/etc/hostname"
@@ -33,7 +34,7 @@ fail_task() {
 
 not_implemented() { die "$program $* is not implemented by this test double"; }
 
-# $1 key, $2 why.
+# $1 is the key, $2 the reason.
 wrong() { die "400 Parameter verification failed.$NL$1: $2"; }
 
 command=${1-} vmid=${2-}
@@ -48,7 +49,7 @@ need_conf() {
   [ -z "$locked" ] || [ "$command" = unlock ] || [ "$command" = status ] || die "$what is locked ($locked)"
 }
 
-# $1 "STORE:SIZE,…", $2 key: makes a volume, and sets `volume` to what the configuration says of it.
+# $1 is "STORE:SIZE,…", $2 the key. Creates a volume and sets `volume` to its configuration entry.
 allocate() {
   storage=${1%%:*} rest=${1#*:}
   case $storage in
@@ -66,7 +67,7 @@ allocate() {
   volume=$storage:vm-$vmid-disk-$number$more,size=${size}G
 }
 
-# $1 key, $2 value: refuses what Proxmox VE refuses; sets `value` to what the configuration says, empty for what stands nowhere.
+# $1 is the key, $2 the value. Validates as Proxmox VE does, and sets `value` to the configuration entry, or to empty if the option is not stored.
 take() {
   value=$2
   case $program:$1 in
@@ -134,7 +135,7 @@ create() {
     shift 2
   done
   mkdir -p "${conf%/*}"
-  # tee: a shell that is not root's may write there only as one.
+  # Uses tee, because a non-root shell can write there only through it.
   printf 'lock: create\n%s' "$lines" | sort | tee "$conf" >/dev/null
   [ ! -e "$SIM/slow-to-create" ] || /bin/sleep "$(cat "$SIM/slow-to-create")"
   if [ -n "$keys" ] && [ -n "$lab" ] && [ -d "$lab/$name" ]; then
@@ -144,8 +145,7 @@ create() {
   grep -v '^lock: ' "$conf" >"$conf.tmp" && mv -f "$conf.tmp" "$conf"
 }
 
-# What has waited for the next start holds from here on. A disk is as large as it is, whatever was written down of it when the change was made
-# (LXC/Config.pm apply_pending_mountpoint).
+# Applies pending changes. A disk keeps its actual size, regardless of the size recorded with the pending change (LXC/Config.pm apply_pending_mountpoint).
 apply_pending() {
   grep -qE '^\[(PENDING|pve:pending|special:cloudinit)\]' "$conf" || return 0
   awk '
@@ -178,7 +178,7 @@ need_agent() {
   [ ! -e "$SIM/no-agent" ] || die 'QEMU guest agent is not running'
 }
 
-# $1 … a command for the guest. A simulated guest has no MTU to set.
+# The arguments are a command to run in the guest. A simulated guest has no MTU to set.
 run_inside() {
   case $* in
   true | 'sh -ec file=/etc/network/interfaces'*) ;;
@@ -192,7 +192,7 @@ run_inside() {
   esac
 }
 
-# Each start is another one.
+# Each start gets a unique ID.
 switch_on() { mkdir -p "${runs%/*}" && tr -d '\n' </proc/sys/kernel/random/uuid >"$runs"; }
 
 case $program:$command in
@@ -252,7 +252,7 @@ pct:resize | qm:disk)
   [ "${size%G}" -ge "${old:-0}" ] || fail_task 'shrinking disks is not supported'
   [ ! -e "$SIM/fails-to-resize" ] || fail_task "$(cat "$SIM/fails-to-resize")"
   [ "$program" != pct ] || [ "${size%G}" -ne "${old:-0}" ] || die 'disk is already at specified size'
-  # What waits for the next start keeps the size that it was written with.
+  # A pending entry keeps the size that it was written with.
   sed "1,/^\\[/s/^\\($disk: .*size=\\)[0-9]*G/\\1$size/" "$conf" >"$conf.tmp" && mv -f "$conf.tmp" "$conf"
   ;;
 *:unlock)

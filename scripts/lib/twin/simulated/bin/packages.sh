@@ -1,16 +1,16 @@
-# What the stand-ins of apt and dpkg share. It is read with ".", behind sim.sh. What can be installed is described in run/sim/archive, a file for each package:
-#   path PATH (a program)   conf PATH (a file of its own below /etc)   unit NAME (enabled and started by the package, unless a preset says otherwise)
-#   script NAME (a unit that an init script stands for: no preset is asked, and one that is masked is passed over)
-#   source NAME   depends NAME   removes NAME   upgrades NAME   size KIB   breaks MESSAGE (it cannot be configured)   waits SECONDS (while it is configured)
-# run/sim/dpkg has a file for each that is installed: "ii", or "iF" where it is only unpacked. Words and exit codes are those of apt 3.0.4 and dpkg 1.22, as
-# they were measured on Debian 13.
-# Used by who reads this file, and set by sim.sh.
+# Shared by the apt and dpkg test doubles. Source this file after sim.sh. run/sim/archive has one file per installable package, with these lines:
+#   path PATH (a program)   conf PATH (a conffile below /etc)   unit NAME (enabled and started on install, unless a preset disables it)
+#   script NAME (a unit backed by an init script; presets are ignored, and a masked unit is skipped)
+#   source NAME   depends NAME   removes NAME   upgrades NAME   size KIB   breaks MESSAGE (configuration fails)   waits SECONDS (during configuration)
+# run/sim/dpkg has one file per installed package, containing "ii", or "iF" if the package is only unpacked. Messages and exit codes match apt 3.0.4 and dpkg 1.22, as
+# measured on Debian 13.
+# Variables are used by the scripts that source this file, and set by sim.sh.
 # shellcheck disable=SC2034,SC2154
 ARCHIVE=$SIM/archive
 DPKG=$SIM/dpkg
 [ -d "$DPKG" ] || mkdir -p "$DPKG" "$ARCHIVE"
 
-# each WORD PACKAGE: sets `found` to what the package's lines of this word say, a line each.
+# each WORD PACKAGE: sets `found` to the values of this keyword in the package's file, one per line.
 each() {
   found=
   while IFS=' ' read -r word value; do
@@ -18,7 +18,7 @@ each() {
   done <"$ARCHIVE/$2"
 }
 
-# Sets `half` to the packages that are unpacked and not configured.
+# Sets `half` to the packages that are unpacked but not configured.
 find_half() {
   half=
   for file in "$DPKG"/*; do
@@ -45,7 +45,7 @@ unpack() {
   each conf "$1"
   for path in $found; do
     mkdir -p "$QUORATE_ROOT${path%/*}"
-    # --force-confold: what is there stays.
+    # As with --force-confold, an existing file is kept.
     [ ! -e "$QUORATE_ROOT$path" ] || path=$path.dpkg-dist
     printf '# the default of %s\n' "$1" >"$QUORATE_ROOT$path"
   done

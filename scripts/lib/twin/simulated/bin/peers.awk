@@ -1,6 +1,5 @@
-# What a tincd knows of its VPN, from its tinc.conf and the files in hosts/: "HOST PORT KEY KNOWN TOLD" for each host, first for itself (its
-# name is given as `own`). "-" for what is not there; KNOWN: there is a file for it; TOLD: it has to be connected to. Of two files for one
-# host the first counts.
+# Lists a tincd's peers from its tinc.conf and hosts/ files. Prints "HOST PORT KEY KNOWN TOLD" for each host, starting with the local one (named by `own`). "-" marks a
+# missing value. KNOWN means that the host has a file, and TOLD that tincd must connect to it. If a host has two files, the first wins.
 
 FNR == 1 {
   inKey = 0
@@ -30,7 +29,7 @@ function tell(host) {
   print host, (host in port) ? port[host] : "-", (host in key) ? sum(key[host]) : "-", (host in known) ? "yes" : "no", (host in told) ? "yes" : "no"
 }
 
-# A key is only ever compared, by programs that read byte by byte: a number stands for it.
+# Reduces a key to a checksum, because keys are only compared, and by programs that read byte by byte.
 function sum(text,   i, total) {
   for (i = 1; i <= length(text); i++) total = (total * 131 + index(letters, substr(text, i, 1))) % 2147483647
   return sprintf("%.0f", total)

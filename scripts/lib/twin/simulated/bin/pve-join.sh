@@ -1,6 +1,6 @@
 #!/bin/sh
-# pvecm add --use_ssh (PVE::CLI::pvecm, PVE::Cluster::Setup): this host goes into another one's cluster. Read with "." by pvecm, never run.
-# Variables are shared with the program.
+# Simulates pvecm add --use_ssh (PVE::CLI::pvecm, PVE::Cluster::Setup), which joins this host to a cluster. Sourced by pvecm; do not execute it.
+# Variables are shared with the calling program.
 # shellcheck disable=SC2034,SC2154
 
 add() {
@@ -12,12 +12,12 @@ fault() {
   faults="$faults* $1$NL"
 }
 
-# $1 address, $2 what it is.
+# $1 is the address, $2 its label in the error message.
 need_own_address() {
   if ! find_holder "$1" || [ "$holder" != "$QUORATE_ROOT" ]; then fault "$2: cannot use IP '$1', not found on local node!"; fi
 }
 
-# All that speaks against it is said at once.
+# Reports all reasons that prevent a join at once.
 need_joinable() {
   faults=
   [ ! -e "$AUTHKEY" ] || fault "authentication key '/etc/corosync/authkey' already exists"
@@ -84,7 +84,7 @@ finish_join() {
   systemctl start pve-cluster
   systemctl start corosync || die 'starting pve-cluster failed'
   if ! is_quorate; then
-    # Without a limit.
+    # There is no timeout.
     printf 'waiting for quorum...'
     printf '%s\n' "$$" >"$SIM/waits"
     until is_quorate; do /bin/sleep 0.1; done

@@ -1,9 +1,9 @@
 #!/bin/sh
-# pvecm create, addnode and delnode (PVE::API2::ClusterConfig): who is in the cluster. It is read with "." by pvecm, never run.
-# Variables are shared with the program.
+# Simulates pvecm create, addnode and delnode (PVE::API2::ClusterConfig), which manage cluster membership. Sourced by pvecm; do not execute it.
+# Variables are shared with the calling program.
 # shellcheck disable=SC2034,SC2154
 
-# Takes the place of the shared corosync.conf in one step, and is there when all have read it. $1: what corosync-conf.awk is told.
+# Atomically replaces the shared corosync.conf and returns once all nodes have read it. $1 is a variable assignment for corosync-conf.awk.
 change_conf() {
   awk -v "$1" -f "$HERE/corosync-conf.awk" "$CLUSTER_CONF" >"$CLUSTER_CONF.new" || die 'invalid corosync config'
   mv "$CLUSTER_CONF.new" "$CLUSTER_CONF"
@@ -14,7 +14,7 @@ need_quorum() {
   is_quorate || die 'cluster not ready - no quorum?'
 }
 
-# Proxmox's own lock on a shared file; where a node is alone it needs none.
+# Takes the Proxmox cluster lock for the shared file. A single node needs no lock.
 lock_conf() {
   [ "$(awk -v show=1 -f "$HERE/corosync-conf.awk" "$CLUSTER_CONF" 2>/dev/null | grep -c '^node ')" -gt 1 ] || return 0
   lock=$PVE/priv/lock/file-corosync_conf
@@ -62,7 +62,7 @@ form() {
   node_files "$NODE" ''
   share_known_hosts "$NODE" "$own"
   echo 'Restart corosync and cluster filesystem'
-  # One transaction in systemd, where pve-cluster is ordered before corosync.
+  # In systemd this is one transaction, in which pve-cluster is ordered before corosync.
   systemctl stop corosync
   systemctl restart pve-cluster
   systemctl start corosync
@@ -87,7 +87,7 @@ add_node() {
       was="$id $its_votes"
       continue
     fi
-    # An address that two nodes have can bring the whole cluster down.
+    # A duplicate address can bring the whole cluster down.
     for ring in $rings; do
       for link in $links; do
         [ "${ring#*=}" != "${link#*=}" ] || die "corosync: address '${link#*=}' already used on link ring${ring%%=*}_addr by node '$name'"
@@ -110,8 +110,8 @@ LIST
   change_conf "node=$1 $nodeid ${votes:-1}$links"
 }
 
-# Sets `links` to those of the new node, one for each that the cluster has. One alone is the cluster's only one, whatever its number: the
-# joining side says no version of itself over SSH.
+# Sets `links` to the new node's links, one per cluster link. A single link maps to the cluster's only link regardless of its number, because the joining node sends no
+# version over SSH.
 match_links() {
   # shellcheck disable=SC2086
   set -- $links
@@ -159,7 +159,7 @@ $(awk -v show=1 -f "$HERE/corosync-conf.awk" "$CLUSTER_CONF" 2>/dev/null)
 LIST
   [ -n "$gone" ] || die "Node/IP: $1 is not a known host of the cluster."
   echo "Killing node $gone_id"
-  # One that is away needs no end.
+  # Failure is ignored, because a node that is down need not be stopped.
   corosync-cfgtool -k "$gone_id" || :
   change_conf "gone=$gone"
 }

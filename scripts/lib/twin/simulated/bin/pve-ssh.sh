@@ -1,6 +1,6 @@
 #!/bin/sh
-# What pvecm does about SSH between nodes (PVE::Cluster::Setup). It is read with "." after sim.sh, never run.
-# Variables are shared with sim.sh, net.sh and the program.
+# Simulates how pvecm sets up SSH between nodes (PVE::Cluster::Setup). Source this file after sim.sh; do not execute it.
+# Variables are shared with sim.sh, net.sh and the calling program.
 # shellcheck disable=SC2034,SC2154
 PVE=$QUORATE_ROOT/etc/pve
 SSH=$QUORATE_ROOT/root/.ssh
@@ -24,7 +24,7 @@ setup_root_keys() {
   [ -e "$SSH/config" ] || printf 'Ciphers aes128-ctr,aes192-ctr,aes256-ctr\n' >"$SSH/config"
 }
 
-# root's authorized_keys become a link into /etc/pve; what they held goes there only where nothing is there yet, else it is put aside.
+# Turns root's authorized_keys into a symlink into /etc/pve. Existing keys are carried over if /etc/pve has none yet, and set aside otherwise.
 link_authorized_keys() {
   mkdir -p "$PVE/priv"
   shared_keys=$PVE/priv/authorized_keys
@@ -41,7 +41,7 @@ link_authorized_keys() {
   [ -z "$imported" ] || rm -f "$SSH/authorized_keys.org"
 }
 
-# Every key once: what is shared, what was put aside, and the host's own.
+# Merges the shared keys, the keys set aside and the host's own key, without duplicates.
 merge_keys() {
   for file in "$PVE/priv/authorized_keys" "$SSH/authorized_keys.org" "$SSH/id_rsa.pub"; do
     [ ! -e "$file" ] || cat "$file"
@@ -50,7 +50,7 @@ merge_keys() {
   rm -f "$SSH/authorized_keys.org"
 }
 
-# $1 node, $2 address: the known hosts of all become those in /etc/pve. Of what the host knew by itself only RSA keys are taken over.
+# $1 is the node, $2 its address. Replaces the system's known hosts with those in /etc/pve. Of the existing entries, only RSA keys are kept.
 share_known_hosts() {
   read -r kind host_key _ <"$SSHD/ssh_host_rsa_key.pub"
   {
@@ -68,14 +68,14 @@ unshare_known_hosts() {
   mv -f "$SSHD/ssh_known_hosts.$$" "$SSHD/ssh_known_hosts"
 }
 
-# $1 node.
+# $1 is the node.
 node_folders() {
   for folder in "$PVE/priv" "$PVE/nodes/$1/lxc" "$PVE/nodes/$1/qemu-server" "$PVE/nodes/$1/openvz" "$PVE/nodes/$1/priv"; do
     [ -d "$folder" ] || mkdir -p "$folder"
   done
 }
 
-# $1 node, $2 yes: a new certificate, whatever is there.
+# $1 is the node. If $2 is yes, a new certificate is generated even if one exists.
 node_files() {
   node_folders "$1"
   for file in authkey.pub priv/authkey.key pve-www.key priv/pve-root-ca.key pve-root-ca.pem "nodes/$1/pve-ssl.key" "nodes/$1/pve-ssl.pem"; do
@@ -85,7 +85,7 @@ node_files() {
   done
 }
 
-# What every start of the web interface does: `pvecm updatecerts`. $1 yes: with a new certificate.
+# Simulates `pvecm updatecerts`, which runs on every start of the web interface. If $1 is yes, a new certificate is generated.
 update_files() {
   link_authorized_keys
   echo '(re)generate node files'

@@ -1,5 +1,5 @@
 #!/bin/sh
-# pveam: templates of containers, by the rules of pve-manager 9.2.11 (CLI/pveam.pm). What can be fetched is in run/sim/templates; a test may change it.
+# Simulates pveam (container templates), based on pve-manager 9.2.11 (CLI/pveam.pm). run/sim/templates lists the downloadable templates; a test may change it.
 set -u
 SIM=${QUORATE_ROOT-}/run/sim
 cache=${QUORATE_ROOT-}/var/lib/vz/template/cache
@@ -32,7 +32,7 @@ list)
 download)
   need_storage "$2"
   offered | grep -qxF -e "$3" || die "no such template"
-  # The real one exits 0 if its task fails.
+  # The real pveam exits with 0 if its task fails.
   [ ! -e "$SIM/fails-to-download" ] || exec cat "$SIM/fails-to-download" >&2
   mkdir -p "$cache" && : >"$cache/$3"
   ;;

@@ -1,6 +1,6 @@
 #!/bin/sh
-# pvesh create | set | delete /cluster/replication[/ID]: which guests' disks are copied where. A stand-in by the rules of pve-manager 9.2.11, API2/ReplicationConfig.pm, and
-# pve-guest-common 6.0.2, ReplicationConfig.pm. Nothing is copied.
+# A test double for pvesh create | set | delete /cluster/replication[/ID], which manages replication jobs. Based on pve-manager 9.2.11 (API2/ReplicationConfig.pm) and
+# pve-guest-common 6.0.2 (ReplicationConfig.pm). No data is replicated.
 set -fu
 R=${QUORATE_ROOT-}
 conf=$R/etc/pve/replication.cfg
@@ -21,7 +21,7 @@ while [ $# -gt 0 ]; do
   --id) id=$2 ;;
   --type) type=$2 ;;
   --target)
-    # It is fixed once the job is there.
+    # The target cannot be changed after the job is created.
     [ "$call" = create ] || refuse 'Unknown option: target'
     target=$2
     ;;
@@ -50,7 +50,7 @@ if [ "$call" = create ]; then
   source=${source##*/}
   [ -d "$R/etc/pve/nodes/$target" ] || refuse "Target '$target' does not exist."
   [ "$target" != "$source" ] || refuse 'Source and target must not be identical'
-  # A storage that storage.cfg does not name may be ZFS.
+  # A storage that is not listed in storage.cfg may be ZFS.
   [ ! -f "$R/etc/pve/storage.cfg" ] || local_disk=$(awk '
     FILENAME ~ /storage.cfg$/ { if (/^[a-z]+:/) id = $2; if (/^(dir|lvm|lvmthin):/) is_local[id] = 1; if ($1 == "shared") is_local[id] = $2 == "0"; next }
     /^\[/ { exit }

@@ -1,18 +1,18 @@
 #!/bin/sh
-# What the simulated programs share. It is read with ".", never run. A host's "/" is $QUORATE_ROOT.
-# They are started thousands of times, and a process costs more than all that such a program does: so functions leave their answers in
-# variables where a subshell would be one more process, and small files are read by the shell itself.
-# Used by who reads this file.
+# Shared by the simulated programs. Source this file; do not execute it. A host's "/" is $QUORATE_ROOT.
+# The programs run thousands of times, and starting a process costs more than their actual work. Functions therefore return results in variables to avoid subshells, and
+# small files are read with shell builtins.
+# Variables are used by the scripts that source this file.
 # shellcheck disable=SC2034
 : "${QUORATE_ROOT:?is the folder of the host}"
 SIM=$QUORATE_ROOT/run/sim
-# What they keep is in memory on a real host: a disk that is full does not concern it.
+# A real host keeps this state in memory, so a simulated full disk must not affect it.
 ulimit -f unlimited 2>/dev/null
 case $0 in */units/*) HERE=${0%/*/*} ;; *) HERE=${0%/*} ;; esac
 NL='
 '
 
-# Sets `line` to the first line of a file, or to nothing.
+# Sets `line` to the first line of a file, or to empty.
 first_line() {
   line=
   [ ! -r "$1" ] || IFS= read -r line <"$1" || :
@@ -26,12 +26,12 @@ has_line() {
   return 1
 }
 
-# The folder that the hosts of the lab are in; empty where the host stands alone.
+# The directory that contains the lab's hosts. Empty for a standalone host.
 first_line "$SIM/lab"
 LAB=$line
 [ -d "$SIM/units" ] || mkdir -p "$SIM/units" "$SIM/ip" "$SIM/link" "$SIM/timers" "$SIM/firing" "$SIM/loaded"
 
-# Sets `path` to the real path of a path on this host: programs are given both "/etc/x" and "$QUORATE_ROOT/etc/x". Programs are the machine's own.
+# Sets `path` to the real location of a host path. Accepts both "/etc/x" and "$QUORATE_ROOT/etc/x". Executables resolve to those of the real machine.
 on_host() {
   case $1 in
     "$QUORATE_ROOT"/* | /bin/* | /usr/bin/* | /proc/* | /dev/*) path=$1 ;;
@@ -40,17 +40,17 @@ on_host() {
   esac
 }
 
-# Sets `family` to that of an address.
+# Sets `family` to the address family of $1.
 family_of() {
   case $1 in *:*) family=inet6 ;; *) family=inet ;; esac
 }
 
-# A file that a checker would refuse, whatever its format: planted by tests.
+# Whether a test has marked this file as invalid for every validator, regardless of its format.
 is_refused() {
   has_line "$1" '# embedded: refuse'
 }
 
-# Sets `up` to the seconds since the host was switched on, with two decimals.
+# Sets `up` to the host's uptime in seconds, with two decimals.
 uptime_seconds() {
   up=0
   [ ! -r "$QUORATE_ROOT/proc/uptime" ] || read -r up _ <"$QUORATE_ROOT/proc/uptime"
