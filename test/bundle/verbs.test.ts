@@ -163,7 +163,7 @@ test('what was merged and is not deployed is told, where nobody names a base', a
   assert.not.match(await notes(), 'deployed')
   repository.git('update-ref', 'refs/quorate/deployed', deployed)
   const told = `1 commit in the base changes the lab but is not deployed yet; the hosts are at ${deployed.slice(0, 7)}`
-  assert.is((await notes()).split(told).length, 3)
+  assert.is((await notes()).replaceAll(/\s+/g, ' ').split(told).length, 3)
   assert.not.match(await notes('HEAD'), 'deployed')
 })
 
