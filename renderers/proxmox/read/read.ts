@@ -31,7 +31,7 @@ export interface ImportablePveConfigEntry {
   /** A description for messages, such as 'the storage "nas"'. */
   readonly what: string
   /**
-   * The original entry is one of these: sections, a line of datacenter.cfg (`option`) or a line of user.cfg (`record`).
+   * What the node has for this entry: `sections`, a line of datacenter.cfg (`option`) or a line of user.cfg (`record`).
    */
   readonly sections?: readonly PveConfigSection[]
   readonly option?: string

@@ -19,8 +19,8 @@ export interface ChangedFile {
   readonly path: string
   readonly kind: 'new' | 'changed' | 'removed'
   /**
-   * Returns the new text without secrets, or an empty string if the file is removed. A deployment does not know the old
-   * text.
+   * Returns the new text without secrets, or an empty string if the file is removed. There is no such function for the old
+   * text, because hosts only report its hash.
    */
   text(): string
 }

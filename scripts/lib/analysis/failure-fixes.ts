@@ -4,7 +4,7 @@ import type { Problem } from '../definition/problem.ts'
 import type { FailureImpact } from './failure-impact.ts'
 
 export interface FaultToleranceSuggestions {
-  /** Single points of failure. */
+  /** Each single point of failure, with the way to remove it. */
   readonly fixes: readonly Problem[]
   /** Why the guests of a single failed node cannot, or might not, be started on another node. */
   readonly failoverProblems: readonly Problem[]

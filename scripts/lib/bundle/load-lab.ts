@@ -17,7 +17,7 @@ export interface LabProblemReporter {
   readonly colour: boolean
   /** If false, nothing is printed for a lab that only has warnings. */
   readonly warnings?: boolean
-  /** Additionally receives the errors. */
+  /** Called with the errors, which are also printed. */
   show?(problems: readonly Problem[]): void
 }
 

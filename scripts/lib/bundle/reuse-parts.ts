@@ -12,7 +12,7 @@ export interface LabWithRendering {
 export interface ServiceInstanceOnHost {
   readonly renderer: Renderer
   readonly settings: Json
-  /** The parts reused from the other rendering, or null if they have to be rendered. */
+  /** Parts that were already rendered for the same settings, or null if there are none to reuse. */
   readonly reusedParts: readonly ServicePartManifest[] | null
 }
 

@@ -21,7 +21,7 @@ export interface InitWizardQuestion {
   readonly text: string
   /** The default answer; null if the question is not asked. */
   readonly defaultAnswer: (answers: InitWizardAnswers) => string | null
-  /** Input may end before this question, as it does in scripts written for older releases. */
+  /** Piped answers may stop before this question, because scripts for older releases do not know it. */
   readonly isOptional?: true
   /**
    * Adds the answer to `answers`. Throws a FailureError if it cannot be parsed. Consistency with the other answers is

@@ -5,7 +5,7 @@ import type { AvailabilityGroupHealth, GroupHealthCheckSpec } from './group-heal
 export interface ProbeFailureDiagnosis {
   /** A summary for the user: what to check first, followed briefly by its consequences. */
   readonly text: string
-  /** Every failure, one per probe and group. */
+  /** One message for each failed probe, and one for each unhealthy group. */
   readonly faults: readonly string[]
 }
 

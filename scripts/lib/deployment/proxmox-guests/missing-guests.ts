@@ -98,8 +98,8 @@ function isCreationUnfinished({ note }: GuestCreationStatus): boolean {
 }
 
 /**
- * A missing guest counts as lost even without a creation record, if the previous lab listed it without instructions to
- * create it. Such a guest must have existed.
+ * A missing guest is lost if it once existed. Either quorate recorded its creation, or the previous lab listed it as a
+ * guest that was created by hand.
  */
 function isLost({ host, fact }: DeclaredGuest, former: PerHost<SshRoute>): boolean {
   const previous = former[host]

@@ -19,7 +19,7 @@ import type { RolloutStepContext } from './context.ts'
 
 /** Thrown if a step cannot start because a group is unhealthy. */
 export class UnhealthyAvailabilityGroupError extends FailureError {
-  /** Every failure, one per probe and group. */
+  /** One message for each failed probe, and one for each unhealthy group. */
   readonly faults: readonly string[]
 
   constructor({ text, faults }: ProbeFailureDiagnosis) {

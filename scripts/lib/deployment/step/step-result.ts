@@ -23,7 +23,7 @@ export type RolloutStepResult =
         readonly kind: 'undone'
         readonly code: FailureCode
         readonly why: string
-        /** Every failure, one per probe and group. */
+        /** One message for each failed probe, and one for each unhealthy group. */
         readonly faults: readonly string[]
         /** When the rollback timers were armed, in ISO 8601. */
         readonly since: string

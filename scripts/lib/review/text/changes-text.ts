@@ -2,11 +2,11 @@
 import type { FileDiff } from '../../bundle/diff.ts'
 import { summarizeFileChangeCounts, summarizeFileDiff, describeOmittedDiff } from '../changes-summary.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
-import { createPaint, type Paint } from './paint.ts'
+import { createTerminalColorizer, type Paint } from './paint.ts'
 
 /** Shows each diff once, under its hosts and path, or "no changes". Ends with a newline. */
 export function formatFileDiffs(diffs: readonly FileDiff[], options: { readonly colour: boolean }): string {
-  const paint = createPaint(options.colour)
+  const paint = createTerminalColorizer(options.colour)
   const blocks = diffs.map((diff) => `${formatFile(diff, paint)}\n`)
   return [...blocks, `${summarizeFileChangeCounts(diffs)}\n`].join('')
 }

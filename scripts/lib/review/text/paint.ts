@@ -8,7 +8,7 @@ export type Paint = (style: TextStyle | null, text: string) => string
 
 export const noPaint: Paint = (_, text) => text
 
-export function createPaint(colour: boolean): Paint {
+export function createTerminalColorizer(colour: boolean): Paint {
   if (!colour) return noPaint
   return (style, text) => (style === null || text === '' ? text : styleText(style, text, { validateStream: false }))
 }

@@ -14,8 +14,8 @@ import { formatRolloutRefusals } from './refusal-text.ts'
 import { condenseRolloutTableRows } from '../condense-rows.ts'
 import { formatRoundedSeconds, formatStepNumberRanges, formatStepNumbersAsProse } from '../step-numbers.ts'
 import { describeLabChangeEffect, formatLabChangeHeadline } from '../headline.ts'
-import { createPaint, noPaint, type Paint, type TextStyle } from './paint.ts'
-import { formatMargin, formatStepLayout, type StepTable } from './steps-text.ts'
+import { createTerminalColorizer, noPaint, type Paint, type TextStyle } from './paint.ts'
+import { formatMargin, formatStepLayout, type RolloutStepTextTable } from './steps-text.ts'
 import { wrapLines } from './wrap-lines.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
 import { describeRolloutSshAccessChanges } from './ssh-access-text.ts'
@@ -38,7 +38,7 @@ const maxGuests = 12
 
 /** No line is wider than `options.columns`. Ends with a newline. */
 export function formatRolloutPlan(plan: RolloutPlan, options: RolloutTextOptions): string {
-  const paint = createPaint(options.colour ?? false)
+  const paint = createTerminalColorizer(options.colour ?? false)
   const text =
     plan.kind === 'refused'
       ? formatRolloutRefusals(plan.refusals, paint)
@@ -120,7 +120,7 @@ export function formatRolloutSizeSummary({ waves }: Rollout): string {
 }
 
 /** The table has six fixed columns, plus one for each affected quorum. Each cell is a list of lines. */
-export function buildRolloutStepTable(rollout: Rollout, lines: ChangedLineCountLookup): StepTable {
+export function buildRolloutStepTable(rollout: Rollout, lines: ChangedLineCountLookup): RolloutStepTextTable {
   const rows = condenseRolloutTableRows(buildRolloutTableRows(rollout, lines))
   const quorums = quorumTotals(rollout)
   const heads = [

@@ -6,7 +6,7 @@ import type { Paint, TextStyle } from './paint.ts'
 import { formatTextTable } from './text-table.ts'
 import { visibleWidth, wrapLine } from './wrap-lines.ts'
 
-export interface StepTable {
+export interface RolloutStepTextTable {
   readonly heads: readonly string[]
   /** Each cell is a list of lines. The columns are step, host, changes, actions, interrupts, time, and the quorums. */
   readonly rows: readonly (readonly (readonly string[])[])[]
@@ -18,7 +18,7 @@ const changesColumn = 2
 const timeColumn = 5
 const labelWidth = '  interrupts  '.length
 
-export function formatStepLayout(table: StepTable, columns: number, paint: Paint): string {
+export function formatStepLayout(table: RolloutStepTextTable, columns: number, paint: Paint): string {
   const rows = table.rows.map((row) =>
     row.map((cell, column) => cell.map((text) => paint(cellStyle(text, column), text))),
   )
@@ -46,7 +46,7 @@ function votesStyle(text: string): TextStyle | null {
 /** Omits empty fields, and quorums that keep all their votes. */
 function formatListItem(
   { steps, part, hosts, acts, interrupts }: RolloutTableRow,
-  cells: StepTable['rows'][number],
+  cells: RolloutStepTextTable['rows'][number],
   columns: number,
   paint: Paint,
 ): string {
