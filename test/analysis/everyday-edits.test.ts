@@ -1,4 +1,4 @@
-/** The first line of the comment, for edits that people make every day. */
+/** Checks the first line of the pull request comment for common edits. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { stringify } from 'yaml'

@@ -15,7 +15,7 @@ function of(failures: readonly FailureImpact[], name: string): FailureImpact {
   return found
 }
 
-/** "corosync 2/2": left, and needed. */
+/** Formats each group as "corosync 2/2": members remaining / members needed. */
 function left({ groups }: FailureImpact): readonly string[] {
   return groups.map((group) => `${group.group} ${group.left}/${group.needs}`)
 }

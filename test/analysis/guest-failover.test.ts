@@ -7,17 +7,17 @@ import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-te
 import { renderVariant, type VariantEdits } from './variant.ts'
 
 interface Facts {
-  /** MiB or GiB of pve1, pve2 and pve3. */
+  /** The memory of pve1, pve2 and pve3, in MiB or GiB. */
   readonly nodes?: readonly (string | null)[]
-  /** What web1, a guest on pve1 that HA looks after, takes. */
+  /** The memory of web1, an HA guest on pve1. */
   readonly takes?: string | null
   readonly ha?: string
   readonly storage?: string
-  /** What the guest's own file asks for. */
+  /** The `survives` requirement in the guest's own file. */
   readonly survives?: string
 }
 
-/** Everything is said, and there is room, unless told otherwise. */
+/** By default, all memory sizes are set and the nodes have enough capacity. */
 async function labWith({
   nodes = ['16GiB', '16GiB', '16GiB'],
   takes = '4GiB',

@@ -1,4 +1,4 @@
-/** What it costs when two nodes do not reach each other, and both reach the others. */
+/** The impact of a failed link between two nodes that can both still reach the other nodes. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'

@@ -26,7 +26,7 @@ async function ofLab(name: string): Promise<readonly FailureImpact[]> {
   return analyzeFailureScenarios(lab, rendering, renderers)
 }
 
-/** A guest that HA looks after, on two nodes of three. */
+/** The failure impacts for a lab with an HA guest that may run on two of the three nodes. */
 async function withHa(): Promise<readonly FailureImpact[]> {
   const { lab, rendering } = await renderVariant({
     'guests/web1.yaml': 'type: vm\nvmid: 110\nnode: pve1\nmemory: 4GiB\naddresses: { services: 10.0.1.60 }\n',

@@ -8,7 +8,7 @@ import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { formatNetworkReachabilityDiff } from '../../scripts/lib/review/text/reachability-text.ts'
 import { exampleSources } from '../definition/broken-lab.ts'
 
-/** The example lab with these files. */
+/** The example lab with these files added or replaced. */
 function labWith(files: Readonly<Record<string, string>>): Lab {
   const texts = { ...Object.fromEntries(exampleSources().map(({ path, text }) => [path, text])), ...files }
   const sources = Object.entries(texts).map(([path, text]) => ({ path, text }))

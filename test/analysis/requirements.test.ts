@@ -34,7 +34,7 @@ addresses:
 `
 const oneNode = [['node: pve2', 'node: pve1']] as const
 
-/** The requirement, what breaks it, and what is said then. */
+/** Each row has a requirement, the edits that violate it, and the expected message. */
 const broken: readonly (readonly [title: string, edits: VariantEdits, said: string])[] = [
   [
     'three nodes',
@@ -115,7 +115,7 @@ test('what could be holds once it is there, and is only listed while it is not',
   assert.is(await of(({ check }) => check === 'users', { 'services/proxmox.yaml': realm }), true)
 })
 
-/** A check, what it asks for, and what is found: with "-" in front where it does not hold. */
+/** Each row has a check with its arguments, and the expected finding. A leading "-" means that the check fails. */
 const asked: readonly (readonly [check: string, found: string, edits?: VariantEdits])[] = [
   ['nodes: { atLeast: 2 }', 'the lab has 3 nodes'],
   ['nodes: { atLeast: 4 }', '-the lab has 3 nodes'],

@@ -1,4 +1,4 @@
-/** Values that the schema allows and that cannot work, and what is said about secrets without a key. */
+/** Values that the schema accepts but that cannot work, and the messages about secrets without a key. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'

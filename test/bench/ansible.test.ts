@@ -45,7 +45,8 @@ test('hosts with about as much to do count by one of them, and the others by how
   )
 })
 
-// What CI installs is for quorate's own services, and a test that is skipped fails there: so without Ansible there is no such test.
+// CI installs only what quorate's own services need, and treats a skipped test as a failure. The test is therefore only
+// defined if Ansible is installed.
 if (openSshSkipReason === null && (await ansibleVersion()) !== null) {
   test('Ansible brings the files to real servers, and tells their units on simulated systemd', async () => {
     const told = new Map<string, readonly string[]>()

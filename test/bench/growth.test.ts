@@ -1,4 +1,7 @@
-/** How time and memory grow with a lab. Only relations are looked at, never seconds: of four times as many hosts, or files, by doubling. */
+/**
+ * How time and memory grow with the size of a lab. The tests check only ratios, never absolute times. They quadruple
+ * the number of hosts or files and compute the factor per doubling.
+ */
 import { createHash } from 'node:crypto'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -16,25 +19,28 @@ import { previewChanges, smallHostCount, largeHostCount, measurePreviews, previe
 import { sampleCases } from '../tools/cases.ts'
 import { rawWrite } from '../deployment/raw-calls.ts'
 
-/** What twice as many may cost. 2 is linear, 4 is every pair. */
+/** The maximum cost factor per doubling. 2 is linear, 4 is quadratic. */
 const most = 2.3
-/** The same in time, which also sees what built-in functions do: other work on the machine makes it differ by a third. */
+/**
+ * The same limit for measured time, which also includes built-in functions. It is higher because other load on the
+ * machine changes timings by a third.
+ */
 const mostTime = 3
-/** A machine that is busy with other things gets another chance. */
+/** The measurement is retried, because the machine may be busy. */
 const runs = 4
 
-/** Processor time, which others on the machine take less part in than in time. Milliseconds. */
+/** CPU time in milliseconds, which depends less on other processes than wall-clock time does. */
 function spent(): number {
   const { user, system } = process.cpuUsage()
   return (user + system) / 1000
 }
 
-/** Keeps the shortest time of everything. */
+/** Keeps the shortest time for each name. */
 function note(least: Map<string, number>, times: Iterable<readonly [string, number]>): void {
   for (const [name, time] of times) least.set(name, Math.min(least.get(name) ?? Infinity, time))
 }
 
-/** The factor of one doubling, of what a thing and four such things cost. */
+/** The cost factor per doubling, given the costs before and after quadrupling the size. */
 function perDoubling(before: number, after: number): number {
   return Math.sqrt(after / before)
 }
@@ -52,7 +58,7 @@ test('check, render, compare, diff and plan have as much more to do as there are
     for (const [name, [before, after]] of Object.entries(counts)) {
       const factor = perDoubling(before, after)
       assert.ok(factor <= most, `${name} ${title}: ${factor.toFixed(2)} times as much for twice as many hosts`)
-      // Less than half as much more would mean that it was not seen.
+      // A lower factor would mean that the counter missed the work.
       assert.ok(factor >= 1.3, `${name} ${title}: only ${factor.toFixed(2)} times as much is counted`)
     }
   }
@@ -66,7 +72,7 @@ for (const [title, to] of sampleCases(previewChanges, 2)) {
     for (let run = 0; run < runs; run += 1) {
       note(least[0], Object.entries(measurePreviews(smallHostCount, question, spent)))
       note(least[1], Object.entries(measurePreviews(largeHostCount, question, spent)))
-      // Below this a timer's own grain and a collection of garbage decide.
+      // Below 10 ms, timer resolution and garbage collection dominate the result.
       factors = Object.fromEntries(
         [...least[1]].map(([name, time]) => [name, perDoubling(Math.max(least[0].get(name) ?? 0, 10), time)]),
       )
@@ -76,7 +82,7 @@ for (const [title, to] of sampleCases(previewChanges, 2)) {
   })
 }
 
-/** What it takes to deploy, change and take back so many files on one host, by verb of the host side. Milliseconds. */
+/** The milliseconds that each host script verb takes to deploy, change and roll back this many files on one host. */
 async function stepTimes(files: number): Promise<Map<string, number>> {
   const host = await createLocalHost()
   const times = new Map<string, number>()
@@ -128,7 +134,9 @@ test('a step takes a host as much longer as it has more files', async () => {
   assert.unreachable(`times as long for twice as many files: ${JSON.stringify(factors)}`)
 })
 
-/** Everything that a value holds, what is in it at several places once: fields of objects and characters of texts. */
+/**
+ * The size of a value, in object fields and string characters. Anything that is referenced several times counts once.
+ */
 function held(value: unknown): number {
   const seen = new Set<unknown>()
   let size = 0

@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startLatencyProxy, type LatencyProxy } from '../../scripts/lib/bench/latency-proxy.ts'
 
-/** Says everything again, through a relay. */
+/** Runs `use` against an echo server behind a latency proxy. */
 async function withEcho(delayMs: number, use: (relay: LatencyProxy, socket: Socket) => Promise<void>): Promise<void> {
   const echo = createServer((socket) => socket.pipe(socket))
   await new Promise<void>((resolve) => echo.listen(0, '127.0.0.1', resolve))

@@ -1,4 +1,4 @@
-/** How often a deployment asks a host, against real OpenSSH: what a distant host is slow by. */
+/** Counts a deployment's round trips to a host, using real OpenSSH. Round trips are what makes a distant host slow. */
 import { readFileSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { suite } from 'uvu'
@@ -43,7 +43,7 @@ function rendered(edition: 0 | 1): LabRendering {
   return renderLab(lab, renderers, {}).rendering
 }
 
-/** Deploys; what was asked of n2: a call's first word of its last line, "connect" and "put". */
+/** Deploys and returns the requests sent to n2: the verb of each call, "connect" and "put". */
 async function askedOf(lab: BenchmarkSshServers, target: LabRendering, token: string): Promise<readonly string[]> {
   const asked: string[] = []
   const ways = Object.fromEntries(Object.values(target.hosts).map(({ host, way }) => [host, way]))
@@ -97,7 +97,7 @@ real(
     const all = await askedOf(lab, rendered(1), '2')
     const [begin, end] = [all.indexOf('open'), all.indexOf('confirm') + 1]
     const step = all.slice(begin, end)
-    // Four probes: a unit that was told has to keep running for its soak.
+    // There are four probes, because a reloaded or restarted unit must keep running for its soak time.
     assert.equal([...new Set(step)], ['open', 'put', 'stage', 'arm', 'activate', 'connect', 'probe', 'confirm'])
     assert.ok(step.length <= 12, step.join(', '))
     assert.equal(all.slice(0, begin), ['connect', 'inspect', 'lease', 'fence', 'inspect', 'look'])

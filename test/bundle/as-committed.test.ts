@@ -1,4 +1,7 @@
-/** A commit that holds a lab's very texts need not be rendered again; where anything at all is different, nobody says so. */
+/**
+ * A commit that has exactly the lab's current files need not be rendered again. Any difference at all rules out this
+ * shortcut.
+ */
 import { chmod, rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'

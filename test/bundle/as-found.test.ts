@@ -1,4 +1,4 @@
-/** Files of the lab's as-found/ stand in for what the services write. */
+/** Files in the lab's as-found/ folder replace the files that the services render. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Part, SecretPlaceholder } from '../../renderers/renderer.ts'

@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { sha256OfCanonicalJson, canonicalJson, sha256, sortKeysDeep } from '../../scripts/lib/bundle/canonical.ts'
 
-/** The same value, its maps built in the opposite order. */
+/** Returns the same value with the keys of its maps in reverse order. */
 function reversed(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(reversed)
   if (typeof value !== 'object' || value === null) return value

@@ -10,7 +10,7 @@ import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from './sa
 
 type Contents = Readonly<Record<string, Readonly<Record<string, string>>>>
 
-/** By host and path, the text. */
+/** Builds a rendering from file contents, keyed by host and path. */
 function rendering(contents: Contents): LabRendering {
   const parts = (name: string) => [
     samplePart(
@@ -75,7 +75,7 @@ test('what a host may need stays where the host or the service leaves; one entry
   assert.ok(ofFirst.length === 3 && ofFirst.every(({ stays }) => stays === true))
 })
 
-/** By host and path. */
+/** The file contents of a rendering, keyed by host and path. */
 function textsOf(some: LabRendering): Record<string, FileContent> {
   const bundles = Object.values(some.hosts)
   const files = bundles.flatMap((bundle) =>

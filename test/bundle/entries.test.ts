@@ -1,4 +1,7 @@
-/** Files that others write too. The formats are those of pve-common's SectionConfig.pm and pve-access-control's AccessControl.pm. */
+/**
+ * Configuration files that other tools also write. The formats are those of pve-common's SectionConfig.pm and
+ * pve-access-control's AccessControl.pm.
+ */
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -17,13 +20,13 @@ const users: EntryOwnership = {
 }
 const all: readonly EntryOwnership[] = [{ by: 'sections' }, { by: 'keys' }, users]
 
-/** Puts `ours` into the text; `names`: what was ours before. */
+/** Merges `ours` into the text. `names` lists the entries that quorate managed before. */
 function put(own: EntryOwnership, text: string, ours: string, names: readonly string[] = []): string {
   const format = selectSharedConfigFileFormat(own)
   return mergeIntoSharedConfigFile(format, text, new Set(names), parseSharedConfigFileEntries(format, ours))
 }
 
-/** Lines as they stand in such files, and as nobody would write them. */
+/** Both realistic and malformed lines for such files. */
 const line = fc.oneof(
   fc.constantFrom(
     '',

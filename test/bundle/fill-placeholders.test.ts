@@ -24,7 +24,7 @@ function filled(value: string, kind: SecretKind, half?: SecretPlaceholder['half'
   return fillSecretAndSerialPlaceholders(['<', hole(kind, half), '>'], secrets(value), {})
 }
 
-/** What it is refused with; the value never is in it. */
+/** Returns the error message for a rejected value. The message never contains the value. */
 function refusal(value: string, kind: SecretKind, half?: SecretPlaceholder['half']): string {
   try {
     filled(value, kind, half)

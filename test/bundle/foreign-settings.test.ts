@@ -1,4 +1,7 @@
-/** What the lab does not name survives in every entry that quorate writes: keys, options in a property string, and items of a list. */
+/**
+ * Every entry that quorate writes keeps the settings that the lab does not mention: keys, options in a property string,
+ * and list items.
+ */
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -16,7 +19,7 @@ const sharedFilesOf = (lab: LabValues) =>
     parts.flatMap(({ files }) => files.filter(isCoManagedFile)),
   )
 
-/** Each entry before and after each change of a key of Proxmox VE or of a guest. */
+/** Each entry before and after each change to a Proxmox VE or guest setting. */
 const changes = locateAllSettings()
   .filter(({ asked }) => /^(proxmox|guests)\./.test(asked.key))
   .map(buildSettingCase)
@@ -33,7 +36,7 @@ const changes = locateAllSettings()
     )
   })
 
-/** Written from Proxmox VE's schemas, not from the product's table: where others can add something, and how. */
+/** Where and how other tools can add settings. Derived from Proxmox VE's schemas, not from quorate's own table. */
 const additions: readonly (readonly [where: RegExp, add: string])[] = [
   [/^\t(?:content|resources|vmid) .*/m, '$&,WORD'],
   [/^\tnodes .*/m, '$&,WORD'],
@@ -57,7 +60,7 @@ test('foreign keys, options and items are found again after every change of ever
     const { own, name, old, wanted } = JSON.parse(json)
     const format = selectSharedConfigFileFormat(own)
     const fitting = byFormat[own.by as keyof typeof byFormat].filter(([where]) => where.test(old) && where.test(wanted))
-    // An entry of another type is another entry.
+    // If the type changes, it is a different entry.
     if (fitting.length === 0 || old.split(':')[0] !== wanted.split(':')[0]) continue
     kinds.add(old.split(/[:\d/]/)[0])
     const property = fc.property(
@@ -75,7 +78,7 @@ test('foreign keys, options and items are found again after every change of ever
         const rest = result.replaceAll(new RegExp(`\t${word}\\d 1\n|[,;]?${word}\\d(=\\d)?`, 'g'), '')
         const meaning = (text: string) =>
           format.normalize(parseSharedConfigFileEntries(format, text).get(name) ?? '').replace('\nstate started', '')
-        // A flag that is off, and "state started", mean the same as no line.
+        // A flag that is off and "state started" are both equivalent to omitting the line.
         assert.is(meaning(rest).replaceAll(/\n\w+ 0$/gm, ''), meaning(wanted).replaceAll(/\n\w+ 0$/gm, ''))
       },
     )

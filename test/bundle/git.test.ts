@@ -173,7 +173,7 @@ test('a second work tree holds the commit; hooks do not run, and nothing of it i
   assert.not.ok(existsSync(tree))
   assert.not.ok(existsSync(join(repository.folder, '.git', 'hooked')))
   assert.is(repository.git('worktree', 'list', '--porcelain').match(/^worktree/gm)?.length, 1)
-  // The hook would have run otherwise.
+  // Control: a plain git command does run the hook.
   repository.git('worktree', 'add', '--detach', tree, commit)
   assert.ok(existsSync(join(repository.folder, '.git', 'hooked')))
 })

@@ -6,7 +6,10 @@ import { suiteWithRepository, type TemporaryRepository } from './temporary-repos
 
 const test = suiteWithRepository("a revision's own quorate")
 
-/** What an npm that does no more than this wrote to the file "seen", when packages of an older lock file were installed. */
+/**
+ * Installs the packages of an older lock file with a fake npm that runs `does`, and returns the output that it wrote to
+ * the file "seen".
+ */
 async function seenByNpm(
   repository: TemporaryRepository,
   does: string,
@@ -49,7 +52,7 @@ test('npm sees no more of our environment than where programs and its own settin
   process.env['SOPS_AGE_KEY'] = 'a key that nobody else may see'
   try {
     const names = (await seenByNpm(repository, 'env', '{"is":"old"}')).map((line) => line.split('=')[0] ?? '')
-    // PWD, OLDPWD, SHLVL and _ are the shell's own.
+    // The shell itself sets PWD, OLDPWD, SHLVL and _.
     assert.equal(names.filter((name) => !['PWD', 'OLDPWD', 'SHLVL', '_'].includes(name)).toSorted(), ['HOME', 'PATH'])
   } finally {
     delete process.env['SOPS_AGE_KEY']

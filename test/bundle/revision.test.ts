@@ -16,7 +16,7 @@ const test = suiteWithRepository('rendering a revision')
 
 const ignore = { '.gitignore': 'node_modules/\n' }
 
-/** A stand-in for a revision's own quorate: says what it was called with and what it can see. */
+/** A test double for a revision's own quorate. It prints its arguments and what it has access to. */
 const launcher = `
 import { readFileSync } from 'node:fs'
 const [verb, json, flag, lab] = process.argv.slice(2)
@@ -38,7 +38,7 @@ async function atRevision(
     labPath: 'lab',
     packageRoot: repository.folder,
     lab: 'now',
-    // The lab's name is what is in its file, so a test sees which one was read.
+    // The lab is named after the content of its file, so that a test can tell which file was read.
     render: async (folder) => emptyLabDesiredState(`in process: ${await readFile(join(folder, 'lab.yaml'), 'utf8')}`),
     ...over,
   })
@@ -187,7 +187,7 @@ test('with another lock file the revision gets the packages of its own, installe
   const [kept = '', ...more] = await readdir(modules)
   assert.equal(more, [])
   assert.not.ok(existsSync(join(modules, kept, 'ran')))
-  // A second run takes what is there.
+  // A second run reuses the installed packages.
   await writeFile(join(modules, kept, 'node_modules/.package-lock.json'), 'kept')
   assert.is((await atRevision(repository)).rendering.lab, 'old')
   assert.is(await readFile(join(modules, kept, 'node_modules/.package-lock.json'), 'utf8'), 'kept')

@@ -72,7 +72,7 @@ async function everything(folder: string): Promise<string> {
   return (await Promise.all(texts)).join('\n')
 }
 
-/** Every YAML file of the lab, with the keys of every map the other way round. */
+/** Reverses the key order of every map in every YAML file of the lab. */
 async function shuffleKeys(lab: string): Promise<void> {
   for (const file of await readdir(lab, { recursive: true, withFileTypes: true })) {
     if (!file.isFile() || !file.name.endsWith('.yaml')) continue

@@ -33,7 +33,7 @@ const verbs = [
   'completion',
 ]
 
-/** Runs a command line; gives its exit code and what it printed. */
+/** Runs a command line and returns its exit code and output. */
 async function called(...args: readonly string[]) {
   const { printed, terminal } = recordingTerminal()
   return {
@@ -127,7 +127,7 @@ test('anything else is a bug, exit 4, and shows where it came from with --debug 
   assert.match(long.text, 'caused by Error: the disk is full')
 })
 
-/** Runs a script in a process of its own. */
+/** Runs a script in a separate process. */
 function inProcess(script: string) {
   const words = nodeTypeScriptArgs('--eval', script)
   return spawnSync(process.execPath, words, { cwd: repositoryRoot, encoding: 'utf8' })

@@ -1,4 +1,4 @@
-/** The scripts of `quorate completion`, read by a real shell. */
+/** Runs the scripts from `quorate completion` in a real shell. */
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -20,7 +20,7 @@ test.before(() => {
 })
 test.after(() => rmSync(folder, { recursive: true, force: true }))
 
-/** What the verb prints. */
+/** Returns the output of the command. */
 async function printed(...args: readonly string[]): Promise<string> {
   let text = ''
   const out = (more: string) => void (text += more)
@@ -31,7 +31,7 @@ async function printed(...args: readonly string[]): Promise<string> {
 
 const scripts = { bash: await printed('bash'), zsh: await printed('zsh'), fish: await printed('fish') }
 
-/** What bash offers for the last word of a line; a blank at its end begins a new word. */
+/** Returns bash's completions for the last word of a line. A trailing space starts a new word. */
 function offered(line: string): readonly string[] {
   const script = `${scripts.bash}
 read -ra COMP_WORDS <<<"$LINE"

@@ -1,4 +1,4 @@
-/** What a run prints and writes, and the secrets that it knows. */
+/** Known secrets are redacted from everything that a run prints and writes. */
 import { spawnSync } from 'node:child_process'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

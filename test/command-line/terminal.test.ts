@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { createTerminalOutput } from '../../scripts/cli/terminal.ts'
 
-/** A stream that keeps what is written. */
+/** A stream that records what is written to it. */
 class Page extends EventEmitter {
   readonly isTTY: boolean
   text = ''

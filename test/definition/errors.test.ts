@@ -36,7 +36,8 @@ test('every rule of the definition has a broken lab that breaks it', () => {
       [...reportOf(name).matchAll(/^\S+:\d+:\d+ {2}(?:error|warning) {2}(\S+)$/gm)].map(([, rule]) => rule),
     ),
   )
-  // Those of source.ts are broken in read-sources.test.ts: most of them cannot be kept in git. Passwords are measured when the lab is rendered.
+  // The file-* rules are tested in read-sources.test.ts, because most of their cases cannot be stored in git. Password
+  // length is checked when the lab is rendered.
   const isElsewhere = (rule: string) => rule.startsWith('file-') || rule === 'password-too-long'
   const unbroken = rulesInCode().filter((rule) => !broken.has(rule) && !isElsewhere(rule))
   assert.equal(unbroken, [])

@@ -12,7 +12,7 @@ import type { JsonSchemaNode, JsonSchemaDefinitions } from '../../scripts/lib/de
 const defs = labSchema.$defs as JsonSchemaDefinitions
 const ajv = new Ajv2020({ strict: false, validateSchema: false, code: { optimize: false } }).addSchema(labSchema, 'lab')
 
-/** A place for a value in one kind of file. */
+/** The location of a value in one kind of file. */
 interface Place {
   readonly def: string
   /** The JSON Pointer to `schema` in lab.schema.json. */
@@ -22,7 +22,7 @@ interface Place {
   readonly key: string
 }
 
-/** Lists the place and all places below it. `seen` ends the recursion of schemas that refer to themselves. */
+/** Lists the location and all locations below it. `seen` ends the recursion of schemas that refer to themselves. */
 function listPlaces(place: Place, seen = new Set<string>()): readonly Place[] {
   const { pointer, schema, key } = place
   if (seen.has(`${pointer} ${key}`)) return []

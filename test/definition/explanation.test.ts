@@ -1,4 +1,4 @@
-/** `quorate explain` and docs/services.md say what the schema says. */
+/** `quorate explain` and docs/services.md match the schema. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -69,7 +69,7 @@ test("the document keeps its contract, and has a service of the lab's own reposi
   assertContract('explain', JSON.parse(await printed([], true)))
 })
 
-/** A schema that holds itself ends somewhere. */
+/** A recursive schema, whose explanation must still terminate. */
 const own = `{ title: 'Own', description: 'Mine.', type: 'object', properties: { next: { $ref: '#' } } }`
 
 test.run()

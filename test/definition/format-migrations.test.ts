@@ -1,4 +1,4 @@
-/** The format of a lab's files. No format has followed the first yet: the migrations here are made up. */
+/** Format versions of a lab's files. Only the first version exists so far, so the migrations here are fictional. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { isMap } from 'yaml'
@@ -112,7 +112,7 @@ test('a lab in a later format is not read by guesswork: that is the one thing th
 test('a lab in an earlier format is upgraded by a person', () => {
   assert.match(checkLabFormatVersion({ name: 'office' }, 2)?.help ?? '', 'npx quorate upgrade')
   assert.is(checkLabFormatVersion({ name: 'office' }, 1), null)
-  // What could be no format is the schema's to refuse.
+  // A value that is not a version number is left for the schema to reject.
   assert.is(checkLabFormatVersion({ format: 'two' }, 1), null)
 })
 

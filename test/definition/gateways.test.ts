@@ -1,11 +1,11 @@
-/** Gateways as providers give them: what works is taken, and what cannot work is not. */
+/** Gateway setups that hosting providers use. Those that work are accepted, and those that cannot work are rejected. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { exampleSources } from './broken-lab.ts'
 
-/** The problems of the example lab whose first node has these public addresses and gateways. */
+/** Returns the problems of the example lab when its first node has these public addresses and gateways. */
 function problemsWith(address: string, gateway: string): readonly string[] {
   const sources = exampleSources().map(({ path, text }) => {
     if (path !== 'nodes/pve1.yaml') return { path, text }

@@ -11,7 +11,7 @@ import {
   parseIpRange,
 } from '../../scripts/lib/definition/ip-address.ts'
 
-// An independent notion of addresses: numbers, and text made from them without the library.
+// An independent model of addresses: plain numbers, formatted without the library.
 const bitsOf = { 4: 32, 6: 128 } as const
 const family = fc.constantFrom<4 | 6>(4, 6)
 const number = (bits: number) => fc.bigInt({ min: 0n, max: 2n ** BigInt(bits) - 1n })

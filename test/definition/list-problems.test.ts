@@ -5,7 +5,7 @@ import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
 import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 
-/** The example lab, where the addresses of a guest are so many numbers, one a line. */
+/** The example lab, with a guest's addresses replaced by `count` numbers, one per line. */
 function mistaken(count: number) {
   const addresses = Array.from({ length: count }, () => '    - 7\n').join('')
   const sources = readLabSourceFiles('lab').map((source) =>

@@ -14,7 +14,7 @@ import { plainCliHooks, recordingTerminal } from '../tools/paper.ts'
 const root = mkdtempSync(join(tmpdir(), 'quorate-registry-'))
 test.after(() => rmSync(root, { recursive: true, force: true }))
 
-/** A repository with this registry, or none. */
+/** Creates a repository with this registry, or without one if it is null. */
 function repository(registry: string | null): string {
   const folder = mkdtempSync(join(root, 'repository-'))
   symlinkSync(join(quoratePackageRoot, 'node_modules'), join(folder, 'node_modules'))
@@ -36,7 +36,7 @@ test("quorate's own repository and one without a registry are rendered with quor
   assert.is(await loadServiceRenderers(repository(null)), own)
 })
 
-/** What a build loads for a repository. Only a build has the modules that a registry imports. */
+/** Returns the renderers that a build loads for a repository. Only a build has the modules that a registry imports. */
 async function loadedByBuild(registry: string): Promise<unknown> {
   const folder = repository(`${registry}\nglobalThis.loaded = renderers`)
   writeFileSync(join(folder, 'package.json'), '{}')

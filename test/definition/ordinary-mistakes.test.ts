@@ -1,4 +1,4 @@
-/** What everybody gets wrong in the first hour: the message names the cause, and stands where it is. */
+/** Typical beginner errors. Each message names the cause and points to its location. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,7 +17,7 @@ const [node, wiki, haproxy, proxmox] = [
   'services/proxmox.yaml',
 ] as const
 
-/** The example lab with a wiki behind HAProxy, and a user who sees it. */
+/** The example lab with a wiki behind HAProxy, and a user who has access to it. */
 const sound = new Map([
   ...exampleSources().map(({ path, text }) => [path, text] as const),
   [wiki, 'title: The wiki\ntype: lxc\nvmid: 110\nnode: pve2\naddresses:\n  services: 10.0.1.60\n'],
@@ -38,7 +38,7 @@ backends:
   [proxmox, 'version: 9\naccess:\n  - { path: /vms/110, users: [anna@pve], roles: [PVEVMUser] }\n'],
 ])
 
-/** The file, what stands in it, what somebody wrote instead, and what the report begins with. */
+/** The file, its correct text, the incorrect replacement, and the expected start of the report. */
 type Mistake = readonly [file: string, right: string, wrong: string, said: RegExp]
 
 const written: Readonly<Record<string, Mistake>> = {
@@ -125,7 +125,7 @@ const named: Readonly<Record<string, readonly [file: string, wrong: string, said
   ],
 }
 
-/** Without the lines that show the place again. */
+/** Returns the report without the source excerpts. */
 function reportOf(files: ReadonlyMap<string, string>): string {
   const sources = [...files].map(([path, text]) => ({ path, text }))
   const report = formatLabProblemsForTerminal(parseAndValidateLab(sources, 'lab', renderers), { colour: false })

@@ -1,4 +1,7 @@
-/** The checks that a build brings along say the same of every broken lab as those that the sources compile. */
+/**
+ * For every invalid lab, the precompiled validators of a build report the same errors as those compiled from the
+ * sources.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -29,7 +32,7 @@ test('a build finds the same mistakes, word by word', async () => {
       await built.runCli(['check', '--json', '--lab', lab], terminal, plainCliHooks)
       const { problems } = JSON.parse(printed.out) as { readonly problems: readonly Problem[] }
       const expected = parseAndValidateLab(sources, 'lab', renderers).problems
-      // Whether the lab is what it has to be is asked later.
+      // The lab's requirements are checked at a later stage.
       const errors = (all: readonly Problem[]) =>
         all.filter(({ severity, rule }) => severity === 'error' && rule !== 'must-fails')
       assert.equal(errors(problems), errors(expected), name)

@@ -6,13 +6,13 @@ import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import type { LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { brokenLabNames, brokenLabSources } from './broken-lab.ts'
 
-/** The remedies that name no word to write: what a person does with them. */
+/** The values that a user would write for remedies that do not suggest one. */
 const byHand: Readonly<Record<string, string>> = {
   'gateway-outside-subnet': '192.0.2.1',
   'out-of-range': '230',
 }
 
-/** Does what the help says to the line that the problem names. */
+/** Applies the help text to the line that the problem points to. */
 function remedied(sources: readonly LabSourceFile[], problem: Problem): readonly LabSourceFile[] {
   const path = problem.file.replace('lab/', '')
   return sources.map((source) => (source.path === path ? { path, text: fixed(source.text, problem) } : source))

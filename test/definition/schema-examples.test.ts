@@ -1,4 +1,7 @@
-/** The examples that the editor, `quorate explain` and docs/services.md show are valid in the example lab, as they stand there. */
+/**
+ * The examples shown by the editor, `quorate explain` and docs/services.md are valid when copied unchanged into the
+ * example lab.
+ */
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -16,18 +19,18 @@ const folder = mkdtempSync(join(tmpdir(), 'quorate-examples-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
 
 const topics = buildSchemaDocs(assembleLabJsonSchema(renderers))
-/** Of the files that there may be many of, the one that the example is of. */
+/** For folders with one file per host, the host that the example describes. */
 const names: Readonly<Record<string, string>> = { nodes: 'pve1', guests: 'dns1' }
-/** What an example speaks of besides the lab's YAML. */
+/** Files other than the lab's YAML that an example refers to. */
 const beside: Readonly<Record<string, string>> = {
   'files/all/etc/apt/apt.conf.d/20auto-upgrades': 'APT::Periodic::Unattended-Upgrade "1";\n',
 }
 
-/** What `check` says of the example lab with this text in this file: exit code and messages. */
+/** Runs `check` on the example lab with this text in this file, and returns the exit code and messages. */
 async function checked(topic: string, file: string, text: string) {
   const lab = join(folder, topic, 'lab')
   cpSync(join(quoratePackageRoot, 'lab'), lab, { recursive: true })
-  // The lab's own are of use to what the example stands in for.
+  // The lab's files/ folder belongs to the configuration that the example replaces.
   if (topic === 'custom') rmSync(join(lab, 'files'), { recursive: true })
   if (topic === 'wireguard') for (const one of withWireguard) applyLabEdit(lab, one)
   const files = { ...(topic === 'custom' ? beside : {}), [file.replace('NAME', names[topic] ?? '')]: text }

@@ -84,7 +84,7 @@ test('every value and every name that can be wrong says what is right: check pri
   ])
 })
 
-/** Parts of a schema that a value is checked by, and that have no description. */
+/** Lists the parts of a schema that validate a value but have no description. */
 function withoutHelp(schema: unknown, at: string): readonly string[] {
   if (schema === null || typeof schema !== 'object') return []
   const { description, $ref, properties = {}, anyOf = [], oneOf = [], ...rest } = schema as Part

@@ -13,7 +13,10 @@ import { repositoryRoot } from '../house/source-tree.ts'
 
 const newFolder = () => mkdtempSync(join(tmpdir(), 'quorate-demo-'))
 
-/** What one run shows and leaves, started as the README says. As it is shown without --json, test/package/package.test.ts sees. */
+/**
+ * Checks the output and the files of one demo run, started as the README describes. test/package/package.test.ts covers
+ * the output without --json.
+ */
 const test = suite<{ folder: string; stdout: string; stderr: string }>('demo')
 
 test.before((context) => {

@@ -1,4 +1,4 @@
-/** Somebody's own lab on simulated hosts: as small as one can be, because each step of a deployment takes its time. */
+/** A user's own lab on simulated hosts. The lab is as small as possible, because each deployment step takes time. */
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -161,7 +161,10 @@ later('another rollout than the reviewed one is refused', async ({ bench }) => {
   assert.is((await bench.deploy(two, { reviewed: rollout })).exit, 0)
 })
 
-/** ha-manager as pve-ha-manager 4 answers: a node whose resource manager is active is armed. */
+/**
+ * Installs a fake ha-manager with the output of pve-ha-manager 4, in which a node is armed if its resource manager is
+ * active.
+ */
 function installHa(bench: TestBench, states: Readonly<Record<string, string>>) {
   const lines = Object.entries(states).map(([node, state]) => `lrm ${node} (${state}, Mon Nov 23 00:00:00 2026)\n`)
   const text = `quorum OK\nmaster n1 (active, Mon Nov 23 00:00:00 2026)\n${lines.join('')}`

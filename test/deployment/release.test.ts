@@ -25,7 +25,7 @@ const test = suite<{ bench: TestBench }>('release')
 const one = renderSmallLab({ body: 'one' })
 const hosts = ['n1', 'n2', 'n3']
 
-// Their files are there already, so the deployment only writes them down: no step, and no time that has to pass.
+// The hosts already have their files, so the deployment only records them. It has no steps and does not wait.
 test.before.each(async (context) => {
   const bench = await startTestBench(one, 20, [webRenderer], { configured: true })
   context.bench = bench
@@ -54,13 +54,13 @@ const released = (
     ...more,
   })
 
-/** When each unit was started, and whether it is up. */
+/** The start time of each unit, and whether it is running. */
 function unitsOf(bench: TestBench, host: string): Readonly<Record<string, string>> {
   const folder = join(bench.lab.folder(host), 'run/sim/units')
   return Object.fromEntries(readdirSync(folder).map((unit) => [unit, readFileSync(join(folder, unit), 'utf8')]))
 }
 
-/** All that is not our state. */
+/** All files except quorate's own state. */
 function others(bench: TestBench, host: string): FileInventory {
   const ours = /^(var\/lib\/quorate|etc\/systemd\/system\/(quorate-guard\.service|.*\/quorate-guard\.service))/
   return new Map([...fullInventory(bench.lab.folder(host))].filter(([path]) => !ours.test(path)))

@@ -9,7 +9,10 @@ import { repositoryRoot } from './source-tree.ts'
 const folder = mkdtempSync(join(tmpdir(), 'quorate-ci-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
 
-/** Runs .ci/run with everything installed and an npm whose tests, installation and static checks do this; gives exit code, last line and how npm was called. */
+/**
+ * Runs .ci/run with all tools installed and a fake npm whose tests, installation and static checks run the given
+ * commands. Returns the exit code, the last output line and the npm calls.
+ */
 function outcomeOf(
   npmTest: string,
   npmCi = 'true',

@@ -18,7 +18,7 @@ test.after.each(({ repository }) => repository.remove())
 
 const ignored = { '.gitignore': 'node_modules\n' }
 
-/** The files that are not formatted, as .ci/format names them. */
+/** The files that .ci/format reports as unformatted. */
 function complaints({ folder }: TemporaryRepository, ...words: readonly string[]): readonly string[] {
   const { status, stderr } = spawnSync(join(folder, '.ci/format'), words, { encoding: 'utf8' })
   const named = [...stderr.matchAll(/\b[a-z]+\.ts\b/g)].map(([name]) => name).toSorted()

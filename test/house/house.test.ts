@@ -83,7 +83,7 @@ test('every test file runs its tests', () => {
 
 test('no file names a path of the machine it was written on', () => {
   const here = `${dirname(repositoryRoot.replace(/\/$/, ''))}/`
-  // Folders that every machine has, and many a text names.
+  // These folders exist on every machine, so many files mention them legitimately.
   const common = [
     '/',
     '/home/',

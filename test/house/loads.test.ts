@@ -1,4 +1,6 @@
-/** No verb loads what it does not use: what a module imports is read and run before the verb begins. */
+/**
+ * No command imports modules that it does not use, because every import is loaded and run before the command starts.
+ */
 import { posix } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -11,7 +13,7 @@ const sources = new Map(
   ]),
 )
 
-/** Everything that is loaded with a module, and not only when it is asked for: files of ours by path, packages by name. */
+/** The transitive static imports of a module: project files by path, packages by name. Dynamic imports are excluded. */
 function loaded(entry: string, texts: ReadonlyMap<string, string> = sources): ReadonlySet<string> {
   const seen = new Set<string>()
   const open = [entry]
@@ -25,7 +27,7 @@ function loaded(entry: string, texts: ReadonlyMap<string, string> = sources): Re
   return seen
 }
 
-/** Types are erased. */
+/** Skips type imports, because they are erased. */
 function importsOf(text: string): readonly string[] {
   return [...text.matchAll(/^(?:import|export) (?!type )[^'\n]*(?:\{[^}']*\} )?from '([^'\n]+)'/gm)].map(
     ([, target = '']) => target,
@@ -43,13 +45,13 @@ const hosts = [
   'scripts/lib/deployment/ssh/connector.ts',
   'scripts/lib/deployment/ssh/load-ssh2.ts',
 ]
-/** Only who brings files speaks SFTP. */
+/** Only commands that transfer files need SFTP. */
 const files = ['ssh2-sftp-client']
 const twin = ['scripts/lib/twin/simulated/lab.ts', 'scripts/lib/twin/twin.ts']
 const bench = ['scripts/lib/bench/environment.ts']
 const rest = ['@actions/core', 'esbuild']
 
-/** By entry, what it has no use for. */
+/** The modules that each entry point must not load. */
 const unused: Readonly<Record<string, readonly string[]>> = {
   quorate: [...definition, ...hosts, ...twin, ...bench, ...rest, 'diff', 'simple-git', 'p-limit'],
   check: [...hosts, ...twin, ...bench, ...rest, 'diff', 'simple-git', 'commander', 'scripts/lib/rollout/plan.ts'],

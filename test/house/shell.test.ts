@@ -12,7 +12,7 @@ import { isExhaustiveRun } from '../tools/cases.ts'
 const missing = spawnSync('shellcheck', ['--version']).error !== undefined
 const simulated = readSourceTree('scripts/lib/twin/simulated/bin').filter(({ text }) => /^#!.*sh\n/.test(text))
 const ends = ['scripts', 'renderers', '.github', 'test'].flatMap((folder) => readSourceTree(folder, /\.sh$/))
-/** Parts of one script, which is looked at as a whole: what one sets, another reads. */
+/** These files form one script and are checked together, because one part reads variables that another sets. */
 const isPart = ({ path }: { readonly path: string }) => path.startsWith('scripts/lib/deployment/host-script/')
 const upkeepParts = ends.filter(({ path }) => /\/upkeep\/(kernel-trial-boot|upkeep)\.sh$/.test(path))
 const scripts = [
@@ -31,10 +31,13 @@ const upkeep = join(folder, 'upkeep.sh')
 writeFileSync(upkeep, upkeepParts.map(({ text }) => text).join('\n'))
 
 const withSources = ['--external-sources', '--source-path', 'SCRIPTDIR']
-/** To read the same sources for each of the simulated programs takes most of the time: which of their variables are set and used is left to the night. */
+/**
+ * Following the same sourced files for every simulated program takes most of the time, so only the nightly run checks
+ * their variables.
+ */
 const ofSimulated = isExhaustiveRun ? withSources : ['--exclude', 'SC1091,SC2034,SC2154']
 
-/** What shellcheck says of scripts in one shell; empty when it is content. */
+/** The shellcheck output for scripts in one shell dialect. Empty if there are no findings. */
 function findings(shell: 'sh' | 'bash', paths: readonly string[], how = withSources): string {
   const words = ['--shell', shell, ...how, ...paths]
   const { stdout, stderr } = spawnSync('shellcheck', words, { cwd: repositoryRoot, encoding: 'utf8' })

@@ -1,4 +1,4 @@
-/** Files as they were found, without the secrets in them, and with them again. */
+/** Removing the secrets from as-found files, and inserting them again. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { SecretPlaceholder } from '../../renderers/renderer.ts'

@@ -1,4 +1,4 @@
-/** import leaves no storage, guest or address out silently. */
+/** import never silently omits a storage, guest or address. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { importFromFiles, rootOwnedFile } from './found-lab.ts'

@@ -7,7 +7,7 @@ import { assertGolden } from '../tools/golden.ts'
 
 const example = await loadTestLab('example')
 
-/** As people do it: a comment, other blanks, an option of their own, and a mistake or two. */
+/** Typical manual edits: a comment, different whitespace, an extra option and a few errors. */
 function editedByHand(): FilesByHost {
   const files = deployedLabFiles(example)
   const edit = (host: string, path: string, from: string, to: string) => {
@@ -34,7 +34,10 @@ function editedByHand(): FilesByHost {
   return files
 }
 
-/** By lab, which files are not the same bytes again: a network is named after its interface, and interfaces stand in the order of these names. */
+/**
+ * For each lab, the files that are not byte-identical after the round trip. import names a network after its interface,
+ * and interfaces are written in the order of these names.
+ */
 const others = { example: [], duo: [], pair: ['/etc/network/interfaces'] } as const
 
 for (const name of ['example', 'duo', 'pair'] as const) {

@@ -1,4 +1,4 @@
-/** The copies of nodes in their folder: how often they are made, and which of them go. */
+/** The folder of node backups: how often backups are created, and which are pruned. */
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'

@@ -1,4 +1,7 @@
-/** What is kept of the nodes outside the lab is whole, encrypted for the lab's people, and opens with age and tar. */
+/**
+ * Node backups stored outside the lab are complete, are encrypted for the lab's administrators, and can be extracted
+ * with age and tar.
+ */
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -21,7 +24,7 @@ import { assertFailure } from '../tools/assert-refused.ts'
 const folder = mkdtempSync(join(tmpdir(), 'quorate-keep-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
 
-/** What `quorate init` writes, as far as it matters here. */
+/** Writes the relevant part of what `quorate init` generates. */
 async function writeLab(recipient: string): Promise<string> {
   const node = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24']
   const files = generateNewLabYamlFiles(
@@ -58,7 +61,7 @@ test('each node has a copy that a person of the lab opens, and is copied again w
     const decrypter = new Decrypter()
     decrypter.addIdentity(identity)
     const sealed = readFileSync(join(options.to, files[0] ?? ''))
-    // Two letters would turn up by chance in so many random bytes.
+    // Searches for longer strings, because two letters would appear by chance in this many random bytes.
     assert.ok(sealed.toString('latin1').startsWith('age-encryption.org/v1\n'), 'it is encrypted')
     assert.not.ok(sealed.includes('/var/lib/vz'), 'nothing is in clear')
     const opened = join(folder, 'pve1')

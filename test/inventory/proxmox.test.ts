@@ -1,4 +1,4 @@
-/** What the nodes of Proxmox VE share, taken into the lab where the lab says it the same way. */
+/** Cluster-wide Proxmox VE configuration is imported if the lab can express it equivalently. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { loadTestLab } from '../renderers/lab-folder.ts'

@@ -34,7 +34,7 @@ interface Case {
   readonly files: FilesByHost
   readonly reached?: Readonly<Record<string, string>>
   readonly standing?: Parameters<typeof importFromFiles>[4]
-  /** What the lab's files have to say, by path. */
+  /** The expected contents of the lab's files, by path. */
   readonly says?: Readonly<Record<string, readonly (string | RegExp)[]>>
   readonly remarks?: readonly RegExp[]
 }

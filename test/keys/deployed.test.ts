@@ -1,9 +1,6 @@
 /**
- * Some settings of one lab are changed, taken out and set again on simulated hosts. All of them are in every-deployed.test.ts.
- *
- * Another seed takes others:
- *
- *   QUORATE_SEED=7 npm run -s test:unit -- keys/deployed
+ * Changes, removes and restores a sample of one lab's settings on simulated hosts. every-deployed.test.ts covers all
+ * settings. Another seed selects another sample: QUORATE_SEED=7 npm run -s test:unit -- keys/deployed
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

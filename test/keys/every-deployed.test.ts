@@ -1,4 +1,4 @@
-/** Every setting of some labs is changed, taken out and set again on simulated hosts, many in one commit. */
+/** Changes, removes and restores every setting of several labs on simulated hosts, with many settings per commit. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { batchSettingCases } from './batch.ts'

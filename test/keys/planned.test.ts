@@ -1,4 +1,7 @@
-/** Every setting that a lab can have is set, changed and taken out again, each in a commit: check and plan take it, or name a way that they take. */
+/**
+ * Sets, changes and removes every possible lab setting, each in its own commit. check and plan must accept the commit
+ * or suggest an alternative that they accept.
+ */
 import { isDeepStrictEqual } from 'node:util'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,7 +11,7 @@ import { planCommitJourney } from './journey.ts'
 import type { LabValues } from './lab-files.ts'
 import { renderLabValues, requireValidLabState, checkLabValues } from './state.ts'
 
-/** What no host hears of: it is for people, for quorate failures, keep and upkeep, and for rehearsals. */
+/** Settings that affect no host. They are for readers, for quorate failures, keep and upkeep, and for rehearsals. */
 const quiet = [
   /^lab\.(title|format|keep.*|upkeep.*)$/,
   /^k3s\.release/,
@@ -20,12 +23,12 @@ const quiet = [
   /^proxmox\.ha\.resources\.NAME\.storage$/,
 ]
 
-/** Without these there is no lab. */
+/** Every lab requires these settings. */
 const always = ['lab.name', 'lab.platform', 'lab.management', 'lab.management.network']
 
 const all = locateAllSettings().map(buildSettingCase)
 
-/** "set", "changed" and "taken out", as commits one after the other. */
+/** Returns "set", "changed" and "taken out" as consecutive commits. */
 function commitsOf({
   without,
   set,

@@ -24,7 +24,7 @@ const sources: Readonly<Record<string, string>> = {
 /** The launcher, the build and its template compiler. */
 const real = ['scripts/launcher.js', 'scripts/build', 'renderers/shared/templates']
 
-/** A checkout of its own with the real launcher and build over a toy. */
+/** Creates a separate checkout with the real launcher and build scripts and a toy project. */
 function checkout(): string {
   const folder = mkdtempSync(join(root, 'checkout-'))
   for (const [path, text] of Object.entries(sources)) write(folder, path, text)
@@ -38,7 +38,7 @@ function write(folder: string, path: string, text: string): void {
   writeFileSync(join(folder, path), text)
 }
 
-/** Launches in another folder than the checkout, as a user may. */
+/** Runs the launcher from a folder outside the checkout, as a user might. */
 async function launched(
   folder: string,
   nodeOptions: readonly string[] = [],

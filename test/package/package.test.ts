@@ -27,7 +27,7 @@ import { generateSingleServiceBenchmarkLab } from '../../scripts/lib/bench/synth
 import { generateSshKeyPair } from '../../scripts/lib/twin/simulated/ssh-server.ts'
 import { repositoryRoot } from '../house/source-tree.ts'
 
-/** What `npm pack` reads; packed from a copy, so that a build that somebody runs meanwhile is left alone. */
+/** The inputs of `npm pack`. They are packed from a copy, so that a concurrent build is not disturbed. */
 const packed = [
   '.github',
   'package.json',
@@ -72,8 +72,8 @@ test.before(async () => {
 test.after(() => rmSync(root, { recursive: true, force: true }))
 
 /**
- * From a git URL npm installs what a package is developed with, and then builds it. Of that here is only what builds: to unpack linters and browsers' tools
- * takes longer than all other tests of this file.
+ * For a git URL, npm installs the development dependencies and then builds the package. This keeps only the build
+ * tools, because unpacking the linters and browser tools takes longer than all other tests in this file.
  */
 function keepBuildersOnly(folder: string, bundled: readonly string[]): void {
   const builders = /^(?:@types\/.*|esbuild|quorate|typescript)$/
@@ -108,7 +108,7 @@ function quorate(...args: readonly string[]) {
   return quorateIn(repository, ...args)
 }
 
-/** By the link that npx would follow, which takes a second to find it. */
+/** Runs the symlink directly, because npx takes a second to find it. */
 function quorateIn(cwd: string, ...args: readonly string[]) {
   return ran(cwd, 'node_modules/.bin/quorate', args)
 }
@@ -135,7 +135,7 @@ function gitIn(cwd: string, ...args: readonly string[]): void {
   })
 }
 
-/** What every file below a folder holds, by its path. */
+/** The contents of every file below a folder, by path. */
 function contentsOf(folder: string): Readonly<Record<string, string>> {
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
   const paths = entries.map(({ parentPath, name }) => join(parentPath, name)).toSorted()
@@ -148,7 +148,8 @@ test('npx quorate works in a clean clone after npm ci, and builds itself there',
   const clone = join(root, 'clone')
   mkdirSync(clone)
   for (const name of packed) cpSync(join(repositoryRoot, name), join(clone, name), { recursive: true })
-  // As `npm ci` made them for this clone: to make them once more would take longer than the rest. What lies there as a link leads into the clone.
+  // Reuses the installed node_modules, because running `npm ci` for the clone would take longer than the rest of the
+  // test. Symlinks in it point into the clone.
   const modules = join(clone, 'node_modules')
   mkdirSync(modules)
   for (const name of readdirSync(join(repositoryRoot, 'node_modules'))) {
@@ -167,7 +168,8 @@ test('from a git URL npm installs as much as from a tarball, and it runs', () =>
   mkdirSync(other)
   writeFileSync(join(other, 'package.json'), '{ "private": true }')
   const url = `git+file://${join(root, 'sources')}`
-  // Without a compiler, as most who install it: ssh2 makes do with what Node.js has, and to compile its own takes longer than the rest.
+  // Installs without a compiler, as most users do. ssh2 falls back to the crypto of Node.js, and compiling its native
+  // module would take longer than the rest of the test.
   const env = { ...process.env, CC: 'false', CXX: 'false' }
   execFileSync('npm', ['install', '--prefer-offline', ...quiet, url], { cwd: other, stdio: 'pipe', env })
   const [fromGit, fromFile] = [other, repository].map((folder) =>
@@ -222,7 +224,7 @@ test('a repository that it makes for a new lab installs what made it, at the des
 })
 
 test('it shows what changes, writes the site, and demonstrates itself', () => {
-  // The demo's own lab is shown by test/demo/demo.test.ts; here the simulated hosts have to be whole.
+  // test/demo/demo.test.ts runs the demo's own lab. This test checks that the packaged simulated hosts are complete.
   const demoLab = (folder: string) => contentsOf(join(folder, 'scripts/demo/lab'))
   assert.equal(demoLab(join(repository, 'node_modules/quorate')), demoLab(repositoryRoot))
   assert.is(quorate('init', 'small', '--node', 'pve1=198.51.100.11/24').status, 0)

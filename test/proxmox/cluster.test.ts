@@ -1,4 +1,7 @@
-/** One story on three real nodes, from "quorate init" to a failover and an update. Each test continues where the one before ended. */
+/**
+ * One scenario on three real nodes, from "quorate init" to a failover and an update. Each test continues where the
+ * previous one ended.
+ */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
@@ -40,7 +43,7 @@ backends:
 `
 const addresses: Readonly<Record<string, string>> = { pve1: '198.51.100.11', pve2: '203.0.113.12', pve3: '192.0.2.13' }
 
-/** From outside, as a visitor asks. */
+/** Sends the request from outside the cluster, as a visitor would. */
 async function assertServed(node: string) {
   const retry = ['--retry', '30', '--retry-delay', '2', '--retry-all-errors', '--max-time', '5']
   const { stdout, stderr } = await runProcess([
@@ -124,7 +127,7 @@ test('a guest whose file leaves the lab keeps running, and status names it', asy
   await user.deploy()
   assert.is(await nodes.sh('pve3', 'qm status 120'), 'status: running')
   assert.match((await user.quorate('status', null)).output, /\bapp\b/)
-  // An emulated VM takes the processor from the nodes.
+  // An emulated VM would take CPU time from the nodes.
   await nodes.sh('pve3', 'qm destroy 120 || { qm stop 120; qm destroy 120; }')
 })
 

@@ -23,11 +23,11 @@ function changeWiki(keys: object, create: object = {}) {
   user.commit({ 'guests/wiki.yaml': guest(wiki.keys, wiki.create) })
 }
 
-/** The deployment fails with this message and leaves the container as it is. Then the lab is as before. */
+/** Asserts that the deployment fails with this message and leaves the container unchanged, then restores the lab. */
 async function assertRefused(keys: object, create: object, message: RegExp) {
   const [before, configBefore] = [wiki, await config()]
   changeWiki(keys, create)
-  // Without --at, the failed deployment before this one would hold it.
+  // Without --at, the previous failed deployment would block this one.
   const { exit, output } = await user.quorate('deploy --apply --at HEAD', null)
   assert.is.not(exit, 0)
   assert.match(output.replaceAll(/\s+/g, ' '), message)
@@ -69,7 +69,7 @@ test('cores, memory, tags and a larger disk change at once', async () => {
 test('an address changes at once, before the service that binds it, and a NIC in a VLAN stays as it is', async () => {
   const before = await initPid()
   const nic = 'net1: name=eth1,bridge=vmbr0,hwaddr=BC:24:11:00:00:01,ip=10.20.0.5/24,tag=20,type=veth'
-  // Not by "pct set", which needs VLAN support in the kernel.
+  // Avoids "pct set", which needs VLAN support in the kernel.
   await sh(`echo ${nic} >>/etc/pve/lxc/110.conf`)
   user.commit(webFiles('wiki', '192.0.2.111'))
   changeWiki({ addresses: { lan: '192.0.2.111' } })
@@ -173,7 +173,7 @@ test('a new guest on which everything is rolled back is stopped, and the next ru
   assert.is(await sh('grep -c :vzcreate:131: /var/log/pve/tasks/index'), '1')
 })
 
-// It asserts no time, because tests are not timed.
+// The durations are only printed, because tests do not assert on timing.
 test('a container is created beside one by hand, and both times are printed', async () => {
   const seconds = async (work: () => Promise<unknown>) => {
     const began = performance.now()

@@ -40,7 +40,7 @@ pvesh create /cluster/backup --id monthly --schedule 'sat 01:00' --storage dump 
 for day in 2024_06_01 2025_06_01 2026_06_01; do : >/srv/dump/dump/vzdump-lxc-110-$day-01_00_00.tar.zst; done
 `
 
-/** After the import, so the lab names the entries and not these parts of them. */
+/** Runs after the import, so the lab has these entries but not these properties. */
 const addedLater = `
 pvesm set spare --content images,iso
 pveum group modify ops --comment Operators
@@ -51,7 +51,7 @@ pveum acl modify /vms --users ben@pve --roles PVEAuditor
 ha-manager add vm:200 --state ignored
 `
 
-/** By API path, what its answer has to contain. */
+/** The strings that the response must contain, by API path. */
 const foreign: Readonly<Record<string, readonly string[]>> = {
   '/storage/local': ['import'],
   '/storage/local-zfs': ['"blocksize":"32k"', '"sparse":1'],
@@ -77,7 +77,7 @@ const foreign: Readonly<Record<string, readonly string[]>> = {
 const api = (path: string, node = 'pve1') =>
   nodes.sh(node, `pvesh get ${path.replace('?full', ' --full 1')} --output-format json`)
 
-/** Perl writes a number as text now and then. */
+/** Perl sometimes encodes a number as a string. */
 const unquoted = (json: string) => json.replaceAll('"', '')
 
 async function assertForeignUnchanged() {

@@ -1,4 +1,7 @@
-/** Two nodes and a quorum device, of which one node dies. The machine pve3 is the witness, and pve4 becomes the new server. */
+/**
+ * Two nodes and a quorum device, where one node fails. The machine pve3 is the quorum device, and pve4 becomes the
+ * replacement server.
+ */
 import * as assert from 'uvu/assert'
 import { lanNodeAddress, allowLogin } from './harness/cluster-by-hand.ts'
 import { bootNodes, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'

@@ -1,4 +1,4 @@
-/** Guests that get another node or another name in the lab, on two real nodes. */
+/** Moving guests to another node and renaming them in the lab, on two real nodes. */
 import * as assert from 'uvu/assert'
 import { formPair } from './harness/cluster-by-hand.ts'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'

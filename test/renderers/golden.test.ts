@@ -1,4 +1,7 @@
-/** Every file of every service, as it stands in renderers/<service>/golden/<lab>/<host>/<path>; QUORATE_UPDATE_GOLDENS=1 writes them anew. */
+/**
+ * Compares every file of every service with renderers/<service>/golden/<lab>/<host>/<path>. QUORATE_UPDATE_GOLDENS=1
+ * regenerates the golden files.
+ */
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
@@ -20,7 +23,7 @@ for (const name of names) {
     const files = rendered(renderer, lab)
     if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') await update(folder, files)
     const hasFiles = Object.keys(files).length > 0
-    // Goldens of a service that no longer renders anything in this lab still have to fail.
+    // Leftover golden files must fail the test even if the service no longer renders anything in this lab.
     if (!hasFiles && !existsSync(folder)) continue
     test(`${renderer.service} renders the lab "${name}" as its goldens show`, async () => {
       const golden = await readTree(folder)

@@ -1,4 +1,4 @@
-/** Whose quorum or minimum must hold, and what the members need and provide. */
+/** The groups whose quorum or minimum must be maintained, and what their members need and provide. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'

@@ -1,4 +1,7 @@
-/** Two texts of keepalived.conf say the same only where keepalived makes the same of them: it is asked for what it has read. */
+/**
+ * Two keepalived.conf files count as equivalent only if keepalived parses them identically. The tests compare its
+ * configuration dumps.
+ */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -37,7 +40,7 @@ const unlike: readonly (readonly [one: string, other: string])[] = [
   [plain, instance('  garp_master_refresh 60\n')],
   [plain, instance('  unicast_peer {\n    10.0.0.3\n  }\n')],
   [plain, `global_defs {\n  vrrp_version 3\n}\n${plain}`],
-  // A script behind the instance that names it is not found.
+  // keepalived does not find a script that is defined after the instance that references it.
   [secure + script + tracked, secure + tracked + script],
 ]
 
@@ -61,7 +64,7 @@ test('what cannot be told apart safely is not the same', () => {
   assert.not.ok(same(instance('  priority 100\n  priority 150\n'), instance('  priority 150\n')))
 })
 
-/** $1: a folder with the files 0, 1, …; $2: how many. Prints what keepalived has read of each. */
+/** $1: a folder with the files 0, 1, …; $2: the number of files. Prints keepalived's parsed configuration for each. */
 const asked = `
 ip link set lo up; ip link add eth0 type veth peer name far; ip addr add 10.0.0.2/24 dev eth0; ip link set eth0 up; ip link set far up
 mount -t tmpfs tmpfs /run || exit 199
@@ -80,7 +83,7 @@ exit 0
 
 const it = testUnlessSkipped(daemonSkipReason('keepalived', 'ip'), test)
 
-/** What changes by itself. */
+/** Lines of runtime state, which vary between runs. */
 const passing = /^ *(?:State|Master router|Master priority|Last transition|Read timeout|Master down timer|fd_in) /
 
 it('keepalived says so, too', () =>

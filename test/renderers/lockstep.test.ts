@@ -1,4 +1,7 @@
-/** Changes of a virtual router that its hosts make together, as they do not hear each other in between. */
+/**
+ * Virtual router changes that all hosts must apply together, because the old and the new configuration cannot
+ * communicate.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { keepalived } from '../../renderers/keepalived/index.ts'
@@ -24,7 +27,7 @@ function refusal(before: All, after: All): string {
   return transition.why
 }
 
-/** Every instance of these hosts, changed. */
+/** Applies `change` to every VRRP instance of these hosts. */
 function each(all: All, change: (instance: VrrpInstance, host: string) => VrrpInstance, hosts = Object.keys(all)): All {
   return Object.fromEntries(
     Object.entries(all).map(([host, { kind, instances }]) => [

@@ -1,4 +1,4 @@
-/** What a person reads when a probe of a service is not well: what the daemon said, and no pattern that has to be studied. */
+/** The message for a failed service probe shows the daemon's output instead of a regular expression. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'

@@ -1,4 +1,4 @@
-/** Every rule of every renderer finds the mistake planted for it, at its place. */
+/** Every rule of every renderer detects the error planted for it and reports the right location. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as fc from 'fast-check'
@@ -45,7 +45,7 @@ for (const { service, problems } of renderers) {
   })
 }
 
-/** The same on nodes of Proxmox VE. */
+/** The same lab on Proxmox VE nodes. */
 function proxmox(lab: Lab): Lab {
   const hosts = Object.entries(lab.hosts).map(([name, host]) => [name, { ...host, platform: 'proxmox' }] as const)
   return { ...lab, hosts: Object.fromEntries(hosts) }
@@ -62,10 +62,10 @@ type Planted = readonly [
 
 const nfsAt = (server: string) => ({ nfs: { server, export: '/vz' }, content: ['iso'] })
 const madeOf = (guest: string, ...path: readonly string[]) => ['hosts', guest, 'guest', 'create', ...path]
-/** With a container that a deployment makes. */
+/** A lab with a container that the deployment creates. */
 const making = withLabValue(office, madeOf('files1'), {})
 const lossOf = (guest: string) => ['hosts', guest, 'guest', 'lossMinutes']
-/** With guests that are to live on when their node dies. */
+/** Labs with HA guests, which fail over when their node fails. */
 const [livingDesk, livingFiles] = [
   withLabValue(office, lossOf('desk1'), 15),
   withLabValue(office, lossOf('files1'), 15),
@@ -89,10 +89,10 @@ const wall = (...path: readonly (string | number)[]) => services('firewall', ...
 const door = (...path: readonly (string | number)[]) => services('sshd', ...path)
 const guests = (...path: readonly (string | number)[]) => services('zerotier', ...path)
 const kernel = (...path: readonly (string | number)[]) => services('sysctl', ...path)
-/** The deployer is somebody else than root. */
+/** The deployer logs in as a user other than root. */
 const byAlice = withLabValue(basics, ['management', 'user'], 'alice')
 
-/** One node stands behind a router. */
+/** One node is behind a router. */
 const hidden = withLabValue(
   example,
   ['hosts', 'pve3', 'addresses', 'public', 'addresses'],

@@ -1,4 +1,4 @@
-/** Files of running hosts hold anything: what reads them takes it all, and loses no word. */
+/** Files on running hosts may contain anything, so the parsers must accept any input and lose none of it. */
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

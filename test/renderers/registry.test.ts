@@ -1,4 +1,4 @@
-/** The registry, what its schemas promise, and what holds for every renderer alike. */
+/** The renderer registry, the guarantees of its schemas, and the properties common to all renderers. */
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import fc from 'fast-check'
 import { test } from 'uvu'
@@ -58,7 +58,7 @@ test('a renderer that prints a value unguarded would be found', () => {
   assert.match(linesOf(lab), /^evil = 1/m)
 })
 
-/** What all renderers make of a lab; empty for those that refuse it. */
+/** The combined output of all renderers for a lab. Renderers that reject the lab contribute nothing. */
 function linesOf(lab: Lab): string {
   return renderers
     .map((renderer) => {
@@ -89,7 +89,7 @@ function rendered(lab: Lab): string {
   return canonicalJson(all)
 }
 
-/** The same with the keys of every map in another order. */
+/** Returns the value with the keys of every map reordered. */
 function shuffled<T>(value: T, numbers: fc.Stream<number>): T {
   if (Array.isArray(value)) return value.map((one: unknown) => shuffled(one, numbers)) as T
   if (typeof value !== 'object' || value === null) return value
@@ -101,7 +101,7 @@ function shuffled<T>(value: T, numbers: fc.Stream<number>): T {
   return Object.fromEntries(entries.toSorted((a, b) => a.at - b.at).map(({ key, one }) => [key, one])) as T
 }
 
-/** The ways to every text in the lab. */
+/** The paths to all strings in the lab. */
 function textsOf(value: unknown, way: readonly (string | number)[] = []): readonly (readonly (string | number)[])[] {
   if (typeof value === 'string') return [way]
   if (typeof value !== 'object' || value === null) return []

@@ -1,4 +1,7 @@
-/** What a change means: who is told what, what is away meanwhile, and which changes are for a person. */
+/**
+ * The effects of a change: which units are reloaded or restarted, what is interrupted, and which changes need manual
+ * action.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
@@ -171,7 +174,7 @@ test('tinc: a new peer interrupts nothing, a changed one counts as an interrupti
     interrupts: [],
     maxSeconds: 0,
   })
-  // Its own files tell it: on a host that has all of them already, nothing has to restart.
+  // The new host's effects come from its own files, so nothing restarts if it already has them all.
   assert.is(joined.effects?.['pve3'], undefined)
 
   const moved = move(

@@ -1,4 +1,4 @@
-/** A person's own files of sshd and of the firewall: which leave the deployer no way in, and which do. */
+/** Which user-supplied sshd and firewall files would lock the deployer out, and which would not. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
@@ -7,7 +7,10 @@ import { loadTestLab } from './lab-folder.ts'
 
 const example = await loadTestLab('example')
 
-/** Rules broken by files of the nodes in an item of that layer; the deployer comes as root, to 22 or to `ports`. */
+/**
+ * Returns the rules violated by these node files in a custom item of that layer. The deployer logs in as root on
+ * `ports`.
+ */
 function broken(
   files: Readonly<Record<string, string>>,
   ports: readonly number[] = [22],

@@ -9,7 +9,7 @@ const trio = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/
 const fromOptions = async (given: Partial<InitCommandOptionValues>) =>
   await collectInitWizardAnswers({ node: trio, ...given }, 'lab', renderers, null)
 
-/** Has a person type these lines; what was asked, reasons included, and what became of it. */
+/** Simulates a user who types these lines. Returns the prompts, including their reasons, and the result. */
 async function fromPerson(lines: readonly string[], given: Partial<InitCommandOptionValues> = {}) {
   const asked: string[] = []
   const typed = [...lines]

@@ -1,4 +1,4 @@
-/** What a new lab's repository holds, for every kind of answer. */
+/** Tests the files of a new lab repository for every kind of answer to `quorate init`. */
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { test } from 'uvu'
@@ -72,7 +72,7 @@ test('three nodes, or two with a witness, make a cluster; their VPN comes first,
     pingInterval: 200,
   })
   assert.is(await clusterIn({ node: trio.slice(1) }), null)
-  // corosync refuses a link with addresses of both families.
+  // corosync rejects a link that mixes IPv4 and IPv6 addresses.
   const mixed = [...trio.slice(1), 'pve4=2001:db8:4::14/64']
   assert.equal(await clusterIn({ node: mixed }), { cluster: 'lab', links: ['cluster'], token: 8000, pingInterval: 200 })
   assert.is(await clusterIn({ node: mixed, vpn: 'none' }), null)

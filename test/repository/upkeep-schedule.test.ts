@@ -1,4 +1,4 @@
-/** The upkeep workflow runs in the lab's window, and seldom otherwise. */
+/** The upkeep workflow runs during the lab's maintenance window, and rarely outside it. */
 import { readFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -1,4 +1,7 @@
-/** After the merge, end to end: a bare repository, embedded nodes and GitHub's stand-in, with the jobs of the workflow one after the other. */
+/**
+ * End-to-end test of the workflow that runs after a merge. Runs its jobs in order against a bare repository, simulated
+ * nodes and a fake GitHub.
+ */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
@@ -37,12 +40,12 @@ test.after.each(async ({ lab, github }) => {
   await github.close()
 })
 
-/** Where a ref is at the origin; empty where it is not there. */
+/** Returns the commit that a ref points to at the origin, or an empty string if the ref does not exist. */
 function at({ lab: { repository } }: Context, ref: string): string {
   return repository.git('-C', 'node_modules/bare.git', 'for-each-ref', '--format=%(objectname)', ref).trim()
 }
 
-/** Commits it, pushes the branch, and has GitHub know the pull request that brought it. */
+/** Commits the files, pushes the branch, and registers the merged pull request with the fake GitHub. */
 async function merge(context: Context, number: number, files: Parameters<GitLab['commit']>[0]): Promise<string> {
   const commit = await context.lab.commit(files)
   context.lab.repository.git('push', '-q', 'origin', 'main')
@@ -51,12 +54,12 @@ async function merge(context: Context, number: number, files: Parameters<GitLab[
   return commit
 }
 
-/** The jobs of deploy.yml. `breaksOff`: the runner is lost while it deploys, and says nothing of what it did. */
+/** Runs the jobs of deploy.yml. With `breaksOff`, the runner dies during the deployment and reports no result. */
 async function run(context: Context, { by, breaksOff = false }: { by?: string; breaksOff?: boolean } = {}) {
   const { lab } = context
   const { git, folder } = lab.repository
   const commit = by ?? git('rev-parse', 'HEAD').trim()
-  // A runner begins with a clone of its own.
+  // A runner starts with a fresh clone.
   for (const ref of git('for-each-ref', '--format=%(refname)', 'refs/quorate').split('\n').filter(Boolean)) {
     git('update-ref', '-d', ref)
   }
@@ -126,7 +129,7 @@ test('a failing deployment is told, held and prepared to be taken back, until a 
     .join(' ')
     .replaceAll('\n', ' ')
   const hostile = `${words} $(touch owned) \`touch owned\`; touch owned`
-  // It leaves what failed as it is.
+  // This commit does not fix the failed change.
   const three = await merge(context, 3, holding('two'))
   context.lab.repository.git('commit', '-q', '--amend', '--cleanup=verbatim', '-m', hostile)
   const amended = context.lab.repository.git('rev-parse', 'HEAD').trim()

@@ -63,7 +63,7 @@ test('text of others cannot give a workflow command of its own', () => {
   )
 })
 
-/** What a verb prints on standard output in a workflow, for a lab of which two nodes have one id. */
+/** Returns a command's standard output in a workflow, for a lab in which two nodes have the same ID. */
 async function printedInWorkflow(...words: readonly string[]): Promise<string> {
   const repository = await createTemporaryRepository()
   try {

@@ -33,7 +33,7 @@ test.after.each(async ({ github, folder }) => {
   await github.close()
 })
 
-/** Runs the verb; the token is in nothing that it prints or throws. */
+/** Runs the command, and asserts that the token appears in no output or error. */
 async function called({ github }: Context, options: Partial<AnnounceCommandOptions>, over: NodeJS.ProcessEnv = {}) {
   const { printed, terminal } = recordingTerminal()
   const environment = {
@@ -55,7 +55,7 @@ async function called({ github }: Context, options: Partial<AnnounceCommandOptio
   }
 }
 
-/** As the workflow calls it after a deployment. */
+/** Runs the command as the workflow does after a deployment. */
 async function ended(context: Context, name: string, options: Partial<AnnounceCommandOptions> = {}) {
   const { outcome, exit } = sampleEndings[name]!
   const file = join(context.folder, 'outcome.json')

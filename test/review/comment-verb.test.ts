@@ -33,7 +33,7 @@ interface Call {
   readonly environment?: NodeJS.ProcessEnv
 }
 
-/** Runs the verb; the token is in nothing that it prints or throws. */
+/** Runs the command, and asserts that the token appears in no output or error. */
 async function called({ github, folder }: { github: FakeGithub; folder: string }, call: Call = {}) {
   const { printed, terminal } = recordingTerminal()
   const file = join(folder, 'event.json')
@@ -77,7 +77,7 @@ function pull(number: number, sha: string, from = 'fork/r') {
   return { number, head: { sha, repo: { full_name: from }, ref: 'change' } }
 }
 
-/** Puts into the folder what check, diff, plan and rehearse would have printed. */
+/** Writes the output that check, diff, plan and rehearse would have printed into the folder. */
 async function leave(folder: string, name: string, over: Partial<PullRequestReviewCommentData> = {}): Promise<void> {
   const { lab, problems, changes, code, plan, rehearsal } = { ...(await sampleReviews[name]!()), ...over }
   const documents = {

@@ -23,14 +23,14 @@ import {
 import { assertGolden } from '../tools/golden.ts'
 import { propertyRuns } from '../tools/cases.ts'
 
-/** Without what changes with every letter of the configuration. */
+/** Masks the digests, which change with every edit of the configuration. */
 function undigested(text: string): string {
   return text
     .replace(/(<summary>Rollout) [0-9a-f]{8}/, '$1 DIGEST')
     .replace(/^<!-- [0-9a-f]{64} since/m, '<!-- STATE since')
 }
 
-/** Everything that has to hold of any body. */
+/** Asserts the properties that every comment body must have. */
 function assertWhole(body: string): void {
   assertMarkdown(body, maxGitHubCommentChars)
 }

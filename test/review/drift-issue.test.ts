@@ -1,4 +1,4 @@
-/** From hosts on which somebody edited a file to the issue that says so. */
+/** End-to-end test from a manually edited file on a host to the issue that reports the drift. */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** GitHub turns away who asks too much at once, and says when to come again. */
+/** Tests GitHub's rate limiting, which rejects requests and states when to retry. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { createGitHubClient } from '../../scripts/lib/review/github/github-api.ts'

@@ -1,4 +1,4 @@
-/** Both workflows of a pull request, script by script, on a bare git repository and a stand-in for GitHub. */
+/** Runs the scripts of both pull request workflows against a bare git repository and a fake GitHub. */
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises'
@@ -14,24 +14,24 @@ import { passedRehearsal } from './rehearsal-reports.ts'
 
 const token = 'ghs_poisonousToken'
 
-/** Public examples of what GitHub sends; the file says where they are from. */
+/** Public examples of GitHub's webhook payloads. The file names their source. */
 const { payloads } = JSON.parse(readFileSync(new URL('webhook-examples.json', import.meta.url), 'utf8')) as {
   payloads: Readonly<Record<string, { readonly repository: object }>>
 }
 
 interface World {
   github: FakeGithub
-  /** Everything is below it. */
+  /** The root of all test files. */
   folder: string
-  /** What GitHub holds: bare. */
+  /** The bare repository that represents GitHub's copy. */
   origin: string
-  /** Whose author writes the change: a clone, or a fork. */
+  /** The repository in which the author writes the change: a clone or a fork. */
   author: TemporaryRepository
   runs: number
 }
 
 interface Push {
-  /** The commit that it stands at. */
+  /** The head commit. */
   readonly head: string
   readonly branch: string
   /** "owner/name" */
@@ -60,7 +60,7 @@ test.after.each(async ({ github, folder, author }) => {
   await rm(folder, { recursive: true, force: true })
 })
 
-/** A clone as a runner has it, at the commit that GitHub makes of the main branch and the pull request, if there is one. */
+/** Creates a clone as a runner has it. For a pull request, checks out GitHub's merge commit with the main branch. */
 async function checkedOut(
   world: World,
   push: Push | null,
@@ -82,7 +82,7 @@ async function checkedOut(
   return { checkout, temp: join(own, 'temp') }
 }
 
-/** The first workflow, which has no token that writes; gives what it left besides. */
+/** Runs the first workflow, which has no write token. Also returns its artifact. */
 async function reviewed(
   world: World,
   push: Push,
@@ -98,7 +98,7 @@ async function reviewed(
   return { ...run, artifact: join(temp, 'review') }
 }
 
-/** The second one, which the default branch's code runs in. */
+/** Runs the second workflow, which uses the default branch's code. */
 async function commented(world: World, push: Push, artifact: string, standsAt = push.head): Promise<JobRun> {
   const { checkout, temp } = await checkedOut(world, null)
   await cp(artifact, join(temp, 'review'), { recursive: true })
@@ -126,7 +126,7 @@ async function surroundings(temp: string, event: object): Promise<Readonly<Recor
   return { GITHUB_EVENT_PATH: file, GITHUB_REPOSITORY: 'o/r' }
 }
 
-/** The lab's file with one text in place of another, for a commit. */
+/** Returns a lab file with one string replaced, ready to commit. */
 async function edited(
   { author }: World,
   path: string,

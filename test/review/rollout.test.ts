@@ -17,7 +17,7 @@ import { assertGolden } from '../tools/golden.ts'
 
 const options = { columns: 120, from: 'a1b2c3d', to: '9e8d7c6', lines: () => 2 }
 
-/** Without the digest, which changes with every letter of the configuration. */
+/** Masks the digest, which changes with every edit of the configuration. */
 function undigested(text: string): string {
   return text.replace(/^rollout [0-9a-f]{8}/m, 'rollout DIGEST')
 }

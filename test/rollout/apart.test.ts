@@ -1,4 +1,4 @@
-/** Which hosts a rollout leaves apart. */
+/** Tests how a rollout splits hosts into independent cells. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostEffect, RolloutLayer } from '../../renderers/renderer.ts'
@@ -20,7 +20,7 @@ const quorums = ['a', 'b'].map((cell): GroupSketch => ({
   members: [{ id: `quorum.${cell}@${cell}1` }, { id: `quorum.${cell}@${cell}2` }],
 }))
 
-/** Every host has two parts, one after the other. */
+/** Every host has two parts, which are applied in order. */
 function lab(
   text: string,
   layer: RolloutLayer = 1,

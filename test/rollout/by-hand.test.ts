@@ -1,4 +1,4 @@
-/** Services that a person has to bring a part of the way. */
+/** Tests service changes that need manual steps. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { RolloutTransition } from '../../renderers/renderer.ts'

@@ -1,4 +1,7 @@
-/** Hosts that have to change together, as old and new do not understand each other: one step, with numbers for what it takes. */
+/**
+ * Hosts whose old and new configurations are incompatible change together in one step, and the plan quantifies the
+ * cost.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { LockstepMove } from '../../renderers/renderer.ts'

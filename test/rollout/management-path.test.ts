@@ -9,7 +9,7 @@ import { type PartSketch, sketchRendering } from './sketch.ts'
 
 const address = (host: string) => `192.0.2.${host.charCodeAt(host.length - 1)}`
 
-/** Every host is reached by one address over its public network, unless `ways` says otherwise. */
+/** Gives every host an SSH route with one address on its public network, unless `ways` overrides it. */
 function reached(side: LabRendering, ways: Readonly<Record<string, Partial<SshRoute>>> = {}): LabRendering {
   const hosts = Object.entries(side.hosts).map(([host, bundle]) => {
     const carriers = [{ net: `net:public@${host}`, interface: 'vmbr0' }]
@@ -67,7 +67,7 @@ test('of hosts that have nothing to do with each other one gets it first, alone,
   assert.equal(rollout.waves[0]?.[0]?.because, [
     'the sshd change goes to b first; if that breaks SSH access, c, d, a are left unchanged',
   ])
-  // Nobody comes in by a way that is not there.
+  // Without SSH routes, there is no access to protect.
   assert.is(expectRollout(before, after).waves.length, 1)
   const motd = (files: string) => reached(access(hosts, files, 1))
   assert.is(expectRollout(motd('old'), motd('young')).waves.length, 1)

@@ -1,11 +1,11 @@
-/** Addresses that hosts hold and that files of others name: when they change, and when nobody has them any more. */
+/** Tests changing and removing a host's address while files on other hosts refer to it. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { expectRefusals, expectRollout, rolloutShape } from './lab.ts'
 import { type PartSketch, sketchRendering } from './sketch.ts'
 
-/** Two hosts of which one has the address, and another one whose file says `told`. `held`: null where nobody has any. */
+/** Two hosts share the address `held` (null for none), and a third host has a file that contains `told`. */
 function lab(held: string | null, told: string): LabRendering {
   const told1: PartSketch = { host: 'c', part: 'dhcp', layer: 1, files: told }
   const owners = ['a', 'b'].map((host): PartSketch => ({

@@ -363,7 +363,7 @@ test('the document is what its contract says, and the digest covers everything e
   assert.is.not(rollout.digest, expectRollout(threeNodeRendering(), threeNodeRendering({ keepalived: 'other' })).digest)
 })
 
-/** Voters that are away while their own file changes. */
+/** Voters that are down while their own file changes. */
 function voters(votes: Readonly<Record<string, number>>, text: string, parts: readonly string[] = ['vote']) {
   const all = Object.values(votes).reduce((sum, each) => sum + each, 0)
   const own = Object.keys(votes).flatMap((host) =>
@@ -403,7 +403,7 @@ function lab(...services: readonly Service[]) {
 test('while some voters have the old votes and some the new, both majorities have to hold', () => {
   const old = lab(voters({ a: 1, b: 1, c: 1 }, 'old'))
   const found = expectRefusals(old, lab(voters({ a: 3, b: 1, c: 1 }, 'young')))
-  // Without a two old votes of three are enough, but not two new ones of five.
+  // Without host a, two of the old three votes are enough, but two of the new five are not.
   assert.equal(
     found.map(({ why }) => why),
     ['changing vote on a reduces vote from 5 to 2 of 5 votes (needs 3)'],
@@ -549,7 +549,7 @@ test('a lost host does not die a second time', () => {
     const members = hosts.map((host) => ({ id: `serve@${host}`, needs: [['net:x@b', 'net:x@c']] }))
     return sketchRendering(parts, [{ id: 'serve', minimum: 0, members }])
   }
-  // Only b is left to die: a is away already, c is lost.
+  // Only b can still fail, because a is already down and c is lost.
   assert.is(expectRollout(side('old'), side('young'), { lost: ['c'] }).waves[0]?.[0]?.groups[0]?.margin, 1)
 })
 

@@ -1,4 +1,7 @@
-/** What holds of every rollout beyond its safety; and that the simulator, which judges that, finds a planner that errs. */
+/**
+ * Tests properties of every rollout other than safety, and that the simulator, which checks safety, detects a faulty
+ * planner.
+ */
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { compileFunction } from 'node:vm'
@@ -17,7 +20,7 @@ import { randomPlannerCase } from './simulator/random-lab.ts'
 import type { PlannerCase } from './simulator/lab-case.ts'
 import { type PartSketch, sketchRendering } from './sketch.ts'
 
-/** Labs in which a planted fault has to show. */
+/** The number of labs within which an injected bug must be detected. */
 const tried = 1000
 
 test('the order in which hosts and changes are listed makes no difference', () => {
@@ -44,10 +47,10 @@ function rotated<T>(items: readonly T[], turn: number): readonly T[] {
   return [...items.slice(at), ...items.slice(0, at)]
 }
 
-/** Those that are too rare to wait for, and the first of those that are drawn by chance. */
+/** Cases that random generation rarely produces, followed by the first random ones. */
 const labs: PlannerCase[] = [twoWays([]), twoWays(['a2']), deadMaster()]
 
-/** Seeds in the order in which they are tried. Those that few faults wait for come early, which only saves time. */
+/** Seeds in the order in which they are tried. Seeds that expose hard-to-find bugs come first, only to save time. */
 const turns = [...new Set([0, 1, 2, 117, 147, 158, 224, 427, 478, 909, 929, ...Array(tried).keys()])]
 
 test('the simulator finds every fault that is planted in the planner', async () => {
@@ -64,14 +67,17 @@ test('the simulator finds every fault that is planted in the planner', async () 
   assert.equal(missed, [])
 })
 
-/** Whether a lab shows what is wrong with a planner. */
+/** Whether any lab exposes the planner's bug. */
 function isFound(planner: typeof planRollout, most = tried): boolean {
   return turns
     .slice(0, most)
     .some((seed) => planAndSimulate(planner, (labs[seed] ??= randomPlannerCase(seed))).faults.length > 0)
 }
 
-/** A guest with a foot on either of two nodes, which promise nothing: too rare a lab to wait for. */
+/**
+ * A guest that is connected through either of two nodes, in a group without a minimum. Random generation rarely
+ * produces this lab.
+ */
 function twoWays(lost: readonly string[]): PlannerCase {
   const side = (files: string) => {
     const nodes = ['a1', 'a2'].map((host): PartSketch => {
@@ -91,7 +97,7 @@ function twoWays(lost: readonly string[]): PlannerCase {
   return { before: side('old'), after: side('young'), last: [], lost, acceptOutage: [] }
 }
 
-/** The router's master is lost, and the one that took over comes last. */
+/** The router's master is lost, and the host that took over is updated last. */
 function deadMaster(): PlannerCase {
   const hosts = ['a1', 'a2', 'a3', 'a4']
   const side = (young: string) => {
@@ -109,7 +115,10 @@ function deadMaster(): PlannerCase {
   return { before: side('old'), after: side('young'), last: [], lost: ['a1'], acceptOutage: [] }
 }
 
-/** With all that it imports, as one script. Its variables have other names there: no planted fault can hang on one. */
+/**
+ * Bundles the planner and its imports into one script. Variables are renamed in the bundle, so an injected bug cannot
+ * depend on a variable name.
+ */
 async function plannerSource(): Promise<string> {
   const entryPoints = [join(quoratePackageRoot, 'scripts/lib/rollout/plan.ts')]
   const options = { write: false, bundle: true, format: 'cjs', platform: 'node', minifyIdentifiers: true } as const

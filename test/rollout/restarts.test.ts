@@ -1,4 +1,4 @@
-/** Guests that are restarted for a change: a step like any other, one after the other where they need each other. */
+/** A guest restart is an ordinary step. Guests that depend on each other restart one at a time. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'

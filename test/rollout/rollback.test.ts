@@ -1,4 +1,4 @@
-/** What a plan says that a rollback restores, and what it cannot undo. */
+/** Tests how a plan describes what a rollback restores and what it cannot undo. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'

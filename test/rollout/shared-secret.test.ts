@@ -16,7 +16,7 @@ const all = [
   ...['pve1', 'pve2', 'pve3'].flatMap((node) => [`tinc.cluster.${node}`, `tinc.services.${node}`]),
 ]
 
-/** The example lab with every secret's ciphertext "old", but for these. */
+/** Renders the example lab with "old" as the ciphertext of every secret except the given ones. */
 function withSecrets(young: Readonly<Record<string, string>>, from = lab): LabRendering {
   if (from === null) throw new Error('the example lab has errors')
   const fingerprints = { ...Object.fromEntries(all.map((id) => [id, 'old'])), ...young }

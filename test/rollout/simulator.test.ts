@@ -1,12 +1,10 @@
 /**
- * The planner against a simulator that shares no code with it (simulator/): rollouts for random labs, and for every small one, are carried out
- * in every way that their waves allow, with every host that could die meanwhile.
- *
- * A failure prints the seed of its lab. That one alone, with the lab itself:
- *
- *   QUORATE_SEED=1234 npm run -s test:unit -- rollout/simulator
- *
- * With QUORATE_EVERY_CASE=1 twenty times as many random labs are drawn, and of four nodes all are tried instead of every seventh. properties.test.ts finds every fault that it plants in the first thousand.
+ * Tests the planner against a simulator that shares no code with it (simulator/). Rollouts for random labs and for
+ * every small lab are run in every order that their waves allow, with every possible host failure.
+ * A failure prints the seed of its lab. To run only that seed and print the lab:
+ * QUORATE_SEED=1234 npm run -s test:unit -- rollout/simulator
+ * QUORATE_EVERY_CASE=1 generates twenty times as many random labs, and tries every four-node lab instead of every
+ * seventh. properties.test.ts finds all its injected bugs within the first thousand labs.
  */
 import { env } from 'node:process'
 import { test } from 'uvu'
@@ -38,7 +36,7 @@ test('no lab that is drawn by chance breaks a rollout, and nothing is refused fo
     if (faults.length > 0) throw new Error(report(`QUORATE_SEED=${seed}`, lab, faults))
     if (only !== undefined) process.stdout.write(`${formatPlannerCase(lab)}\n${JSON.stringify(result, null, 2)}\n`)
   }
-  // Labs that are all refused, or never, would show little.
+  // The test would prove little if the planner refused all labs, or none.
   if (only === undefined) assert.ok(inTurn > cases / 20, `${inTurn} with hosts that change in turn`)
   if (only === undefined) assert.ok(Math.min(seen.rollout, seen.refused) > cases / 5, JSON.stringify(seen))
 })

@@ -1,4 +1,4 @@
-/** Two nodes: what one vote is enough for, and what it is not. */
+/** Tests what a two-node cluster can and cannot do with one vote. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
@@ -15,7 +15,7 @@ const witnessed = await loadTestLab('duo')
 const plain = withLabValue(witnessed, ['services', 'corosync', 'device'], undefined)
 const duo = withLabValue(plain, ['services', 'corosync', 'twoNode'], true)
 const rendered = (lab: Lab) => renderLab(lab, renderers, {}).rendering
-/** Smaller packets: ifreload takes both links of a node away. */
+/** Lowers the MTU, which makes ifreload take down both links of a node. */
 const slower = (lab: Lab) => rendered(withLabValue(lab, ['networks', 'lan', 'mtu'], 1400))
 const patient = (lab: Lab) => rendered(withLabValue(lab, ['services', 'corosync', 'token'], 5000))
 

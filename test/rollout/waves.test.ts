@@ -6,7 +6,7 @@ import type { Step } from '../../scripts/lib/rollout/rollout.ts'
 import { splitIntoIndependentStepSequences } from '../../scripts/lib/rollout/ordering/strands.ts'
 import { packStepsIntoParallelWaves } from '../../scripts/lib/rollout/ordering/pack-into-waves.ts'
 
-/** The definition, pair by pair; the planner keeps the latest wave per claim instead. */
+/** The pairwise definition of a conflict. The planner instead tracks the latest wave for each lock. */
 function clash(a: StepResourceLocks, b: StepResourceLocks): boolean {
   return [...a].some(([key, company]) => {
     const other = b.get(key)
@@ -35,7 +35,7 @@ test('each step is in the first wave after every earlier step that it clashes wi
   )
 })
 
-/** Steps that ask for one group each, by number. */
+/** Creates a step with this ID that is gated on one group. */
 const asking = (id: number, group: string) => ({ id, writes: [], gate: [group], whole: [] }) as unknown as Step
 
 test('steps of different strands neither clash nor ask for the same group, and none is lost', () => {

@@ -1,4 +1,4 @@
-/** From an age identity, wherever SOPS would look for it, to the values. */
+/** Tests decryption with an age identity from every location that SOPS searches. */
 import { randomBytes } from 'node:crypto'
 import { chmod, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseSopsCreationRule } from '../../scripts/lib/secrets/creation-rule.ts'
 
-/** For whom `rule` has lab/secrets.yaml encrypted. */
+/** Returns the recipients that `rule` selects for lab/secrets.yaml. */
 function recipientsOf(...rule: readonly string[]) {
   const { recipients, otherKeys, fault } = parseSopsCreationRule(
     ['creation_rules:', ...rule].join('\n'),

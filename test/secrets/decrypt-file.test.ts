@@ -34,7 +34,7 @@ function opened(text: string): Readonly<Record<string, string>> {
   return Object.fromEntries(decryptSopsFile(parseSopsFile(text, 'secrets.yaml'), key))
 }
 
-/** Empty where it is refused. */
+/** Returns an empty list if the file is rejected. */
 function namesLeft(text: string): readonly (readonly [id: string, value: string])[] {
   try {
     return Object.entries(opened(text))
@@ -44,7 +44,7 @@ function namesLeft(text: string): readonly (readonly [id: string, value: string]
   }
 }
 
-/** The message of the refusal; anything but a FailureError is passed on. */
+/** Returns the error message. Rethrows anything other than a FailureError. */
 function refused(text: string): string {
   try {
     opened(text)
@@ -85,7 +85,8 @@ test('whatever is written is read again', () => {
   )
 })
 
-// SOPS's MAC does not tell a map from a list with that map in it: its members then have no name, and are missed where they are needed.
+// SOPS's MAC does not distinguish a map from a list that contains the map. The secrets then lose their names, and are
+// reported as missing when needed.
 test('a changed character anywhere in the secrets, their names, the date or the MAC is refused, or takes names away', () => {
   const set = some.filter(([, value]) => value !== null && value !== '')
   const text = writeSopsText(set, { key })

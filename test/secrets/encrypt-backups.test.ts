@@ -1,4 +1,4 @@
-/** For whom the copies of `quorate keep` are encrypted. */
+/** Tests which recipients the backups of `quorate keep` are encrypted for. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -22,7 +22,7 @@ async function sealed(...rules: readonly string[]): Promise<Uint8Array> {
   )(Buffer.from('a copy'))
 }
 
-/** Whether somebody can open it alone. */
+/** Whether this identity alone can decrypt the backup. */
 async function opens(identity: string, copy: Uint8Array): Promise<boolean> {
   const decrypter = new Decrypter()
   decrypter.addIdentity(identity)

@@ -1,4 +1,7 @@
-/** What a person reads when a file is refused, whole: secrets/refusals.txt; QUORATE_UPDATE_GOLDENS=1 writes it anew. */
+/**
+ * Compares the full error messages for rejected files with secrets/refusals.txt. QUORATE_UPDATE_GOLDENS=1 regenerates
+ * that file.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
@@ -18,7 +21,7 @@ const text = writeSopsText(
   { key },
 )
 const [first = '', second = ''] = text.match(/ENC\[.*?\]/g) ?? []
-/** Another character of base64 in place of the first one. */
+/** Replaces the first base64 character with a different one. */
 const flipped = first.replace(/data:(.)/, (_, was: string) => `data:${was === 'A' ? 'B' : 'A'}`)
 const tag = /tag:(.)/.exec(first)![1] === 'A' ? 'B' : 'A'
 

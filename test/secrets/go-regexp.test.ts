@@ -1,4 +1,4 @@
-/** What fits, and what does not, as pkg.go.dev/regexp/syntax has it; tried with Go's own regexp. */
+/** Tests matching as specified at pkg.go.dev/regexp/syntax. The cases were verified with Go's own regexp. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { compileGoRegExp } from '../../scripts/lib/secrets/go-regexp.ts'

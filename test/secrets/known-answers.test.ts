@@ -5,7 +5,9 @@ import { parseSopsCiphertext, decryptSopsValue } from '../../scripts/lib/secrets
 import { decryptSopsFile } from '../../scripts/lib/secrets/decrypt-file.ts'
 import { parseSopsFile } from '../../scripts/lib/secrets/sops-file.ts'
 
-/** comments.enc.yaml's, written by SOPS 3.6.1; opened with the PGP key that is published with it. */
+/**
+ * The data key of comments.enc.yaml, written by SOPS 3.6.1. It was decrypted with the PGP key published with the file.
+ */
 const ofComments = Buffer.from('61bec946f5783fd4cea3d1b1ce407fce2b6e81fc301cc539c422015e27f6d1be', 'hex')
 const comments = `lorem: ENC[AES256_GCM,data:PhmSdTs=,iv:J5ugEWq6RfyNx+5zDXvcTdoQ18YYZkqesDED7LNzou4=,tag:0Qrom6J6aUnZMZzGz5XCxw==,type:str]
 # SOPS has a comment here
@@ -16,7 +18,7 @@ sops:
     unencrypted_suffix: _unencrypted
     version: 3.6.1
 `
-/** example.yaml's, of August 2025. */
+/** The data key of example.yaml, as of August 2025. */
 const ofExample = Buffer.from('8c68886c50b5b72965a3cb99c5172e1d74a8aca27b39ee880b535d6907e59f68', 'hex')
 
 test('a file that SOPS wrote is read, and its MAC is the one that is worked out here', () => {

@@ -1,4 +1,4 @@
-/** `quorate secrets` with the program sops itself: what it writes is read back as a deployment reads it. */
+/** Tests `quorate secrets` with the real sops, and reads the result back as a deployment does. */
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
@@ -63,7 +63,7 @@ async function given(lab: string, id: string, value: string): Promise<void> {
   )
 }
 
-/** As a deployment has them. */
+/** Reads a secret as a deployment does. */
 async function valueOf(lab: string, id: string): Promise<string> {
   const { declared } = await inspectLabSecrets(lab)
   const secrets = await loadSopsSecrets(lab, { [id]: { ...declared[id]!, fingerprint: '' } })
@@ -87,7 +87,7 @@ test('an import keeps a secret that no file of the lab holds yet', async ({ lab 
 })
 
 test('a lab gets all its secrets one by one, and they are what was given', async ({ lab }) => {
-  // Whatever YAML or a shell would make of it.
+  // Characters that are special in YAML or a shell.
   const odd = '%*&|;<>~'
   await given(lab, password, odd)
   const made = keys.map((id) => [id, pem()] as const)
@@ -105,7 +105,7 @@ test('an editor changes one, and what it left as it was is no change', async ({ 
   const before = await readFile(file, 'utf8')
   process.env['EDITOR'] = 'true'
   const nothing = paper()
-  // The keys are not set: saved or not, that is told.
+  // Unset keys are reported whether or not the file was saved.
   assert.is(await runSecretsEditCommand({ lab, json: false }, nothing.terminal), 1)
   assert.match(nothing.text(), 'nothing was changed')
   assert.is(await readFile(file, 'utf8'), before)

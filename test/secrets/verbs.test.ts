@@ -1,4 +1,4 @@
-/** `quorate secrets`, on the example lab. The program sops is a stand-in; the files are written as sops writes them. */
+/** Tests `quorate secrets` on the example lab. sops is a test double that writes files in the real format. */
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'

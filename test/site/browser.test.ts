@@ -1,4 +1,7 @@
-/** The site in a real browser, from disk: nothing is asked of any network, every link leads somewhere, and it is open to all. */
+/**
+ * Opens the site from disk in a real browser, and checks that it makes no network requests, has no broken links and is
+ * accessible.
+ */
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -22,7 +25,7 @@ interface Context {
   browser: Browser
   context: BrowserContext
   page: Page
-  /** What the pages asked for besides themselves, and what they complained of. */
+  /** External requests that the pages made, and errors that they reported. */
   troubles: string[]
 }
 
@@ -38,10 +41,10 @@ test.before(async (context) => {
     live: mixedLiveState,
   }
   await writeDocsSiteAtomically(generateDocsSitePages({ ...all, ...more }), join(context.folder, 'site'))
-  // Chromium has no sandbox for root.
+  // Chromium cannot use its sandbox as root.
   const args = process.getuid?.() === 0 ? ['--no-sandbox'] : []
   context.browser = await chromium.launch({ executablePath: program, args })
-  // Content Security Policy holds for the pages' scripts; axe is put in from outside of them.
+  // The Content Security Policy applies to the pages' scripts. axe is injected from outside the page.
   context.context = await context.browser.newContext({ colorScheme: 'light' })
   context.page = await context.context.newPage()
   context.troubles = []
@@ -57,7 +60,7 @@ test.after(async ({ browser, folder }) => {
   if (folder !== undefined) rmSync(folder, { recursive: true })
 })
 
-/** Skipped where there is no browser. */
+/** Skipped if no browser is installed. */
 const check = program === undefined ? test.skip : test
 if (program === undefined) process.stdout.write('no Chromium here: apt-get install chromium\n')
 
@@ -174,7 +177,7 @@ check('a script that somebody brings into a page does not run', async (context) 
   assert.match(troubles.splice(0).join('\n'), 'Content Security Policy')
 })
 
-/** Ids of the rules that axe finds broken in a serious way; `rules`: only these are looked at. */
+/** Returns the IDs of the rules for which axe finds serious violations. `rules` limits the check to those rules. */
 async function violations(page: Page, rules?: readonly string[]): Promise<readonly string[]> {
   await page.evaluate(axe.source)
   return await page.evaluate(
@@ -196,7 +199,7 @@ interface Violation {
   readonly impact: string
 }
 
-/** As much of a browser's document as is used here: the types of a whole one would be there for all other files, too. */
+/** The subset of the DOM that is used here. The full DOM types would be visible in all other files too. */
 interface Dom {
   readonly body: { append(element: Element): void }
   createElement(name: string): Element

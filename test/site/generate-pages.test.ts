@@ -15,7 +15,7 @@ function pagesOf(sources: readonly LabSourceFile[]): ReadonlyMap<string, string>
   return new Map(generateDocsSitePages(buildSiteInput(sources)).map(({ file, text }) => [file, text]))
 }
 
-/** The example lab with other texts in its files. */
+/** Returns the example lab's files with these edits applied. */
 function changed(change: Readonly<Record<string, (text: string) => string>>): readonly LabSourceFile[] {
   return example.map((source) => ({ ...source, text: (change[source.path] ?? String)(source.text) }))
 }

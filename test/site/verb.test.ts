@@ -1,4 +1,4 @@
-/** `quorate site` as a user calls it, also where secrets lie about. */
+/** Tests `quorate site` as a user calls it, including in a lab that contains secrets. */
 import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -33,7 +33,7 @@ async function ran(folder: string, options: Partial<DocsSiteCommandOptions> = {}
   return printed
 }
 
-/** Everything in the folder, the lab left out. */
+/** Returns the contents of all files in the folder, except the lab. */
 async function written(folder: string): Promise<string> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true })
   const paths = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name))
@@ -41,7 +41,7 @@ async function written(folder: string): Promise<string> {
   return (await Promise.all(texts)).join('\n')
 }
 
-/** As it is, and as a page would show it. */
+/** The password in plain form, and in each encoding that a page could use. */
 const forms = [password, password.replace('>', '&gt;'), encodeURIComponent(password), btoa(password)]
 
 test('it says where the front page is, and with --json in one document', async ({ folder }) => {

@@ -8,7 +8,7 @@ import { documents, readPage, testedElsewhere, typedPages } from './manual.ts'
 import { quorate, stepsOf } from './typing.ts'
 
 test('every page with commands for a shell is typed', () => {
-  // Those that have a test of their own.
+  // Pages that have their own test.
   const known = [...typedPages, 'docs/add-a-service.md', 'docs/quorum-lost.md']
   const others = documents.filter((path) => !known.includes(path)).flatMap((path) => stepsOf(readPage(path)))
   const unknown = others.filter(({ line }) => testedElsewhere[line] === undefined)
@@ -23,7 +23,7 @@ test('the README has a link to every page', () => {
   assert.equal(missing, [])
 })
 
-/** A heading as GitHub names it in links. */
+/** Returns the anchor that GitHub generates for a heading. */
 const anchorOf = (heading: string) =>
   heading
     .toLowerCase()

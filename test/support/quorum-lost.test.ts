@@ -1,4 +1,4 @@
-/** docs/quorum-lost.md, from its first command to its last, on three servers that lose their quorum, one of them for good. */
+/** Runs every command of docs/quorum-lost.md on three servers that lose quorum, one of which fails permanently. */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -22,20 +22,20 @@ const steps = stepsOf(readFileSync(join(repositoryRoot, 'docs/quorum-lost.md'), 
 const who = { GIT_AUTHOR_NAME: 'you', GIT_AUTHOR_EMAIL: 'you@localhost' }
 const committer = { GIT_COMMITTER_NAME: 'you', GIT_COMMITTER_EMAIL: 'you@localhost' }
 
-/** Somebody's desk: a clone of the lab, and the servers behind its addresses. */
+/** An operator's workstation: a clone of the lab, and the simulated servers at its addresses. */
 interface Desk {
-  /** Everything is below it. */
+  /** The root of all test files. */
   readonly folder: string
   readonly rendering: LabRendering
   readonly lab: SimulatedLab
-  /** Runs a line as root of a host; what it printed, and its exit code. */
+  /** Runs a command as root on a host, and returns its output and exit code. */
   on(
     host: string,
     line: string,
   ): Promise<{ readonly exit: number | null; readonly stdout: string; readonly stderr: string }>
 }
 
-/** Types what stands under the heading that begins like this. */
+/** Runs the commands under the heading that starts with `heading`. */
 async function typed(heading: string, desk: Desk): Promise<void> {
   const all = steps.filter(({ task }) => task.startsWith(heading))
   assert.ok(all.length > 0, `nothing is typed under "${heading}"`)
@@ -61,7 +61,7 @@ function inShell(line: string, folder: string): void {
   })
 }
 
-/** As age(1) does it, for a machine without it: -d -i IDENTITY FILE. */
+/** A replacement for age(1), which may not be installed. Supports -d -i IDENTITY FILE. */
 const age = `#!/usr/bin/env node
 const { readFileSync } = require('node:fs')
 const [mode, option, identity, file] = process.argv.slice(2)
@@ -113,7 +113,7 @@ async function startDesk(folder: string, rendering: LabRendering): Promise<Desk 
   }
 }
 
-/** Three servers that were deployed to, with a guest on pve2, and a copy of each. */
+/** Sets up three deployed servers with a guest on pve2, and a backup of each. */
 async function deployed(folder: string): Promise<LabRendering> {
   const identity = await generateIdentity()
   const files = { 'bin/age': age, 'home/.config/sops/age/keys.txt': `${identity}\n` }
@@ -135,7 +135,10 @@ async function deployed(folder: string): Promise<LabRendering> {
   return await rendered()
 }
 
-/** What was deployed when the server died is not over, and holds the next commit: the new server comes once that is named. */
+/**
+ * The deployment that was running when the server failed is unfinished and blocks the next commit. The replacement
+ * succeeds once --at names the commit.
+ */
 async function diedWhileDeploying({ folder, lab, rendering }: Desk): Promise<void> {
   const [address = ''] = rendering.hosts['pve2']?.way.addresses ?? []
   inShell(`sed -i 's/203.0.113.12/${address}/' lab/nodes/pve2.yaml && git commit -qam 'Another server'`, folder)

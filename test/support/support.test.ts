@@ -1,4 +1,4 @@
-/** The documentation, from its first command to its last, on simulated hosts: what it tells people to type does what it says. */
+/** Runs every command in the documentation on simulated hosts, and checks that each does what the text says. */
 import { execFile, execFileSync, spawnSync } from 'node:child_process'
 import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -16,7 +16,7 @@ import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
 
 const steps = typedPages.flatMap((page) => stepsOf(readPage(page)))
 
-/** Everything that the tasks speak of, the node that comes later too. */
+/** Renders a lab with every host that the tasks mention, including the node that is added later. */
 async function wholeLab(folder: string): Promise<LabRendering> {
   const nodes = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/24', 'pve4=198.51.100.14/24']
   const whole = join(folder, 'whole')
@@ -27,9 +27,9 @@ async function wholeLab(folder: string): Promise<LabRendering> {
   return await renderLabOrThrow(join(whole, 'lab'), repositoryRoot, await loadServiceRenderers(repositoryRoot), quiet)
 }
 
-/** What is there before a task. */
+/** The setup to run before each task. */
 const before: Readonly<Record<string, (lab: SimulatedLab) => void>> = {
-  // An installer's own files.
+  // The files that the installer leaves.
   Deploy: (lab) => {
     for (const [host, address] of [
       ['pve1', '198.51.100.11'],
@@ -49,7 +49,7 @@ const before: Readonly<Record<string, (lab: SimulatedLab) => void>> = {
     appendFileSync(join(lab.folder('pve2'), 'etc/tinc/cluster/tinc.conf'), '# mine\n'),
 }
 
-/** A shell's command; the one for a host's shell is done in its folder. */
+/** Runs a shell command. A command meant for a host runs in that host's folder. */
 function inShell(line: string, lab: SimulatedLab): void {
   const [, folder] = /^cd (\S+)$/.exec(line) ?? []
   if (folder !== undefined) return process.chdir(folder)

@@ -1,4 +1,7 @@
-/** What a page of the documentation tells people to type, and a place to type it in: simulated hosts behind the lab's addresses. */
+/**
+ * Extracts the commands from a documentation page, and provides simulated hosts at the lab's addresses to run them
+ * against.
+ */
 import { execFileSync, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { createRequire, syncBuiltinESMExports } from 'node:module'
@@ -12,16 +15,16 @@ import { runCli } from '../../scripts/quorate.ts'
 import { plainCliHooks } from '../tools/paper.ts'
 
 export interface Step {
-  /** The heading that it stands under. */
+  /** The heading that the command appears under. */
   readonly task: string
-  /** Whose shell it is for: the first line of its block says "# on HOST". Null: a person's own. */
+  /** The host to run on, from "# on HOST" in the block's first line. Null for the user's own machine. */
   readonly host: string | null
   readonly line: string
-  /** What a comment behind it says, else 0. */
+  /** The expected exit code, from a trailing comment. Defaults to 0. */
   readonly exit: number
 }
 
-/** The commands for a shell: a line, or several where one of them goes on by a here-document. */
+/** Extracts the shell commands. A command is one line, or several if it has a here-document. */
 export function stepsOf(text: string): readonly Step[] {
   return text.split(/^## /m).flatMap((section) => {
     const task = section.split('\n')[0] ?? ''
@@ -38,9 +41,9 @@ export function stepsOf(text: string): readonly Step[] {
 
 interface Said {
   readonly exit: number
-  /** All of it. */
+  /** Standard output and standard error. */
   readonly said: string
-  /** What went to standard output. */
+  /** Standard output only. */
   readonly out: string
 }
 
@@ -57,7 +60,10 @@ export async function quorate(words: readonly string[]): Promise<Said> {
   return { exit, said, out }
 }
 
-/** Until it is called again, who connects to an address of the lab comes to the simulated host, and the time that a deployment waits is the lab's. */
+/**
+ * Redirects connections to the lab's addresses to the simulated hosts, and makes deployments use the simulated clock.
+ * Returns a function that undoes both.
+ */
 export function enter(lab: SimulatedLab, { hosts }: LabRendering): () => void {
   const net = createRequire(import.meta.url)('node:net') as { connect: typeof Net.connect }
   const { connect } = net
@@ -87,7 +93,7 @@ export async function startAgent(folder: string, privateKey: string) {
   return { socket, end: () => void agent.kill() }
 }
 
-/** A line with the hosts' own keys in the place of "HOST=SHA256:…". */
+/** Replaces each "HOST=SHA256:…" in the line with that host's actual key fingerprint. */
 export function withKeys(line: string, { knownHosts }: SimulatedLab, { hosts }: LabRendering): string {
   return line.replaceAll(/(\w+)=SHA256:…/g, (_, host: string) => {
     const known = knownHosts.split('\n').find((each) => each.startsWith(`${hosts[host]?.way.addresses[0]} `))

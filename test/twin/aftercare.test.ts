@@ -10,7 +10,10 @@ const step = (id: number, host: string, unit: string) => ({
 const rollout = { waves: [[step(1, 'a', 'vpn')], [step(2, 'b', 'vpn')], [step(3, 'b', 'dns')]] }
 const state = (active: string, run: string) => `Type=simple\nActiveState=${active}\nInvocationID=${run}\n`
 
-/** Each unit of host b was well at first, and is then as it says. What steps 2 and 3 leave behind. */
+/**
+ * Returns the problems found after steps 2 and 3. Each unit on host b is healthy at first, and later has the state
+ * given in `then`.
+ */
 async function found(then: Readonly<Record<string, string>>): Promise<readonly string[]> {
   const seen = new Set<string>()
   const exec = (words: readonly string[]) => {

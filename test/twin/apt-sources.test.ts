@@ -1,4 +1,4 @@
-/** Whose packages a twin's machines get, on machines of different distributions. */
+/** Tests which APT sources rehearsal hosts use, on machines that run different distributions. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'

@@ -6,12 +6,14 @@ import { rehearseRolloutOncePerFault } from '../../scripts/lib/twin/attempts.ts'
 import type { RehearsalContext } from '../../scripts/lib/twin/rehearsal-context.ts'
 import { stubRehearsalContext } from './stage.ts'
 
-/** Never comes about: the deployer tells of no step. */
+/** This fault never triggers, because the deployer reports no step. */
 const fault = (step: number): RehearsalFault => ({ name: 'wan-cut', host: null, step, phase: 'armed' })
 const before = { rendering: { hosts: {} } }
 const after = { rendering: { hosts: {} } }
 
-/** Writes down what is deployed. `back`: how going back to the base ends; `there`: how the change does. */
+/**
+ * Records what is deployed. `back` is the outcome of returning to the base, and `there` is the outcome of the change.
+ */
 function context(
   deployed: string[],
   back: Partial<DeployOutcome>,
@@ -40,7 +42,7 @@ test('every fault has a rollout, and between two of them the hosts go back to th
 
 test('what goes wrong after the rollout needs no other one', async () => {
   const deployed: string[] = []
-  // Where that did not end well nothing goes wrong any more, and nobody waits for it.
+  // If the rollout failed, no fault is injected afterwards and the rehearsal does not wait for one.
   const unwell = context(deployed, { exit: 0 }, { exit: 4 })
   const { attempts } = await rehearseRolloutOncePerFault(unwell, [fault(0), fault(0), fault(1)], false, () => {})
   assert.equal(deployed, ['change', 'change', 'base', 'change'])

@@ -10,7 +10,7 @@ import type { HostStateAfterInjectedFault } from '../../scripts/lib/twin/rollout
 const rendering = { lab: 'x', hosts: {} }
 const wiring = { nodes: [], guests: [], visitors: [], segments: [] }
 
-/** The report of one rollout that a fault of a unit struck, and the run after it went through. */
+/** Builds the report for one rollout that was hit by a unit fault, followed by a successful recovery run. */
 function found(name: RehearsalFault['name'], exit: number, left: HostStateAfterInjectedFault) {
   const fault: RehearsalFault = { name, host: 'a', step: 1, phase: 'gated' }
   const failure =

@@ -1,4 +1,4 @@
-/** A node's cables in real network namespaces, when its power goes and comes back. */
+/** Tests a node's network links in real network namespaces when the node is powered off and on again. */
 import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -14,7 +14,7 @@ import {
 import { buildRehearsalNetworkTopology } from '../../scripts/lib/twin/machines/topology.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
 
-/** Runs sh in mount, network and process namespaces that end with it. */
+/** Runs sh in temporary mount, network and PID namespaces. */
 const enclosed = (script: string) =>
   spawnSync('unshare', ['-nmp', '--fork', '--kill-child', '/bin/sh', '-euc', script], { encoding: 'utf8' })
 const { status, stderr } = enclosed('mount -t tmpfs tmpfs /run && ip link set lo up')
@@ -42,7 +42,7 @@ else
         ...createNetnsCommands(testClientNetnsName(visitor.network)),
         ...on,
       ]),
-      // Answers once it is inside, and stays.
+      // Starts a process that reports once it is inside the namespace, and then keeps running.
       `ip netns exec ${node.name} sh -c 'echo in; exec sleep 60' >/run/held & until [ -s /run/held ]; do sleep 0.05; done`,
       ...ip([...detachTestClientIpCommands(visitor), ...nodeNetnsTeardownIpCommands(node), ...on]),
     ]

@@ -1,4 +1,6 @@
-/** What quorate does not change in a running corosync is done as the refusal tells a person, with the real corosync. */
+/**
+ * Follows the manual procedure for changes that quorate refuses to make to a running corosync, with the real corosync.
+ */
 import * as assert from 'uvu/assert'
 import { corosync } from '../../renderers/corosync/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
@@ -8,7 +10,7 @@ import { namespaceNodesTest, runOnNamespaceNodes } from './namespaces/nodes.ts'
 
 const example = await loadTestLab('example')
 
-/** The commands that the refusal of this change names, as a person types them who has put these lines into the file. */
+/** Returns the commands from this change's refusal, as a user would run them after making `edits` to the file. */
 function told(after: Lab, edits: readonly string[]): string {
   const way = corosync.transition(corosync.settings(example), corosync.settings(after))
   if (way.kind !== 'refuse') throw new Error(way.kind)

@@ -9,7 +9,7 @@ const groups = ['slow', 'other'].map((id): Group => {
   return { id, kind: 'pool', minimum: 1, soakSeconds: 0, members, agree: [] }
 })
 
-/** `exits`: by group, how its probe ends each time; after those with 0. */
+/** `exits` lists the successive exit codes of each group's probe. Later probes exit with 0. */
 function machineWith(exits: Readonly<Record<string, number[]>>) {
   const asked: string[] = []
   const exec = (words: readonly string[]) => {

@@ -1,4 +1,7 @@
-/** What a machine of the twin holds, where it made a key by itself: nobody has the value to compare with. */
+/**
+ * Tests detecting which version a rehearsal host has if it generated a key itself, so that there is no known value to
+ * compare with.
+ */
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'

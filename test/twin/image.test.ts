@@ -1,4 +1,4 @@
-/** How images are kept, with a stand-in for mmdebstrap that does to the folder's time what mmdebstrap does. */
+/** Tests the image cache with a fake mmdebstrap that changes the folder's timestamp as the real one does. */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ import { renderEdited } from './edited-lab.ts'
 
 const path = process.env['PATH'] ?? ''
 
-/** A folder for images, and a mmdebstrap that ends as `end` says. */
+/** Provides an image folder and a fake mmdebstrap whose script finishes with `end`. */
 async function withImages(
   end: string,
   run: (images: string, made: () => readonly string[]) => Promise<void>,

@@ -11,7 +11,7 @@ const group = (...hosts: readonly string[]): Pick<Group, 'agree' | 'members'> =>
 })
 const groups = [group('front1', 'front2'), group('pve1', 'pve2')]
 
-/** The hosts that have an address. */
+/** A fake twin in which `owners` have the address. */
 const owned = (...owners: readonly string[]) => ({
   machine: (host: string) =>
     ({

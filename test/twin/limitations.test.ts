@@ -20,7 +20,10 @@ import { loadTestLab } from '../renderers/lab-folder.ts'
 
 const why = 'Error: Specified qdisc kind is unknown.'
 
-/** Sentences of a rehearsal whose nodes have these lines; `refused`: nodes whose line the kernel did not slow down. */
+/**
+ * Returns the limitations reported for a rehearsal whose nodes have these links. `refused` lists the nodes whose link
+ * the kernel could not slow down.
+ */
 function sentences(
   lines: Readonly<Record<string, LinkQuality | null>>,
   refused: readonly string[],

@@ -1,4 +1,6 @@
-/** The line between two nodes, in real network namespaces: it breaks for them alone, and is whole again. */
+/**
+ * Cuts and restores the link between two nodes in real network namespaces, and checks that other nodes are unaffected.
+ */
 import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -16,12 +18,12 @@ import {
 } from '../../scripts/lib/twin/machines/topology.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
 
-/** Runs sh in mount, network and process namespaces that end with it. */
+/** Runs sh in temporary mount, network and PID namespaces. */
 const enclosed = (script: string) =>
   spawnSync('unshare', ['-nmp', '--fork', '--kill-child', '/bin/sh', '-euc', script], { encoding: 'utf8' })
 const { status, stderr } = enclosed('mount -t tmpfs tmpfs /run && ip link set lo up')
 
-/** What a ping between each two of three nodes comes to after each state of the line between the first two. */
+/** Returns the ping results for each pair of three nodes, after each state change of the link between the first two. */
 async function pinged(): Promise<readonly string[]> {
   const wiring = buildRehearsalNetworkTopology([await loadTestLab('example')])
   const [one, other, third] = wiring.nodes as readonly [

@@ -1,4 +1,7 @@
-/** corosync's first link goes to other addresses as the refusal tells a person, with the real corosync. */
+/**
+ * Moves corosync's first link to new addresses by following the manual procedure in the refusal, with the real
+ * corosync.
+ */
 import * as assert from 'uvu/assert'
 import { corosync } from '../../renderers/corosync/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
@@ -10,7 +13,7 @@ const numbers = [1, 2, 3]
 const example = withLabValue(await loadTestLab('example'), ['services', 'corosync', 'links'], ['cluster', 'services'])
 const ip = (address: string) => ({ ip: address, prefix: 24, family: 4 })
 
-/** Every node speaks from 10.7.0.0/24, and still has its old address. */
+/** Every node uses an address in 10.7.0.0/24, and also keeps its old address. */
 const moved = numbers.reduce<Lab>(
   (lab, n) =>
     withLabValue(

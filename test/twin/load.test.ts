@@ -7,7 +7,7 @@ import {
 } from '../../scripts/lib/twin/sampling/cpu-load.ts'
 import type { RehearsalMachine } from '../../scripts/lib/twin/machines/machine.ts'
 
-// As corosync 3.1.9 writes it.
+// The log line of corosync 3.1.9.
 const skip = (ms: string) =>
   `Corosync main process was not scheduled (@1766543210123) for ${ms} ms (threshold is 2920.0000 ms). Consider token timeout increase.\n`
 

@@ -1,4 +1,4 @@
-/** The twin's stand-ins for pmxcfs and pvecm, held against the rules of pve-cluster 9.1.6. */
+/** Checks the twin's test doubles for pmxcfs and pvecm against the behaviour of pve-cluster 9.1.6. */
 import * as assert from 'uvu/assert'
 import { namespaceNodesTest, runOnNamespaceNodes } from './namespaces/nodes.ts'
 

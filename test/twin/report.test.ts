@@ -29,7 +29,7 @@ const step = (id: number, interrupts: readonly string[], maxSeconds: number): St
   because: [],
 })
 
-/** Well but for the seconds between `from` and `to`; asked ten times a second, for twenty seconds. */
+/** A series that is healthy except between `from` and `to` seconds, sampled ten times a second for twenty seconds. */
 function series(id: string, kind: AvailabilityTimeSeries['kind'], from: number, to: number): AvailabilityTimeSeries {
   const samples = Array.from({ length: 200 }, (_, index) => {
     const at = index * 100
@@ -149,7 +149,7 @@ test('what a fault took of a group is what was away for long, not what a busy ma
   const a = series('corosync@a', 'member', 5, 15)
   assert.equal(left([a, series('corosync@b', 'member', 7, 7.5)]), [{ group: 'corosync', fewest: 1 }])
   assert.equal(left([a, series('corosync@b', 'member', 7, 9)]), [{ group: 'corosync', fewest: 0 }])
-  // Of the host that was killed nothing is heard; who else is not heard for long may be busy.
+  // The killed host produces no samples. Any other host with a long gap in its samples may just be busy.
   const silent = (id: string, from: number, to: number) => {
     const all = series(id, 'member', 0, 0)
     return { ...all, samples: all.samples.filter(({ at }) => at < from * 1000 || at >= to * 1000) }

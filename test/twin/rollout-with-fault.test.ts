@@ -19,7 +19,7 @@ const phase: DeployEvent = {
 const went = { exit: 0 } as DeployOutcome
 const cut: RehearsalFault = { name: 'wan-cut', host: null, step: 1, phase: 'armed' }
 
-/** A twin whose cables cannot be cut, or not be fixed. */
+/** A twin that fails either to cut its links or to restore them. */
 function context(cannot: 'down' | 'up'): RehearsalContext {
   const twin = {
     names: [],

@@ -9,7 +9,7 @@ import {
 } from '../../scripts/lib/twin/sampling/series.ts'
 
 const every = 100
-/** "1" answered, "0" asked and not answered, " " not asked; one a tenth of a second. */
+/** One character per 100 ms: "1" is a successful probe, "0" a failed probe, and " " no probe. */
 const series = (text: string) => ({
   intervalMs: every,
   samples: text.split('').flatMap((sign, index) => (sign === ' ' ? [] : [{ at: index * every, well: sign === '1' }])),

@@ -6,7 +6,7 @@ import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
 import { waitOutShortenedSoakPeriods } from '../../scripts/lib/twin/rollout-with-fault.ts'
 import { createRehearsalSoakTimeShortener } from '../../scripts/lib/twin/shorten-soaks.ts'
 
-/** Passes by itself when somebody sleeps. */
+/** A fake clock that advances on each call to sleep. */
 function wallClock(): Clock {
   let now = 1000
   const sleep = async (ms: number) => {
@@ -37,7 +37,7 @@ function stage(full: number) {
   soaks.onEvent({ kind: 'planned', rollout, steps: 6 } as unknown as DeployEvent)
   const tell = (id: number, phase: RolloutStepPhase) =>
     soaks.onEvent({ kind: 'phase', step: id, steps: 6, hosts: [], phase, detail: '', takingBack: false })
-  /** What a soak of 12 s takes on the wall, and by the deployment's clock. */
+  /** Returns how long a 12 s soak takes in wall-clock time and on the deployment's clock. */
   const soak = async (id: number): Promise<readonly [wall: number, deployment: number]> => {
     const [began, by] = [wall.now(), soaks.clock.now()]
     tell(id, 'gated')

@@ -1,4 +1,7 @@
-/** upkeep on a Debian VM with a real GRUB, and Debian's own libc6, systemd and kernel packages. Each test continues where the one before ended. */
+/**
+ * Tests upkeep on a Debian VM with a real GRUB and Debian's own libc6, systemd and kernel packages. Each test continues
+ * from the state that the previous one left.
+ */
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

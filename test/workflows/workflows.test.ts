@@ -79,7 +79,7 @@ interface Step {
 
 const checkedOut = ['actions/checkout', './.github/actions/setup', 'actions/download-artifact']
 
-/** The jobs that may write, what each may do, and all that it runs. */
+/** The jobs with write access, with their permissions and every command that they run. */
 const writers: Readonly<Record<string, { readonly permissions: object; readonly runs: readonly string[] }>> = {
   'comment.yml comment': {
     permissions: { actions: 'read', contents: 'read', 'pull-requests': 'write' },
@@ -151,7 +151,7 @@ test('some jobs alone may write: each no more than its task wants, without a sec
     writers,
   )
   for (const [name, job] of writing) {
-    // Pages takes a site from this one only; it holds no secret.
+    // GitHub Pages accepts a site only from this environment, which has no secrets.
     const environment = (job.environment as { readonly name?: string } | undefined)?.name
     assert.is(environment, name === 'site.yml publish' ? 'github-pages' : undefined, name)
     assert.not.match(JSON.stringify(job), /secrets\.|vars\.QUORATE_RUNNER/, name)
@@ -188,7 +188,7 @@ test('what reaches the hosts may write nothing, and nothing else goes to a runne
 interface Remote {
   readonly origin: TemporaryRepository
   readonly clone: TemporaryRepository
-  /** Where a ref is at the origin; empty where it is not there. */
+  /** Returns the commit that a ref points to at the origin, or an empty string if the ref does not exist. */
   at(ref: string): string
   run(...args: readonly string[]): ReturnType<typeof runDeployedScript>
   close(): Promise<void>
@@ -319,7 +319,10 @@ test('what the origin does not take, such as a change of a workflow, is told and
   }
 })
 
-/** Runs a step of deploy.yml as GitHub does, in an empty folder with a quorate that writes down its arguments and ends with `exit`. */
+/**
+ * Runs a step of deploy.yml as GitHub does, in an empty folder, with a fake quorate that records its arguments and
+ * exits with `exit`.
+ */
 function stepOf(job: string, name: string, exit: number, env: Readonly<Record<string, string>>) {
   const deploy = parse(readFileSync(join(repositoryRoot, '.github/workflows/deploy.yml'), 'utf8')) as Jobs
   const script = deploy.jobs[job]?.steps.find((step) => step.name === name)?.run
@@ -376,7 +379,7 @@ const cellsNamed = async () => {
   assert.match(said ?? '', 'deploy|--apply|--cells|n1|$(touch|owned)|n2|--identity|')
   assert.is(owned, null)
 }
-// GitHub's runners have it.
+// GitHub's runners have jq installed.
 if (spawnSync('jq', ['--version']).status === 0) test(cellsTitle, cellsNamed)
 else test.skip(`${cellsTitle} (skipped: jq not installed)`, cellsNamed)
 

@@ -10,7 +10,7 @@ import { withTempFolder } from '../tools/folders.ts'
 const head = `import { test } from 'uvu'\n`
 const good = `${head}test('a', () => {})\ntest.run()\n`
 
-/** Runs the wrapper over a folder with these test files; gives its exit code and last line. */
+/** Runs the wrapper on a folder with these test files, and returns its exit code and last line of output. */
 async function outcomeOf(
   files: Readonly<Record<string, string>>,
   ...args: readonly string[]

@@ -1,4 +1,7 @@
-/** What somebody wrote by hand says the same as ours, or it does not; where that cannot be told, it does not. */
+/**
+ * Whether a hand-written file is equivalent to the rendered one. If that cannot be determined, the files count as
+ * different.
+ */
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -1,12 +1,12 @@
 /**
- * What happens to hosts in the middle of a step, at random moments: the power, the memory or the disk is gone, the network or the deployer, something
- * is slow, or a person saves a file. Whatever it was, every file is wholly old or new and known to `status`, nothing that a person wrote is lost, and
- * the next deployment gets to the end.
+ * Injects accidents at random moments of a step: a host loses power or runs out of memory or disk space, the network or
+ * the deployer fails, something is slow, or a user saves a file. Afterwards every file must be entirely old or entirely
+ * new and known to `status`, no manual edit may be lost, and the next deployment must complete.
  *
- * A failure prints the seed of its accident. That one alone, or those of a part of the runs:
+ * A failure prints the seed of its accident. To run one seed or a range of seeds:
  *
- *   QUORATE_SEED=123 npm run -s test:unit -- deployment/faults/accidents
- *   QUORATE_SEED=100-199 npm run -s test:unit -- deployment/faults/accidents
+ * QUORATE_SEED=123 npm run -s test:unit -- deployment/faults/accidents
+ * QUORATE_SEED=100-199 npm run -s test:unit -- deployment/faults/accidents
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -63,7 +63,7 @@ test('whatever happens in the middle of a step, nothing is lost, and the next de
         if (happened.isMet) met.set(accident.phase, (met.get(accident.phase) ?? 0) + 1)
         if (found.length === 0) continue
         violations.push(`QUORATE_SEED=${seed}, ${words(accident)}: ${found.join('; ')}`)
-        // What came after in this lab might only be its consequence.
+        // Start a new lab, because later failures in this one might only be consequences of this failure.
         await lab.close()
         lab = await startLab()
       }
@@ -93,14 +93,14 @@ function upTo(first: number, last = first): readonly number[] {
   return Array.from({ length: last - first + 1 }, (_, index) => first + index)
 }
 
-/** `faults`: what a program does instead, where that is to be seen. */
+/** `faults` replaces the behavior of the named programs, for tests that need a specific fault. */
 async function startLab(faults: Readonly<Record<string, string>> = {}): Promise<WatchedLab> {
   const lab = await startWatchedLab(pace)
   installTripwires(lab.bench.lab, 'n1', faults)
   return lab
 }
 
-/** How many programs each phase starts on a host, at most. */
+/** The maximum number of programs that each phase starts on a host. */
 async function programsOf(lab: WatchedLab): Promise<Programs> {
   const counted: Partial<Record<string, number>> = {}
   const connect = interceptMessages(lab.bench.connect, async ({ host, verb }, send) => {
@@ -119,7 +119,7 @@ async function programsOf(lab: WatchedLab): Promise<Programs> {
   return Object.fromEntries(all.map((phase) => [phase, counted[phase] ?? 0])) as unknown as Programs
 }
 
-/** The side's files, with a probe that says no. */
+/** The files of this lab version, with a probe that fails. */
 function failing(side: WatchedLabVersion): LabRendering {
   return renderSmallLab({ body: side, tells: 'restart', more: side === 'two', asks: 'missing.service' })
 }
@@ -127,7 +127,7 @@ function failing(side: WatchedLabVersion): LabRendering {
 interface Tried {
   readonly accident: Accident
   readonly happened: AccidentResult
-  /** What is wrong; nothing where all is well. */
+  /** The violations that were found. Empty if there are none. */
   readonly found: readonly string[]
 }
 
@@ -139,7 +139,7 @@ async function tryOut(
   of?: readonly AccidentKind[],
 ): Promise<Tried> {
   const old = lab.sideOf('n1') as WatchedLabVersion
-  // A rollout that fails takes its first step back, and begins no other.
+  // A failing rollout rolls back its first step and starts no other.
   const accident = randomAccident(
     seededDice(seed),
     phase === 'revert' ? ['n1'] : watchedHosts,
@@ -159,7 +159,7 @@ async function tryOut(
   return { accident, happened, found: [...found, ...(await afterwards(lab, old, edit))] }
 }
 
-/** Before anybody does anything about it. `edit`: what a person wrote. */
+/** Checks the hosts before any recovery. `edit` is the manual edit, if there was one. */
 async function atRest(lab: WatchedLab, edit: Accident | null): Promise<readonly string[]> {
   const state = await queryLabDriftStatus(watchedLabVersions.one, [], lab.bench.connect)
   return watchedHosts.flatMap((host) => {
@@ -179,7 +179,7 @@ async function atRest(lab: WatchedLab, edit: Accident | null): Promise<readonly 
 
 async function afterwards(lab: WatchedLab, old: WatchedLabVersion, edit: Accident | null): Promise<readonly string[]> {
   const { lab: embedded, connect } = lab.bench
-  // To the nearer side, as both have to be possible.
+  // Deploy the version that most hosts have, because both directions must work.
   const side = watchedHosts.filter((host) => lab.filesAs(host, null) === old).length > 1 ? old : otherLabVersion(old)
   const ordinary = { clock: lab.clock, leaseSeconds: testLeaseSeconds }
   let { exit, failure } = await lab.bench.deploy(watchedLabVersions[side], ordinary)
@@ -188,7 +188,7 @@ async function afterwards(lab: WatchedLab, old: WatchedLabVersion, edit: Acciden
     ;({ exit, failure } = await lab.bench.deploy(watchedLabVersions[side], { ...ordinary, override, adopt: true }))
   }
   const state = await queryLabDriftStatus(watchedLabVersions.one, [], connect)
-  // What is half written in a generation goes with it.
+  // Partly written files in a generation are removed together with the generation.
   const found = watchedHosts.flatMap((host) =>
     [
       ...lab.notHeld(host, side).map((path) => `${path} is not as side ${side} has it`),

@@ -1,4 +1,4 @@
-/** A deployer that is killed at any message while the next step's files lie ready on their host. */
+/** Kills the deployer at each message while the next step's files are already staged on their host. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { deployWithDisturbance } from './disturbance.ts'
@@ -14,7 +14,7 @@ import {
 import { useAndClose } from '../../tools/closing.ts'
 import { sampleCases } from '../../tools/cases.ts'
 
-/** What is sent to the second host while the first one is watched, and what ends that. */
+/** The messages sent to the second host while the first is being probed, and the confirmation that ends this period. */
 const messages = [
   ...['open', 'put', 'stage', 'validate'].map((verb) => ({ host: 'n2', verb, nth: 1 })),
   { host: 'n1', verb: 'confirm', nth: 1 },
@@ -23,7 +23,7 @@ const messages = [
 
 test('whenever it is killed, the next run finishes, and nothing of the files that were sent ahead is left', () =>
   useAndClose(startWatchedLab(100), async (lab) => {
-    // To the hosts a death before a message is one after the message before it.
+    // For the hosts, a kill before a message is the same as a kill after the previous message.
     for (const at of sampleCases(messages, 2)) {
       const what = `killed before ${at.host} ${at.verb}`
       const side = otherLabVersion(lab.sideOf('n3') as WatchedLabVersion)

@@ -1,4 +1,4 @@
-/** A defect of ours in the middle of a step: what no host said or did. */
+/** An internal error in quorate in the middle of a step, which no host has caused. */
 import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -13,7 +13,7 @@ const one = renderSmallLab({ body: 'one' })
 const two = renderSmallLab({ body: 'two' })
 const hosts = ['n1', 'n2', 'n3']
 
-/** From the second activation on every probe meets a defect. */
+/** From the second activation on, every probe throws an internal error. */
 function defective(connect: SshHostConnector): SshHostConnector {
   let activations = 0
   return interceptMessages(connect, async ({ verb }, send) => {

@@ -1,15 +1,17 @@
 /**
- * Faults at every message of a rollout over three hosts: the deployer killed, its link dropped or frozen, the host restarted; before the message
- * is carried out, and after it was, with its answer unseen. And the deployer's confirmation against the host's own timer.
+ * Injects faults at every message of a rollout to three hosts: the deployer is killed, its connection drops or freezes,
+ * or the host reboots. A fault occurs either before the message is executed, or afterwards with the response lost. Also
+ * races the deployer's confirmation against the host's rollback timer.
  *
- * Killed and restarted: at every message. Dropped and frozen: at the first message of every verb on every host; what follows is like it.
- * A message that writes nothing is met before only: to the host and to the deployer it is the same whether it was carried out. And of several
- * in a row on a host the first one stands for all: the host is in the same state at each.
+ * Kills and reboots are injected at every message. Dropped and frozen connections are injected at the first message of
+ * each verb on each host, because later ones behave the same. A read-only message only gets a fault before it, because
+ * neither the host nor the deployer can tell whether it was executed. Of several consecutive read-only messages to a
+ * host only the first is used, because the host is in the same state for each.
  *
- * Faults meet the host that changes second, with one that is new and one that is old beside it, and of these every seventh one is tried. All, on all
- * three hosts, which takes twenty times as long:
+ * By default, faults hit the second host to change, so that one other host is new and one is old, and every seventh
+ * case runs. To run all cases on all three hosts, which takes twenty times as long:
  *
- *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- every-message
+ * QUORATE_EVERY_CASE=1 npm run -s test:unit -- every-message
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -43,7 +45,10 @@ const sideBySide = isExhaustiveRun ? 3 : 2
 const reading = ['inspect', 'fencing', 'look', 'probe', 'validate']
 /** Verbs that are sent to several hosts at the same time. */
 const together = ['fence', 'lease renew', 'lease drop']
-/** Milliseconds before and after the timer. However busy this machine is, the first comes before it, and the last after it. */
+/**
+ * Offsets from the timer's deadline, in milliseconds. Even on a busy machine, the first falls before the deadline and
+ * the last after it.
+ */
 const lateness = isExhaustiveRun
   ? [-20_000, -200, -50, -20, -10, 0, 10, 20, 50, 200, 20_000]
   : [-20_000, -20, 0, 20, 20_000]
@@ -55,7 +60,7 @@ test('whatever breaks at whatever message, one more run makes every host wholly 
   let count = 0
   try {
     await mapConcurrently(Array.from({ length: sideBySide }), async () => labs.push(await startWatchedLab(pace)))
-    // Before and after take turns in the list, so every second one is not simply every other.
+    // "before" and "after" cases alternate in the list, so an even stride would pick only one kind.
     const all = allCases(await messagesOf(labs[0] as WatchedLab))
     const cases = all.filter(({ kind }, index) => isExhaustiveRun || kind === 'race' || index % 7 === 0).values()
     await Promise.all(
@@ -65,7 +70,7 @@ test('whatever breaks at whatever message, one more run makes every host wholly 
           if (isMet) count += 1
           if (each.kind === 'race') raced.add(outcome?.hosts[each.at.host]?.outcome)
           violations.push(...found.map((what) => `${words(each)}: ${what}`))
-          // What came after in this lab might only be its consequence.
+          // Stop using this lab, because later failures might only be consequences of this failure.
           if (found.length > 0) return
         }
       }),
@@ -83,7 +88,7 @@ function words({ at, ...how }: Disturbance): string {
   return how.kind === 'race' ? `${message}, ${how.late} ms after the timer` : `${how.fault} ${how.when} ${message}`
 }
 
-/** Every message of a rollout that nothing disturbs. */
+/** Lists the messages of an undisturbed rollout. */
 async function messagesOf(lab: WatchedLab): Promise<readonly MessageSelector[]> {
   const messages: MessageSelector[] = []
   const connect = interceptMessages(lab.bench.connect, ({ host, verb, nth }, send) => {
@@ -108,7 +113,8 @@ function allCases(all: readonly MessageSelector[]): readonly Disturbance[] {
   const races = struck.flatMap((host) =>
     lateness.map((late): Disturbance => ({ kind: 'race', late, at: { host, verb: 'confirm', nth: 1 } })),
   )
-  // To the hosts a death before a message is one after the message before it, unless several were under way; and reading changes nothing.
+  // For the hosts, a kill before a message is the same as a kill after the previous one, unless several were in flight.
+  // Read-only messages change nothing.
   const writing = messages.filter(({ verb }) => !reading.includes(verb))
   return [
     ...faults('killed', writing).filter(
@@ -124,13 +130,13 @@ function allCases(all: readonly MessageSelector[]): readonly Disturbance[] {
   ]
 }
 
-/** Of the message before this one on the same host. */
+/** The verb of the previous message to the same host. */
 function verbBefore(messages: readonly MessageSelector[], index: number): string {
   return messages.slice(0, index).findLast(({ host }) => host === messages[index]?.host)?.verb ?? ''
 }
 
 interface Tried extends DisturbanceResult {
-  /** What is wrong; nothing where all is well. */
+  /** The violations that were found. Empty if there are none. */
   readonly found: readonly string[]
 }
 
@@ -138,13 +144,13 @@ async function tryOut(lab: WatchedLab, each: Disturbance): Promise<Tried> {
   const old = lab.sideOf('n1') as WatchedLabVersion
   const toldBefore = lab.told().length
   const run = await deployWithDisturbance(lab, each, watchedLabVersions[otherLabVersion(old)])
-  // How often the lease is renewed depends on how long the run took.
+  // The number of lease renewals depends on how long the run takes.
   if (!run.isMet && each.at.verb !== 'lease renew')
     return { ...run, found: [`the message never came (${run.outcome?.failure?.what})`] }
   await waitForLeasesAndTimers(lab.bench.lab, watchedHosts)
   const rest = atRest(lab, old, run.outcome)
   const isMostlyOld = watchedHosts.filter((host) => lab.sideOf(host) === old).length > 1
-  // To the nearer side, as both have to be possible.
+  // Deploy the version that most hosts have, because both directions must work.
   const side = isMostlyOld ? old : otherLabVersion(old)
   const ordinary = await lab.bench.deploy(watchedLabVersions[side], {
     clock: lab.clock,
@@ -154,7 +160,10 @@ async function tryOut(lab: WatchedLab, each: Disturbance): Promise<Tried> {
   return { ...run, found }
 }
 
-/** Before anybody does anything about it: nothing is half done, and what the run said of a host that it knew of is so. */
+/**
+ * Checks before any recovery that nothing is half applied, and that each host whose state the run reported is in that
+ * state.
+ */
 function atRest(lab: WatchedLab, old: WatchedLabVersion, outcome: DeployOutcome | null): readonly string[] {
   const expected = { applied: otherLabVersion(old), reverted: old, unchanged: old, unknown: null }
   return watchedHosts.flatMap((host) => {
@@ -182,7 +191,10 @@ function afterwards(lab: WatchedLab, side: WatchedLabVersion, { exit, failure }:
   return [...failed, ...found]
 }
 
-/** Moments in which fewer than two daemons were up. One whose host we switched off counts as up until it is back. */
+/**
+ * Lists the moments when fewer than two daemons were up. A daemon whose host the test powered off counts as up until
+ * the host is back.
+ */
 function outages(told: readonly string[]): readonly string[] {
   const down = new Set<string>()
   const off = new Set<string>()

@@ -1,4 +1,4 @@
-/** What a killed run left of a step whose hosts change in turn, and hosts that are armed too far apart. */
+/** Recovery of a lockstep step that a killed run left unfinished, and hosts whose timers are armed too far apart. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
@@ -10,7 +10,7 @@ import { wallClock } from '../../../scripts/lib/deployment/wall-clock.ts'
 import type { RolloutStepContext } from '../../../scripts/lib/deployment/step/context.ts'
 import { fakeSession, completeReply } from '../raw-calls.ts'
 
-/** What is told to whom where the hosts are found like this. */
+/** Returns the calls sent to each host when the hosts are found in these states. */
 async function told(states: Readonly<Record<string, ConfigGenerationState>>): Promise<readonly string[]> {
   const calls: string[] = []
   const session = fakeSession((host, verb) => {

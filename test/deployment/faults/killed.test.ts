@@ -24,7 +24,7 @@ test.after(async ({ bench }) => {
 const gone = () =>
   new FailureError({ code: 'interrupted', what: 'killed', where: 'the deployer', now: 'dead', next: '-' }, 4)
 
-/** After the n-th message, whose answer it does not see, nothing of this deployer reaches any host. */
+/** Simulates a killed deployer. The response to the n-th message is lost, and no later message reaches any host. */
 function mortal(
   connect: SshHostConnector,
   at: number,

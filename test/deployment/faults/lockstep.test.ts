@@ -1,6 +1,9 @@
 /**
- * A router's password changes on simulated hosts: in turn, and whatever breaks, never for good on some of them only. Breaks meet the master and one of the
- * two backups, which are told the same at the same time, and every third one is tried; with QUORATE_EVERY_CASE=1 both, and all.
+ * Changes a router password in lockstep on simulated hosts. No fault may leave the change permanently applied to only
+ * some of them.
+ *
+ * Faults hit the master and one of the two backups, which get the same messages at the same time, and every third case
+ * runs. With QUORATE_EVERY_CASE=1, faults hit both backups and all cases run.
  */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -35,7 +38,7 @@ test.after(async ({ labs }) => {
 const other = (side: RouterLabVersion): RouterLabVersion => (side === 'old' ? 'young' : 'old')
 const now = (lab: RouterLab): RouterLabVersion => lab.sideOf('n1') ?? 'old'
 
-/** Moments in which daemons ran that do not hear each other, or none did. */
+/** Lists the moments when incompatible daemons ran at the same time, or no daemon ran. */
 function violations(side: RouterLabVersion, lines: readonly string[]): readonly string[] {
   const speaks = new Map<string, string>(routerLabHosts.map((host) => [host, routerPasswords[side]]))
   return lines.flatMap((line) => {
@@ -97,7 +100,7 @@ test('while one host does not answer none goes back by itself: their timers take
   assert.equal(alike(lab, before), [])
 })
 
-/** What is not as on this side. */
+/** Lists the differences between the hosts and this lab version. */
 function alike(lab: RouterLab, side: RouterLabVersion): readonly string[] {
   return routerLabHosts.flatMap((host) => [
     ...(lab.sideOf(host) === side ? [] : [`${host} holds what is ${lab.sideOf(host)}`]),
@@ -106,7 +109,9 @@ function alike(lab: RouterLab, side: RouterLabVersion): readonly string[] {
   ])
 }
 
-/** Messages that go to several hosts at a time: a death after one of them is not one before the next. */
+/**
+ * These messages go to several hosts at once, so a kill after one of them is not the same as a kill before the next.
+ */
 const together = ['begin', 'prepare', 'confirm']
 const cases = struck.flatMap((host) =>
   ['arm', 'begin', 'activate', 'prepare', 'confirm']

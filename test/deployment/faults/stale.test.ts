@@ -1,4 +1,4 @@
-/** A deployer that stops, and goes on once another run has taken over: whatever it was about to write, it writes nothing any more. */
+/** A deployer that pauses, and resumes after another run has taken over, must not write anything. */
 import { readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -32,11 +32,11 @@ test.after(async ({ lab }) => {
 })
 
 interface Situation {
-  /** Before this message it stops. */
+  /** The deployer pauses before this message. */
   readonly verb: string
-  /** What the hosts have to be like, so that a run sends it. */
+  /** Puts the hosts into a state in which a run sends this message. */
   readonly prepare?: (lab: WatchedLab, now: WatchedLabVersion) => Promise<void>
-  /** What is deployed; the other side where it is not given. */
+  /** The rendering to deploy. Defaults to the other lab version. */
   readonly target?: (now: WatchedLabVersion) => LabRendering
 }
 
@@ -49,7 +49,7 @@ const situations: readonly Situation[] = [
   { verb: 'settle', prepare: leaveUnsettled },
 ]
 
-// That a host refuses each of them is in host-script/host.test.ts.
+// host-script/host.test.ts checks that a host refuses each of these messages.
 for (const { verb, prepare, target = theOther } of sampleCases(situations, 2)) {
   test(`woken before its ${verb} it writes nothing, and whoever took over goes on`, async ({ lab }) => {
     const { bench, clock } = lab
@@ -74,7 +74,7 @@ for (const { verb, prepare, target = theOther } of sampleCases(situations, 2)) {
     successor.wake()
     const outcome = await taken
     assert.equal(written, [])
-    // All was done where only the lease was left to give back.
+    // If only the lease remained to be released, the run had already succeeded.
     assert.is(exit === 0, verb === 'lease drop', `exit ${exit}`)
     assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
     for (const host of watchedHosts) {
@@ -91,7 +91,7 @@ test('woken between two nodes’ leases it takes nothing over from whoever has g
   lab,
 }) => {
   const { bench, clock } = lab
-  // As after a run that came no further than n3: its number there is above all others.
+  // Simulates an earlier run that only reached n3, which leaves n3 with the highest fencing number.
   writeFileSync(join(bench.lab.folder('n3'), 'var/lib/quorate/fence'), '900 t\n')
   const stale = stopping(bench.connect, 'lease take', 'n3')
   const side = otherLabVersion(lab.sideOf('n1') as WatchedLabVersion)
@@ -122,7 +122,7 @@ test('woken between two nodes’ leases it takes nothing over from whoever has g
 
 const lost = new FailureError({ code: 'host-unreachable', what: 'away', where: 'n3', now: '-', next: '-' }, 4)
 
-/** The hosts' whole state, with the time of every file. */
+/** The complete state of the hosts, including the timestamp of every file. */
 function everything({ bench: { lab } }: WatchedLab) {
   return new Map(
     watchedHosts.flatMap((host) =>
@@ -131,7 +131,10 @@ function everything({ bench: { lab } }: WatchedLab) {
   )
 }
 
-/** A deployer's connections. From the first message of this verb on, to any host or to one, nothing goes out until it is woken. */
+/**
+ * Wraps a deployer's connections. From the first message with this verb (to `host`, or to any host), nothing is sent
+ * until the deployer is woken.
+ */
 function stopping(connect: SshHostConnector, verb: string, host: string | null = null) {
   let isStopped = false
   let stop = () => {}
@@ -157,7 +160,7 @@ async function untilItMayBeTakenOver({ bench: { lab } }: WatchedLab): Promise<vo
   while (watchedHosts.some((host) => pendingTimers(lab.folder(host)).length > 0)) await lab.clock.sleep(5000)
 }
 
-/** The side's files, with another probe in the manifest. */
+/** The files of this lab version, with a different probe in the manifest. */
 function asking(side: WatchedLabVersion, asks: string): LabRendering {
   return renderSmallLab({ body: side, tells: 'restart', more: side === 'two', asks })
 }
@@ -172,7 +175,7 @@ async function leaveOpen(lab: WatchedLab, now: WatchedLabVersion): Promise<void>
   await untilItMayBeTakenOver(lab)
 }
 
-/** As after a power cut between the confirmation and what is written down of it. */
+/** Simulates a power cut after the confirmation but before its result is recorded. */
 function leaveUnsettled({ bench: { lab } }: WatchedLab): Promise<void> {
   const folder = join(lab.folder('n1'), 'var/lib/quorate/generations')
   const last = join(folder, readdirSync(folder).toSorted().at(-1) ?? '')

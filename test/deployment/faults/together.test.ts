@@ -1,4 +1,7 @@
-/** Deployers that are started at the same moment: one of them is at work soon, never two, and the others say who it is. */
+/**
+ * When several deployers start at the same moment, one soon gets the lease, never two, and the others report which one
+ * has it.
+ */
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as wall } from 'node:timers/promises'
@@ -15,7 +18,7 @@ import { isExhaustiveRun } from '../../tools/cases.ts'
 const rounds = isExhaustiveRun ? 16 : 8
 const sideBySide = 2
 const pace = 4
-/** Calls for the lease, of all deployers at all hosts, after which one of them is at work. */
+/** One deployer must have the lease after this many lease calls, counted over all deployers and hosts. */
 const soon = 12
 const writing = [
   'discard',
@@ -63,13 +66,16 @@ test('of two or three deployers that start together one is at work soon, never t
   assert.equal(violations, [])
 })
 
-/** The deployers' time passes faster than the hosts', and they look seldom, so that a round is short; no lease and no timer runs out. */
+/**
+ * The deployers' clock runs faster than the hosts' and they poll rarely, which keeps a round short. No lease or timer
+ * expires.
+ */
 const fast = createSimulatedClock(200)
 const hasty = { ...fast, sleep: (ms: number) => fast.sleep(ms + 10_000) }
 
 interface Deployer {
   readonly who: { readonly owner: string; readonly run: string }
-  /** When it sent its first writing message, and had the last one's answer: counted by messages. */
+  /** The message counter when the deployer sent its first write, and when it got the response to its last. */
   first: number
   last: number
 }
@@ -96,7 +102,7 @@ async function round(bench: TestBench, number: number, target: typeof one): Prom
       }
       isAtWork = true
       deployer.first = Math.min(deployer.first, (count += 1))
-      // Whoever gets the lease works on once all have asked for it.
+      // The deployer that gets the lease continues only after all deployers have requested it.
       await decided
       const answer = await send()
       deployer.last = count += 1
@@ -119,7 +125,7 @@ function nameOf(number: number, index: number): Deployer['who'] {
   return { owner: `person-${index}`, run: `https://forge.example/runs/${number}-${index}` }
 }
 
-/** The fencing numbers of all generations that are not over, on any host. */
+/** The fencing numbers of all unfinished generations on any host. */
 function openRuns({ lab }: TestBench): readonly string[] {
   const runs = ['n1', 'n2', 'n3'].flatMap((host) => {
     const folder = join(lab.folder(host), 'var/lib/quorate/generations')
@@ -139,7 +145,7 @@ function overlaps(ended: readonly Deployer[]): readonly string[] {
   )
 }
 
-/** Those that were not told who is at work; exactly one was. */
+/** Checks that exactly one deployer succeeded, and lists the others whose error does not name it. */
 function unnamed(ended: readonly (Deployer & { readonly outcome: DeployOutcome })[]): readonly string[] {
   const through = ended.filter(({ outcome }) => outcome.exit === 0)
   const [winner] = through

@@ -1,4 +1,4 @@
-/** A machine that is made to look like a host, where something is mounted in /etc: as in every container. */
+/** Makes a machine look like a host when something is mounted in /etc, as it is in every container. */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { userInfo } from 'node:os'

@@ -1,4 +1,6 @@
-/** The two units of the boot guard, run by the real sh on a folder. The twin and the VM test boot them with systemd. */
+/**
+ * Runs the two units of the boot guard with the real sh on a folder. The twin and the VM test boot them with systemd.
+ */
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** The host side with a file that others write too, at the moments in which they do. */
+/** How the host script handles a shared file while other programs write to it. */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'

@@ -1,4 +1,7 @@
-/** A host's own copy of a file that all share, when the change of that file is taken back: the real host side over a folder. */
+/**
+ * What happens to a host's local copy of a shared file when a change to that file is rolled back. Runs the real host
+ * script on a folder.
+ */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'

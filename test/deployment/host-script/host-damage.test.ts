@@ -1,4 +1,4 @@
-/** A disk that has lost what the host side keeps: the real host side over a folder. */
+/** The host script's state files are lost or damaged on disk. Runs the real host script on a folder. */
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -51,7 +51,7 @@ async function activated(host: LocalHost, version: number): Promise<void> {
   await callFencedVerb(host, 'activate', generation)
 }
 
-/** At version 1 of two files, confirmed; `versions`: at a later one. */
+/** Creates a host with two files deployed and confirmed at version 1, or at a later version if `versions` is given. */
 async function deployed(versions = 1): Promise<LocalHost> {
   const host = await createLocalHost()
   for (const name of names) host.write(pathOf(name), text(name, 0))
@@ -72,14 +72,14 @@ const damages: Readonly<Record<string, (file: string) => void>> = {
   gone: (file) => rmSync(file),
 }
 
-/** Files in a folder and below it, relative to it, that hold anything. */
+/** Lists the non-empty files below a folder, as relative paths. */
 function filesIn(folder: string): readonly string[] {
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((name) => statSync(join(folder, name)).isFile() && statSync(join(folder, name)).size > 0)
     .toSorted()
 }
 
-/** The host's own script is what its timer calls: systemd would find none. */
+/** The host's copy of the script is left out, because the timer calls it and systemd would have nothing to run. */
 const pendingFiles = [
   'plan',
   'plan.sum',
@@ -93,7 +93,7 @@ const pendingFiles = [
   'new/0',
 ]
 
-/** Returns what brings the host back to how it is now. */
+/** Saves the host's current state and returns a function that restores it. */
 function saved(host: LocalHost): () => void {
   const copy = `${host.root}-saved`
   const laid = (from: string, to: string) => execFileSync('cp', ['-a', from, to])
@@ -127,7 +127,7 @@ for (const [turn, [how, damage]] of Object.entries(damages).entries()) {
       assert.ok(known.includes('files') && known.includes('fence'), known.join())
       const before = await inspectHost('host', host.session)
       const restore = saved(host)
-      // What form the state has nobody may guess: that is said, with what to do.
+      // The state format must never be guessed. A damaged format file is reported, with instructions.
       const guessable = known.filter((each) => each !== 'format')
       for (const name of sampleCases(guessable, 2, turn)) {
         restore()
@@ -200,7 +200,7 @@ test('what an earlier version wrote after a later one counts, and not the copy',
     const copy = (name: string) => host.read(`${state}/copy/${name}`) ?? ''
     assert.is(copy('files'), host.read(`${state}/files`))
     const [row = ''] = copy('files').split('\n')
-    // As a step leaves it that took the last file away.
+    // The state that a step leaves after it has removed the last file.
     host.write(`${state}/files`, `${row}\n`)
     host.write(`${state}/deployed`, '{"commit":null,"rollout":"later"}\n')
     const { managed, deployed: last } = await inspectHost('host', host.session)

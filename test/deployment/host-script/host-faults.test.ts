@@ -1,4 +1,4 @@
-/** What the host side does where the host itself is in trouble. */
+/** How the host script behaves when the host itself has problems. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs'
@@ -72,7 +72,7 @@ async function armed(host: LocalHost, files: readonly StagedFile[], acts: readon
 
 const web = put('/etc/web/web.conf', 'old\n', 'new\n')
 
-/** Holds a lock of the host side's until it is ended. */
+/** Starts a process that holds one of the host script's locks until the process is ended. */
 async function holding(host: LocalHost, name: string): Promise<ChildProcess> {
   const path = join(host.root, 'var/lib/quorate', name)
   const child = spawn('flock', [path, '-c', 'echo held; read -r _'], { stdio: ['pipe', 'pipe', 'ignore'] })
@@ -113,7 +113,7 @@ test('a call that broke off on the way does nothing, wherever it broke off', asy
       ['keep', 'g1'],
     ],
   )
-  // Right behind a quotation mark what came is a whole command, and everywhere else it is none.
+  // A call that is cut off right after a quote is a complete shell command. Cut off anywhere else, it is not.
   const lengths = Array.from({ length: whole.length - "'\n".length }, (_, index) => index)
   for (const length of lengths.filter((at) => at % 3 === 0 || whole[at - 1] === "'")) {
     const script = `${fullHostShellScript}\n${whole.slice(0, length)}`
@@ -135,7 +135,7 @@ for (const [what, name] of [
     await callFencedVerb(host, 'open', 'g1')
     const folder = '/var/lib/quorate/generations/g1'
     host.write(`${folder}/new/0`, 'new\n')
-    // As a disk on which there is no room for one byte more.
+    // Simulates a full disk.
     symlinkSync('/dev/full', join(host.root, folder, name))
     const file = [
       'file',
@@ -162,7 +162,7 @@ for (const [what, name] of [
 
 test('a timer that finds the lock taken waits for it, however long', async ({ host }) => {
   await activated(host, [web])
-  // What would give up after 30 s gives up at once.
+  // Makes flock time out immediately instead of after 30 s.
   host.replace('flock', '[ "$1" != -w ] || exit 1\nexec /usr/bin/flock "$@"')
   const holder = await holding(host, 'lock')
   const timer = rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
@@ -177,7 +177,7 @@ function mounted(host: LocalHost): void {
   host.write('/etc/pve/shared.cfg', 'old\n')
 }
 
-/** As it looks where pve-cluster is stopped: an empty folder. Gives what mounts it again. */
+/** Leaves /etc/pve empty, as it is while pve-cluster is stopped. Returns a function that mounts it again. */
 function unmounted(host: LocalHost): () => void {
   const [tree, away] = [join(host.root, 'etc/pve'), join(host.root, 'pve.db')]
   renameSync(tree, away)
@@ -288,7 +288,7 @@ test('of commands that run side by side the slow ones are ended in time, also on
     [3, 124, 124, 7, 127, 0, 0, 0, 0, 0],
   )
   assert.is(answers.map(({ stdout }) => stdout).join(''), `said\n${'more\n'.repeat(5)}`)
-  // Of what is gone, but not yet reaped, the words are gone too.
+  // A process that has exited but is not yet reaped has an empty command line.
   const words = `/proc/${(host.read('/pid') ?? '').trim()}/cmdline`
   const goesOn = () => existsSync(words) && readFileSync(words, 'utf8') !== ''
   for (let looks = 0; goesOn() && looks < 200; looks += 1) await sleep(20)
@@ -378,7 +378,7 @@ test('an act that cannot be undone is not reverted: it is tried again, and those
   assert.is(count(host, 'restart web.service'), before + 1)
 })
 
-/** The host's own tries, one after the other; gives the seconds that it waits before each next one. */
+/** Runs the host's own retries in sequence, and returns the delay in seconds before each next one. */
 async function triesOf(host: LocalHost, times: number): Promise<readonly number[]> {
   for (let time = 0; time < times; time += 1) {
     await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
@@ -436,7 +436,7 @@ test('where systemd answers late, the next try does not take its own mark for th
   await activated(host, [web])
   host.replace('install', 'exit 1')
   host.replace('systemd-run', `echo "$*" >>"$QUORATE_ROOT/timers"`)
-  // By the time that it has answered, the timer has fired.
+  // The timer has already fired by the time systemctl returns.
   host.replace('systemctl', 'case $2 in *-again-*) echo "110.00 0.00" >"$QUORATE_ROOT/proc/uptime" ;; esac')
   const timers = () => (host.read('/timers') ?? '').split('\n').length - 1
   await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
@@ -531,7 +531,7 @@ test('a deployer that comes in while the timer takes the step back waits for it,
 
 test('a deployer that cannot wait for the timer’s work any longer looks again', async ({ host }) => {
   await activated(host, [web])
-  // What would give up after 60 s gives up at once.
+  // Makes flock time out immediately instead of after 60 s.
   host.replace('flock', '[ "$1 $3" != "-w 7" ] || set -- -w 0 7\nexec /usr/bin/flock "$@"')
   const holder = await holding(host, 'generations/g1/lock')
   const { clock, ...rest } = tools(host)

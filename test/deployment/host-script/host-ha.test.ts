@@ -1,4 +1,7 @@
-/** HA disarmed for a step, on one host: the real host side over a folder. Whatever ends it, HA is armed again. */
+/**
+ * HA is disarmed for a step on one host, and must be armed again however the step ends. Runs the real host script on a
+ * folder.
+ */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
@@ -23,7 +26,7 @@ const script = [['script', Buffer.from(fullHostShellScript).toString('base64')]]
 async function freshNode(): Promise<Node> {
   const host = await createLocalHost()
   const base = dirname(host.root)
-  // Nobody waits for what is tried again.
+  // Shortens the delay between retries.
   host.replace('sleep', 'exec /bin/sleep 0.05')
   return { host, ha: simulateHa(join(base, 'bin'), { host: host.root }, join(base, 'ha')) }
 }
@@ -45,14 +48,14 @@ const refusal = (does: Promise<unknown>): Promise<string> =>
     },
   )
 
-/** From now on what systemd-run is given is only written down: its words, one call a line. */
+/** Replaces systemd-run with a fake that only logs its arguments, one call per line. */
 function watchSystemdRun({ host }: Node): () => readonly string[] {
   const log = join(dirname(host.root), 'systemd-run')
   host.replace('systemd-run', `echo "$*" >>'${log}'`)
   return () => (existsSync(log) ? readFileSync(log, 'utf8').split('\n').slice(0, -1) : [])
 }
 
-/** What systemd does after a power cut: the guard at boot, then the timers that it started. */
+/** Simulates systemd after a power cut: runs the boot guard, then the timers that the guard started. */
 async function boot(node: Node): Promise<void> {
   const before = watchSystemdRun(node)().length
   await rawQuery(node.host.session, 'host', 'guard', [], [], 60_000)
@@ -198,7 +201,7 @@ test('a request to disarm that hangs is not overtaken by the one to arm', async 
   assert.is(node.ha.state, 'armed')
 })
 
-/** Kills the host side at every call of it that changes something, and says what stands after the next boot. */
+/** Kills the host script at each call that changes something, and checks that HA is armed after the next boot. */
 async function killedAnywhere(does: (node: Node) => Promise<unknown>, before: (node: Node) => Promise<unknown>) {
   let kills = 0
   for (let call = 1, killed = true; killed; call += 1) {

@@ -1,4 +1,4 @@
-/** The host side of a step whose hosts change in turn, on the one that is stopped while another changes. */
+/** The host script in a lockstep step, on the host whose service is stopped while another host changes. */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
@@ -37,7 +37,7 @@ const unfenced = (host: LocalHost, verb: string, ...args: string[]) =>
 const file = (host: LocalHost) => host.read('/etc/web/web.conf')?.trim()
 const state = async (host: LocalHost) => (await inspectHost('host', host.session)).generations[0]?.state
 
-/** What the unit was told since, with what its file held then. */
+/** Logs each action on the unit, together with the content of its configuration file at that moment. */
 const log = `case $1 in is-active | is-enabled) exit 0 ;; *web.service) ;; esac
 read -r held <"$QUORATE_ROOT/etc/web/web.conf"
 echo "$* $held" >>"$QUORATE_ROOT/said"`

@@ -1,4 +1,4 @@
-/** Key pairs that the host side makes, by the real sh and the real openssl. */
+/** Key pairs that the host script generates, using the real sh and openssl. */
 import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'

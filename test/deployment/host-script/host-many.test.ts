@@ -1,4 +1,6 @@
-/** What hundreds of files on one host cost it: programs that are started, for nothing else there takes as long. */
+/**
+ * The cost of hundreds of files on one host, measured in programs started, because nothing else there takes as long.
+ */
 import * as assert from 'uvu/assert'
 import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { suiteWithHost, callFencedVerb, contentSha256, minimalManifest, type LocalHost } from '../local-host.ts'
@@ -9,7 +11,7 @@ const test = suiteWithHost('many files on a host')
 const programs =
   'awk base64 cat chmod cmp cp df grep head install ln mv perl rm sed sha256sum stat sync tail tr wc'.split(' ')
 
-/** By name, how often each program was started meanwhile. */
+/** Counts how often each program is started during `work`. */
 async function started(host: LocalHost, work: () => Promise<unknown>): Promise<Readonly<Record<string, number>>> {
   for (const name of programs) host.replace(name, `echo ${name} >>"$QUORATE_ROOT/started"\nexec /usr/bin/${name} "$@"`)
   host.write('/started', '')
@@ -18,7 +20,7 @@ async function started(host: LocalHost, work: () => Promise<unknown>): Promise<R
   return Object.fromEntries(programs.map((name) => [name, names.filter((each) => each === name).length]))
 }
 
-/** A third each is changed, added and removed. */
+/** One third of the files is changed, one third added and one third removed. */
 function filesOf(host: LocalHost, generation: string, count: number): readonly StagedFile[] {
   return Array.from({ length: count }, (_, index) => {
     const path = `/etc/web/${generation}/${index}.conf`

@@ -1,4 +1,4 @@
-/** What a person saves in the very moment of a step: the real host side over a folder. */
+/** A user saves a file at the very moment that a step changes it. Runs the real host script on a folder. */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -48,14 +48,17 @@ async function activated(host: LocalHost): Promise<void> {
   await callFencedVerb(host, 'activate', 'g1')
 }
 
-/** Right before a program moves what matches, somebody saves: `does`, in the folder of the files. */
+/**
+ * Simulates a manual edit by running `does` in the files' folder, right before a program moves a file that matches
+ * `moved`.
+ */
 function saving(host: LocalHost, moved: string, does: string): void {
   const saves = `case "$*" in ${moved}) (cd '${host.root}/etc/web' && ${does}) ;; esac`
   for (const name of ['mv', 'perl']) host.replace(name, `${saves}\nexec /usr/bin/${name} "$@"`)
 }
 
 const inPlace = (host: LocalHost) => names.map((name) => host.read(pathOf(name)))
-/** By name: everything that is kept for good. */
+/** The contents of all permanently kept files, in order of file name. */
 const kept = (host: LocalHost) =>
   readdirSync(join(host.root, 'var/lib/quorate/adopted'))
     .filter((name) => name !== 'list')

@@ -1,4 +1,7 @@
-/** A host that is let go, by the real host side: what goes, what stays, and what a kill in the middle leaves. */
+/**
+ * Releases a host with the real host script. Checks what is removed, what remains, and what an interrupted release
+ * leaves behind.
+ */
 import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -13,7 +16,7 @@ const test = suite<{ host: LocalHost }>('host side that is let go')
 const guard = '/etc/systemd/system/quorate-guard.service'
 const key = '-----BEGIN RSA PRIVATE KEY-----\n'
 
-/** A host with one file deployed over another one, and with a key that was made there. */
+/** Creates a host with one file deployed over an existing file, and a key that was generated on the host. */
 async function deployed(upTo: 'armed' | 'confirmed' = 'confirmed'): Promise<LocalHost> {
   const host = await createLocalHost()
   host.write('/etc/web/web.conf', 'somebody\n')
@@ -42,7 +45,7 @@ async function deployed(upTo: 'armed' | 'confirmed' = 'confirmed'): Promise<Loca
   return host
 }
 
-/** The same state, written by hand: sooner there where it is needed many times. */
+/** Writes the same state directly, which is faster for tests that need it many times. */
 async function written(): Promise<LocalHost> {
   const host = await createLocalHost()
   const state = {
@@ -61,7 +64,7 @@ async function written(): Promise<LocalHost> {
   return host
 }
 
-/** Why it does not let itself go. */
+/** Returns the reason why the host refuses to be released. */
 async function refusal(host: LocalHost): Promise<string> {
   const error = await callFencedVerb(host, 'release', 'apply').catch((thrown: unknown) => thrown)
   return error instanceof Error ? error.message : 'it did'

@@ -73,7 +73,7 @@ function look(host: LocalHost): 'old' | 'new' | 'mixed' {
   return 'mixed'
 }
 
-/** What the next run does with what a killed one left. */
+/** Recovers from a killed run, as the next run would. */
 async function recover(host: LocalHost): Promise<void> {
   const verb = { open: 'discard', staged: 'discard', armed: 'revert', reverting: 'revert', confirmed: 'settle' }[
     (await state(host)) as 'open'
@@ -91,7 +91,9 @@ async function activated(host: LocalHost): Promise<void> {
   await callFencedVerb(host, 'activate', 'g1')
 }
 
-/** Hosts that are alike, as many as are asked for: `prepare` is done once. Each is gone when the next one comes. */
+/**
+ * Yields any number of identical hosts, running `prepare` only once. Each host is removed before the next is yielded.
+ */
 async function* alike(prepare: (host: LocalHost) => Promise<unknown>): AsyncGenerator<LocalHost> {
   const first = await createLocalHost()
   try {
@@ -111,9 +113,9 @@ async function* alike(prepare: (host: LocalHost) => Promise<unknown>): AsyncGene
   }
 }
 
-/** What a host has been through before a verb. */
+/** The setup that a host needs before each verb. */
 const beforehand = {
-  // It opens the generation, too.
+  // stage also opens the generation.
   stage: () => Promise.resolve(),
   arm: (host: LocalHost) => uploadAndStageHostFiles(host.session, wanted),
   activate: armed,
@@ -359,7 +361,7 @@ test('where there is no room to note what has to be looked at, nothing passes un
     ...wanted,
     files: [{ ...(wanted.files[0] as StagedFile & { op: 'put' }), hash: contentSha256('something else') }],
   }
-  // A folder in the place of the note: writing it fails, as on a full disk.
+  // A folder at the path of the list makes the write fail, as on a full disk.
   host.replace(
     'stat',
     `for each in ${host.root}/run/quorate.*; do mkdir -p "$each/expected"; done; exec /usr/bin/stat "$@"`,

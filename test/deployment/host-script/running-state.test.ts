@@ -76,7 +76,7 @@ const table = (name: string, rule: string) =>
   `nft -f - <<END\ntable inet ${name}\ndelete table inet ${name}\ntable inet ${name} { chain input { type filter hook input priority 0; ${rule}; }; }\nEND`
 const docker = 'iptables-nft -t nat -N DOCKER; iptables-nft -t nat -A PREROUTING -m addrtype --dst-type LOCAL -j DOCKER'
 
-/** `host`: what the host has before the step. */
+/** `host` sets up the host's state before the step. */
 const changes: Record<string, { readonly host?: string; readonly step: string }> = {
   'a variable that the step is the first to set': { step: 'sysctl -w net.ipv4.conf.all.arp_ignore=8' },
   'variables with several words, and with none': {

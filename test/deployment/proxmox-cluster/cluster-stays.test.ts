@@ -1,4 +1,4 @@
-/** What a cluster of Proxmox VE needs at every start of its nodes, where its services leave the lab. */
+/** The files that a Proxmox VE cluster needs at every boot remain when their services are removed from the lab. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'

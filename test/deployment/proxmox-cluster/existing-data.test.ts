@@ -1,4 +1,7 @@
-/** What a cluster has and the lab does not know: backups, disks, rules and edits in the web interface. On simulated hosts. */
+/**
+ * Data that a cluster has but the lab does not describe: backups, disks, rules and edits in the web interface. Runs on
+ * simulated hosts.
+ */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
@@ -46,7 +49,7 @@ function write(path: string, text: string) {
 }
 const put = (bench: TestBench, name: string, text: string) => write(pathOf(bench, `etc/pve/${name}`), text)
 
-/** By age in days; a negative one is protected. */
+/** Creates backups with these ages in days. A negative age marks a protected backup. */
 function haveBackups(bench: TestBench, ages: readonly number[], id = 'safe') {
   const now = Math.floor(bench.lab.clock.now() / 1000)
   const rows = ages.map((age) => ({

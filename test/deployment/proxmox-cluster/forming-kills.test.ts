@@ -1,8 +1,8 @@
 /**
- * The deployer is killed while nodes become a cluster: at the first message of each kind to each node, before it is carried out and after it was. At
- * every message, which takes several times as long:
+ * Kills the deployer while the nodes form a cluster, before and after the first message of each kind to each node. To
+ * kill it at every message, which takes several times as long:
  *
- *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- forming-kills
+ * QUORATE_EVERY_CASE=1 npm run -s test:unit -- forming-kills
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -14,13 +14,13 @@ import { isExhaustiveRun } from '../../tools/cases.ts'
 const pace = 20
 const leaseSeconds = 45
 
-/** All that is said to the nodes to make a cluster of them, and the questions in between that change nothing left out. */
+/** Lists the messages that turn the nodes into a cluster, without the read-only queries in between. */
 async function messages(): Promise<readonly MessageSelector[]> {
   const { bench, whole } = await startFreshCluster(pace)
   const all: MessageSelector[] = []
   try {
     const connect = interceptMessages(bench.connect, ({ host, verb, nth }, send) => {
-      // How often it has to ask whether a move is over differs from run to run, and asking changes nothing.
+      // The number of cluster-moved polls varies between runs, and polling changes nothing.
       if (verb.startsWith('cluster-') && (verb !== 'cluster-moved' || nth === 1)) all.push({ host, verb, nth })
       return send()
     })
@@ -37,10 +37,10 @@ test('whenever the deployer is killed while nodes become a cluster, one more run
   const verbs = new Set(all.map(({ verb }) => verb))
   assert.ok(['cluster-enter', 'cluster-move', 'cluster-let', 'cluster-known'].every((verb) => verbs.has(verb)))
   const cases = all
-    // The third node joins as the second did.
+    // The third node joins in the same way as the second.
     .filter(({ host, verb, nth }) => isExhaustiveRun || (nth === 1 && verb !== 'cluster-moved' && host !== 'pve3'))
     .flatMap((at) => (['before', 'after'] as const).map((when) => ({ at, when })))
-    // Before one message is after the one before it, but for the first.
+    // A kill before a message is the same as a kill after the previous one, except for the first message.
     .filter(({ when }, index) => when === 'after' || index === 0)
   const faults: string[] = []
   for (const { at, when } of cases) {

@@ -1,4 +1,7 @@
-/** Servers as Proxmox VE's installer leaves them become a cluster by one deployment of the lab that `quorate init` writes for them. */
+/**
+ * Freshly installed Proxmox VE servers become a cluster in one deployment of the lab that `quorate init` writes for
+ * them.
+ */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -18,7 +21,7 @@ test('one deployment brings three fresh servers into a cluster, and all restarte
     const again = await bench.deploy(rendering)
     assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure, null, 2))
     for (const node of freshClusterNodes) await bench.lab.node(node).kill()
-    // /etc/pve, where root's authorized_keys are, is not there until pmxcfs runs.
+    // root's authorized_keys file is in /etc/pve, which is unavailable until pmxcfs runs.
     const keys = readFileSync(join(bench.lab.folder('pve2'), 'root/.ssh/authorized_keys2'), 'utf8')
     assert.match(keys, /^ssh-ed25519 \S+/)
     for (const node of freshClusterNodes) await bench.lab.node(node).boot()

@@ -1,4 +1,4 @@
-/** Members that come and go: nobody asks for one before its peers know it, nor once it has left. */
+/** Group members that join and leave. A member is not probed before its peers know it, or after it has left. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -85,7 +85,7 @@ test('a host whose address changes is asked for at the one that it has', () => {
     at({ a: 'a2', b: 'b1', c: 'c1' }),
     at({ a: 'a2', b: 'b2', c: 'c2' }),
   ]
-  // b and c have nothing to change, and are as the commit says from the start.
+  // b and c have no changes, so they are up to date from the start.
   const alone = { ...world([], [], ['b', 'c']), before: old, after: one, isTouched: () => false }
   assert.equal(asked(alone), ['a: b1 c1', 'b: c1 a1', 'c: b1 a1'])
   assert.equal(asked({ ...alone, isUpdated: () => true }), ['a: b1 c1', 'b: c1 a2', 'c: b1 a2'])
@@ -110,7 +110,7 @@ test('on bare hosts nobody is asked before the group is complete', () => {
 })
 
 test('a fourth node joins two VPNs step by step, leaves them again, one of them leaves the lab with all its members, and all of it is confirmed', async () => {
-  // corosync takes no new node without its own commands.
+  // corosync is left out, because it only accepts a new node through its own commands.
   const { edit, addFourthNode, rendered } = copyDemoLab('services/corosync.yaml', ...unneededForNodeTests)
   const three = await rendered()
   addFourthNode()
@@ -132,7 +132,7 @@ test('a fourth node joins two VPNs step by step, leaves them again, one of them 
     for (const node of [1, 2, 3, 4]) edit(`nodes/pve${node}.yaml`, / {2}services: .*\n/, '')
     edit('services/tinc.yaml', / {2}services:\n {4}port: 656\n/, '')
     edit('networks.yaml', /services:\n(?: {2}.*\n)+/, '')
-    // Every host has another step besides, before which it does not count as updated.
+    // Gives every host an additional step, so that no host counts as updated before that step.
     edit('networks.yaml', 'mtu: 1400', 'mtu: 1380')
     const gone = await expectSuccess(bench.deploy(await rendered()))
     assert.ok(gone.steps.length >= 4)

@@ -1,4 +1,4 @@
-/** A node leaves its cluster, or stays in it whole. */
+/** A node either leaves its cluster or remains a full member. */
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -15,7 +15,7 @@ const files = {
   '/var/lib/pve-cluster/config.db-wal': 'its last entries\n',
 }
 
-/** A node whose two daemons run, and a systemd that knows which do. */
+/** Creates a node whose two daemons are running, with a fake systemd that tracks their state. */
 async function member(): Promise<LocalHost> {
   const host = await createLocalHost()
   for (const [path, content] of Object.entries(files)) host.write(path, content)
@@ -50,7 +50,7 @@ test('what it had of the cluster is kept, and only /etc/pve runs again', () =>
 for (const path of Object.keys(files)) {
   test(`where ${path} cannot be moved away, the node stays in its cluster as before`, () =>
     useAndClose(member(), async (host) => {
-      // What mv cannot write over, as on a disk that is full.
+      // mv cannot overwrite a non-empty folder, so it fails as on a full disk.
       mkdirSync(join(kept(host), path.replace(/.*\//, ''), 'something'), { recursive: true })
       let said = ''
       await leave(host).catch((error: unknown) => (said = String(error)))
@@ -73,7 +73,7 @@ test('the key on a dead server’s disks opens no other one any more, and the de
     ]
     host.write(keys, `${dead}\n${own}\n${other}\n`)
     host.write('/etc/pve/nodes/gone/lxc/110.conf', 'hostname: wiki\n')
-    // Again, as after a run that was killed.
+    // Runs twice, as it would after a killed run.
     for (const _ of ['first', 'again']) await rawWrite(host.session, 'host', 'cluster-rescue', [], input, 60_000)
     assert.is(host.read(keys), `${own}\n${other}\n`)
     assert.is(host.read('/etc/pve/replaced/gone/authorized_keys'), `${dead}\n`)

@@ -1,4 +1,7 @@
-/** corosync's only link gets other addresses, all the way that the refusals name, on simulated Proxmox VE hosts. */
+/**
+ * Moves corosync's only link to new addresses by following the steps in the error messages. Runs on simulated Proxmox
+ * VE hosts.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startEditedLab } from '../labs/edited-lab.ts'

@@ -1,4 +1,4 @@
-/** Nodes of Proxmox VE that come to a running cluster and leave it, by one deployment each. */
+/** Proxmox VE nodes join and leave a running cluster, in one deployment each. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -58,7 +58,7 @@ test('a dead node is taken out of the cluster by a person, as printed, and then 
     assert.match(early.failure?.next ?? '', /on pve1: pvecm delnode pve4;.* quorate deploy --without pve4/)
     assert.equal(membersIn(bench, 'pve1').length, 4, 'nothing goes before')
     await typed(bench, 'pve1', 'pvecm delnode pve4')
-    // The VPN promises all but one, and one is gone for good.
+    // The VPN group requires all members but one, and one member is permanently gone.
     await expectSuccess(bench.deploy(leaving, { ...without, acceptOutage: ['tinc.cluster'] }))
     assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
     assert.not.ok(existsSync(join(bench.lab.folder('pve1'), 'etc/tinc/cluster/hosts/pve4')))

@@ -1,4 +1,4 @@
-/** Which nodes can come into one cluster, by what they say of themselves: every refusal comes before anything is touched. */
+/** Which nodes can form one cluster, judged from the facts that they report. Every refusal comes before any change. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
@@ -23,7 +23,7 @@ const inside = (...members: readonly string[]): PveNodeClusterFacts => ({ ...alo
 
 type Said = Readonly<Record<string, PveNodeClusterFacts | null>>
 
-/** What hosts say: of themselves, and of HA. */
+/** Builds the facts that the hosts report about themselves and about HA. */
 function facts(said: Said, ha: HostFacts['ha'] = 'none'): ReadonlyMap<string, HostFacts> {
   return new Map(Object.entries(said).map(([host, pve]) => [host, { host, pve, ha } as HostFacts]))
 }
@@ -69,7 +69,7 @@ test('what would cost a server is refused', () => {
   )
   assert.match(refused({ pve1: alone, pve2: alone }), /^node-excluded: pve3 /)
   assert.match(refused({ pve1: alone, pve2: alone, pve3: alone }, three, nothing, 'armed'), 'HA is armed on pve1')
-  // Of three one is away: with a fourth on the list two votes are no quorum.
+  // One of three nodes is down. Once a fourth is listed, two votes are not a quorum.
   const two = inside('pve1', 'pve2', 'pve3')
   assert.match(refused({ pve1: two, pve2: two, pve4: alone }, four), /^quorum-at-risk: .*needs 3 .*pve4/)
 })

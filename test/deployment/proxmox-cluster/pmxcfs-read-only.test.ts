@@ -1,4 +1,7 @@
-/** Nodes that answer by SSH, and have no quorum: nothing is written for all by them, or without them. */
+/**
+ * Nodes that are reachable by SSH but have no quorum. Shared files are written neither through these nodes nor without
+ * them.
+ */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -19,7 +22,7 @@ test('a node without quorum is seen before the step begins, and another one writ
     const at = (node: string, path: string) => join(bench.lab.folder(node), path)
     const quorate = () => readFileSync(at('n1', 'etc/pve/.members'), 'utf8').includes('"quorate": 1')
     await expectSuccess(bench.deploy(wanted('/one')))
-    // Its cluster network does not answer in time; SSH does.
+    // n1's cluster network times out, while SSH still works.
     writeFileSync(at('n1', 'run/sim/latency'), '9000\n')
     while (quorate()) await bench.lab.clock.sleep(500)
     const refused = await bench.deploy(wanted('/two'))

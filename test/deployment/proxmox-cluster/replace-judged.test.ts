@@ -1,4 +1,7 @@
-/** Who may take the place of a dead node, and what becomes of its guests: told by what the living ones say, before anything is touched. */
+/**
+ * Which server may replace a failed node, and what happens to its guests. Both are decided from the facts that the
+ * remaining nodes report, before any change.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { PveNodeClusterFacts } from '../../../scripts/lib/deployment/state/pve-facts.ts'
@@ -26,7 +29,7 @@ interface Said {
   readonly isMarked?: boolean
 }
 
-/** A server stands in the place of pve2, which died. */
+/** Evaluates a server as the replacement for the failed node pve2. */
 function judged({
   pve = {},
   name = 'pve2',

@@ -1,8 +1,9 @@
 /**
- * The deployer is killed while a new server takes the place of a dead one: when guests' definitions are moved, the old one is taken out and the new one begins to
- * join, before that is carried out and after it was. At every message that changes something for the cluster, which takes many times as long:
+ * Kills the deployer while a new server replaces a failed node: before and after the guest configurations are moved,
+ * the old node is removed, and the new node starts to join. To kill it at every message that changes the cluster, which
+ * takes many times as long:
  *
- *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- replace-kills
+ * QUORATE_EVERY_CASE=1 npm run -s test:unit -- replace-kills
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -27,7 +28,7 @@ async function messages(): Promise<readonly At[]> {
   const all: At[] = []
   try {
     const connect = interceptMessages(lab.bench.connect, ({ host, verb, nth }, send) => {
-      // How often it has to ask whether a move is over differs from run to run, and asking changes nothing.
+      // The number of cluster-moved polls varies between runs, and polling changes nothing.
       if (verb.startsWith('cluster-') && (verb !== 'cluster-moved' || nth === 1)) all.push({ host, verb, nth })
       return send()
     })
@@ -38,7 +39,7 @@ async function messages(): Promise<readonly At[]> {
   }
 }
 
-/** A deployer that is heard of no more from this message on. */
+/** Runs a deployer that is killed at this message. */
 async function killedAt(lab: NodeReplacementLab, at: At, when: 'before' | 'after'): Promise<void> {
   let isDead = false
   await new Promise<void>((resolve, reject) => {

@@ -1,4 +1,4 @@
-/** A server that is gone for good: a new one takes its place, and nothing that the old one left is lost. */
+/** A new server replaces one that has failed permanently, and nothing that the old one left behind is lost. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'

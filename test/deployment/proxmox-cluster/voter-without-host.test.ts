@@ -1,4 +1,4 @@
-/** A voter that stands on no host of ours: counted where the others are well, and never asked itself. */
+/** A voter that runs on no host of the lab is never probed itself. It is counted if the other voters are healthy. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group, GroupMember } from '../../../renderers/renderer.ts'

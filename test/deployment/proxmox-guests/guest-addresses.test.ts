@@ -1,4 +1,4 @@
-/** Guests that get another address, on simulated hosts, which answer only at the address that they run with. */
+/** Changes the address of guests on simulated hosts, which respond only at the address that they are running with. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -40,7 +40,7 @@ test('if its service fails at the new address, a container gets the old one back
       'guests/wiki.yaml': `type: lxc\nvmid: 110\nnode: pve1\naddresses: { public: 192.0.2.${end} }\ncreate: {}\n`,
       'services/hosts.yaml': null,
       'files/wiki/etc/web.conf': `listen 192.0.2.${listens}\n`,
-      // As a real one, this probe passes only if both the NIC and the service have the address.
+      // Like a real probe, this one passes only if both the NIC and the service have the address.
       'services/custom.yaml': `web:
   title: Web
   hosts: [wiki]
@@ -88,7 +88,7 @@ test('a VM keeps its host keys, and gets its address by a restart that can be ro
     const first = boot()
     const keys = 'etc/pve/quorate/guests/110.keys'
     rmSync(fileOn(bench, 'pve1', keys))
-    // It takes a while to boot.
+    // The guest takes a while to boot.
     const report = (event: DeployEvent) => {
       if (event.kind !== 'phase' || event.phase !== 'armed' || event.step !== 1) return
       bench.lab.node('wiki').refuse()

@@ -1,6 +1,7 @@
 /**
- * Changes to a guest that a deployment made, one after the other on simulated hosts: what is done at once, what waits for the guest's next start, and what is
- * refused. No change ever makes, replaces or removes the guest or a disk of it.
+ * Applies a series of changes to a guest that a deployment created, on simulated hosts. Each change is applied
+ * immediately, deferred to the guest's next start, or refused. No change ever creates, replaces or removes the guest or
+ * one of its disks.
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -21,16 +22,16 @@ const test = suite<{ bench: TestBench; held: LabRendering }>('changes to a guest
 
 interface Change {
   readonly what: string
-  /** What guests/wiki.yaml says besides; everything that it said before is kept. */
+  /** Settings to add to guests/wiki.yaml. Earlier settings are kept. */
   readonly says?: Readonly<Record<string, string | null>>
   readonly create?: Readonly<Record<string, string | null>>
   readonly files?: Readonly<Record<string, string | null>>
-  /** Somebody does this on the node before. */
+  /** A manual action on the node before the deployment. */
   readonly first?: (bench: TestBench) => void
-  /** next start: it is said, and nothing else. */
+  /** "next start" means that the change is only reported. */
   readonly kind: 'live' | 'restart' | 'next start' | 'refused' | 'nothing'
   readonly more?: Partial<DeployRequest>
-  /** In the definition afterwards; or, where it is refused, in the message. */
+  /** Must match the guest's configuration afterwards, or the error message if the change is refused. */
   readonly shows?: RegExp
   readonly lacks?: RegExp
 }
@@ -236,7 +237,7 @@ const changes: readonly Change[] = [
   },
 ]
 
-/** Its disks stay: they are not on one node only. */
+/** Moves the guest to another node. Its disks stay in place, because they are not local to one node. */
 function move(bench: TestBench, from: string, to: string): void {
   mkdirSync(join(confOn(bench, to), '..'), { recursive: true })
   renameSync(confOn(bench, from), confOn(bench, to))
@@ -245,7 +246,7 @@ function move(bench: TestBench, from: string, to: string): void {
   renameSync(join(old, '110'), join(young, '110'))
 }
 
-/** Somebody types it on the node. */
+/** Runs a command on the node, as an administrator would. */
 function tell({ lab }: TestBench, words: string, node = 'pve1'): void {
   const [program = '', ...more] = words.split(' ')
   const env = { ...process.env, QUORATE_ROOT: lab.folder(node) }
@@ -256,7 +257,7 @@ function tell({ lab }: TestBench, words: string, node = 'pve1'): void {
   assert.is(status, 0, stderr)
 }
 
-/** What the node says that the container uses. */
+/** Sets the memory usage that the node reports for the container. */
 function use(folder: string, mebibytes: number): void {
   const file = join(folder, 'run/sim/api/nodes/pve1/lxc/110/status/current.json')
   mkdirSync(join(file, '..'), { recursive: true })
@@ -282,7 +283,7 @@ const first = { type: 'lxc', vmid: '110', node: 'pve1', work: 'wiki', addresses:
 let said: Readonly<Record<string, string>> = first
 let created: Readonly<Record<string, string>> = {}
 let files: Readonly<Record<string, string | null>> = {}
-/** Keys that wait for the guest's next start already. */
+/** Keys that are already pending until the guest's next start. */
 const waiting = new Set<string>()
 
 const merged = (old: Readonly<Record<string, string>>, more: Readonly<Record<string, string | null>> = {}) =>
@@ -315,7 +316,7 @@ for (const change of changes) {
     const nowFiles = { ...files, ...change.files }
     const target = renderGuestLab({ ...nowFiles, 'guests/wiki.yaml': `${lines.join('\n')}\n` })
     change.first?.(bench)
-    // What somebody has started anew is up again.
+    // Waits until a manually restarted guest is up again.
     if (change.first !== undefined) await bench.lab.clock.sleep(10_000)
     bench.events.length = 0
     const formerWays = Object.fromEntries(Object.values(held.hosts).map(({ host, way }) => [host, way]))

@@ -1,4 +1,7 @@
-/** A guest that is to live on when its node dies: its disks are copied to whoever may start it, wherever it is, and HA starts it nowhere else. */
+/**
+ * A guest that must survive the failure of its node. Wherever it runs, its disks are replicated to every node that may
+ * start it, and HA starts it on no other node.
+ */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -32,7 +35,7 @@ test.after(({ bench }) => bench.close())
 const shared = ({ lab }: TestBench, path: string) => join(lab.folder('pve1'), 'etc/pve', path)
 const text = (bench: TestBench, path: string) =>
   existsSync(shared(bench, path)) ? readFileSync(shared(bench, path), 'utf8') : ''
-/** "110-0 pve2 each 6 min" for each job that does not leave. */
+/** Formats each replication job that is not marked for removal as "ID target schedule". */
 const jobs = (bench: TestBench) =>
   text(bench, 'replication.cfg')
     .split(/\n\n+/)
@@ -45,7 +48,10 @@ async function reaches(bench: TestBench, target: LabRendering, override: readonl
   assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure))
 }
 
-/** What Proxmox VE does when a guest goes to a node that has a copy: the job there is turned round (ReplicationConfig.pm, switch_replication_job_target_nolock). */
+/**
+ * Simulates a migration to a node that has a replica. Proxmox VE then reverses the direction of that job
+ * (ReplicationConfig.pm, switch_replication_job_target_nolock).
+ */
 function move(bench: TestBench, from: string, to: string): void {
   const at = (node: string) => shared(bench, `nodes/${node}/lxc`)
   mkdirSync(at(to), { recursive: true })
@@ -113,7 +119,7 @@ test('one that is switched off stays so: it may keep what a node has that came b
 test('without "survives" its jobs leave in their own way, and HA lets go of it', async ({ bench }) => {
   await reaches(bench, plain)
   assert.equal(jobs(bench), [])
-  // The copy on pve1 is of the job that somebody has switched off.
+  // The replica on pve1 belongs to the job that was disabled by hand.
   assert.match(text(bench, 'replication.cfg'), /target pve2\n[^]*?\tremove_job full\n/)
   assert.match(text(bench, 'replication.cfg'), /target pve1\n\tdisable 1\n[^]*?\tremove_job local\n/)
   assert.not.match(text(bench, 'ha/resources.cfg'), /ct: 110/)

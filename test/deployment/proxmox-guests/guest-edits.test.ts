@@ -1,8 +1,8 @@
 /**
- * Sequences of edits to guests/, each deployed to simulated hosts where Proxmox VE's tools can remove a guest and its disks: nothing that quorate does makes them
- * do so. On every disk stands a random word, which has to survive all of it.
+ * Deploys sequences of edits to guests/ to simulated hosts. The Proxmox VE tools there can remove a guest and its
+ * disks, but quorate must never make them do so. Every disk contains a random word that must survive all edits.
  *
- *   QUORATE_SEED=7 npm run -s test:unit -- guest-edits
+ * QUORATE_SEED=7 npm run -s test:unit -- guest-edits
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
@@ -20,7 +20,7 @@ const seed = Number(process.env['QUORATE_SEED'] ?? 1)
 const edits = isExhaustiveRun ? 25 : 12
 const nodes = ['pve1', 'pve2']
 
-/** By node and volume, the word on it. */
+/** The word on each disk, keyed by node and volume. */
 function disksOn({ lab }: TestBench): ReadonlyMap<string, string> {
   const all = nodes.flatMap((node) => {
     const folder = join(lab.folder(node), 'run/volumes')
@@ -67,7 +67,7 @@ test('no sequence of edits to guests makes, replaces or removes a disk that was 
       let former = renderGuestLab()
       let disks = disksOn(bench)
       for (let count = 0; count < edits; count += 1) {
-        // What has left comes back, for otherwise nothing more would happen.
+        // A guest that was removed from the lab is added again, because otherwise later edits would have no effect.
         if (isThere) dice.pick(kinds)()
         else isThere = true
         const written = (words: Says) => Object.entries(words).map(([key, value]) => `${key}: ${value}`)

@@ -1,4 +1,4 @@
-/** What is set of guests on nodes of Proxmox VE: by their own tools, where each guest is now. */
+/** Guest options are set with Proxmox VE's own tools, on the node where each guest currently is. */
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
@@ -12,7 +12,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 
 const test = suite<{ bench: TestBench }>('options of guests')
 
-/** As the lab has it: on n1. */
+/** Defaults to n1, where the lab places the guests. */
 const fileOf = (vmid: number, node = 'n1') => `nodes/${node}/qemu-server/${vmid}.conf`
 const options = (vmid: number, text: string, more: Partial<SharedFileSettings> = {}): SharedFileSettings => ({
   name: fileOf(vmid),
@@ -52,7 +52,7 @@ test('one that was moved gets its options where it is now, and keeps all else', 
   assert.is(read(bench, fileOf(201, 'n2')), conf)
   const again = await bench.deploy(renderSharedFileLab(options(201, 'usb0: spice\n')))
   assert.equal([again.exit, again.steps], [0, []])
-  // It comes home, and the lab knows it on another node: nothing is to be done for either.
+  // The guest migrates back, and the lab places it on another node. Neither requires a change.
   renameSync(placeOf(bench, `etc/pve/${fileOf(201, 'n2')}`), placeOf(bench, `etc/pve/${fileOf(201)}`))
   const moved = await bench.deploy(renderSharedFileLab({ ...options(201, 'usb0: spice\n'), name: fileOf(201, 'n2') }))
   assert.equal([moved.exit, moved.steps], [0, []])

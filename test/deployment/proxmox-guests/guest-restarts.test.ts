@@ -1,8 +1,9 @@
 /**
- * Guests that a deployment restarts because a change holds only from their next start on: in the planner's order, with what they run, and taken back where they do
- * not come up. The deployer is killed at some of the messages; at each:
+ * A deployment restarts guests if a change only takes effect at their next start. They restart in the planner's order,
+ * together with their services, and are rolled back if they do not come up. The deployer is killed at some of the
+ * messages. To kill it at every message:
  *
- *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- guest-restarts
+ * QUORATE_EVERY_CASE=1 npm run -s test:unit -- guest-restarts
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -57,7 +58,7 @@ test('killed at any message, the guest runs with what it had or with all that is
         const at: MessageSelector = { host: 'pve1', verb, nth: 1 }
         const held = { bench, clock: bench.lab.clock, note: () => {} }
         const { isMet } = await deployWithDisturbance(held, { kind: 'fault', fault: 'killed', when, at }, young)
-        // Nobody watches: the node's own timer takes back what was not confirmed.
+        // With the deployer gone, the node's own timer rolls back any unconfirmed change.
         await bench.lab.clock.sleep(300_000)
         const words = `killed ${when} ${verb}`
         const isNew = verb === 'confirm' && when === 'after'

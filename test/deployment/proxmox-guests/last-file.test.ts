@@ -1,4 +1,4 @@
-/** A guest whose last file leaves the lab while it stays in it. */
+/** A guest remains in the lab while its last managed file is removed. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { buildGitLabFiles, startGitLab } from '../labs/git-lab.ts'

@@ -1,7 +1,8 @@
 /**
- * Guests that a deployment makes, on simulated hosts. The deployer is killed at some of the messages; at the first of each kind:
+ * Guests that a deployment creates, on simulated hosts. The deployer is killed at some of the messages. To kill it at
+ * the first message of each kind:
  *
- *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- new-guest
+ * QUORATE_EVERY_CASE=1 npm run -s test:unit -- new-guest
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -20,14 +21,14 @@ import { useAndClose } from '../../tools/closing.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 const pace = 20
-/** Only the guest gets a file: steps on nodes would be half of each test. */
+/** Only the guest gets a file, because steps on the nodes would take half of each test's time. */
 const guestLab: typeof withNodeFiles = (changed) =>
   withNodeFiles({ 'services/hosts.yaml': 'network: public\nhosts: [guests]\n', ...changed })
 const lab = guestLab()
 const definition = 'etc/pve/nodes/pve1/lxc/110.conf'
 const note = 'etc/pve/quorate/guests/110'
 
-/** `unmade`: guests that do not exist yet. */
+/** `unmade` lists the guests that do not exist yet. */
 async function onHosts(
   does: (
     bench: TestBench,
@@ -255,7 +256,7 @@ test('a guest that existed and is gone is never made anew and empty', () =>
     assert.match(next, `pct restore 110 ${onServer} --storage`)
     assert.match(next, 'newer backup: pve1, nas')
     rmSync(join(bench.lab.folder('pve1'), 'run/sim/api/nodes/pve1/storage.json'))
-    // As the message says, where an empty one is wanted.
+    // Follows the message's instructions for getting a new, empty guest.
     const way = /rm -f \/(\S+)$/.exec(outcome.failure?.next ?? '')?.[1] ?? ''
     assert.is(read(way), 'made wiki\n')
     rmSync(join(bench.lab.folder('pve1'), way))
@@ -392,7 +393,7 @@ test('a guest that was being made when its node went down is named, with the way
 
 test('a guest of which everything was taken back is stopped and stays; the next run starts it', () =>
   onHosts(async (bench, { read }) => {
-    // Its sshd answers, and then nothing can be put in place there.
+    // The guest's sshd responds, but the file cannot be installed there.
     const full = join(bench.lab.folder('wiki'), 'etc/hosts')
     mkdirSync(full, { recursive: true })
     const outcome = await bench.deploy(lab)

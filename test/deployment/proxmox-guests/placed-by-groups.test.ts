@@ -1,4 +1,7 @@
-/** A cluster that came from Proxmox VE 8, where guests were placed by groups: 9 has made rules of them. */
+/**
+ * A cluster that was upgraded from Proxmox VE 8, which placed guests with HA groups. Version 9 has converted the groups
+ * to rules.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'

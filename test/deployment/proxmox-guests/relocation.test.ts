@@ -37,7 +37,7 @@ import { fakeSession } from '../raw-calls.ts'
 const edited = (edit: LabValues) => renderLabValues(applyMergePatch(everydayLab, edit))
 const moved = edited({ [wiki]: { node: 'pve2' } })
 
-/** The hosts hold `held`, and wiki runs on `node`. */
+/** Builds the facts of hosts that have `held` deployed, with wiki running on `node`. */
 function factsOf(held: LabRendering, target: LabRendering, node = 'pve1'): ReadonlyMap<string, HostFacts> {
   const guests = [{ vmid: 110, note: 'made', recordedName: 'wiki', name: 'wiki', node, tool: 'pct' }]
   const all = Object.values(held.hosts).map((manifest) => {
@@ -100,7 +100,7 @@ test('each obstacle to a migration is found, and none where there is none', () =
     )
 })
 
-/** Its nodes say that wiki runs on pve1, and nothing else. */
+/** Builds a run whose nodes report only that wiki runs on pve1. */
 function runFor(rendering: LabRendering, more: Partial<DeploymentRun> = {}): DeploymentRun {
   const resources = JSON.stringify([{ vmid: 110, type: 'lxc', node: 'pve1', status: 'running' }])
   const ask = (_host: string, _verb: string, _words: unknown, input: readonly (readonly string[])[]) => {

@@ -1,4 +1,4 @@
-/** A backup is tried beside its guest, and touches nothing of it. */
+/** A restore test runs next to the original guest and does not touch it. */
 import { readdirSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -20,7 +20,7 @@ const originals = {
 }
 const guestsIn = ({ root }: FakeProxmoxCluster, folder = 'lxc') => readdirSync(`${root}/etc/pve/nodes/pve3/${folder}`)
 
-/** It has moved away from where the lab has it. */
+/** The guest has migrated away from the node that the lab names. */
 async function backedUp(cluster: FakeProxmoxCluster, folder = 'lxc', text = originals.lxc): Promise<void> {
   cluster.write(`etc/pve/nodes/pve3/${folder}/101.conf`, text)
   cluster.write('etc/pve/jobs.cfg', 'vzdump: nightly\n\tstorage safe\n\tvmid 100,101\n')

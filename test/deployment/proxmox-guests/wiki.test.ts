@@ -1,8 +1,9 @@
 /**
- * One pull request and one deployment: a container is made, gets what it runs, and is there by its name through HAProxy. On simulated hosts, where the deployer is
- * killed at some of the messages; on real machines see test/twin/machines/kept-base-and-wiki.test.ts. At each message:
+ * One pull request and one deployment create a container, install its service, and make it reachable by name through
+ * HAProxy. Runs on simulated hosts; test/twin/machines/kept-base-and-wiki.test.ts uses real machines. The deployer is
+ * killed at some of the messages. To kill it at every message:
  *
- *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- deployment/proxmox-guests/wiki
+ * QUORATE_EVERY_CASE=1 npm run -s test:unit -- deployment/proxmox-guests/wiki
  */
 import { readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -43,7 +44,7 @@ async function onHosts(does: (bench: TestBench) => Promise<void>) {
   })
 }
 
-/** What is not there of all that the pull request brings. */
+/** Lists the changes of the pull request that are missing on the hosts. */
 function lacking({ lab }: TestBench): readonly string[] {
   const says = (host: string, path: string) => {
     try {

@@ -45,7 +45,7 @@ const founding = {
   leaves: [],
 } as unknown as ClusterMembershipPlan
 
-/** What a node says about its cluster. Without `nodes` it is in none. */
+/** A node's cluster status record. Without `nodes`, the node is not in a cluster. */
 const pve = (nodes?: string, move = 'none') => [
   'pve',
   'mounted',

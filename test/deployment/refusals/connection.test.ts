@@ -15,7 +15,7 @@ test.before.each(async (context) => {
 })
 test.after.each(({ bench }) => bench.close())
 
-/** `says`: by node, the node that has the guest according to its /etc/pve. */
+/** `says` maps each node to the node that owns the guest according to its /etc/pve. */
 function connectToGuest({ lab, connect }: TestBench, says: Readonly<Record<string, string>>) {
   for (const [node, owner] of Object.entries(says)) {
     const folder = join(lab.folder(node), 'etc/pve/nodes', owner, 'lxc')

@@ -64,7 +64,10 @@ test('a new guest gets no files if its disk is full', () => {
 const { lab, rendering } = await renderVariant()
 const dns1 = { vmid: 101, type: 'lxc', node: 'pve1' }
 
-/** A node that answers by the first key that is a word of the command, and on which nothing may be changed. */
+/**
+ * A read-only fake node. It responds with the entry of `answers` whose key is the first to match an argument of the
+ * command.
+ */
 function nodeWith(answers: Readonly<Record<string, unknown>>): HostCommandRunner {
   return {
     query(_host, words) {

@@ -10,7 +10,7 @@ import { encodeBase64Text, refusalReply, createScriptedHosts, type ReplyScript }
 const target = { ...renderSmallLab({ body: 'one' }), packages: 'install' } as const
 const plan = ['plan', encodeBase64Text('Inst web (1 Debian:13/stable [all])\n')]
 
-/** n1 lacks its package, also after apt has ended with `exit`. */
+/** The package is missing on n1, even after apt has exited with `exit`. */
 function installing(exit: number, more: ReplyScript = {}) {
   const works: string[] = []
   const hosts = createScriptedHosts({

@@ -25,7 +25,10 @@ const target = renderSmallLab({ body: 'one' })
 const holder = { owner: 'test', run: 'by hand', token: 'token', seconds: 60 }
 const pendingTimer = [['pending', '30'], ...refusalReply('a timer may fire')]
 
-/** Asserts that a deployment stops for this reason without staging anything. `said`: what the hosts say when inspected. */
+/**
+ * Asserts that a deployment stops for this reason without staging anything. `said` returns each host's inspection
+ * output.
+ */
 async function assertStops(
   said: (host: string, hasLease: boolean) => readonly TabSeparatedFields[],
   [code, data, exit]: readonly [FailureCode, readonly string[], number],

@@ -1,4 +1,4 @@
-/** Refusals on the way from a plan to an armed step. */
+/** Refusals that occur between planning a step and arming its rollback timer. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'

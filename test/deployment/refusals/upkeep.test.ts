@@ -12,7 +12,7 @@ import { buildSmallLab, renderSmallLab } from '../labs/small-lab.ts'
 
 const running = 'boot 1\nkernel 1 1 kexec\ntime 0\n'
 
-/** Three healthy hosts on which nothing may be changed. They print `look` about themselves, and `pending` about their packages. */
+/** Three healthy, read-only hosts. `look` is their status output, and `pending` lists their pending package updates. */
 function hostsSaying(look: string, pending = '', without: readonly string[] = []): RollingUpdateRequest {
   return {
     lab: buildSmallLab(['n1', 'n2', 'n3']),

@@ -1,4 +1,7 @@
-/** While a step is watched, the files of the next one are sent to their hosts and checked there: nothing of them takes effect before its turn. */
+/**
+ * While a step is being monitored, the next step's files are uploaded and checked on their hosts. They take effect only
+ * when that step runs.
+ */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -25,7 +28,10 @@ test.after.each(async ({ bench }) => {
 
 const steps = ['open', 'put', 'stage', 'validate', 'arm', 'activate', 'confirm', 'discard']
 
-/** Deploys two; gives what was asked of the hosts, "n1 open", and when. `at`: told of each such message once it was answered. */
+/**
+ * Deploys `two` and returns the requests sent to the hosts (such as "n1 open") with their times. `at` is called after
+ * each response.
+ */
 async function watched(bench: TestBench, at: (message: HostMessage) => void = () => {}) {
   const asked: { readonly what: string; readonly seconds: number }[] = []
   const connect = interceptMessages(bench.connect, async (message, send) => {
@@ -109,7 +115,7 @@ test('what could not be removed at once is removed before the steps there are ta
   const isOver = isLast('n3', 'activate')
   const { outcome } = await watched(bench, (message) => {
     if (!isOver(message)) return
-    // As if n1 had not answered then.
+    // Simulates a staged generation that was left behind because n1 did not respond.
     const lying = join(bench.lab.folder('n1'), 'var/lib/quorate/generations/000002-s0009')
     for (const name of ['new', 'old']) mkdirSync(join(lying, name), { recursive: true })
     writeFileSync(join(bench.lab.folder('n3'), 'run/sim/units/web.service'), 'ActiveState=failed\n')

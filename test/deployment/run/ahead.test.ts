@@ -1,4 +1,4 @@
-/** A run that finds everything up to date writes nothing anywhere; one that may have company takes the lease first. */
+/** A run that finds everything up to date writes nothing. If another run may be active, it takes the lease first. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -11,7 +11,7 @@ import { expectSuccess } from '../../tools/succeeded.ts'
 
 const one = renderSmallLab({ body: 'one' })
 
-/** Deploys what is there already; the verbs that were sent, and what became of it. */
+/** Deploys the current state again. Returns the commands that were sent and the outcome. */
 async function again(bench: TestBench, token = 'again') {
   const verbs: string[] = []
   let begun = 0
@@ -33,7 +33,7 @@ test('where every host is up to date each is asked once, and nobody takes the le
     const nothing = { exit: 0, outcomes: ['unchanged'], steps: [], isPlanned: true }
     assert.equal(await again(bench), { ...nothing, verbs: ['inspect'], begun: 0 })
 
-    // As a run leaves it that has come and gone while the hosts were asked.
+    // Simulates another run that started and finished while the hosts were being inspected.
     const file = join(bench.lab.folder('n2'), 'var/lib/quorate/fence')
     writeFileSync(file, '900000 other\n')
     const careful = await again(bench, 'careful')

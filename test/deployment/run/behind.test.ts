@@ -1,4 +1,4 @@
-/** A host that was reinstalled or restored from a backup has no edited file, and is drift all the same. */
+/** A host that was reinstalled or restored from a backup counts as drift, although none of its files was edited. */
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'

@@ -1,4 +1,7 @@
-/** Parts of a lab that have nothing to do with each other: one that is slow keeps no other waiting, and each can be deployed by a run of its own. */
+/**
+ * Cells are independent parts of a lab. A slow cell does not delay the others, and each can be deployed in a separate
+ * run.
+ */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
@@ -74,7 +77,7 @@ test('without a word on where all hosts are, and for a name that is no host, nob
   assert.is((await lab.deploy()).exit, 0)
   const before = lab.hosts.messages()
   assertFailure(await refused(['n7']), 'unknown-host', ['"n7"'])
-  // Another commit's deployment went to some hosts, and nobody knows to which.
+  // Simulates an unfinished deployment of another commit that reached an unknown set of hosts.
   const other = lab.repository.git('rev-parse', 'HEAD').trim()
   const later = await lab.commit(holding('two\n'))
   lab.repository.git('update-ref', 'refs/quorate/unfinished', other)

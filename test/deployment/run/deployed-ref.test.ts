@@ -1,4 +1,7 @@
-/** Which commit is known as deployed, and going back to an older one: the verb, on real git repositories and embedded nodes. */
+/**
+ * How the deploy command records the deployed commit and returns to an older one. Uses real git repositories and
+ * simulated nodes.
+ */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -37,7 +40,7 @@ const newer = buildGitLabFiles(['n1', 'n2', 'n3'], `${banner}${extra}`, {
   'n2/etc/extra.conf': 'extra\n',
 })
 
-/** Everything that any commit has: what is installed on the hosts. */
+/** The union of all commits' files, which determines what is installed on the hosts. */
 const whole = { ...older, ...newer, 'services/custom.yaml': `${banner}${web}${extra}` }
 
 test.before.each(async (context) => {

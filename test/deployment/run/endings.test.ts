@@ -1,4 +1,7 @@
-/** What a run that did not go through says of every host, and of the next step: on simulated hosts, with the next step taken. */
+/**
+ * The host states and the suggested next action that a failed run reports. Runs on simulated hosts and then follows the
+ * suggestion.
+ */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -83,7 +86,7 @@ test('where a host that was set up by hand is blocked, the others go on without 
     assert.is((await bench.deploy(one, { only: ['n1', 'n3'] })).exit, 0)
   }))
 
-/** The same service on hosts that do not need each other, so that their steps are carried out side by side. */
+/** The same service without groups, so that the hosts' steps run in parallel. */
 const apart: Renderer = { ...webRenderer, groups: () => [] }
 const apartWith = (settings: WebServiceSettings) =>
   renderLab({ ...buildSmallLab(['n1', 'n2'], 'root'), services: { web: { ...settings } } }, [apart], {}).rendering
@@ -138,7 +141,7 @@ test('a host that was left out is not said to be up to date where there was noth
     )
   }))
 
-/** n3, as a guest that is reached through n1. */
+/** Turns n3 into a guest that is reached through n1. */
 function withGuest(rendering: LabRendering): LabRendering {
   const { n1, n2, n3 } = rendering.hosts
   return { ...rendering, hosts: { n1: n1!, n2: n2!, n3: { ...n3!, kind: 'guest', way: { ...n3!.way, via: ['n1'] } } } }

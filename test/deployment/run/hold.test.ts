@@ -1,4 +1,4 @@
-/** A deployment that has not ended well holds the next one: the verb, on real git repositories and embedded nodes. */
+/** A failed deployment blocks the next one. Runs the deploy command on real git repositories and simulated nodes. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -28,7 +28,7 @@ const unfinished = ({ repository }: GitLab) =>
   repository.git('for-each-ref', '--format=%(objectname)', 'refs/quorate/unfinished').trim()
 const banner = (lab: GitLab) => lab.read('n1', 'etc/motd.d/banner')
 
-/** One is deployed, two is not: its probe fails. The hashes of both. */
+/** Deploys commit one, then commit two, whose probe fails. Returns both hashes. */
 async function failed(lab: GitLab): Promise<readonly [string, string]> {
   const one = await lab.commit(holding('one'))
   assert.is((await lab.deploy()).exit, 0)

@@ -7,7 +7,7 @@ import { completeReply, fakeSession } from '../raw-calls.ts'
 
 const holder = { owner: 'somebody', run: 'by hand', token: 't', seconds: 60 }
 
-/** A clock that only goes on when it is told to, and hosts that note what they are asked. */
+/** A manually advanced clock, and fake hosts that record the requests they receive. */
 function bench() {
   let now = 0
   let waiting: { readonly at: number; readonly act: () => void }[] = []
@@ -33,7 +33,7 @@ function bench() {
     session,
     waiting: () => waiting.length,
     refuse: () => (answer = () => Promise.resolve({ records: [], refused: { code: 'fenced', text: 'another run' } })),
-    /** The next answers wait until the returned function is called. */
+    /** Delays further responses until the returned function is called. */
     slow() {
       const fast = answer
       let done = () => {}
@@ -46,7 +46,7 @@ function bench() {
         Promise.reject(
           new FailureError({ code: 'host-unreachable', what: 'away', where: 'n1', now: '-', next: '-' }, 4),
         )),
-    /** Lets `seconds` pass, one by one, and what falls due be done. */
+    /** Advances the clock one second at a time and runs the timers that are due. */
     async pass(seconds: number) {
       for (let second = 0; second < seconds; second += 1) {
         now += 1000

@@ -1,4 +1,4 @@
-/** Deploying from a clone that is behind: the hosts know more than it does. */
+/** Deploying from an outdated clone, which does not have the commit that is on the hosts. */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { buildGitLabFiles, startGitLab, type GitLab } from '../labs/git-lab.ts'

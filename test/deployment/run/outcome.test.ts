@@ -6,7 +6,7 @@ import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 import type { RolloutStepResult } from '../../../scripts/lib/deployment/step/step-result.ts'
 
-/** What a run says of n1, on which two steps write, after these ends. */
+/** The outcome reported for n1, given how the two steps that write to it ended. */
 function hostAfter(ends: Readonly<Record<number, 'confirmed' | 'reverted'>>) {
   const step = (id: number) => ({ id, writes: [{ host: 'n1', changes: [{}] }] })
   const all = Object.entries(ends).map(([id, end]) => ({ id: Number(id), end }))

@@ -3,7 +3,10 @@ import * as assert from 'uvu/assert'
 import { waitUntilGroupsStayHealthy } from '../../../scripts/lib/deployment/step/soak.ts'
 import { fakeSession } from '../raw-calls.ts'
 
-/** Seconds until a group is known to have been well for its soak, whose daemon answers after so many seconds. */
+/**
+ * Returns the seconds until a group has been healthy for its whole soak time, if its daemon responds after
+ * `answersAfter` seconds.
+ */
 async function waited(answersAfter: number, soakSeconds: number): Promise<number> {
   let now = 0
   const session = fakeSession(() =>

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import type { DeployEvent, RolloutStepPhase } from '../../../scripts/lib/deployment/event.ts'
 import { trackDeploymentTimeByActivity } from '../../../scripts/lib/deployment/run/time-spent.ts'
 
-/** What a run says that told these, each at its second. */
+/** Returns the time summary of a run that reported these events at these times (in seconds). */
 function said(...told: readonly (readonly [at: number, event: DeployEvent])[]): string {
   let now = 0
   const clock = { now: () => now * 1000, sleep: () => Promise.resolve(), after: () => () => {} }

@@ -1,4 +1,4 @@
-/** What a run builds on: what it saw once nobody else could be at work any more. */
+/** A run relies only on the host state that it read after all other runs were locked out. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -13,7 +13,7 @@ const one = renderSmallLab({ body: 'one' })
 const two = renderSmallLab({ body: 'two' })
 const hosts = ['n1', 'n2', 'n3']
 
-/** `before`: is told of every call before it is sent, and holds it up. */
+/** Awaits `before` ahead of every call, so that a test can observe and delay the call. */
 function spied(connect: SshHostConnector, before: (call: string) => Promise<void>): SshHostConnector {
   return async (host, way) => {
     const remote = await connect(host, way)
@@ -35,7 +35,8 @@ test('what another run did between the first look and the lease is seen', () =>
     const opened = new Promise<void>((resolve) => (at.opened = resolve))
     const looked = new Promise<void>((resolve) => (at.looked = resolve))
     const finished = new Promise<void>((resolve) => (at.finished = resolve))
-    // The first has raised its fence, and goes on once the second has looked; the second takes the lease once the first is through.
+    // The first run raises its fence and waits until the second has inspected the hosts. The second takes the lease
+    // after the first has finished.
     const first = bench
       .deploy(two, {
         connect: spied(bench.connect, async (call) => {

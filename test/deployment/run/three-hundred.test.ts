@@ -1,4 +1,7 @@
-/** One deployer and three hundred hosts that have nothing to do with each other: one connection to each, flat memory, and nobody waits for a slow one. */
+/**
+ * Deploying to 300 independent hosts uses one connection per host and constant memory, and a slow host does not delay
+ * the others.
+ */
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { test } from 'uvu'
@@ -31,13 +34,13 @@ function rendered(edition: 0 | 1) {
 setFlagsFromString('--expose-gc')
 const collect = runInNewContext('gc') as () => void
 
-/** MiB in use, without garbage. */
+/** Heap usage in MiB after garbage collection. */
 function inUse(): number {
   collect()
   return process.memoryUsage().heapUsed / 2 ** 20
 }
 
-/** Notes how many connections there are, and how many were there at most. */
+/** Tracks the current and the peak number of connections. */
 function counted(connect: SshHostConnector) {
   const open = new Map<string, number>()
   let [opening, atOnce, perHost] = [0, 0, 0]
@@ -73,7 +76,7 @@ test('three hundred hosts are deployed by one run', () =>
     const othersAreThrough = new Promise<void>((resolve) => (go = resolve))
     const { exit, failure, steps } = await bench.deploy(rendered(1), {
       adopt: true,
-      // Nobody waits for those who will not come.
+      // Releases the slow host after a failure, because the others will then never finish.
       report: ({ kind }) => kind === 'failed' && go(),
       connect: interceptMessages(connect, async ({ host, verb }, send) => {
         if (host === slow && verb === 'open') await othersAreThrough

@@ -1,4 +1,4 @@
-/** Lost hosts: what is left has to be enough, by numbers that are made on what is there. */
+/** Deploying without lost hosts: the remaining hosts must be sufficient, counted from the actual state. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'

@@ -1,4 +1,7 @@
-/** Whether the keys that hosts made are those that were deployed: what is refused, and what a lost host's peers know. */
+/**
+ * Compares the keys generated on hosts with the deployed keys: which mismatches are refused, and how a lost host's key
+ * is read from its peers.
+ */
 import { createHash, generateKeyPairSync } from 'node:crypto'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -23,7 +26,7 @@ function newHalf(): string {
 const halves = { n1: newHalf(), n2: newHalf(), n3: newHalf() }
 const other = newHalf()
 
-/** What a host was deployed with. */
+/** The bundle that was deployed to a host. */
 function deployed(host: string, known: Readonly<Record<string, string>> = halves): HostConfigBundle {
   const { parts, ...bundle } = target.hosts[host] as HostConfigBundle
   const pins = Object.fromEntries(

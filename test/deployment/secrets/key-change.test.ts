@@ -1,4 +1,4 @@
-/** A host of a VPN gets another key, on simulated hosts. */
+/** Replacing the key of a VPN host, on simulated hosts. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -18,7 +18,7 @@ import { expectSuccess } from '../../tools/succeeded.ts'
 const hosts = ['n1', 'n2', 'n3'] as const
 const key = 'tinc.mesh.n2'
 
-/** Before and after: the same lab, of which one key has another value. */
+/** The state before or after the change. The lab is the same, except for the value of one key. */
 interface Side {
   readonly rendering: LabRendering
   readonly secrets: SecretValueProvider
@@ -38,7 +38,10 @@ test.before(async (context) => {
 })
 test.after(({ bench }) => bench.close())
 
-/** Which side's key the files of a host have, of its own or of its peer; "mixed" where the halves are of two sides. */
+/**
+ * For each host, which side's key it has: the private key on n2, and n2's public key on its peers. "none" if neither
+ * side matches.
+ */
 function keysOf(bench: TestBench, sides: { old: Side; young: Side }): readonly string[] {
   return hosts.map((host) => {
     const read = (path: string) => readFileSync(join(bench.lab.folder(host), path), 'utf8')
@@ -87,8 +90,8 @@ test('what does not get well is taken back on all of them, and they hear each ot
 })
 
 /**
- * n3 is a peer as n1 is. A death before a message is one after the message before. A kill and a restart take turns from message to message; with
- * QUORATE_EVERY_CASE=1 each message meets both.
+ * n3 is omitted because it is a peer like n1. A failure before a message is equivalent to one after the previous
+ * message. Messages alternate between a kill and a restart; with QUORATE_EVERY_CASE=1 each message is tested with both.
  */
 const cases = (['n1', 'n2'] as const).flatMap((host) =>
   ['arm', 'activate', 'prepare', 'confirm']

@@ -1,4 +1,4 @@
-/** Key pairs that are made on their hosts, from the first deployment on; on simulated hosts. */
+/** Key pairs that are generated on their hosts, starting with the first deployment. Runs on simulated hosts. */
 import { createPrivateKey, createPublicKey } from 'node:crypto'
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -26,7 +26,7 @@ test.after(({ bench }) => bench.close())
 const keyOf = (bench: TestBench, host: string) =>
   readHostFile(bench, host, `var/lib/quorate/keys/tinc.mesh.${host}.pem`)
 
-/** Every host uses the private half that it made, and all have the public one. */
+/** Asserts that every host uses the private key that it generated, and that all hosts have the public key. */
 function assertMatching(bench: TestBench): void {
   for (const host of hosts) {
     const key = keyOf(bench, host)
@@ -37,7 +37,7 @@ function assertMatching(bench: TestBench): void {
   }
 }
 
-/** Keeps all that passes between the deployer and the hosts. */
+/** Records all traffic between the deployer and the hosts. */
 function overheard(connect: SshHostConnector, heard: string[]): SshHostConnector {
   return async (host, way) => {
     const remote = await connect(host, way)
@@ -73,7 +73,7 @@ test('a plan makes no key; after a run that was killed between making and using 
   assertMatching(bench)
   const all = [...heard, JSON.stringify(bench.events), JSON.stringify(outcome)].join('\n')
   for (const host of hosts) {
-    // The first lines hold the modulus, which the public half has too.
+    // The first lines contain the modulus, which is also part of the public key.
     const lines = keyOf(bench, host).split('\n')
     const telling = lines.slice(8, -2).join('\n')
     assert.ok(all.includes(lines[3]?.slice(10, 40) ?? ''), 'what both halves have was heard')

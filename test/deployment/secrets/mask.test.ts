@@ -49,7 +49,7 @@ const spelled: readonly (readonly [what: string, spell: (value: string) => strin
 ]
 for (const [what, spell] of spelled) {
   test(`a value is found and taken out ${what}`, () => {
-    // Of four characters fewer than six digits of base64 tell, which stand somewhere by chance.
+    // A four-character value determines fewer than six base64 digits, which could appear elsewhere by chance.
     const value = fc
       .string({ unit: 'grapheme', minLength: 6, maxLength: 40 })
       .filter((text) => text.trim() === text && !/^-----|\*\*\*/.test(text))

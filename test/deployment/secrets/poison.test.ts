@@ -1,4 +1,7 @@
-/** Secrets that are looked for in everything that a deployment writes: found nowhere, and at once where a leak is planted. */
+/**
+ * Searches everything that a deployment writes for secrets. None may be found, and a planted leak must be detected at
+ * once.
+ */
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
 import {
   appendFileSync,
@@ -22,7 +25,7 @@ import type { TerminalOutput } from '../../../scripts/cli/terminal.ts'
 import { ageLines, writeSopsText } from '../../secrets/sops-writer.ts'
 import { plainDeployOptions, startGitLab, type GitLab, type GitLabFiles } from '../labs/git-lab.ts'
 
-/** Eight characters, as VRRP has them; in base64, in JSON and in a URL they look otherwise. */
+/** Eight characters, as in VRRP. They are chosen to look different in base64, JSON and URL encoding. */
 const password = 'P0i%>~9z'
 const keys = Object.fromEntries(
   ['n1', 'n2', 'n3'].map((host) => {
@@ -32,7 +35,10 @@ const keys = Object.fromEntries(
 )
 const identity = await generateIdentity()
 
-/** Every line of a private key but those that its public half has too, and the password; in the forms that a person would look for. */
+/**
+ * The password and every private key line that is not shared with the public key, in the encodings that a person would
+ * search for.
+ */
 const poison = [password, ...Object.values(keys).flatMap((pem) => pem.split('\n').slice(8, -2))].flatMap((line) => [
   line,
   encodeURIComponent(line),
@@ -92,7 +98,9 @@ interface Ran {
   readonly leaks: number
 }
 
-/** The verb as `quorate deploy --debug` runs it. What it prints is kept as an artifact too; `then` has the last word. */
+/**
+ * Runs the command as `quorate deploy --debug` does, and saves its output as an artifact too. `then` is called last.
+ */
 async function ran(
   { lab, artifacts }: { lab: GitLab; artifacts: string },
   options: Partial<DeployCommandOptions> = {},
@@ -128,7 +136,10 @@ async function ran(
   return { exit, ...printed }
 }
 
-/** What the run left on the deployer: its repository, without the hosts that stand in it and the file that the secrets come from. */
+/**
+ * The contents of the deployer's repository after the run, except for the simulated hosts' folders and the secrets'
+ * source file.
+ */
 function leftBehind(folder: string): string {
   const texts = readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
@@ -260,7 +271,7 @@ test("in a workflow GitHub's runner gets every form, but where standard output m
 test('a file that was tampered with is refused before a host is asked, also where nothing is to be done', async (context) => {
   const { lab } = context
   const files = await labWith(1)
-  // The deployments that failed above hold the next one.
+  // The failed deployments above would block the next one.
   lab.repository.git('update-ref', '-d', 'refs/quorate/unfinished')
   await lab.commit({ ...files, 'secrets.yaml': files['secrets.yaml']!.replace('2026-01-02', '2026-01-03') })
   for (const apply of [false, true]) {

@@ -26,7 +26,7 @@ const forPgp = writeSopsText([['a', 'x']], { metadata: ['pgp:', '    - fp: 85D77
 const declared = (...ids: readonly string[]) =>
   Object.fromEntries(ids.map((id) => [id, { kind: 'text' as const, fingerprint: 'x' }]))
 
-/** A secrets.yaml that an age identity in the environment opens. */
+/** Writes a secrets.yaml that can be decrypted with an age identity from the environment. */
 async function withSecrets(folder: string, secrets: SopsEntries): Promise<void> {
   const [identity, key] = [await generateIdentity(), randomBytes(32)]
   process.env['SOPS_AGE_KEY'] = identity
@@ -34,7 +34,10 @@ async function withSecrets(folder: string, secrets: SopsEntries): Promise<void> 
   await writeFile(join(folder, 'secrets.yaml'), writeSopsText(secrets, { key, age }))
 }
 
-/** A secrets.yaml without an age recipient, and a stand-in for the program sops, first on PATH: prints this, or fails with that. */
+/**
+ * Writes a secrets.yaml without an age recipient, and puts a fake sops first on PATH. The fake prints `prints`, or
+ * fails with `fails`.
+ */
 async function withSops(folder: string, prints: unknown, fails = ''): Promise<void> {
   const bin = join(folder, 'bin')
   await mkdir(bin)

@@ -1,4 +1,4 @@
-/** What belongs to the host itself, on bare simulated hosts. */
+/** Basic host settings, deployed to bare simulated hosts. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'

@@ -1,4 +1,4 @@
-/** etcd from no quorum to a whole one, on simulated hosts where each ran alone before, and member by member from there on. */
+/** Forms an etcd cluster from simulated hosts that each ran standalone, then changes it one member at a time. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { etcd } from '../../../renderers/etcd/index.ts'
@@ -13,7 +13,7 @@ import { expectSuccess } from '../../tools/succeeded.ts'
 
 const trinity = await loadTestLab('trinity')
 const { k1: _1, k2: _2, k3: _3, w1: _4, ...nodes } = trinity.hosts
-/** The nodes alone, with etcd in the network that they were delivered with. */
+/** Only the nodes, with etcd on their initial network. */
 const rendering = (more: Readonly<Record<string, Json>> = {}) => {
   const lab = { ...trinity, hosts: nodes, services: { etcd: trinity.services['etcd'] as Json } }
   const settings = { ...(lab.services.etcd as object), network: 'lan', ...more }

@@ -1,4 +1,7 @@
-/** A change of the firewall among others: what opens goes before all else, what shuts after it, and a simulated host takes both. */
+/**
+ * Order of a firewall change within a rollout: ports open before all other steps and close after them. A simulated host
+ * applies both.
+ */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -20,7 +23,7 @@ const page = (port: number) => ({
   'files/all/etc/page': `listens at ${port}\n`,
 })
 
-/** So many servers with these services. */
+/** Renders a lab with `hosts` servers and these services. */
 function rendered(hosts: number, services: Readonly<Record<string, string>>): LabRendering {
   const nodes = Array.from({ length: hosts }, (_, index) => {
     const address = `public: { port: eno1, address: 192.0.2.${11 + index}/24 }`

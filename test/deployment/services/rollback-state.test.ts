@@ -79,7 +79,7 @@ withOpenssl('ZeroTier leaves the network that a failed step joined, and keeps ru
   const joined = labWith(['zerotier'])
   await useAndClose(startTestBench(joined, 20, renderers), async (bench) => {
     await expectSuccess(bench.deploy(labWith([])))
-    // Its installer starts it, without any table.
+    // The ZeroTier installer starts the service without any table.
     shell(
       bench,
       'n1',
@@ -137,7 +137,10 @@ const withVariable = labWith(['sysctl'], {
   'services/sysctl.yaml': `forwarding: [nodes]\nvalues: { nodes: { ${variable}: 8 } }\n`,
 })
 
-/** As on a real host, the value 8 cuts the connection. The host stays cut off until `restored` is true of a new value. */
+/**
+ * As on a real host, the value 8 cuts the connection. Setting the variable back to 0 reconnects the host and runs the
+ * shell code `onRestore`.
+ */
 function cutOffByVariable(bench: TestBench, onRestore: string): void {
   const cut = '"$QUORATE_ROOT/run/sim/cut"'
   const file = '"$QUORATE_ROOT/etc/sysctl.d/zz-quorate.conf"'

@@ -1,4 +1,4 @@
-/** The address of a virtual router changes on simulated hosts, and further addresses come. */
+/** Changing the address of a virtual router and adding more addresses, on simulated hosts. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { keepalived } from '../../../renderers/keepalived/index.ts'

@@ -1,4 +1,4 @@
-/** Virtual routers that change in every way and leave, as a person commits it, on simulated hosts. */
+/** Changing and removing virtual routers through a series of commits, on simulated hosts. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startEditedLab } from '../labs/edited-lab.ts'
@@ -50,7 +50,7 @@ test('a second router comes to the same hosts, its addresses change places, it i
     assert.is(turned.steps.length, 2, 'one host after the other: they go on hearing each other')
     lab.edit(conf, '  wiki: {', '  pages: {')
     await lab.commit()
-    // Its hosts have more to do when it has left.
+    // Gives the router's hosts another change to apply after the router is removed.
     lab.remove('services/sysctl.yaml')
     lab.edit(conf, /\n {2}pages: .*/, '')
     lab.edit('networks.yaml', /\n {2}virtual: .*/, '')

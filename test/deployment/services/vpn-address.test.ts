@@ -1,4 +1,4 @@
-/** Nodes get other addresses in a VPN, on simulated hosts. */
+/** Changing the nodes' VPN addresses, on simulated hosts. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startEditedLab } from '../labs/edited-lab.ts'

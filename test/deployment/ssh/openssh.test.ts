@@ -37,7 +37,7 @@ if (openSshSkipReason === null) {
     context.lab = await startBenchmarkSshServers(addresses, ['etc/web', 'usr/sbin'])
     for (const host of Object.keys(addresses)) writeFileSync(join(context.lab.root(host), 'usr/sbin/web'), '')
   })
-  // No lab, where the start failed: the error that tells why would be lost behind another.
+  // `lab` is undefined if the setup failed. Throwing here would hide the original error.
   test.after(async ({ lab }: { lab?: BenchmarkSshServers }) => {
     await lab?.close()
   })
@@ -67,7 +67,7 @@ function request(lab: BenchmarkSshServers, target: DeployRequest['target']): Dep
     ...defaultDeployOptions,
     last: [],
     connect: createSshConnector(options(lab)),
-    // Nothing here takes time by itself: waiting is all that the clock is asked for.
+    // A fake clock is enough, because it is only used for waiting.
     clock: { now: () => now, sleep: (ms) => Promise.resolve(void (now += ms)), after: () => () => {} },
     report: () => {},
     owner: 'test',
@@ -156,7 +156,7 @@ real('no server is used whose commands have another root', ({ lab }: { lab: Benc
 real('a guest is reached through a node', async ({ lab }: { lab: BenchmarkSshServers }) => {
   const way = ways['n2']
   if (way === undefined) throw new Error('n2 has no way')
-  // sshd itself opens the way on, so the jump leads to a real port: the one that n2's address stands for.
+  // sshd opens the forwarded connection itself, so the jump must target the real port that n2's address is mapped to.
   const socket = (await lab.dial('192.0.2.12', 22)) as Socket
   const port = socket.remotePort ?? 0
   socket.destroy()

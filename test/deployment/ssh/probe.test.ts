@@ -56,7 +56,7 @@ test('what a command said is cut between two words, so that no half of a secret 
   assert.not.match(said('s3cret'.repeat(40)), 's3cret')
 })
 
-/** Answers every command with its own words, and keeps what it was asked. */
+/** A fake session that echoes each command's arguments and records the calls. */
 function echo(): { readonly session: Session; readonly calls: (readonly [string, number])[] } {
   const calls: (readonly [string, number])[] = []
   const ask = (host: string, _verb: string, _args: TabSeparatedFields, input: readonly TabSeparatedFields[]) => {

@@ -1,4 +1,7 @@
-/** A server on loopback that turns people away, as sshd does with too many on their way in, or after some refused keys: it says one line and hangs up. */
+/**
+ * A loopback server that sends one line and disconnects, as sshd does with too many unauthenticated connections or
+ * after several rejected keys.
+ */
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -20,7 +23,7 @@ const turnAway = (line: string) => (socket: Socket) =>
     .resume()
     .end(line)
 
-/** `answer`: what becomes of each connection, by its number from 0. */
+/** `answer` handles each connection and receives its zero-based index. */
 async function withServer<T>(
   answer: (socket: Socket, number: number) => void,
   use: (options: SshConnectOptions, way: SshConnectOptions['routes'][string]) => Promise<T>,
@@ -77,7 +80,7 @@ test('no more come in to one server at the same time than it takes', async () =>
   let onTheWay = 0
   const answer = (socket: Socket) => {
     most = Math.max(most, (onTheWay += 1))
-    // Whoever else comes at once is here by then.
+    // The delay lets all concurrent connections arrive first.
     setTimeout(() => {
       onTheWay -= 1
       letIn(socket, () => {})

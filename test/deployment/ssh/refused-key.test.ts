@@ -1,4 +1,4 @@
-/** Keys that let nobody in are named as what they are, each by a real OpenSSH. */
+/** Each kind of key that cannot log in is reported with its cause. Uses a real OpenSSH server. */
 import { execFileSync, spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'

@@ -8,7 +8,7 @@ import { rawQuery, rawWrite } from '../raw-calls.ts'
 const ways = { n1: { addresses: ['192.0.2.1'], port: 22, user: 'root', via: [] } }
 const turn = () => new Promise((resolve) => setImmediate(resolve))
 
-/** Connections whose calls end when they are told to, and never once they are closed. */
+/** Fake connections whose calls finish only when the test releases them, and never after the connection is closed. */
 function bench() {
   const connections: { closed: boolean; readonly waiting: (() => void)[] }[] = []
   const connect: SshHostConnector = () => {

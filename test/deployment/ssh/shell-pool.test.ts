@@ -7,7 +7,7 @@ import { createRemoteShellPool, type SshExecChannel } from '../../../scripts/lib
 const started: (() => void)[] = []
 test.after(() => started.forEach((end) => end()))
 
-/** A real shell, as sshd would have begun it. */
+/** Starts a real local shell, as sshd would. */
 function local(command: string): Promise<SshExecChannel> {
   const child = spawn('/bin/sh', ['-c', command])
   started.push(() => child.stdin.end())

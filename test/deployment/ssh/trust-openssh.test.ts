@@ -29,7 +29,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 
 interface Context {
   readonly lab: BenchmarkSshServers
-  /** A definition of the same hosts. */
+  /** Contains a lab definition with the same hosts. */
   readonly folder: string
 }
 
@@ -60,7 +60,7 @@ if (openSshSkipReason === null) {
   })
 }
 
-/** Calls the verb, and gives what it printed. */
+/** Runs the command and returns its output. */
 async function called(
   { lab, folder }: Context,
   words: readonly string[],
@@ -208,13 +208,13 @@ real('sees every key that ssh-keyscan sees, and ssh accepts what is pinned for a
   })
 })
 
-/** Time that only passes when somebody waits for it. */
+/** A fake clock that advances only during sleep(). */
 function clock() {
   let now = 0
   return { now: () => now, sleep: (ms: number) => Promise.resolve(void (now += ms)), after: () => () => {} }
 }
 
-/** A server with a key of each kind, which lets nobody in. */
+/** Runs a server that has a host key of each type and rejects all logins. */
 async function withKeyServer(does: (port: number, folder: string) => Promise<void>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-keys-'))
   const port = await findFreePort()

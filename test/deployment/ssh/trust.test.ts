@@ -28,7 +28,7 @@ interface Given {
   readonly from?: string
 }
 
-/** What trusting pve1 comes to; null where no key is confirmed by the person. */
+/** Pins the host keys of pve1. If `from` (known_hosts text) is given, the user confirms no fingerprint. */
 function trustPve1(shown: readonly SshKeyScanResult[], { keys = [young], text = '', replace = [], from }: Given = {}) {
   const known = { known: parseKnownHosts(from ?? ''), file: 'mine' }
   const confirmed = from === undefined ? new Map([['pve1', keys.map(sshKeyFingerprint)]]) : new Map()

@@ -1,4 +1,4 @@
-/** A VPN that somebody made by hand, with keys that its hosts have: quorate takes both over, and nobody is cut off. */
+/** quorate adopts a manually configured VPN and its hosts' existing keys without disconnecting any host. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'

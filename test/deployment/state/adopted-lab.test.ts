@@ -1,4 +1,4 @@
-/** The whole lab, set up by hand in somebody's own words, and running: it is taken over in one go, and no daemon notices. */
+/** A complete running lab with hand-written, equivalent files is adopted in one run, without affecting any daemon. */
 import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -15,7 +15,9 @@ import { expectSuccess } from '../../tools/succeeded.ts'
 
 const isDropIn = (path: string) => /^\/etc\/systemd\/system\/.*\.d\//.test(path)
 
-/** As somebody else would have written it: with remarks, and in another order where that says nothing. */
+/**
+ * Rewrites a file as a person might have written it: with comments, and reordered wherever the order does not matter.
+ */
 function reworded({ order, blocks, indents, inline, between }: FileSyntax, text: string): string {
   const lines = text.split('\n').filter((line) => !line.startsWith('# Written by'))
   const [script, rest] = lines[0]?.startsWith('#!') === true ? [lines.slice(0, 1), lines.slice(1)] : [[], lines]
@@ -37,7 +39,7 @@ function filesOn(bench: TestBench, rendering: LabRendering) {
   )
 }
 
-/** Rewrites what is there; the paths. */
+/** Rewrites the existing files and returns their paths. */
 function byHand(bench: TestBench, rendering: LabRendering): readonly string[] {
   const files = filesOn(bench, rendering)
   const worded = new Map(files.flatMap(({ at, syntax }) => (syntax === undefined ? [] : [[realpathSync(at), syntax]])))
@@ -45,7 +47,7 @@ function byHand(bench: TestBench, rendering: LabRendering): readonly string[] {
   return [...worded.keys()]
 }
 
-/** By unit: the run that it is in. */
+/** The systemd InvocationID of each unit. */
 function runs(bench: TestBench, hosts: readonly string[]): readonly string[] {
   return hosts.flatMap((host) => {
     const folder = hostFilePath(bench, host, 'run/sim/units')
@@ -70,7 +72,7 @@ test('one deployment takes a lab over that somebody wrote by hand, no unit is to
       await bench.lab.node(host).kill()
       await bench.lab.node(host).boot()
     }
-    // Only quorate makes these. Whoever has none starts some units by hand after a boot.
+    // Only quorate creates these drop-ins. Without them, an administrator starts some units manually after a boot.
     for (const { at, path } of filesOn(bench, rendering)) if (isDropIn(path)) rmSync(at)
     const texts = () => written.map((path) => readFileSync(path, 'utf8'))
     const [before, running] = [texts(), runs(bench, hosts)]

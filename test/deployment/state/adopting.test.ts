@@ -1,4 +1,4 @@
-/** Hosts that were set up by hand: what runs there has as much to lose as what we wrote. */
+/** On manually configured hosts, running services get the same protection as those that quorate deployed. */
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
@@ -27,7 +27,7 @@ function stepsOf({ events }: TestBench): readonly Rollout['waves'][number][numbe
   return events.flatMap((event) => (event.kind === 'planned' ? event.rollout.waves.flat() : []))
 }
 
-/** A web service that somebody set up by hand. */
+/** Simulates a manually configured web service. */
 function byHand(bench: TestBench, host: string, state: 'active' | 'failed', text = 'mine\n'): void {
   for (const path of ['etc/web/web.conf', 'run/sim/units/web.service'])
     mkdirSync(dirname(hostFilePath(bench, host, path)), { recursive: true })

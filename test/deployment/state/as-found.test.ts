@@ -1,4 +1,7 @@
-/** A lab that somebody set up by hand, as an import brings it into a repository: the first deployment changes nothing, and each later one what its reviewer wants. */
+/**
+ * A manually configured lab after an import. The first deployment changes nothing, and later ones change only what the
+ * reviewer chose.
+ */
 import { chmodSync, existsSync, readdirSync, rmSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -14,7 +17,7 @@ const inventory = importFromFiles(handConfiguredFiles())
 const { lab } = inventory.definition
 const nodes = ['pve1', 'pve2', 'pve3']
 
-/** With what the services write, in place of these files that were found. */
+/** Renders the lab with the services' own files in place of the as-found files that match `isOut`. */
 function without(isOut: (name: string) => boolean): LabRendering {
   assert.ok(lab !== null && lab.asFound !== undefined)
   const asFound = Object.fromEntries(Object.entries(lab.asFound).filter(([name]) => !isOut(name)))
@@ -26,7 +29,7 @@ function without(isOut: (name: string) => boolean): LabRendering {
   return rendering
 }
 
-/** By unit: the run that it is in. */
+/** The systemd InvocationID of each unit. */
 function runs(bench: TestBench): readonly string[] {
   return [...nodes, 'dns1'].flatMap((host) =>
     readdirSync(hostFilePath(bench, host, 'run/sim/units'))
@@ -60,7 +63,7 @@ test('a lab that was set up by hand is taken over without --adopt: no file chang
     assert.equal(texts(), before)
     assert.equal(runs(bench), running)
 
-    // What somebody wrote may speak in any way: all hosts get the lab's together.
+    // A hand-written configuration may be incompatible with the lab's, so all hosts switch together.
     const ours = without((name) => name.endsWith('/keepalived.conf'))
     const refused = await bench.deploy(ours)
     assert.match(refused.failure?.next ?? '', '--accept-outage keepalived.vi_10  (up to 10 s)')

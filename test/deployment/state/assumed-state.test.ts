@@ -1,4 +1,4 @@
-/** What counts as being there though no manifest names it. */
+/** The state that is assumed to exist on a host although no manifest lists it. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostConfigBundle, LabRendering } from '../../../scripts/lib/bundle/rendering.ts'

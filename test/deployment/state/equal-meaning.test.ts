@@ -1,4 +1,7 @@
-/** Hosts that somebody set up by hand, in other words than ours: they are taken over as they are, and nobody is told anything. */
+/**
+ * Hosts with hand-written files that are equivalent to the rendered ones are adopted unchanged, and no service is
+ * reloaded.
+ */
 import { chmodSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -13,7 +16,7 @@ import { buildSmallLab, webRenderer, type WebServiceSettings } from '../labs/sma
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
-/** The web service, whose files may have comments and other blanks. */
+/** The web service, whose files may differ in comments and whitespace. */
 const worded: Renderer = {
   ...webRenderer,
   parts: (host, settings) =>

@@ -11,7 +11,7 @@ const test = suiteWithHost('what a host says about itself')
 const look = (host: LocalHost, paths: readonly string[] = []) =>
   inspectHost('host', host.session, { paths, needs: [], serials: [] })
 
-/** What `sum` of a tool prints, with one line of it left out: the file went away while the tool was at work. */
+/** Drops one line from a checksum tool's output, as if the file had been deleted while the tool was running. */
 const forgetful = (tool: string) => `/usr/bin/${tool} "$@" | grep -v two`
 
 const files = { '/etc/web/one': 'one\n', '/etc/web/two': 'two\n', '/etc/web/three': 'three\n' }
@@ -83,7 +83,7 @@ for (const [said, means] of haAnswers) {
 const disarmed = `quorum OK\n${fencing('disarmed', 'released')}lrm n1 (disarm mode, watchdog released, x)\n`
 const dead = 'lrm n2 (old timestamp - dead?, watchdog standby, x)\n'
 const maintained = 'quorum OK\nlrm n1 (idle, x)\nlrm n2 (maintenance mode, watchdog active, x)\n'
-/** `silent`: for how many seconds n2 has written no status; null: it has none. */
+/** `silent` is the number of seconds since n2 last wrote its status, or null if it has no status. */
 const others: readonly (readonly [
   what: string,
   said: string,

@@ -1,4 +1,7 @@
-/** Files that somebody else has put or edited on the hosts: shown, never overwritten unasked, and kept where they are overwritten. */
+/**
+ * Files that were created or edited manually on the hosts are shown, overwritten only on request, and saved before they
+ * are overwritten.
+ */
 import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -43,7 +46,7 @@ async function deployed(bench: TestBench, rendering: LabRendering): Promise<void
   await expectSuccess(bench.deploy(rendering))
 }
 
-/** The same values, as a run of its own has them: none was handed out yet. */
+/** A provider with the same values and no record of used values, as in a new run. */
 function unasked(secrets: SecretValueProvider): SecretValueProvider {
   const seen = new Set<string>()
   return {
@@ -179,7 +182,7 @@ later(
 later(
   'what was deployed is still known when its generation is gone and the lab is as it was; else the new file is compared with',
   async ({ bench }) => {
-    // A run keeps the generations of its own and of the one before.
+    // A run keeps its own generations and those of the previous run.
     await deployed(bench, secret)
     await deployed(bench, one)
     await deployed(bench, secret)

@@ -1,4 +1,4 @@
-/** What hosts run, held against what the lab says. */
+/** Compares the release that hosts run with the one that the lab specifies. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'

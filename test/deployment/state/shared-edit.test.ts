@@ -1,4 +1,4 @@
-/** A file on pmxcfs that somebody edited: all nodes see it, and any node may have written it. */
+/** A manually edited file on pmxcfs. All nodes see it, and any node may have written it. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -11,7 +11,7 @@ import { useAndClose } from '../../tools/closing.ts'
 
 const path = '/etc/pve/web.conf'
 
-/** The small lab's file on pmxcfs, written by n1; nothing else anywhere. */
+/** A rendering whose only file is the small lab's file, stored on pmxcfs and written by n1. */
 function shared(body: string): LabRendering {
   const rendering = renderSmallLab({ body })
   const bundles = Object.values(rendering.hosts).map((bundle): HostConfigBundle => {

@@ -1,4 +1,7 @@
-/** Files below /etc/pve that the web interface writes too: only our entries are written, compared, shown and taken back. */
+/**
+ * In files below /etc/pve that the web interface also writes, only quorate's entries are written, compared, shown and
+ * rolled back.
+ */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -17,7 +20,7 @@ const theirs = 'dir: byhand\n\tpath /mnt\n\n'
 
 const test = suite<{ bench: TestBench }>('among others')
 
-// One lab for all: every test has a file of its own, and leaves the one before behind.
+// All tests share one lab. Each test uses its own file and leaves the previous test's file in place.
 test.before(async (context) => {
   context.bench = await startTestBench(
     renderSharedFileLab({ name: 'storage.cfg', text: ours() }),
@@ -51,7 +54,7 @@ test('what somebody adds between two rollouts survives; what we do not name any 
   write(bench, name, local)
   await deployed(bench, { name, text: ours() })
   assert.is(read(bench, name), ours() + local)
-  // As the web interface writes it: its own at the end, and properties in an order of its own.
+  // The web interface appends its entries at the end and reorders the properties.
   write(bench, name, `nfs: shared\n\texport /srv\n\tserver 10.0.0.1\n\n${local}${theirs}`)
   const text = 'dir: other\n\tpath /other\n\n'
   await deployed(bench, { name, text })
@@ -75,7 +78,7 @@ test('an edit of our own entry blocks and is shown, without the lines of others'
     '@@ -1,5 +1,5 @@\n nfs: shared\n \tserver 10.0.0.1\n-\texport /srv\n+\texport /srv/other\n \tpassword <not shown>\n \n',
   )
   assert.is(refused.edits?.length, 1, 'all nodes have the same file')
-  // Each node may be named for it.
+  // The override may name any node.
   await deployed(bench, wanted, { override: [`n2:/etc/pve/${name}`] })
   assert.is(read(bench, name), ours('2\n\tpassword abc') + theirs)
 })
@@ -120,7 +123,7 @@ test('a guest that somebody has destroyed leaves the lab, and no file comes back
   assert.equal([again.exit, again.steps], [0, []])
 })
 
-/** Calls `does` once, when this phase of a step is over. */
+/** Calls `does` once, after this phase of a step. */
 function after(
   phase: Extract<DeployEvent, { readonly kind: 'phase' }>['phase'],
   does: () => void,
@@ -142,7 +145,7 @@ test('a storage that "pvesm add" adds while the step is under way, and what the 
   const begins = after('gated', () => (add = beginLockedAppend(placeOf(bench, ''), name, theirs)))
   const report = (event: DeployEvent) => {
     begins(event)
-    // It mounts until the step is over, or waits for it.
+    // The simulated "pvesm add" holds the lock until the step is confirmed or starts waiting for the lock.
     if (event.kind !== 'waiting' && !(event.kind === 'phase' && event.phase === 'confirmed')) return
     add()
     add = () => {}
@@ -172,7 +175,7 @@ test('who writes without a lock and undoes the step is found out before it is co
   assert.is(read(bench, name), ours() + local + theirs)
 })
 
-/** Somebody adds a storage while the step is under way. */
+/** Simulates an administrator who adds a storage while the step is running. */
 function disturbed(bench: TestBench, name: string, exit: 0 | 1): SharedFileSettings {
   const file = placeOf(bench, name)
   const text = theirs.replaceAll('\n', String.raw`\n`).replaceAll('\t', String.raw`\t`)
@@ -182,7 +185,7 @@ function disturbed(bench: TestBench, name: string, exit: 0 | 1): SharedFileSetti
 
 test('when a later step fails, what is taken back is only ours', async ({ bench }) => {
   write(bench, 'failed.cfg', local)
-  // Told again when it is taken back, it does what it is told.
+  // The command fails only once, so it succeeds when the rollback runs it again.
   const once = join(bench.lab.folder('n1'), 'once')
   const fails = ['sh', '-c', `[ -e ${once} ] || { : >${once}; exit 1; }`]
   const failed = await bench.deploy(renderSharedFileLab({ ...disturbed(bench, 'failed.cfg', 0), fails }))

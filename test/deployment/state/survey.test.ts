@@ -1,4 +1,4 @@
-/** What a person is told to do where hosts cannot be asked. */
+/** The advice that the user gets if hosts cannot be queried. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'

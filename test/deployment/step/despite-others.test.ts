@@ -1,4 +1,4 @@
-/** When a step that met somebody else at a shared file is carried out again, and when it is not. */
+/** When a step is retried after a concurrent write to a shared file, and when it is not. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { retryOnConcurrentWrite } from '../../../scripts/lib/deployment/step/files/concurrent-writes.ts'
@@ -15,7 +15,7 @@ const undone = (more: Partial<Extract<RolloutStepResult, { readonly kind: 'undon
   ...more,
 })
 
-/** How often it was tried, for how many seconds, and how it ended. */
+/** Returns the number of attempts, the elapsed seconds and the kind of result. */
 async function tried(
   end: (before: number) => RolloutStepResult,
 ): Promise<readonly [number, number, RolloutStepResult['kind']]> {

@@ -16,7 +16,7 @@ function view(id: string): GroupHealthCheckSpec {
   return { group: { id, kind: 'pool', minimum: 2, soakSeconds: 0, members, agree: [] }, members }
 }
 
-/** b is away, and the others miss it. */
+/** b is down, and the other members report it as missing. */
 const missing = (id: string) =>
   [
     view(id),

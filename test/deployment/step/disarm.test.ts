@@ -1,4 +1,6 @@
-/** Steps that would take longer than a watchdog waits: HA is disarmed for each of them, and armed again whatever becomes of it. */
+/**
+ * HA is disarmed for each step that could outlast the watchdog timeout, and is armed again whatever the step's outcome.
+ */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
@@ -47,7 +49,7 @@ const has = (outcome: DeployOutcome) => outcome.steps.map(({ ha }) => ha ?? null
 const lost = () =>
   new FailureError({ code: 'host-unreachable', what: 'n3 is gone', where: 'n3', now: 'not known', next: '-' }, 4)
 
-/** Nothing of a window is left. */
+/** Asserts that HA is armed and that nothing remains of the disarm window. */
 function assertClosed(bench: TestBench, ha: SimulatedHa): void {
   assert.is(ha.state, 'armed')
   for (const host of hosts) {
@@ -366,7 +368,7 @@ test('a host that loses its power in the window arms HA when it is back', async 
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
   await Promise.all(off)
   ha.defect('arm-fails', false)
-  // The others would, too, in their time.
+  // The other nodes would also re-arm HA eventually.
   const before = lab.clock.now()
   await lab.node('n1').boot()
   while (isNoted(bench, 'n1') && lab.clock.now() < before + 100_000) await lab.clock.sleep(500)

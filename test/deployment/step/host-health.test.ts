@@ -49,7 +49,7 @@ asked('on a bare host it only has to be up', () => {
   assert.equal([members[0]?.up.length, group.agree, group.soakSeconds], [2, [], 0])
 })
 
-/** In the order in which systemd 252 prints them. */
+/** The properties are in the order in which systemd 252 prints them. */
 const said = (type: string, active: string, condition = 'yes') =>
   `${type === '' ? '' : `Type=${type}\n`}ActiveState=${active}\nConditionResult=${condition}\nInvocationID=1f\n`
 
@@ -108,7 +108,10 @@ stable.after.each(async ({ bench }) => {
   await bench.close()
 })
 
-/** Deploys, and once the first step is activated changes what systemd says of its unit, as often as told, a while apart. */
+/**
+ * Deploys, and after the first step is activated applies `change` to the unit's systemd state `times` times, 8 seconds
+ * apart.
+ */
 async function struck(bench: TestBench, change: (state: string) => string, times = 1) {
   const blows: Promise<void>[] = []
   const report = (event: DeployEvent) => {

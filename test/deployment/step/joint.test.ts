@@ -1,4 +1,4 @@
-/** Steps on one host that are carried out as one. */
+/** Steps on the same host that are merged into one. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -14,7 +14,7 @@ import { expectSuccess } from '../../tools/succeeded.ts'
 
 const names = ['first', 'second'] as const
 
-/** Two parts that interrupt nothing; the second one asks for a unit. */
+/** Two parts that interrupt nothing. The second one probes a unit. */
 const notes: Renderer = {
   service: 'notes',
   version: 1,
@@ -107,7 +107,7 @@ fresh('is asked whether it is whole once all its members have begun, however slo
   const target = renderSmallLab({ body: 'one' })
   await useAndClose(startTestBench(target, 20, [webRenderer]), async (bench) => {
     const connect = interceptMessages(bench.connect, async ({ host, verb }, send) => {
-      // Longer than the group's members may take to be up.
+      // Longer than the time that the group's members are allowed for coming up.
       if (host === 'n1' && verb === 'activate') await bench.lab.clock.sleep(8000)
       return send()
     })

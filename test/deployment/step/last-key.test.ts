@@ -1,4 +1,4 @@
-/** The deployer's own key is taken out of the lab: refused while nothing else lets it in. */
+/** Removing the deployer's own SSH key from the lab is refused unless the deployer has another way to log in. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ssh2 from 'ssh2'
@@ -15,7 +15,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 
 const somebody = `ssh-ed25519 ${Buffer.from(`\0\0\0\x0bssh-ed25519\0\0\0 ${'x'.repeat(32)}`).toString('base64')} anna`
 
-/** By user: the keys that the lab gives two hosts. */
+/** Renders two hosts with these authorized keys, by user. */
 function withKeys(keys: Readonly<Record<string, readonly string[]>>, platform = 'debian'): LabRendering {
   const node = (id: number) =>
     `id: ${id}\naddresses: { public: { port: eno1, address: 192.0.2.1${id}/24, gateway: 192.0.2.1 } }\n`

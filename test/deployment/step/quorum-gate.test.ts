@@ -6,7 +6,10 @@ import {
 } from '../../../scripts/lib/deployment/step/quorum-gate.ts'
 import { fakeRingMember } from './ring-member.ts'
 
-/** Why no step begins, or null, and after how many seconds that is known. `pauses`: of each group, how long its member may be out of its ring. */
+/**
+ * Returns why the gate blocks the step (or null) and the seconds it took to decide. `pauses` gives, for each group, how
+ * long its member may be out of the ring.
+ */
 async function gated(rings: readonly string[], ...pauses: readonly number[]) {
   const { session, clock } = fakeRingMember(rings)
   const gate = pauses.map((each) => fakeRingMember(rings, { pauses: each }).view)

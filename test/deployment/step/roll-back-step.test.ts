@@ -10,7 +10,7 @@ const test = suite<{ bench: TestBench }>('taking back what was not ours')
 const one = renderSmallLab({ body: 'one' })
 /** Accepted on n1 and n2, and refused by n3's checker. */
 const refusedLast = renderSmallLab({ body: 'two' }, { n3: { body: '# embedded: refuse' } })
-/** Well on n1 and n2, and a probe that fails on n3. */
+/** Healthy on n1 and n2, but the probe fails on n3. */
 const bad = renderSmallLab({ body: 'two' }, { n3: { asks: 'missing.service' } })
 
 test.before.each(async (context) => {

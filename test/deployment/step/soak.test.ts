@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import { waitUntilGroupsStayHealthy } from '../../../scripts/lib/deployment/step/soak.ts'
 import { fakeRingMember } from './ring-member.ts'
 
-/** What the soak came to, and how long it took. */
+/** Returns the result and the duration of the soak. */
 async function soaked(rings: readonly string[], untilSeconds: number, how?: Parameters<typeof fakeRingMember>[1]) {
   const { session, clock, view } = fakeRingMember(rings, how)
   const unwell = await waitUntilGroupsStayHealthy(

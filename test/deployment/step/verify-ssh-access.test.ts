@@ -14,9 +14,9 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 
 interface Doors {
   readonly bench: TestBench
-  /** Where n1 was come in at, each once, in order. */
+  /** The distinct SSH endpoints used to log in to n1, in order. */
   readonly entered: SshEndpoint[]
-  /** Deploys to hosts that were reached as `former` says. */
+  /** Deploys to hosts whose previous SSH routes are those in `former`. */
   deploy(target: LabRendering, former: LabRendering, more?: Partial<DeployRequest>): ReturnType<TestBench['deploy']>
 }
 
@@ -54,7 +54,7 @@ test.after.each(async ({ bench }) => {
   await bench.close()
 })
 
-/** The hosts are as the definition says, and nothing has to be done on them. */
+/** Adopts hosts that already match the definition, so nothing changes on them. */
 async function adopt({ deploy, entered, bench }: Doors): Promise<void> {
   await expectSuccess(deploy(start, start))
   entered.length = 0
@@ -63,7 +63,7 @@ async function adopt({ deploy, entered, bench }: Doors): Promise<void> {
 
 const at = (entries: readonly SshEndpoint[]) => [...new Set(entries.map(({ address, port }) => `${address}:${port}`))]
 const interfaces = ({ bench }: Doors) => readFileSync(join(bench.lab.folder('n1'), 'etc/network/interfaces'), 'utf8')
-/** The provider does not bring the second address to n1. */
+/** The provider does not route the second address to n1. */
 const unroute = ({ bench }: Doors) => {
   writeFileSync(join(bench.lab.folder('n1'), 'run/sim/routed'), '')
 }

@@ -1,6 +1,7 @@
 /**
- * What a host needs to boot, to be reached and to be logged in to stays when a service or the host leaves the lab: seen by hosts that restart. Services that
- * only others use leave together; with QUORATE_EVERY_CASE=1 each by itself.
+ * Files that a host needs for booting, networking and login remain when a service or the host is removed from the lab.
+ * The tests reboot the hosts to verify this. Services that only others use are removed together, or one by one with
+ * QUORATE_EVERY_CASE=1.
  */
 import { appendFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -15,7 +16,7 @@ import { isExhaustiveRun } from '../../tools/cases.ts'
 
 interface Context {
   bench: TestBench
-  /** Services that have left by now. */
+  /** The services removed so far. */
   gone: LabFileOverrides
 }
 
@@ -23,7 +24,7 @@ const publicOnly = 'id: 1\naddresses: { public: { port: eno1, address: 192.0.2.1
 
 const test = suite<Context>('what leaves the lab')
 
-/** What a host has once the service has left it, and it was restarted. */
+/** For each service, assertions on a host after the service was removed and the host rebooted. */
 const afterwards: Readonly<Record<string, (host: Host) => void>> = {
   custom({ has }) {
     assert.ok(has('etc/sudoers.d/anna'), 'a person who comes in has her rights')
@@ -46,7 +47,7 @@ const afterwards: Readonly<Record<string, (host: Host) => void>> = {
   },
 }
 
-/** What cannot stay in the lab without the service. */
+/** Lab files that must be changed or removed together with the service. */
 const besides: Readonly<Record<string, LabFileOverrides>> = {
   custom: { 'files/nodes/etc/sudoers.d/anna': null, 'files/nodes/etc/page': null },
   tinc: { 'networks.yaml': 'public: { carrier: physical }\n', 'nodes/n1.yaml': publicOnly },
@@ -54,7 +55,7 @@ const besides: Readonly<Record<string, LabFileOverrides>> = {
 
 interface Host {
   has(path: string): boolean
-  /** Empty where there is no such file. */
+  /** Returns an empty string if the file does not exist. */
   read(path: string): string
 }
 
@@ -68,13 +69,13 @@ function hostOf({ lab }: TestBench, name: string): Host {
 
 const groups = Object.values(renderAllServicesLab().hosts).flatMap((bundle) => bundle.groups.map(({ id }) => id))
 
-/** What is away meanwhile is not the question here. */
+/** Accepts all outages, because they are not under test here. */
 async function deploy(bench: TestBench, target: LabRendering): Promise<void> {
   const { exit, failure } = await bench.deploy(target, { acceptOutage: [...new Set(groups)] })
   assert.is(exit, 0, JSON.stringify(failure))
 }
 
-/** It has its network and its sshd again, and nothing of what is enabled there fails. */
+/** Reboots the host and asserts that its network and sshd come back and that no enabled unit fails. */
 async function restarts({ lab }: TestBench, name: string): Promise<void> {
   const node = lab.node(name)
   await node.kill()
@@ -87,7 +88,7 @@ async function restarts({ lab }: TestBench, name: string): Promise<void> {
   assert.equal(failed, [])
 }
 
-/** As the first version of quorate wrote it: without a word of what the host may need. */
+/** Removes the "stays" marks from the manifest, because the first version of quorate did not write them. */
 function forgetMarks({ lab }: TestBench, name: string): void {
   const file = join(lab.folder(name), 'var/lib/quorate/manifest.json')
   const young = readFileSync(file, 'utf8')
@@ -109,7 +110,7 @@ test('a node with all of them leaves: it is reached as before, and what it did f
   const whole = renderAllServicesLab()
   await deploy(bench, whole)
   forgetMarks(bench, 'n2')
-  // Somebody has been there since.
+  // Simulates a manual edit since the deployment.
   appendFileSync(join(bench.lab.folder('n2'), 'etc/hosts'), '192.0.2.99 other\n')
   await deploy(bench, addEmptyBundlesForRemovedNodes(renderAllServicesLab([1]), whole.hosts))
   await restarts(bench, 'n2')

@@ -1,4 +1,4 @@
-/** Which connections stop a firewall step, which give a warning, and which are no finding. */
+/** Which connections block a firewall step, which cause a warning, and which are ignored. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { TabSeparatedFields } from '../../../scripts/lib/deployment/host/script-call.ts'
@@ -17,10 +17,10 @@ import {
 interface Case {
   readonly before?: TrafficLabFiles
   readonly after?: TrafficLabFiles
-  /** By host; lines of ss without the queues. */
+  /** Output lines of ss for each host, without the queue columns. */
   readonly sockets?: Readonly<Record<string, readonly string[]>>
   readonly addresses?: Readonly<Record<string, readonly string[]>>
-  /** More records of every node. They come first, so they replace the others. */
+  /** Extra records for every node. They come first, so they override the others. */
   readonly records?: readonly TabSeparatedFields[]
   readonly isStopped?: boolean
   readonly request?: Partial<DeployRequest>

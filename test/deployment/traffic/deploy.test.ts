@@ -1,4 +1,4 @@
-/** `quorate deploy` on simulated hosts whose connections or Proxmox VE firewall speak against it. */
+/** `quorate deploy` on simulated hosts whose open connections or Proxmox VE firewall conflict with the change. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'

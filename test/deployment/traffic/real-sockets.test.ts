@@ -7,7 +7,7 @@ import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import type { RealSocketResults } from './real-sockets.ts'
 
-/** pve1 here, and its clients in a second namespace. */
+/** pve1 runs in this network namespace, and its clients in a second one. */
 const stage = `set -e
 mount -t tmpfs tmpfs /mnt
 mkdir -p /mnt/upper /mnt/work /mnt/root/run

@@ -1,4 +1,4 @@
-/** upkeep and the other verbs that change a host, beside deployments, on simulated hosts. */
+/** How upkeep and the other commands that change a host interact with deployments, on simulated hosts. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -1,4 +1,7 @@
-/** What happens around an installation on a host. apt and systemd are test doubles that answer as the real ones were seen to. */
+/**
+ * What happens before and after a package installation on a host. apt and systemd are test doubles that reproduce
+ * observed output.
+ */
 import { execFileSync } from 'node:child_process'
 import { readlinkSync } from 'node:fs'
 import * as assert from 'uvu/assert'

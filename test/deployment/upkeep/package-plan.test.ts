@@ -1,4 +1,4 @@
-/** What apt would do, read from its own words, and who comes after whom. */
+/** Parsing apt's simulation output, and the order in which hosts are updated. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { findUnsafeAptInstallReason } from '../../../scripts/lib/deployment/packages/install-safety.ts'
@@ -8,7 +8,7 @@ import { addFirstStartUnitActions } from '../../../scripts/lib/deployment/step/f
 import { addNeededAptPackagesToPlan } from '../../../scripts/lib/rollout/needed-packages.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 
-/** Nothing runs by what changes, and nobody has asked for how much room there is. */
+/** No running service is affected, and free disk space was not queried. */
 const quiet = { running: [], room: null }
 
 /** Printed by "apt-get -s install" (apt 2.6.1), with its versions shortened. */

@@ -19,7 +19,7 @@ const one = { ...renderSmallLab({ body: 'one' }), packages: 'install' } as const
 const journal = (bench: TestBench, host: string) => readFileSync(hostFilePath(bench, host, 'run/sim/journal'), 'utf8')
 const isActive = (bench: TestBench, host: string) =>
   readFileSync(hostFilePath(bench, host, 'run/sim/units/web.service'), 'utf8').startsWith('ActiveState=active')
-/** It is a link to where the unit's file is on the host. */
+/** An enabled unit is a symlink whose target is a path on the host, so it must not be followed. */
 const isEnabled = (bench: TestBench, host: string) =>
   lstatSync(hostFilePath(bench, host, 'etc/systemd/system/multi-user.target.wants/web.service'), {
     throwIfNoEntry: false,

@@ -1,4 +1,4 @@
-/** What upkeep asks the real apt, and what it makes of the answers. */
+/** The queries that upkeep sends to the real apt, and how it interprets the output. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { describeAptSourceErrors } from '../../../scripts/lib/deployment/packages/apt-source-errors.ts'

@@ -20,7 +20,7 @@ const paid = (product: string, component: string) =>
 const paidPve = paid('pve', 'pve-enterprise')
 const debian = '# Debian\nTypes: deb\nURIs: http://mirror.example.org/debian\nSuites: trixie\nComponents: main\n'
 
-/** What the real apt would read. */
+/** Lists the sources as the real apt reads them. */
 function listSources({ root }: LocalHost): readonly string[] {
   const options = [`-oDir::Etc=${root}/etc/apt`, '--no-release-info', '--format=$(SITE) $(RELEASE) $(COMPONENT)']
   const lines = execFileSync('apt-get', ['indextargets', ...options], { encoding: 'utf8' }).split('\n')

@@ -1,4 +1,4 @@
-/** Updates come one host at a time, the same on all, and a run that is killed anywhere is finished by the next. */
+/** Hosts get the same updates, one host at a time. If a run is killed at any point, the next run completes it. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
@@ -19,7 +19,7 @@ import { useAndClose } from '../../tools/closing.ts'
 
 const everything = { corosync: '2', 'linux-image-2': '2', tinc: '2' }
 const dayMs = 86_400_000
-/** Of pve3, pve2 and pve1. */
+/** The states of pve3, pve2 and pve1. */
 const states = ({ hosts }: RollingUpdateOutcome) =>
   hosts
     .slice(2)

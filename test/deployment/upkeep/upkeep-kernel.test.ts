@@ -1,4 +1,7 @@
-/** What a host tells its boot loader for a new kernel. The loaders are stand-ins that print what they are told: no kernel boots here. */
+/**
+ * The boot loader commands that a host runs for a new kernel. The boot loaders are test doubles that print their
+ * arguments, so no kernel is booted.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { updateAndRebootShellScript } from '../../../scripts/lib/deployment/upkeep/upkeep-script.ts'

@@ -1,4 +1,4 @@
-/** Two real keepalived daemons on the rendered files, of hosts whose proxy answers at a virtual address. */
+/** Runs two real keepalived daemons on the rendered files of hosts whose proxy listens on a virtual IP. */
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,8 +8,9 @@ import { inNamespaceAsRealRoot, daemonSkipReason } from './namespace.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 
 /**
- * $1, $2: the files of both hosts, of which the first ranks higher; each has a network namespace, and a cable between them. systemctl says that a host's
- * proxy is alive unless /run/dead names an address of that host. Prints who has which virtual address before and after the first proxy dies.
+ * $1, $2: the files of the two hosts; the first has the higher priority. Each host has a network namespace, and the two
+ * are linked. systemctl reports a host's proxy as running unless /run/dead lists an address of that host. Prints which
+ * host has which virtual IP before and after the first proxy fails.
  */
 const script = `
 mount -t tmpfs tmpfs /run || exit 199

@@ -1,4 +1,7 @@
-/** The daemons' own checkers accept what is rendered for every lab, and refuse it with a fault planted. */
+/**
+ * The daemons' own configuration checkers accept the rendered files of every lab, and reject files with a planted
+ * error.
+ */
 import { existsSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -14,7 +17,10 @@ import { labFolders, loadTestLab } from '../lab-folder.ts'
 import { daemonSkipReason } from './namespace.ts'
 import { sampleCases } from '../../tools/cases.ts'
 
-/** A mistake: what it is, the text that stands in the file, and what stands there instead. Without a text, the file is empty. */
+/**
+ * A planted error: its description, the text to find in the file, and the replacement. Without a text to find, the file
+ * is emptied.
+ */
 type Fault = readonly [what: string, from?: RegExp, to?: string]
 
 interface Case {
@@ -146,7 +152,7 @@ const cases: readonly Case[] = [
   },
 ]
 
-/** A test that asks the checkers of these parts: skipped where one of them is not installed. */
+/** Defines a test that runs the checkers of these parts. It is skipped if one of them is not installed. */
 function real(parts: readonly ServicePartManifest[], name: string, run: () => Promise<void>): void {
   const packages = parts.filter(({ check }) => check.length > 0).flatMap(({ needs }) => Object.entries(needs.packages))
   const absent = packages.filter(([, path]) => !existsSync(path)).map(([each]) => each)
@@ -171,7 +177,8 @@ for (const [turn, { lab: name, host, files }] of cases.entries()) {
     for (const [what, ...edit] of sampleCases(faults, Math.min(2, faults.length), turn)) {
       const wrong = spoiled(rendering, host, path, edit)
       real(partsIn(wrong), `its checker finds ${what} in ${host}:${path} of the lab "${name}"`, async () => {
-        // One checker that finds it is enough, and the tests of alerts take long.
+        // Tries the checkers that name the file first, because one failing checker is enough and the alert rule tests
+        // are slow.
         const named = await runDaemonConfigCheckersLocally(lab, withCheckersOf(path, wrong), true, secrets)
         const found = named.length > 0 ? named : await runDaemonConfigCheckersLocally(lab, wrong, true, secrets)
         assert.ok(found.length > 0)
@@ -207,7 +214,7 @@ real(
   },
 )
 
-/** With only those checkers that name the file. */
+/** Keeps only the checkers that name the file. */
 function withCheckersOf(path: string, rendering: LabRendering): LabRendering {
   const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => {
     const parts = bundle.parts.map((part) => ({ ...part, check: part.check.filter(({ run }) => run.includes(path)) }))
@@ -216,7 +223,7 @@ function withCheckersOf(path: string, rendering: LabRendering): LabRendering {
   return { ...rendering, hosts: Object.fromEntries(hosts) }
 }
 
-/** The one host, with the services that the file is of, and the fault in it. */
+/** Reduces the rendering to this host and the services that the file belongs to, and plants the error in the file. */
 function spoiled(
   rendering: LabRendering,
   host: string,

@@ -1,4 +1,4 @@
-/** Three real etcds on the rendered files, on the loopback of a namespace of their own. */
+/** Runs three real etcd daemons on the rendered files, on the loopback interface of a separate network namespace. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { etcd } from '../../../renderers/etcd/index.ts'
@@ -13,12 +13,12 @@ const members = etcd.groups(settings)[0]?.members ?? []
 const listens = etcd.parts('s1', settings['s1']!)[0]!.probe.at(-1)!
 const [reads, knows] = members[0]!.up as [Probe, Probe]
 
-/** No word of a probe here means anything to a shell but those in quotes. */
+/** Single quotes are enough to escape the arguments of these probes for the shell. */
 const words = ({ run }: Probe) => run.map((word) => `'${word}'`).join(' ')
 
 /**
- * $1: the hosts' folders. s1 runs as the only member of a cluster of its own first; then with its files, alone; then all three do. s1 is stopped and comes
- * back, and somebody writes before, meanwhile and afterwards.
+ * $1: the hosts' folders. s1 first runs as a single-member cluster, then alone with its rendered files, and then all
+ * three hosts run. s1 is stopped and restarted, and a client writes before, during and after the outage.
  */
 const script = `
 hosts=$1
@@ -85,8 +85,8 @@ else
   )
 
 /**
- * $1: the folder of the hosts' new files; $2: what a person saves the data with; the rest: by host, what it is restored with. s1 runs alone, at an address
- * of its own, and somebody writes.
+ * $1: the folder of the hosts' new files; $2: the command that saves the data; remaining arguments: each host's restore
+ * command. s1 runs alone on its own address while a client writes.
  */
 const restoring = `
 hosts=$1 save=$2; shift 2

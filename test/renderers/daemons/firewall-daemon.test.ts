@@ -1,4 +1,6 @@
-/** Real nftables on the rendered files, in every state that a rollout leaves a host in, and somebody who knocks. */
+/**
+ * Tests connections against real nftables with the rendered files, in every state that a rollout can leave a host in.
+ */
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -11,7 +13,9 @@ import { inNamespace, daemonSkipReason } from './namespace.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
 
-/** The host's two attachments, and on their other ends everybody else in a namespace of their own. */
+/**
+ * Sets up the host's two attachments. Their other ends are in a separate namespace that represents all other machines.
+ */
 const stage = `set -e
 mount -t tmpfs tmpfs /mnt
 mkdir /mnt/upper /mnt/work

@@ -1,4 +1,4 @@
-/** A real HAProxy on the rendered files, with servers that come and go and clients that ask all the time. */
+/** Runs a real HAProxy on the rendered files, while backends start and stop and clients send requests continuously. */
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -14,7 +14,10 @@ import { testUnlessSkipped } from '../../tools/unless.ts'
 import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
 import { withTempFolder } from '../../tools/folders.ts'
 
-/** $1: the folder of /etc/haproxy; the rest is the program. All addresses of the lab but those that move to edge1 are the loopback's. */
+/**
+ * $1: the folder to mount at /etc/haproxy; remaining arguments: the program to run. All addresses of the lab except
+ * edge1's virtual IPs are on the loopback interface.
+ */
 const stage = `
 mount -t tmpfs tmpfs /run && mount --bind "$1" /etc/haproxy || exit 199
 mkdir /run/haproxy
@@ -31,7 +34,9 @@ const front = await loadTestLab('front')
 const balanced = withLabValue(front, ['services', 'haproxy', 'backends', 'wiki', 'balance'], 'roundrobin')
 const host = 'edge1'
 
-/** What became of requests to edge1, which has the files of the lab and then, where it is reloaded, those of another one. */
+/**
+ * Returns the results of requests to edge1. It starts with the lab's files and gets those of `after` if it is reloaded.
+ */
 async function outcome(
   event: string,
   after: Lab = balanced,
@@ -63,7 +68,7 @@ async function outcome(
   })
 }
 
-/** Who is root of a namespace only has no other users to become. */
+/** Removes user, group and chroot, because root in a user namespace cannot switch to another user. */
 function inNamespaces(text: string): string {
   return text.replaceAll(/^ {4}(?:user|group|chroot) .*\n/gm, '')
 }
@@ -109,7 +114,7 @@ it('where a port is somebody else’s, a reload fails, clients are turned away, 
   assert.ok(failures.length > 0)
 })
 
-/** $1: a program by the name of which node is called; $2, $3: where it listens. Prints what ss says. */
+/** $1: the process name under which node runs; $2, $3: the address and port to listen on. Prints the output of ss. */
 const listener = `
 mount -t tmpfs tmpfs /run && ln -s "$4" "/run/$1" || exit 199
 ip link set lo up; ip addr add 10.7.0.1/32 dev lo; ip addr add fd00:7::1/128 dev lo nodad

@@ -1,4 +1,7 @@
-/** The real ifupdown2 on the rendered file: absent taps are tolerated, and what joined the bridge later stays in it. */
+/**
+ * Runs the real ifupdown2 on the rendered file. Missing tap devices are tolerated, and ports added to the bridge later
+ * stay in it.
+ */
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,7 +11,7 @@ import { loadTestLab } from '../lab-folder.ts'
 import { inNamespace, daemonSkipReason } from './namespace.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 
-/** $1: the file; $2: a sed expression that changes it before. */
+/** $1: the file; $2: a sed expression that is applied to it first. */
 const script = `
 mount -t sysfs sysfs /sys && mount -t tmpfs tmpfs /run && mkdir /run/network || exit 199
 sed "$2" "$1" >/run/interfaces && mount --bind /run/interfaces /etc/network/interfaces || exit 199

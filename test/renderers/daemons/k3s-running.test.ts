@@ -1,4 +1,4 @@
-/** A k3s that runs: read back, and updated. Its program is a stand-in that says its version. */
+/** Tests reading back and updating a running k3s. The k3s binary is a test double that prints its version. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderK3sConfig } from '../../../renderers/k3s/config.ts'

@@ -1,4 +1,7 @@
-/** Two real keepalived daemons on the rendered files: what the lockstep of a virtual router rests on. */
+/**
+ * Runs two real keepalived daemons on the rendered files, to check the behaviour that a virtual router's lockstep
+ * change relies on.
+ */
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -10,9 +13,10 @@ import { inNamespace, daemonSkipReason } from './namespace.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 
 /**
- * $1, $2: files of the master and of a backup; $3, $4: those that they get; $5, $6: their addresses; $7: the virtual one; $8: "stopped" where
- * the backup is, while the master changes. Each host has a network namespace, and a cable between them. Prints who has the address when a
- * backup that heard nobody would have taken it, and whether the master gave it up.
+ * Runs a master and a backup in two connected network namespaces, and changes their configuration. Prints which host
+ * has the VIP after the backup's master-down interval, and whether the master released it.
+ * $1, $2: old files of the master and the backup; $3, $4: their new files; $5, $6: their addresses; $7: the VIP; $8:
+ * "stopped" to stop the backup while the master changes.
  */
 const script = `
 mount -t tmpfs tmpfs /run || exit 199

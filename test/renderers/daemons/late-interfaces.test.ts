@@ -88,7 +88,7 @@ const router = (lab: Lab, values: object) =>
     ...values,
   })
 
-/** `start` is what systemd does with the unit. */
+/** `start` starts the unit as systemd would. */
 const keepalived = `${twoHosts}
 mount -t tmpfs tmpfs /etc/keepalived && cp "$1"/etc/keepalived/* /etc/keepalived || exit 199
 unit=$1/etc/systemd/system/keepalived.service.d/quorate.conf
@@ -123,7 +123,8 @@ ip link set far up; eventually holds \${virtual%/*} && echo 'it has the address'
 const patient = router(example, { preempt: false })
 
 keepalivedIt('without preemption, a host whose VPN is late leaves the address with the master', async () => {
-  // The bridge has the host's address from the start. The VPN's interface joins it after more than a master-down interval, and carries nothing at first.
+  // The bridge has the host's address from the start. The VPN interface joins it after more than one master-down
+  // interval, and carries no traffic at first.
   const script = `${keepalived}
 ip link add vmbr1 type bridge; ip addr add 10.0.1.11/24 dev vmbr1; ip link set vmbr1 up
 ip link add guest type veth peer name port; ip link set port master vmbr1 up; ip link set guest up

@@ -1,4 +1,7 @@
-/** The real daemons on the rendered files, on the loopback of a namespace of their own: what is found out, scraped and told. */
+/**
+ * Runs the real daemons on the rendered files, on loopback in a separate namespace, and checks collected facts,
+ * scraping and alerts.
+ */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -17,7 +20,7 @@ const watched = await loadTestLab('watched')
 const skippedWith = (...programs: readonly [string, ...string[]]) =>
   testUnlessSkipped(daemonSkipReason(...programs), test)
 
-/** $1 the host's folder, $2 the state of deployments, $3 what corosync-quorumtool exits with. */
+/** $1: the host's folder; $2: the deployment state; $3: the exit code of corosync-quorumtool. */
 const factScript = `
 mount -t tmpfs tmpfs /usr/local/sbin || exit 199
 printf '#!/bin/sh\\nexit %s\\n' "$3" >/usr/local/sbin/corosync-quorumtool; chmod +x /usr/local/sbin/corosync-quorumtool
@@ -70,7 +73,10 @@ facts(
     ),
 )
 
-/** The lab with one server, scraped every 5 s; its own node exporter is all that stands besides. */
+/**
+ * Builds a lab with one Prometheus server and a 5 s scrape interval. The only running exporter is the server's own node
+ * exporter.
+ */
 const set = (value: Json | undefined, lab: typeof watched, ...path: readonly string[]) =>
   withLabValue(lab, ['services', 'prometheus', ...path], value)
 const alone = [
@@ -84,8 +90,9 @@ const alone = [
 const small = alone.reduce((lab, [value, key]) => set(value as Json | undefined, lab, key), watched)
 
 /**
- * $1 the host's folder, $2 a folder for what is kept. Starts the three as their units do, with the arguments of /etc/default, and prints what
- * Prometheus knows once its own rules were evaluated.
+ * Starts the three daemons as their units do, with the arguments from /etc/default. Prints Prometheus's state once its
+ * rules have been evaluated.
+ * $1: the host's folder; $2: a data folder.
  */
 const daemons = `
 mount -t tmpfs tmpfs /mnt && mkdir /mnt/upper /mnt/work && cp -a "$1"/etc/. /mnt/upper/ || exit 199

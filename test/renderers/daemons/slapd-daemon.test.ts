@@ -1,4 +1,7 @@
-/** A real slapd on the rendered files, started as Debian does, and asked what Proxmox VE asks with the realm that is rendered beside it. */
+/**
+ * Starts a real slapd on the rendered files as Debian does, and sends it the queries that Proxmox VE sends for the
+ * rendered realm.
+ */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -11,8 +14,8 @@ import { inNamespace, daemonSkipReason } from './namespace.ts'
 const visited = await loadTestLab('visited')
 
 /**
- * $1: the server's files; $2: what to ask. Whoever is root of a namespace only has no other users to become. After its start the server is
- * told what its unit says.
+ * $1: the server's files; $2: the queries. slapd runs as root, because the namespace has no other users. The unit's
+ * ExecStartPost commands run after the start.
  */
 const stage = `
 folder=$1; shift
@@ -29,7 +32,7 @@ export LDAPTLS_REQCERT=never
 start
 `
 
-/** People, two of them in the group; more than a search gives by default. */
+/** Creates more users than a search returns by default. Two of them are in the group. */
 const people = `
 {
   for name in anna ben; do
@@ -49,7 +52,7 @@ interface Answer {
   readonly exit: number
 }
 
-/** What the server answered, by question. */
+/** Returns the server's response to each query. */
 function answers(folder: string, questions: string, ...args: readonly string[]): ReadonlyMap<string, Answer> {
   const { status, stdout, stderr } = inNamespace(
     `${stage}${people}${questions}\n/etc/init.d/slapd stop >&2`,

@@ -1,4 +1,4 @@
-/** The real sysctl, told as a host is told: in a network namespace, whose variables are its own. */
+/** Runs the real sysctl with the command that a host runs, in a network namespace that has its own kernel variables. */
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -10,7 +10,7 @@ import { inNamespace, daemonSkipReason } from './namespace.ts'
 const why = daemonSkipReason('sysctl')
 const title = 'sysctl sets what our file says, and nothing that others say'
 
-/** $1 is the host's folder, and what follows the command that is told. */
+/** $1 is the host's folder. The remaining arguments are the command to run. */
 const script = `set -e
 mount -t tmpfs tmpfs /mnt
 cp -a $1/etc/sysctl.d /mnt/

@@ -1,4 +1,4 @@
-/** Two real tinc daemons on the rendered files: the only check there is for them. */
+/** Runs two real tinc daemons on the rendered files, because there is no other way to validate those files. */
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,8 +12,10 @@ import brokenLine from './tinc-broken-line.sh'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 
 /**
- * $1, $2: the configurations of two hosts; $3, $4: their addresses outside; $5, $6: those in the VPN; $7: node; $8: what to do to the first
- * configuration before; $9: how long to wait, ms; $10: a folder with another key for the first, or nothing; $11: another name for it. Each host has a network namespace, and a cable between them. Prints what one hears from the other through the VPN.
+ * Runs two hosts in connected network namespaces, and prints what one receives from the other through the VPN.
+ * $1, $2: their configurations; $3, $4: their external addresses; $5, $6: their VPN addresses; $7: the node binary; $8:
+ * a command that edits the first configuration beforehand; $9: the timeout in ms; $10: an optional folder with another
+ * key for the first host; $11: another name for it.
  */
 const script = `
 mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /var/log || exit 199
@@ -120,7 +122,7 @@ it('with a new key: who has its public half first keeps the session, and lets it
 
 it('a daemon with another key than its peer knows is not let in', async () => {
   await withFilledFiles(await loadTestLab('example'), async (folder) => {
-    // The private key of another VPN: whole, and not the one that the peers know.
+    // Uses another VPN's private key, which is valid but unknown to the peers.
     const spoil = 'cat ../services/rsa_key.priv > rsa_key.priv'
     const { stdout, stderr } = connect(join(folder, 'pve1'), join(folder, 'pve2'), spoil, 3000)
     assert.is(stdout, 'heard: \n', stderr)

@@ -1,4 +1,7 @@
-/** The rendered commands of a tunnel, with the real wg-quick: they remove only the interfaces that quorate created. */
+/**
+ * Runs a tunnel's rendered commands with the real wg-quick, and checks that they remove only interfaces that quorate
+ * created.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { wireguard } from '../../../renderers/wireguard/index.ts'
@@ -12,7 +15,7 @@ const it = testUnlessSkipped(daemonSkipReason('wg-quick', 'wireguard-go', 'ip', 
 const withDetours = await loadTestLab('tunnel')
 const plain = withLabValue(withDetours, ['services', 'wireguard', 'networks', 'fast', 'detours'], false)
 
-/** `create NAME KEY ALLOWED` is a tunnel that the rendered files know nothing of. */
+/** `create NAME KEY ALLOWED` creates a tunnel that is not in the rendered files. */
 const prepare = `
 mount -t tmpfs tmpfs /etc/wireguard && cp -r "$1/etc/wireguard" /etc || exit 199
 unit=$1/etc/systemd/system/wg-quick@fast.service.d/quorate.conf

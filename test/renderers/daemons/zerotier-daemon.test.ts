@@ -1,4 +1,4 @@
-/** Real nftables on what is rendered for visitors, who come by an interface that stands in for ZeroTier's. */
+/** Runs the real nftables on the rules rendered for visitors, who connect through a fake ZeroTier interface. */
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -10,8 +10,8 @@ import { inNamespace, daemonSkipReason } from './namespace.ts'
 const id = '8056c2e21c84a027'
 
 /**
- * $1: the rules of the host that visitors come to; $2: who comes, a line each: name, hardware address, IP address. Nothing listens anywhere: who gets
- * through is refused at once by the one who was asked, and who does not hears nothing.
+ * $1: the rules of the host that visitors connect to; $2: one visitor per line (name, MAC address, IP address).
+ * No port is open, so an allowed connection is refused at once and a blocked one times out.
  */
 const script = `set -e
 mount -t tmpfs tmpfs /mnt
@@ -39,7 +39,7 @@ printf '%s\\n' "$2" | while read -r name hardware address; do
 done
 `
 
-/** As who it is, one knocks at every door at once. */
+/** Takes one visitor's addresses, and tries all target ports in parallel. */
 const visit = `
 ip link set eth0 address "$2"; ip addr flush dev eth0; ip addr add "$3/24" dev eth0; ip route add default via 10.147.17.1
 for at in 10.4.0.54/636 10.4.0.54/22 10.4.0.80/443 10.4.0.80/22 10.4.0.11/443 10.147.17.1/8006; do
@@ -54,7 +54,7 @@ const visitors = [
   ['stranger-as-anna', zerotierMacAddress(id, '1234567890'), '10.147.17.5'],
 ]
 
-/** Who reached what. */
+/** Returns the addresses and ports that each visitor reached. */
 function reached(rules: string): readonly string[] {
   const who = visitors.map((words) => words.join(' ')).join('\n')
   const { status, stdout, stderr } = inNamespace(script, rules, who, visit)

@@ -1,4 +1,4 @@
-/** A virtual address stays only where what answers at it is alive. */
+/** A host keeps a virtual IP only while the service behind that address is running. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'

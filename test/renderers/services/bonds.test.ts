@@ -1,4 +1,4 @@
-/** Physical ports that work as one: how ifupdown2 is told of them. */
+/** Tests the ifupdown2 configuration for bonds. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { interfaces } from '../../../renderers/interfaces/index.ts'
@@ -12,7 +12,7 @@ import { testUnlessSkipped } from '../../tools/unless.ts'
 
 const example = await loadTestLab('example')
 
-/** The example lab with pve1 on that port, and the file that pve1 gets. */
+/** Returns pve1's interfaces file for the example lab with pve1 attached to `port`. */
 function fileWith(port: string, bond: Json): string {
   const attachment = ['hosts', 'pve1', 'addresses', 'public']
   const lab: Lab = withLabValue(withLabValue(example, [...attachment, 'port'], port), [...attachment, 'bond'], bond)
@@ -42,7 +42,7 @@ test('with LACP packets go by address, and a VLAN stands on the bond itself', ()
 
 const it = testUnlessSkipped(daemonSkipReason('ifup'), test)
 
-/** What ifupdown2 has against the bond of such a file; it changes nothing. */
+/** Returns ifupdown2's errors for a bond in this mode. Only checks the syntax. */
 function complaints(mode: string): readonly string[] {
   const check =
     'mount -t tmpfs tmpfs /run && mkdir /run/network && printf %s "$1" >/run/file && ifup -a -s -i /run/file'

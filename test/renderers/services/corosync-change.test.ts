@@ -1,4 +1,4 @@
-/** Which changes of corosync.conf a running corosync takes, key by key and link by link. */
+/** Tests which corosync.conf changes a running corosync accepts, for each key and each link. */
 import { execFileSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -19,7 +19,7 @@ function move(before: Lab, after: Lab) {
   return corosync.transition(corosync.settings(before), corosync.settings(after))
 }
 
-/** Why it is refused, and the way out. */
+/** Returns the reason for the refusal and the manual procedure. */
 function refused(before: Lab, after: Lab): string {
   const way = move(before, after)
   return way.kind === 'refuse' ? `${way.why} | ${way.manual}` : way.kind
@@ -27,7 +27,7 @@ function refused(before: Lab, after: Lab): string {
 
 const ip = (address: string, prefix = 24) => ({ ip: address, prefix, family: 4 as const })
 
-/** The lab with link "lan" as number 2 and node-a at another address there, the old one kept or not. */
+/** Returns the lab with "lan" as link 2 and a new address for node-a on it. `keepsOld` also keeps the old address. */
 function moved(lab: Lab, keepsOld: boolean): Lab {
   const numbered = withLabValue(lab, [...links, 1], { network: 'lan', number: 2, priority: 5 })
   return withLabValue(numbered, lan, [ip('192.0.2.77'), ...(keepsOld ? [ip('192.0.2.7')] : [])])
@@ -65,7 +65,7 @@ test('link 0 moves by restarts while another link carries the cluster, and all e
   if (way.kind !== 'by-hand') throw new Error(way.kind)
   assert.is(way.rest, 'goes-on')
   assert.match(way.manual, 'one node at a time: run systemctl restart corosync')
-  // The command as a person would paste it.
+  // The command as a user would paste it.
   const [command = ''] = /awk '.*' corosync.conf(?= > corosync.conf.new && mv)/.exec(way.manual) ?? []
   const conf = 'totem {\n  config_version: 9\n}\nnode {\n  ring0_addr: 10.9.0.7\n  ring1_addr: 10.9.0.7\n}\n'
   const told = execFileSync('sh', ['-c', command.replace('corosync.conf', '-')], { input: conf, encoding: 'utf8' })
@@ -185,7 +185,7 @@ test('two nodes are whole only where the running corosync counts as its file say
   }
 })
 
-/** As corosync-cfgtool 3.1.7 -s prints it on the node with id 7; by link, how node 3 is. */
+/** The output of corosync-cfgtool 3.1.7 -s on node 7. `states` is the state of node 3 on each link. */
 function cfgtool(...states: readonly string[]): string {
   const shown = states.map(
     (state, link) =>

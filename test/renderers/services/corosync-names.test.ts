@@ -1,4 +1,4 @@
-/** Clusters that began with Proxmox VE 4 or 5 have names in corosync.conf where others have addresses. */
+/** Clusters created with Proxmox VE 4 or 5 have host names instead of addresses in corosync.conf. */
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -18,11 +18,11 @@ const named = linked({ network: 'cluster', names })
 const it = testUnlessSkipped(daemonSkipReason('corosync', 'ip'), test)
 
 it('corosync takes a name that /etc/hosts knows, and refuses one that nobody does', async () => {
-  // Its key is on the nodes alone.
+  // Disables encryption, because the corosync key exists only on the nodes.
   const open = withLabValue(named, ['services', 'corosync', 'crypto'], false)
   await withFilledFiles(open, async (folder) => {
     const path = join(folder, 'pve1/etc/pve/corosync.conf')
-    // It names files in /dev/shm after its process id, which one in another namespace may have too.
+    // corosync names files in /dev/shm after its PID, which a corosync in another namespace may also have.
     const script =
       'printf "$2" >/run/hosts; mount --bind /run/hosts /etc/hosts && cp "$1" /run/conf && mount -t tmpfs tmpfs /dev/shm && exec corosync -t -c /run/conf'
     const check = (hosts: string) =>

@@ -1,4 +1,4 @@
-/** Secrets in files of one's own: named and encrypted, or pointed out. */
+/** Tests secrets in custom files. They are referenced by name and encrypted, and plaintext secrets are reported. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { custom } from '../../../renderers/custom/index.ts'

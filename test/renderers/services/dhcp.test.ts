@@ -1,4 +1,4 @@
-/** An address by DHCP and a fixed one take each other's place only where ifupdown2 ends the DHCP client. */
+/** Switching between DHCP and a static address is allowed only if ifupdown2 stops the DHCP client. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { interfaces } from '../../../renderers/interfaces/index.ts'

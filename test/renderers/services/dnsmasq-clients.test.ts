@@ -1,4 +1,4 @@
-/** What DHCP clients are told, by what else is in their network. */
+/** Tests the options that DHCP clients receive, which depend on what else is in their network. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { dnsmasq } from '../../../renderers/dnsmasq/index.ts'

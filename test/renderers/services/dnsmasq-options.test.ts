@@ -1,4 +1,4 @@
-/** The real dnsmasq on lines of one's own beside those that the lab writes. */
+/** Runs the real dnsmasq on custom lines combined with the generated ones. */
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** etcd: who has to be there, and which changes a person has to begin. */
+/** Tests which etcd members must be up, and which changes need a manual first step. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { etcd } from '../../../renderers/etcd/index.ts'

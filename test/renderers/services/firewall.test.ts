@@ -1,4 +1,4 @@
-/** Who needs to reach whom by the word of each service, and what of that a host lets in. */
+/** Tests the network flows that each service declares, and which of them a host's firewall accepts. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
@@ -10,14 +10,14 @@ import { loadTestLab } from '../lab-folder.ts'
 const example = await loadTestLab('example')
 const walled = await loadTestLab('walled')
 
-/** "corosync: cluster to pve1, pve2: udp 5405-5412" */
+/** Formats a flow, for example "corosync: cluster to pve1, pve2: udp 5405-5412". */
 function shown({ title, from, network, to, traffic }: Flow): string {
   const by = from === null ? 'anywhere' : `${from.length} in ${network}`
   const what = traffic.map((one) => ('ports' in one ? `${one.protocol} ${one.ports.join()}` : one.protocol))
   return `${title}: ${by} to ${to.join()}: ${what.join(', ')}`
 }
 
-/** What a host lets in of a lab that has this firewall. */
+/** Returns the traffic that a host accepts with these firewall settings. */
 function accepts(lab: Lab, firewall: object, host: string): readonly string[] {
   const service = renderers.find((one) => one.service === 'firewall')
   const settings = service?.settings({ ...lab, services: { ...lab.services, firewall: firewall as never } })

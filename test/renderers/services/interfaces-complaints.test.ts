@@ -1,4 +1,4 @@
-/** What ifupdown2 says of a file before it is put in place, and what of that counts. */
+/** Tests which messages count as errors when ifupdown2 checks a file before it is installed. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { interfaces } from '../../../renderers/interfaces/index.ts'
@@ -6,7 +6,7 @@ import { interfaces } from '../../../renderers/interfaces/index.ts'
 const [part] = interfaces.parts('pve1', { links: [], networks: [] })
 const unwanted = part?.check?.flatMap(({ stderrNot }) => stderrNot ?? []) ?? []
 
-/** As the deployer reads it (probe.ts). */
+/** Matches the output as the deployer does (probe.ts). */
 const counts = (said: string) => unwanted.some((pattern) => new RegExp(pattern, 'mi').test(said))
 
 test('a hiccup of its own socket is no fault of the file, and hides none beside it', () => {

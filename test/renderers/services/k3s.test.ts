@@ -1,4 +1,7 @@
-/** k3s: who begins the cluster, what all servers have to say alike, and which changes would tear it apart. */
+/**
+ * Tests which k3s server initialises the cluster, which settings all servers must share, and which changes would split
+ * the cluster.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
@@ -129,7 +132,7 @@ test('from nothing the first server comes first, then the others beside each oth
   const { waves } = expectRollout(rendered({ ...lab, services: {} }), rendered(lab), {}, [k3s])
   assert.equal(
     waves.map((wave) => wave.flatMap(({ writes }) => writes.map(({ host }) => host))),
-    // k3s has a server wait while another one joins its etcd (pkg/etcd/etcd.go, ErrTooManyLearners).
+    // k3s makes a server wait while another one joins its etcd (pkg/etcd/etcd.go, ErrTooManyLearners).
     [['k3'], ['k1', 'k2'], ['w1']],
   )
 })

@@ -1,4 +1,4 @@
-/** keepalived.conf with lines of one's own, and one that has nothing but what the lab says. */
+/** Tests keepalived.conf with and without custom lines. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'

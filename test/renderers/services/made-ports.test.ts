@@ -1,4 +1,4 @@
-/** Ports that are no hardware: a bond, a VLAN or a VPN that somebody else sets up. */
+/** Tests virtual ports that are set up outside quorate: a bond, a VLAN or a VPN. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { interfaces } from '../../../renderers/interfaces/index.ts'

@@ -1,4 +1,4 @@
-/** What is watched, who is told, and that no value of the lab can become more than a value. */
+/** Tests what is monitored, where alerts are sent, and that lab values cannot inject configuration. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -18,7 +18,7 @@ const watched = await loadTestLab('watched')
 const set = (value: Json | undefined, ...path: readonly (string | number)[]) =>
   withLabValue(watched, ['services', 'prometheus', ...path], value)
 
-/** A file of a host; holes as what stands for them. */
+/** Returns the text of a host's file, with placeholders written out as text. */
 function textOf(lab: Lab, host: string, path: string): string {
   const settings = prometheus.settings(lab)[host]
   assert.ok(settings, host)
@@ -60,7 +60,7 @@ test('there is an alert for what the lab has, and none for what it has not', () 
   assert.not.ok(names(plain).some((name) => name.startsWith('VirtualAddress')))
   const physical = withLabValue(watched, ['networks', 'guests', 'carrier'], 'physical')
   assert.not.ok(names(physical).includes('VpnPairDown'))
-  // Whoever is not watched may have it.
+  // An unmonitored host may have the VIP.
   const partly = names(
     withLabValue(set(['eye', 'w1', 'w2'], 'exporters'), ['services', 'prometheus', 'quorum'], ['w1']),
   )

@@ -1,4 +1,7 @@
-/** What a node does for its guests by itself: the rescue on real ZFS (zfs-fuse), and its findings against stand-ins. */
+/**
+ * Tests what a node does for its guests automatically: the data rescue on real ZFS (zfs-fuse), and its findings with
+ * test doubles.
+ */
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -79,7 +82,10 @@ testWithFakeCluster('a ring is stable where its log is 14 days old, and no node 
   )
 })
 
-/** Guests 110 and 111 are on "dead", and were copied to "other" before they wrote once more. 110 goes on there. */
+/**
+ * Guests 110 and 111 run on "dead", and wrote more data after their last replication to "other". Guest 110 fails over
+ * to "other".
+ */
 const returns = `
 for folder in /run /var/lib /mnt; do mount -t tmpfs tmpfs $folder || exit; done
 mkdir -p /run/lock /mnt/etc/pve/local/lxc; cd /mnt; touch etc/pve/.version

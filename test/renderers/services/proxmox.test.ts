@@ -1,4 +1,4 @@
-/** Files that Proxmox VE reads, and leaves out of what it cannot read. */
+/** Tests the files rendered for Proxmox VE, which skips entries that it cannot parse. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'

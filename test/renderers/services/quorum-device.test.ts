@@ -1,4 +1,6 @@
-/** The quorum device: when its votes count, what a node is asked about it, and which of its changes a person has to make. */
+/**
+ * Tests the quorum device: when its votes count, how nodes are probed for it, and which changes must be made manually.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { corosync } from '../../../renderers/corosync/index.ts'
@@ -156,7 +158,7 @@ test('what a running corosync has loaded is held against the definition, node by
   assert.ok(isGone(cmap.replaceAll(/^quorum\.device.*\n/gm, '')))
 })
 
-/** As corosync-cmapctl 3.1.7 prints it. */
+/** The output of corosync-cmapctl 3.1.7. */
 const cmap = `nodelist.local_node_pos (u32) = 0
 nodelist.node.0.name (str) = left
 nodelist.node.0.nodeid (u32) = 1

@@ -1,4 +1,4 @@
-/** slapd: which changes would leave a server that knows nobody. */
+/** Tests which slapd changes would leave a server with an empty directory. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { slapd } from '../../../renderers/slapd/index.ts'

@@ -1,4 +1,7 @@
-/** How a VPN that runs comes to find its way round a broken line: its hosts have to change at once, and the votes need not notice. */
+/**
+ * Tests enabling rerouting (`detours`) on a running VPN. All its hosts must change at once, which can be done without
+ * losing votes.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'

@@ -1,4 +1,4 @@
-/** What all hosts of a VPN have to say alike, or they look for each other in vain: it changes on all of them in one step. */
+/** Settings that all hosts of a VPN must share in order to connect change on all of them in one step. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Lab } from '../../../renderers/shared/model/lab.ts'
@@ -15,7 +15,7 @@ function move(after: Lab, secrets: readonly string[] = [], before = example): Ro
   return tinc.transition(tinc.settings(before), tinc.settings(after), new Set(secrets))
 }
 
-/** The nodes stand in a second physical network, too. */
+/** Adds the nodes to a second physical network. */
 function withCable(lab: Lab): Lab {
   const hosts = Object.entries(lab.hosts).map(([name, host]) => {
     if (host.id === null) return [name, host] as const

@@ -1,4 +1,4 @@
-/** ZeroTier: names that it gives by itself, and what it must not speak over. */
+/** Tests the names that ZeroTier derives itself, and the interfaces that it must not send traffic over. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Lab } from '../../../renderers/renderer.ts'
@@ -10,7 +10,7 @@ import { loadTestLab } from '../lab-folder.ts'
 const visited = await loadTestLab('visited')
 const example = await loadTestLab('example')
 
-/** Of real members. */
+/** Values taken from real members. */
 for (const [id, name] of [
   ['93afae59630d1f1d', 'ztzlgkgrt6'],
   ['08752e18b1faa61e', 'ztcdcnjpvp'],

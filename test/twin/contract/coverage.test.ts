@@ -46,7 +46,7 @@ function callsIn(file: SourceFile): readonly Call[] {
       const resolve = entryFor(indirectCalls, path)?.[site.signature]
       if (resolve !== undefined) return resolve(withoutComments(text)).map((words) => createCallSite(path, words))
       if (site.isInText && entryFor(commandsInMessages, path)?.includes(site.signature) === true) return []
-      // A variable that holds one of the two is found where it is used.
+      // A variable that contains "pct" or "qm" is detected where it is used.
       if (site.signature === 'pct' || site.signature === 'qm') return []
       return [{ ...site, isUnread: /\*(?: |$)/.test(site.signature) }]
     },

@@ -1,4 +1,4 @@
-/** The contract table on every test double. `npm run test:proxmox` runs the same rows on the real programs. */
+/** Runs the contract table on every test double. `npm run test:proxmox` runs the same rows on the real programs. */
 import { rmSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

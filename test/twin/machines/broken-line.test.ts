@@ -1,6 +1,6 @@
 /**
- * The line between two nodes breaks for two minutes on real machines: nobody loses the quorum, and there is one router, if the lab is set up for it. A lab
- * that runs gets there by an ordinary deployment.
+ * Cuts the link between two nodes for two minutes on real machines. With rerouting enabled, no node loses quorum and
+ * only one router is active. An ordinary deployment enables rerouting on a running lab.
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,7 +8,7 @@ import type { LabEdit } from '../edited-lab.ts'
 import { withLabRepository, rehearsalLeftovers, runRehearseCommand, runTwinProgram, twinTest } from './rehearse.ts'
 
 const lab = 'scripts/demo/lab'
-/** What check recommends, so that the votes do without the VPN while all of its hosts change. */
+/** The second link that check recommends, so that the quorum does not need the VPN while all its hosts change. */
 const secondLink: readonly LabEdit[] = [
   [
     'services/corosync.yaml',
@@ -23,7 +23,7 @@ const detours: readonly LabEdit[] = [
   ['services/keepalived.yaml', 'id: 10', 'id: 10\n    missed: 7'],
 ]
 const lease: readonly LabEdit[] = [['services/dnsmasq.yaml', 'lease: 48h', 'lease: 24h']]
-/** What the plan asks to accept: all but the votes. */
+/** The outages that the plan asks the user to accept. The quorum is not among them. */
 const accepted = ['tinc.cluster', 'tinc.services', 'dnsmasq', 'keepalived.services']
 
 twinTest('a lab that runs gets detours, no vote is lost meanwhile, and then a line may break', () =>

@@ -1,4 +1,6 @@
-/** Every node dies in turn on real machines: what is left is what `quorate failures` says. */
+/**
+ * Kills each node in turn on real machines, and checks that the result matches the prediction of `quorate failures`.
+ */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { withLabRepository, rehearsalLeftovers, runRehearseCommand, twinTest } from './rehearse.ts'

@@ -18,7 +18,7 @@ const cases = [
   },
   {
     name: 'sshd refuses what it gets, and sshd dies ten seconds after it was told',
-    // One host is enough: every further step would cost its soak four times.
+    // One host is enough, and each additional step would add four soak periods.
     edits: [['files/n2/etc/ssh/sshd_config.d/10-lab.conf', null, 'MaxAuthTries 5\n']],
     faults: ['config-refused@1', 'unit-dies@1'],
     ended: [
@@ -30,7 +30,7 @@ const cases = [
   },
 ] as const
 
-/** Whether this machine's kernel can make a line as slow as the lab says. */
+/** Whether this machine's kernel can simulate the link latency that the lab specifies. */
 const netem = ['tc', 'qdisc', 'add', 'dev', 'lo', 'root', 'netem', 'delay', '1ms']
 const hasNetem = spawnSync('unshare', ['--net', ...netem]).status === 0
 

@@ -23,7 +23,7 @@ twinTest(
         ),
       )) {
         mkdirSync(dirname(join(folder, path)), { recursive: true })
-        // So it says what is lacking; packages come later.
+        // Without this setting, quorate reports the missing packages. They are installed later.
         writeFileSync(join(folder, path), text.replace('packages: install\n', ''))
       }
       const found = JSON.parse(await runTwinProgram(relative(repositoryRoot, folder), 'fresh.ts')) as FreshInstallResult

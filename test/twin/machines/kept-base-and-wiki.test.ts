@@ -1,6 +1,6 @@
 /**
- * A base that is kept for the next rehearsal, and on it one pull request and one deployment: see test/deployment/proxmox-guests/wiki.test.ts. The container itself is
- * played by its node's stand-ins.
+ * Caches a base for the next rehearsal, then runs one pull request and one deployment on it (see
+ * test/deployment/proxmox-guests/wiki.test.ts). The container is simulated by its node's test doubles.
  */
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,7 +19,7 @@ twinTest(
       process.env['QUORATE_TEST_BASES'] = bases
       const first = JSON.parse(await run()) as WikiScenarioResult
       const { base, wiki } = JSON.parse(await run()) as WikiScenarioResult
-      // Until the lab has a haproxy.cfg, that of Debian's package is there.
+      // Until the lab has a haproxy.cfg, the host has the one from Debian's package.
       const dns1 =
         'mixed: /etc/dnsmasq.conf old, /etc/dnsmasq.names old, /etc/haproxy/haproxy.cfg neither, /etc/haproxy/wiki.pem old'
       const held = { dns1, dns2: 'old', pve1: 'unchanged', pve2: 'unchanged', pve3: 'unchanged', wiki: 'old' }

@@ -10,7 +10,7 @@ twinTest('a rehearsal that is killed leaves no machine, and the next one removes
     child.stdout.resume()
     await new Promise<void>((resolve) => {
       child.stderr.on('data', (chunk: Buffer) => {
-        // Another test may have left a base that is kept.
+        // Another test may have left a cached base.
         if (/deploying the base|starting from the cached base/.test(chunk.toString())) resolve()
       })
       child.once('close', () => resolve())
@@ -23,7 +23,8 @@ twinTest('a rehearsal that is killed leaves no machine, and the next one removes
     while (runningMachines(child.pid).length > 0 && Date.now() < until)
       await new Promise((resolve) => void setTimeout(resolve, 100))
     assert.equal(runningMachines(child.pid), [])
-    // What is left but machines goes when another one is opened, which another test may have done.
+    // Leftovers other than machines are removed when the next sandbox is created, which another test may already have
+    // done.
     await removeRehearsalSandbox(await createRehearsalSandbox(join(folder, 'lab')))
     assert.equal(rehearsalLeftovers(), [])
   }),

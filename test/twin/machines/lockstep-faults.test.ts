@@ -1,4 +1,4 @@
-/** Another VRRP password on real machines, while nodes are switched off and on. */
+/** Changes the VRRP password on real machines while nodes are powered off and on. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { withLabRepository, rehearsalLeftovers, runRehearseCommand, twinTest } from './rehearse.ts'

@@ -1,4 +1,4 @@
-/** Another VRRP password on real machines: who owns the virtual address is looked at many times a second. */
+/** Changes the VRRP password on real machines, and samples the VIP's owner many times a second. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { withLabRepository, rehearsalLeftovers, runRehearseCommand, twinTest } from './rehearse.ts'

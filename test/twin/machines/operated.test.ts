@@ -1,4 +1,4 @@
-/** A lab that is looked after, on real machines: each program asserts by itself. */
+/** Tests routine operation of a lab on real machines. Each test program makes its own assertions. */
 import { spawnSync } from 'node:child_process'
 import * as assert from 'uvu/assert'
 import { withWireguard } from '../../renderers/services/wireguard-lab.ts'

@@ -1,4 +1,4 @@
-/** Two rehearsals from the same base: the second one finds it deployed. */
+/** Runs two rehearsals from the same base. The second reuses the deployed base. */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -7,10 +7,10 @@ import { halfDonePhases, defineKillTest, singleHostChange } from './kills.ts'
 import { withLabRepository, launcher, rehearsalLeftovers, startRehearsal, twinTest } from './rehearse.ts'
 import { isExhaustiveRun } from '../../tools/cases.ts'
 
-// A probe writes nothing: to the host it is the same whether the power goes before it or after it.
+// A probe writes nothing, so a power cut before it has the same effect as one after it.
 defineKillTest(singleHostChange, 'node-rebooted', isExhaustiveRun ? halfDonePhases : ['activated'])
 
-/** A person who enters a machine and types these lines. */
+/** Simulates a user who opens a shell on a rehearsal host and types these lines. */
 function look(folder: string, host: string, lines: string) {
   const words = [launcher, 'rehearse', '--lab', join(folder, 'lab'), '--shell', host]
   return spawnSync(process.execPath, words, { cwd: folder, input: lines, encoding: 'utf8' })

@@ -1,4 +1,4 @@
-/** The twin itself: real Debian, real systemd, the real daemons. */
+/** Tests the twin itself, with real Debian, systemd and daemons. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -12,7 +12,7 @@ const rolling = [
   ['services/dnsmasq.yaml', 'reservations:', "reservations:\n  vdi2: { mac: 'bc:24:11:00:00:16', address: 10.0.1.22 }"],
 ] as const
 
-/** One of the guests is made by the deployment itself. */
+/** The deployment itself creates one of the guests. */
 const made = [
   ['services/proxmox.yaml', null, 'version: 9\n'],
   ['lab.yaml', 'platform: proxmox', 'platform: proxmox\npackages: install'],

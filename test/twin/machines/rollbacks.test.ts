@@ -1,4 +1,4 @@
-/** What a rollback leaves running, on Debian with the real systemd and the real daemons. */
+/** Tests which services are running after a rollback, on Debian with the real systemd and daemons. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { RollbackResults } from './inside/rollbacks.ts'

@@ -15,13 +15,13 @@ withSops(
     const said = JSON.stringify(found.ran, null, 1)
     assert.equal(
       found.ran.map(({ words, exit }) => `${words.split(' ')[0]} ${exit}`),
-      // One storage has a word that the lab does not know: it stays as it is, and nobody has to do anything for it.
+      // One storage has an option that the lab does not support. It stays unchanged and needs no manual action.
       ['import 0', 'check 0', 'deploy 0', 'deploy 0', 'deploy 0', 'release 0'],
       said,
     )
     assert.equal([found.changed, found.restarted, found.lost], [[], [[], []], '0% packet loss'], said)
     assert.equal(found.names, ['', '10.0.1.53'])
-    // The change replaced the name server's own file, and nobody else has that.
+    // The change replaced the name server's original file, of which no other copy exists.
     assert.equal([found.left, rehearsalLeftovers()], [['dns1: /etc/dnsmasq.conf'], []])
   },
 )

@@ -1,4 +1,6 @@
-/** What "rehearse --node-image" works out before it boots anything. test/proxmox/rehearsal.test.ts boots the nodes. */
+/**
+ * Tests what "rehearse --node-image" computes before it boots anything. test/proxmox/rehearsal.test.ts boots the nodes.
+ */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'

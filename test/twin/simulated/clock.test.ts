@@ -71,7 +71,7 @@ test('a program that waits for others does not hold the time, until it goes on o
     assert.is(works, 1)
     writeFileSync(join(sim, 'waits'), `${process.pid}\n`)
     await until(() => works === 0)
-    // No process has this number.
+    // No process can have this PID.
     writeFileSync(join(sim, 'waits'), '4194305\n')
     await until(() => works === 1)
     over()

@@ -45,7 +45,7 @@ test('a node whose VPN stops is out, the other two stay quorate, and back it is 
     assert.equal(await ask('pve1', ring), after)
     const number = (text: string) => Number.parseInt(text.split('.')[1] ?? '', 16)
     assert.ok(number(before) < number(during) && number(during) < number(after), `${before}${during}${after}`)
-    // A restart of the VPN is over before the token is lost; one of corosync is not.
+    // A VPN restart finishes before the token times out, but a corosync restart does not.
     await ask('pve2', 'systemctl restart tinc@cluster')
     assert.equal(await ask('pve1', ring), after)
     await ask('pve2', 'systemctl restart corosync')
@@ -107,7 +107,7 @@ test('a VPN is one where either end is told to connect to the other and knows it
     const reload = (node: string) => clients[node]!.exec('systemctl reload tinc@cluster')
     conf('')
     await reload('pve1')
-    // pve2 and pve3 are told to connect.
+    // pve2 and pve3 are configured to connect.
     assert.equal(await ping('10.0.0.12'), '0\n')
     for (const node of ['pve1', 'pve2']) plantFile(lab, node, '/etc/tinc/cluster/hosts/pve1', 'Port = 655\n')
     plantFile(lab, 'pve2', '/etc/tinc/cluster/hosts/pve1', 'Port = 700\n')
@@ -119,7 +119,7 @@ test('a VPN is one where either end is told to connect to the other and knows it
     conf('ConnectTo = pve2\n')
     await reload('pve1')
     assert.equal(await ping('10.0.0.12'), '0\n')
-    // The own port is read at the start only.
+    // tinc reads its own port only at startup.
     plantFile(lab, 'pve1', '/etc/tinc/cluster/hosts/pve1', 'Port = 700\n')
     conf('')
     await reload('pve1')
@@ -139,7 +139,7 @@ test('the router’s address is that of the highest host that is heard, and ping
     await clients['pve1']!.exec('systemctl stop keepalived')
     assert.equal(await owners(), [false, true, false])
     assert.equal(await pings(), ['0\n', '0\n', '0\n'])
-    // Nobody hears pve3 any more, which takes the address too.
+    // pve3 is now isolated, so it also takes the VIP.
     await clients['pve3']!.exec('systemctl stop tinc@services')
     assert.equal(await owners(), [false, true, true])
     for (const node of ['pve2', 'pve3']) await clients[node]!.exec('systemctl stop keepalived')
@@ -298,7 +298,7 @@ test('units that read a broken file fail as their daemons do', () =>
     const clients = await configureSmallLab(lab)
     const pve1 = clients['pve1']!
     plantFile(lab, 'pve1', '/etc/tinc/cluster/tinc.conf', 'Name = pve1\nConnectTo\n')
-    // A reload with a broken tinc.conf ends tincd, and systemctl has only sent a signal.
+    // A reload with a broken tinc.conf terminates tincd, but systemctl succeeds because it only sends a signal.
     assert.equal(
       (await pve1.exec('systemctl reload tinc@cluster; echo $?; systemctl is-active tinc@cluster; echo $?')).stdout,
       '0\nfailed\n3\n',

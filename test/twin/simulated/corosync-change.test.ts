@@ -1,4 +1,7 @@
-/** A change of the corosync.conf that all Proxmox nodes share, and how each node gets the old one back when the change costs the quorum. */
+/**
+ * Tests changes to the corosync.conf that all Proxmox nodes share, and how each node rolls back if a change breaks the
+ * quorum.
+ */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -15,7 +18,7 @@ import { renderers } from '../../../renderers/index.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 interface Context {
-  /** What the nodes hold, with corosync's default token. */
+  /** The deployed rendering, with corosync's default token. */
   base: LabRendering
   /** With a token of 1000 ms. */
   hasty: LabRendering
@@ -24,7 +27,7 @@ interface Context {
 
 const test = suite<Context>('a change of corosync.conf on Proxmox VE')
 const nodes = ['pve1', 'pve2', 'pve3']
-/** How the nodes are reached. */
+/** The SSH routes to the nodes. */
 let reached: Pick<LabRendering, 'hosts'> = { hosts: {} }
 
 test.before(async (context) => {
@@ -212,7 +215,7 @@ test('a copy that is not what /etc/pve holds: nothing is begun', async ({ bench,
   assert.equal(states(bench), [])
 })
 
-/** The rendering with one probe more for corosync.conf. */
+/** Adds a probe for corosync.conf to the rendering. */
 function withProbe(rendering: LabRendering, run: readonly string[]): LabRendering {
   const probe = { title: 'it works', run, exit: [0], withinSeconds: 0 }
   const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => {
@@ -222,12 +225,14 @@ function withProbe(rendering: LabRendering, run: readonly string[]): LabRenderin
   return { ...rendering, hosts: Object.fromEntries(hosts) }
 }
 
-/** Nothing that takes longer than this to answer is heard, where a node's token is shorter. Milliseconds. */
+/** Sets the simulated latency in milliseconds. A node whose token timeout is shorter receives no responses. */
 function latency({ lab }: TestBench, hosts: readonly string[], ms: number): void {
   for (const host of hosts) writeFileSync(join(lab.folder(host), 'run/sim/latency'), `${ms}\n`)
 }
 
-/** A deployment whose deployer is cut off from every host as soon as it says so; `then`: what happens at that moment. */
+/**
+ * Runs a deployment whose deployer loses all connections as soon as it reports phase `at`. `then` runs at that moment.
+ */
 async function abandoned(bench: TestBench, target: LabRendering, at: RolloutStepPhase, then = () => {}): Promise<void> {
   let dead = false
   const gone = () =>
@@ -259,7 +264,7 @@ async function abandoned(bench: TestBench, target: LabRendering, at: RolloutStep
   })
 }
 
-/** The next run finds nothing to do, nothing that drifted, and all nodes in one quorum. */
+/** Asserts that the next run finds no changes and no drift, and that all nodes are in one quorum. */
 async function isAsBefore(bench: TestBench, base: LabRendering): Promise<void> {
   let outcome = await bench.deploy(base)
   while (outcome.exit === 5) {
@@ -272,7 +277,10 @@ async function isAsBefore(bench: TestBench, base: LabRendering): Promise<void> {
   assert.equal(tokens(bench), [null, null, null, null])
 }
 
-/** By a clock that goes faster than the machine works: patience only ends a test that hangs. */
+/**
+ * Waits for a condition. The timeout is long because the simulated clock runs faster than the machine, and it only
+ * serves to end a hung test.
+ */
 async function until({ lab }: TestBench, is: () => boolean | Promise<boolean>, what: string): Promise<void> {
   const latest = lab.clock.now() + 900_000
   while (!(await is())) {
@@ -281,7 +289,7 @@ async function until({ lab }: TestBench, is: () => boolean | Promise<boolean>, w
   }
 }
 
-/** A node that is off has kept the /etc/pve that it saw last. */
+/** A powered-off node keeps the last /etc/pve that it saw. */
 const confs = ({ lab }: TestBench) =>
   Object.entries({
     shared: `${lab.folder(nodes.find((node) => lab.node(node).reachable()) ?? 'pve1')}/etc/pve`,
@@ -297,7 +305,7 @@ const tokens = (bench: TestBench) =>
 const ends = ({ hosts }: DeployOutcome) =>
   Object.fromEntries(Object.entries(hosts).map(([host, { outcome }]) => [host, outcome]))
 
-/** Generations that are not over: "pve1 reverting". */
+/** Lists the unfinished generations, for example "pve1 reverting". */
 function states({ lab }: TestBench, hosts: readonly string[] = nodes): readonly string[] {
   return hosts.flatMap((host) => {
     const folder = join(lab.folder(host), 'var/lib/quorate/generations')
@@ -316,9 +324,9 @@ function restarts({ lab }: TestBench): readonly number[] {
   )
 }
 
-/** Every node's own count of votes; 0 where it is not quorate or is off. */
+/** Returns the vote count that each node sees, or 0 if the node is not quorate or is powered off. */
 async function votes({ connectWithin, lab }: TestBench): Promise<readonly number[]> {
-  // On a busy machine no answer is not a no.
+  // Uses a long timeout, so that a slow response on a busy machine does not count as a lost quorum.
   const connect = connectWithin(30_000)
   return Promise.all(
     nodes.map(async (node) => {

@@ -1,4 +1,7 @@
-/** The example lab, from bare hosts to a mistake that takes itself back, with the deployer that real hosts get. */
+/**
+ * Deploys the example lab with the production deployer, from bare hosts to a faulty change that is rolled back
+ * automatically.
+ */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -18,7 +21,7 @@ interface Context {
   folder: string
   renderers: readonly Renderer[]
   bench: TestBench
-  /** What the hosts hold by now. */
+  /** The rendering that is currently deployed. */
   held: LabRendering
 }
 
@@ -129,7 +132,7 @@ test('a host that lacks a package is named with the command that installs it, an
   assert.equal(everything(bench), before)
 })
 
-/** The lab's folder as it is edited by now. */
+/** Renders the lab's folder with the edits made so far. */
 function rendered({ folder, renderers }: Context): Promise<LabRendering> {
   return renderLabOrThrow(join(folder, 'lab'), folder, renderers, { note: () => {}, colour: false, warnings: false })
 }
@@ -138,7 +141,10 @@ function ends({ hosts }: DeployOutcome) {
   return Object.fromEntries(Object.entries(hosts).map(([host, { outcome }]) => [host, outcome]))
 }
 
-/** By path: the bytes and the time of every file that a deployment could write, the state below /var/lib/quorate not among them. */
+/**
+ * Returns the contents and timestamp of every file that a deployment could write, by path. Excludes the state in
+ * /var/lib/quorate.
+ */
 function everything({ lab }: TestBench): Readonly<Record<string, string>> {
   const files: Record<string, string> = {}
   for (const host of ['dns1', 'dns2', ...nodes]) {
@@ -153,12 +159,12 @@ function everything({ lab }: TestBench): Readonly<Record<string, string>> {
   return files
 }
 
-/** Without the times: a revert gives files new ones, for daemons look at them. */
+/** Drops the timestamps. A rollback gives files new ones, because daemons check them. */
 function contents(files: Readonly<Record<string, string>>) {
   return Object.fromEntries(Object.entries(files).map(([path, text]) => [path, text.slice(text.indexOf(' '))]))
 }
 
-/** Every node's own count of votes; 0 where it is not quorate or cannot be asked. */
+/** Returns the vote count that each node sees, or 0 if the node is not quorate or is unreachable. */
 async function votes({ connect, lab }: TestBench, ways: LabRendering): Promise<readonly number[]> {
   return Promise.all(
     nodes.map(async (node) => {

@@ -1,4 +1,6 @@
-/** qm and pct on simulated hosts, by the rules of qemu-server 9.2.6 and pve-container 6.1.10: bin/guests.sh. */
+/**
+ * Checks the simulated qm and pct (bin/guests.sh) against the behaviour of qemu-server 9.2.6 and pve-container 6.1.10.
+ */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -19,7 +21,7 @@ function withNode(does: (tell: (words: string) => string, read: (path: string) =
   write('run/sim/host', 'n1\n')
   write('etc/pve/nodes/n1/qemu-server/201.conf', 'vga: std\ncores: 2\n\n[before]\nvga: std\n')
   write('etc/pve/nodes/n1/lxc/110.conf', 'hostname: dns1\nlock: backup\n')
-  /** What it says, behind its exit code. */
+  /** Runs a command, and returns its exit code followed by its output. */
   const tell = (words: string) => {
     const [program = '', ...more] = words.split(' ')
     const { status, stderr } = spawnSync('/bin/sh', [join(bin, program), ...more], {

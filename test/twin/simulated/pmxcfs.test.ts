@@ -1,4 +1,4 @@
-/** /etc/pve on simulated hosts, by the rules of pve-cluster 9.1.6: src/pmxcfs. */
+/** Checks the simulated /etc/pve against the behaviour of pve-cluster 9.1.6 (src/pmxcfs). */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -1,4 +1,7 @@
-/** pvecm on simulated hosts, by the rules of pve-cluster 9.1.6: src/PVE/CLI/pvecm.pm, API2/ClusterConfig.pm and Cluster/Setup.pm. */
+/**
+ * Checks the simulated pvecm against the behaviour of pve-cluster 9.1.6 (src/PVE/CLI/pvecm.pm, API2/ClusterConfig.pm
+ * and Cluster/Setup.pm).
+ */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -9,7 +12,7 @@ const facts = 'corosync-quorumtool -s | sed -n "s/^Nodes: *//p; s/^Quorate: *//p
 const add = (peer: string, ...more: readonly string[]) =>
   `pvecm add ${smallNodeAddress(peer)} --use_ssh 1 ${more.join(' ')}`
 
-/** pve2 lets in by authorized_keys2 whom it lets in now. */
+/** Copies pve2's current authorized keys to authorized_keys2. */
 function keyOnDisk(file: InstalledLab['file']): void {
   writeFileSync(file('pve2', 'root/.ssh/authorized_keys2'), readFileSync(file('pve2', 'etc/pve/priv/authorized_keys')))
 }
@@ -111,9 +114,9 @@ test('who joins waits for the quorum without a limit, as a service that goes on 
   withInstalledLab(async ({ ask, join, trust, lab, file }) => {
     await join('pve1')
     trust('pve2', 'pve1')
-    // Until it is in the quorum its /etc/pve holds no key.
+    // Until pve2 is quorate, its /etc/pve contains no key.
     keyOnDisk(file)
-    // Its corosync will hear nobody.
+    // The latency prevents pve2's corosync from reaching the other nodes.
     writeFileSync(file('pve2', 'run/sim/latency'), '9000\n')
     await ask('pve2', `systemd-run --unit=joining ${add('pve1')}`)
     const until = async (command: string, wanted: string) => {

@@ -13,7 +13,7 @@ import { loginTestClient } from './client.ts'
 import { smallNodeAddress, smallLabNodes, withSmallLab } from './small-lab.ts'
 import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
 
-/** The types of the library know fewer flags than it takes. */
+/** The library accepts more flags than its types declare. */
 const exclusively = { writeStreamOptions: { flags: 'wx' as 'w', mode: 0o600 as const } }
 
 async function failure(promise: Promise<unknown>): Promise<string> {
@@ -23,7 +23,7 @@ async function failure(promise: Promise<unknown>): Promise<string> {
   )
 }
 
-/** A process that has ended may stay as a zombie where nobody asks for its status. */
+/** A process that has exited may remain as a zombie until it is reaped. */
 function isRunning(pid: string): boolean {
   const file = `/proc/${pid}/stat`
   return existsSync(file) && !/\) Z /.test(readFileSync(file, 'utf8'))
@@ -53,7 +53,7 @@ test('eight megabytes pass in both directions, on standard output and on standar
     assert.equal((await client.exec('wc -c', input)).stdout.trim(), '8000000')
     assert.is((await client.exec('cat', input)).stdout, input.toString())
     assert.equal((await client.exec('head -c 8000000 /dev/zero >&2')).stderr.length, 8_000_000)
-    // It ends before it has read what it was sent.
+    // The command exits before it has read its input.
     assert.equal((await client.exec('exit 3', input)).code, 3)
     await client.end()
   }))
@@ -86,7 +86,7 @@ test('what is not in the host’s folder cannot be written, by links either', ()
       assert.match(await failure(sftp.put(Buffer.from('x'), path)), 'Permission denied', path)
     }
     assert.not(existsSync('/tmp/quorate-escaped'))
-    // /etc/pve is a link to what the host may share with others, and the way into it is open.
+    // /etc/pve is a symlink to a folder that hosts may share, and writing through it is allowed.
     await sftp.put(Buffer.from('y'), `${folder}/etc/pve/shared`)
     assert.equal(readFileSync(join(lab.folder('pve1'), 'etc/pve/shared'), 'utf8'), 'y')
     await client.end()
