@@ -328,7 +328,7 @@ test("the package's types fit a renderer of one's own", () => {
     })
   assert.is(compile().stdout, '')
   write('renderers/index.ts', motd.replace('layer: 1,', 'layer: 99,'))
-  assert.match(compile().stdout, "not assignable to type 'Layer'")
+  assert.match(compile().stdout, "not assignable to type 'RolloutLayer'")
 })
 
 test('what npm runs before it packs has nothing to do in an installed package, and is there: npm 9 runs it whatever it is told', () => {

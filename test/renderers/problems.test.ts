@@ -256,7 +256,7 @@ const planted: readonly Planted[] = [
     basics,
     services('resolver', 'servers'),
     ['10.6.0.21'],
-    /host1 cannot resolve names/,
+    /of host1 .*cannot resolve names/,
   ],
   [
     'resolvers-all-of-lab',
@@ -321,7 +321,7 @@ const planted: readonly Planted[] = [
   ],
   ['node-id-missing', 'corosync', example, ['hosts', 'pve2', 'id'], null, /pve2 has no id/],
   ['mixed-platforms', 'corosync', example, ['hosts', 'pve2', 'platform'], 'debian', /cannot share a cluster/],
-  ['even-votes', 'corosync', example, services('corosync', 'votes'), { pve1: 2 }, /votes \(4\).*only 1, .* with 3/],
+  ['even-votes', 'corosync', example, services('corosync', 'votes'), { pve1: 2 }, /votes \(4\).*only 1\. .* with 3/],
   ['even-votes', 'corosync', pair, services('corosync', 'twoNode'), false, /votes \(2\).*only 0/],
   ['two-node', 'corosync', example, services('corosync', 'twoNode'), true, /3 node.* with 3 vote/],
   ['device-and-two-node', 'corosync', duo, services('corosync', 'twoNode'), true, /both two_node and a quorum device/],

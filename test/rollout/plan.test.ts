@@ -92,7 +92,7 @@ test('where every host would have to come last, no step says that it does', () =
 test('a VPN that carries a quorum is of layer 6, and says so', () => {
   const step = expectRollout(threeNodeRendering(), threeNodeRendering({ 'tinc.cluster': 'young' })).waves[0]?.[0]
   assert.is(step?.layer, 6)
-  assert.match(step?.because.join() ?? '', /quorum depends on tinc\.cluster/)
+  assert.match(step?.because.join() ?? '', /tinc\.cluster .*quorum depends on it/)
 })
 
 test('the numbers of a step: three votes, two meanwhile, none to spare', () => {

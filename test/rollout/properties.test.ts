@@ -126,9 +126,9 @@ async function plannerSource(): Promise<string> {
 }
 
 function loaded(source: string): typeof planRollout {
-  const module = { exports: { plan: planRollout } }
+  const module = { exports: { planRollout } }
   compileFunction(`'use strict';${source}`, ['module', 'require'])(module, createRequire(import.meta.url))
-  return module.exports.plan
+  return module.exports.planRollout
 }
 
 test('a rollout for three hundred hosts is planned without going through every pair', () => {
