@@ -23,7 +23,7 @@ const cut: RehearsalFault = { name: 'wan-cut', host: null, step: 1, phase: 'arme
 function context(cannot: 'down' | 'up'): RehearsalContext {
   const twin = {
     names: [],
-    cut: (_: string, how: string) =>
+    setUplinks: (_: string, how: string) =>
       how === cannot ? Promise.reject(new Error('ip: no such device')) : Promise.resolve(),
   }
   const deploy: RehearsalContext['deploy'] = (_, __, report) => {
