@@ -77,9 +77,9 @@ export async function describeUnreachableSshEndpoints(
  */
 export async function refuseEndpointsWithoutPinnedKeys(session: Session, { waves }: Rollout): Promise<void> {
   const opening = waves.flat().flatMap(({ ways }) => ways.filter(({ opens }) => opens.length > 0))
-  await mapConcurrently(opening, async ({ host, opens }) =>
-    refuseHostKeyErrors(host, await testLogins(session, host, opens), opens),
-  )
+  await mapConcurrently(opening, async ({ host, opens }) => {
+    refuseHostKeyErrors(host, await testLogins(session, host, opens), opens)
+  })
 }
 
 function refuseHostKeyErrors(host: string, results: LoginResults, entries: readonly SshEndpoint[]): void {
