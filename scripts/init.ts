@@ -54,8 +54,8 @@ function nextSteps(folder: string): string {
   const quotedFolder = /^[\w./@:+-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", String.raw`'\''`)}'`
   return `next, install quorate, check the lab, and try it on simulated hosts:
   ${resolve(folder) === process.cwd() ? '' : `cd ${quotedFolder} && `}npm install
-  npx quorate check
-  npx quorate demo --lab lab
+  npx --no-install quorate check
+  npx --no-install quorate demo --lab lab
 Then follow ${join(folder, 'README.md')} for the first deployment.
 `
 }

@@ -41,7 +41,7 @@ export function formatRepositoryUpgradeResult({ from, to, changes, files }: LabR
     `${state}; ${pluralize(files.length, 'file')} updated:`,
     ...files.map((file) => `  ${file}`),
     ...(changes.length === 0 ? [] : ['changes to the lab:', ...changes.map((change) => `  ${change}`)]),
-    'next: review "git diff", and run "npx quorate diff --base HEAD" to see whether any host\'s files would change',
+    'next: review "git diff", and run "npx --no-install quorate diff --base HEAD" to see whether any host\'s files would change',
     '',
   ].join('\n')
 }

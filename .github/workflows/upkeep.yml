@@ -4,7 +4,7 @@ name: upkeep
 on:
   schedule:
     - cron: '37 6 * * 1'
-    # The runs for the window in lab.yaml follow. "npx quorate upgrade" writes them.
+    # The runs for the window in lab.yaml follow. "npx --no-install quorate upgrade" writes them.
   workflow_dispatch:
 
 permissions: {}

@@ -110,7 +110,7 @@ test('a lab in a later format is not read by guesswork: that is the one thing th
 })
 
 test('a lab in an earlier format is upgraded by a person', () => {
-  assert.match(checkLabFormatVersion({ name: 'office' }, 2)?.help ?? '', 'npx quorate upgrade')
+  assert.match(checkLabFormatVersion({ name: 'office' }, 2)?.help ?? '', 'npx --no-install quorate upgrade')
   assert.is(checkLabFormatVersion({ name: 'office' }, 1), null)
   // A value that is not a version number is left for the schema to reject.
   assert.is(checkLabFormatVersion({ format: 'two' }, 1), null)

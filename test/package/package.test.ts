@@ -144,7 +144,7 @@ function contentsOf(folder: string): Readonly<Record<string, string>> {
   )
 }
 
-test('npx quorate works in a clean clone after npm ci, and builds itself there', () => {
+test('npx --no-install quorate works in a clean clone after npm ci, and builds itself there', () => {
   const clone = join(root, 'clone')
   mkdirSync(clone)
   for (const name of packed) cpSync(join(repositoryRoot, name), join(clone, name), { recursive: true })

@@ -28,7 +28,7 @@ test('it says what it wrote, and the document keeps its contract', async ({ fold
   assert.match(out, /^created \d+ files in .*\/one, a new git repository/)
   assert.match(
     out,
-    /\n {2}cd \S+\/one && npm install\n {2}npx quorate check\n {2}npx quorate demo --lab lab\n.*\/one\/README\.md /,
+    /\n {2}cd \S+\/one && npm install\n {2}npx --no-install quorate check\n {2}npx --no-install quorate demo --lab lab\n.*\/one\/README\.md /,
   )
   const document = JSON.parse((await ran({ words: [other], node, json: true }, null)).out) as { files: string[] }
   assertContract('init', document)

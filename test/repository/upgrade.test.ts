@@ -149,7 +149,7 @@ test('a person reads what is different, and what to do next', () => {
   lab/lab.yaml
 changes to the lab:
   a port has a name
-next: review "git diff", and run "npx quorate diff --base HEAD" to see whether any host's files would change
+next: review "git diff", and run "npx --no-install quorate diff --base HEAD" to see whether any host's files would change
 `,
   )
 })

@@ -47,7 +47,9 @@ test('every verb and option that a sentence or table names is one', async () => 
   const helps = new Map<string, string>()
   const wrong: string[] = []
   for (const path of documents) {
-    for (const [code, , words = ''] of readPage(path).matchAll(/`([^`\n]*\| )?npx quorate ([a-z][^`]*)`/g)) {
+    for (const [code, , words = ''] of readPage(path).matchAll(
+      /`([^`\n]*\| )?npx --no-install quorate ([a-z][^`]*)`/g,
+    )) {
       const [verb = '', next = ''] = words.split(' ')
       const name = verb === 'secrets' ? `${verb} ${next}` : verb
       if (!helps.has(name)) helps.set(name, (await quorate([...name.split(' '), '--help'])).said)

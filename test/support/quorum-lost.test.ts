@@ -41,7 +41,7 @@ async function typed(heading: string, desk: Desk): Promise<void> {
   assert.ok(all.length > 0, `nothing is typed under "${heading}"`)
   for (const { host, line: written, exit } of all) {
     const line = withKeys(written, desk.lab, desk.rendering)
-    const [, words] = /^npx quorate (.*)$/.exec(line) ?? []
+    const [, words] = /^npx --no-install quorate (.*)$/.exec(line) ?? []
     if (host !== null) {
       const ended = await desk.on(host, line)
       assert.is(ended.exit, exit, `on ${host}: ${line}\n${ended.stdout}${ended.stderr}`)

@@ -104,7 +104,7 @@ const typed = async () => {
       task = step.task
       if (testedElsewhere[step.line] !== undefined) continue
       const line = withKeys(step.line, lab, rendering)
-      const [, words] = /^npx quorate (.*)$/.exec(line) ?? []
+      const [, words] = /^npx --no-install quorate (.*)$/.exec(line) ?? []
       if (line.startsWith('ssh -J ')) await logInThroughNode(line, folder, lab, rendering)
       else if (words === undefined) inShell(line, lab)
       else {

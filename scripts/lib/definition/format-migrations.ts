@@ -39,7 +39,9 @@ export function checkLabFormatVersion(lab: unknown, newest = currentLabFormatVer
   if (format === newest) return null
   const message = `the lab's files are in format ${format}, but this version of quorate reads format ${newest}`
   const help =
-    format > newest ? 'install the version listed in package.json: npm ci' : 'update the files: npx quorate upgrade'
+    format > newest
+      ? 'install the version listed in package.json: npm ci'
+      : 'update the files: npx --no-install quorate upgrade'
   return errorFinding('lab-format', { file: labFile, path: ['format'] }, message, help)
 }
 

@@ -166,7 +166,7 @@ function guestExample(node: string, subnet: string): string {
   const { first } = usableIpRangeOfSubnet(subnet)
   return `# yaml-language-server: $schema=${relativeSchemaPath(exampleGuest)}#/$defs/guest
 # An example container with a NIC on vmbr1. The file name is the guest's name.
-# To have the next deployment create it, uncomment the settings below, then run: npx quorate check
+# To have the next deployment create it, uncomment the settings below, then run: npx --no-install quorate check
 #
 # title: The wiki
 # type: lxc
@@ -177,7 +177,7 @@ function guestExample(node: string, subnet: string): string {
 # create: {}
 #
 # Next: lab/services/haproxy.yaml forwards traffic to guests, and lab/services/dnsmasq.yaml provides DNS and DHCP.
-# For examples, run "npx quorate explain haproxy" and "npx quorate explain dnsmasq".
+# For examples, run "npx --no-install quorate explain haproxy" and "npx --no-install quorate explain dnsmasq".
 `
 }
 

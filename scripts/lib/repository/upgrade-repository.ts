@@ -97,7 +97,7 @@ function formatTooNewError(where: string, { from, to }: Pick<LabFormatMigrationR
 
 function unreadableFilesError(where: string, unread: readonly string[]): FailureError {
   const what = `${unread.join(', ')} cannot be read, and so cannot be converted to the new format`
-  const next = 'run "npx quorate check" with the older version, fix the errors, then try again'
+  const next = 'run "npx --no-install quorate check" with the older version, fix the errors, then try again'
   return new FailureError({ code: 'lab-invalid', what, where, now: 'nothing was written', next }, 1)
 }
 

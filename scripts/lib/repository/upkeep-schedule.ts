@@ -54,7 +54,7 @@ export function findUpkeepCronProblems(window: string | undefined, workflow: str
   const crons = [...workflow.matchAll(/^ *- cron: *['"]?([^'"#\n]+)/gm)].map(([, cron = '']) => cron.trim())
   if (crons.some((cron) => cron !== reportCron && startsInWindow(cron, window))) return []
   const message = `no scheduled run of ${upkeepWorkflowPath} starts within ${window}, so unattended updates never run`
-  return [warningFinding('window-not-scheduled', at, message, 'commit, then run  npx quorate upgrade')]
+  return [warningFinding('window-not-scheduled', at, message, 'commit, then run  npx --no-install quorate upgrade')]
 }
 
 /** A schedule with ranges or steps was written by hand, and is trusted. */

@@ -36,7 +36,7 @@ export function rollingUpdateSummaryMarkdown({ hosts, failure }: RollingUpdateOu
           'host',
           'in the artifact "upkeep"',
         ),
-    'Run `npx quorate upkeep --apply` to install the updates, one host at a time.',
+    'Run `npx --no-install quorate upkeep --apply` to install the updates, one host at a time.',
     run === null ? '' : `See the [workflow run](${run}) for the log.`,
   ]
   return `${blocks.filter((block) => block !== '').join('\n\n')}\n`
