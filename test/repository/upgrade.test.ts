@@ -67,6 +67,35 @@ test('a repository without workflows gets none', async ({ folder }) => {
   assert.match(await upgraded(folder), 'everything is up to date')
 })
 
+test('a lab without CI gets no workflows, and keeps its own deploy.yml', async ({ folder }) => {
+  const answers = await collectInitWizardAnswers({ node: ['pve1=198.51.100.11/24'] }, 'lab', renderers, null)
+  const files = await generateNewLabRepositoryFiles(answers, renderers, 'none')
+  assert.equal(
+    Object.keys(files).filter((path) => path.startsWith('.github')),
+    [],
+  )
+  const other = join(folder, '../other')
+  await writeNewLabRepository(other, { ...files, [workflow]: 'name: mine\n' })
+  commit(other)
+  assert.match(await upgraded(other), 'everything is up to date')
+})
+
+test('an older lab gets the npm setting once, after its own lines', async ({ folder }) => {
+  const file = join(folder, '.npmrc')
+  const settings = await readFile(file, 'utf8')
+  assert.match(settings, /^yes=false$/m)
+  for (const [own, expected] of [
+    [null, settings],
+    ['fund=false', `fund=false\n${settings}`],
+    ['; yes=true\r\n', `; yes=true\r\n${settings.replaceAll('\n', '\r\n')}`],
+  ] as const) {
+    await (own === null ? rm(file) : writeFile(file, own))
+    assert.match(await upgraded(folder), '1 file updated:\n  .npmrc\n')
+    assert.match(await upgraded(folder), 'everything is up to date')
+    assert.is(await readFile(file, 'utf8'), expected)
+  }
+})
+
 test('what git could not bring back is not written over', async ({ folder }) => {
   await appendFile(join(folder, workflow), '# my own word\n')
   try {

@@ -10,6 +10,7 @@ import { formatYaml } from '../definition/yaml/format-yaml.ts'
 import { quoratePackageRoot } from '../roots.ts'
 import type { InitWizardAnswers } from './answers.ts'
 import { generateNewLabYamlFiles } from './lab-files.ts'
+import { addNpmSettings, npmSettingsPath } from './npm-settings.ts'
 import readme from './readme.njk'
 
 /** Copied unchanged from quorate's own repository. A test compares this list with the package's contents. */
@@ -26,18 +27,18 @@ export const bundledGitHubWorkflowPaths = [
   '.github/workflows/upkeep.yml',
 ]
 
+/** The CI system that a new lab gets files for. */
+export type LabCiSystem = 'github' | 'none'
+
 /** Returns the files by path relative to the repository, with forward slashes. Needs no network. */
 export async function generateNewLabRepositoryFiles(
   answers: InitWizardAnswers,
   renderers: readonly Renderer[],
+  ci: LabCiSystem = 'github',
 ): Promise<Readonly<Record<string, string>>> {
-  const readShipped = async (path: string) => await readFile(join(quoratePackageRoot, path), 'utf8')
   const { version } = JSON.parse(await readShipped('package.json')) as { readonly version: string }
   // The name that npm, and therefore packQuorateTarball(), gives the file.
   const packageFile = `quorate-${version}.tgz`
-  const workflows = await Promise.all(
-    bundledGitHubWorkflowPaths.map(async (path) => [path, await readShipped(path)] as const),
-  )
   const lab = Object.entries(generateNewLabYamlFiles(answers, renderers)).map(
     ([path, text]) => [`lab/${path}`, text] as const,
   )
@@ -45,16 +46,30 @@ export async function generateNewLabRepositoryFiles(
   const pins = nodes.map((node) => `${node}=SHA256:…`)
   const addresses = answers.nodes.map(({ name, addresses: [first = ''] }) => `${name}=${first.split('/')[0]}`)
   return {
-    'README.md': formatTextWithPlaceholderNames(template(readme, { name: answers.name, packageFile, pins, addresses })),
+    'README.md': formatTextWithPlaceholderNames(
+      template(readme, { name: answers.name, packageFile, pins, addresses, ci }),
+    ),
     'package.json': json({ private: true, dependencies: { quorate: `file:${packageFile}` } }),
+    [npmSettingsPath]: addNpmSettings(''),
     '.gitignore': ['node_modules/', 'out/', 'quorate-demo/', 'quorate-site/', ''].join('\n'),
     '.sops.yaml': sopsRules(answers.recipients),
     '.vscode/extensions.json': json({ recommendations: ['redhat.vscode-yaml'] }),
     // Each file refers to its locally installed schema, so the online schema store is not needed.
     '.vscode/settings.json': json({ 'yaml.schemaStore.enable': false }),
-    '.github/dependabot.yml': formatYaml(dependabotConfig),
-    ...Object.fromEntries([...workflows, ...lab]),
+    ...(ci === 'github' ? await generateGitHubFiles() : {}),
+    ...Object.fromEntries(lab),
   }
+}
+
+async function generateGitHubFiles(): Promise<Readonly<Record<string, string>>> {
+  const workflows = await Promise.all(
+    bundledGitHubWorkflowPaths.map(async (path) => [path, await readShipped(path)] as const),
+  )
+  return { '.github/dependabot.yml': formatYaml(dependabotConfig), ...Object.fromEntries(workflows) }
+}
+
+async function readShipped(path: string): Promise<string> {
+  return await readFile(join(quoratePackageRoot, path), 'utf8')
 }
 
 function json(value: object): string {
@@ -71,7 +86,13 @@ function sopsRules(recipients: readonly string[]): string {
 const dependabotConfig = {
   version: 2,
   updates: [
-    { 'package-ecosystem': 'npm', directory: '/', schedule: { interval: 'weekly' } },
+    {
+      'package-ecosystem': 'npm',
+      directory: '/',
+      schedule: { interval: 'weekly' },
+      // A package with this name on the registry is not ours.
+      ignore: [{ 'dependency-name': 'quorate' }],
+    },
     {
       'package-ecosystem': 'github-actions',
       directories: ['/', '/.github/actions/setup'],

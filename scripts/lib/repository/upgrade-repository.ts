@@ -1,8 +1,9 @@
 /**
- * Upgrades a lab's repository to the installed version of quorate: the format of the lab's files, and the workflows.
+ * Upgrades a lab's repository to the installed version of quorate: the format of the lab's files, the workflows and
+ * npm's settings.
  */
 import { existsSync } from 'node:fs'
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, sep } from 'node:path'
 import { labFile } from '../../../renderers/renderer.ts'
 import { openGitRepository } from '../bundle/revisions/git.ts'
@@ -15,6 +16,7 @@ import {
 import { readLabSourceFiles } from '../definition/read-sources.ts'
 import { FailureError } from '../failure.ts'
 import { quoratePackageRoot } from '../roots.ts'
+import { addNpmSettings, npmSettingsPath } from './npm-settings.ts'
 import { bundledGitHubWorkflowPaths } from './repository-files.ts'
 import { upkeepWorkflowPath, insertCronIntoUpkeepWorkflow } from './upkeep-schedule.ts'
 
@@ -40,13 +42,22 @@ export async function upgradeLabRepoToInstalledVersion(
     ...sources.map(({ path, text }) => [lab === '' ? path : `${lab}/${path}`, text] as const),
     ...(await outdatedWorkflows(repoRoot, readUpkeepWindow(labFolder))),
   ])
-  const files = [...texts.keys()].toSorted()
-  await requireCommitted(repoRoot, files)
+  await requireCommitted(repoRoot, [...texts.keys()].toSorted())
+  // An .npmrc need not be committed, because it may hold a token and the upgrade only appends to it.
+  const npmSettings = await outdatedNpmSettings(repoRoot)
+  if (npmSettings !== null) await appendFile(join(repoRoot, npmSettingsPath), npmSettings)
+  const files = [...texts.keys(), ...(npmSettings === null ? [] : [npmSettingsPath])].toSorted()
   for (const [path, text] of texts) {
     await mkdir(dirname(join(repoRoot, path)), { recursive: true })
     await writeFile(join(repoRoot, path), text)
   }
   return { ...format, files }
+}
+
+/** Returns the lines that the .npmrc lacks, or null if there are none. */
+async function outdatedNpmSettings(repoRoot: string): Promise<string | null> {
+  const text = (await readIfExists(join(repoRoot, npmSettingsPath))) ?? ''
+  return addNpmSettings(text).slice(text.length) || null
 }
 
 /** Parses the raw text, because a lab in an older format does not load. */
@@ -73,7 +84,11 @@ async function outdatedWorkflows(
       }
     }),
   )
-  if (all.every(({ there }) => there === null)) return []
+  // A lab without quorate's workflows may have the user's own under the same names, such as deploy.yml.
+  const usesBundledFiles = all.some(
+    ({ there, isWorkflow }) => there !== null && (!isWorkflow || there.includes('.github/actions/')),
+  )
+  if (!usesBundledFiles) return []
   return all.flatMap(({ path, own, there, isWorkflow }) =>
     own === there || (there === null && isWorkflow) ? [] : [[path, own] as const],
   )
