@@ -18,6 +18,7 @@ export type CorosyncService = {
     readonly algorithm?: 'ffsplit' | 'lms'
     readonly votes?: number
     readonly tls?: 'on' | 'off' | 'required'
+    readonly ssh?: { readonly user?: string; readonly port?: number }
   }
   readonly token?: number
   readonly tokenCoefficient?: number

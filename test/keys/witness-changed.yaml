@@ -1,2 +1,2 @@
 # The same with another value for each setting, but for those to which the schema knows one.
-services/corosync.yaml: { device: { host: 192.0.2.54, network: rack } }
+services/corosync.yaml: { device: { host: 192.0.2.54, network: rack, ssh: { user: admin, port: 2222 } } }

@@ -18,5 +18,5 @@ services/corosync.yaml:
   {
     cluster: witness,
     links: [lan],
-    device: { host: 192.0.2.53, network: lan, algorithm: ffsplit, votes: 1, tls: 'on' },
+    device: { host: 192.0.2.53, network: lan, algorithm: ffsplit, votes: 1, tls: 'on', ssh: { user: pi, port: 22 } },
   }
