@@ -23,6 +23,7 @@ export const failureCodeDescriptions = {
   'renderers-unusable': "The lab's own renderers cannot be built or loaded.",
   'serial-unknown': 'The next value of a serial number is unknown or invalid.',
   'pack-failed': 'quorate cannot be packed for a new repository.',
+  'server-needs-import': 'A server has settings that init cannot describe, and has to be imported.',
   'git-failed': 'git refused a command.',
   'revision-not-found': 'A revision or a common base does not exist in the repository.',
   'revision-unrenderable': 'A revision cannot be rendered by its own version of quorate.',

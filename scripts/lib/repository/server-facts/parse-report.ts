@@ -1,0 +1,57 @@
+/** Turns the output of report-facts.sh into facts. The output is untrusted, so only validated values are returned. */
+import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import { formatUntrustedValueForMessage as quote } from '../../definition/display-value.ts'
+import { parseIpAddress } from '../../definition/ip-address.ts'
+import base from '../../definition/schema/base.schema.json' with { type: 'json' }
+import type { ServerFacts, ServerProxmoxFacts } from './facts.ts'
+import { parseServerNetwork } from './parse-network.ts'
+import { parseServerProxmox } from './parse-proxmox.ts'
+import { malformedReportError, needsImportError, serverError } from './server-failures.ts'
+
+const noProxmox: ServerProxmoxFacts = { storages: [], containerStorage: null, templateStorage: null, usedVmids: [] }
+
+/** Throws a FailureError (exit 4) if the output is malformed or init cannot describe the server. */
+export function parseServerReport(output: string, login: SshEndpoint): ServerFacts {
+  if (!/^fact end$/m.test(output)) throw malformedReportError(login, 'its settings')
+  const report: ReadonlyMap<string, string> = new Map(
+    [...output.matchAll(/^fact (\S+) (\S*)$/gm)].map(([, name = '', base64 = '']) => [
+      name,
+      Buffer.from(base64, 'base64').toString(),
+    ]),
+  )
+  const system = /^ID="?([^"\n]*)/m.exec(report.get('os-release') ?? '')?.[1] ?? 'unknown'
+  if (system !== 'debian' && system !== 'raspbian') {
+    const what = `the operating system of ${login.address} is ${quote(system)}`
+    throw serverError('host-unsupported', login, what, 'install Proxmox VE or Debian on it')
+  }
+  if (report.has('cluster')) throw needsImportError(login, 'it is already in a cluster')
+  const [name = ''] = (report.get('hostname') ?? '').split('.')
+  if (!new RegExp(base.$defs['base.hostName'].pattern, 'u').test(name))
+    throw needsImportError(login, `its host name ${quote(name)} is not a valid node name`)
+  const memoryKiB = /^MemTotal: +(\d{1,15}) kB$/m.exec(report.get('meminfo') ?? '')?.[1]
+  if (memoryKiB === undefined) throw malformedReportError(login, 'its memory')
+  return {
+    name,
+    platform: report.has('proxmox') ? 'proxmox' : 'debian',
+    memoryMiB: Math.floor(Number(memoryKiB) / 1024),
+    ...parseServerNetwork(report, login),
+    ...parseResolver(report),
+    ...(report.has('proxmox') ? parseServerProxmox(report, name, login) : noProxmox),
+  }
+}
+
+/** With systemd-resolved, /etc/resolv.conf names only the local stub, and another file has the real servers. */
+function parseResolver(report: ReadonlyMap<string, string>): Pick<ServerFacts, 'dnsServers' | 'searchDomain'> {
+  const text = report.get('resolv.conf') ?? ''
+  const servers = parseNameservers(text)
+  const domain = /^(?:search|domain)[ \t]+(\S+)/m.exec(text)?.[1]?.toLowerCase().replace(/\.$/, '') ?? ''
+  return {
+    dnsServers: servers.length > 0 ? servers : parseNameservers(report.get('resolved.conf') ?? ''),
+    searchDomain: /^[a-z0-9][a-z0-9-]*(?:\.[a-z0-9][a-z0-9-]*)*$/.test(domain) ? domain : null,
+  }
+}
+
+function parseNameservers(text: string): readonly string[] {
+  const ips = [...text.matchAll(/^nameserver[ \t]+(\S+)/gm)].flatMap(([, ip = '']) => parseIpAddress(ip)?.ip ?? [])
+  return [...new Set(ips)].filter((ip) => !ip.startsWith('127.') && ip !== '::1')
+}

@@ -1,0 +1,32 @@
+/** The failures of reading a server. All of them leave the server and the local folder unchanged. */
+import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import { FailureError } from '../../failure.ts'
+
+export function serverError(code: FailureCode, { address }: SshEndpoint, what: string, next: string): FailureError {
+  const now = 'nothing was changed on any server, and nothing was written'
+  return new FailureError({ code, what: sanitizeForDisplay(what), where: address, now, next }, 4)
+}
+
+/** `reason` is a clause such as "its address is on the bond bond0". */
+export function needsImportError(login: SshEndpoint, reason: string): FailureError {
+  const user = login.user === 'root' ? '' : ` --user ${login.user}`
+  const port = login.port === 22 ? '' : ` --port ${login.port}`
+  const command = `npx --no-install quorate import NAME=${login.address}${user}${port} --known-hosts ~/.ssh/known_hosts --out lab`
+  return serverError(
+    'server-needs-import',
+    login,
+    `init cannot describe ${login.address}, because ${reason}`,
+    `log in to each server once with ssh, then import them as they are, with one NAME=ADDRESS for each: ${command}`,
+  )
+}
+
+export function malformedReportError(login: SshEndpoint, part: string): FailureError {
+  return serverError(
+    'malformed-reply',
+    login,
+    `${login.address} did not report ${part} in a form that quorate can read`,
+    'make sure that the SSH user can run sh, base64 and ip on the server, or describe the server with --node',
+  )
+}
