@@ -1,15 +1,24 @@
 /**
- * `quorate init`: creates the repository of a new lab from options or interactive prompts. Needs no network and
- * contacts no host.
+ * `quorate init`: creates the repository of a new lab from options or interactive prompts. It contacts
+ * only the servers that --server names, and changes nothing on them.
  */
 import { join, resolve } from 'node:path'
 import { createTerminalPrompter, type PromptInputStream } from './cli/prompts.ts'
 import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
 import type { ExitCode } from './lib/failure.ts'
-import { collectInitWizardAnswers, type InitCommandOptionValues } from './lib/repository/collect-answers.ts'
+import { deriveAnswersFromServers } from './lib/repository/answers-from-servers.ts'
+import {
+  collectInitWizardAnswers,
+  optionsReadFromServers,
+  type InitCommandOptionValues,
+  type PromptFunction,
+} from './lib/repository/collect-answers.ts'
+import { describeNewLab } from './lib/repository/describe-new-lab.ts'
+import { invalidInitAnswerError } from './lib/repository/invalid-answer.ts'
 import { defaultLabName } from './lib/repository/lab-name.ts'
 import { packQuorateTarball } from './lib/repository/pack-quorate.ts'
-import { generateNewLabRepositoryFiles } from './lib/repository/repository-files.ts'
+import { generateNewLabRepositoryFiles, type LabCiSystem } from './lib/repository/repository-files.ts'
+import type { VerifiedServer } from './lib/repository/server-facts/read-server-facts.ts'
 import { requireEmptyRepoFolder, writeNewLabRepository, type GitInitResult } from './lib/repository/write-repository.ts'
 import { quoratePackageRoot } from './lib/roots.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
@@ -19,6 +28,10 @@ export interface InitCommandOptions extends InitCommandOptionValues {
   /** Positional argument: the folder. */
   readonly words: readonly string[]
   readonly json: boolean
+  readonly server?: readonly string[]
+  readonly identity?: string
+  readonly knownHosts?: string
+  readonly ci?: string
 }
 
 /** Writes the repository and prints its location. On a FailureError (exit 2), nothing was written. */
@@ -29,21 +42,53 @@ export async function runInitCommand(
 ): Promise<ExitCode> {
   const [folderArg = '.'] = options.words
   const folder = resolve(folderArg)
+  const ci = parseCiSystem(options.ci)
   await requireEmptyRepoFolder(folder)
   const renderers = await loadServiceRenderers(quoratePackageRoot)
   const prompter = keyboard.isTTY === true ? createTerminalPrompter(keyboard, terminal) : null
   try {
-    const answers = await collectInitWizardAnswers(options, defaultLabName(folder), renderers, prompter?.ask ?? null)
-    const files = { ...(await generateNewLabRepositoryFiles(answers, renderers)), ...(await packQuorateTarball()) }
+    const ask = prompter?.ask ?? null
+    const servers = await readNamedServers(options, ask)
+    for (const { name, warnings } of servers)
+      for (const warning of warnings) terminal.note(`warning: ${name}: ${warning}\n`)
+    const read = servers.length === 0 ? undefined : deriveAnswersFromServers(servers)
+    const answers = await collectInitWizardAnswers(options, defaultLabName(folder), renderers, ask, read)
+    const files = {
+      ...(await generateNewLabRepositoryFiles(answers, renderers, ci)),
+      ...(servers.length === 0 ? {} : { 'lab/known_hosts': servers.map(({ pins }) => pins).join('') }),
+      ...(await packQuorateTarball()),
+    }
     const git = await writeNewLabRepository(folder, files)
     const paths = Object.keys(files).toSorted()
     const count = pluralize(paths.length, 'file')
     if (options.json) terminal.out(`${JSON.stringify({ format: 1, folder, git, files: paths }, null, 2)}\n`)
-    else terminal.out(`created ${count} in ${folder}${gitStatusNotes[git]}\n\n${nextSteps(folderArg)}`)
+    else
+      terminal.out(
+        `created ${count} in ${folder}${git === 'there' && ci === 'none' ? '' : gitStatusNotes[git]}\n\n${describeNewLab(answers)}\n${nextSteps(folderArg)}`,
+      )
+    if (options.json) terminal.note(describeNewLab(answers))
     return 0
   } finally {
     prompter?.close()
   }
+}
+
+function parseCiSystem(text = 'github'): LabCiSystem {
+  if (text === 'github' || text === 'none') return text
+  throw invalidInitAnswerError(`"${text}" is not a supported CI system`, 'ci', 'use github, or none for any other')
+}
+
+async function readNamedServers(
+  options: InitCommandOptions,
+  ask: PromptFunction | null,
+): Promise<readonly VerifiedServer[]> {
+  const { server: servers = [], identity, knownHosts } = options
+  if (servers.length === 0) return []
+  const conflict = optionsReadFromServers.find((option) => (options[option]?.length ?? 0) > 0)
+  if (conflict !== undefined)
+    throw invalidInitAnswerError(`--server reads what --${conflict} sets`, conflict, `omit --${conflict} or --server`)
+  const { readServerFacts } = await import('./lib/repository/server-facts/read-server-facts.ts')
+  return await readServerFacts({ servers, identity, knownHosts, agent: process.env['SSH_AUTH_SOCK'], ask })
 }
 
 /**

@@ -14,7 +14,14 @@ const test = suite<{ folder: string; here: string }>("one's own lab")
 test.before.each(async (context) => {
   context.here = process.cwd()
   context.folder = mkdtempSync(join(tmpdir(), 'quorate-own-'))
-  const { exit, said } = await quorate(['init', join(context.folder, 'lab'), '--node', 'pve1=198.51.100.11/24'])
+  const { exit, said } = await quorate([
+    'init',
+    join(context.folder, 'lab'),
+    '--node',
+    'pve1=198.51.100.11/24',
+    '--guests',
+    'none',
+  ])
   assert.is(exit, 0, said)
   process.chdir(join(context.folder, 'lab'))
   mkdirSync('lab/services')

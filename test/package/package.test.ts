@@ -227,7 +227,7 @@ test('it shows what changes, writes the site, and demonstrates itself', () => {
   // test/demo/demo.test.ts runs the demo's own lab. This test checks that the packaged simulated hosts are complete.
   const demoLab = (folder: string) => contentsOf(join(folder, 'scripts/demo/lab'))
   assert.equal(demoLab(join(repository, 'node_modules/quorate')), demoLab(repositoryRoot))
-  assert.is(quorate('init', 'small', '--node', 'pve1=198.51.100.11/24').status, 0)
+  assert.is(quorate('init', 'small', '--node', 'pve1=192.168.1.11/24').status, 0)
   write('small/lab/services/interfaces.yaml', 'hosts: [nodes]\n')
   for (const words of [['diff'], ['site', '--out', 'pages'], ['demo', '--lab', 'small/lab']]) {
     const { status, stdout, stderr } = quorate(...words)

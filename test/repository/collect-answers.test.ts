@@ -6,6 +6,7 @@ import { collectInitWizardAnswers, type InitCommandOptionValues } from '../../sc
 import { defaultLabName } from '../../scripts/lib/repository/lab-name.ts'
 
 const trio = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/24']
+const home = ['pve1=192.168.1.11/24', 'pve2=192.168.1.12/24']
 const fromOptions = async (given: Partial<InitCommandOptionValues>) =>
   await collectInitWizardAnswers({ node: trio, ...given }, 'lab', renderers, null)
 
@@ -55,6 +56,33 @@ test('a VPN is usual between two nodes or more, in a subnet that they do not sta
   assert.equal(near.nodes[1]?.gateways, ['10.1.0.254'])
 })
 
+test('nodes in one private subnet are a LAN, unless an option asks for a network of their own', async () => {
+  const provider = ['pve1=198.51.100.11/24', 'pve2=198.51.100.12/24']
+  const cases: readonly (readonly [Partial<InitCommandOptionValues>, string])[] = [
+    [{ node: home }, 'lan null 192.168.1.0/24'],
+    [{ node: home.slice(1) }, 'lan null 192.168.1.0/24'],
+    [{ node: home, guests: 'none' }, 'lan null null'],
+    [{ node: home, shape: 'rented' }, 'rented 10.0.0.0/24 10.1.0.0/24'],
+    [{ node: home, vpn: '10.7.0.0/24' }, 'rented 10.7.0.0/24 10.0.0.0/24'],
+    [{ node: home, carrier: 'wireguard' }, 'rented 10.0.0.0/24 10.1.0.0/24'],
+    [{ node: provider }, 'rented 10.0.0.0/24 10.1.0.0/24'],
+    [{ node: provider.slice(1) }, 'rented null 10.1.0.0/24'],
+    [{ node: provider, shape: 'lan' }, 'lan null 198.51.100.0/24'],
+    [{ node: provider, vpn: 'none' }, 'lan null 198.51.100.0/24'],
+  ]
+  for (const [given, expected] of cases) {
+    const { shape = 'rented', vpn, guests } = await fromOptions(given)
+    assert.is(`${shape} ${vpn} ${guests}`, expected, JSON.stringify(given))
+  }
+})
+
+test('a person with nodes in one private subnet is asked for the shape', async () => {
+  const answer = async (shape: string) => await fromPerson(['', '', '', '', ...home, '', shape, '', '', '', '', ''])
+  const [lan, rented] = [await answer(''), await answer('rented')]
+  assert.match(lan.asked[7] ?? '', /^shape of the lab.*\[lan\]: $/)
+  assert.equal([lan.answers.vpn, rented.answers.vpn], [null, '10.0.0.0/24'])
+})
+
 const refused: readonly (readonly [Partial<InitCommandOptionValues>, RegExp])[] = [
   [{ name: 'My Lab' }, /"My Lab" is not valid here.*--name.*Lower-case letters/],
   [{ name: 'lab\nplatform: x' }, /line break.*--name/],
@@ -79,6 +107,14 @@ const refused: readonly (readonly [Partial<InitCommandOptionValues>, RegExp])[] 
   [{ guests: '10.9.0.0/30' }, /too small for 4 addresses.*--guests/],
   [{ guests: 'fd00::/64' }, /not an IPv4 subnet.*--guests/],
   [{ guests: '10.9.0.0/24', vpn: 'none' }, /needs a VPN.*--guests/],
+  [{ shape: 'home' }, /"home" is not a valid shape.*--shape.*lan or rented/],
+  [{ shape: 'lan' }, /not in one subnet.*--shape/],
+  [{ node: home, shape: 'lan', vpn: '10.0.0.0/24' }, /on a LAN.*--vpn.*--shape rented/],
+  [{ node: home, shape: 'lan', guests: '10.0.0.0/24' }, /on a LAN.*--guests/],
+  [{ storage: 'tank' }, /"tank" is not a storage of.*--storage.*tank:zfspool/],
+  [{ storage: 'a b:zfspool' }, /"a b".*--storage/],
+  [{ storage: 'local-zfs', platform: 'debian' }, /only Proxmox VE.*--storage/],
+  [{ node: home, witness: 'p i@192.168.1.53' }, /"p i".*--witness/],
   [{ recipients: 'age1nobody' }, /"age1nobody" is not a public age key/],
   [{ witness: '198.51.100.99' }, /even number of nodes.* 3.*--witness/],
   [{ node: trio.slice(1), witness: 'elsewhere' }, /"elsewhere" is neither a host.*nor an IP address.*--witness/],
@@ -102,7 +138,7 @@ test('what the rules of a lab refuse is refused at once, with the option and the
 test('a private key that somebody names by mistake is not shown', async () => {
   const wrong = 'AGE-SECRET-KEY-1POISON'
   const { asked } = await fromPerson(['', '', '', '', trio[0]!, '', wrong, ''])
-  assert.match(asked.at(-2) ?? '', 'a private key is not a public age key')
+  assert.match(asked.join(), 'a private key is not a public age key')
   assert.not.match(asked.join(), 'POISON')
 })
 
@@ -136,7 +172,7 @@ test('a person is asked for everything, and again, with the reason, for what is 
     port: 'eno1',
     nodes: [
       { name: 'a', addresses: ['192.0.2.1/24'], gateways: [] },
-      { name: 'b', addresses: ['192.0.2.2/24'], gateways: ['192.0.2.1'] },
+      { name: 'b', addresses: ['192.0.2.2/24'], gateways: ['192.0.2.1'], isGatewayGuessed: true },
     ],
     vpn: null,
     guests: null,
@@ -148,7 +184,7 @@ test('a person is asked for everything, and again, with the reason, for what is 
 test('a vote from elsewhere is asked for where the nodes are an even number, and no other', async () => {
   const asksFor = async (nodes: readonly string[]) => {
     const { asked } = await fromPerson(['', '', '', '', ...nodes, '', '', '', '', '', ''])
-    return asked.at(-2)?.includes('quorum device')
+    return asked.some((question) => question.includes('quorum device'))
   }
   assert.equal(await Promise.all([1, 2, 3].map(async (count) => await asksFor(trio.slice(0, count)))), [
     false,
@@ -157,7 +193,7 @@ test('a vote from elsewhere is asked for where the nodes are an even number, and
   ])
 })
 
-test('the package repository is asked for last, and has no default', async () => {
+test('the package repository is asked for after the questions of older releases, and has no default', async () => {
   const lines = ['', '', '', '', trio[0]!, '', '']
   const chosen = async (...more: readonly string[]) => (await fromPerson([...lines, ...more])).answers.repository
   assert.equal([await chosen('free', 'no-subscription'), await chosen('')], ['no-subscription', undefined])

@@ -1,5 +1,5 @@
 /** `quorate init` as a user calls it. */
-import { readdir } from 'node:fs/promises'
+import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import * as assert from 'uvu/assert'
@@ -36,6 +36,31 @@ test('it says what it wrote, and the document keeps its contract', async ({ fold
   const paths = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name))
   const there = paths.map((path) => path.slice(other.length + 1)).filter((path) => !path.startsWith('.git/'))
   assert.equal(there.toSorted(), document.files)
+})
+
+test('it shows each gateway, and marks those that it guessed', async ({ folder }) => {
+  const node = ['pve1=192.168.1.11/24', 'pve2=192.168.1.12/24,192.168.1.254']
+  const { out } = await ran({ words: [folder], node }, null)
+  assert.match(out, /pve1: .* gateway 192\.168\.1\.1 \(guessed\)\n {2}pve2: .* gateway 192\.168\.1\.254\n/)
+  assert.match(out, 'local-lvm (guessed')
+})
+
+test('with --ci none, neither the files nor the README refer to GitHub', async ({ folder }) => {
+  await ran({ words: [folder], node: ['pve1=192.168.1.11/24'], ci: 'none' }, null)
+  assert.not.ok((await readdir(folder)).includes('.github'))
+  const readme = await readFile(join(folder, 'README.md'), 'utf8')
+  assert.not.match(readme, /github|workflow/i)
+  assert.match(readme, /\|\n\| review and deploy from CI or cron .*\|\n\|/)
+})
+
+test('an unknown CI system, and --server with --node, are refused', async ({ folder }) => {
+  const given = { words: [folder], node: ['pve1=192.168.1.11/24'] }
+  for (const [more, message] of [
+    [{ ci: 'gitlab' }, /"gitlab" is not a supported CI system/],
+    [{ server: ['127.0.0.1:1'] }, /--server reads what --node sets/],
+  ] as const)
+    assert.match(await ran({ ...given, ...more }, null).then(({ out }) => out, String), message)
+  assert.equal(await readdir(folder), [])
 })
 
 test('on a terminal it asks, and what is left of the lines is nobody else’s', async ({ folder }) => {

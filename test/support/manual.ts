@@ -28,6 +28,9 @@ export const typedPages = [
   'nodes',
 ].map((page) => `docs/${page}.md`)
 
+/** Sections that only the tests of first-day.ts run, because the later pages do not build on them. */
+export const firstDayTasks = { container: 'Start a container', growth: 'Grow from one node to three' }
+
 /** Commands that other tests cover, because they install packages, need root or Proxmox VE, or are slow. */
 export const testedElsewhere: Readonly<Record<string, string>> = {
   'npm ci': 'test/package/package.test.ts',

@@ -11,10 +11,12 @@ import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderers.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
 import { repositoryRoot } from '../house/source-tree.ts'
-import { readPage, testedElsewhere, typedPages } from './manual.ts'
+import { firstDayTasks, readPage, testedElsewhere, typedPages } from './manual.ts'
 import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
 
-const steps = typedPages.flatMap((page) => stepsOf(readPage(page)))
+const steps = typedPages
+  .flatMap((page) => stepsOf(readPage(page)))
+  .filter(({ task }) => !Object.values(firstDayTasks).includes(task))
 
 /** Renders a lab with every host that the tasks mention, including the node that is added later. */
 async function wholeLab(folder: string): Promise<LabRendering> {

@@ -26,26 +26,35 @@ export function registerGettingStartedCliCommands(add: RegisterCliCommand): void
 
 function addInit(add: RegisterCliCommand): void {
   const example = 'init my-lab --node pve1=198.51.100.11/24 --node pve2=203.0.113.12/24 --node pve3=192.0.2.13/24'
-  add(
-    'init',
-    'create a lab repository with GitHub workflows',
-    example,
-    async () => (await import('../../init.ts')).runInitCommand,
-  )
+  add('init', 'create the repository of a new lab', example, async () => (await import('../../init.ts')).runInitCommand)
     .argument('<dir>', 'a new or empty folder')
     .option(
       '--node <name=address...>',
-      'a node with its address and prefix length, such as pve1=198.51.100.11/24. Append any further addresses and the gateway, separated by commas. The gateway defaults to the first address of the subnet. Without --node, init asks for all settings',
+      'a node with its address and prefix length, such as pve1=198.51.100.11/24. Append any further addresses and the gateway, separated by commas. The gateway defaults to the first address of the subnet. Without --node or --server, init asks for all settings',
       [],
+    )
+    .option(
+      '--server <address...>',
+      'log in to each server, given as [USER@]ADDRESS[:PORT][=FINGERPRINT], and read its host name, NIC, addresses, gateway, memory and storage. Replaces --node, --platform and --port',
+    )
+    .option('--identity <file>', "SSH private key for --server (default: the SSH agent's keys)")
+    .option('--known-hosts <file>', 'verified SSH host keys for --server (default: ~/.ssh/known_hosts)')
+    .option(
+      '--shape <shape>',
+      'lan: guests join the LAN of the nodes, without VPNs. rented: guests get a private network, carried by a VPN (default: lan if all nodes are in one private subnet)',
     )
     .option('--name <name>', "the lab's name (default: the folder's name)")
     .option('--domain <domain>', "the lab's DNS domain (default: NAME.internal)")
     .option('--platform <platform>', "the nodes' operating system: proxmox or debian (default: proxmox)")
     .option('--repository <name>', 'Proxmox VE package repository: no-subscription or enterprise (default: unchanged)')
+    .option(
+      '--storage <id>',
+      'the storage for guests: local-lvm, local-zfs, local-btrfs, or another as ID:TYPE (default: local-lvm)',
+    )
     .option('--port <interface>', "the nodes' network interface (default: eno1)")
     .option(
       '--vpn <subnet>',
-      'subnet for a new VPN between the nodes, or "none" (default: a free subnet if there are two or more nodes)',
+      'subnet for a new VPN between the nodes, or "none" (default: a free subnet for two or more rented nodes)',
     )
     .option(
       '--carrier <service>',
@@ -53,11 +62,12 @@ function addInit(add: RegisterCliCommand): void {
     )
     .option(
       '--guests <subnet>',
-      'subnet for a guest network that the nodes share and route, or "none" (default: a free subnet if there is a new VPN)',
+      'subnet for a guest network that the nodes share and route, or "none" (default: a free subnet for rented nodes, unless --vpn is none)',
     )
+    .option('--ci <system>', 'github, or none to write no workflows (default: github)')
     .option('--recipients <keys>', 'comma-separated age public keys of the people who may read the secrets')
     .option(
       '--witness <address>',
-      'address of an external quorum device, or "none". It breaks ties between an even number of nodes. Without one, a two-node lab is not clustered (default: none)',
+      '[USER@]ADDRESS of an external quorum device, or "none". It breaks ties between an even number of nodes. Without one, a two-node lab is not clustered (default: none)',
     )
 }

@@ -11,6 +11,11 @@ export interface InitWizardAnswers {
   /** The physical interface of every node, such as "eno1". */
   readonly port: string
   readonly nodes: readonly InitWizardNode[]
+  readonly installed?: InstalledSettings
+  /** "lan": nodes and guests share one subnet and its gateway. Absent for rented servers, whose guests need a VPN. */
+  readonly shape?: 'lan'
+  /** The storage for guests on every node. If absent, guests use the default of the lab's schema. */
+  readonly storage?: InitWizardStorage
   /** The subnet of a VPN between the nodes, in CIDR notation; null for no VPN. */
   readonly vpn: string | null
   /**
@@ -18,10 +23,12 @@ export interface InitWizardAnswers {
    * provides the guest network.
    */
   readonly carrier?: string
-  /** The subnet of a guest network that the nodes carry and route, in CIDR notation; null for none. */
+  /** The guests' subnet in CIDR notation: the LAN, or a network that the nodes carry and route. Null for none. */
   readonly guests: string | null
   /** The address of an external quorum device that adds a vote to an even number of nodes; null for none. */
   readonly witness: string | null
+  /** The user for SSH logins to the quorum device. Defaults to the nodes' user. */
+  readonly witnessUser?: string
   /** The public age keys of the people who may read the secrets. */
   readonly recipients: readonly string[]
 }
@@ -32,11 +39,41 @@ export interface InitWizardNode {
   readonly addresses: readonly string[]
   /** The node's default gateways. */
   readonly gateways: readonly string[]
+  /** Set if the gateways were neither entered nor read from the server. */
+  readonly isGatewayGuessed?: true
+  /** This and the following keys are read from the server. */
+  readonly port?: string
+  readonly memory?: string
+  /** The first is for the guests' disks. */
+  readonly storages?: readonly InitWizardStorage[]
+}
+
+/** What was read from the servers and applies to the whole lab. */
+interface InstalledSettings {
+  /** Null if the NIC itself has the addresses. */
+  readonly bridge: string | null
+  readonly mtu: number
+  readonly sshUser: string
+  readonly sshPort: number
+  readonly usedVmids: readonly number[]
+  readonly dnsServers: readonly string[]
+}
+
+/** A storage that already exists in Proxmox VE. */
+export interface InitWizardStorage {
+  readonly id: string
+  /** For example "zfspool". */
+  readonly type: string
+  readonly content: readonly string[]
+}
+
+export function listNodeSubnets(nodes: readonly InitWizardNode[]): readonly string[] {
+  return [...new Set(nodes.flatMap(({ addresses }) => addresses).flatMap(parseSubnet))]
 }
 
 /** The first subnet 10.N.0.0/24 that overlaps neither the nodes' subnets nor `others`. */
 export function findFreeSubnet(nodes: readonly InitWizardNode[], others: readonly string[] = []): string {
-  const taken = [...others, ...nodes.flatMap(({ addresses }) => addresses).flatMap(parseSubnet)]
+  const taken = [...others, ...listNodeSubnets(nodes)]
   const subnets = Array.from({ length: 256 }, (_, number) => `10.${number}.0.0/24`)
   return subnets.find((subnet) => !taken.some((other) => doSubnetsOverlap(subnet, other))) ?? subnets[0]!
 }

@@ -2,7 +2,9 @@
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { FailureError } from '../failure.ts'
 import type { InitWizardAnswers } from './answers.ts'
+import type { AnswersFromServers } from './answers-from-servers.ts'
 import { findFirstInitAnswerError } from './lab-files.ts'
+import { findSharedSubnet } from './lab-shape.ts'
 import { baseInitWizardQuestions, listInitWizardQuestions, type InitWizardQuestion } from './questions.ts'
 import { invalidInitAnswerError } from './invalid-answer.ts'
 
@@ -13,11 +15,14 @@ export type InitCommandOptionValues = Readonly<
   readonly node: readonly string[]
 }
 
+export const optionsReadFromServers = ['node', 'platform', 'port'] as const
+
 /** Prompts the user. Resolves to null at the end of input. */
 export type PromptFunction = (question: string) => Promise<string | null>
 
 /**
- * If the options name a node, nothing is prompted and missing options get their defaults. Otherwise the user is
+ * If the options name a node, or `read` has the answers from the servers,
+ * nothing is prompted and missing options get their defaults. Otherwise the user is
  * prompted for the rest. Each answer is validated immediately: an invalid typed answer is asked for again, with the
  * reason, and an invalid option throws a FailureError (exit 2).
  * `ask` is null if there is no terminal. `name` is the default lab name.
@@ -27,21 +32,34 @@ export async function collectInitWizardAnswers(
   name: string,
   renderers: readonly Renderer[],
   ask: PromptFunction | null,
+  read?: AnswersFromServers,
 ): Promise<InitWizardAnswers> {
-  if (given.node.length === 0 && ask === null) throw noTerminalError
+  const isInteractive = given.node.length === 0 && read === undefined
+  if (isInteractive && ask === null) throw noTerminalError
   let answers = defaultAnswers(name)
+  if (read !== undefined) answers = requireValidAnswers('server', { ...answers, ...read }, renderers)
   const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
   for (const question of listInitWizardQuestions(carriers)) {
     const { option, defaultAnswer } = question
+    if (read !== undefined && optionsReadFromServers.some((known) => known === option)) continue
     const applyAnswer: ApplyAnswer = (before, text) =>
       requireValidAnswers(option, question.applyAnswer(before, text), renderers)
-    const values = [given[option] ?? []].flat()
+    const values = [given[option] ?? (option === 'shape' ? impliedShape(given, answers) : [])].flat()
     if (values.length > 0) answers = values.reduce(applyAnswer, answers)
-    else if (given.node.length === 0 && ask !== null)
+    else if (isInteractive && ask !== null && question.isAsked?.(answers) !== false)
       answers = await promptUntilValid(question, answers, applyAnswer, ask)
     else answers = [defaultAnswer(answers) ?? []].flat().reduce(applyAnswer, answers)
   }
   return answers
+}
+
+/** The shape that other options imply, if any. */
+function impliedShape(
+  { vpn, guests, carrier }: InitCommandOptionValues,
+  { nodes, platform }: InitWizardAnswers,
+): readonly string[] {
+  if ([vpn, guests, carrier].some((value) => value !== undefined && value !== 'none')) return ['rented']
+  return vpn === 'none' && platform === 'proxmox' && findSharedSubnet(nodes) !== null ? ['lan'] : []
 }
 
 /** Defaults for everything except the nodes, so that each answer can be validated as part of a complete lab. */

@@ -1,6 +1,6 @@
 /**
  * Generates the definition of a new lab: its nodes, their management network and cluster, and optionally a VPN between
- * them and a guest network that they route.
+ * them and a guest network that they route. On a LAN, the nodes keep the network configuration of their installer.
  */
 import {
   networksFile,
@@ -9,26 +9,41 @@ import {
   type Platform,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { ipFromBigInt, nextFreeIpInSubnet, usableIpRangeOfSubnet, parseIpAddress } from '../definition/ip-address.ts'
+import { doSubnetsOverlap, nextFreeIpInSubnet, parseIpAddress } from '../definition/ip-address.ts'
 import { parseAndValidateLab } from '../definition/definition.ts'
 import { classifyLabFile } from '../definition/file-kind.ts'
 import { currentLabFormatVersion } from '../definition/format-migrations.ts'
 import type { Problem } from '../definition/problem.ts'
 import { formatYamlWithSchemaHeader } from '../definition/yaml/format-yaml.ts'
-import type { InitWizardAnswers, InitWizardNode } from './answers.ts'
+import { listNodeSubnets, type InitWizardAnswers, type InitWizardNode } from './answers.ts'
+import { chooseExampleGuestAddress, exampleGuestPath, formatExampleGuest } from './guest-example.ts'
 
 /** Keyed by path relative to the lab's folder. */
 type Files<Content> = Readonly<Record<string, Content>>
 
-const [management, clusterNetwork, guestNetwork] = ['public', 'cluster', 'services']
+const [publicNetwork, clusterNetwork, guestNetwork] = ['public', 'cluster', 'services']
+
+function managementNetwork({ shape }: InitWizardAnswers): string {
+  return shape === 'lan' ? 'lan' : publicNetwork
+}
+
+/** The subnet of a guest network that the nodes carry and route; null if there is none. */
+function routedGuestSubnet({ shape, guests }: InitWizardAnswers): string | null {
+  return shape === 'lan' ? null : guests
+}
 
 /** Each file refers to the schema of the quorate package that is installed next to the lab's folder. */
 export function generateNewLabYamlFiles(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<string> {
   const files = { ...baseFiles(answers), ...nodeFiles(answers) }
-  const connected = answers.vpn === null ? files : addVpn(files, answers, answers.vpn, renderers)
+  const isRouted = routedGuestSubnet(answers) !== null
+  const connected = answers.vpn === null && !isRouted ? files : addVpns(files, answers, renderers)
   const all = { ...connected, ...clusterFile(answers, renderers), ...platformFiles(answers, renderers) }
   const definitions = Object.entries(all).map(([path, value]) => [path, toYaml(path, value)] as const)
-  return { ...Object.fromEntries(definitions), ...(answers.guests === null ? {} : routerFiles(answers, renderers)) }
+  return {
+    ...Object.fromEntries(definitions),
+    ...(isRouted ? routerFiles(answers, renderers) : {}),
+    ...exampleGuestFile(answers),
+  }
 }
 
 /** The first validation error in the answers so far; null if there is none. */
@@ -54,9 +69,21 @@ function relativeSchemaPath(path: string): string {
 /** The bridge to which each platform's installer adds the port. */
 const installerBridges = new Map([['proxmox', 'vmbr0']])
 
-function baseFiles({ name, domain, platform }: InitWizardAnswers): Files<object> {
-  const bridge = installerBridges.get(platform)
-  const network = { title: 'Management network', carrier: 'physical', ...(bridge && { bridge }) }
+function baseFiles(answers: InitWizardAnswers): Files<object> {
+  const { name, domain, platform, nodes, shape, installed } = answers
+  const management = managementNetwork(answers)
+  const bridge = installed === undefined ? installerBridges.get(platform) : installed.bridge
+  const { mtu = 1500, sshUser: user = 'root', sshPort: port = 22 } = installed ?? {}
+  const subnets = listNodeSubnets(nodes).filter(
+    (subnet, index, all) => !all.slice(0, index).some((earlier) => doSubnetsOverlap(subnet, earlier)),
+  )
+  const network = {
+    title: shape === 'lan' ? 'LAN' : 'Management network',
+    carrier: 'physical',
+    ...(shape === 'lan' && { subnets }),
+    ...(bridge && { bridge }),
+    ...(mtu !== 1500 && { mtu }),
+  }
   return {
     [labFile]: {
       name,
@@ -64,14 +91,16 @@ function baseFiles({ name, domain, platform }: InitWizardAnswers): Files<object>
       platform,
       debian: newestDebianRelease,
       packages: 'install',
-      management: { network: management },
+      management: { network: management, ...(user !== 'root' && { user }), ...(port !== 22 && { port }) },
       format: currentLabFormatVersion,
     },
     [networksFile]: { [management]: network },
   }
 }
 
-function nodeFiles({ nodes, port, vpn, guests }: InitWizardAnswers): Files<object> {
+function nodeFiles(answers: InitWizardAnswers): Files<object> {
+  const { nodes, vpn } = answers
+  const guests = routedGuestSubnet(answers)
   const taken = new Set(guests === null ? [] : [routerAddress(guests)])
   const allocateAddress = (network: string, subnet: string | null) => {
     const address = subnet === null ? null : nextFreeIpInSubnet(subnet, taken)
@@ -79,15 +108,15 @@ function nodeFiles({ nodes, port, vpn, guests }: InitWizardAnswers): Files<objec
     taken.add(address)
     return { [network]: address }
   }
-  const entries = nodes.map(({ name, addresses, gateways }, index) => {
+  const entries = nodes.map(({ name, addresses, gateways, memory, port = answers.port }, index) => {
     const gateway = gateways.length === 0 ? {} : { gateway: scalarOrList(gateways) }
     const attachment = { port, address: scalarOrList(addresses), ...gateway }
     const attachments = {
-      [management]: attachment,
+      [managementNetwork(answers)]: attachment,
       ...allocateAddress(clusterNetwork, vpn),
       ...allocateAddress(guestNetwork, guests),
     }
-    return [`nodes/${name}.yaml`, { id: index + 1, addresses: attachments }] as const
+    return [`nodes/${name}.yaml`, { id: index + 1, ...(memory && { memory }), addresses: attachments }] as const
   })
   return Object.fromEntries(entries)
 }
@@ -102,28 +131,24 @@ function scalarOrList(values: readonly string[]): string | readonly string[] {
   return values.length === 1 ? values[0]! : values
 }
 
-function addVpn(
-  files: Files<object>,
-  answers: InitWizardAnswers,
-  subnet: string,
-  renderers: readonly Renderer[],
-): Files<object> {
+function addVpns(files: Files<object>, answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<object> {
   const carrier = renderers.find(({ carrying }) => carrying !== undefined)
   if (carrier?.carrying === undefined) throw new Error('no service in the registry provides a VPN')
   const clusterCarrier = renderers.find(({ service }) => service === answers.carrier) ?? carrier
   const file = ({ service, carrying }: Renderer, [first, ...others]: readonly string[]) =>
     first === undefined
       ? {}
-      : { [`services/${service}.yaml`]: carrying?.(first, management, others, hasDetours(answers)) as object }
+      : { [`services/${service}.yaml`]: carrying?.(first, publicNetwork, others, hasDetours(answers)) as object }
   // The lower MTU leaves room for the VPN's encapsulation overhead on the internet.
-  const network = { title: 'Cluster network', carrier: clusterCarrier.service, subnets: [subnet], mtu: 1400 }
-  const { guests } = answers
+  const { vpn, guests } = answers
+  const network = { title: 'Cluster network', carrier: clusterCarrier.service, subnets: [vpn], mtu: 1400 }
+  const cluster = vpn === null ? {} : { [clusterNetwork]: network }
   const more = guests === null ? {} : { [guestNetwork]: guestNetworkDefinition(carrier.service, guests) }
   return {
     ...files,
-    [networksFile]: { ...files[networksFile], [clusterNetwork]: network, ...more },
-    ...file(clusterCarrier, [clusterNetwork]),
-    ...file(carrier, [...(clusterCarrier === carrier ? [clusterNetwork] : []), ...Object.keys(more)]),
+    [networksFile]: { ...files[networksFile], ...cluster, ...more },
+    ...file(clusterCarrier, Object.keys(cluster)),
+    ...file(carrier, [...(clusterCarrier === carrier ? Object.keys(cluster) : []), ...Object.keys(more)]),
   }
 }
 
@@ -132,53 +157,53 @@ function guestNetworkDefinition(carrier: string, subnet: string) {
   return { title, carrier, subnets: [subnet], bridge: 'vmbr1', mtu: 1400, router: routerAddress(subnet) }
 }
 
-/** The service files that route guests to the internet, and an example guest. */
+/** The service files that route guests to the internet. */
 function routerFiles(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<string> {
-  const { nodes, guests } = answers
-  const names = nodes.map(({ name }) => name)
+  const names = answers.nodes.map(({ name }) => name)
   const all = renderers.flatMap(({ service, routing }) => {
     if (routing === undefined) return []
-    const { service: content, files = {} } = routing(guestNetwork, management, names, hasDetours(answers))
+    const { service: content, files = {} } = routing(guestNetwork, publicNetwork, names, hasDetours(answers))
     const extraFiles = Object.entries(files).map(([path, text]) => [`files/${path}`, text] as const)
     const path = `services/${service}.yaml`
     return [[path, toYaml(path, content as object)] as const, ...extraFiles]
   })
-  return { ...Object.fromEntries(all), [exampleGuest]: guestExample(names[0] ?? '', guests ?? '') }
+  return Object.fromEntries(all)
 }
 
 /** The service files that are needed to create guests and to select the nodes' package repository. */
-function platformFiles(
-  { platform, repository, guests }: InitWizardAnswers,
-  renderers: readonly Renderer[],
-): Files<object> {
-  if (guests === null && repository === undefined) return {}
+function platformFiles(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<object> {
+  const { platform, repository, guests, storage } = answers
+  if (guests === null && repository === undefined && storage === undefined) return {}
   const files = renderers.flatMap(({ service, hosting }) => {
     const content = hosting?.(platform as Platform, repository) ?? null
-    return content === null ? [] : [[`services/${service}.yaml`, content as object] as const]
+    return content === null
+      ? []
+      : [[`services/${service}.yaml`, { ...(content as object), ...storageDefinitions(answers) }] as const]
   })
   return Object.fromEntries(files)
 }
 
-const exampleGuest = 'guests/wiki.yaml'
+/** Declares the storages as existing, so that guests use them by default and quorate never rewrites their entries. */
+function storageDefinitions({ nodes, storage }: InitWizardAnswers): object {
+  const used = nodes.flatMap(({ name, storages = [] }) =>
+    [...(storage === undefined ? [] : [storage]), ...storages.filter(({ id }) => id !== storage?.id)].map((own) => ({
+      ...own,
+      node: name,
+    })),
+  )
+  const entries = used.map(({ id, type, content }) => {
+    const names = used.filter((other) => other.id === id).map(({ node }) => node)
+    const restriction = names.length < nodes.length ? { nodes: names } : {}
+    return [id, { existing: type, content, ...restriction }] as const
+  })
+  return entries.length === 0 ? {} : { storage: Object.fromEntries(entries) }
+}
 
-/** Entirely commented out, so that the new lab has no guest yet. */
-function guestExample(node: string, subnet: string): string {
-  const { first } = usableIpRangeOfSubnet(subnet)
-  return `# yaml-language-server: $schema=${relativeSchemaPath(exampleGuest)}#/$defs/guest
-# An example container with a NIC on vmbr1. The file name is the guest's name.
-# To have the next deployment create it, uncomment the settings below, then run: npx --no-install quorate check
-#
-# title: The wiki
-# type: lxc
-# vmid: 110
-# node: ${node}
-# addresses:
-#   ${guestNetwork}: ${ipFromBigInt(4, first + 19n)}
-# create: {}
-#
-# Next: lab/services/haproxy.yaml forwards traffic to guests, and lab/services/dnsmasq.yaml provides DNS and DHCP.
-# For examples, run "npx --no-install quorate explain haproxy" and "npx --no-install quorate explain dnsmasq".
-`
+function exampleGuestFile(answers: InitWizardAnswers): Files<string> {
+  const address = chooseExampleGuestAddress(answers)
+  if (address === null) return {}
+  const network = answers.shape === 'lan' ? managementNetwork(answers) : guestNetwork
+  return { [exampleGuestPath]: formatExampleGuest(answers, address, network, relativeSchemaPath(exampleGuestPath)) }
 }
 
 /**
@@ -188,11 +213,13 @@ function guestExample(node: string, subnet: string): string {
  */
 function clusterFile(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<object> {
   const { name, nodes, vpn, witness } = answers
+  const management = managementNetwork(answers)
   const networks = [...(vpn === null ? [] : [clusterNetwork]), ...(haveSameAddressFamily(nodes) ? [management] : [])]
   if (nodes.length + (witness === null ? 0 : 1) < 3 || networks.length === 0) return {}
   const cluster = renderers.find(({ clustering }) => clustering !== undefined)
   if (cluster?.clustering === undefined) throw new Error('no service in the registry creates a cluster')
-  const vote = witness === null ? null : { host: witness, network: management }
+  const login = answers.witnessUser === undefined ? {} : { ssh: { user: answers.witnessUser } }
+  const vote = witness === null ? null : { host: witness, network: management, ...login }
   return {
     [`services/${cluster.service}.yaml`]: cluster.clustering(name, networks, vote, hasDetours(answers)) as object,
   }

@@ -30,7 +30,8 @@ export function parseNodeArgument(text: string, others: readonly InitWizardNode[
   const withoutGateway = addresses.find(
     (address) => isSingleHostPrefix(address) && !defaults.some((ip) => isSameFamily(ip, address)),
   )
-  if (withoutGateway === undefined) return { name, addresses, gateways: defaults }
+  if (withoutGateway === undefined)
+    return { name, addresses, gateways: defaults, ...(defaults.length > 0 && { isGatewayGuessed: true }) }
   throw invalidInitAnswerError(
     `the gateway for ${withoutGateway} is missing`,
     'node',

@@ -1,6 +1,7 @@
 /** The questions of `quorate init`. Each has a command-line option, a prompt, and usually a default. */
 import { usableIpRangeOfSubnet, parseIpAddress } from '../definition/ip-address.ts'
-import { findFreeSubnet, type InitWizardAnswers } from './answers.ts'
+import { findFreeSubnet, type InitWizardAnswers, type InitWizardStorage } from './answers.ts'
+import { findSharedSubnet, isOnPrivateLan } from './lab-shape.ts'
 import { parseNodeArgument } from './parse-node.ts'
 import { invalidInitAnswerError } from './invalid-answer.ts'
 
@@ -12,15 +13,19 @@ export interface InitWizardQuestion {
     | 'platform'
     | 'port'
     | 'node'
+    | 'shape'
     | 'vpn'
     | 'carrier'
     | 'guests'
     | 'recipients'
     | 'witness'
     | 'repository'
+    | 'storage'
   readonly text: string
   /** The default answer; null if the question is not asked. */
   readonly defaultAnswer: (answers: InitWizardAnswers) => string | null
+  /** If false, the default applies without a prompt. */
+  readonly isAsked?: (answers: InitWizardAnswers) => boolean
   /** Piped answers may stop before this question, because scripts for older releases do not know it. */
   readonly isOptional?: true
   /**
@@ -29,6 +34,13 @@ export interface InitWizardQuestion {
    */
   readonly applyAnswer: (answers: InitWizardAnswers, answer: string) => InitWizardAnswers
 }
+
+/** The storage for guests that the Proxmox VE installer creates on ext4 or XFS, on ZFS, and on Btrfs. */
+const installerStorageTypes = new Map([
+  ['local-lvm', 'lvmthin'],
+  ['local-zfs', 'zfspool'],
+  ['local-btrfs', 'btrfs'],
+])
 
 /** In the order in which they are asked. The node question repeats until all nodes are entered. */
 export const baseInitWizardQuestions: readonly InitWizardQuestion[] = [
@@ -64,18 +76,26 @@ export const baseInitWizardQuestions: readonly InitWizardQuestion[] = [
     applyAnswer: (answers, line) => ({ ...answers, nodes: [...answers.nodes, parseNodeArgument(line, answers.nodes)] }),
   },
   {
+    option: 'shape',
+    text: 'shape of the lab: "lan" (guests join the LAN of the nodes) or "rented" (guests get a private network, carried by a VPN)',
+    defaultAnswer: ({ nodes }) => (isOnPrivateLan(nodes) ? 'lan' : null),
+    applyAnswer: applyShape,
+  },
+  {
     option: 'vpn',
     text: 'subnet for a new VPN between the nodes, or "none" if they already have a VPN',
-    defaultAnswer: ({ nodes }) => (nodes.length < 2 ? null : findFreeSubnet(nodes)),
-    applyAnswer: (answers, subnet) => ({
-      ...answers,
-      vpn: subnet === 'none' ? null : parseSubnet(subnet, answers.nodes.length),
-    }),
+    defaultAnswer: ({ nodes, shape }) => (nodes.length < 2 || shape === 'lan' ? null : findFreeSubnet(nodes)),
+    applyAnswer(answers, subnet) {
+      if (subnet === 'none') return { ...answers, vpn: null }
+      refuseOnLan(answers, 'vpn')
+      return { ...answers, vpn: parseSubnet(subnet, answers.nodes.length) }
+    },
   },
   {
     option: 'guests',
     text: 'subnet for a guest network that spans all nodes, or "none"',
-    defaultAnswer: ({ nodes, vpn }) => (vpn === null ? null : findFreeSubnet(nodes, [vpn])),
+    defaultAnswer: defaultGuestSubnet,
+    isAsked: ({ vpn }) => vpn !== null,
     applyAnswer: (answers, subnet) => ({
       ...answers,
       guests: subnet === 'none' ? null : parseGuestSubnet(subnet, answers),
@@ -92,11 +112,11 @@ export const baseInitWizardQuestions: readonly InitWizardQuestion[] = [
   },
   {
     option: 'witness',
-    text: 'address of an external quorum device, which adds one vote to an even number of nodes, or "none" (without one, two nodes are not clustered, because neither would have quorum alone)',
+    text: '[USER@]ADDRESS of an external quorum device, which adds one vote to an even number of nodes, or "none" (without one, two nodes are not clustered, because neither would have quorum alone)',
     defaultAnswer: ({ nodes }) => (hasEvenCount(nodes) ? 'none' : null),
     applyAnswer: (answers, address) => ({
       ...answers,
-      witness: address === 'none' ? null : parseWitness(address, answers),
+      ...(address === 'none' ? { witness: null } : parseWitness(address, answers)),
     }),
   },
   {
@@ -115,7 +135,57 @@ export const baseInitWizardQuestions: readonly InitWizardQuestion[] = [
       return { ...answers, repository }
     },
   },
+  {
+    option: 'storage',
+    text: `storage for guests, as shown by "pvesm status": ${[...installerStorageTypes.keys()].join(', ')}, or "default" for the first`,
+    defaultAnswer: ({ platform, guests, nodes }) =>
+      platform === 'proxmox' && guests !== null && nodes[0]?.storages === undefined ? 'default' : null,
+    isOptional: true,
+    applyAnswer: (answers, text) =>
+      text === 'default' ? answers : { ...answers, storage: parseStorage(text, answers) },
+  },
 ]
+
+function applyShape(answers: InitWizardAnswers, shape: string): InitWizardAnswers {
+  if (shape === 'rented') return answers
+  if (shape !== 'lan') throw invalidInitAnswerError(`"${shape}" is not a valid shape`, 'shape', 'use lan or rented')
+  const subnet = findSharedSubnet(answers.nodes)
+  if (subnet === null)
+    throw invalidInitAnswerError(
+      'the nodes are not in one subnet that has room for guests',
+      'shape',
+      'correct their addresses and prefix lengths, or use rented',
+    )
+  const canBridgeGuests = answers.platform === 'proxmox' && answers.installed?.bridge !== null
+  return { ...answers, shape, guests: canBridgeGuests ? subnet : null }
+}
+
+function refuseOnLan({ shape }: InitWizardAnswers, option: string): void {
+  if (shape === 'lan')
+    throw invalidInitAnswerError(
+      'a lab on a LAN gets no other network',
+      option,
+      `omit --${option}, or use --shape rented`,
+    )
+}
+
+/** A single rented node needs no cluster network, but its guests still need a network of their own. */
+function defaultGuestSubnet({ nodes, vpn, shape, platform }: InitWizardAnswers): string | null {
+  if (vpn !== null) return findFreeSubnet(nodes, [vpn])
+  const isSingleRentedNode = shape !== 'lan' && nodes.length === 1 && platform === 'proxmox'
+  return isSingleRentedNode ? findFreeSubnet(nodes, [findFreeSubnet(nodes)]) : null
+}
+
+/** Accepts a storage of the installer, or any other as ID:TYPE. The lab's validation checks both parts. */
+function parseStorage(text: string, { platform }: InitWizardAnswers): InitWizardStorage {
+  if (platform !== 'proxmox') throw invalidInitAnswerError('only Proxmox VE has storages', 'storage', 'omit --storage')
+  const [, id = text, type = installerStorageTypes.get(text)] = /^(.+):(.+)$/.exec(text) ?? []
+  // On Btrfs, the installer disables the storage "local", which otherwise holds the templates.
+  if (type !== undefined)
+    return { id, type, content: ['images', 'rootdir', ...(id === 'local-btrfs' ? ['vztmpl'] : [])] }
+  const next = `use ${[...installerStorageTypes.keys()].join(', ')}, or add the type that "pvesm status" shows, for example tank:zfspool`
+  throw invalidInitAnswerError(`"${text}" is not a storage of the Proxmox VE installer`, 'storage', next)
+}
 
 function hasRepositories({ platform }: InitWizardAnswers): boolean {
   return platform !== 'debian'
@@ -126,15 +196,18 @@ function hasEvenCount({ length }: readonly unknown[]): boolean {
 }
 
 /** The lab's validation checks that the address is valid and not used by another host. */
-function parseWitness(address: string, { nodes }: InitWizardAnswers): string {
-  if (hasEvenCount(nodes)) return address
+function parseWitness(text: string, { nodes }: InitWizardAnswers): Pick<InitWizardAnswers, 'witness' | 'witnessUser'> {
+  const [, witnessUser, witness = text] = /^(.+)@(.+)$/.exec(text) ?? []
+  if (hasEvenCount(nodes)) return { witness, ...(witnessUser !== undefined && { witnessUser }) }
   const what = `a quorum device needs an even number of nodes, but there ${nodes.length === 1 ? 'is 1' : `are ${nodes.length}`}`
   throw invalidInitAnswerError(what, 'witness', 'omit --witness')
 }
 
 /** The guest network is also a VPN, and needs one address for its router in addition to the nodes'. */
-function parseGuestSubnet(text: string, { nodes, vpn }: InitWizardAnswers): string {
-  if (vpn === null)
+function parseGuestSubnet(text: string, answers: InitWizardAnswers): string {
+  const { nodes, vpn } = answers
+  refuseOnLan(answers, 'guests')
+  if (vpn === null && nodes.length > 1)
     throw invalidInitAnswerError(
       'a guest network needs a VPN between the nodes, but the lab has none',
       'guests',

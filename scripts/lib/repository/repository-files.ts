@@ -43,11 +43,12 @@ export async function generateNewLabRepositoryFiles(
     ([path, text]) => [`lab/${path}`, text] as const,
   )
   const nodes = answers.nodes.map(({ name }) => name)
-  const pins = nodes.map((node) => `${node}=SHA256:…`)
+  const pins = [...nodes, ...(answers.witness === null ? [] : [answers.witness])].map((node) => `${node}=SHA256:…`)
   const addresses = answers.nodes.map(({ name, addresses: [first = ''] }) => `${name}=${first.split('/')[0]}`)
+  const hasExampleGuest = lab.some(([path]) => path.startsWith('lab/guests/'))
   return {
     'README.md': formatTextWithPlaceholderNames(
-      template(readme, { name: answers.name, packageFile, pins, addresses, ci }),
+      template(readme, { name: answers.name, packageFile, pins, addresses, ci, hasExampleGuest }),
     ),
     'package.json': json({ private: true, dependencies: { quorate: `file:${packageFile}` } }),
     [npmSettingsPath]: addNpmSettings(''),

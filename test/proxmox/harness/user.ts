@@ -20,6 +20,8 @@ export interface LabUser {
   quorate(line: string, exit?: number | null, killAt?: Promise<unknown>): Promise<QuorateResult>
   /** Writes the lab's files, removes those that are null, and commits. */
   commit(files?: Readonly<Record<string, string | null>>): void
+  /** Runs a shell command in the repository. */
+  readonly shell: (line: string) => void
   /** Uses the SSH key that the nodes accept. */
   useKeyOf(nodes: ProxmoxNodes): void
   /** Pins the host keys shown on the nodes' consoles, and uses the SSH key that the nodes accept. */
@@ -30,8 +32,11 @@ export interface LabUser {
 
 const commandsThatLogIn = ['deploy', 'drift', 'import', 'replace', 'restore-test', 'status', 'upkeep']
 
-/** `init` has the options for "quorate init". With null, the repository starts empty. */
-export async function createLabUser(init: string | null): Promise<LabUser> {
+/**
+ * `init` has the options for "quorate init". With null, the repository starts empty. `servers` are the nodes that
+ * "init --server" logs in to.
+ */
+export async function createLabUser(init: string | null, servers?: ProxmoxNodes): Promise<LabUser> {
   const home = await createScratchFolder('home')
   const repository = join(home, 'my-lab')
   const lab = join(repository, 'lab')
@@ -43,7 +48,7 @@ export async function createLabUser(init: string | null): Promise<LabUser> {
 
   const quorate: LabUser['quorate'] = async (line, expected = 0, killAt) => {
     const args = line.split(' ').filter((word) => word !== '')
-    const login = commandsThatLogIn.includes(args[0] ?? '') ? ['--identity', identity] : []
+    const login = commandsThatLogIn.includes(args[0] ?? '') || args.includes('--server') ? ['--identity', identity] : []
     const cwd = args[0] === 'init' ? home : repository
     process.stderr.write(`$ quorate ${line}\n`)
     const child = spawn(process.execPath, [join(repositoryRoot, 'scripts/launcher.js'), ...args, ...login], {
@@ -64,6 +69,7 @@ export async function createLabUser(init: string | null): Promise<LabUser> {
   }
 
   const useKeyOf = (nodes: ProxmoxNodes) => writeFileSync(identity, nodes.twin.privateKey, { mode: 0o600 })
+  if (servers !== undefined) useKeyOf(servers)
   if (init === null) execFileSync('git', ['init', '--quiet', repository], { env })
   else await quorate(`init my-lab ${init}`)
   return {
@@ -77,6 +83,7 @@ export async function createLabUser(init: string | null): Promise<LabUser> {
       git('add', '--all')
       git('commit', '--allow-empty', '--message', 'Change the lab')
     },
+    shell: (line) => void execFileSync('bash', ['-euc', line], { cwd: repository, env, stdio: 'pipe' }),
     useKeyOf,
     async trust(nodes) {
       useKeyOf(nodes)

@@ -1,0 +1,37 @@
+/** Summarizes a new lab, so that the user sees every guessed value before it is deployed. */
+import { pluralize } from '../plural.ts'
+import type { InitWizardAnswers, InitWizardNode } from './answers.ts'
+import { chooseExampleGuestAddress, exampleGuestPath } from './guest-example.ts'
+
+export function describeNewLab(answers: InitWizardAnswers): string {
+  const { nodes, shape, witness } = answers
+  const device = witness === null ? '' : `, and a quorum device at ${witness}`
+  const lines = [
+    `${pluralize(nodes.length, 'node')} (shape: ${shape ?? 'rented'})${device}`,
+    ...nodes.map((node) => `  ${describeNode(node, answers.port)}`),
+    ...(nodes.some(({ isGatewayGuessed }) => isGatewayGuessed === true)
+      ? ['Compare the guessed gateways with "ip route" on the servers, and correct them in lab/.']
+      : []),
+    ...(nodes.length === 2 && witness === null
+      ? ['The two nodes are not clustered, because they have no quorum device (--witness).']
+      : []),
+    ...describeGuests(answers),
+  ]
+  return `${lines.join('\n')}\n`
+}
+
+function describeNode({ name, addresses, gateways, isGatewayGuessed, port }: InitWizardNode, labPort: string): string {
+  const gateway = gateways.length === 0 ? 'no gateway' : `gateway ${gateways.join(' and ')}`
+  return `${name}: ${addresses.join(' and ')} on ${port ?? labPort}, ${gateway}${isGatewayGuessed === true ? ' (guessed)' : ''}`
+}
+
+function describeGuests(answers: InitWizardAnswers): readonly string[] {
+  if (answers.platform !== 'proxmox') return []
+  const example = chooseExampleGuestAddress(answers)
+  if (example === null) return ['The lab has no example guest, because it has no guest network with a free address.']
+  const storage = (answers.storage ?? answers.nodes[0]?.storages?.[0])?.id
+  const guessed = 'local-lvm (guessed; an installation on ZFS needs --storage local-zfs)'
+  return [
+    `The example guest in lab/${exampleGuestPath} uses ${example.address}, and the storage ${storage ?? guessed}.`,
+  ]
+}

@@ -1,0 +1,79 @@
+/** The example guest of a new lab. It is commented out, so that the lab has no guest yet. */
+import {
+  ipFromBigInt,
+  isIpInSubnet,
+  parseIpAddress,
+  subnetToIpRange,
+  usableIpRangeOfSubnet,
+} from '../definition/ip-address.ts'
+import type { InitWizardAnswers } from './answers.ts'
+
+export const exampleGuestPath = 'guests/wiki.yaml'
+
+export interface ExampleGuestAddress {
+  readonly address: string
+  /** Null if the network's router is the gateway, or if the node has no gateway in the LAN. */
+  readonly gateway: string | null
+}
+
+/** Null if the lab has no network for guests, or if that network is full. */
+export function chooseExampleGuestAddress(answers: InitWizardAnswers): ExampleGuestAddress | null {
+  const { nodes, guests, witness, shape, installed } = answers
+  if (guests === null) return null
+  const { family, first, last } = usableIpRangeOfSubnet(guests)
+  if (shape !== 'lan') {
+    // The router and the nodes have the first addresses.
+    const free = [first + 19n, first + BigInt(nodes.length) + 1n].find(
+      (ip) => ip > first + BigInt(nodes.length) && ip <= last,
+    )
+    return free === undefined ? null : { address: ipFromBigInt(family, free), gateway: null }
+  }
+  const isInLan = (ip: string) => parseIpAddress(ip) !== null && isIpInSubnet(ip, guests)
+  const nodeIps = nodes.flatMap(({ addresses }) => addresses.map((address) => address.split('/')[0]!))
+  const others = [...nodes.flatMap(({ gateways }) => gateways), ...(installed?.dnsServers ?? []), witness ?? '']
+  const toNumber = (ip: string) => subnetToIpRange(ip).first
+  const taken = new Set([...nodeIps, ...others].filter(isInLan).map(toNumber))
+  // Addresses near a node are most likely outside the router's DHCP range. The gap leaves room for more nodes.
+  const node = toNumber(nodeIps.find(isInLan)!)
+  const offsets = Array.from({ length: taken.size + 9 }, (_, index) => BigInt(index))
+  const candidates = [
+    ...offsets.map((offset) => node + 9n + offset),
+    ...offsets.map((offset) => node - offset),
+    ...offsets.map((offset) => node + offset),
+  ]
+  const free = candidates.find((ip) => ip >= first && ip <= last && !taken.has(ip))
+  if (free === undefined) return null
+  return { address: ipFromBigInt(family, free), gateway: nodes[0]?.gateways.find(isInLan) ?? null }
+}
+
+/** `schema` is the relative path to lab.schema.json. */
+export function formatExampleGuest(
+  { nodes: [node], shape, installed }: InitWizardAnswers,
+  { address, gateway }: ExampleGuestAddress,
+  network: string,
+  schema: string,
+): string {
+  let vmid = 110
+  while (installed?.usedVmids.includes(vmid) === true) vmid += 1
+  const where =
+    shape === 'lan'
+      ? "on your LAN. The file name is the guest's name.\n# Make sure that no other device has its address, and that your router's DHCP range does not include it."
+      : "with a NIC on vmbr1. The file name is the guest's name."
+  const attachment = gateway === null ? address : `{ address: ${address}, gateway: ${gateway} }`
+  const next = `#
+# Next: lab/services/haproxy.yaml forwards traffic to guests, and lab/services/dnsmasq.yaml provides DNS and DHCP.
+# For examples, run "npx --no-install quorate explain haproxy" and "npx --no-install quorate explain dnsmasq".
+`
+  return `# yaml-language-server: $schema=${schema}#/$defs/guest
+# An example container ${where}
+# To have the next deployment create it, uncomment the settings below, then run: npx --no-install quorate check
+#
+# title: The wiki
+# type: lxc
+# vmid: ${vmid}
+# node: ${node?.name}
+# addresses:
+#   ${network}: ${attachment}
+# create: {}
+${shape === 'lan' ? '' : next}`
+}

@@ -1,0 +1,32 @@
+/** One node at home, described by "init --server", gets a container and then grows to three nodes. */
+import * as assert from 'uvu/assert'
+import { firstDaySteps, growthSteps, typeSteps } from '../support/first-day.ts'
+import { assertExampleGuestWorks, bootHomeLan, createWorkstation, readFingerprint } from './harness/first-day.ts'
+import type { ProxmoxNodes } from './harness/nodes.ts'
+import { sequentialSuite } from './harness/story.ts'
+import { createLabUser, type LabUser } from './harness/user.ts'
+
+const test = sequentialSuite('first day with one node')
+let user: LabUser
+let nodes: ProxmoxNodes
+
+test('the commands of docs/getting-started.md lead to a running container', async () => {
+  nodes = await bootHomeLan({ pve1: 11, pve2: 12, pve3: 13 })
+  user = await createLabUser(`--server 192.168.1.11=${await readFingerprint(nodes, 'pve1')}`, nodes)
+  // init has pinned the host key.
+  const steps = firstDaySteps('One node').filter(({ task }) => task !== 'Pin the SSH host keys')
+  await typeSteps(steps, createWorkstation(user, nodes))
+  await assertExampleGuestWorks(user, nodes)
+})
+
+test('the commands of docs/nodes.md add two nodes, and the container keeps running', async () => {
+  const readPid = () => nodes.sh('pve1', 'lxc-info -n 110 -pH')
+  const pid = await readPid()
+  await typeSteps(growthSteps, createWorkstation(user, nodes))
+  assert.match(await nodes.sh('pve3', 'pvecm status'), /Total votes: +3\n[^]*Flags: +Quorate/)
+  assert.is(await readPid(), pid)
+  await assertExampleGuestWorks(user, nodes)
+})
+
+test.after(() => nodes.twin.close())
+test.run()

@@ -1,0 +1,102 @@
+/** The example guest of a new lab, once it is uncommented, with answers from options and from the servers. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../renderers/index.ts'
+import { renderLab } from '../../scripts/lib/bundle/render.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { deriveAnswersFromServers } from '../../scripts/lib/repository/answers-from-servers.ts'
+import { collectInitWizardAnswers, type InitCommandOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
+import { generateNewLabYamlFiles } from '../../scripts/lib/repository/lab-files.ts'
+import type { VerifiedServer } from '../../scripts/lib/repository/server-facts/read-server-facts.ts'
+
+async function renderExample(given: Partial<InitCommandOptionValues>, servers?: readonly VerifiedServer[]) {
+  const read = servers && deriveAnswersFromServers(servers)
+  const answers = await collectInitWizardAnswers({ node: [], ...given }, 'lab', renderers, null, read)
+  const files = generateNewLabYamlFiles(answers, renderers)
+  const sources = Object.entries(files).map(([path, text]) => ({
+    path,
+    text: text.replace(/^# title[^]*^# create.*/m, (settings) => settings.replaceAll(/^# /gm, '')),
+  }))
+  const { lab, problems, secrets } = parseAndValidateLab(sources, 'lab', renderers)
+  assert.equal(problems, [], JSON.stringify(given))
+  const guest = renderLab(lab!, renderers, secrets.fingerprints).rendering.guests?.['wiki']
+  return { files, guest, command: guest?.commands.flat().join(' ') ?? '' }
+}
+
+test('its address is in the subnet, and belongs to no node, gateway or quorum device', async () => {
+  const many = Array.from({ length: 21 }, (_, index) => `pve${index}=198.51.100.${index + 11}/24`)
+  const cases: readonly (readonly [Partial<InitCommandOptionValues>, string])[] = [
+    [{ node: ['a=192.168.1.11/24,192.168.1.20'] }, 'gw=192.168.1.20,ip=192.168.1.21/24'],
+    [{ node: ['a=192.168.1.11/24', 'b=192.168.1.20/24'], witness: '192.168.1.21' }, 'ip=192.168.1.22/24'],
+    [{ node: ['a=192.168.1.253/24,192.168.1.252'] }, 'ip=192.168.1.251/24'],
+    [{ node: ['a=10.0.5.2/29'] }, 'gw=10.0.5.1,ip=10.0.5.3/29'],
+    [{ node: ['a=10.0.5.11/16'] }, 'gw=10.0.0.1,ip=10.0.5.20/16'],
+    [{ node: ['a=fd00::11/64'] }, 'gw6=fd00::1,ip6=fd00::1a/64'],
+    [{ node: many.slice(0, 1) }, 'gw=10.1.0.1,ip=10.1.0.20/24'],
+    [{ node: many.slice(0, 3), guests: '10.1.0.0/29' }, 'ip=10.1.0.5/29'],
+    [{ node: many }, 'ip=10.1.0.23/24'],
+  ]
+  for (const [given, nic] of cases) assert.match((await renderExample(given)).command, nic)
+})
+
+test('a full subnet gets no example', async () => {
+  assert.is((await renderExample({ node: ['a=10.0.5.2/30'] })).files['guests/wiki.yaml'], undefined)
+})
+
+test('it uses the storage that --storage names', async () => {
+  for (const [storage, disks, templates] of [
+    ['default', 'local-lvm', 'local'],
+    ['local-zfs', 'local-zfs', 'local'],
+    ['local-btrfs', 'local-btrfs', 'local-btrfs'],
+    ['tank:zfspool', 'tank', 'local'],
+  ] as const) {
+    const { guest } = await renderExample({ node: ['a=192.168.1.11/24'], storage })
+    assert.equal([guest?.storage, guest?.template?.storage], [disks, templates])
+  }
+})
+
+const server: VerifiedServer = {
+  name: 'a',
+  platform: 'proxmox',
+  dnsServers: ['192.168.1.20'],
+  searchDomain: null,
+  memoryMiB: 15_872,
+  nic: 'enp2s0',
+  bridge: 'vmbr2',
+  mtu: 1500,
+  addresses: ['192.168.1.11/24'],
+  gateways: [{ address: '192.168.1.254', onLink: false }],
+  warnings: [],
+  storages: [{ id: 'local-zfs', type: 'zfspool', content: ['images', 'rootdir'] }],
+  containerStorage: 'local-zfs',
+  templateStorage: 'local',
+  usedVmids: [110, 111],
+  login: { address: '192.168.1.11', port: 22, user: 'root' },
+  fingerprint: '',
+  pins: '',
+}
+const other: VerifiedServer = {
+  ...server,
+  name: 'b',
+  nic: 'nic0',
+  addresses: ['192.168.1.12/24'],
+  storages: [{ id: 'local-lvm', type: 'lvmthin', content: ['images', 'rootdir'] }],
+  containerStorage: 'local-lvm',
+}
+
+test('the facts of the servers decide its VMID, bridge, gateway and storage, and the settings of each node', async () => {
+  const { files, guest, command } = await renderExample({}, [server, other])
+  assert.equal([guest?.vmid, guest?.storage], [112, 'local-zfs'])
+  assert.match(command, 'bridge=vmbr2,gw=192.168.1.254,ip=192.168.1.21/24')
+  assert.match(files['nodes/b.yaml'] ?? '', /memory: 15872MiB[^]*port: nic0/)
+  assert.match(files['services/proxmox.yaml'] ?? '', /local-zfs:[^]*nodes: \[a\][^]*local-lvm:[^]*nodes: \[b\]/)
+})
+
+test('servers with different bridges are refused', () => {
+  assert.throws(
+    () => deriveAnswersFromServers([server, { ...other, bridge: null }]),
+    /differ in their bridge: a has vmbr2, b has none/,
+  )
+})
+
+test.run()
