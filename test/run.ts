@@ -17,6 +17,11 @@ import { parse } from 'uvu/parse'
 import { formatCostLine, formatCostSummary, processorSeconds, type FileCost } from './file-cost.ts'
 import { importBundled } from './tools/bundle.js'
 import { isExhaustiveRun } from './tools/cases.ts'
+import { appendSystemPath } from './tools/system-path.ts'
+
+// Tests detect daemons in the system's folders, so they must also be able to start them. Debian leaves /usr/sbin out of
+// an ordinary user's PATH.
+process.env['PATH'] = appendSystemPath(process.env['PATH'] ?? '')
 
 // A fixed seed keeps ordinary runs from failing by chance. The nightly run uses a random seed, and prints it on
 // failure.

@@ -3,6 +3,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { daemonSkipReason } from '../renderers/daemons/namespace.ts'
 import { createLocalHost, type LocalHost } from './local-host.ts'
+import { systemPath } from '../tools/system-path.ts'
 
 export interface KernelHost extends LocalHost {
   /** Runs shell lines in the namespace, as another program on the host would, and returns their output. */
@@ -19,7 +20,7 @@ export const kernelHostSkipReason = daemonSkipReason(
   'nsenter',
 )
 
-const path = 'PATH=/usr/sbin:/usr/bin:/sbin:/bin'
+const path = `PATH=${systemPath}`
 const programs = [
   'ip',
   'nft',

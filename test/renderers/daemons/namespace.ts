@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { findSystemProgram, systemPath } from '../../tools/system-path.ts'
 
 export interface NamespaceResult {
   readonly status: number | null
@@ -32,7 +32,7 @@ function runUnshared(flags: string, script: string, args: readonly string[]): Na
       timeout: 120_000,
       // unshare ignores all other signals. Killing it also ends everything that the script started.
       killSignal: 'SIGKILL',
-      env: { PATH: searchPath.join(':'), LC_ALL: 'C' },
+      env: { PATH: systemPath, LC_ALL: 'C' },
     },
   )
   return { status, stdout, stderr }
@@ -40,9 +40,7 @@ function runUnshared(flags: string, script: string, args: readonly string[]): Na
 
 /** Returns why a test that needs these programs cannot run here, or null if it can. */
 export function daemonSkipReason(...programs: readonly [string, ...string[]]): string | null {
-  const absent = programs.filter((program) => !searchPath.some((folder) => existsSync(`${folder}/${program}`)))
+  const absent = programs.filter((program) => findSystemProgram(program) === null)
   if (absent.length > 0) return `${absent.join(', ')} not installed`
   return inNamespace('true').status === 0 ? null : 'no namespaces here'
 }
-
-const searchPath = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']

@@ -1,5 +1,4 @@
 /** Runs the real dnsmasq on custom lines combined with the generated ones. */
-import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -7,7 +6,7 @@ import * as assert from 'uvu/assert'
 import { withLabValue } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { loadTestLab } from '../lab-folder.ts'
-import { daemonSkipReason } from '../daemons/namespace.ts'
+import { daemonSkipReason, inNamespace } from '../daemons/namespace.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 
 const it = testUnlessSkipped(daemonSkipReason('dnsmasq'), test)
@@ -18,7 +17,7 @@ async function checked(options: readonly string[], additions = true): Promise<{ 
   let answer = { text: '', said: '' }
   await withFilledFiles(lab, async (folder) => {
     const path = join(folder, 'dns1/etc/dnsmasq.conf')
-    answer = { text: readFileSync(path, 'utf8'), said: spawnSync('dnsmasq', ['--test', '-C', path]).stderr.toString() }
+    answer = { text: readFileSync(path, 'utf8'), said: inNamespace('dnsmasq --test -C "$1"', path).stderr }
   })
   return answer
 }
