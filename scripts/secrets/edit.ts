@@ -3,12 +3,14 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { dirname, relative, resolve } from 'node:path'
 import { createSopsFailureError } from '../lib/deployment/secrets/set-secret.ts'
-import { runSops } from '../lib/deployment/secrets/sops-program.ts'
+import { runSops, sopsExitHelp } from '../lib/deployment/secrets/sops-program.ts'
 import { formatLabProblemsForTerminal } from '../lib/definition/format-problems.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets } from '../lib/secrets/lab-secrets.ts'
+import type { PromptInputStream } from '../cli/prompts.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { SecretsCommandOptions } from './check.ts'
+import { offerFirstAgeKey } from './keygen.ts'
 
 /** The exit code of sops if the editor changed nothing (getsops.io, cmd/sops/codes). */
 const sopsUnchangedExit = 200
@@ -17,9 +19,10 @@ const sopsUnchangedExit = 200
 export async function runSecretsEditCommand(
   options: SecretsCommandOptions,
   terminal: TerminalOutput,
+  keyboard: PromptInputStream = process.stdin,
 ): Promise<ExitCode> {
   const folder = resolve(options.lab)
-  const { file, repoRoot } = await inspectLabSecrets(folder)
+  const { file, repoRoot } = await offerFirstAgeKey(await inspectLabSecrets(folder), terminal, keyboard)
   const before = await readIfExists(file)
   const { code } = await runSops(['edit', file], { folder: dirname(file) })
   if (code !== 0 && code !== sopsUnchangedExit) {
@@ -27,7 +30,7 @@ export async function runSecretsEditCommand(
       'save the edited secrets',
       file,
       'see its output above',
-      'fix the error that sops reported, then try again',
+      sopsExitHelp(code, 'fix the error that sops reported, then try again'),
     )
   }
   const changed = (await readIfExists(file)) !== before

@@ -11,6 +11,7 @@ import { inspectLabSecrets } from '../lib/secrets/lab-secrets.ts'
 import { promptWithoutEcho, type PromptInputStream } from '../cli/prompts.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { SecretsCommandOptions } from './check.ts'
+import { offerFirstAgeKey } from './keygen.ts'
 
 export interface SetSecretOptions extends SecretsCommandOptions {
   /** Positional argument: the secret's name. */
@@ -23,9 +24,10 @@ export async function runSecretsSetCommand(
   keyboard: PromptInputStream = process.stdin,
 ): Promise<ExitCode> {
   const redacted = createRedactingTerminal(terminal)
-  const lab = await inspectLabSecrets(resolve(options.lab))
+  const found = await inspectLabSecrets(resolve(options.lab))
   const id = options.words[0]!
-  requireDeclaredSecret(id, lab.declared)
+  requireDeclaredSecret(id, found.declared)
+  const lab = await offerFirstAgeKey(found, terminal, keyboard)
   const isInteractive = keyboard.isTTY === true
   const value = isInteractive
     ? await promptWithoutEcho(`value of ${id} (input is hidden): `, keyboard, redacted)
@@ -50,6 +52,6 @@ function stripTrailingNewline(value: string): string {
 
 function missingValueError(id: string): FailureError {
   const what = `no value for "${id}" was given on standard input`
-  const next = `type the value at the prompt, or pipe it in: quorate secrets set ${id} <FILE`
+  const next = `type the value at the prompt, or pipe it in: npx --no-install quorate secrets set ${id} <FILE`
   return new FailureError({ code: 'usage', what, where: 'secrets set', now: 'nothing was changed', next }, 2)
 }

@@ -60,7 +60,7 @@ for (const verb of verbs) {
   })
 }
 
-for (const verb of ['check', 'set', 'edit', 'rotate']) {
+for (const verb of ['check', 'keygen', 'set', 'edit', 'rotate']) {
   test(`secrets ${verb} --help has an example, and "secrets --help" names it`, async () => {
     const { exit, out } = await called('secrets', verb, '--help')
     assert.is(exit, 0)

@@ -266,12 +266,6 @@ test('what sops says is passed on without the value', async ({ folder, lab }) =>
 test('without sops it is said how to install it, exit 4', async ({ lab }) => {
   await furnish(lab, await textFor([mine, others]))
   for (const change of [
-    async () =>
-      await runSecretsSetCommand(
-        { lab, json: false, words: [password] },
-        recordingTerminal().terminal,
-        piped('hunter2s'),
-      ),
     async () => await runSecretsEditCommand({ lab, json: false }, recordingTerminal().terminal),
     async () => await runSecretsRotateCommand({ lab, json: false }, recordingTerminal().terminal),
   ]) {

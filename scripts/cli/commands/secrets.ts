@@ -1,6 +1,6 @@
 import { type RegisterCliCommand, addLabFolderCliOption } from './add-command.ts'
 
-/** Registers the `secrets` commands. `check` needs no key, and the others run sops. */
+/** Registers the `secrets` commands. `check` needs no key. Only `edit` and `rotate` always need sops. */
 export function registerSecretsCliCommands(add: RegisterCliCommand): void {
   const loadCheck = async () => (await import('../../secrets/check.ts')).runSecretsCheckCommand
   addLabFolderCliOption(
@@ -9,6 +9,16 @@ export function registerSecretsCliCommands(add: RegisterCliCommand): void {
       'check that all secrets are set and encrypted for the right recipients',
       'secrets check',
       loadCheck,
+    ),
+  )
+
+  const loadKeygen = async () => (await import('../../secrets/keygen.ts')).runSecretsKeygenCommand
+  addLabFolderCliOption(
+    add(
+      'secrets keygen',
+      'create your age key, and add it to .sops.yaml if that lists none',
+      'secrets keygen',
+      loadKeygen,
     ),
   )
 

@@ -8,6 +8,7 @@ import { template } from '../../../renderers/shared/templates/template.ts'
 import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
 import { formatYaml } from '../definition/yaml/format-yaml.ts'
 import { quoratePackageRoot } from '../roots.ts'
+import { formatSopsConfig } from '../secrets/first-recipient.ts'
 import type { InitWizardAnswers } from './answers.ts'
 import { generateNewLabYamlFiles } from './lab-files.ts'
 import { addNpmSettings, npmSettingsPath } from './npm-settings.ts'
@@ -53,7 +54,7 @@ export async function generateNewLabRepositoryFiles(
     'package.json': json({ private: true, dependencies: { quorate: `file:${packageFile}` } }),
     [npmSettingsPath]: addNpmSettings(''),
     '.gitignore': ['node_modules/', 'out/', 'quorate-demo/', 'quorate-site/', ''].join('\n'),
-    '.sops.yaml': sopsRules(answers.recipients),
+    '.sops.yaml': formatSopsConfig('lab/secrets.yaml', answers.recipients),
     '.vscode/extensions.json': json({ recommendations: ['redhat.vscode-yaml'] }),
     // Each file refers to its locally installed schema, so the online schema store is not needed.
     '.vscode/settings.json': json({ 'yaml.schemaStore.enable': false }),
@@ -75,12 +76,6 @@ async function readShipped(path: string): Promise<string> {
 
 function json(value: object): string {
   return `${JSON.stringify(value, null, 2)}\n`
-}
-
-function sopsRules(recipients: readonly string[]): string {
-  // Comma-separated, because older versions of SOPS do not accept a list.
-  const rule = { path_regex: String.raw`lab/secrets\.yaml$`, age: recipients.join(',') }
-  return `# The public age keys that can decrypt the lab's secrets, separated by commas.\n${formatYaml({ creation_rules: [rule] })}`
 }
 
 /** Dependabot finds the actions used in workflows by itself, but other folders must be listed. */

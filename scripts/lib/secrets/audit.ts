@@ -90,7 +90,7 @@ function hostGeneratedWarning(id: Id, host: string): Finding {
 
 /** Returns the command line that sets a secret. */
 export function formatSetSecretCommandLine(id: Id): string {
-  return `quorate secrets set ${id}`
+  return `npx --no-install quorate secrets set ${id}`
 }
 
 const metadataPath = { file: secretsFileName, path: ['sops'] }
@@ -132,7 +132,7 @@ function recipientFindings({ recipients, otherKeys }: SopsFile, rule: SopsCreati
 const ageOnlyHelp = 'use only age recipients in .sops.yaml, then run "quorate secrets rotate"'
 const noRuleMessage = 'there is no .sops.yaml that lists the recipients of the secrets'
 const writeRuleHelp =
-  'create .sops.yaml next to the lab folder, with creation_rules that each have a path_regex and, under age, the public keys from age-keygen'
+  'create .sops.yaml next to the lab folder, with creation_rules that each have a path_regex and, under age, the public keys that "quorate secrets keygen" prints'
 const rotateHelp = 're-encrypt the secrets for all listed recipients: quorate secrets rotate'
 const newValuesHelp =
   'run quorate secrets rotate, and also set new values, because the removed recipient may still know the old ones'

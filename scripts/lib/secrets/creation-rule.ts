@@ -67,6 +67,13 @@ export function parseSopsCreationRule(text: string, path: string): Omit<SopsCrea
   }
 }
 
+/** Returns the position in `creation_rules` of the rule that applies. The text must have one. */
+export function findSopsCreationRuleIndex(text: string, path: string): number {
+  const root = parseYaml(text).toOrderedValue()
+  const rules = isOrderedYamlMap(root) ? arrayOrEmpty(root.get('creation_rules')) : []
+  return rules.findIndex((rule) => isOrderedYamlMap(rule) && matchesPath(rule, path))
+}
+
 /** A group includes the keys of the groups that it merges. */
 function expandMergedGroups(group: OrderedYamlMap): readonly OrderedYamlMap[] {
   return [group, ...arrayOrEmpty(group.get('merge')).filter(isOrderedYamlMap).flatMap(expandMergedGroups)]

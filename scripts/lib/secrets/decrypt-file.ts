@@ -35,6 +35,17 @@ const plaintextPatterns: Readonly<Record<string, RegExp>> = {
  * `key` is the file's 32-byte data key. Throws a FailureError that names what failed verification.
  */
 export function decryptSopsFile(file: SopsFile, key: Uint8Array): ReadonlyMap<Id, string> {
+  const { decrypted, mac } = decryptValues(file, key)
+  verifyMac(file, key, mac)
+  return decrypted
+}
+
+/** Returns the unencrypted MAC of the file's values. */
+export function computeSopsMac(file: SopsFile, key: Uint8Array): string {
+  return decryptValues(file, key).mac
+}
+
+function decryptValues(file: SopsFile, key: Uint8Array) {
   const hash = createHash('sha512')
   if (file.macOnlyEncrypted) hash.update(macOnlyEncryptedPrefix)
   const decrypted = new Map<Id, string>()
@@ -47,8 +58,7 @@ export function decryptSopsFile(file: SopsFile, key: Uint8Array): ReadonlyMap<Id
       hash.update(formatForMac(value.value))
     }
   }
-  verifyMac(file, key, hash.digest('hex').toUpperCase())
-  return decrypted
+  return { decrypted, mac: hash.digest('hex').toUpperCase() }
 }
 
 function decryptValue(value: SopsFileEntry, file: SopsFile, key: Uint8Array) {

@@ -57,7 +57,7 @@ function noRecipientsError(file: string, reason: string): FailureError {
       what: `there are no usable recipients to encrypt the node backups for: ${reason}`,
       where: file,
       now: 'no host was contacted, and nothing was written',
-      next: 'add the public keys (age1…) of the people who may decrypt the secrets to .sops.yaml, then try again',
+      next: 'list valid public keys (age1…) in .sops.yaml, then try again; to create yours and add it, run: npx --no-install quorate secrets keygen',
     },
     2,
   )

@@ -640,7 +640,6 @@ export const table: GuardTable = {
     ['requireDeclaredSecret: secret-unused', 'secrets/verbs', 'did you mean "tinc\\.cluster\\.pve1"'],
     ['updateSecretsFile: plaintextError', 'secrets/verbs', 'would leave the secret .* in plain text'],
     ['updateSecretsFile: createSopsFailureError', 'secrets/verbs', 'what sops says is passed on without'],
-    ['createSecretsFile: noRecipientsError', 'secrets/verbs', 'the first secret makes the file, encrypted'],
     ['createSecretsFile: createSopsFailureError', 'deployment/refusals/secrets', 'no file of secrets is created if'],
     ['createSecretsFile: plaintextError', 'secrets/verbs', 'the first secret makes the file, encrypted'],
   ],

@@ -65,7 +65,12 @@ test('a secret that was not loaded has no value', async ({ folder }) => {
 test('no file of secrets is created if sops fails to encrypt', async ({ folder, file }) => {
   await rm(file)
   await installFakeSops(folder, { code: 1 })
-  const lab = { file, text: null, rule: {}, declared: {} } as unknown as Parameters<typeof setSecretInSopsFile>[0]
+  const lab = {
+    file,
+    text: null,
+    rule: { recipients: ['age1x'], otherKeys: [], fault: null },
+    declared: {},
+  } as unknown as Parameters<typeof setSecretInSopsFile>[0]
   await assertRefused(setSecretInSopsFile(lab, 'password', 'hunter2secret'), 'sops-failed')
   assert.not.ok(existsSync(file))
 })

@@ -37,7 +37,7 @@ export async function decryptSecretsFile(path: string): Promise<ReadonlyMap<Id, 
  * If no identity fits, `key` is null and `strangers` lists the public keys of the identities tried. The key command is
  * tried last, because it may prompt the user.
  */
-async function findDataKey(
+export async function findDataKey(
   recipients: readonly AgeRecipient[],
   { identities, queryKeyCommand }: AvailableAgeIdentities,
   path: string,

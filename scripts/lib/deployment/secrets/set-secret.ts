@@ -8,10 +8,12 @@ import { readSecretsMetadata } from '../../definition/secrets-file.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
 import { FailureError } from '../../failure.ts'
 import type { DeclaredSecrets } from '../../secrets/audit.ts'
+import { requireSopsRecipients } from '../../secrets/first-recipient.ts'
 import type { LabSecretsReport } from '../../secrets/lab-secrets.ts'
 import { parseSopsFile } from '../../secrets/sops-file.ts'
 import { createSecretSource } from './sources.ts'
-import { runSops } from './sops-program.ts'
+import { setSecretWithoutSops } from './set-without-sops.ts'
+import { isSopsInstalled, runSops, sopsExitHelp } from './sops-program.ts'
 
 /** Throws a FailureError (exit 2) if the lab does not use this secret, or if a host generates it. */
 export function requireDeclaredSecret(id: Id, declared: DeclaredSecrets): void {
@@ -48,6 +50,8 @@ export async function setSecretInSopsFile(lab: LabSecretsReport, id: Id, value: 
       {},
     )
   const secret = [value, ...stored.usedValues()]
+  if (lab.text === null) requireSopsRecipients(lab)
+  if (!isSopsInstalled() && (await setSecretWithoutSops(lab, id, value))) return
   if (lab.text === null) await createSecretsFile(lab, id, value, secret)
   else await updateSecretsFile(lab, id, value, secret)
 }
@@ -69,24 +73,28 @@ async function updateSecretsFile(
       'set the secret',
       file,
       words,
-      'check the version: "sops set --value-stdin" requires sops 3.11 or newer',
+      sopsExitHelp(code, 'check the version: "sops set --value-stdin" requires sops 3.11 or newer'),
     )
 }
 
 async function createSecretsFile(
-  { file, rule }: LabSecretsReport,
+  { file }: LabSecretsReport,
   id: Id,
   value: string,
   secret: readonly string[],
 ): Promise<void> {
-  if (rule === null) throw noRecipientsError(file)
   const nested = id.split('.').reduceRight<unknown>((inner, key) => ({ [key]: inner }), value)
   const args = ['encrypt', '--filename-override', file, '--input-type', 'yaml', '--output-type', 'yaml']
   // JSON is valid YAML.
   const input = JSON.stringify(nested)
   const { code, printed, words } = await runSops(args, { folder: dirname(file), input, secret })
   if (code !== 0)
-    throw createSopsFailureError('encrypt the secret', file, words, 'check that .sops.yaml has a rule for the file')
+    throw createSopsFailureError(
+      'encrypt the secret',
+      file,
+      words,
+      'check the keys in .sops.yaml, and that sops is version 3.11 or newer',
+    )
   if (!Object.hasOwn(readSecretsMetadata(parseYaml(printed).value).fingerprints, id))
     throw plaintextError(id, file, null)
   await writeFile(file, printed, { flag: 'wx' })
@@ -100,13 +108,6 @@ function plaintextError(id: Id, where: string, unsupportedReason: string | null)
       : `quorate cannot tell whether the secret "${id}" would be encrypted, because the file ${unsupportedReason}`
   const next = 'remove the rules (encrypted_…, unencrypted_…) from .sops.yaml and from the "sops" section of the file'
   return new FailureError({ code: 'secret-unencrypted', what, where, now: 'nothing was changed', next }, 4)
-}
-
-function noRecipientsError(where: string): FailureError {
-  const what = 'there is no .sops.yaml that lists the recipients of the secrets'
-  const next =
-    'generate a key (age-keygen) and add its public key to .sops.yaml: creation_rules: [{ path_regex: secrets.yaml, age: age1… }]'
-  return new FailureError({ code: 'recipients-unusable', what, where, now: 'nothing was changed', next }, 4)
 }
 
 /** `action` is a phrase such as "set the secret". `errorExcerpt` is the output of sops, with secrets masked. */

@@ -3,6 +3,8 @@
  * process arguments.
  */
 import { spawn } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { delimiter, join } from 'node:path'
 import { FailureError } from '../../failure.ts'
 import { installSopsHelp } from '../../secrets/errors.ts'
 import { maskSecrets } from './mask.ts'
@@ -14,6 +16,17 @@ export interface SopsRunOptions {
   readonly input?: string
   /** Values to mask in the error output. */
   readonly secret?: readonly string[]
+}
+
+export function isSopsInstalled(): boolean {
+  return (process.env['PATH'] ?? '').split(delimiter).some((folder) => existsSync(join(folder, 'sops')))
+}
+
+/** Returns the help for sops's exit code if no key could decrypt the file (getsops.io, cmd/sops/codes), or else `other`. */
+export function sopsExitHelp(code: number | null, other: string): string {
+  return code === 128
+    ? 'none of your age keys can decrypt the file; set SOPS_AGE_KEY_FILE to the key of a recipient, or ask to become one with the public key from: npx --no-install quorate secrets keygen'
+    : other
 }
 
 /** Returns the output and the exit code. Throws a FailureError (exit 4) if sops is not installed. */

@@ -8,6 +8,7 @@ import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { ImportFileComparison } from '../../inventory/compare-files.ts'
 import { formatSetSecretCommandLine } from '../../secrets/audit.ts'
 import { isImportedLabDeployable, type ImportJsonOutput } from '../import-document.ts'
+import { formatLabOption } from '../../secrets/first-recipient.ts'
 import { pluralize } from '../../plural.ts'
 
 export function formatLabImportReport(report: ImportJsonOutput, colour: boolean): string {
@@ -37,7 +38,7 @@ export function formatLabImportReport(report: ImportJsonOutput, colour: boolean)
       'Files that the lab does not manage (left unchanged)',
       mergeAcrossHosts(left.map(({ host, path, why }) => ({ host, path, text: why ?? '' }))),
     ),
-    formatSecrets(report.secrets),
+    formatSecrets(report.secrets, folder),
     report.lab === null ? '' : formatSummary(report),
     `\nNext: review ${folder}, then run "quorate check --lab ${folder}" and "quorate deploy --lab ${folder}", which is a dry run\n`,
   ]
@@ -90,7 +91,7 @@ function mergeAcrossHosts(lines: readonly HostLine[]): readonly string[] {
   return [...hosts].map(([line, names]) => `${names.join(', ')}:${line}`)
 }
 
-function formatSecrets({ kept, unset }: ImportJsonOutput['secrets']): string {
+function formatSecrets({ kept, unset }: ImportJsonOutput['secrets'], folder: string): string {
   const reasons = [...new Set(unset.map(({ why }) => why))]
   return section('Secrets', [
     ...(kept.length === 0 ? [] : [`encrypted in secrets.yaml: ${kept.join(', ')}`]),
@@ -98,7 +99,10 @@ function formatSecrets({ kept, unset }: ImportJsonOutput['secrets']): string {
       `not imported, because ${sanitizeForDisplay(why)}. Files that contain these secrets are not managed. To manage them, delete their empty placeholders in as-found/ and run:`,
       ...unset
         .filter((secret) => secret.why === why)
-        .map((secret) => `  ${formatSetSecretCommandLine(secret.id)}   (the value is in ${formatLocation(secret)})`),
+        .map(
+          (secret) =>
+            `  ${formatSetSecretCommandLine(secret.id)}${formatLabOption(folder)}   (the value is in ${formatLocation(secret)})`,
+        ),
     ]),
   ])
 }
