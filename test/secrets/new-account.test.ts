@@ -115,7 +115,7 @@ onNewAccount('a lab outside a repository gets its own .sops.yaml, and an import 
   await runKeygenFrom((await expectFailure(async () => await set('first', '../found'))).failure.next)
   assert.equal([existsSync('../.sops.yaml'), existsSync('../found/.sops.yaml')], [false, true])
   const secrets = { [password]: 'one', 'other.key': 'two\nlines\n', 'other.more': 'grüße' }
-  const found = Object.entries(secrets).map(([id, value]) => ({ id, value, host: 'pve1', path: '/etc/x', line: 1 }))
+  const found = Object.entries(secrets).map(([id, value]) => ({ id, value, at: { host: 'pve1', path: '/etc/x', line: 1 } }))
   assert.equal((await encryptImportedSecrets(join(process.cwd(), '../found'), found)).unset, [])
   assert.equal(await stored('../found'), secrets)
 })
