@@ -7,9 +7,10 @@ import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runAnnounceCommand } from '../../scripts/announce.ts'
+import { openGitRepository } from '../../scripts/lib/bundle/revisions/git.ts'
 import type { RevertBranchState } from '../../scripts/lib/review/github/revert-branch.ts'
 import { buildGitLabFiles, startGitLab, type GitLab } from '../deployment/labs/git-lab.ts'
-import { runDeployedScript } from '../workflows/deployed-script.ts'
+import { refuseNewWorkflowFiles, runDeployedScript } from '../workflows/deployed-script.ts'
 import { startFakeGithub, type FakeGithub } from './github-stand-in.ts'
 import { assertSafeMarkdown } from './markdown-rules.ts'
 import { hostileTexts } from './reviews.ts'
@@ -33,6 +34,7 @@ test.before.each(async (context) => {
   context.github = await startFakeGithub(token)
   const { git, folder } = context.lab.repository
   git('init', '-q', '--bare', join(folder, 'node_modules/bare.git'))
+  refuseNewWorkflowFiles(join(folder, 'node_modules/bare.git'))
   git('remote', 'add', 'origin', join(folder, 'node_modules/bare.git'))
 })
 test.after.each(async ({ lab, github }) => {
@@ -226,6 +228,44 @@ test('a runner that is lost leaves the hold and an issue that claims nothing, an
   assert.is((await run(context)).exit, 0)
   assert.equal([at(context, 'refs/quorate/deployed'), at(context, 'refs/quorate/unfinished')], [two, ''])
   assert.is(afterMerge.issues[0]?.state, 'closed')
+})
+
+/** Merges a commit that also changes a workflow, as `quorate upgrade` does. */
+async function mergeUpgrade(context: Context, number: number, files: Parameters<GitLab['commit']>[0]): Promise<string> {
+  await context.lab.repository.write({ '.github/workflows/deploy.yml': `# version ${number}\n` })
+  return await merge(context, number, files)
+}
+
+test('a rollback across an upgrade starts and is recorded, and a workstation continues from it', async (context) => {
+  const { lab } = context
+  const one = await mergeUpgrade(context, 1, holding('one'))
+  const two = await mergeUpgrade(context, 2, holding('two'))
+  await run(context)
+  assert.is((await run(context, { by: one })).exit, 0)
+  assert.equal([banner(context), at(context, 'refs/quorate/unfinished')], ['one\n', ''])
+  lab.repository.git('fetch', '-q', 'origin', '+refs/quorate/*:refs/quorate/*')
+  assert.not.ok([one, two].includes(lab.deployed() ?? one), 'the ref points to a marker')
+  const { exit, note } = await lab.deploy()
+  assert.match(note.split('\n')[0] ?? '', one.slice(0, 7))
+  assert.equal([exit, lab.deployed(), banner(context)], [0, two, 'two\n'])
+})
+
+test('the revert branch of a failed upgrade keeps the workflows, and is deployed when merged', async (context) => {
+  await mergeUpgrade(context, 1, holding('one'))
+  await run(context)
+  const two = await mergeUpgrade(context, 2, holding('two', true))
+  assert.equal(await run(context, { breaksOff: true }), { exit: 3, revert: 'made' })
+  const { repository } = context.lab
+  repository.git('fetch', '-q', 'origin')
+  repository.git('merge', '-q', `origin/quorate/revert-${two.slice(0, 12)}`)
+  assert.is(await repository.read('.github/workflows/deploy.yml'), '# version 2\n')
+  // Without the hosts' record of the failure, only git can tell that this commit is a revert.
+  const git = await openGitRepository(context.lab.lab)
+  const compare = (other: string) => git?.haveSameTree('HEAD', other)
+  assert.equal([await compare('refs/quorate/deployed'), await compare(two)], [true, false])
+  repository.git('push', '-q', 'origin', 'main')
+  assert.is((await run(context)).exit, 0)
+  assert.is(at(context, 'refs/quorate/unfinished'), '')
 })
 
 test.run()

@@ -50,7 +50,7 @@ export interface GitRepository {
    */
   isInHistory(commit: string, to: string): Promise<boolean>
   isShallow(): Promise<boolean>
-  /** Whether two commits contain identical files. */
+  /** Whether two commits contain identical files outside .github, which a revert branch cannot change. */
   haveSameTree(one: string, other: string): Promise<boolean>
   /**
    * Lists the commits in `to` but not in `from` that touch the path, newest first. The path is relative to the folder.
@@ -130,13 +130,13 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
     unrecoverableFiles: (commit, paths) => unrecoverableFiles(git, commit, paths),
     resolve: (revision) => resolveRevision(git, revision),
     mergeBase: () => mergeBase(git),
-    deployed: () => findCommit(git, lastDeployedCommitGitRef),
+    deployed: () => findRecordedCommit(git, lastDeployedCommitGitRef),
     moveDeployed: (to, from) => moveDeployed(git, to, from),
     unfinished: async () => {
       // for-each-ref is used because it lists the ref even if its commit cannot be read. Such a ref must still block a
       // deployment.
       const ref = await git.raw('for-each-ref', '--format=%(objectname)', unfinishedDeploymentGitRef)
-      return ref.trim() === '' ? null : ref.trim()
+      return ref.trim() === '' ? null : ((await findRecordedCommit(git, ref.trim())) ?? ref.trim())
     },
     setUnfinished: async (commit) => {
       await git.raw(
@@ -151,8 +151,8 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
     },
     isShallow: async () => (await git.raw('rev-parse', '--is-shallow-repository')).trim() === 'true',
     haveSameTree: async (one, other) => {
-      const trees = await Promise.all([one, other].map((commit) => git.raw('rev-parse', `${commit}^{tree}`)))
-      return trees[0] === trees[1]
+      const trees = await Promise.all([one, other].map((commit) => git.raw('ls-tree', '--full-tree', commit)))
+      return new Set(trees.map((tree) => tree.replace(/^.*\t\.github\n/m, ''))).size === 1
     },
     commitsBetween: (from, to, path) => commitsBetween(git, from, to, path),
     changedPaths: (commit, paths) => changedPaths(git, commit, paths),
@@ -256,6 +256,18 @@ async function findCommit(git: SimpleGit, revision: string): Promise<string | nu
 }
 
 /**
+ * Like findCommit, but reads a marker as its parent. .github/actions/deployed.sh pushes a marker if GitHub refuses a ref
+ * to the commit itself.
+ */
+async function findRecordedCommit(git: SimpleGit, ref: string): Promise<string | null> {
+  const output = await git.raw('rev-list', '--max-count=1', '--format=%P %s', `${ref}^{commit}`, '--').catch(() => '')
+  const commit = /^(\w+) quorate marker for \1$/m.exec(output)?.[1] ?? /^commit (\w+)/.exec(output)?.[1] ?? ''
+  if (!isHash(commit)) return null
+  verifiedCommits.set(git, (verifiedCommits.get(git) ?? new Set<string>()).add(commit))
+  return commit
+}
+
+/**
  * Caches, per repository, the full hashes that git has confirmed as commits, because a run looks up the deployed commit
  * several times.
  */
@@ -272,7 +284,10 @@ async function moveDeployed(git: SimpleGit, to: string, from: string | null): Pr
     return true
   } catch (error) {
     const now = await git.raw('for-each-ref', '--format=%(objectname)', lastDeployedCommitGitRef).catch(() => '')
-    if (now.trim() !== (from ?? '')) return false
+    if (now.trim() !== (from ?? '')) {
+      const isMarker = from !== null && isHash(now.trim()) && (await findRecordedCommit(git, now.trim())) === from
+      return isMarker && (await moveDeployed(git, to, now.trim()))
+    }
     const what = `git could not update ${lastDeployedCommitGitRef}: ${error instanceof Error ? error.message.trim() : String(error)}`
     const next = `fix the error that git reports, then run: git update-ref ${lastDeployedCommitGitRef} ${to}`
     throw new FailureError({ code: 'git-failed', what, where: 'git', now: `all hosts are at ${to}`, next }, 4, {

@@ -31,7 +31,7 @@ export function revertCommitInstructionsMarkdown(
       ]
     case 'refused':
       return [
-        `Revert: run ${markdownCodeSpan(`git revert ${commit.slice(0, 7)}`)} yourself; quorate could not push a revert branch (GitHub rejects one that changes a workflow)`,
+        `Revert: run ${markdownCodeSpan(`git revert ${commit.slice(0, 7)}`)} yourself; quorate could not push a revert branch`,
       ]
     case 'none':
     case null:
