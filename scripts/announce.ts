@@ -18,6 +18,7 @@ import { createGitHubClient } from './lib/review/github/github-api.ts'
 import { isSafeLinkUrl, isValidGitHubRepositoryName } from './lib/review/github/url-validation.ts'
 import { truncateTextWithOmittedCount } from './lib/review/markdown/markdown.ts'
 import { fetchGitHubTokenUsername } from './lib/review/github/post-comment.ts'
+import { readGitHubWorkflowEvent } from './lib/review/github/read-event.ts'
 import type { RevertBranchState } from './lib/review/github/revert-branch.ts'
 import { reportUpdatesInGitHubIssue, rollingUpdateSummaryMarkdown } from './lib/review/github/announce-upkeep.ts'
 import type { RollingUpdateOutcome } from './lib/deployment/upkeep/rolling-update.ts'
@@ -76,8 +77,12 @@ async function reportDeployment(
   const commit = outcome?.commit ?? parseCommitHash(options.commit)
   const result = { outcome, commit, exit: options.exit ?? null }
   const context = workflowContext(options, environment)
-  if (!options.dryRun)
-    await reportDeploymentToGitHub(result, context, await resolveReportTarget(options, environment), log)
+  if (!options.dryRun) {
+    // An unreadable event must not prevent the report.
+    const event = await readGitHubWorkflowEvent(environment['GITHUB_EVENT_PATH']).catch(() => null)
+    const target = await resolveReportTarget(options, environment)
+    await reportDeploymentToGitHub(result, context, target, log, event?.queuedCommits)
+  }
   return deploymentSummaryMarkdown(result, context)
 }
 

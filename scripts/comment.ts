@@ -2,9 +2,8 @@
  * `quorate comment`: maintains the single review comment on a pull request, built from the output of other commands.
  */
 import { existsSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
 import { isCodeOrBuildFilePath, isKnownHostsOrSopsConfig } from './lib/bundle/revisions/code-changes.ts'
-import { FailureError, type ExitCode, type Failure } from './lib/failure.ts'
+import { FailureError, type ExitCode } from './lib/failure.ts'
 import { reviewCommentBody } from './lib/review/markdown/review-comment.ts'
 import { isSafeLinkUrl, isValidGitHubRepositoryName } from './lib/review/github/url-validation.ts'
 import { findCommentIndexByMarker } from './lib/review/github/comment-marker.ts'
@@ -16,12 +15,12 @@ import {
 } from './lib/review/github/post-comment.ts'
 import {
   type GitHubWorkflowEvent,
-  parseGitHubWorkflowEvent,
   listPullRequestChangedPaths,
   type PullRequest,
   findPullRequestForWorkflowRun,
   fetchPullRequest,
 } from './lib/review/github/pull-request.ts'
+import { readGitHubWorkflowEvent } from './lib/review/github/read-event.ts'
 import { readPullRequestReviewJsonFiles } from './lib/review/github/review-folder.ts'
 import { formatReviewVerdict } from './lib/review/verdict.ts'
 import { setGitHubActionsStepOutputs } from './lib/review/github/workflow-commands.ts'
@@ -50,7 +49,7 @@ export async function runPullRequestCommentCommand(
   terminal: TerminalOutput,
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<ExitCode> {
-  const event = await readEvent(environment['GITHUB_EVENT_PATH'])
+  const event = await readGitHubWorkflowEvent(environment['GITHUB_EVENT_PATH'])
   const artifact = validateArtifactUrl(options.artifact ?? event.triggeringRun?.url ?? null)
   const reviewsWorkingTree = options.dryRun && options.review === undefined && !existsSync('review')
   const review = reviewsWorkingTree
@@ -74,6 +73,7 @@ export async function runPullRequestCommentCommand(
       'no comment was posted, because this commit is not the head of an open pull request; a later push gets its own review\n',
     )
     if (options.json) terminal.out(formatJson({ action: 'none', number: null, url: null, body: null }))
+    if (event.isMergeGroup) await writeStepOutputs(environment, review, null)
     return 0
   }
   const author = options.author ?? (await fetchGitHubTokenUsername(github))
@@ -157,23 +157,8 @@ async function findPullRequest(
   }
   if (event.pullRequest !== null) return event.pullRequest
   if (event.triggeringRun !== null) return await findPullRequestForWorkflowRun(event.triggeringRun, repository, github)
+  if (event.isMergeGroup) return null
   throw usageError('no pull request was specified')
-}
-
-async function readEvent(path: string | undefined): Promise<GitHubWorkflowEvent> {
-  if (path === undefined || path === '') return parseGitHubWorkflowEvent(null)
-  try {
-    return parseGitHubWorkflowEvent(JSON.parse(await readFile(path, 'utf8')))
-  } catch (error) {
-    const failure: Failure = {
-      code: 'file-unreadable',
-      what: `the workflow's event file cannot be read: ${error instanceof Error ? error.message : ''}`,
-      where: path,
-      now: 'nothing was sent',
-      next: 'run this command in a workflow, or unset GITHUB_EVENT_PATH and add --repository and --pull-request',
-    }
-    throw new FailureError(failure, 4, { cause: error })
-  }
 }
 
 function requireRepository(name: string | null): string {

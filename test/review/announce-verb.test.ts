@@ -282,4 +282,19 @@ test('wrong usage says what is missing', async (context) => {
   assert.equal(context.github.asked, [])
 })
 
+test('a failure is reported once on every pull request that a merge queue merged together', async (context) => {
+  const { merged, comments } = context.github.afterMerge
+  const [first, second] = ['a'.repeat(40), 'b'.repeat(40)]
+  merged.push({ number: 7, merged_at: '2026-01-01T10:00:00Z', merge_commit_sha: second, commits: [first, second] })
+  const [event, outcome] = [join(context.folder, 'event.json'), join(context.folder, 'outcome.json')]
+  const commits = [first, second, commit].map((id) => ({ id }))
+  await writeFile(event, JSON.stringify({ sender: { login: 'github-merge-queue[bot]' }, commits }))
+  await writeFile(outcome, JSON.stringify(sampleEndings['reverted']?.outcome))
+  assert.is((await called(context, { outcome, commit }, { GITHUB_EVENT_PATH: event })).exit, 0)
+  assert.equal(
+    comments.map(({ issue }) => issue),
+    [8, 7],
+  )
+})
+
 test.run()

@@ -90,6 +90,8 @@ export function handleAfterMergeRequest(
     case 'POST statuses one':
       store.statuses.push({ sha: id, state: '', context: '', description: '', ...sent })
       return respond(201, {})
+    case 'GET deployments':
+      return respond(200, store.deployments)
     case 'POST deployments': {
       const created = { id: 500 + store.deployments.length, ref: '', environment: '', ...sent, states: [] }
       store.deployments.push(created)

@@ -23,6 +23,8 @@ export interface FakeGithub {
     readonly json: unknown
     readonly headers?: Record<string, string>
   } | null
+  /** Decides whether a request fails, with a 502 or a dropped connection, and whether it takes effect all the same. */
+  outage: (requestLine: string) => { readonly isDropped: boolean; readonly isExecuted: boolean } | null
   /** Null simulates a workflow token, which may not query its own user. */
   login: string | null
   /** Throws if any request did not conform to GitHub's OpenAPI description. */
@@ -54,6 +56,7 @@ export async function startFakeGithub(token: string): Promise<FakeGithub> {
     files: [],
     asked: [],
     fault: null,
+    outage: () => null,
     login: null,
     close: async () => {
       await new Promise<void>((resolve) => server.close(() => resolve()))
@@ -85,7 +88,11 @@ export async function startFakeGithub(token: string): Promise<FakeGithub> {
     if (validation.status !== null) return respond(validation.status, { message: validation.breaches.join('; ') })
     if (state.fault?.fits.test(requestLine) === true)
       return respond(state.fault.status, state.fault.json, state.fault.headers)
-    respond(...route(requestLine, url, sent ?? {}))
+    const outage = state.outage(requestLine)
+    if (outage === null) return respond(...route(requestLine, url, sent ?? {}))
+    if (outage.isExecuted) route(requestLine, url, sent ?? {})
+    if (outage.isDropped) response.destroy()
+    else respond(502, { message: 'Server Error' })
   }
 
   function route(requestLine: string, url: URL, sent: { body?: string }): [number, unknown, Record<string, string>?] {

@@ -38,24 +38,35 @@ export interface GitHubReportTarget {
 
 /**
  * Runs every reporting task even if one fails, logs a line for each, and then throws the first FailureError. The issue
- * comes first, because it is what lets an operator act.
+ * comes first, because it is what lets an operator act. `queuedCommits` were pushed together by a merge queue, and each
+ * of their pull requests gets the report.
  */
 export async function reportDeploymentToGitHub(
   result: DeploymentExitInfo,
   reportContext: DeploymentReportContext,
   target: GitHubReportTarget,
   log: (line: string) => void,
+  queuedCommits: readonly string[] = [],
 ): Promise<void> {
   const status = classifyDeploymentResult(result)
   const { commit } = result
+  const commented = new Set<number>()
+  const commentOnce = async (merged: string) => {
+    const number = await findMergedPullRequest(merged, target.repository, target.github)
+    if (number === null || commented.has(number)) return null
+    commented.add(number)
+    return await commentOnPullRequest(result, status, number, reportContext, target)
+  }
+  const earlierCommits = queuedCommits.at(-1) === commit ? queuedCommits.slice(0, -1) : []
   const tasks = [
     () =>
       isDeploymentSuccessful(status)
         ? closeDeploymentIssue(result, target)
         : raiseDeploymentIssue(result, status, reportContext, target),
-    ...(commit === null ? [] : [() => commentOnPullRequest(result, status, commit, reportContext, target)]),
+    ...(commit === null ? [] : [() => commentOnce(commit)]),
     ...(commit === null ? [] : [() => setCommitStatus(result, status, commit, reportContext, target)]),
     ...(commit === null ? [] : [() => recordDeployment(result, status, commit, reportContext, target)]),
+    ...earlierCommits.map((earlier) => () => commentOnce(earlier)),
   ]
   const failures: FailureError[] = []
   for (const task of tasks) {
@@ -118,12 +129,10 @@ async function commentOnBlockingIssue(
 async function commentOnPullRequest(
   result: DeploymentExitInfo,
   status: FinishedDeploymentStatus,
-  commit: string,
+  number: number,
   reportContext: DeploymentReportContext,
   { github, repository, author }: GitHubReportTarget,
 ): Promise<string | null> {
-  const number = await findMergedPullRequest(commit, repository, github)
-  if (number === null) return null
   const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, deploymentLabName(result), 'deployment')
   const buildBody = (before: string | null) =>
     before === null && isDeploymentSuccessful(status) ? null : deploymentReportBody(result, reportContext, before)
@@ -167,7 +176,13 @@ async function recordDeployment(
   const listing = `/repos/${repository}/deployments`
   // The commit is already on the main branch, so skip auto-merge and the required status checks.
   const request = { ref: commit, environment, description, auto_merge: false, required_contexts: [] }
-  const id = getNestedProperty(await github.send('POST', listing, request), 'id')
+  const findCreated = async () => {
+    const query = `sha=${commit}&environment=${encodeURIComponent(environment)}&per_page=100`
+    return (await github.list(`${listing}?${query}`)).find(
+      (item) => getNestedProperty(item, 'description') === description,
+    )
+  }
+  const id = getNestedProperty(await github.create(listing, request, findCreated), 'id')
   if (!Number.isSafeInteger(id)) {
     const what = 'GitHub did not return the ID of the deployment that it created'
     throw new FailureError(

@@ -16,7 +16,13 @@ export interface GitHubClient {
   get(path: string, ignoredStatus?: number): Promise<unknown>
   /** Returns all items of a paginated list. */
   list(path: string): Promise<readonly unknown[]>
+  /** For writes that are safe to repeat, such as an edit or a status. They are retried like reads. */
   send(method: 'POST' | 'PATCH', path: string, body: object): Promise<unknown>
+  /**
+   * A POST that must not take effect twice. GitHub may have executed a request that ended with a server error or without
+   * a response, so it is repeated only if `findCreated` returns undefined.
+   */
+  create(path: string, body: object, findCreated: () => Promise<unknown>): Promise<unknown>
 }
 
 const timeoutMs = 30_000
@@ -24,6 +30,10 @@ const timeoutMs = 30_000
 const maxPages = 100
 /** Total time that a run waits for rate limits. A job that writes comments has ten minutes. */
 const maxWaitSeconds = 5 * 60
+/** The pause before each retry after a server error or a dropped connection. */
+const retryPausesMs = [500, 1500, 4000]
+/** GitHub ends a request after ten seconds, so a write that has not appeared by then has failed. */
+const settleMs = 10_000
 
 interface ApiResponse {
   readonly status: number
@@ -52,29 +62,33 @@ export function createGitHubClient(
     )
   const baseUrl = url.replace(/\/+$/, '')
   let waited = 0
-  const request = async (method: string, address: string, body?: object): Promise<ApiResponse> => {
+  const requestOnce = async (method: string, address: string, body?: object): Promise<ApiResponse> => {
     const where = sanitizeForDisplay(address.slice(baseUrl.length).replace(/\?.*$/, ''))
     const redact = (text: string) =>
       truncateTextWithOmittedCount(sanitizeForDisplay(text.replaceAll(token, '***')), 300)
     const response = await sendRequest(method, address, token, body).catch((error: unknown) => {
       const message = error instanceof Error ? (error.cause instanceof Error ? error.cause.message : error.message) : ''
       // Do not attach the error as the cause, because it may contain the request and --debug would print it.
-      throw apiError(
-        'github-unreachable',
-        `GitHub did not respond to ${method} ${where}: ${redact(message)}`,
-        origin,
-        'run the command again',
-      )
+      const what = `GitHub did not respond to ${method} ${where}: ${redact(message)}`
+      throw new StatusError(null, apiError('github-unreachable', what, origin, 'run the command again'))
     })
     if (response.status >= 200 && response.status < 300) return response
     // Retrying is safe, because GitHub did not execute the rejected request.
     if (response.retryAfter !== null && waited + response.retryAfter <= maxWaitSeconds) {
       waited += response.retryAfter
       await pause(response.retryAfter * 1000)
-      return request(method, address, body)
+      return requestOnce(method, address, body)
     }
     const what = `GitHub returned ${response.status} for ${method} ${where}: ${redact(errorMessage(response.json))}`
     throw new StatusError(response.status, apiError('github-refused', what, origin, suggestRemedy(response)))
+  }
+  const request = async (method: string, address: string, body?: object): Promise<ApiResponse> => {
+    for (const ms of retryPausesMs) {
+      const response = await requestOnce(method, address, body).catch(ignoreTransientError)
+      if (response !== null) return response
+      await pause(ms)
+    }
+    return await requestOnce(method, address, body)
   }
   const orFailure = (error: unknown): never => {
     throw error instanceof StatusError ? error.failureError : error
@@ -119,14 +133,34 @@ export function createGitHubClient(
       return items
     },
     send: async (method, path, body) => (await request(method, `${baseUrl}${path}`, body).catch(orFailure)).json,
+    create: async (path, body, findCreated) => {
+      const post = () => requestOnce('POST', `${baseUrl}${path}`, body)
+      for (const firstPauseMs of retryPausesMs) {
+        const response = await post().catch(ignoreTransientError).catch(orFailure)
+        if (response !== null) return response.json
+        for (const ms of [firstPauseMs, settleMs]) {
+          await pause(ms)
+          const created = await findCreated()
+          if (created !== undefined) return created
+        }
+      }
+      return (await post().catch(orFailure)).json
+    },
   }
 }
 
+/** Returns null for a server error or a dropped connection, and throws any other error again. */
+function ignoreTransientError(error: unknown): null {
+  if (error instanceof StatusError && (error.status === null || error.status >= 500)) return null
+  throw error
+}
+
 class StatusError extends Error {
-  readonly status: number
+  /** Null if GitHub did not respond. */
+  readonly status: number | null
   readonly failureError: FailureError
 
-  constructor(status: number, error: FailureError) {
+  constructor(status: number | null, error: FailureError) {
     super(error.message)
     this.status = status
     this.failureError = error

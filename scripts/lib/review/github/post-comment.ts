@@ -54,12 +54,26 @@ export async function createOrUpdateGitHubComment(
   const body = buildBody(existing?.body ?? null)
   if (body === null) return { action: 'unchanged', url: existing?.url ?? null, author }
   if (existing === undefined) {
-    const created = parseComment(await github.send('POST', listing, { body }))
+    const created = parseComment(await createGitHubComment(github, listing, body, all))
     return { action: 'created', url: created?.url ?? null, author: created?.author ?? null }
   }
   if (body.trimEnd() === existing.body.trimEnd()) return { action: 'unchanged', url: existing.url, author }
   await github.send('PATCH', `/repos/${repository}/issues/comments/${existing.id}`, { body })
   return { action: 'updated', url: existing.url, author }
+}
+
+/** `listing` is the path of an issue's comments. `known` existed before, so none of them is the new comment. */
+export async function createGitHubComment(
+  github: GitHubClient,
+  listing: string,
+  body: string,
+  known: readonly Pick<Comment, 'id'>[] = [],
+): Promise<unknown> {
+  const isCreated = (comment: Comment | null) =>
+    comment?.body.trimEnd() === body.trimEnd() && !known.some(({ id }) => id === comment.id)
+  return await github.create(listing, { body }, async () =>
+    (await github.list(`${listing}?per_page=100`)).find((item) => isCreated(parseComment(item))),
+  )
 }
 
 function parseComment(item: unknown): Comment | null {

@@ -19,6 +19,10 @@ export interface GitHubWorkflowEvent {
   readonly pullRequest: PullRequest | null
   /** Set in a `workflow_run` that was triggered by a pull request's run. */
   readonly triggeringRun: TriggeringRun | null
+  /** True in a merge queue's run, which checks a temporary commit and belongs to no single pull request. */
+  readonly isMergeGroup: boolean
+  /** The commits that a merge queue pushed at once, oldest first. Empty for any other event. */
+  readonly queuedCommits: readonly string[]
 }
 
 interface TriggeringRun {
@@ -30,7 +34,7 @@ interface TriggeringRun {
   readonly url: string
 }
 
-/** Parses a `pull_request` or `workflow_run` event. For any other event, only the repository is set. */
+/** Parses a `pull_request`, `workflow_run`, `merge_group` or `push` event. For any other event, only the repository is set. */
 export function parseGitHubWorkflowEvent(document: unknown): GitHubWorkflowEvent {
   const number = getNestedProperty(document, 'pull_request', 'number')
   const head = asCommitHash(getNestedProperty(document, 'pull_request', 'head', 'sha'))
@@ -38,7 +42,18 @@ export function parseGitHubWorkflowEvent(document: unknown): GitHubWorkflowEvent
     repository: nonEmptyString(getNestedProperty(document, 'repository', 'full_name')),
     pullRequest: Number.isSafeInteger(number) && head !== null ? { number: number as number, head } : null,
     triggeringRun: parseTriggeringRun(getNestedProperty(document, 'workflow_run')),
+    isMergeGroup: getNestedProperty(document, 'merge_group') !== undefined,
+    queuedCommits: parseQueuedCommits(document),
   }
+}
+
+/** Each commit costs a request, and a workflow may send 1,000 an hour. */
+const maxQueuedCommits = 100
+
+function parseQueuedCommits(push: unknown): readonly string[] {
+  const commits = getNestedProperty(push, 'commits')
+  if (getNestedProperty(push, 'sender', 'login') !== 'github-merge-queue[bot]' || !Array.isArray(commits)) return []
+  return commits.slice(-maxQueuedCommits).flatMap((commit) => asCommitHash(getNestedProperty(commit, 'id')) ?? [])
 }
 
 function parseTriggeringRun(run: unknown): TriggeringRun | null {

@@ -4,6 +4,7 @@
  */
 import { findCommentIndexByMarker, type GitHubCommentMarkerTopic } from './comment-marker.ts'
 import type { GitHubClient } from './github-api.ts'
+import { createGitHubComment } from './post-comment.ts'
 import { getNestedProperty } from './pull-request.ts'
 
 /** Identifies the issue to look for. */
@@ -28,7 +29,7 @@ export async function findOpenTrackingIssue(
   target: TrackingIssueQuery,
 ): Promise<GitHubIssue | null> {
   const { repository, author, lab, about } = target
-  const all = await github.list(`/repos/${repository}/issues?state=open&sort=created&direction=asc&per_page=100`)
+  const all = await listOpenIssues(github, repository)
   const authored = all.filter(
     (item) =>
       getNestedProperty(item, 'user', 'login') === author && getNestedProperty(item, 'pull_request') === undefined,
@@ -53,7 +54,11 @@ export async function createOrUpdateTrackingIssue(
   desired: Pick<GitHubIssue, 'title' | 'body'>,
 ): Promise<GitHubIssue & { readonly action: 'opened' | 'updated' | 'unchanged' }> {
   if (before === null) {
-    const created = parseIssue(await github.send('POST', `/repos/${repository}/issues`, { ...desired }))
+    const findCreated = async () =>
+      (await listOpenIssues(github, repository)).find(
+        (item) => parseIssue(item)?.body.trimEnd() === desired.body.trimEnd(),
+      )
+    const created = parseIssue(await github.create(`/repos/${repository}/issues`, { ...desired }, findCreated))
     return { number: 0, url: null, ...created, ...desired, action: 'opened' }
   }
   const isSame = before.title === desired.title && before.body.trimEnd() === desired.body.trimEnd()
@@ -62,7 +67,7 @@ export async function createOrUpdateTrackingIssue(
   return { ...before, ...desired, action: 'updated' }
 }
 
-/** Posts a final comment, then closes the issue. */
+/** Closes the issue, then posts a final comment. In this order, a second run never repeats the comment. */
 export async function closeIssue(
   github: GitHubClient,
   repository: string,
@@ -70,8 +75,12 @@ export async function closeIssue(
   comment: string,
 ): Promise<void> {
   const address = `/repos/${repository}/issues/${issue.number}`
-  await github.send('POST', `${address}/comments`, { body: comment })
   await github.send('PATCH', address, { state: 'closed', state_reason: 'completed' })
+  await createGitHubComment(github, `${address}/comments`, comment)
+}
+
+async function listOpenIssues(github: GitHubClient, repository: string): Promise<readonly unknown[]> {
+  return await github.list(`/repos/${repository}/issues?state=open&sort=created&direction=asc&per_page=100`)
 }
 
 function parseIssue(item: unknown): GitHubIssue | null {
