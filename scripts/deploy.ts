@@ -21,6 +21,7 @@ import {
   type HostConnectorAndClock,
 } from './cli/host-transport.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { parseTimeLimit, type TimeLimitOptions } from './cli/time-limit.ts'
 import type { HostCommandOptions } from './cli/options.ts'
 import {
   readDeploymentGitRefs,
@@ -33,7 +34,7 @@ import { printDeployOutcome, createDeployProgressPrinter } from './cli/deploy-ou
 import { selectHostsToDeploy } from './lib/deployment/run/select-hosts.ts'
 import { loadDeploySecrets } from './cli/deploy-secrets.ts'
 
-export interface DeployCommandOptions extends HostCommandOptions {
+export interface DeployCommandOptions extends HostCommandOptions, TimeLimitOptions {
   readonly apply: boolean
   /** Deploy this revision instead of the working tree. */
   readonly at?: string
@@ -64,7 +65,7 @@ export async function runDeployCommand(
   transport: HostConnectorAndClock = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const terminal = createRedactingTerminal(output)
-  const options = { ...given, lab: resolve(given.lab) }
+  const options = { ...given, lab: resolve(given.lab), ...parseTimeLimit(given, transport.clock) }
   const target = await loadRevisionToDeploy(given, terminal)
   const refs = await readDeploymentGitRefs(options.lab, target, options.at)
   terminal.note(formatDeploymentCommitRange(refs.since, target.commit, target.uncommitted))

@@ -5,18 +5,21 @@
 import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from './cli/maintenance-context.ts'
 import { sanitizeForDisplay } from './lib/definition/display-value.ts'
 import { runRestoreTest, type RestoreTestResult } from './lib/deployment/proxmox-restore-test/restore-test.ts'
+import { isTimeLimitReached } from './lib/deployment/run/time-limit.ts'
 import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
-import { FailureError, type ExitCode } from './lib/failure.ts'
+import { FailureError, type ExitCode, type Failure } from './lib/failure.ts'
 import { sshConnectorAndClock } from './cli/host-transport.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { parseTimeLimit, type TimeLimitOptions } from './cli/time-limit.ts'
 
 /** `words` names the guests, and defaults to all that have `backup:`. Returns 4 if any test fails. */
 export async function runBackupRestoreTestCommand(
-  options: HostMaintenanceCommandOptions & { readonly words: readonly string[] },
+  options: HostMaintenanceCommandOptions & TimeLimitOptions & { readonly words: readonly string[] },
   terminal: TerminalOutput,
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const { words, apply } = options
+  const limit = { clock: transport.clock, ...parseTimeLimit(options, transport.clock) }
   const { lab, onHosts, ...work } = await loadHostMaintenanceContext(options, terminal, transport)
   refuseUnknownHostNames(work.target, words, 'quorate restore-test')
   const hosts = Object.values(lab.hosts).filter(({ name, guest }) =>
@@ -32,11 +35,27 @@ export async function runBackupRestoreTestCommand(
   }
   const guests: RestoreTestResult[] = []
   await onHosts(async (context) => {
-    for (const host of hosts) guests.push(await runRestoreTest({ ...context, ...work, apply }, host))
+    for (const host of hosts)
+      guests.push(
+        isTimeLimitReached(limit)
+          ? untestedResult(host.name)
+          : await runRestoreTest({ ...context, ...work, apply }, host),
+      )
   })
   const text = guests.flatMap(formatRestoreResult).map(sanitizeForDisplay).join('\n')
   terminal.out(`${options.json ? JSON.stringify({ format: 1, lab: lab.name, guests }, null, 2) : text}\n`)
   return guests.every(({ failure }) => failure === null) ? 0 : 4
+}
+
+function untestedResult(guest: string): RestoreTestResult {
+  const failure: Failure = {
+    code: 'time-limit-reached',
+    what: 'the run reached its time limit',
+    where: guest,
+    now: 'its backup was not tested',
+    next: `run "quorate restore-test ${guest} --apply"`,
+  }
+  return { guest, backup: null, passed: [], failure }
 }
 
 function formatRestoreResult({ guest, backup, passed, skipped, failure }: RestoreTestResult): readonly string[] {

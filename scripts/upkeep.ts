@@ -9,6 +9,7 @@ import { FailureError, type ExitCode } from './lib/failure.ts'
 import { formatHostUpdateRunOutcome } from './lib/review/text/upkeep-text.ts'
 import { findHostsThisProcessDependsOn, sshConnectorAndClock } from './cli/host-transport.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { parseTimeLimit, type TimeLimitOptions } from './cli/time-limit.ts'
 
 type UpkeepOptionNames =
   | 'only'
@@ -20,13 +21,16 @@ type UpkeepOptionNames =
   | 'powerSwitchTried'
   | 'backupFirst'
   | 'retryKernel'
-export type HostUpdatesCommandOptions = HostMaintenanceCommandOptions & Pick<RollingUpdateRequest, UpkeepOptionNames>
+export type HostUpdatesCommandOptions = HostMaintenanceCommandOptions &
+  TimeLimitOptions &
+  Pick<RollingUpdateRequest, UpkeepOptionNames>
 
 export async function runHostUpdatesCommand(
   options: HostUpdatesCommandOptions,
   terminal: TerminalOutput,
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
+  const limit = parseTimeLimit(options, transport.clock)
   const { lab, target, renderers, reportProgress, onHosts } = await loadHostMaintenanceContext(
     options,
     terminal,
@@ -55,7 +59,15 @@ export async function runHostUpdatesCommand(
     return 0
   }
   const programs = renderers.flatMap((renderer) => renderer.program?.(lab) ?? [])
-  const request = { ...options, lab, target, programs, reportProgress, own: findHostsThisProcessDependsOn(target) }
+  const request = {
+    ...options,
+    ...limit,
+    lab,
+    target,
+    programs,
+    reportProgress,
+    own: findHostsThisProcessDependsOn(target),
+  }
   const outcome = await onHosts((context, session) =>
     runRollingHostUpdate({ ...request, ...context, checkGroupHealth: createGroupHealthCheck(session, context.clock) }),
   ).catch((error: unknown): RollingUpdateOutcome => {

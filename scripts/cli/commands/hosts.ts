@@ -1,3 +1,4 @@
+import { Option } from 'commander'
 import { type RegisterCliCommand, addSshAccessCliOptions } from './add-command.ts'
 
 /** Registers the commands that connect to hosts. `onDeploy` is called when a deployment begins. */
@@ -35,6 +36,7 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
     .option('--postpone-restarts', 'do not reboot guests; list the changes that need a reboot instead', false)
     .option('--backup-first', 'back up guests whose disks change, before the first step', false)
     .option('--keep', 'if a step fails, do not roll back the earlier steps', false)
+    .addOption(timeLimitOption('start no further step after this time; the next run continues'))
     .option('--reviewed <digest>', 'deploy only if the rollout matches this digest from "plan"')
     .option(
       '--artifacts <path...>',
@@ -92,6 +94,11 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
     .option('--now', 'back up every node, even if its last backup is recent enough (see "keep" in lab.yaml)', false)
 }
 
+/** The workflows use the variable, because an older quorate ignores it after a revert. */
+function timeLimitOption(description: string): Option {
+  return new Option('--time-limit <minutes>', description).env('QUORATE_TIME_LIMIT')
+}
+
 function addUpkeep(add: RegisterCliCommand): void {
   const load = async () => (await import('../../upkeep.ts')).runHostUpdatesCommand
   const summary = 'update and reboot hosts in turn (a dry run without --apply)'
@@ -109,6 +116,7 @@ function addUpkeep(add: RegisterCliCommand): void {
     )
     .option('--retry-kernel', 'retry a kernel that failed to boot', false)
     .option('--backup-first', 'back up each guest that has "backup" in its file before updating it', false)
+    .addOption(timeLimitOption('update no further host after this time'))
     .option('--unattended', 'follow the "upkeep" settings in lab.yaml, for scheduled runs', false)
 }
 
@@ -117,6 +125,7 @@ function addRestoreTest(add: RegisterCliCommand): void {
   const summary = 'test guest backups (a dry run without --apply)'
   addSshAccessCliOptions(add('restore-test', summary, 'restore-test wiki --apply', load))
     .argument('[guest...]', 'the guests to test (default: all that have "backup" in their file)')
+    .addOption(timeLimitOption('test no further guest after this time'))
     .option(
       '--apply',
       'restore the latest backup as a temporary guest, test it and remove it; a dry run only checks for free space',

@@ -45,6 +45,8 @@ export interface DeployRequest {
   readonly acceptKey: readonly Id[]
   /** After a failure, keep the earlier steps instead of rolling them back. */
   readonly keep: boolean
+  /** No step starts after this time on `clock`, not even to roll back earlier steps. Absent if there is no limit. */
+  readonly stopAt?: number
   /**
    * A node that will be removed from the cluster just before this deployment, but that the other nodes still count as a
    * member. For dry runs only.

@@ -485,6 +485,7 @@ export const table: GuardTable = {
     ['refuseFenceLoss', 'deployment/release', 'two of three nodes are not released'],
   ],
   'proxmox-migration/migrate-and-rename.ts': [
+    ['migrateOrRenameGuest: refuseAfterTimeLimit', 'deployment/proxmox-guests/relocation', 'no guest is migrated after the time limit'],
     ['planGuestMigrationsAndRenames: refusal.why', 'deployment/proxmox-guests/relocation', 'does not rename a member of etcd'],
     ['planGuestMigrationsAndRenames: node-excluded', 'deployment/proxmox-guests/relocation', 'to a node that is left out'],
     ['planGuestMigrationsAndRenames: refuseOutage', 'deployment/proxmox-guests/relocation', 'takes a group below its minimum'],
@@ -548,6 +549,7 @@ export const table: GuardTable = {
     ['withDeploymentLock: describeKilledRunLeftovers(', 'deployment/refusals/run', 'maintenance does not start on a host'],
   ],
   'run/new-guests.ts': [
+    ['createAndInspectGuest: refuseAfterTimeLimit', 'deployment/refusals/guests', 'a guest is not created after the time limit'],
     ['createAndInspectGuest: node-excluded', 'deployment/refusals/guests', 'a guest is not created on a'],
     ['createAndInspectGuest: refuseHostsNotReadyToDeploy', 'deployment/refusals/guests', 'a new guest gets no files if its disk is full'],
   ],
@@ -618,7 +620,14 @@ export const table: GuardTable = {
     ['refuseBusy', 'deployment/refusals/run', 'a deployment is refused while an update'],
     ['inspectAndCheckHosts', 'deployment/refusals/run', 'a deployment is refused while a network'],
   ],
+  'run/time-limit.ts': [
+    ['refuseAfterTimeLimit', 'deployment/refusals/guests', 'a guest is not created after the time limit'],
+  ],
+  'run/back-up-first.ts': [
+    ['backUpGuestsBeforeDiskChanges', 'deployment/proxmox-guests/guest-copies', 'no backup starts after the time limit'],
+  ],
   'run/waves.ts': [
+    ['runStepWithRetry: refuseAfterTimeLimit', 'deployment/run/time-limit', 'a deployment finishes the running step'],
     ['runStepWithRetry: «await run.keepLease»', 'deployment/refusals/step', 'no further step begins once the lease'],
   ],
   'secrets/identities.ts': [

@@ -44,6 +44,14 @@ test('a guest is not created on a node that is left out of the run', async () =>
   assert.equal(hosts.verbs, [])
 })
 
+test('a guest is not created after the time limit', async () => {
+  const hosts = createScriptedHosts({}, ['n1', 'wiki'])
+  const facts = new Map([['wiki', { host: 'wiki', unmade: true }]])
+  const state = { facts, target: { guests: { wiki } } } as unknown as RolloutState
+  const guests = createGuestsOnDemand({ ...hosts, only: [], stopAt: 0 } as unknown as LockedDeploymentRun, state)
+  await assertRefused(guests.createRemaining(), 'time-limit-reached')
+})
+
 test('a new guest gets no files if its disk is full', () => {
   const hosts = createScriptedHosts(
     { ask: [['ended', '0', encodeBase64Text('[]'), '']], made: [['making', '0', '-']], inspect: [['free', '12']] },

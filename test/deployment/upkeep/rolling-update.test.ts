@@ -243,4 +243,16 @@ test('one issue is open while updates are pending', () =>
     }
   }))
 
+test('at the time limit, the current host is finished and the others wait for the next run', async () => {
+  const { run, clock } = createFakeUpkeepHosts(everything)
+  const stopAt = clock.now() + dayMs
+  const checkGroupHealth = async () => {
+    await clock.sleep(dayMs)
+    return null
+  }
+  const outcome = await run({ stopAt, checkGroupHealth })
+  assert.equal([states(outcome), outcome.exit], ['updated waiting waiting', 0])
+  assert.equal(outcome.hosts.at(-1)?.notes, ['the run reached its time limit'])
+})
+
 test.run()

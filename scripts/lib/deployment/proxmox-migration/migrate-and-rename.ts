@@ -21,6 +21,7 @@ import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { reportDeploymentWarningsOnce } from '../run/report-warnings.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../run/run.ts'
+import { refuseAfterTimeLimit } from '../run/time-limit.ts'
 import { findRenamedOrMovedGuests, collectGuestRenames, type GuestRenameOrMove } from '../state/guest-edits.ts'
 import { rebuildDeployedStateFromManifests } from '../state/deployed-rendering.ts'
 import type { HostFacts } from '../state/facts.ts'
@@ -196,6 +197,7 @@ export async function migrateOrRenameGuest(
 ): Promise<void> {
   const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
   if (!needsMove && !needsRename) return
+  refuseAfterTimeLimit(run, `migrating or renaming ${host}`)
   const call = async (...args: readonly string[]) =>
     requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
   const touched = new Set(listGroupMargins(run, facts, relocation).map(({ group }) => group))

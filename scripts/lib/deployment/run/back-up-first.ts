@@ -5,6 +5,7 @@ import { backUpGuest } from '../proxmox-guests/back-up-guest.ts'
 import { createHostCommandRunner } from '../host/command-runner.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
 import type { LockedDeploymentRun } from './run.ts'
+import { refuseAfterTimeLimit } from './time-limit.ts'
 
 export async function backUpGuestsBeforeDiskChanges(
   run: LockedDeploymentRun,
@@ -14,6 +15,7 @@ export async function backUpGuestsBeforeDiskChanges(
   for (const [host, { node, vmid }] of Object.entries(target.guests ?? {})) {
     const exists = facts.get(node)?.guests?.some((guest) => guest.vmid === vmid && guest.tool !== null) === true
     if (!exists || diskConfigLines(before, node, vmid) === diskConfigLines(target.hosts, node, vmid)) continue
+    refuseAfterTimeLimit(run, `backing up ${host}`)
     run.report({ kind: 'guest', host, detail: 'backing up before its disks are changed' })
     await backUpGuest(commands, node, vmid)
   }

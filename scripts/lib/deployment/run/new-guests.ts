@@ -15,6 +15,7 @@ import type { HostFacts } from '../state/facts.ts'
 import { refuseHostsNotReadyToDeploy, inspectHostsConcurrently } from '../state/survey.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
 import type { LockedDeploymentRun } from './run.ts'
+import { refuseAfterTimeLimit } from './time-limit.ts'
 
 export interface GuestCreator {
   /**
@@ -91,6 +92,7 @@ async function createAndInspectGuest(
   host: string,
   guest: GuestCreationPlan,
 ): Promise<HostFacts> {
+  refuseAfterTimeLimit(run, `creating ${host}`)
   if (!state.facts.has(guest.node)) {
     const next = `bring ${guest.node} back online, or assign ${host} to another node`
     throw new FailureError(

@@ -15,6 +15,7 @@ import { isQuorumAtRisk } from '../step/deadline.ts'
 import { prepareRolloutStep } from '../step/job.ts'
 import type { DeployEvent } from '../event.ts'
 import type { LockedDeploymentRun } from './run.ts'
+import { refuseAfterTimeLimit } from './time-limit.ts'
 import { executeRolloutStep } from '../step/step.ts'
 import { markRolloutStepConfirmed, type RolloutState } from '../step/rollout-state.ts'
 import type { RolloutStepResult } from '../step/step-result.ts'
@@ -136,6 +137,7 @@ async function runStepWithRetry(
 ): Promise<RolloutStepResult> {
   try {
     return await retryOnConcurrentWrite(run, async (previousAttempts) => {
+      refuseAfterTimeLimit(run, `step ${step.id}`)
       await run.keepLease()
       // Discards files that were uploaded in advance for later steps, because the retry may need the same hosts.
       if (previousAttempts > 0) await prestager.discardUnused()

@@ -197,6 +197,7 @@ function waitReason(
   const { host } = hostSurvey
   if (only.length > 0 && !only.includes(host)) return 'excluded by --only'
   if (unattended && !isInMaintenanceWindow(lab.upkeep?.window, now)) return 'the maintenance window has ended'
+  if (now >= (request.stopAt ?? Infinity)) return 'the run reached its time limit'
   const isNode = (name: string) => lab.hosts[name]?.kind === 'node'
   const restarted = surveys.find((each) => isNode(each.host) && now - (each.note.restarted ?? 0) < 24 * hourMs)
   if (unattended && isNode(host) && restarted !== undefined)

@@ -20,6 +20,8 @@ export interface RollingUpdateRequest extends DeploymentLockContext {
   readonly postponeRestarts: boolean
   readonly powerSwitchTried: boolean
   readonly backupFirst: boolean
+  /** No host's update starts after this time on `clock`. Absent if there is no limit. */
+  readonly stopAt?: number
   /** Gives a kernel that failed to boot another trial boot. */
   readonly retryKernel?: boolean
   /** The hosts that this run itself is running on. */

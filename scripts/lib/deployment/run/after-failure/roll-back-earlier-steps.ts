@@ -10,6 +10,7 @@ import { listIrreversibleChanges } from '../../../rollout/steps/rollback.ts'
 import type { Rollout, Step } from '../../../rollout/rollout.ts'
 import { appendStatusToFailureMessage, markFailureAsNeedingAdminCheck, type RolloutFailure } from '../exit-code.ts'
 import { retryStuckGuestRollbacks, isRollbackBlockedByGuestIpChange } from './readdressed-guests.ts'
+import { isTimeLimitReached } from '../time-limit.ts'
 import { executeRollout } from '../waves.ts'
 import { buildMidRolloutHostBundle } from '../../state/deployed-rendering.ts'
 import type { LockedDeploymentRun, DeploymentRunProgress, DeploymentRun } from '../run.ts'
@@ -41,6 +42,7 @@ export async function rollBackConfirmedSteps(
   const steps = `${isOne ? 'step' : 'steps'} ${confirmed.map(({ id }) => id).join(', ')}`
   const stay = `${steps} ${isOne ? 'remains' : 'remain'} applied`
   if (failed.hold !== undefined) return markFailureAsNeedingAdminCheck(ending, `${stay}: ${failed.hold}`)
+  if (isTimeLimitReached(run)) return markFailureAsNeedingAdminCheck(ending, `${stay} (--time-limit)`)
   if (run.keep) return markFailureAsNeedingAdminCheck(ending, `${stay} (--keep)`)
   if ([...progress.stepResults.values()].some((result) => mayStillBeApplied(result, confirmed))) {
     return markFailureAsNeedingAdminCheck(
