@@ -1,6 +1,7 @@
-# Deploys the main branch to the hosts. Disabled until the repository variable QUORATE_DEPLOY is "true". The environment "production" needs the
-# secrets SSH_KEY (a private key that the hosts accept) and SOPS_AGE_KEY (decrypts lab/secrets.yaml), and may require a reviewer. If the hosts are
-# not reachable from the internet, set the variable QUORATE_RUNNER to a runner in the lab, or the secret WIREGUARD to a WireGuard configuration.
+# Deploys the main branch to the hosts. Disabled until the repository variable QUORATE_DEPLOY is "true", or "manual" to deploy only when someone
+# runs this workflow. The environment "production" needs the secrets SSH_KEY (a private key that the hosts accept) and SOPS_AGE_KEY (decrypts
+# lab/secrets.yaml). A private repository on GitHub Free has no environment secrets, so use repository secrets there. If the hosts are not
+# reachable from the internet, set the variable QUORATE_RUNNER to a runner in the lab, or the secret WIREGUARD to a WireGuard configuration.
 #
 # If the lab has many independent cells, the variable QUORATE_CELLS sets how many are deployed in parallel, each in its own job. The job "deploy"
 # then has nothing left to change, and reports the result for all hosts.
@@ -29,7 +30,7 @@ concurrency:
 jobs:
   # Runs before any host is contacted, so that no other commit is deployed automatically if the remaining jobs fail.
   begin:
-    if: vars.QUORATE_DEPLOY == 'true'
+    if: vars.QUORATE_DEPLOY == 'true' || (vars.QUORATE_DEPLOY == 'manual' && github.event_name == 'workflow_dispatch')
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     permissions:
@@ -103,7 +104,7 @@ jobs:
       matrix:
         cells: ${{ fromJSON(needs.plan.outputs.cells || '[]') }}
     runs-on: ${{ vars.QUORATE_RUNNER || 'ubuntu-24.04' }}
-    timeout-minutes: 60
+    timeout-minutes: 360 # the maximum on GitHub's runners
     environment: production
     permissions:
       contents: read # to check out the revision
@@ -128,6 +129,7 @@ jobs:
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
         run: |
+          : "${SSH_KEY:?is empty. Add it as an environment secret, or as a repository secret if the repository is private on GitHub Free}"
           umask 077
           printf '%s\n' "$SSH_KEY" >"$RUNNER_TEMP/identity"
 
@@ -135,6 +137,7 @@ jobs:
         id: deploy
         env:
           SOPS_AGE_KEY: ${{ secrets.SOPS_AGE_KEY }}
+          QUORATE_TIME_LIMIT: 285 # minutes; leaves time to finish the running steps before the job is killed
           CELLS: ${{ matrix.cells }}
         run: |
           read -ra cells <<<"$CELLS"
@@ -164,7 +167,7 @@ jobs:
     needs: [begin, plan, cells]
     if: "!cancelled() && needs.begin.result == 'success' && !contains(needs.*.result, 'failure') && !contains(needs.*.result, 'cancelled')"
     runs-on: ${{ vars.QUORATE_RUNNER || 'ubuntu-24.04' }}
-    timeout-minutes: 60
+    timeout-minutes: 360 # the maximum on GitHub's runners
     environment: production
     permissions:
       contents: read # to check out the revision
@@ -212,6 +215,7 @@ jobs:
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
         run: |
+          : "${SSH_KEY:?is empty. Add it as an environment secret, or as a repository secret if the repository is private on GitHub Free}"
           umask 077
           printf '%s\n' "$SSH_KEY" >"$RUNNER_TEMP/identity"
 
@@ -219,6 +223,7 @@ jobs:
         id: deploy
         env:
           SOPS_AGE_KEY: ${{ secrets.SOPS_AGE_KEY }}
+          QUORATE_TIME_LIMIT: 285 # minutes; leaves time to finish the running steps before the job is killed
           AT: ${{ inputs.at && needs.begin.outputs.commit }}
         run: |
           exit=0

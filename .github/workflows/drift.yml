@@ -37,6 +37,7 @@ jobs:
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
         run: |
+          : "${SSH_KEY:?is empty. Add it as an environment secret, or as a repository secret if the repository is private on GitHub Free}"
           umask 077
           printf '%s\n' "$SSH_KEY" >"$RUNNER_TEMP/identity"
 

@@ -1,13 +1,15 @@
 # Shows what a pull request changes on the hosts, and how it would be rolled out. It needs no secrets and contacts no host, so it works for forks.
-# The workflow "comment" posts the results.
+# The workflow "comment" posts the results. In a merge queue, the same checks run on the queued commit, and no comment is posted.
 name: pull-request
 on:
   pull_request:
+  merge_group:
+    types: [checks_requested]
 
 permissions: {}
 
 concurrency:
-  group: pull-request-${{ github.event.pull_request.number }}
+  group: pull-request-${{ github.event.pull_request.number || github.ref }}
   cancel-in-progress: true
 
 jobs:
@@ -17,8 +19,9 @@ jobs:
     permissions:
       contents: read # to check out the revision
     env:
-      # GitHub checks out the pull request's merge commit, whose first parent is the current head of the target branch.
-      BASE: HEAD^1
+      # GitHub checks out the pull request's merge commit, whose first parent is the current head of the target branch. A merge queue
+      # may add several commits, so it names its base.
+      BASE: ${{ github.event.merge_group.base_sha || 'HEAD^1' }}
     outputs:
       hosts: ${{ steps.summary.outputs.hosts }}
     steps:
@@ -75,11 +78,11 @@ jobs:
     needs: review
     if: needs.review.outputs.hosts != '0'
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 360 # the maximum on GitHub's runners
     permissions:
       contents: read # to check out the revision
     env:
-      BASE: HEAD^1
+      BASE: ${{ github.event.merge_group.base_sha || 'HEAD^1' }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:

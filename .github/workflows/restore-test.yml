@@ -18,7 +18,7 @@ jobs:
   restore-test:
     if: vars.QUORATE_RESTORE_TEST == 'true'
     runs-on: ${{ vars.QUORATE_RUNNER || 'ubuntu-24.04' }}
-    timeout-minutes: 350
+    timeout-minutes: 360 # the maximum on GitHub's runners
     environment: upkeep
     permissions:
       contents: read # to check out the revision
@@ -38,10 +38,13 @@ jobs:
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
         run: |
+          : "${SSH_KEY:?is empty. Add it as an environment secret, or as a repository secret if the repository is private on GitHub Free}"
           umask 077
           printf '%s\n' "$SSH_KEY" >"$RUNNER_TEMP/identity"
 
       - name: Restore and test the backups
+        env:
+          QUORATE_TIME_LIMIT: 240 # minutes; leaves time to finish the current guest before the job is killed
         run: node_modules/.bin/quorate restore-test --apply --identity "$RUNNER_TEMP/identity"
 
       - name: Delete the SSH key and disconnect

@@ -19,7 +19,7 @@ jobs:
   upkeep:
     if: vars.QUORATE_UPKEEP == 'true' || (vars.QUORATE_UPKEEP == 'report' && (github.event_name != 'schedule' || github.event.schedule == '37 6 * * 1'))
     runs-on: ${{ vars.QUORATE_RUNNER || 'ubuntu-24.04' }}
-    timeout-minutes: 350
+    timeout-minutes: 360 # the maximum on GitHub's runners
     environment: upkeep
     permissions:
       contents: read # to check out the revision
@@ -39,11 +39,13 @@ jobs:
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
         run: |
+          : "${SSH_KEY:?is empty. Add it as an environment secret, or as a repository secret if the repository is private on GitHub Free}"
           umask 077
           printf '%s\n' "$SSH_KEY" >"$RUNNER_TEMP/identity"
 
       - name: Check for updates or install them
         env:
+          QUORATE_TIME_LIMIT: 240 # minutes; leaves time to finish the current host before the job is killed
           IN_WINDOW: ${{ github.event_name == 'schedule' && github.event.schedule != '37 6 * * 1' }}
         run: |
           how=()

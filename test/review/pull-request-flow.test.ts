@@ -8,6 +8,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
 import { repositoryRoot } from '../house/source-tree.ts'
+import { refuseNewWorkflowFiles } from '../workflows/deployed-script.ts'
 import { runJob, type JobRun } from '../workflows/job-run.ts'
 import { startFakeGithub, type FakeGithub } from './github-stand-in.ts'
 import { passedRehearsal } from './rehearsal-reports.ts'
@@ -51,6 +52,7 @@ test.before.each(async (world) => {
   await cp(join(repositoryRoot, 'scripts/demo/lab'), join(author.folder, 'lab'), { recursive: true })
   await author.commit({ '.gitignore': 'node_modules/\n' })
   author.git('init', '-q', '--bare', '-b', 'main', origin)
+  refuseNewWorkflowFiles(origin)
   author.git('remote', 'add', 'origin', origin)
   author.git('push', '-q', 'origin', 'main', 'main:refs/quorate/deployed')
 })
@@ -241,6 +243,23 @@ test('a run that broke off before it left anything is said as well, and a late o
   assert.ok(late.ok)
   assert.match(late.log, 'not the head of an open pull request')
   assert.is(JSON.stringify(github.comments), before)
+})
+
+test('in a merge queue, the review covers every queued commit and posts nothing', async (world) => {
+  const { author, github } = world
+  const queueBase = author.git('rev-parse', 'main').trim()
+  await author.commit(await edited(world, 'lab/networks.yaml', 'mtu: 1400', 'mtu: 1380'))
+  const head = await author.commit({ 'README.md': 'The last commit changes no host.\n' })
+  author.git('push', '-q', 'origin', 'main')
+  const { checkout, temp } = await checkedOut(world, null)
+  const event = { action: 'checks_requested', merge_group: { base_sha: queueBase, head_sha: head } }
+  const env = { ...(await surroundings(temp, event)), GITHUB_API_URL: github.url }
+  const review = await runJob('pull-request', 'review', { checkout, temp, token, env, queueBase })
+  assert.ok(review.ok, review.log)
+  assert.match(review.outputs, /^hosts<<.*\n3$/m)
+  const comment = await runJob('comment', 'comment', { checkout, temp, token, env })
+  assert.ok(comment.ok, comment.log)
+  assert.equal(github.asked, [])
 })
 
 test.run()

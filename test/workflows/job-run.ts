@@ -31,7 +31,7 @@ export interface JobRun {
 
 /**
  * `checkout` is the checked-out revision that contains the workflow, `temp` is RUNNER_TEMP, and `env` has the other
- * variables that GitHub would set. Only the expressions github.token and runner.temp are supported, so an expression
+ * variables that GitHub would set. Only a few trusted expressions are supported, so an expression
  * that inserts untrusted text fails here.
  */
 export async function runJob(
@@ -41,17 +41,23 @@ export async function runJob(
     readonly checkout: string
     readonly temp: string
     readonly token: string
+    /** The base commit, if a merge queue started the run. */
+    readonly queueBase?: string
     readonly env: Readonly<Record<string, string>>
   },
 ): Promise<JobRun> {
-  const { checkout, temp, token, env } = surroundings
+  const { checkout, temp, token, env, queueBase = 'HEAD^1' } = surroundings
   const text = await readFile(join(checkout, '.github/workflows', `${workflow}.yml`), 'utf8')
   const job = (parse(text) as { jobs: Readonly<Record<string, Job>> }).jobs[name]
   if (job === undefined) throw new Error(`${workflow}.yml has no job ${name}`)
   await mkdir(temp, { recursive: true })
   const files = { GITHUB_OUTPUT: join(temp, '.outputs'), GITHUB_STEP_SUMMARY: join(temp, '.summary') }
   for (const file of Object.values(files)) await writeFile(file, '')
-  const expressions: Readonly<Record<string, string>> = { 'github.token': token, 'runner.temp': temp }
+  const expressions: Readonly<Record<string, string>> = {
+    'github.token': token,
+    'runner.temp': temp,
+    "github.event.merge_group.base_sha || 'HEAD^1'": queueBase,
+  }
   const expandAll = (texts: Readonly<Record<string, string>> = {}) =>
     Object.fromEntries(Object.entries(texts).map(([key, value]) => [key, expandExpressions(value, expressions)]))
   let ok = true

@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { readSourceTree, repositoryRoot } from '../house/source-tree.ts'
 import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
-import { runDeployedScript } from './deployed-script.ts'
+import { refuseNewWorkflowFiles, runDeployedScript } from './deployed-script.ts'
 import { workflowProblems } from './workflow-rules.ts'
 
 const workflows = readSourceTree('.github/workflows')
@@ -68,12 +68,15 @@ test('deployments wait for each other, are never cancelled, not even while they 
 })
 
 interface Jobs {
-  readonly jobs: Readonly<Record<string, { environment?: unknown; permissions?: unknown; steps: readonly Step[] }>>
+  readonly jobs: Readonly<
+    Record<string, { environment?: unknown; permissions?: unknown; 'timeout-minutes'?: number; steps: readonly Step[] }>
+  >
 }
 
 interface Step {
   readonly name?: string
   readonly uses?: string
+  readonly env?: Readonly<Record<string, unknown>>
   readonly run?: string
 }
 
@@ -161,7 +164,7 @@ test('some jobs alone may write: each no more than its task wants, without a sec
 test("what runs beside a stranger's pull request has no secret, and the token that it is given reads", () => {
   const text = readFileSync(join(repositoryRoot, '.github/workflows/pull-request.yml'), 'utf8')
   const { on, jobs } = parse(text) as Jobs & { on: object }
-  assert.equal(Object.keys(on), ['pull_request'])
+  assert.equal(Object.keys(on), ['pull_request', 'merge_group'])
   for (const [name, { permissions, environment }] of Object.entries(jobs)) {
     assert.equal([permissions, environment], [{ contents: 'read' }, undefined], name)
   }
@@ -199,6 +202,7 @@ async function remote(): Promise<Remote> {
   const origin = await createTemporaryRepository()
   const clone = await createTemporaryRepository()
   origin.git('init', '-q', '--bare', 'bare.git')
+  refuseNewWorkflowFiles(join(origin.folder, 'bare.git'))
   clone.git('remote', 'add', 'origin', join(origin.folder, 'bare.git'))
   return {
     origin,
@@ -303,7 +307,7 @@ test('a branch takes back all that the deployment would have brought, without ru
   }
 })
 
-test('what the origin does not take, such as a change of a workflow, is told and fails nothing', async () => {
+test('a revert branch that the origin refuses is reported, and does not fail the job', async () => {
   const { origin, clone, at, run, close } = await remote()
   try {
     clone.git('update-ref', 'refs/quorate/deployed', await clone.commit({ a: '1' }))
@@ -319,6 +323,63 @@ test('what the origin does not take, such as a change of a workflow, is told and
   }
 })
 
+test('a commit from before an upgrade is recorded by a marker, which every verb reads as that commit', async () => {
+  const { clone, at, run, close } = await remote()
+  try {
+    const old = await clone.commit({ '.github/workflows/a.yml': '1', a: '1' })
+    const head = await clone.commit({ '.github/workflows/a.yml': '2', a: '2' })
+    clone.git('push', '-q', 'origin', 'main')
+    const begun = run('begin', old)
+    assert.equal([begun.status, begun.printed], [0, 'made'])
+    assert.match(begun.words, 'without `workflows` permission')
+    assert.is(run('move', 'deployed', '', head).status, 0)
+    for (const attempt of ['first', 'repeated']) assert.is(run('move', 'deployed', head, old).status, 0, attempt)
+    assert.is(clone.git('rev-parse', `${at('refs/quorate/deployed')}^`).trim(), old)
+    assert.is(run('fetch').status, 0)
+    assert.is(clone.git('rev-parse', 'refs/quorate/deployed', 'refs/quorate/unfinished'), `${old}\n${old}\n`)
+    assert.is.not(run('move', 'unfinished', head, '').status, 0, 'the marker is for another commit')
+    assert.is(run('move', 'unfinished', old, '').status, 0)
+    assert.is(run('move', 'deployed', old, head).status, 0)
+    assert.equal([at('refs/quorate/deployed'), at('refs/quorate/unfinished')], [head, ''])
+  } finally {
+    await close()
+  }
+})
+
+test('a push is repeated after a server error', async () => {
+  const { origin, clone, at, run, close } = await remote()
+  try {
+    const commit = await clone.commit({ a: '1' })
+    const hook = '#!/bin/sh\nrm "$0"\necho Internal Server Error >&2\nexit 1\n'
+    writeFileSync(join(origin.folder, 'bare.git/hooks/pre-receive'), hook, { mode: 0o755 })
+    assert.equal([run('begin', commit).printed, at('refs/quorate/unfinished')], ['made', commit])
+  } finally {
+    await close()
+  }
+})
+
+test('every job that changes hosts stops an hour before GitHub would kill it', () => {
+  const limited = workflows.flatMap(({ text }) =>
+    Object.entries((parse(text) as Jobs).jobs).flatMap(([name, job]) =>
+      job.steps
+        .filter(({ run }) => run?.includes('--apply') === true)
+        .map(({ env }) => [name, job['timeout-minutes'], Number(env?.['QUORATE_TIME_LIMIT']) <= 300]),
+    ),
+  )
+  assert.equal(
+    limited,
+    ['cells', 'deploy', 'restore-test', 'upkeep'].map((name) => [name, 360, true]),
+  )
+})
+
+test('a missing SSH key stops the job, and the message says where the key belongs on GitHub Free', () => {
+  const step = (SSH_KEY: string) => stepOf('deploy', 'Write the SSH key to a private file', 0, { SSH_KEY })
+  assert.is(step('key').status, 0)
+  const { status, stderr } = step('')
+  assert.is.not(status, 0)
+  assert.match(stderr, 'repository secret')
+})
+
 /**
  * Runs a step of deploy.yml as GitHub does, in an empty folder, with a fake quorate that records its arguments and
  * exits with `exit`.
@@ -332,12 +393,20 @@ function stepOf(job: string, name: string, exit: number, env: Readonly<Record<st
   const quorate = `#!/bin/sh\nprintf '%s|' "$@" >>said\necho "\${PLAN-document}"\nexit ${exit}\n`
   writeFileSync(join(cwd, 'node_modules/.bin/quorate'), quorate, { mode: 0o755 })
   const files = { GITHUB_OUTPUT: join(cwd, 'output'), GITHUB_STEP_SUMMARY: join(cwd, 'summary'), RUNNER_TEMP: cwd }
-  const { status } = spawnSync('bash', ['-e', '-c', script], {
+  const { status, stderr } = spawnSync('bash', ['-e', '-c', script], {
     cwd,
+    encoding: 'utf8',
     env: { PATH: process.env['PATH'], ...files, ...env },
   })
   const read = (file: string) => (existsSync(join(cwd, file)) ? readFileSync(join(cwd, file), 'utf8') : null)
-  return { status, said: read('said'), output: read('output'), outcome: read('outcome.json'), owned: read('owned') }
+  return {
+    status,
+    stderr,
+    said: read('said'),
+    output: read('output'),
+    outcome: read('outcome.json'),
+    owned: read('owned'),
+  }
 }
 
 test('the step that deploys keeps the outcome and says how it ended, also where it fails; a commit goes along as one word', () => {
