@@ -1,60 +1,54 @@
 /** --time-limit ends a run between two steps. */
+import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
 import { runDeployCommand } from '../../../scripts/deploy.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import { repositoryRoot } from '../../house/source-tree.ts'
+import { instantClock } from '../labs/stand-in-cluster.ts'
 import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { recordingTerminal } from '../../tools/paper.ts'
 import { buildGitLabFiles, plainDeployOptions, startGitLab, type GitLab } from '../labs/git-lab.ts'
 import { runBackupRestoreTestCommand } from '../../../scripts/restore-test.ts'
 
-const item = (name: string, layer: string) =>
-  `${name}: { title: ${name}, hosts: [nodes], layer: ${layer}, files: [/etc/${name}] }\n`
-const files = buildGitLabFiles(['n1'], item('first', 'names') + item('second', 'monitoring'), {
-  'nodes/etc/first': '1\n',
-  'nodes/etc/second': '2\n',
-})
+// A change that can lock SSH out goes to one host first, so this rollout has two steps in a row.
+const item = 'motd: { title: A file, hosts: [nodes], layer: access, files: [/etc/motd.d/a] }\n'
+const files = buildGitLabFiles(['n1', 'n2'], item, { 'nodes/etc/motd.d/a': 'a\n' })
+const countDeployed = (lab: GitLab) => ['n1', 'n2'].filter((host) => lab.read(host, 'etc/motd.d/a') !== null).length
 
-/** The clock jumps ahead by two minutes as soon as `isLate` returns true. */
+/** The clock jumps ahead by ten minutes as soon as `isLate` returns true. */
 function jumpingClock({ reach }: GitLab, isLate: () => boolean): HostConnectorAndClock {
-  return { ...reach, clock: { ...reach.clock, now: () => reach.clock.now() + (isLate() ? 120_000 : 0) } }
+  return { ...reach, clock: { ...reach.clock, now: () => reach.clock.now() + (isLate() ? 600_000 : 0) } }
 }
 
 test('a deployment finishes the running step, keeps it, and is continued by the next run', () =>
   useAndClose(startGitLab(files), async (lab) => {
     const commit = await lab.commit(files)
     const { printed, terminal } = recordingTerminal()
-    const options = { ...plainDeployOptions, lab: lab.lab, apply: true, json: true, timeLimit: '2' }
-    const isLate = () => /confirmed/.test(printed.note) && lab.read('n1', 'etc/first') !== null
-    assert.is(await runDeployCommand(options, terminal, jumpingClock(lab, isLate)), 4)
+    const options = { ...plainDeployOptions, lab: lab.lab, apply: true, json: true, timeLimit: '10' }
+    const isLate = () => /confirmed/.test(printed.note)
+    assert.is(await runDeployCommand(options, terminal, jumpingClock(lab, isLate)), 4, printed.note)
     assertFailure((JSON.parse(printed.out) as DeployOutcome).failure, 'time-limit-reached')
     assert.match(printed.out, 'applied (--time-limit)')
-    assert.equal([lab.read('n1', 'etc/first'), lab.read('n1', 'etc/second'), lab.deployed()], ['1\n', null, null])
+    assert.equal([countDeployed(lab), lab.deployed()], [1, null])
     assert.is((await lab.deploy({ timeLimit: '285' })).exit, 0)
-    assert.equal([lab.read('n1', 'etc/second'), lab.deployed()], ['2\n', commit])
+    assert.equal([countDeployed(lab), lab.deployed()], [2, commit])
     await assertRefused(lab.deploy({ timeLimit: '4h' }), 'usage', ['4h'], 2)
   }))
 
-test('a restore test names the guests that it had no time for', () =>
-  useAndClose(startGitLab(files), async (lab) => {
-    await lab.commit({
-      ...files,
-      'guests/wiki.yaml': 'title: Wiki\nnode: n1\ntype: lxc\nvmid: 110\naddresses:\n  public: 192.0.2.50\n',
-    })
-    const { printed, terminal } = recordingTerminal()
-    const options = { lab: lab.lab, apply: false, json: false, words: ['wiki'], timeLimit: '1' }
-    let readings = 0
-    assert.is(
-      await runBackupRestoreTestCommand(
-        options,
-        terminal,
-        jumpingClock(lab, () => ++readings > 1),
-      ),
-      4,
-    )
-    assert.match(printed.out, 'quorate restore-test wiki --apply')
-  }))
+test('a restore test names the guests that it had no time for', async () => {
+  const { printed, terminal } = recordingTerminal()
+  const lab = join(repositoryRoot, 'scripts/demo/lab')
+  const options = { lab, apply: false, json: false, words: ['dns1'], timeLimit: '1' }
+  const failure = { code: 'usage', what: 'this test has no hosts', where: '', now: '', next: '' } as const
+  const connect = () => Promise.resolve(() => Promise.reject(new FailureError(failure, 4)))
+  let minutes = 0
+  const clock = { ...instantClock(), now: () => 60_000 * minutes++ }
+  assert.is(await runBackupRestoreTestCommand(options, terminal, { connect, clock }), 4)
+  assert.match(printed.out, 'quorate restore-test dns1 --apply')
+})
 
 test.run()
