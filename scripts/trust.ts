@@ -5,6 +5,7 @@ import { renderLabOrThrow } from './lib/bundle/load-lab.ts'
 import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
 import { createKeyScannerFromCliOptions, knownHostsPath, parseKnownHostsFile } from './lib/deployment/trust/access.ts'
 import {
+  listHostsToPin,
   scanHostKeys,
   compareScannedWithPinnedKeys,
   classifyHostKeyPinStatus,
@@ -44,12 +45,16 @@ export async function runTrustHostKeysCommand(
     { ...options, lab },
     process.env['SSH_AUTH_SOCK'],
   )
-  const presented = await scanHostKeys(rendering, request.hosts, readKeys)
+  const presented = await scanHostKeys(listHostsToPin(rendering), request.hosts, readKeys)
   const change = pinHostKeys(request, presented, pins.text, pinnedBefore)
   if (change.text !== pins.text) await pins.replace(change.text)
   const pinnedAfter = parseKnownHostsFile(change.text, file)
   const keys = [...presented].map(([host, entry]) => compareScannedWithPinnedKeys(host, entry, pinnedAfter))
   const document = buildHostKeyTrustJsonOutput(rendering.lab, keys, change)
   terminal.out(options.json ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n` : formatHostKeyReport(document))
-  return keys.every((entry) => classifyHostKeyPinStatus(entry) === 'pinned') ? 0 : 4
+  const isSettled = (entry: (typeof keys)[number]) => {
+    const status = classifyHostKeyPinStatus(entry)
+    return status === 'pinned' || (status !== 'changed' && request.optional.includes(entry.host))
+  }
+  return keys.every(isSettled) ? 0 : 4
 }

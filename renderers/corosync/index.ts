@@ -2,6 +2,7 @@
 import { filesAndUnitsRollback, noEffect, serviceLabPath, type Part, type LabPath, type Renderer } from '../renderer.ts'
 import { corosyncNetworkFlows } from './flows.ts'
 import { renderQdeviceServiceParts } from './qdevice-part.ts'
+import { describeQuorumDevice, settingsWithoutQuorumDevice } from './qdevice-setup.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
@@ -33,6 +34,8 @@ export const corosync: Renderer<CorosyncSettings> = {
   rollback: filesAndUnitsRollback,
   clustering: corosyncDefinitionForNewLab,
   cluster: desiredProxmoxCluster,
+  quorumDevice: describeQuorumDevice,
+  withoutQuorumDevice: settingsWithoutQuorumDevice,
   advice: (lab) => [...suggestSecondCorosyncLink(lab), ...suggestFasterKnetPings(lab)],
   reader: async () => (await import('./read.ts')).corosyncImportReader,
 }

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
-import { qdeviceCertutilCommand } from './qdevice-certificates.ts'
+import { qdeviceCertutilCommand } from './qdevice-setup.ts'
 import type { CorosyncChangeRefusal } from './refusal.ts'
 import type { CorosyncClusterSettings } from './settings.ts'
 
 /**
  * Refuses any change to the quorum device, and any change to the node list while a device exists. Returns null
- * otherwise. A new device needs certificates that only the administrator can distribute. To add or remove nodes, the
+ * otherwise. A deployment adds a new device itself before it plans the steps. To add or remove nodes, the
  * device is removed first and added back at an even node count (DOMAIN §2.4).
  */
 export function refuseUnsafeQdeviceChange(
@@ -31,9 +31,11 @@ export function refuseUnsafeQdeviceChange(
     ...(old.device === null ? [] : [removalInstructions(isProxmox)]),
     ...(next.device === null ? [] : [setupInstructions(next, isProxmox)]),
   ]
+  const isAutomatic = old.device === null && isDeepStrictEqual(names(old), names(next))
+  const automatic = isAutomatic ? 'quorate deploy --apply adds it before the first step. You can also add it yourself. ' : ''
   return {
     why,
-    manual: `With all nodes up: ${steps.join('; then ')}. Then run quorate deploy, which detects the change and continues.`,
+    manual: `${automatic}With all nodes up: ${steps.join('; then ')}. Then run quorate deploy, which detects the change and continues.`,
     byHand: 'waits',
   }
 }

@@ -2,7 +2,7 @@ import { serviceLabPath, type ManagedFile, type Part } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { qdeviceCertDbPath, qdeviceCertutilCommand } from './qdevice-certificates.ts'
+import { qdeviceCertDbPath, qdeviceCertutilCommand } from './qdevice-setup.ts'
 import type { CorosyncSettings } from './settings.ts'
 
 const unit = 'corosync-qdevice.service'

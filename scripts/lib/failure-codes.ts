@@ -136,6 +136,7 @@ export const failureCodeDescriptions = {
   'pmxcfs-unavailable': '/etc/pve is not mounted or is read-only.',
   'cluster-mismatch': 'Nodes are in different clusters, in none, or half in one.',
   'cluster-name-invalid': "Proxmox VE does not accept the cluster's name.",
+  'quorum-device-setup-failed': 'The quorum device could not be set up, or does not vote.',
   'cluster-not-quorate': 'The cluster has no quorum.',
   'quorum-at-risk': 'The change would cost the cluster its quorum.',
   'cluster-create-failed': 'Creating the cluster failed.',

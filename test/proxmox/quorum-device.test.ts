@@ -1,6 +1,6 @@
 /**
- * Two nodes and a quorum device, where one node fails. The machine pve3 is the quorum device, and pve4 becomes the
- * replacement server.
+ * Two nodes and a quorum device, where one node fails. The machine pve3 is the quorum device, with a sudo user. pve4 is
+ * the administrator's workstation, and then becomes the replacement server.
  */
 import * as assert from 'uvu/assert'
 import { lanNodeAddress, allowLogin } from './harness/cluster-by-hand.ts'
@@ -13,25 +13,50 @@ let user: LabUser
 let nodes: ProxmoxNodes
 
 const votes = /Total votes: +3\n[^]*Flags: +Quorate Qdevice/
+const device = lanNodeAddress('pve3')
 const corosync = 'cluster: bed\nlinks: [lan]\n'
+const withDevice = `${corosync}device: { host: ${device}, network: lan, ssh: { user: pi } }\n`
+const qnetdPid = () => nodes.sh('pve3', 'systemctl show --property=MainPID --value corosync-qnetd')
 
-test('two nodes get a quorum device', async () => {
+test('the first deployment forms the cluster and sets up its quorum device', async () => {
   user = await createLabUser(null)
   nodes = await bootNodes(4)
   await nodes.sh('pve3', 'systemctl stop pvestatd pveproxy pvedaemon pve-ha-lrm pve-ha-crm pvescheduler')
-  writeLab(user.lab, { ...lanLab(2), 'services/corosync.yaml': corosync })
-  await user.trust({ ...nodes, names: ['pve1', 'pve2'] })
-  user.commit()
-  await user.deploy('--adopt')
   await nodes.sh(
     'pve3',
-    'corosync-qnetd-certutil -i || true; chown -R coroqnetd: /etc/corosync/qnetd; systemctl start corosync-qnetd',
+    `chown -R coroqnetd: /etc/corosync/qnetd; systemctl disable --now corosync-qnetd
+    useradd -m -p '*' pi; install -d -o pi /home/pi/.ssh; cat /root/.ssh/authorized_keys* >/home/pi/.ssh/authorized_keys
+    echo 'pi ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/pi`,
   )
-  await allowLogin(nodes, 'pve1', 'pve3')
-  await nodes.sh('pve1', `pvecm qdevice setup ${lanNodeAddress('pve3')} --force`)
-  user.commit({ 'services/corosync.yaml': `${corosync}device: { host: ${lanNodeAddress('pve3')}, network: lan }\n` })
+  writeLab(user.lab, { ...lanLab(2), 'services/corosync.yaml': withDevice })
+  await user.trust({ ...nodes, names: ['pve1', 'pve2'] })
+  assert.match((await user.quorate('trust')).output, `${device} (${device})  not pinned`)
+  const key = (await nodes.sh('pve3', 'ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')).split(' ')[1]
+  await user.quorate(`trust ${device}=${key}`)
+  user.commit()
+  assert.match((await user.quorate('deploy --adopt')).output, 'sets up corosync-qnetd')
+  await user.deploy('--adopt')
+  assert.match(await nodes.sh('pve2', 'pvecm status'), votes)
+  assert.match(await nodes.sh('pve3', 'corosync-qnetd-tool -lv'), /Cluster "bed":[^]*client certificate verified/)
+  await nodes.sh('pve3', '! grep -h "root@pve[12]" /root/.ssh/authorized_keys* /home/pi/.ssh/authorized_keys')
+})
+
+test('if quorate cannot log in, the printed commands and another deployment add the device', async () => {
+  const pid = await qnetdPid()
+  await nodes.sh('pve1', 'pvecm qdevice remove')
+  user.commit({ 'services/corosync.yaml': corosync })
+  await user.deploy()
+  await nodes.sh('pve3', `echo '${await nodes.sh('pve4', 'cat /root/.ssh/id_rsa.pub')}' >/home/pi/.ssh/authorized_keys`)
+  for (const machine of ['pve1', 'pve3']) await allowLogin(nodes, 'pve4', machine)
+  user.commit({ 'services/corosync.yaml': withDevice })
+  const commands = (await user.quorate('deploy --apply', 4)).output.match(/(?<=^ *)ssh .*/gm) ?? []
+  assert.is(commands.length, 4)
+  // The nodes have no way to a package mirror.
+  await nodes.sh('pve3', 'rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/*')
+  for (const command of commands) await nodes.sh('pve4', command)
   await user.deploy()
   assert.match(await nodes.sh('pve2', 'pvecm status'), votes)
+  assert.is(await qnetdPid(), pid, 'a running corosync-qnetd is not restarted')
 })
 
 test('a dead node is replaced, and the device votes for both', async () => {

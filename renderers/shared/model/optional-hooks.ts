@@ -81,6 +81,10 @@ export interface OptionalRendererHooks<S extends Json> {
    * none is needed. A deployment creates the cluster and joins the nodes.
    */
   cluster?(all: PerHost<S>): ProxmoxCluster | null
+  /** For a clustering service: returns the quorum device that a deployment sets up, or null if there is none. */
+  quorumDevice?(lab: Lab): QuorumDevice | null
+  /** Returns a host's settings for a rehearsal, which has no quorum device. Null if the settings have none. */
+  withoutQuorumDevice?(settings: S): S | null
   /** Returns the guests that this service restarts on another node if their node fails. Used for failure analysis. */
   failover?(lab: Lab): FailoverPolicy | null
   /**
@@ -121,6 +125,23 @@ export interface OverlayNetwork {
   /** The lab path that configures rerouting. `help` explains how to enable it. */
   readonly at: LabPath
   readonly help: string
+}
+
+/** A corosync-qnetd that votes for a cluster. */
+export interface QuorumDevice {
+  /** The name of the service, and of its quorum group. */
+  readonly service: string
+  readonly cluster: string
+  readonly nodes: readonly string[]
+  /** A lab host, or else the same as `address`. */
+  readonly host: string
+  /** The IP address that the nodes connect to. */
+  readonly address: string
+  readonly algorithm: string
+  readonly votes: number
+  readonly tls: 'on' | 'off' | 'required'
+  /** The login for a device that is not a lab host. */
+  readonly ssh: { readonly user: string; readonly port: number }
 }
 
 /** A Proxmox VE cluster, with the parameters for `pvecm create` and `pvecm add`. */

@@ -68,6 +68,7 @@ export function renderLab(
   const { contents, secrets, findings: secretConflicts } = store.all()
   findings.push(...secretConflicts, ...overlay.findings())
   const repositories = rendered.flatMap(({ renderer }) => Object.entries(renderer.repositories?.(sorted) ?? {}))
+  const [quorumDevice] = rendered.flatMap(({ renderer }) => renderer.quorumDevice?.(sorted) ?? [])
   const traffic = collectAddressesAndNetworkFlows(
     sorted,
     rendered.map(({ renderer }) => renderer),
@@ -82,6 +83,7 @@ export function renderLab(
       contents,
       secrets,
       ...(Object.keys(guests).length === 0 ? {} : { guests }),
+      ...(quorumDevice === undefined ? {} : { quorumDevice }),
       ...(traffic === null ? {} : { traffic }),
     },
     findings: findings.toSorted((a, b) => compareStringsByCodeUnit(sortKey(a), sortKey(b))),

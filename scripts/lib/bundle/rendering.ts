@@ -11,6 +11,7 @@ import type {
   GuestCreationPlan,
   Part,
   PerHost,
+  QuorumDevice,
   DebianRelease,
   SecretKind,
   FileContent,
@@ -32,6 +33,8 @@ export interface LabRendering {
   readonly secrets: Readonly<Record<Id, RenderedSecretMetadata>>
   /** Guests that a deployment creates if they do not exist yet. Absent if there are none. */
   readonly guests?: PerHost<GuestCreationPlan>
+  /** Absent if the lab has none, and in renderings by older releases. */
+  readonly quorumDevice?: QuorumDevice
   /** Absent if the lab has neither a firewall nor a flow, and in renderings by older releases. */
   readonly traffic?: LabAddressesAndNetworkFlows
 }

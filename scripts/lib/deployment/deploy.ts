@@ -11,6 +11,7 @@ import type { DeployOutcome } from './outcome.ts'
 import { buildDeploymentOutcome } from './run/outcome.ts'
 import { reconcileNewlyInstalledUnits } from './run/held-back-units.ts'
 import { installPackagesBeforeRollout } from './run/install-packages.ts'
+import { reportPlannedQuorumDeviceSetup, setUpQuorumDevice } from './run/set-up-quorum-device.ts'
 import { addInstalledPackagesToFailure } from './run/packages-outcome.ts'
 import { updateHostManifests } from './run/record-manifests.ts'
 import type { DeployRequest } from './request.ts'
@@ -53,6 +54,7 @@ async function deployRun(
   try {
     const initialFacts = await inspectHostsBeforeLocking(run)
     await refuseIfPreflightCheckFails('ownership', { request: run, facts: initialFacts })
+    if (!apply) await reportPlannedQuorumDeviceSetup(run, initialFacts)
     const earlyPlan = await tryPlanWithoutDeployLease(run, initialFacts)
     if (earlyPlan !== null) {
       reportPlan(run, earlyPlan)
@@ -68,8 +70,9 @@ async function deployRun(
     // Check again, because another run may have deployed before this run took the deployment lease.
     await refuseIfPreflightCheckFails('ownership', { request: run, facts: lockedRun.facts })
     await refuseIfPreflightCheckFails('membership', { run, facts: lockedRun.facts })
-    const facts = await applyRelocations(lockedRun, await installPackagesBeforeRollout(lockedRun))
-    const state = await planDeployment(await loadOrGenerateHostKeyPairs(run, facts), facts)
+    const relocated = await applyRelocations(lockedRun, await installPackagesBeforeRollout(lockedRun))
+    const { facts, reviewed } = await setUpQuorumDevice(lockedRun, relocated)
+    const state = await planDeployment(await loadOrGenerateHostKeyPairs({ ...run, reviewed }, facts), facts)
     reportPlan(run, state)
     await refuseIfPreflightCheckFails('access', { run, state })
     if (run.backupFirst === true) await backUpGuestsBeforeDiskChanges(lockedRun, state)

@@ -7,6 +7,7 @@ import { FailureError } from '../failure.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { findRepoRoot } from '../roots.ts'
 import { manuallyInstalledServices, omitServicesFromRenderedLab } from './machines/manual-services.ts'
+import { omitQuorumDevice } from './machines/omit-quorum-device.ts'
 import { parseFaultInjectionCliOption } from './faults/fault.ts'
 import { ensureRootfsImageForEachHost } from './machines/image.ts'
 import { hostsWithNetworkBonds, simplifyNetworkConfigForRehearsal } from './machines/simplify-interfaces.ts'
@@ -42,7 +43,7 @@ export async function buildRehearsalRequest(
   const { labs, base } = sides
   const absent = manuallyInstalledServices([sides.before, sides.after])
   const adaptForTwin = (side: LabRendering) =>
-    simplifyNetworkConfigForRehearsal(omitServicesFromRenderedLab(side, absent))
+    simplifyNetworkConfigForRehearsal(omitServicesFromRenderedLab(omitQuorumDevice(side, sides.renderers), absent))
   const [before, after] = [adaptForTwin(sides.before), adaptForTwin(sides.after)]
   const wiring = buildRehearsalNetworkTopology(labs)
   const wiredHosts = new Set([...wiring.nodes, ...wiring.guests].map(({ name }) => name))
@@ -53,6 +54,7 @@ export async function buildRehearsalRequest(
   const faults = options.fault.map((text) => parseFaultInjectionCliOption(text, nodes))
   if (faults.length > 1 && Object.values(before.hosts).every(({ parts }) => parts.length === 0))
     throw emptyBaseFailure()
+  const device = sides.after.quorumDevice ?? sides.before.quorumDevice
   const cache = { folder, making: onImageBuild }
   const [machines, git] = await Promise.all([
     options.nodeImage === undefined
@@ -63,6 +65,7 @@ export async function buildRehearsalRequest(
   return {
     ...machines,
     absent,
+    ...(device === undefined ? {} : { omittedQuorumDevice: device.host }),
     bonded: hostsWithNetworkBonds(sides.after),
     base: base.commit,
     commit: (await git?.head()) ?? null,
@@ -79,7 +82,8 @@ export async function buildRehearsalRequest(
 }
 
 /**
- * Rejects groups that need a voter outside the lab, such as an external quorum device. A rehearsal has no such voters,
+ * Rejects groups that need a voter outside the lab, such as a quorum device that another version of quorate rendered.
+ * A rehearsal has no such voters,
  * so the group would never become healthy.
  */
 function rejectExternalVoters(sides: readonly LabRendering[]): void {

@@ -63,6 +63,9 @@ export function listWhatRehearsalDidNotTest(
     ...request.absent.map(
       (service) => `${service}: its program must be installed manually, so the rehearsal hosts do not have it`,
     ),
+    ...(request.omittedQuorumDevice === undefined
+      ? []
+      : [`the quorum device ${request.omittedQuorumDevice}: the cluster runs without it, and two nodes use two_node`]),
     ...bondsNotRehearsed(request),
     ...(isBare ? ['interruptions for users: nothing was running before this rollout'] : []),
     ...clientServicesWithoutTestClient(groups, request.wiring).map(

@@ -15,6 +15,8 @@ export interface RehearsalRequest {
   readonly after: LabRendering
   /** Services that are left out of both revisions, because their programs must be installed manually. */
   readonly absent: readonly string[]
+  /** The lab's quorum device, which the rehearsal runs without. */
+  readonly omittedQuorumDevice?: string
   /** Hosts whose bonds are replaced by plain ports. Absent if this was not checked. */
   readonly bonded?: readonly string[]
   readonly base: string | null

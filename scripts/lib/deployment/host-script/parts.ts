@@ -31,6 +31,7 @@ import packages from './packages.sh'
 import plan from './plan.sh'
 import pmxcfsLocks from './pmxcfs-locks.sh'
 import probe from './probe.sh'
+import qnetd from './qnetd.sh'
 import quorumDevice from './quorum-device.sh'
 import record from './record.sh'
 import release from './release.sh'
@@ -135,6 +136,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   // Parts that change a host outside of a rollout step.
   keys: { file: keys, verbs: ['keys'], requires: ['file-status', 'lease'] },
   packages: { file: packages, verbs: ['packages', 'installing', 'installer', 'holding', 'held'], requires: ['lease', 'package-status'] },
+  qnetd: { file: qnetd, verbs: ['qnetd'], requires: ['packages'] },
   repository: { file: repository, verbs: ['repository'], requires: ['lease'] },
   release: { file: release, verbs: ['release'], requires: ['boot-guard', 'ha-status', 'lease', 'stage'] },
   // main comes last, because it runs the requested command if the script is executed as a file.

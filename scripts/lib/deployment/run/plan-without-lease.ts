@@ -5,6 +5,7 @@ import { planDeployment } from './plan-deployment.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { loadOrGenerateHostKeyPairs } from '../step/files/generated-keys.ts'
 import { findGuestsWithoutCreationRecord } from '../proxmox-guests/record-existing-guests.ts'
+import { planQuorumDeviceSetup } from '../proxmox-cluster/quorum-device/plan-setup.ts'
 import { findHostsNeedingPackages } from './install-packages.ts'
 import { findStaleHostManifests, isHostManifestUpToDate } from './record-manifests.ts'
 import { describeKilledRunLeftovers } from './after-failure/finish-killed-run.ts'
@@ -25,6 +26,7 @@ export async function tryPlanWithoutDeployLease(
   const needsPreparation =
     all.some(({ unmade }) => unmade === true) ||
     findGuestsWithoutCreationRecord(facts, run.target).size > 0 ||
+    planQuorumDeviceSetup(facts, run) !== null ||
     findAptRepositoryChanges(facts, run).length > 0 ||
     findHostsNeedingPackages(facts, run).length > 0
   if (run.apply && (!isNoOtherRunActive(all) || needsPreparation)) return null

@@ -9,6 +9,7 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import { findDriftedFiles } from '../state/assess.ts'
 import { recoverInterruptedClusterJoins } from '../proxmox-cluster/recover-cluster-jobs.ts'
 import { assumeQdeviceCertificatesCopied, predictFactsAfterNodeRemoval } from '../proxmox-cluster/replacement-server.ts'
+import { assumeQuorumDeviceSetUp } from '../proxmox-cluster/quorum-device/plan-setup.ts'
 import { dedupeFilesSharedByPmxcfs } from '../state/pmxcfs-sharing.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { keepDeployLeaseAlive } from './lease/keep-lease.ts'
@@ -139,7 +140,7 @@ async function inspectAndCheckHosts(
       drifted,
     })
   const facts = assumeQdeviceCertificatesCopied(inspection.facts, run.replacing ?? run.gone)
-  refuseHostsNotReadyToDeploy({ ...inspection, facts }, target, without)
+  refuseHostsNotReadyToDeploy({ ...inspection, facts: assumeQuorumDeviceSetUp(facts, run) }, target, without)
   return facts
 }
 

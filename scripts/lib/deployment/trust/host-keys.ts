@@ -1,7 +1,9 @@
 /** Compares the keys that hosts present with the pinned ones. */
 import pLimit from 'p-limit'
 import { listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
-import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
+import type { PerHost } from '../../../../renderers/renderer.ts'
+import { quorumDeviceSshRoute } from '../../bundle/quorum-device.ts'
+import type { HostConfigBundle, LabRendering, SshRoute } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import { formatKnownHostsEndpoint, type KnownHosts } from '../ssh/known-hosts.ts'
 import type { HostKeyPin } from './edit-known-hosts.ts'
@@ -35,9 +37,18 @@ export type HostKeyPinStatus = 'pinned' | 'new' | 'changed' | 'away'
 
 const maxConcurrentScans = 32
 
+type HostToPin = Pick<HostConfigBundle, 'host' | 'way'>
+
+/** The lab's hosts, and the quorum device under its address if it is not one of them. */
+export function listHostsToPin(rendering: LabRendering): PerHost<HostToPin> {
+  const { hosts, quorumDevice: device } = rendering
+  if (device === undefined) return hosts
+  return { [device.host]: { host: device.host, way: quorumDeviceSshRoute(rendering, device) }, ...hosts }
+}
+
 /** Scans the hosts concurrently. An unreachable host is reported in the result instead of causing an error. */
 export async function scanHostKeys(
-  { hosts }: LabRendering,
+  hosts: PerHost<HostToPin>,
   names: readonly string[],
   scan: (host: string, way: SshRoute) => Promise<readonly SshKeyScanResult[]>,
 ): Promise<ReadonlyMap<string, readonly SshKeyScanResult[]>> {

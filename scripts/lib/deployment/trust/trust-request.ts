@@ -28,6 +28,8 @@ export interface TrustCommandArguments {
 
 export interface HostKeyTrustRequest {
   readonly hosts: readonly string[]
+  /** The hosts in `hosts` that need no pin: the quorum device, unless the user named it. */
+  readonly optional: readonly string[]
   readonly confirmed: ConfirmedFingerprints
   readonly from: { readonly known: KnownHosts; readonly file: string } | null
   readonly replace: readonly string[]
@@ -44,8 +46,10 @@ export async function parseHostKeyTrustRequest(
   const single = fingerprint === undefined ? new Map() : singleHostFingerprint(fingerprint, words)
   const confirmed: ConfirmedFingerprints = new Map([...listed, ...named.confirmed, ...single])
   const requested = [...new Set([...named.hosts, ...confirmed.keys()])]
-  refuseUnknownHostNames(rendering, requested, 'quorate trust')
-  refuseUnknownHostNames(rendering, replace, '--replace')
+  const device = rendering.quorumDevice?.host
+  const exceptDevice = (names: readonly string[]) => names.filter((name) => name !== device)
+  refuseUnknownHostNames(rendering, exceptDevice(requested), 'quorate trust')
+  refuseUnknownHostNames(rendering, exceptDevice(replace), '--replace')
   const from = file === undefined ? null : { known: parseKnownHostsFile(await readTextFile(file), file), file }
   const unconfirmed = [...(confirmed.size === 0 ? [] : requested), ...replace].find((host) => !confirmed.has(host))
   if (unconfirmed !== undefined && from === null)
@@ -57,7 +61,8 @@ export async function parseHostKeyTrustRequest(
     )
   // A guest that quorate creates needs no pin, because its node reports its keys.
   const needingPins = hostsToInspect(rendering).filter((host) => rendering.hosts[host]?.way.guest === undefined)
-  return { hosts: requested.length > 0 ? requested : needingPins, confirmed, from, replace }
+  const optional = device === undefined || requested.length > 0 || needingPins.includes(device) ? [] : [device]
+  return { hosts: requested.length > 0 ? requested : [...needingPins, ...optional], optional, confirmed, from, replace }
 }
 
 function singleHostFingerprint(fingerprint: string, args: readonly string[]): ConfirmedFingerprints {

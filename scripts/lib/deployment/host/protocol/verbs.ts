@@ -298,4 +298,13 @@ export const hostScriptVerbs = {
   'cluster-rescue': fenced({ rescued: done }),
   'cluster-certificates': fenced({ certificates: optionalRecord({ archive: base64BytesField }) }),
   'cluster-certify': fenced({}),
+
+  // The quorum device
+  'cluster-request': fenced({
+    request: requiredRecord({ content: base64BytesField }),
+    signed: optionalRecord({ archive: base64BytesField }),
+  }),
+  'cluster-accept': { ...fenced({}), purpose: 'import the certificate' },
+  'cluster-device': { ...fenced({ configured: flag, running: flag }), purpose: 'change its quorum device' },
+  qnetd: unfenced('act as a quorum device', { signed: optionalRecord({ archive: base64BytesField }) }),
 } as const

@@ -7,7 +7,7 @@ CONF=$SIM/loaded/corosync.conf
 # read_conf FILE: parses a corosync.conf. Sets `nodes` to one "NODEID VOTES NAME ADDRESS…" line per node, `links` to the link numbers of those addresses, and variables
 # for some settings.
 read_conf() {
-  nodes='' links='' id='' cluster_name='' config_version='' two_node='' token='' token_coefficient='' secauth=''
+  nodes='' links='' id='' cluster_name='' config_version='' two_node='' token='' token_coefficient='' secauth='' device_host='' device_votes='' device_algorithm=''
   while IFS=' 	:' read -r word value || [ -n "$word" ]; do
     case $word in
       node) id='' votes=1 name='' rings='' links='' ;;
@@ -25,6 +25,9 @@ read_conf() {
       cluster_name) cluster_name=${cluster_name:-$value} ;;
       config_version) config_version=${config_version:-$value} ;;
       two_node) two_node=${two_node:-$value} ;;
+      host) device_host=$value ;;
+      votes) device_votes=$value ;;
+      algorithm) device_algorithm=$value ;;
       secauth) secauth=${secauth:-$value} ;;
       token) token=${token:-$value} ;;
       token_coefficient) token_coefficient=${token_coefficient:-$value} ;;
@@ -110,6 +113,7 @@ load() {
   cp "$1/etc/corosync/corosync.conf" "$1/run/sim/loaded/corosync.conf"
   read_conf "$1/etc/corosync/corosync.conf"
   printf '%s' "$nodes" >"$1/run/sim/loaded/corosync.nodes"
+  printf '%s\n' "$device_votes" >"$1/run/sim/loaded/corosync.device"
   printf '%s\n' "$links" >"$1/run/sim/loaded/corosync.links"
   printf '%s\n' "$two_node" >"$1/run/sim/loaded/corosync.two_node"
   printf '%s/%s\n' "$cluster_name$authkey" "$config_version" >"$1/run/sim/loaded/corosync.identity"
@@ -191,6 +195,7 @@ count_votes() {
 $list
 LIST
   expected=${lowered:-$expected}
+  count_device_votes
   quorum=$((expected / 2 + 1)) two_node=
   first_line "$SIM/loaded/corosync.two_node"
   if [ "$line" = 1 ]; then quorum=1 two_node=yes; fi
@@ -198,6 +203,17 @@ LIST
   [ "$total" -lt "$quorum" ] || quorate=Yes
   sequence=0
   ring "$list"
+}
+
+# The quorum device votes for this host if corosync-qdevice runs here, unless the file .lab/qnetd-down exists. It does not choose between partitions.
+count_device_votes() {
+  device_votes='' device_state=NR
+  [ ! -e "$SIM/loaded/corosync.device" ] || read -r device_votes <"$SIM/loaded/corosync.device"
+  [ -n "$device_votes" ] || return 0
+  [ -n "$lowered" ] && [ -e "$SIM/loaded/corosync.expected" ] || expected=$((expected + device_votes))
+  grep -qsx ActiveState=active "$SIM/units/corosync-qdevice.service" || return 0
+  device_state=A,NV,NMW
+  [ -e "$LAB/.lab/qnetd-down" ] || device_state=A,V,NMW total=$((total + device_votes))
 }
 
 # Whether this host is quorate. Call it in a subshell, `(has_quorum)`, because variables are shared.

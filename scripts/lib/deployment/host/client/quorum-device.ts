@@ -1,0 +1,56 @@
+/** Sets up a quorum device, on the device itself and on the nodes. */
+import { callHostScriptVerb } from '../protocol/call.ts'
+import type { Session } from '../session.ts'
+
+export interface QdeviceCertificateRequest {
+  readonly cluster: string
+  readonly request: Buffer
+}
+
+/** Generates the cluster's key on the node, once. `signed` is the device's reply, if an administrator has delivered it. */
+export async function createQdeviceCertificateRequest(
+  session: Session,
+  node: string,
+  cluster: string,
+): Promise<QdeviceCertificateRequest & { readonly signed: Buffer | null }> {
+  const options = { input: [['cluster', cluster]], timeoutMs: 120_000 }
+  const { request, signed } = await callHostScriptVerb(session, node, 'cluster-request', options)
+  return { cluster, request: request.content, signed: signed?.archive ?? null }
+}
+
+export async function importSignedQdeviceCertificate(
+  session: Session,
+  node: string,
+  cluster: string,
+  signed: Buffer,
+): Promise<void> {
+  const input = [['signed', cluster, signed.toString('base64')]]
+  await callHostScriptVerb(session, node, 'cluster-accept', { input, timeoutMs: 60_000 })
+}
+
+/** Makes sure that corosync-qnetd runs. If there is a request, returns an archive with the CA and the certificate. */
+export async function prepareQnetd(
+  session: Session,
+  device: string,
+  mayInstall: boolean,
+  wanted: QdeviceCertificateRequest | null,
+): Promise<Buffer | null> {
+  const { signed } = await callHostScriptVerb(session, device, 'qnetd', {
+    args: [mayInstall ? 'install' : 'keep'],
+    input: wanted === null ? [] : [['request', wanted.cluster, wanted.request.toString('base64')]],
+    timeoutMs: 840_000,
+  })
+  return signed?.archive ?? null
+}
+
+/** Returns the node's state before the action. `section` has the lines that "add" inserts into corosync.conf. */
+export async function controlQdeviceOnNode(
+  session: Session,
+  node: string,
+  action: 'status' | 'add' | 'remove' | 'reload' | 'start' | 'stop',
+  section: readonly string[] = [],
+): Promise<{ readonly isConfigured: boolean; readonly isRunning: boolean }> {
+  const options = { input: [[action, ...section]], timeoutMs: 120_000 }
+  const { configured, running } = await callHostScriptVerb(session, node, 'cluster-device', options)
+  return { isConfigured: configured !== undefined, isRunning: running !== undefined }
+}
