@@ -36,7 +36,7 @@ export function refuseUnsafeQdeviceChange(
   return {
     why,
     manual: `${automatic}With all nodes up: ${steps.join('; then ')}. Then run quorate deploy, which detects the change and continues.`,
-    byHand: 'waits',
+    byHand: isAutomatic ? 'goes-on' : 'waits',
   }
 }
 

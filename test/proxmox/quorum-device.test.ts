@@ -53,7 +53,7 @@ test('if quorate cannot log in, the printed commands and another deployment add 
   assert.is(commands.length, 4)
   // The nodes have no way to a package mirror.
   await nodes.sh('pve3', 'rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/*')
-  for (const command of commands) await nodes.sh('pve4', command)
+  await nodes.sh('pve4', commands.join('\n'))
   await user.deploy()
   assert.match(await nodes.sh('pve2', 'pvecm status'), votes)
   assert.is(await qnetdPid(), pid, 'a running corosync-qnetd is not restarted')

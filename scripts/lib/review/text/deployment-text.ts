@@ -117,7 +117,7 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
     `  where ${sanitizeForDisplay(where)}\n`,
     `  now   ${sanitizeForDisplay(now)}\n`,
     ...(outcome.logs ?? []).map((log, index) => `  ${index === 0 ? 'logs ' : '     '} ${sanitizeForDisplay(log)}\n`),
-    `  next  ${sanitizeForDisplay(next)}\n`,
+    `  next  ${next.split('\n').map(sanitizeForDisplay).join('\n        ')}\n`,
     ...rows,
     adopted,
     left,

@@ -103,7 +103,7 @@ function setupFailedError({ target }: QuorumDeviceContext, { device }: QuorumDev
   const next =
     isRefusal && cause.reason === 'name'
       ? 'set "cluster" in services/corosync.yaml to another name, and deploy again'
-      : `${remedy}, and deploy again. Or run these commands on this machine, and then deploy again:\n${commands.join('\n')}`
+      : `${remedy}, and deploy again. Or run these commands on this machine, and then deploy again:\n${commands.join(' &&\n')}`
   return new FailureError(
     {
       code: 'quorum-device-setup-failed',
