@@ -32,7 +32,9 @@ export function refuseUnsafeQdeviceChange(
     ...(next.device === null ? [] : [setupInstructions(next, isProxmox)]),
   ]
   const isAutomatic = old.device === null && isDeepStrictEqual(names(old), names(next))
-  const automatic = isAutomatic ? 'quorate deploy --apply adds it before the first step. You can also add it yourself. ' : ''
+  const automatic = isAutomatic
+    ? 'quorate deploy --apply adds it before the first step. You can also add it yourself. '
+    : ''
   return {
     why,
     manual: `${automatic}With all nodes up: ${steps.join('; then ')}. Then run quorate deploy, which detects the change and continues.`,

@@ -322,6 +322,29 @@ export const table: GuardTable = {
   'host-script/quorum-device.sh': [
     ['cluster_certificates', 'deployment/host-script/refusals/cluster-settings', 'certificates cannot be read'],
     ['cluster_certify', 'deployment/host-script/refusals/cluster-settings', 'certificates cannot be written'],
+    ['cluster_request', 'deployment/host-script/refusals/quorum-device', 'request that cannot be created'],
+    ['cluster_accept', 'deployment/proxmox-cluster/quorum-device', 'rejects a wrong certificate'],
+    ['cluster_device', 'deployment/host-script/refusals/quorum-device', 'that corosync rejects'],
+  ],
+  'host-script/qnetd.sh': [
+    ['verb_qnetd', 'deployment/host-script/refusals/quorum-device', 'that does not start'],
+    ['install_qnetd: busy', 'deployment/proxmox-cluster/quorum-device', 'has another daemon on its port'],
+    ['install_qnetd: missing', 'deployment/proxmox-cluster/quorum-device', 'has another daemon on its port'],
+    ['install_qnetd: failed', 'deployment/host-script/refusals/quorum-device', 'a failed installation'],
+    ['sign_cluster_request: refuse name', 'deployment/proxmox-cluster/quorum-device', 'serves a cluster of the same name'],
+    ['sign_cluster_request: refuse failed', 'deployment/host-script/refusals/quorum-device', 'the device cannot sign'],
+  ],
+  'proxmox-cluster/quorum-device/add-to-cluster.ts': [
+    ['refuseIncompleteCluster', 'deployment/proxmox-cluster/quorum-device', 'a running cluster gets a device'],
+    ['addQuorumDeviceToCluster', 'deployment/proxmox-cluster/quorum-device', 'a running cluster gets a device'],
+  ],
+  'proxmox-cluster/quorum-device/certificates.ts': [
+    ['obtainCertificate: signed instanceof', 'deployment/proxmox-cluster/quorum-device', 'without a login the run prints'],
+    ['obtainCertificate: isUnusable', 'deployment/proxmox-cluster/quorum-device', 'rejects a wrong certificate'],
+    ['tryOnDevice', 'rethrows a programming error'],
+  ],
+  'run/set-up-quorum-device.ts': [
+    ['setUpQuorumDevice', 'deployment/proxmox-cluster/quorum-device', 'a running cluster gets a device'],
   ],
   'host-script/record.sh': [
     ['verb_record: only files that are already up', 'deployment/host-script/host', 'what would put or remove a file'],
@@ -804,8 +827,8 @@ export const table: GuardTable = {
     ['pinHostKeys', 'deployment/ssh/trust', 'an old key that a pattern pins'],
   ],
   'trust/trust-request.ts': [
-    ['parseHostKeyTrustRequest: rendering, requested', 'deployment/refusals/options', 'a host that is not in the lab is not trusted'],
-    ['parseHostKeyTrustRequest: rendering, replace', 'deployment/refusals/options', '--replace is refused for a host'],
+    ['parseHostKeyTrustRequest: exceptDevice(requested)', 'deployment/refusals/options', 'a host that is not in the lab is not trusted'],
+    ['parseHostKeyTrustRequest: exceptDevice(replace)', 'deployment/refusals/options', '--replace is refused for a host'],
     ['parseHostKeyTrustRequest: createCliUsageError', 'deployment/refusals/options', 'a host key is not replaced without'],
     ['singleHostFingerprint', 'deployment/refusals/options', '--fingerprint is refused for several hosts'],
     ['readTextFile', 'deployment/refusals/options', 'a list of fingerprints that does not'],

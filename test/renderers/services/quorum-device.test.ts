@@ -10,6 +10,7 @@ import type { BaseRevisionComparison } from '../../../scripts/lib/bundle/revisio
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { buildRehearsalRequest } from '../../../scripts/lib/twin/build-request.ts'
+import { omitQuorumDevice } from '../../../scripts/lib/twin/machines/omit-quorum-device.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { withLabValue } from '../changed.ts'
 import { loadTestLab } from '../lab-folder.ts'
@@ -74,10 +75,20 @@ test('on Debian a person hands out the key that all nodes share, where there is 
   assert.is(needs(onProxmox(duo)), undefined)
 })
 
-test('what is kept about it on the hosts is what the contract says, and a lab with one is not rehearsed: no twin has it', async () => {
+test('a rehearsal runs with two_node instead of the device, whose address is in none of its files', () => {
   const { rendering } = renderLab(duo, renderers, {})
-  for (const bundle of Object.values(rendering.hosts)) assertContract('manifest', bundle)
-  const sides = { before: rendering, after: rendering, labs: [duo], base: { commit: null } }
+  assertContract('rendering', rendering)
+  const { hosts, contents, quorumDevice } = omitQuorumDevice(rendering, renderers)
+  const twoNode = withLabValue(withLabValue(duo, device, undefined), ['services', 'corosync', 'twoNode'], true)
+  const expected = renderLab(twoNode, renderers, {}).rendering
+  assert.equal([hosts, quorumDevice], [expected.hosts, undefined])
+  for (const [digest, text] of Object.entries(expected.contents)) assert.equal(contents[digest], text)
+  assert.equal(omitQuorumDevice(expected, renderers), expected)
+})
+
+test('a lab with a device is not rehearsed if its renderer is unknown', async () => {
+  const { rendering } = renderLab(duo, renderers, {})
+  const sides = { before: rendering, after: rendering, labs: [duo], base: { commit: null }, renderers: [] }
   const tool = { quorate: [], imageFolder: '/nonexistent', onImageBuild: () => {} }
   const asked = buildRehearsalRequest(
     { lab: 'test/labs/duo', fault: [], eachNode: false, acceptOutage: [], keep: false },

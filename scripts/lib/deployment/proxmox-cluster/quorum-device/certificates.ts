@@ -67,7 +67,10 @@ async function startQnetdWithoutTls(run: QuorumDeviceContext, setup: QuorumDevic
   const result = await callQnetd(run, setup, null)
   if (!(result instanceof FailureError)) return
   const command = formatQnetdInstallCommand(quorumDeviceSshRoute(run.target, setup.device))
-  run.report({ kind: 'waiting', detail: `${result.failure.what}; if corosync-qnetd does not run there yet: ${command}` })
+  run.report({
+    kind: 'waiting',
+    detail: `${result.failure.what}; if corosync-qnetd does not run there yet: ${command}`,
+  })
 }
 
 function callQnetd(run: QuorumDeviceContext, setup: QuorumDeviceSetup, request: QdeviceCertificateRequest | null) {
@@ -81,7 +84,12 @@ async function tryOnDevice<T>(
   { device }: QuorumDeviceSetup,
   use: (session: Session) => Promise<T>,
 ): Promise<T | FailureError> {
-  const session = openMultiHostSshSession(connect, { [device.host]: quorumDeviceSshRoute(target, device) }, token, clock)
+  const session = openMultiHostSshSession(
+    connect,
+    { [device.host]: quorumDeviceSshRoute(target, device) },
+    token,
+    clock,
+  )
   try {
     return await use(session)
   } catch (error) {
