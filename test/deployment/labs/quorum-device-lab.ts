@@ -9,12 +9,9 @@ import { hostFilePath, startTestBench, type TestBench } from '../bench.ts'
 export const deviceAddress = '192.0.2.53'
 
 /** `device` is the value of that key in services/corosync.yaml. */
-export function renderPair(
-  platform: 'proxmox' | 'debian',
-  device: string | null = `{ host: ${deviceAddress}, network: lan }`,
-): LabRendering {
+export function pairLabFiles(platform: 'proxmox' | 'debian', device: string | null): Readonly<Record<string, string>> {
   const node = (id: number) => `{ id: ${id}, addresses: { lan: { port: eno1, address: 192.0.2.1${id}/24 } } }`
-  const files = {
+  return {
     'lab.yaml': `{ name: pair, platform: ${platform}, debian: 13, packages: install, management: { network: lan } }`,
     'networks.yaml': 'lan: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0 }',
     'nodes/n1.yaml': node(1),
@@ -22,7 +19,13 @@ export function renderPair(
     'services/interfaces.yaml': 'hosts: [nodes]',
     'services/corosync.yaml': `cluster: pair\nlinks: [lan]\n${device === null ? '' : `device: ${device}\n`}`,
   }
-  const sources = Object.entries(files).map(([path, text]) => ({ path, text }))
+}
+
+export function renderPair(
+  platform: 'proxmox' | 'debian',
+  device: string | null = `{ host: ${deviceAddress}, network: lan }`,
+): LabRendering {
+  const sources = Object.entries(pairLabFiles(platform, device)).map(([path, text]) => ({ path, text }))
   const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
   if (lab === null) throw new Error(problems.map(({ message }) => message).join('\n'))
   return renderLab(lab, renderers, {}).rendering

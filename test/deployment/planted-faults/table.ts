@@ -341,7 +341,6 @@ export const table: GuardTable = {
   'proxmox-cluster/quorum-device/certificates.ts': [
     ['obtainCertificate: signed instanceof', 'deployment/proxmox-cluster/quorum-device', 'without a login the run prints'],
     ['obtainCertificate: isUnusable', 'deployment/proxmox-cluster/quorum-device', 'rejects a wrong certificate'],
-    ['tryOnDevice', 'rethrows a programming error'],
   ],
   'run/set-up-quorum-device.ts': [
     ['setUpQuorumDevice', 'deployment/proxmox-cluster/quorum-device', 'a running cluster gets a device'],

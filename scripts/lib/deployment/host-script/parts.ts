@@ -132,7 +132,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'cluster-settings': { file: clusterSettings, requires: ['lease', 'pmxcfs-locks'] },
   'cluster-leave': { file: clusterLeave, requires: ['cluster-settings', 'cluster-status', 'lease'] },
   'cluster-replace-node': { file: clusterReplaceNode, requires: ['cluster-ssh-keys', 'pmxcfs-locks'] },
-  'quorum-device': { file: quorumDevice },
+  'quorum-device': { file: quorumDevice, requires: ['managed-files', 'serials'] },
   // Parts that change a host outside of a rollout step.
   keys: { file: keys, verbs: ['keys'], requires: ['file-status', 'lease'] },
   packages: { file: packages, verbs: ['packages', 'installing', 'installer', 'holding', 'held'], requires: ['lease', 'package-status'] },

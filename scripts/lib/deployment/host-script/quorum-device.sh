@@ -75,7 +75,7 @@ import_signed_certificate() {
   install_qdevice_database
 }
 
-# Input: status, start, stop, reload, remove, or add followed by the lines of the device section. Reports the state before the action.
+# Input: status, start, stop, reload, remove, record, or add followed by the lines of the device section. Reports the state before the action.
 cluster_device() {
   ensure_temp_dir
   IFS=$TAB read -r device_action device_section
@@ -88,10 +88,19 @@ cluster_device() {
   case $device_action in
   add) [ -n "$has_device" ] || edit_device_section "$device_section" ;;
   remove) [ -z "$has_device" ] || edit_device_section '' ;;
+  record) record_restored_conf ;;
   reload) corosync-cfgtool -R ;;
   start) systemctl enable --now corosync-qdevice.service ;;
   stop) systemctl disable --now corosync-qdevice.service ;;
   esac >"$T/err" 2>&1 </dev/null || refuse state "cannot $device_action the quorum device: $(print_excerpt "$T/err")"
+}
+
+# After "add" and "remove", corosync.conf is as deployed except for a config_version that is higher by two. Records that, so that it does not count as drift.
+record_restored_conf() {
+  read_serial "$device_conf" config_version:
+  deployed_sum=$(print_with_serial "$device_conf" config_version: $((serial_found - 2)) | sha256sum) && restored_sum=$(sha256sum <"$device_conf") || return 1
+  lock
+  sed "s/$TAB${deployed_sum%% *}\$/$TAB${restored_sum%% *}/" "$S/files" >"$S/files.tmp" && commit_temp_files "$S/files" && back_up_state_files
 }
 
 # $1 the lines of the new device section, separated by tabs, or nothing. Increments config_version. corosync checks the new file before it replaces the old one.

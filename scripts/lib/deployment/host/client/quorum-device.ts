@@ -47,7 +47,7 @@ export async function prepareQnetd(
 export async function controlQdeviceOnNode(
   session: Session,
   node: string,
-  action: 'status' | 'add' | 'remove' | 'reload' | 'start' | 'stop',
+  action: 'status' | 'add' | 'remove' | 'record' | 'reload' | 'start' | 'stop',
   section: readonly string[] = [],
 ): Promise<{ readonly isConfigured: boolean; readonly isRunning: boolean }> {
   const options = { input: [[action, ...section]], timeoutMs: 120_000 }

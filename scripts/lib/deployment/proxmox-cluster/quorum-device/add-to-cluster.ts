@@ -36,6 +36,7 @@ export async function addQuorumDeviceToCluster(run: QuorumDeviceContext, device:
   if (hasEdited) {
     for (const node of nodes) await controlQdeviceOnNode(session, node, 'stop')
     await editCorosyncConf(run, device, 'remove')
+    for (const node of nodes) await controlQdeviceOnNode(session, node, 'record')
   }
   throw new FailureError(
     {
