@@ -45,7 +45,7 @@ test('if quorate cannot log in, the printed commands and another deployment add 
   const pid = await qnetdPid()
   await nodes.sh('pve1', 'pvecm qdevice remove')
   user.commit({ 'services/corosync.yaml': corosync })
-  await user.deploy()
+  await user.deploy('--accept-outage corosync')
   await nodes.sh('pve3', `echo '${await nodes.sh('pve4', 'cat /root/.ssh/id_rsa.pub')}' >/home/pi/.ssh/authorized_keys`)
   for (const machine of ['pve1', 'pve3']) await allowLogin(nodes, 'pve4', machine)
   user.commit({ 'services/corosync.yaml': withDevice })
