@@ -125,6 +125,8 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   flowSnippet: 'no',
   missed: 'no',
   cluster: 'no',
+  quorumDevice: 'no',
+  withoutQuorumDevice: 'no',
   failover: 'no',
   making: 'no',
   carried: 'no',

@@ -32,7 +32,7 @@ interface Given {
 function trustPve1(shown: readonly SshKeyScanResult[], { keys = [young], text = '', replace = [], from }: Given = {}) {
   const known = { known: parseKnownHosts(from ?? ''), file: 'mine' }
   const confirmed = from === undefined ? new Map([['pve1', keys.map(sshKeyFingerprint)]]) : new Map()
-  const request = { hosts: ['pve1'], confirmed, from: from === undefined ? null : known, replace }
+  const request = { optional: [], hosts: ['pve1'], confirmed, from: from === undefined ? null : known, replace }
   return pinHostKeys(request, new Map([['pve1', shown]]), text, parseKnownHosts(text))
 }
 
