@@ -3,6 +3,9 @@
  * JSON.
  */
 import type { Flow } from './flow.ts'
+import type { GuestCreateOptions } from './guest-create-options.ts'
+
+export type { GuestCreateOptions }
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json }
 
@@ -133,6 +136,8 @@ export interface Guest {
   readonly type: 'lxc' | 'vm'
   readonly vmid: number
   readonly node: string
+  /** Absent for Debian. quorate never logs in to an "other" guest. */
+  readonly os?: 'ubuntu' | 'other'
   /**
    * A one-word role that marks guests as redundant, if no service does so. Of all guests with the same role, at least
    * one must be up.
@@ -147,32 +152,6 @@ export interface Guest {
   readonly lossMinutes?: number
   /** The backup interval. If absent, quorate does not manage the guest's backups. */
   readonly backup?: 'daily' | 'weekly'
-}
-
-/**
- * The options for creating a guest, besides its addresses, memory and tags. The platform chooses defaults for absent
- * options.
- */
-export interface GuestCreateOptions {
-  readonly storage?: string
-  readonly diskGiB?: number
-  readonly cores?: number
-  readonly swapMiB?: number
-  /**
-   * For a container: a template name such as "debian-13-standard", whose newest version is used, or a volume such as
-   * "local:vztmpl/own.tar.zst".
-   */
-  readonly template?: string
-  /** For a VM: the disk image, such as "local:import/debian-13-genericcloud-amd64.qcow2". */
-  readonly image?: string
-  readonly features?: readonly string[]
-  /** Additional disks, keyed and sorted by mount point. */
-  readonly mounts?: Readonly<Record<string, { readonly diskGiB: number; readonly backup?: boolean }>>
-  /** Whether the guest starts when its node boots. */
-  readonly boot?: boolean
-  readonly order?: number
-  /** Whether a deployment may restart the guest if a change requires it. Defaults to true. */
-  readonly restart?: boolean
 }
 
 /** A host's attachment to a network. */

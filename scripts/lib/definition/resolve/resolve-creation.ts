@@ -1,32 +1,44 @@
 /** Converts between the `create` section of a guest's file and its resolved form. */
+import type { FileDownload, VmDisk } from '../../../../renderers/shared/model/guest-create-options.ts'
 import type { GuestCreateOptions, Json } from '../../../../renderers/shared/model/lab.ts'
 import { sortEntriesByKey } from '../definition-file.ts'
 import { parseMebibytes, formatMebibytes } from './mebibytes.ts'
 
+type RawDisks = Readonly<Record<string, Omit<VmDisk, 'diskGiB'> & { readonly disk: string }>>
+type ResolvedDisks = Readonly<Record<string, VmDisk>>
+type ConvertedKey = 'diskGiB' | 'swapMiB' | 'mounts' | 'disks' | 'image' | 'imageDownload' | 'iso' | 'isoDownload'
+
 /** The `create` section after schema validation. */
-export interface RawGuestCreateSection extends Omit<GuestCreateOptions, 'diskGiB' | 'swapMiB' | 'mounts'> {
+export interface RawGuestCreateSection extends Omit<GuestCreateOptions, ConvertedKey> {
   readonly disk?: string
   readonly swap?: string
-  readonly mounts?: Readonly<Record<string, { readonly disk: string; readonly backup?: boolean }>>
+  readonly mounts?: RawDisks
+  readonly disks?: RawDisks
+  readonly image?: string | FileDownload
+  readonly iso?: string | FileDownload
 }
 
-export function resolveGuestCreateOptions({
-  disk,
-  swap,
-  features,
-  mounts = {},
-  ...plain
-}: RawGuestCreateSection): GuestCreateOptions {
-  const mountEntries = sortEntriesByKey(Object.entries(mounts)).map(([folder, { disk: size, ...rest }]) => {
-    return [folder, { diskGiB: parseGibibytes(size), ...rest }] as const
-  })
+export function resolveGuestCreateOptions(raw: RawGuestCreateSection): GuestCreateOptions {
+  const { disk, swap, features, mounts, disks, image, iso, ...plain } = raw
   return {
     ...plain,
     ...(disk === undefined ? {} : { diskGiB: parseGibibytes(disk) }),
     ...(swap === undefined ? {} : { swapMiB: parseMebibytes(swap) }),
     ...(features === undefined ? {} : { features: features.toSorted() }),
-    ...(mountEntries.length === 0 ? {} : { mounts: Object.fromEntries(mountEntries) }),
+    ...(mounts === undefined ? {} : { mounts: resolveDisks(mounts) }),
+    ...(disks === undefined ? {} : { disks: resolveDisks(disks) }),
+    ...(typeof image === 'string' ? { image } : {}),
+    ...(typeof image === 'object' ? { imageDownload: image } : {}),
+    ...(typeof iso === 'string' ? { iso } : {}),
+    ...(typeof iso === 'object' ? { isoDownload: iso } : {}),
   }
+}
+
+function resolveDisks(disks: RawDisks): ResolvedDisks {
+  const entries = sortEntriesByKey(Object.entries(disks))
+  return Object.fromEntries(
+    entries.map(([key, { disk, ...rest }]) => [key, { diskGiB: parseGibibytes(disk), ...rest }]),
+  )
 }
 
 function parseGibibytes(text: string): number {
@@ -34,14 +46,23 @@ function parseGibibytes(text: string): number {
 }
 
 /** The inverse of `resolveGuestCreateOptions`. */
-export function serializeGuestCreateOptions({ diskGiB, swapMiB, mounts, ...plain }: GuestCreateOptions): Json {
-  const mountEntries = Object.entries(mounts ?? {}).map(([folder, { diskGiB: size, ...rest }]) => {
-    return [folder, { disk: formatMebibytes(size * 1024), ...rest }] as const
-  })
-  return {
+export function serializeGuestCreateOptions(options: GuestCreateOptions): Json {
+  const { diskGiB, swapMiB, mounts = {}, disks = {}, imageDownload, isoDownload, ...plain } = options
+  const raw: RawGuestCreateSection = {
     ...plain,
+    ...(imageDownload === undefined ? {} : { image: imageDownload }),
+    ...(isoDownload === undefined ? {} : { iso: isoDownload }),
     ...(diskGiB === undefined ? {} : { disk: formatMebibytes(diskGiB * 1024) }),
     ...(swapMiB === undefined ? {} : { swap: formatMebibytes(swapMiB) }),
-    ...(mountEntries.length === 0 ? {} : { mounts: Object.fromEntries(mountEntries) }),
+    ...(Object.keys(mounts).length === 0 ? {} : { mounts: serializeDisks(mounts) }),
+    ...(Object.keys(disks).length === 0 ? {} : { disks: serializeDisks(disks) }),
   }
+  return raw as Json
+}
+
+function serializeDisks(disks: ResolvedDisks): RawDisks {
+  const entries = Object.entries(disks)
+  return Object.fromEntries(
+    entries.map(([key, { diskGiB, ...rest }]) => [key, { disk: formatMebibytes(diskGiB * 1024), ...rest }]),
+  )
 }

@@ -28,6 +28,7 @@ export interface RawHostDefinition {
   readonly type?: 'lxc' | 'vm'
   readonly vmid?: number
   readonly node?: string
+  readonly os?: 'debian' | 'ubuntu' | 'other'
   readonly work?: string
   readonly create?: RawGuestCreateSection
   readonly survives?: { readonly node: string }
@@ -106,7 +107,7 @@ export function resolveHostDefinition(
 
 function resolveGuest(identity: Pick<Host, 'name' | 'kind'>, raw: RawHostDefinition): Host['guest'] {
   if (identity.kind === 'node') return null
-  const { type, vmid, node, work, create, survives, backup } = raw
+  const { type, vmid, node, os = 'debian', work, create, survives, backup } = raw
   if (type === undefined || vmid === undefined || node === undefined) {
     throw new Error(`${hostDefinitionFile(identity)} passed schema validation without type, vmid or node`)
   }
@@ -114,6 +115,7 @@ function resolveGuest(identity: Pick<Host, 'name' | 'kind'>, raw: RawHostDefinit
     type,
     vmid,
     node,
+    ...(os === 'debian' ? {} : { os }),
     ...(work === undefined ? {} : { work }),
     ...(create === undefined ? {} : { create: resolveGuestCreateOptions(create) }),
     ...(survives === undefined ? {} : { lossMinutes: parseMinutes(survives.node) }),
