@@ -333,3 +333,8 @@ export function serviceDefinition<T>(lab: Lab, service: string): T | null {
 export function runsProxmox(host: Host | undefined): boolean {
   return host?.kind === 'node' && host.platform === 'proxmox'
 }
+
+/** Whether quorate logs in to the host and sends it files. False for a guest with `os: other`. */
+export function isManagedHost(host: Pick<Host, 'guest'> | undefined): boolean {
+  return host?.guest?.os !== 'other'
+}
