@@ -100,6 +100,10 @@ export interface Network {
   readonly interface: string | null
   /** The bridge that contains the interface, and to which guests connect. */
   readonly bridge: string | null
+  /** The VLAN tag of guests' NICs on the bridge. Absent if the network is untagged. */
+  readonly vlan?: number
+  /** The addresses of a router outside the lab, at most one per address family. Absent if not specified. */
+  readonly gateway?: readonly string[]
   /** In bytes. Null uses the kernel's default. */
   readonly mtu: number | null
   /** The virtual router's addresses, without prefix. Empty if there is no virtual router. */
@@ -157,7 +161,7 @@ export interface Guest {
 /** A host's attachment to a network. */
 export interface Attachment {
   readonly network: string
-  /** IPv4 and IPv6 addresses, in definition order. */
+  /** IPv4 and IPv6 addresses, in definition order. Empty for a guest that uses DHCP without a reserved address. */
   readonly addresses: readonly InterfaceAddress[]
   /** The default gateways, at most one per address family. */
   readonly gateways: readonly string[]
@@ -166,10 +170,12 @@ export interface Attachment {
   /** The bond's definition, if the port is a bond or a VLAN on a bond. Absent if not specified. */
   readonly bond?: Bond
   /**
-   * Set if the address and gateway come from a DHCP server outside the lab. The interface then has only that address,
-   * which must never change. Absent for a static address.
+   * Set if the address and gateway come from a DHCP server. The IPv4 address in `addresses` is then the one that the
+   * server reserves. A node has only that address, which must never change. Absent for a static address.
    */
   readonly byDhcp?: true
+  /** The MAC address of a guest's NIC, in upper case. Absent if Proxmox VE chooses it. */
+  readonly mac?: string
   /**
    * The quality of the link behind the port, or null if not specified. Used for rehearsals, and never configured on a
    * host.

@@ -51,9 +51,10 @@ type RawAttachment =
   | {
       readonly port?: string
       readonly bond?: { readonly ports: readonly string[]; readonly mode?: string }
-      readonly address: string | readonly string[]
+      readonly address?: string | readonly string[]
       readonly gateway?: string | readonly string[]
       readonly dhcp?: true
+      readonly mac?: string
       readonly line?: { readonly latency?: number; readonly loss?: number }
     }
 
@@ -137,9 +138,10 @@ interface ResolvedAttachment {
 function resolveAttachment(
   identity: Pick<Host, 'name' | 'kind'>,
   network: Network,
-  raw: RawAttachment,
+  written: RawAttachment,
   findings: Finding[],
 ): ResolvedAttachment {
+  const raw: RawAttachment = written === 'dhcp' ? { dhcp: true } : written
   const longForm =
     typeof raw === 'object' && !Array.isArray(raw) ? (raw as Exclude<RawAttachment, string | readonly string[]>) : null
   const at = hostLabPath(identity, 'addresses', network.name)
@@ -147,7 +149,11 @@ function resolveAttachment(
   const addressTexts =
     longForm === null
       ? locateTexts(raw as string | readonly string[], at)
-      : locateTexts(longForm.address, childPath(at, 'address'))
+      : locateTexts(longForm.address ?? [], childPath(at, 'address'))
+  if (addressTexts.length === 0 && longForm?.dhcp === undefined) {
+    const message = `"${identity.name}" has no address in "${network.name}"`
+    findings.push(errorFinding('address-missing', at, message, 'add "address:", or "dhcp: true"'))
+  }
   const addresses = addressTexts.flatMap((location) =>
     resolveAddress(location, network, findings).map((parsed) => ({ ...owner, ...parsed })),
   )
@@ -164,6 +170,7 @@ function resolveAttachment(
     port: longForm?.port ?? null,
     ...(longForm?.bond === undefined ? {} : { bond: { mode: 'active-backup', ...longForm.bond } }),
     ...(longForm?.dhcp === undefined ? {} : { byDhcp: true as const }),
+    ...(longForm?.mac === undefined ? {} : { mac: longForm.mac.toUpperCase() }),
     line:
       longForm?.line === undefined
         ? null

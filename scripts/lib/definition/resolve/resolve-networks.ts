@@ -78,6 +78,8 @@ interface RawNetwork {
   readonly subnets?: readonly string[]
   readonly interface?: string
   readonly bridge?: string
+  readonly vlan?: number
+  readonly gateway?: string | readonly string[]
   readonly mtu?: number
   readonly router?: string | readonly string[]
   readonly virtual?: Readonly<Record<string, string | readonly string[]>>
@@ -108,6 +110,8 @@ function resolveNetwork(name: string, raw: RawNetwork): ResolvedNetwork {
     subnets,
     interface: raw.interface ?? (raw.carrier === 'physical' ? null : name),
     bridge: raw.bridge ?? null,
+    ...(raw.vlan === undefined ? {} : { vlan: raw.vlan }),
+    ...(raw.gateway === undefined ? {} : { gateway: resolveGateways(name, raw.gateway, findings) }),
     mtu: raw.mtu ?? null,
     router: routers.map(({ ip }) => ip),
     ...(virtual.length === 0
@@ -134,6 +138,14 @@ function parseSubnet(text: string, report: ReportError): string {
     report('subnet-has-host-bits', `${text} is a host address, not a subnet`, `write ${subnet}`)
   }
   return subnet
+}
+
+function resolveGateways(network: string, raw: string | readonly string[], findings: Finding[]): readonly string[] {
+  return [raw].flat().map((text) => {
+    const address = parseIpAddress(text)
+    if (address === null) findings.push(invalidIpAddressError(text, networkLabPath(network, 'gateway')))
+    return address?.ip ?? text
+  })
 }
 
 function resolveVirtualIps(
