@@ -24,6 +24,7 @@ import type { TerminalOutput } from './cli/terminal.ts'
 import { parseTimeLimit, type TimeLimitOptions } from './cli/time-limit.ts'
 import type { HostCommandOptions } from './cli/options.ts'
 import {
+  describeMissingHistory,
   readDeploymentGitRefs,
   checkUnfinishedDeploymentHold,
   createDeploymentGitRefUpdater,
@@ -68,7 +69,9 @@ export async function runDeployCommand(
   const options = { ...given, lab: resolve(given.lab), ...parseTimeLimit(given, transport.clock) }
   const target = await loadRevisionToDeploy(given, terminal)
   const refs = await readDeploymentGitRefs(options.lab, target, options.at)
-  terminal.note(formatDeploymentCommitRange(refs.since, target.commit, target.uncommitted))
+  terminal.note(
+    formatDeploymentCommitRange(refs.since, target.commit, target.uncommitted) + (await describeMissingHistory(refs)),
+  )
 
   const isForAllHosts = [options.only, options.cells, options.without].every(({ length }) => length === 0)
   const findFix = () =>

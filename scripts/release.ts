@@ -45,7 +45,7 @@ export async function runReleaseHostsCommand(
     apply: options.apply,
     connect,
     ...lockOwner,
-    ...(await createGitAncestryCheck(lab)),
+    ...(await createGitAncestryCheck(lab, terminal)),
   })
   const nodes = options.words.filter((host) => rendering.hosts[host]?.kind === 'node')
   const document = buildHostReleaseJsonOutput(rendering.lab, outcome)

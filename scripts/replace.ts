@@ -46,7 +46,7 @@ export async function runReplaceNodeCommand(
     without: options.without,
     target,
     renderers,
-    ...(options.at === undefined ? await createGitAncestryCheck(lab) : {}),
+    ...(options.at === undefined ? await createGitAncestryCheck(lab, terminal) : {}),
     connect: await transport.connect(mergeOldAndNewSshRoutes(target, {}), { ...options, lab }),
     clock: transport.clock,
     report: (event: Parameters<typeof lines.lines>[0]) => note(lines.lines(event)),

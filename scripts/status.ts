@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path'
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
-import { openGitRepository } from './lib/bundle/revisions/git.ts'
+import { openGitRepository, unshallowAdvice, type GitRepository } from './lib/bundle/revisions/git.ts'
 import { renderLabOrThrow } from './lib/bundle/load-lab.ts'
 import { commitsSinceDeployment, type CommitsSinceDeployment } from './lib/bundle/revisions/since-deployed.ts'
 import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
@@ -43,22 +43,20 @@ export async function runStatusCommand(options: StatusCommandOptions, terminal: 
     terminal.out(
       `${formatLabStatus(state, Date.now())}${isAnyBehind ? '' : formatDeployedCommit(since)}${formatUnfinishedDeployment(unfinished)}`,
     )
-    if (git !== null && head !== null)
-      terminal.out(await formatUnknownCommits(state, (commit) => git.isInHistory(commit, head)))
+    if (git !== null && head !== null) terminal.out(await formatUnknownCommits(state, git, head))
   }
   return Object.values(state.hosts).every(({ reachable }) => reachable) ? 0 : 4
 }
 
 /** Empty if every host's commit is in the local history. */
-async function formatUnknownCommits(
-  { hosts }: LabDriftStatus,
-  isInHistory: (commit: string) => Promise<boolean>,
-): Promise<string> {
+async function formatUnknownCommits({ hosts }: LabDriftStatus, git: GitRepository, head: string): Promise<string> {
   const all = Object.entries(hosts).map(([host, { commit }]) => ({ host, commit }))
-  const newer = await findHostsAheadOfCheckout(all, isInHistory)
-  return newer.length === 0
-    ? ''
-    : `${describeHostsAheadOfCheckout(newer)}; run "git pull" to fetch what is missing, if it has been pushed\n`
+  const newer = await findHostsAheadOfCheckout(all, (commit) => git.isInHistory(commit, head))
+  if (newer.length === 0) return ''
+  const advice = (await git.isShallow())
+    ? unshallowAdvice
+    : 'run "git pull" to fetch what is missing, if it has been pushed'
+  return `${describeHostsAheadOfCheckout(newer)}; ${advice}\n`
 }
 
 export function buildStatusJsonOutput(
@@ -79,7 +77,7 @@ export async function queryHostsDeploymentStatus(
   const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
   const renderers = await loadServiceRenderers(repoRoot)
   const [history, rendering] = await Promise.all([
-    openGitHistory(lab, renderers),
+    openGitHistory(lab, renderers, terminal),
     renderLabOrThrow(lab, repoRoot, renderers, report),
   ])
   refuseUnknownHostNames(rendering, options.host, '--host')

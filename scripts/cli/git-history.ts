@@ -5,34 +5,56 @@ import { renderLabOrThrow } from '../lib/bundle/load-lab.ts'
 import { tryRenderLabAtGitRevision } from '../lib/bundle/revisions/render-revision.ts'
 import type { DeployedCommitHistory } from '../lib/deployment/hosts-behind.ts'
 import { quoratePackageRoot, findRepoRoot } from '../lib/roots.ts'
-import { openGitRepository } from '../lib/bundle/revisions/git.ts'
+import { openGitRepository, unshallowAdvice, type GitRepository } from '../lib/bundle/revisions/git.ts'
 import type { DeployRequest } from '../lib/deployment/request.ts'
+import type { TerminalOutput } from './terminal.ts'
 
 /**
  * Returns `isInHistory`, which tests whether a commit is in the history of HEAD. Returns an empty object outside a
- * repository, and in a shallow clone, where the history is incomplete.
+ * repository. A shallow clone cannot tell, so there the test passes with a warning.
  */
-export async function createGitAncestryCheck(folder: string): Promise<Pick<DeployRequest, 'isInHistory'>> {
+export async function createGitAncestryCheck(
+  folder: string,
+  terminal: Pick<TerminalOutput, 'note'>,
+): Promise<Pick<DeployRequest, 'isInHistory'>> {
   const git = await openGitRepository(folder)
   const head = (await git?.head()) ?? null
-  if (git === null || head === null || (await git.isShallow())) return {}
-  return { isInHistory: (commit) => git.isInHistory(commit, head) }
+  if (git === null || head === null) return {}
+  const warnIfShallow = createShallowCloneWarning(git, terminal, 'whether this clone is behind the hosts')
+  return { isInHistory: async (commit) => (await git.isInHistory(commit, head)) || (await warnIfShallow()) }
+}
+
+/** The returned function says whether the clone is shallow, and warns the first time. */
+function createShallowCloneWarning(git: GitRepository, terminal: Pick<TerminalOutput, 'note'>, question: string) {
+  const warn = async () => {
+    const isShallow = await git.isShallow()
+    if (isShallow) terminal.note(`warning: quorate cannot check ${question}, because ${unshallowAdvice}\n`)
+    return isShallow
+  }
+  let result: Promise<boolean> | undefined
+  return () => (result ??= warn())
 }
 
 /** Returns undefined outside a git repository. */
 export async function openGitHistory(
   folder: string,
   renderers: readonly Renderer[],
+  terminal: Pick<TerminalOutput, 'note'>,
 ): Promise<DeployedCommitHistory | undefined> {
   const repoRoot = findRepoRoot(folder)
   const git = await openGitRepository(repoRoot)
   if (git === null) return undefined
   const labPath = relative(repoRoot, folder).split(sep).join('/')
   const render = (lab: string) => renderLabOrThrow(lab, findRepoRoot(lab), renderers, { note: () => {}, colour: false })
+  const warnIfShallow = createShallowCloneWarning(git, terminal, 'whether a host is behind')
   return {
     deployed: await git.deployed(),
     isAncestor: (commit, descendant) => git.isInHistory(commit, descendant),
-    render: (revision) =>
-      tryRenderLabAtGitRevision({ repoRoot, git, labPath, packageRoot: quoratePackageRoot, lab: '', revision, render }),
+    async render(revision) {
+      const request = { repoRoot, git, labPath, packageRoot: quoratePackageRoot, lab: '', revision, render }
+      const rendering = await tryRenderLabAtGitRevision(request)
+      if (rendering === null) await warnIfShallow()
+      return rendering
+    },
   }
 }

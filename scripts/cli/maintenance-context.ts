@@ -54,7 +54,12 @@ export async function loadHostMaintenanceContext(
       const { facts } = await inspectHostsConcurrently(session, { ...target, hosts: {} }, hosts)
       const warn = (event: DeployEvent) =>
         terminal.note('detail' in event ? `${sanitizeForDisplay(event.detail)}\n` : '')
-      const ownership = { target, apply: options.apply, report: warn, ...(await createGitAncestryCheck(folder)) }
+      const ownership = {
+        target,
+        apply: options.apply,
+        report: warn,
+        ...(await createGitAncestryCheck(folder, terminal)),
+      }
       await refuseIfPreflightCheckFails('ownership', {
         request: ownership,
         facts,

@@ -20,6 +20,6 @@ export function addLabFolderCliOption(command: Command): Command {
 
 export function addSshAccessCliOptions(command: Command): Command {
   return addLabFolderCliOption(command)
-    .option('--identity <file>', "SSH private key (default: the SSH agent's keys)")
+    .option('--identity <file>', 'SSH private key (default: the keys that ssh uses)')
     .option('--known-hosts <file>', "pinned SSH host keys (default: known_hosts in the lab's folder)")
 }

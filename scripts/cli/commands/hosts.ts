@@ -55,7 +55,7 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
     .option('--out <dir>', 'a new or empty folder for the lab', 'lab')
     .option('--user <name>', 'SSH user', 'root')
     .option('--port <number>', 'SSH port', '22')
-    .option('--identity <file>', "SSH private key (default: the SSH agent's keys)")
+    .option('--identity <file>', 'SSH private key (default: the keys that ssh uses)')
     .option('--known-hosts <file>', "pinned SSH host keys (default: known_hosts in the new lab's folder)")
 
   const loadStatus = async () => (await import('../../status.ts')).runStatusCommand

@@ -84,6 +84,8 @@ export interface DeployRequest {
    * revision explicitly, because the user may want an older one.
    */
   isInHistory?(commit: string): Promise<boolean>
+  /** In a shallow clone, `isInHistory` is false for the older commits too. */
+  isShallowClone?(): Promise<boolean>
   /**
    * Renders the lab at a host's commit (full hash), using the running quorate release. Returns null if that fails.
    * Absent outside a repository.

@@ -681,6 +681,15 @@ export const table: GuardTable = {
     ['withHostSocketDialer', 'deployment/refusals/connection', 'a guest that is migrating is not'],
     ['withGuestHostKeys: ownerRoute === undefined', 'deployment/refusals/connection', 'a guest on a node outside the'],
     ['withGuestHostKeys: ownerReply.node', 'deployment/refusals/connection', 'a guest that is migrating is not'],
+  ],
+  'ssh/host-access.ts': [
+    ['refuseRunWithoutLoginKey', 'deployment/refusals/options', 'a run with neither --identity nor an'],
+  ],
+  'ssh/proxy-jump.ts': [
+    ['useJumpHosts', 'deployment/ssh/user-config', 'jump hosts that form a loop'],
+  ],
+  'ssh/login.ts': [
+    ['openConnection', 'deployment/ssh/user-config', 'a refused login names the keys'],
     ['connectToAnyEndpoint', 'deployment/ssh/refusal-banner', 'where nobody answers, not everybody who waits'],
     ['logIn: pinned.types.length === 0', 'deployment/refusals/connection', 'is not even dialled'],
     ['logIn: presentedKey !==', 'deployment/ssh/openssh', 'refuses a host whose key is not'],
@@ -798,7 +807,8 @@ export const table: GuardTable = {
   'trust/access.ts': [
     ['readKnownHosts', 'deployment/refusals/options', 'a lab without known_hosts is refused'],
     ['parseKnownHostsFile', 'deployment/refusals/options', 'a known_hosts file with an unknown marker'],
-    ['loadIdentity: ssh-key-missing', 'deployment/refusals/options', 'a run with neither --identity nor an'],
+    ['createSshConnectorFromCliOptions', 'deployment/refusals/options', 'a run with neither --identity nor an'],
+    ['loadIdentity: ssh-key-unsupported', 'deployment/ssh/user-config', 'are named as unsupported'],
     ['loadIdentity: ssh-key-unreadable', 'deployment/refusals/options', 'an --identity that does not exist is'],
     ['loadIdentity: ssh-key-invalid', 'deployment/refusals/options', 'a public key is refused as --identity'],
     ['loadIdentity: ssh-key-encrypted', 'deployment/refusals/options', 'a private key with a passphrase'],

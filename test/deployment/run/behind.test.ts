@@ -25,7 +25,7 @@ const saying = (first: string, second: string) =>
 async function stateOf({ lab, reach, repository }: GitLab) {
   const rendering = await renderLabOrThrow(lab, repository.folder, renderers, { note() {}, colour: false })
   const connect = await reach.connect(mergeOldAndNewSshRoutes(rendering, {}), { lab })
-  return await queryLabDriftStatus(rendering, [], connect, await openGitHistory(lab, renderers))
+  return await queryLabDriftStatus(rendering, [], connect, await openGitHistory(lab, renderers, { note: () => {} }))
 }
 
 test('a restored and a reinstalled host are behind, and one that the last commit did not change is not', () =>

@@ -91,6 +91,8 @@ export const lastDeployedCommitGitRef = 'refs/quorate/deployed'
 /** While this ref exists, deploying a different commit needs the user's explicit consent. */
 export const unfinishedDeploymentGitRef = 'refs/quorate/unfinished'
 
+export const unshallowAdvice = 'this is a shallow clone; run "git fetch --unshallow" (in CI: fetch-depth: 0)'
+
 /** Candidates for the main branch, in order of preference. */
 const mainBranches = [
   'refs/remotes/origin/HEAD',
@@ -149,7 +151,7 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       if (isHash(to)) historyCache.set(`${commit} ${to}`, result)
       return result
     },
-    isShallow: async () => (await git.raw('rev-parse', '--is-shallow-repository')).trim() === 'true',
+    isShallow: () => isShallow(git),
     haveSameTree: async (one, other) => {
       const trees = await Promise.all([one, other].map((commit) => git.raw('ls-tree', '--full-tree', commit)))
       return new Set(trees.map((tree) => tree.replace(/^.*\t\.github\n/m, ''))).size === 1
@@ -220,7 +222,9 @@ async function resolveRevision(git: SimpleGit, revision: string): Promise<string
   throw gitError(
     'revision-not-found',
     `${JSON.stringify(revision)} is not a commit in this repository`,
-    'specify a branch, a tag or a commit; in CI, fetch it first (fetch-depth: 0)',
+    (await isShallow(git))
+      ? `${unshallowAdvice}, or specify another commit`
+      : 'specify a branch, a tag or a commit; in CI, fetch it first (fetch-depth: 0)',
   )
 }
 
@@ -235,14 +239,21 @@ async function mergeBase(git: SimpleGit): Promise<string | null> {
     throw gitError(
       'revision-not-found',
       `HEAD and ${branch} have no commit in common`,
-      'fetch the full history (fetch-depth: 0), or specify the base with --base REV',
+      `${(await isShallow(git)) ? unshallowAdvice : 'fetch the full history (fetch-depth: 0)'}, or specify the base with --base REV`,
     )
   }
   throw gitError(
     'revision-not-found',
     `there is no main branch to compare with (looked for ${mainBranches.join(', ')})`,
-    'specify the base with --base REV',
+    // A shallow clone has only one branch, so "git fetch --unshallow" alone would not fetch the main branch.
+    (await isShallow(git))
+      ? `this is a shallow clone; run "git fetch --unshallow origin '+refs/heads/*:refs/remotes/origin/*'" (in CI: fetch-depth: 0), or specify the base with --base REV`
+      : 'specify the base with --base REV',
   )
+}
+
+async function isShallow(git: SimpleGit): Promise<boolean> {
+  return (await git.raw('rev-parse', '--is-shallow-repository')).trim() === 'true'
 }
 
 /** Returns the commit's hash, or null if git reports an error because the commit does not exist. */

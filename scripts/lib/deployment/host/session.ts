@@ -4,6 +4,7 @@ import { type SshEndpoint, intersectOrSubtractSshEndpoints, listSshRouteEndpoint
 import type { Clock } from '../clock.ts'
 import { callHostScript } from './script-call.ts'
 import type { SshHostConnector, RemoteHostConnection, SftpFileUpload } from '../ssh/remote.ts'
+import { probeSftp } from '../ssh/shell-greeting.ts'
 import type { OrderedSshRoute } from '../ssh/routes.ts'
 import { sendRawHostScriptCall, type RawHostScriptCallSender } from './protocol/raw-call.ts'
 
@@ -12,6 +13,11 @@ export interface Session extends RawHostScriptCallSender {
   put(host: string, files: readonly SftpFileUpload[], ms: number): Promise<void>
   /** The public keys that this run may log in with, in authorized_keys encoding. */
   loginKeys(host: string): Promise<readonly string[]>
+  /**
+   * Throws a FailureError if the host's login shell prints text that breaks SFTP. Contacts only a host whose shell has
+   * printed something.
+   */
+  checkLoginShell?(host: string): Promise<void>
   /**
    * Makes the next call open a new connection. Calls in progress finish on the old one. The endpoints in `first` are
    * tried before all others.
@@ -56,6 +62,8 @@ export function openMultiHostSshSession(
    * nodes each time would leave no time for the rollout.
    */
   const leased = new Set<string>()
+  /** Hosts whose login shell prints text. */
+  const greeters = new Set<string>()
   let fence = 0
 
   const getConnection = (host: string): Promise<RemoteHostConnection> => {
@@ -133,7 +141,14 @@ export function openMultiHostSshSession(
         () => {},
       )
       const lines = isFenced ? [['fence', String(fence), token], ...input] : input
-      return withConnection(host, (current) => callHostScript(host, current, verb, args, lines, timeoutMs))
+      return withConnection(host, async (current) => {
+        const response = await callHostScript(host, current, verb, args, lines, timeoutMs)
+        if ((current.greeting?.() ?? '') !== '') greeters.add(host)
+        return response
+      })
+    },
+    async checkLoginShell(host) {
+      if (greeters.has(host)) await withConnection(host, probeSftp)
     },
     loginKeys: (host) => withConnection(host, (current) => current.keys()),
     put: (host, files, ms) => withConnection(host, (current) => current.put(files, ms)),

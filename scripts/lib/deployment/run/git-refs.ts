@@ -3,7 +3,7 @@
  * a run moves them.
  */
 import type { RenderedRevisionToDeploy } from '../../bundle/revisions/deploy-target.ts'
-import { lastDeployedCommitGitRef, type GitRepository } from '../../bundle/revisions/git.ts'
+import { lastDeployedCommitGitRef, unshallowAdvice, type GitRepository } from '../../bundle/revisions/git.ts'
 import { tryRenderLabAtGitRevision, renderLabAtGitRevision } from '../../bundle/revisions/render-revision.ts'
 import { commitsSinceDeployment, type CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
 import type { DeployOutcome } from '../outcome.ts'
@@ -47,6 +47,15 @@ export async function readDeploymentGitRefs(
   return { target, since, deployed: since?.deployed ?? null, unfinished, head, isExplicit }
 }
 
+/** A warning if a shallow clone lacks the commits that tell what was deployed before. Otherwise empty. */
+export async function describeMissingHistory({ target: { git }, since }: DeploymentGitRefs): Promise<string> {
+  if (git === null || since === null) return ''
+  const isGap = since.deployed === null ? (await git.parent()) === null : since.behind.length > 0
+  return isGap && (await git.isShallow())
+    ? `warning: quorate may miss what earlier commits deployed, because ${unshallowAdvice}\n`
+    : ''
+}
+
 export type UnfinishedDeploymentVerdict =
   | { readonly kind: 'free' }
   | Extract<CommitFixesFailureVerdict, { readonly kind: 'fix' }>
@@ -79,12 +88,13 @@ export async function checkUnfinishedDeploymentHold(
 export function createGitHistoryCallbacks(
   { target: { git, commit, revisionRequest }, deployed, isExplicit }: DeploymentGitRefs,
   { isForAllHosts }: { readonly isForAllHosts: boolean },
-): Pick<DeployRequest, 'lastDeployed' | 'renderCommit' | 'isInHistory'> {
+): Pick<DeployRequest, 'lastDeployed' | 'renderCommit' | 'isInHistory' | 'isShallowClone'> {
   if (git === null) return {}
   const lastDeployed = async () =>
     deployed === null ? {} : (await renderLabAtGitRevision({ ...revisionRequest, revision: deployed })).rendering.hosts
   return {
     renderCommit: (revision) => tryRenderLabAtGitRevision({ ...revisionRequest, revision }),
+    isShallowClone: () => git.isShallow(),
     ...(isForAllHosts && { lastDeployed }),
     ...(commit !== null && !isExplicit && { isInHistory: (other: string) => git.isInHistory(other, commit) }),
   }

@@ -2,6 +2,7 @@
  * Every check that can refuse a run before its first step, in running order. The checks are grouped into stages by the
  * information that they need. `upkeep`, `restore-test`, `replace` and `release` run the ownership checks too.
  */
+import { mapConcurrently } from '../map-concurrently.ts'
 import { refusePartialClusterJoinOrLeave, type ClusterMembershipPlan } from '../proxmox-cluster/plan-membership.ts'
 import { refuseReinstalledClusterNode } from '../proxmox-cluster/replacement-server.ts'
 import type { DeployRequest } from '../request.ts'
@@ -25,7 +26,10 @@ import { refuseHostsWithoutSystemd } from './refusals/refuse-without-systemd.ts'
 import { refuseHostNameMismatch, refuseNodeAddressChange } from './refusals/refuse-wrong-identity.ts'
 import type { DeploymentRun } from './run.ts'
 
-export type HostOwnershipCheckRequest = Pick<DeployRequest, 'target' | 'apply' | 'report' | 'isInHistory'>
+export type HostOwnershipCheckRequest = Pick<
+  DeployRequest,
+  'target' | 'apply' | 'report' | 'isInHistory' | 'isShallowClone'
+>
 
 /** What the checks of each stage are given. */
 interface PreflightContexts {
@@ -91,6 +95,10 @@ const preflightChecks: PreflightChecks = {
   rollout: {
     hostsCanRunRollbackTimers({ state }) {
       refuseHostsWithoutSystemd(state.facts, state.rollout)
+    },
+    async loginShellsAllowUploads({ run, state }) {
+      const hosts = new Set(state.rollout.waves.flat().flatMap(({ affects }) => affects))
+      await mapConcurrently([...hosts], async (host) => await run.session.checkLoginShell?.(host))
     },
     rolloutWasReviewed({ run, state, plannerInput, comparison }) {
       refuseUnreviewedRollout(run, state.rollout, { ...plannerInput, changes: comparison.allChanges })

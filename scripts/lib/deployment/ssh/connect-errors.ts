@@ -40,14 +40,17 @@ export class SshdTemporaryRejectionError extends UnreachableError {}
 export function createSshLoginError(host: string, address: string, user: string, error: unknown): FailureError {
   const { level } = error as { level?: string }
   const text = errorMessageOrCode(error)
-  if (level === 'client-authentication' || text.includes('authentication methods failed')) {
+  if (level === 'client-authentication' || level === 'agent' || text.includes('authentication methods failed')) {
     return new HostRespondedButUnusableError(
       {
         code: 'ssh-login-refused',
-        what: `${host} (${address}) refuses the key for ${user}`,
+        what:
+          level === 'agent'
+            ? `the ssh-agent did not sign the login to ${host} (${address}): ${text}`
+            : `${host} (${address}) refuses the key for ${user}`,
         where: host,
         now: 'nothing was changed on this host',
-        next: `add the public key to ~${user}/.ssh/authorized_keys on ${host}, or specify another key with --identity`,
+        next: `${level === 'agent' ? 'unlock the agent and confirm its request' : `add the public key to ~${user}/.ssh/authorized_keys on ${host}`}, or specify another key with --identity`,
       },
       4,
       { cause: error, host },
@@ -60,7 +63,7 @@ export function createSshLoginError(host: string, address: string, user: string,
         what: `${host} (${address}) rejected the first keys offered for ${user} and allows no more attempts (MaxAuthTries in its sshd_config)`,
         where: host,
         now: 'nothing was changed on this host',
-        next: 'specify the right key with --identity FILE, or remove other keys from the ssh-agent: ssh-add -d FILE',
+        next: 'specify the right key with --identity FILE or with IdentityFile in ~/.ssh/config, or remove other keys from the ssh-agent: ssh-add -d FILE',
       },
       4,
       { cause: error, host },

@@ -2,11 +2,12 @@
 import pLimit from 'p-limit'
 import type { Client, ClientChannel } from 'ssh2'
 import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
-import type { SshConnection } from './connector.ts'
+import type { SshConnection } from './login.ts'
 import { createRemoteShellPool } from './shell-pool.ts'
 import { FailureError } from '../../failure.ts'
 import { sshEndpointUnreachableError, errorMessageOrCode } from './connect-errors.ts'
-import type { RemoteCommandResult } from './remote.ts'
+import type { RemoteCommandResult, ShellScriptFragment } from './remote.ts'
+import { loginShellOutputError, outputMarkerFragment, splitGreeting } from './shell-greeting.ts'
 import { callbackToPromise } from './callback-promise.ts'
 import type { SftpUploader } from './uploads.ts'
 
@@ -26,7 +27,14 @@ export function remoteHostFromSshClient(
   const { address } = entry
   const limit = pLimit(maxConcurrentExecs)
   let uploads: Promise<SftpUploader> | null = null
-  const getUploader = () => (uploads ??= openUploads())
+  let greeting = ''
+  const explainUploadFailure = (error: unknown) => {
+    const isProtocolError = error instanceof FailureError && /Packet length|SFTP/i.test(error.failure.what)
+    return Promise.reject(
+      greeting !== '' && isProtocolError ? loginShellOutputError(host, entry.user, greeting) : error,
+    )
+  }
+  const getUploader = () => (uploads ??= openUploads().catch(explainUploadFailure))
   const openChannel = (command: string) => callbackToPromise<ClientChannel>((done) => ssh.exec(command, done))
   const runInShell = createRemoteShellPool(openChannel, maxOutputBytes)
   const closeListeners: (() => void)[] = []
@@ -42,14 +50,20 @@ export function remoteHostFromSshClient(
       throw sshEndpointUnreachableError(host, address, `${context}: ${errorMessageOrCode(error)}`, error)
     }
   }
+  const run = async (command: string, stdin: string, parts?: readonly ShellScriptFragment[]) => {
+    const prefix = /\bsh -s\b/.test(command) ? outputMarkerFragment.text : ''
+    const result = await (parts === undefined
+      ? runOnChannel(await openChannel(command), prefix + stdin)
+      : runInShell(command, stdin, [outputMarkerFragment, ...parts]))
+    const split = splitGreeting(result.stdout)
+    greeting ||= split.greeting
+    return { ...result, stdout: split.output }
+  }
   return {
     entry,
     exec: (command, stdin, ms, parts) =>
-      limit(() =>
-        call('the command was interrupted', ms, async () =>
-          parts === undefined ? runOnChannel(await openChannel(command), stdin) : runInShell(command, stdin, parts),
-        ),
-      ),
+      limit(() => call('the command was interrupted', ms, () => run(command, stdin, parts))),
+    greeting: () => greeting,
     put: async (files, ms) => {
       const opened = await getUploader()
       await call('the upload was interrupted', ms, () => opened.put(files))

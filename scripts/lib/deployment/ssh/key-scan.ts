@@ -3,14 +3,8 @@ import { loadSsh2 } from './load-ssh2.ts'
 import type { OrderedSshRoute } from './routes.ts'
 import { type SshEndpoint, listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
 import type { SshConnectOptions } from './remote.ts'
-import {
-  addSshLoginThrottle,
-  withHostSocketDialer,
-  type SocketDialer,
-  type ThrottledSshConnectOptions,
-  connectSshWithRetry,
-  openSocketWithTimeout,
-} from './connector.ts'
+import { createSshRunOptions, withHostSocketDialer } from './connector.ts'
+import { type SocketDialer, type SshRunOptions, connectSshWithRetry, openSocketWithTimeout } from './login.ts'
 import {
   hostUnreachableError,
   describeSshConnectionFailure,
@@ -39,7 +33,7 @@ export interface SshKeyScanResult {
 export function createSshHostKeyScanner(
   baseOptions: SshConnectOptions,
 ): (host: string, route: OrderedSshRoute) => Promise<readonly SshKeyScanResult[]> {
-  const options = addSshLoginThrottle(baseOptions)
+  const options = createSshRunOptions(baseOptions)
   return (host, route) =>
     withHostSocketDialer(host, route, options, async (dial, hangUp) => {
       const answers = await Promise.all(
@@ -70,7 +64,7 @@ async function scanEndpoint(
   host: string,
   entry: SshEndpoint,
   dial: SocketDialer,
-  options: ThrottledSshConnectOptions,
+  options: SshRunOptions,
 ): Promise<SshKeyScanResult & { readonly error?: FailureError }> {
   try {
     const scan = (algorithms: readonly string[]) => scanKey(host, entry, dial, algorithms, options)

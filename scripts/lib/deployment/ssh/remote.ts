@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream'
 import type { OrderedSshRoute } from './routes.ts'
 import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import type { KnownHosts } from './known-hosts.ts'
+import type { UserSshConfig } from './user-config.ts'
 
 /**
  * Opens a new connection to a host. Throws a FailureError that says whether the host is unreachable, has an unknown or
@@ -23,6 +24,8 @@ export interface RemoteHostConnection {
   put(files: readonly SftpFileUpload[], ms: number): Promise<void>
   /** Opens the upload connection ahead of the first `put`. */
   prepareUploads?(): void
+  /** What the login shell printed before the first command, or empty. */
+  greeting?(): string
   /** The public keys that may have been used for the login, in base64 as in authorized_keys. */
   keys(): Promise<readonly string[]>
   close(): void
@@ -52,8 +55,12 @@ export interface SshConnectOptions {
   /** The routes of all hosts that may serve as jump hosts. */
   readonly routes: Readonly<Record<string, OrderedSshRoute>>
   readonly knownHosts: KnownHosts
-  /** A private key's text, or the socket of an ssh-agent. Passwords are not supported. */
-  readonly identity: { readonly privateKey: string } | { readonly agent: string }
+  /** The only key for the lab's hosts, or the socket of an ssh-agent (empty if none). Passwords are not supported. */
+  readonly identity: { readonly privateKey: string; readonly file?: string } | { readonly agent: string }
+  /** The user's keys and jump hosts. Rehearsals and the demo never set this. */
+  readonly userConfig?: UserSshConfig | null
+  /** The socket of an ssh-agent for the user's jump hosts, if `identity` is a key. */
+  readonly jumpAgent?: string | undefined
   /** Opens a byte stream to an address. Defaults to TCP. */
   readonly dial?: (address: string, port: number) => Promise<Duplex>
   /** The timeout for establishing a connection. */

@@ -7,7 +7,6 @@ export function rootShellCommand({ user }: { readonly user: string }): string {
   return user === 'root' ? 'sh -s' : `sh -c '${sudoScript}'`
 }
 
-const sudoScript = `if [ -z "$QUORATE_ROOT" ] && sudo -n -l /bin/sh -s >/dev/null 2>&1
-then exec sudo -n /bin/sh -s
-else exec sh -s
-fi`
+/** The user's login shell parses this first. csh allows neither a line break nor "!" between single quotes. */
+const sudoScript =
+  'if [ -z "$QUORATE_ROOT" ] && sudo -n -l /bin/sh -s >/dev/null 2>&1; then exec sudo -n /bin/sh -s; else exec sh -s; fi'

@@ -3,17 +3,20 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { SshRoute } from '../../bundle/rendering.ts'
-import { createCliUsageError, FailureError } from '../../failure.ts'
+import { createCliUsageError } from '../../failure.ts'
 import { parseKnownHosts, type KnownHosts } from '../ssh/known-hosts.ts'
 import type { SshHostConnector, SshConnectOptions } from '../ssh/remote.ts'
-import { privateKeyHasPassphrase } from '../ssh/private-key.ts'
+import { findUnsupportedKeyKind, privateKeyHasPassphrase } from '../ssh/private-key.ts'
+import { refuseRunWithoutLoginKey } from '../ssh/host-access.ts'
+import { describeUnsupportedKey, supportedKeyAdvice } from '../ssh/login-key-errors.ts'
+import { openUserSshConfig } from '../ssh/user-config.ts'
 import { createSshHostKeyScanner } from '../ssh/key-scan.ts'
 import { createSshConnector } from '../ssh/connector.ts'
 
 export interface SshAccessOptions {
   /** The lab's folder. */
   readonly lab: string
-  /** The path of a private key. Defaults to using the ssh-agent. */
+  /** The path of a private key. Defaults to the keys that ssh would use. */
   readonly identity?: string | undefined
   /** The path of the pinned host keys. Defaults to known_hosts in the lab's folder. */
   readonly knownHosts?: string | undefined
@@ -25,11 +28,9 @@ export async function createSshConnectorFromCliOptions(
   options: SshAccessOptions,
   agent: string | undefined,
 ): Promise<SshHostConnector> {
-  return createSshConnector({
-    routes,
-    knownHosts: await readKnownHosts(options),
-    identity: await loadIdentity(options, agent),
-  })
+  const access = { routes, knownHosts: await readKnownHosts(options), ...(await loadUserAccess(options, agent)) }
+  await refuseRunWithoutLoginKey(access)
+  return createSshConnector(access)
 }
 
 /**
@@ -42,13 +43,12 @@ export async function createKeyScannerFromCliOptions(
   options: SshAccessOptions,
   agent: string | undefined,
 ): Promise<ReturnType<typeof createSshHostKeyScanner>> {
-  const identity = await loadIdentity(options, agent).catch((error: unknown) => {
-    if (error instanceof FailureError && options.identity === undefined) return error
-    throw error
-  })
-  if (!(identity instanceof FailureError)) return createSshHostKeyScanner({ routes, knownHosts: known, identity })
-  const scan = createSshHostKeyScanner({ routes, knownHosts: known, identity: { agent: '' } })
-  return (host, route) => (route.via.length === 0 ? scan(host, route) : Promise.reject(identity))
+  const access = { routes, knownHosts: known, ...(await loadUserAccess(options, agent)) }
+  return createSshHostKeyScanner(access)
+}
+
+async function loadUserAccess(options: SshAccessOptions, agent: string | undefined) {
+  return { identity: await loadIdentity(options, agent), jumpAgent: agent, userConfig: openUserSshConfig() }
 }
 
 export function knownHostsPath({ knownHosts, lab }: Pick<SshAccessOptions, 'knownHosts' | 'lab'>): string {
@@ -85,15 +85,7 @@ async function loadIdentity(
   { identity }: SshAccessOptions,
   agent: string | undefined,
 ): Promise<SshConnectOptions['identity']> {
-  if (identity === undefined) {
-    if (agent !== undefined && agent !== '') return { agent }
-    throw createCliUsageError(
-      'ssh-key-missing',
-      'there is no SSH key to log in with',
-      '--identity',
-      'specify a private key with --identity FILE, or start an ssh-agent',
-    )
-  }
+  if (identity === undefined) return { agent: agent ?? '' }
   const privateKey = await readFile(identity, 'utf8').catch((error: unknown) => {
     throw createCliUsageError(
       'ssh-key-unreadable',
@@ -103,6 +95,14 @@ async function loadIdentity(
       error,
     )
   })
+  const kind = findUnsupportedKeyKind(privateKey)
+  if (kind !== null)
+    throw createCliUsageError(
+      'ssh-key-unsupported',
+      describeUnsupportedKey('this file', kind),
+      identity,
+      supportedKeyAdvice,
+    )
   if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(privateKey)) {
     throw createCliUsageError(
       'ssh-key-invalid',
@@ -120,7 +120,7 @@ async function loadIdentity(
       next,
     )
   }
-  return { privateKey }
+  return { privateKey, file: identity }
 }
 
 function errorMessage(error: unknown): string {

@@ -1,4 +1,5 @@
 /** Detects hosts at a commit that the checkout does not contain, usually because of a forgotten "git pull". */
+import { unshallowAdvice } from '../../../bundle/revisions/git.ts'
 import { FailureError, nothingChangedMessage } from '../../../failure.ts'
 import { abbreviateHostList } from '../deployment-coverage.ts'
 import type { HostFacts } from '../../state/facts.ts'
@@ -39,8 +40,14 @@ export function describeHostsAheadOfCheckout(newer: readonly HostDeployedCommit[
  */
 export async function refuseStaleGitCheckout(
   facts: ReadonlyMap<string, HostFacts>,
-  { target, apply, report, isInHistory }: Pick<DeployRequest, 'target' | 'apply' | 'report' | 'isInHistory'>,
-  next = 'run "git pull" and deploy again; to roll back deliberately: quorate deploy --apply --at HEAD',
+  {
+    target,
+    apply,
+    report,
+    isInHistory,
+    isShallowClone,
+  }: Pick<DeployRequest, 'target' | 'apply' | 'report' | 'isInHistory' | 'isShallowClone'>,
+  pullAdvice = 'run "git pull" and deploy again; to roll back deliberately: quorate deploy --apply --at HEAD',
 ): Promise<void> {
   if (isInHistory === undefined) return
   const all = [...facts.values()].map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
@@ -48,6 +55,7 @@ export async function refuseStaleGitCheckout(
   const changing = newer.filter(({ host, fact }) => !isHostManifestUpToDate(fact, target.hosts[host]))
   if (changing.length === 0) return
   const what = describeHostsAheadOfCheckout(changing)
+  const next = (await isShallowClone?.()) === true ? `${unshallowAdvice} and try again` : pullAdvice
   const where = changing.map(({ host }) => host)
   if (apply)
     throw new FailureError(

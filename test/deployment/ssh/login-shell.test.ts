@@ -1,0 +1,100 @@
+/** Login shells other than sh, and shells that print text. Uses real shells and a real OpenSSH server. */
+import { execFileSync } from 'node:child_process'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { userInfo } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { startBenchmarkSshServers } from '../../../scripts/lib/bench/openssh-servers.ts'
+import { runDeployment } from '../../../scripts/lib/deployment/deploy.ts'
+import { defaultDeployOptions } from '../../../scripts/lib/deployment/request.ts'
+import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
+import { dialTcp } from '../../../scripts/lib/deployment/ssh/login.ts'
+import { rootShellCommand } from '../../../scripts/lib/deployment/ssh/root-shell.ts'
+import { cachedFakeSecrets } from '../../quick-secrets.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { openSshSkipReason } from '../openssh-skip.ts'
+import { createSshSandbox } from './loopback-sshd.ts'
+
+const box = createSshSandbox()
+test.after(() => box.close())
+const { username } = userInfo()
+
+for (const shell of ['bash', 'fish', 'tcsh', 'zsh']) {
+  const path = ['/usr/bin', '/bin'].map((folder) => join(folder, shell)).find((file) => existsSync(file))
+  const skipReason = path === undefined ? `no ${shell} here: apt-get install ${shell}` : null
+  testUnlessSkipped(skipReason, test)(`${shell} starts the root shell for root and for a sudo user`, () => {
+    const bin = join(box.folder, 'sudo')
+    mkdirSync(bin, { recursive: true })
+    // A test double of sudo.
+    writeFileSync(join(bin, 'sudo'), '#!/bin/sh\n[ "$2" != -l ] || exit 0\nshift\nBY=sudo exec "$@"\n', { mode: 0o755 })
+    // Without this folder, fish starts to generate completions in the background.
+    mkdirSync(join(box.folder, '.local/share/fish/generated_completions'), { recursive: true })
+    const options = {
+      env: { HOME: box.folder, PATH: `${bin}:/usr/bin:/bin`, SHLVL: '1' },
+      input: 'echo "${BY-root}"\n',
+    }
+    // This is how sshd runs a command.
+    const run = (user: string) => execFileSync(path ?? '', ['-c', rootShellCommand({ user })], options).toString()
+    assert.equal([run('root'), run('deployer')], ['root\n', 'sudo\n'])
+  })
+}
+
+/** Deploys to three hosts. The shell of n2 prints text without a final newline, also before SFTP if `breaksSftp`. */
+function deployWithGreeting(breaksSftp: boolean) {
+  const addresses = { n1: '192.0.2.11', n2: '192.0.2.12', n3: '192.0.2.13' }
+  return useAndClose(startBenchmarkSshServers(addresses, ['etc/web', 'usr/sbin']), async (lab) => {
+    for (const host of Object.keys(addresses)) writeFileSync(join(lab.root(host), 'usr/sbin/web'), '')
+    const shell = `export QUORATE_ROOT=${lab.root('n2')} PATH=${lab.root('n2')}.bin:/usr/bin:/bin`
+    const greeting = breaksSftp
+      ? 'printf Welcome'
+      : 'case $SSH_ORIGINAL_COMMAND in *sftp*) ;; *) printf Welcome ;; esac'
+    const script = join(box.folder, `shell-${breaksSftp}`)
+    writeFileSync(script, `${shell}\n${greeting}\nexec sh -c "$SSH_ORIGINAL_COMMAND"\n`)
+    const n2 = await box.sshd(lab.identity, `ForceCommand sh ${script}`, 'Subsystem sftp /usr/lib/openssh/sftp-server')
+    const target = renderSmallLab({ body: 'one', asks: 'web.service' }, {}, Object.keys(addresses), username)
+    const pins = `${lab.knownHosts}${n2.pin.replace(/^\S+/, addresses.n2)}`
+    let now = 0
+    const outcome = await runDeployment({
+      ...defaultDeployOptions,
+      target,
+      renderers: [webRenderer],
+      secrets: cachedFakeSecrets(),
+      commit: null,
+      apply: true,
+      last: [],
+      connect: createSshConnector({
+        routes: Object.fromEntries(Object.values(target.hosts).map(({ host, way }) => [host, way])),
+        knownHosts: parseKnownHosts(pins),
+        identity: { privateKey: readFileSync(lab.identity, 'utf8') },
+        dial: (address, port) => (address === addresses.n2 ? dialTcp('127.0.0.1', n2.port) : lab.dial(address, port)),
+      }),
+      clock: { now: () => now, sleep: (ms) => Promise.resolve(void (now += ms)), after: () => () => {} },
+      report: () => {},
+      owner: 'test',
+      run: 'test',
+      token: 'test',
+    })
+    const written = Object.keys(addresses).filter((host) => readdirSync(join(lab.root(host), 'etc/web')).length > 0)
+    return { outcome, written, calls: lab.systemctlCalls('n1') }
+  })
+}
+
+const real = testUnlessSkipped(openSshSkipReason, test)
+
+real('a login shell whose text breaks SFTP is named before the first step', async () => {
+  const { outcome, written, calls } = await deployWithGreeting(true)
+  assertFailure(outcome.failure, 'ssh-shell-output', ['n2', 'Welcome'])
+  assert.equal([outcome.exit, written, calls], [4, [], []])
+})
+
+real('text that does not reach SFTP does no harm', async () => {
+  const { outcome, written } = await deployWithGreeting(false)
+  assert.equal([outcome.failure, written], [null, ['n1', 'n2', 'n3']])
+})
+
+test.run()

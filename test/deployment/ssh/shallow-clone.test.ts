@@ -1,0 +1,58 @@
+/** Whatever needs the history names "git fetch --unshallow" in a shallow clone. Uses the real git. */
+import { execFileSync } from 'node:child_process'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { createGitAncestryCheck, openGitHistory } from '../../../scripts/cli/git-history.ts'
+import { openGitRepository } from '../../../scripts/lib/bundle/revisions/git.ts'
+import { refuseStaleGitCheckout } from '../../../scripts/lib/deployment/run/refusals/refuse-stale-checkout.ts'
+import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
+import { expectFailure } from '../../tools/failure-of.ts'
+import { withTempFolder } from '../../tools/folders.ts'
+import { renderSmallLab } from '../labs/small-lab.ts'
+
+const identity = ['-c', 'user.name=test', '-c', 'user.email=test@example.org']
+
+test('a shallow clone is told to fetch the history, and the command works', () =>
+  withTempFolder(async (folder) => {
+    const env = { PATH: process.env['PATH'], HOME: folder }
+    const run = (cwd: string, ...args: readonly string[]) =>
+      execFileSync('git', [...identity, ...args], { cwd, env, encoding: 'utf8', stdio: 'pipe' }).trim()
+    const [origin, clone] = [join(folder, 'origin'), join(folder, 'clone')]
+    mkdirSync(origin)
+    run(origin, 'init', '-b', 'main')
+    run(origin, 'commit', '--allow-empty', '-m', 'old')
+    const old = run(origin, 'rev-parse', 'HEAD')
+    run(origin, 'switch', '-c', 'change')
+    run(origin, 'commit', '--allow-empty', '-m', 'new')
+    run(folder, 'clone', '--depth=1', `file://${origin}`, clone)
+    run(clone, 'update-ref', '--no-deref', '-d', 'refs/remotes/origin/HEAD')
+    mkdirSync(join(clone, 'lab'))
+    const git = await openGitRepository(clone)
+    assert.ok(git)
+
+    const notes: string[] = []
+    const terminal = { note: (text: string) => void notes.push(text) }
+    assert.is(await (await createGitAncestryCheck(clone, terminal)).isInHistory?.(old), true)
+    assert.is(await (await openGitHistory(join(clone, 'lab'), [], terminal))?.render(old), null)
+    assert.is(notes.length, 2)
+    const facts = new Map([['n1', { host: 'n1', deployed: { commit: old }, manifest: null } as HostFacts]])
+    const deploy = () =>
+      refuseStaleGitCheckout(facts, {
+        target: renderSmallLab({ body: 'one', asks: 'web.service' }, {}, ['n1']),
+        apply: true,
+        report: () => {},
+        isInHistory: (commit) => git.isInHistory(commit, 'HEAD'),
+        isShallowClone: () => git.isShallow(),
+      })
+    const errors = await Promise.all([() => git.mergeBase(), () => git.resolve(old), deploy].map(expectFailure))
+    const advice = errors.map(({ failure }) => failure.next)
+    for (const text of [...notes, ...advice]) assert.match(text, 'git fetch --unshallow')
+
+    execFileSync('sh', ['-c', /"(git .*)"/.exec(advice[0] ?? '')?.[1] ?? 'false'], { cwd: clone, env, stdio: 'pipe' })
+    assert.is(await git.mergeBase(), old)
+    await deploy()
+  }))
+
+test.run()
