@@ -31,6 +31,8 @@ interface LocalAccount {
 
 const defaultKeyNames = ['id_rsa', 'id_ecdsa', 'id_ecdsa_sk', 'id_ed25519', 'id_ed25519_sk']
 
+let accountHome: string | undefined
+
 /** What ssh uses without a configuration file. */
 export function defaultSshSettings(home: string): SshSettings {
   const identityFiles = defaultKeyNames.map((name) => join(home, '.ssh', name))
@@ -61,7 +63,7 @@ export function parseSshSettings({ name, output }: NamedDump, { home, env }: Loc
       return token === undefined ? home : String(tokens[token]?.() ?? whole)
     })
   // ssh expands "~" from the password database, whereas the rest of quorate follows HOME.
-  const followHome = (path: string) => path.replace(`${userInfo().homedir}/.ssh/`, () => `${home}/.ssh/`)
+  const followHome = (path: string) => path.replace(`${(accountHome ??= userInfo().homedir)}/.ssh/`, () => `${home}/.ssh/`)
   const agentSocket = (value: string | undefined) => {
     if (value === undefined || value === 'SSH_AUTH_SOCK') return null
     if (value === 'none') return ''
@@ -108,6 +110,11 @@ export function mergeSshSettings(dumps: readonly NamedDump[], general: string, a
   }
 }
 
+/** `output` starts and ends with a newline. */
 function valuesOf(output: string, keyword: string): readonly string[] {
-  return [...output.matchAll(new RegExp(`^${keyword} (.*)$`, 'gm'))].map(([, value = '']) => value)
+  const start = `\n${keyword} `
+  const values: string[] = []
+  for (let at = output.indexOf(start); at >= 0; at = output.indexOf(start, at + 1))
+    values.push(output.slice(at + start.length, output.indexOf('\n', at + 1)))
+  return values
 }

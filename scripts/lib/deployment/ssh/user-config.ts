@@ -72,13 +72,14 @@ export function openUserSshConfig(
     const texts = await Promise.all([...new Set([file, ...general.files])].map(readTextIfPossible))
     return { general: general.output, groupOf: createSshConfigGrouper(texts.join('\n')) }
   }
+  const defaults = defaultSshSettings(home)
   let patterns: ReturnType<typeof readPatterns> | undefined
   return {
     file,
     warn,
     async forHost(names, isExact) {
       const found = await (patterns ??= readPatterns())
-      if (found === null) return defaultSshSettings(home)
+      if (found === null) return defaults
       const dumps = names.map(async (destination) => {
         const { name, user, port } = destination
         const dump = await lookUp(JSON.stringify([found.groupOf(name, isExact), user, port]), destination)
@@ -111,7 +112,7 @@ function dumpSshConfig(
     const child = execFile('ssh', args, { env, timeout: 15_000, maxBuffer: 2 ** 26 }, (error, output, log) => {
       const lines = log.split(/\r?\n/)
       const files = lines.flatMap((line) => /^debug1: Reading configuration data (.+)$/.exec(line)?.[1] ?? [])
-      if (error === null) return resolve({ name, output, files })
+      if (error === null) return resolve({ name, output: `\n${output}`, files })
       const reason = lines.find((line) => !/^(?:debug\d|OpenSSH_|$)/.test(line)) ?? 'no answer'
       const isMissing = error.code === 'ENOENT'
       reject(new Error(isMissing ? 'ssh is not installed (package openssh-client)' : `"ssh -G" failed: ${reason}`))
