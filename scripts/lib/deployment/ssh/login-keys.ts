@@ -97,7 +97,7 @@ async function loadKeyFile(file: string): Promise<KeyFile> {
 /** An agent that does not answer has no keys, as in ssh. */
 async function loadAgentKeys(agent: string): Promise<readonly SshLoginKey[]> {
   if (agent === '') return []
-  const timeout = new Promise<readonly ParsedKey[]>((resolve) => setTimeout(resolve, 15_000, []).unref())
+  const timeout = new Promise<readonly ParsedKey[]>((resolve) => setTimeout(resolve, 60_000, []).unref())
   const keys = await Promise.race([listAgentKeys(agent).catch(() => []), timeout])
   return keys.map((key) => {
     const publicKey = key.getPublicSSH().toString('base64')

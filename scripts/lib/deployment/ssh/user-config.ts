@@ -109,7 +109,7 @@ function dumpSshConfig(
   const login = [...(user === undefined ? [] : ['-l', user]), ...(port === undefined ? [] : ['-p', String(port)])]
   const args = ['-G', '-T', '-v', '-F', file, ...login, '--', name]
   return new Promise((resolve, reject) => {
-    const child = execFile('ssh', args, { env, timeout: 15_000, maxBuffer: 2 ** 26 }, (error, output, log) => {
+    const child = execFile('ssh', args, { env, timeout: 120_000, maxBuffer: 2 ** 26 }, (error, output, log) => {
       const lines = log.split(/\r?\n/)
       const files = lines.flatMap((line) => /^debug1: Reading configuration data (.+)$/.exec(line)?.[1] ?? [])
       if (error === null) return resolve({ name, output: `\n${output}`, files })
