@@ -7,7 +7,7 @@ qnetd_database=$R/etc/corosync/qnetd/nssdb
 verb_qnetd() {
   ensure_temp_dir
   IFS=$TAB read -r _ qnetd_cluster qnetd_request
-  [ -f "$R/usr/bin/corosync-qnetd" ] && [ -f "$qnetd_database/qnetd-cacert.crt" ] || install_qnetd "$1"
+  if [ ! -f "$R/usr/bin/corosync-qnetd" ] || [ ! -f "$qnetd_database/qnetd-cacert.crt" ]; then install_qnetd "$1"; fi
   systemctl is-active --quiet corosync-qnetd.service </dev/null || systemctl enable --now corosync-qnetd.service >"$T/err" 2>&1 </dev/null ||
     refuse unit "corosync-qnetd failed to start: $(print_excerpt "$T/err")"
   [ -z "$qnetd_request" ] || sign_cluster_request
