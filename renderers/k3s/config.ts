@@ -2,6 +2,10 @@ import type { K3sSettings } from './settings.ts'
 
 export const k3sTokenPath = '/etc/rancher/k3s/token'
 export const k3sTokenSecretId = 'k3s.token'
+export const k3sAgentTokenPath = '/etc/rancher/k3s/agent-token'
+export const k3sAgentTokenSecretId = 'k3s.agent-token'
+/** Written on the host by rejoin.sh. Its options override those in config.yaml. */
+export const k3sRejoinConfigPath = '/etc/rancher/k3s/config.yaml.d/quorate-rejoin.yaml'
 
 /**
  * Renders config.yaml, which contains the flags of "k3s server" or "k3s agent" without their dashes
@@ -25,12 +29,13 @@ export function renderK3sConfig(settings: K3sSettings): string {
 }
 
 function serverFlags(settings: K3sSettings) {
-  const { api, pods, services, datastore, disable } = settings.cluster
+  const { api, pods, services, datastore, disable, agentToken } = settings.cluster
   const isFirstServer = settings.cluster.servers[0]?.name === settings.name
   // Other servers join through the first server's own address, because the host with the virtual IP may not be up yet.
   const clusterFlags = isFirstServer ? { 'cluster-init': true } : { server: apiUrl(firstServerAddress(settings)) }
   return {
     ...(datastore.length > 0 ? { 'datastore-endpoint': datastore.join(',') } : clusterFlags),
+    ...(agentToken === true ? { 'agent-token-file': k3sAgentTokenPath } : {}),
     'advertise-address': settings.address,
     'tls-san': api,
     'cluster-cidr': pods,

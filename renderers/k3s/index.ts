@@ -14,13 +14,15 @@ import {
 } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { renderK3sConfig, k3sTokenPath, k3sTokenSecretId } from './config.ts'
+import { renderK3sConfig, k3sAgentTokenPath, k3sAgentTokenSecretId, k3sTokenPath, k3sTokenSecretId } from './config.ts'
 import { k3sNetworkFlows } from './flows.ts'
 import { k3sAvailabilityGroups, k3sGroupMemberId } from './groups.ts'
+import { k3sPrerequisites } from './prerequisites.ts'
 import { validateK3sService } from './problems.ts'
 import { k3sBinaryUpgradeSpec } from './upgrade.ts'
 import schema from './schema.json' with { type: 'json' }
 import { k3sSettingsByHost, type K3sSettings } from './settings.ts'
+import { k3sStartHookParts } from './start-hooks.ts'
 import { k3sRolloutStrategy } from './transition.ts'
 
 export const k3s: Renderer<K3sSettings> = {
@@ -43,9 +45,9 @@ export const k3s: Renderer<K3sSettings> = {
  * The first start of k3s cannot be rolled back. Stopping k3s leaves its pods running, and the pods need the kernel
  * variables that k3s has set.
  */
-function rollback({ before }: PartActivation<K3sSettings>): RollbackScope {
+function rollback({ before, acts }: PartActivation<K3sSettings>): RollbackScope {
   const leftovers = 'the containers, interfaces, iptables rules and kernel variables of a new k3s node'
-  return { irreversible: before === null ? [leftovers] : [] }
+  return { irreversible: before === null && acts.some((act) => 'unit' in act) ? [leftovers] : [] }
 }
 
 function parts(host: string, settings: K3sSettings): readonly Part[] {
@@ -64,29 +66,32 @@ function parts(host: string, settings: K3sSettings): readonly Part[] {
   const fileDefaults = { mode: '0600', owner: 'root:root', store: 'disk', from, onChange } as const
   const files: readonly ManagedFile[] = [
     { ...fileDefaults, path: '/etc/rancher/k3s/config.yaml', text: [renderK3sConfig(settings)] },
-    { ...fileDefaults, path: k3sTokenPath, text: [{ secret: k3sTokenSecretId, kind: 'text', half: 'whole' }, '\n'] },
+    ...Object.entries(tokenSecretsByPath(settings)).map(([path, secret]): ManagedFile => ({
+      ...fileDefaults,
+      path,
+      text: [{ secret, kind: 'text', half: 'whole' }, '\n'],
+    })),
   ]
   return [
     {
       id: `k3s.${role}`,
       // Like other services between guests, k3s fails if its VPN (layer 4) fails, and it expects DNS and the routers to
-      // be up.
-      layer: 3,
+      // be up. Servers must accept an agent token before the agents use it, so they come one layer earlier.
+      layer: role === 'server' && settings.cluster.agentToken === true ? 2 : 3,
       reach: 'host',
       files,
       onRemove: { acts: stopAndDisableUnitActions(unit), interrupts, maxSeconds: 90 },
-      needs: {
-        packages: role === 'agent' ? { curl: '/usr/bin/curl' } : {},
-        directories: [],
-        byHand: { '/usr/local/bin/k3s': installInstructions(role) },
-      },
+      needs: k3sPrerequisites(settings),
       check: [],
       probe: [systemdUnitActiveProbe(unit, 90)],
     },
+    ...k3sStartHookParts(settings),
   ]
 }
 
-/** Installs the binary and its unit without starting it (docs.k3s.io/installation/configuration). */
-function installInstructions(role: K3sSettings['role']): string {
-  return `on the host: curl -sfL https://get.k3s.io | INSTALL_K3S_SKIP_ENABLE=true INSTALL_K3S_SKIP_START=true sh -s - ${role}`
+/** The server token gives full access to the cluster, and the agent token can only add agents (docs.k3s.io/cli/token). */
+function tokenSecretsByPath({ role, cluster }: K3sSettings): Readonly<Record<string, string>> {
+  if (cluster.agentToken !== true) return { [k3sTokenPath]: k3sTokenSecretId }
+  if (role === 'agent') return { [k3sTokenPath]: k3sAgentTokenSecretId }
+  return { [k3sTokenPath]: k3sTokenSecretId, [k3sAgentTokenPath]: k3sAgentTokenSecretId }
 }

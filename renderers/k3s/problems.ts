@@ -12,6 +12,7 @@ import type { Finding, Host, Lab } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { isIpAddress, subnetsOverlap } from '../shared/network/subnet.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { k3sAgentTokenSecretId } from './config.ts'
 import { k3sPodAndServiceCidrs, k3sServerHosts } from './settings.ts'
 import type { K3sService } from './schema.ts'
 import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
@@ -29,6 +30,7 @@ export function validateK3sService(lab: Lab): readonly Finding[] {
       ? [unknownNetworkError(lab, network, serviceLabPath('k3s', 'network'))]
       : [...checkAddresses([...servers, ...selectHosts(lab, agents)], network), ...checkApiAddress(lab, service)]),
     ...checkRoleOverlap(servers, selectHosts(lab, agents)),
+    ...checkAgentToken(service),
     ...checkServerPlacement(servers, service),
     ...checkAddressRanges(lab, service),
     ...checkContainers([...servers, ...selectHosts(lab, agents)]),
@@ -72,6 +74,13 @@ function checkRoleOverlap(servers: readonly Host[], agents: readonly Host[]): re
         `remove ${name} from "servers" or "agents"`,
       )
     })
+}
+
+function checkAgentToken({ agents, agentToken }: K3sService): readonly Finding[] {
+  if (agents === undefined || agentToken !== undefined) return []
+  const message = 'the agents get the server token, which gives full access to the cluster'
+  const help = `add "agentToken: true", and run: openssl rand -hex 32 | npx --no-install quorate secrets set ${k3sAgentTokenSecretId}`
+  return [warningFinding('k3s-agents-have-server-token', serviceLabPath('k3s', 'agents'), message, help)]
 }
 
 function checkServerPlacement(servers: readonly Host[], { datastore }: K3sService): readonly Finding[] {

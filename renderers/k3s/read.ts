@@ -8,12 +8,18 @@ import {
   type ImportedService,
   type RunningHost,
 } from '../renderer.ts'
-import { k3sTokenPath, k3sTokenSecretId } from './config.ts'
+import {
+  k3sAgentTokenPath,
+  k3sAgentTokenSecretId,
+  k3sRejoinConfigPath,
+  k3sTokenPath,
+  k3sTokenSecretId,
+} from './config.ts'
 
 const configPath = '/etc/rancher/k3s/config.yaml'
 const units = ['k3s.service', 'k3s-agent.service']
 const knownFlags =
-  'advertise-address cluster-cidr cluster-init datastore-endpoint disable flannel-iface node-ip node-name server service-cidr tls-san token token-file'.split(
+  'advertise-address agent-token agent-token-file cluster-cidr cluster-init datastore-endpoint disable flannel-iface node-ip node-name server service-cidr tls-san token token-file'.split(
     ' ',
   )
 
@@ -24,6 +30,7 @@ export const k3sImportReader: ImportReader = {
     configPath,
     `${configPath}.d/*`,
     k3sTokenPath,
+    k3sAgentTokenPath,
     ...units.flatMap((unit) => [`/etc/systemd/system/${unit}`, `/etc/systemd/system/${unit}.env`]),
   ],
   service: readService,
@@ -64,6 +71,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isLegal: (service:
     network,
     servers: servers.map(({ name }) => name),
     agents: agents.length === 0 ? undefined : agents,
+    agentToken: first.flags.has('agent-token') || first.flags.has('agent-token-file') ? true : undefined,
     api: Object.entries(lab.networks[network ?? '']?.virtual ?? {}).find(([, ips]) =>
       ips.some((ip) => first.flags.get('tls-san')?.includes(ip)),
     )?.[0],
@@ -79,17 +87,22 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isLegal: (service:
       service: null,
       remarks: [{ at: first.at, message: 'k3s was not imported, because quorate does not support one of its values' }],
     }
-  const tokenFromFile = first.files[k3sTokenPath]?.text.trim()
-  const [value, at] =
-    tokenFromFile === undefined
-      ? [first.flags.get('token')?.[0], first.at]
-      : [tokenFromFile, { ...first.at, path: k3sTokenPath }]
-  return { service: json, disagreements, secrets: value === undefined ? [] : [{ id: k3sTokenSecretId, value, at }] }
+  const readToken = (id: string, path: string, flag: string) => {
+    const fromFile = first.files[path]?.text.trim()
+    const [value, at] =
+      fromFile === undefined ? [first.flags.get(flag)?.[0], first.at] : [fromFile, { ...first.at, path }]
+    return value === undefined ? [] : [{ id, value, at }]
+  }
+  const secrets = [
+    ...readToken(k3sTokenSecretId, k3sTokenPath, 'token'),
+    ...(definition.agentToken === true ? readToken(k3sAgentTokenSecretId, k3sAgentTokenPath, 'agent-token') : []),
+  ]
+  return { service: json, disagreements, secrets }
 }
 
 function unsupportedReason({ name, files }: RunningHost, flags: Flags): string | null {
   const hasOptionsElsewhere = ([file, { text }]: readonly [string, { readonly text: string }]) =>
-    file.startsWith(`${configPath}.d/`) ||
+    (file.startsWith(`${configPath}.d/`) && file !== k3sRejoinConfigPath) ||
     (file.startsWith('/etc/systemd/system/k3s') && /^K3S_|^ExecStart=(?:.*\\\n)*.*--/m.test(text))
   if (Object.entries(files).some(hasOptionsElsewhere))
     return 'it has options in its unit or in config.yaml.d; move them to config.yaml'

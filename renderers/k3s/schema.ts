@@ -3,6 +3,7 @@ export type K3sService = {
   readonly network: string
   readonly servers: readonly string[]
   readonly agents?: readonly string[]
+  readonly agentToken?: boolean
   readonly api?: string
   readonly pods?: string
   readonly services?: string

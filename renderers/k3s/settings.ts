@@ -18,6 +18,10 @@ export type K3sSettings = {
   readonly network: string
   /** The host's address in the network that k3s uses. */
   readonly address: string
+  /** The release for a new installation. Absent if the lab sets none. */
+  readonly release?: NonNullable<K3sService['release']>
+  /** Only on the first of several servers with embedded etcd: the addresses of the others. */
+  readonly rejoinAddresses?: readonly string[]
   /** Identical on every host. */
   readonly cluster: K3sClusterSettings
 }
@@ -36,6 +40,8 @@ export type K3sClusterSettings = {
   readonly stores?: readonly Id[]
   readonly disable: readonly string[]
   readonly podInterface?: string
+  /** Absent if the agents use the server token. */
+  readonly agentToken?: true
 }
 
 /** Returns the settings of each server and agent. */
@@ -56,13 +62,21 @@ export function k3sSettingsByHost(lab: Lab): PerHost<K3sSettings> {
     datastore,
     ...datastoreDependencies(lab, datastore),
     ...(service.podInterface === undefined ? {} : { podInterface: service.podInterface }),
+    ...(service.agentToken === true ? { agentToken: true } : {}),
     disable: disable.toSorted(),
   }
   const members = [
     ...withAddresses(selectHosts(lab, service.agents ?? [])).map((host) => ({ ...host, role: 'agent' as const })),
     ...servers.map((host) => ({ ...host, role: 'server' as const })),
   ]
-  return Object.fromEntries(members.map((host) => [host.name, { ...host, network, cluster }]))
+  const release = service.release === undefined ? {} : { release: service.release }
+  const rejoin = (name: string) =>
+    name === servers[0]?.name && servers.length > 1 && datastore.length === 0
+      ? { rejoinAddresses: servers.slice(1).map(({ address }) => address) }
+      : {}
+  return Object.fromEntries(
+    members.map((host) => [host.name, { ...host, network, ...release, ...rejoin(host.name), cluster }]),
+  )
 }
 
 function datastoreDependencies(lab: Lab, urls: readonly string[]): Pick<K3sClusterSettings, 'stores'> {

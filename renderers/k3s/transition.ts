@@ -20,7 +20,42 @@ export function k3sRolloutStrategy(
     return refuse(why, 'Restore the old token (quorate secrets set k3s.token), and run quorate deploy.')
   }
   const refusals = Object.values(before).flatMap(({ cluster }) => refuseUnsafeChange(cluster, next) ?? [])
-  return refusals[0] ?? { kind: 'rolling' }
+  return refusals[0] ?? rejoinFirstServer(before, after, next) ?? { kind: 'rolling' }
+}
+
+/** Agents have no database and no access to the API, so they pass. */
+const oldNodeIsDeletedScript = [
+  '[ -d "${QUORATE_ROOT-}/var/lib/rancher/k3s/server/db" ] || exit 0',
+  'nodes=$(k3s kubectl get nodes --no-headers) || exit',
+  String.raw`! printf '%s\n' "$nodes" | grep "^$1  *NotReady"`,
+].join('; ')
+
+/**
+ * A first server without k3s was reinstalled if another server has k3s. The embedded etcd rejects it as a duplicate until
+ * its old Kubernetes node is deleted (pkg/etcd/etcd.go). The probe also fails while the other servers' API is down, in
+ * which case rejoin.sh could not tell the cluster from a new one.
+ */
+function rejoinFirstServer(
+  before: PerHost<K3sSettings>,
+  after: PerHost<K3sSettings>,
+  { servers, datastore }: K3sClusterSettings,
+): RolloutTransition | null {
+  const [first = '', ...others] = servers.map(({ name }) => name)
+  const peer = others.find((name) => before[name]?.role === 'server')
+  if (datastore.length > 0 || peer === undefined || before[first] !== undefined || after[first] === undefined)
+    return null
+  return {
+    kind: 'by-hand',
+    why: `${first} was reinstalled, and can only rejoin the cluster after its old Kubernetes node is deleted`,
+    manual: `Make sure that k3s runs on the other servers, and run this on ${peer}: k3s kubectl delete node ${first}. Then run quorate deploy again, and ${first} rejoins the cluster.`,
+    done: {
+      title: `the API works, and the old Kubernetes node ${first} is deleted`,
+      run: ['sh', '-c', oldNodeIsDeletedScript, 'sh', first],
+      exit: [0],
+      withinSeconds: 0,
+    },
+    rest: 'goes-on',
+  }
 }
 
 function refuseUnsafeChange(previous: K3sClusterSettings, next: K3sClusterSettings): RolloutTransition | null {

@@ -11,6 +11,7 @@ services/k3s.yaml:
   network: rack
   servers: [n2]
   agents: [n1]
+  agentToken: false
   api: spare
   pods: 10.62.0.0/16
   services: 10.63.0.0/16

@@ -26,6 +26,7 @@ services/k3s.yaml:
   network: lan
   servers: [n1]
   agents: [n2]
+  agentToken: true
   api: web
   pods: 10.52.0.0/16
   services: 10.53.0.0/16

@@ -14,7 +14,6 @@ import { renderLabValues, requireValidLabState, checkLabValues } from './state.t
 /** Settings that affect no host. They are for readers, for quorate failures, keep and upkeep, and for rehearsals. */
 const quiet = [
   /^lab\.(title|format|keep.*|upkeep.*)$/,
-  /^k3s\.release/,
   /^networks\.NAME\.title$/,
   /^nodes\.(title|memory|addresses\.NAME\.line.*)$/,
   /^guests\.(title|memory|work|addresses\.NAME\.gateway)$/,

@@ -554,6 +554,7 @@ const planted: readonly Planted[] = [
     's1',
     /node s1 fails, two servers are lost: k1 and k2/,
   ],
+  ['k3s-agents-have-server-token', 'k3s', trinity, kube('agentToken'), undefined, /agents get the server token/],
   ['even-servers', 'k3s', trinity, kube('servers'), ['k1', 'k2'], /servers \(2\), .* only 0/],
   ['k3s-range', 'k3s', trinity, kube('pods'), '10.420.0.0/16', /10\.420\.0\.0\/16 is not a valid address range/],
   ['k3s-range-taken', 'k3s', trinity, kube('pods'), '10.0.0.0/8', /overlaps network "apps"/],

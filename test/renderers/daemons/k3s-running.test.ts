@@ -1,8 +1,10 @@
 /** Tests reading back and updating a running k3s. The k3s binary is a test double that prints its version. */
+import { existsSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderK3sConfig } from '../../../renderers/k3s/config.ts'
 import { k3sBinaryUpgradeSpec } from '../../../renderers/k3s/upgrade.ts'
+import { k3sPrerequisites } from '../../../renderers/k3s/prerequisites.ts'
 import { k3sImportReader } from '../../../renderers/k3s/read.ts'
 import { k3sSettingsByHost } from '../../../renderers/k3s/settings.ts'
 import { k3sRolloutStrategy } from '../../../renderers/k3s/transition.ts'
@@ -55,6 +57,15 @@ test('of files by hand, the server that began the cluster comes first; options t
   assert.not.match(JSON.stringify(read((host) => `datastore-endpoint: mysql://a:secret@${host}`)), 'secret')
 })
 
+test('an agent token is imported as its own secret', () => {
+  const { service, secrets } = read(() => 'cluster-init: true\ntoken: abc\nagent-token: def\n')
+  assert.equal(service, { network: 'services', servers, agentToken: true })
+  assert.equal(
+    secrets?.map(({ id, value }) => `${id}=${value}`),
+    ['k3s.token=abc', 'k3s.agent-token=def'],
+  )
+})
+
 test('other members of the same etcd are a restart; another etcd is refused', () => {
   const to = (...urls: readonly string[]) =>
     k3sRolloutStrategy(
@@ -88,6 +99,24 @@ testWithFakeCluster(
     assert.equal(after('v1.34.1+doctored', 0), [1, 'v1.33.5+k3s1'])
     assert.equal(after(release.version, 1), [1, 'v1.33.5+k3s1'])
     assert.equal(after(release.version, 0), [0, release.version])
+  },
+)
+
+testWithFakeCluster(
+  'the printed command installs the release, and sets another binary aside',
+  ({ root, on, write }) => {
+    const settings = k3sSettingsByHost(withLabValue(lab, ['services', 'k3s', 'release'], release))['kube1']!
+    const command = k3sPrerequisites(settings)
+      .byHand!['/usr/local/bin/k3s']!.replace('on the host: ', '')
+      .replaceAll('/usr/local/bin/', `${root}/`)
+    // The test double of curl prints an installer that copies the requested version.
+    write('bin/curl', `#!/bin/sh\necho 'cp "$QUORATE_ROOT/$INSTALL_K3S_VERSION" "$QUORATE_ROOT/k3s"'\n`)
+    const install = (offered: string) => {
+      write(release.version, binary(offered))
+      return [on('kube1', ['sh', '-c', command]).exit, existsSync(`${root}/k3s`)]
+    }
+    assert.equal(install('v1.34.1+doctored'), [1, false])
+    assert.equal(install(release.version), [0, true])
   },
 )
 

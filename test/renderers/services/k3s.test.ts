@@ -10,6 +10,8 @@ import type { Json, Lab, RolloutTransition } from '../../../renderers/renderer.t
 import { withLabValue } from '../changed.ts'
 import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
+import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
 import { expectRollout } from '../../rollout/lab.ts'
 import { loadTestLab } from '../lab-folder.ts'
 
@@ -126,12 +128,78 @@ test('another token is refused, but not the first one', () => {
   assert.is(k3s.transition({}, all, token).kind, 'rolling')
 })
 
+/** The hosts on which each wave starts or restarts k3s. */
+const hostsByWave = (waves: Rollout['waves']) =>
+  waves
+    .map((wave) => wave.flatMap(({ writes }) => writes.filter(({ acts }) => acts.some((act) => 'unit' in act))))
+    .filter((writes) => writes.length > 0)
+    .map((writes) => writes.map(({ host }) => host))
+
+const rendered = (lab: Lab) => renderLab(lab, [k3s], {}).rendering
+const sharedToken = withLabValue(trinity, own('agentToken'), undefined)
+
+/** The secret in each file of a host. */
+function secretsOn(lab: Lab, host: string): readonly string[] {
+  return rendered(lab).hosts[host]!.parts.flatMap(({ files }) =>
+    files.flatMap(({ path, secrets }) => Object.keys(secrets).map((id) => `${path} ${id}`)),
+  )
+}
+
+test('agents get only the agent token, and every server accepts it', () => {
+  assert.equal(secretsOn(trinity, 'w1'), ['/etc/rancher/k3s/token k3s.agent-token'])
+  for (const host of ['k1', 'k2', 'k3']) {
+    assert.equal(secretsOn(trinity, host).toSorted(), [
+      '/etc/rancher/k3s/agent-token k3s.agent-token',
+      '/etc/rancher/k3s/token k3s.token',
+    ])
+    assert.is(configs(trinity)[host]?.['agent-token-file'], '/etc/rancher/k3s/agent-token')
+  }
+  assert.equal(Object.keys(rendered(sharedToken).secrets), ['k3s.token'])
+})
+
+test('a new agent token reaches the servers one at a time, after their start hook and before the agents', () => {
+  const { waves } = expectRollout(rendered(sharedToken), rendered(trinity), {}, [k3s])
+  assert.equal(hostsByWave(waves), [['k1'], ['k2'], ['k3'], ['w1']])
+  const paths = waves.flat().flatMap(({ writes }) => writes.flatMap(({ changes }) => changes.map(({ path }) => path)))
+  const lastHook = paths.lastIndexOf('/etc/systemd/system/k3s.service.d/quorate-passwd.conf')
+  assert.ok(lastHook >= 2 && lastHook < paths.indexOf('/etc/rancher/k3s/agent-token'))
+})
+
+test('the start hook stays when the agent token is removed', () => {
+  const changes = listRenderedFileChanges(rendered(trinity), rendered(sharedToken))
+  assert.equal(
+    changes.filter(({ path }) => path.endsWith('quorate-passwd.conf')).map(({ stays }) => stays),
+    [true, true, true],
+  )
+})
+
+test('a reinstalled first server waits for its old node to be deleted, and then gets its start hook first', () => {
+  const after = rendered(trinity)
+  const { k1: _reinstalled, ...hosts } = after.hosts
+  const waiting = expectRollout({ ...after, hosts }, after, {}, [k3s])
+  assert.equal(waiting.waves, [])
+  assert.match(waiting.byHand?.[0]?.manual ?? '', 'on k2: k3s kubectl delete node k1')
+  const { waves } = expectRollout({ ...after, hosts }, after, { settled: ['k3s'] }, [k3s])
+  assert.equal(hostsByWave(waves), [['k1']])
+  const paths = waves.flat().flatMap(({ writes }) => writes.flatMap(({ changes }) => changes.map(({ path }) => path)))
+  assert.ok(
+    paths.slice(0, paths.indexOf('/etc/rancher/k3s/config.yaml')).includes('/etc/rancher/k3s/quorate-rejoin.sh'),
+  )
+})
+
+test('a first server that is declared lost, or has its data elsewhere, needs no manual step', () => {
+  const { k1: _lost, ...others } = k3s.settings(trinity)
+  assert.is(k3s.transition(others, others).kind, 'rolling')
+  const all = k3s.settings(withLabValue(trinity, own('datastore'), ['http://10.8.0.11:2379']))
+  const { k1: _reinstalled, ...rest } = all
+  assert.is(k3s.transition(rest, all).kind, 'rolling')
+})
+
 test('from nothing the first server comes first, then the others beside each other, then agents', () => {
-  const rendered = (lab: Lab) => renderLab(lab, [k3s], {}).rendering
   const lab = withLabValue(trinity, own('servers'), ['k3', 'k1', 'k2'])
   const { waves } = expectRollout(rendered({ ...lab, services: {} }), rendered(lab), {}, [k3s])
   assert.equal(
-    waves.map((wave) => wave.flatMap(({ writes }) => writes.map(({ host }) => host))),
+    hostsByWave(waves),
     // k3s makes a server wait while another one joins its etcd (pkg/etcd/etcd.go, ErrTooManyLearners).
     [['k3'], ['k1', 'k2'], ['w1']],
   )

@@ -2,5 +2,6 @@
 network: apps
 servers: [control]
 agents: [w1]
+agentToken: true
 api: api
 disable: [servicelb]

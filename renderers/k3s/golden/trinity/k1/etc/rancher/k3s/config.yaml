@@ -4,6 +4,7 @@
   "node-ip": "10.8.0.21",
   "token-file": "/etc/rancher/k3s/token",
   "cluster-init": true,
+  "agent-token-file": "/etc/rancher/k3s/agent-token",
   "advertise-address": "10.8.0.21",
   "tls-san": [
     "10.8.0.2"

@@ -4,6 +4,7 @@
   "node-ip": "10.8.0.22",
   "token-file": "/etc/rancher/k3s/token",
   "server": "https://10.8.0.21:6443",
+  "agent-token-file": "/etc/rancher/k3s/agent-token",
   "advertise-address": "10.8.0.22",
   "tls-san": [
     "10.8.0.2"
