@@ -53,13 +53,14 @@ export async function addQuorumDeviceToCluster(run: QuorumDeviceContext, device:
 /** pmxcfs distributes the file and reloads corosync. Without it, every node gets the file before the reload. */
 async function editCorosyncConf(
   { session, target }: QuorumDeviceContext,
-  { nodes, address, algorithm, tls, votes }: QuorumDevice,
+  { service, nodes, address, algorithm, tls, votes }: QuorumDevice,
   action: 'add' | 'remove',
 ): Promise<boolean> {
   const net = [`algorithm: ${algorithm}`, `host: ${address}`, `tls: ${tls}`].map((line) => `      ${line}`)
   const section = ['  device {', '    model: net', '    net {', ...net, '    }', `    votes: ${votes}`, '  }']
   const first = nodes[0]!
-  const isShared = target.hosts[first]?.platform === 'proxmox'
+  const parts = target.hosts[first]?.parts.filter((part) => part.service === service) ?? []
+  const isShared = parts.some(({ files }) => files.some(({ store }) => store === 'pmxcfs'))
   const before = await mapConcurrently(isShared ? [first] : nodes, (node) =>
     controlQdeviceOnNode(session, node, action, section),
   )
