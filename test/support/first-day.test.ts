@@ -1,6 +1,6 @@
 /** Types the manual's commands from "quorate init" to a running container on simulated hosts, for each shape of lab. */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -32,7 +32,33 @@ async function renderFinalLab(folder: string, steps: readonly Step[]): Promise<L
   for (const { line } of steps) if (!/^(?:npx|git) /.test(line)) shell(line, copy)
   const { definition, rendering } = await renderLabFolder(join(copy, 'lab'), copy, renderers)
   assert.equal(definition.problems, [])
-  return rendering!
+  return addQuorumDevice(rendering!)
+}
+
+/** The quorum device is a Debian machine, which is not a host of the lab. */
+function addQuorumDevice(rendering: LabRendering): LabRendering {
+  const { quorumDevice, hosts } = rendering
+  if (quorumDevice === undefined) return rendering
+  const way = { addresses: [quorumDevice.address], port: 22, user: 'pi', via: [] }
+  const device = {
+    ...hosts['pve1']!,
+    host: 'pi',
+    platform: 'debian' as const,
+    way,
+    services: {},
+    parts: [],
+    groups: [],
+  }
+  return { ...rendering, hosts: { ...hosts, pi: device } }
+}
+
+/** Removes the certificates that simulated nodes start with, and lets the device install corosync-qnetd. */
+function resetQuorumDevice(lab: SimulatedLab): void {
+  for (const node of ['pve1', 'pve2']) rmSync(join(lab.folder(node), 'etc/corosync/qdevice'), { recursive: true })
+  writeFileSync(
+    join(lab.folder('pi'), 'run/sim/archive/corosync-qnetd'),
+    'path /usr/bin/corosync-qnetd\nconf /etc/corosync/qnetd/nssdb/qnetd-cacert.crt\nunit corosync-qnetd.service\n',
+  )
 }
 
 /** Writes the network configuration of the Proxmox VE installer. */
@@ -62,6 +88,7 @@ async function typeFirstDay(
   const leave = enter(lab, rendering)
   try {
     installNodes(lab, rendering)
+    if (rendering.quorumDevice !== undefined) resetQuorumDevice(lab)
     const key = join(folder, 'key')
     writeFileSync(key, lab.privateKey, { mode: 0o600 })
     const logIn = (words: readonly string[]) =>
@@ -98,6 +125,14 @@ firstDay('one node gets a container, and keeps it while the lab grows to three n
   typeFirstDay('One node', growthSteps, (read) => {
     assert.match(read('pve3', container), lanNic)
     assert.match(read('pve3', 'etc/pve/corosync.conf'), threeNodes)
+  }),
+)
+
+firstDay('two nodes and a quorum device become a cluster with a container', () =>
+  typeFirstDay('Two nodes', [], (read) => {
+    assert.match(read('pve2', container), lanNic)
+    assert.match(read('pve2', 'etc/pve/corosync.conf'), 'host: 192.168.1.53')
+    assert.ok(read('pi', 'etc/corosync/qnetd/nssdb/cluster-my-lab.crt'))
   }),
 )
 
