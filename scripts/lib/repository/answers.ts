@@ -67,6 +67,10 @@ export interface InitWizardStorage {
   readonly content: readonly string[]
 }
 
+export function isProxmoxPlatform(platform: string): boolean {
+  return platform !== 'debian'
+}
+
 export function listNodeSubnets(nodes: readonly InitWizardNode[]): readonly string[] {
   return [...new Set(nodes.flatMap(({ addresses }) => addresses).flatMap(parseSubnet))]
 }

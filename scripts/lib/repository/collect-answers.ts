@@ -1,7 +1,7 @@
 /** Collects the settings of a new lab from command-line options or interactive prompts. */
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { FailureError } from '../failure.ts'
-import type { InitWizardAnswers } from './answers.ts'
+import { isProxmoxPlatform, type InitWizardAnswers } from './answers.ts'
 import type { AnswersFromServers } from './answers-from-servers.ts'
 import { findFirstInitAnswerError } from './lab-files.ts'
 import { findSharedSubnet } from './lab-shape.ts'
@@ -59,7 +59,7 @@ function impliedShape(
   { nodes, platform }: InitWizardAnswers,
 ): readonly string[] {
   if ([vpn, guests, carrier].some((value) => value !== undefined && value !== 'none')) return ['rented']
-  return vpn === 'none' && platform === 'proxmox' && findSharedSubnet(nodes) !== null ? ['lan'] : []
+  return vpn === 'none' && isProxmoxPlatform(platform) && findSharedSubnet(nodes) !== null ? ['lan'] : []
 }
 
 /** Defaults for everything except the nodes, so that each answer can be validated as part of a complete lab. */

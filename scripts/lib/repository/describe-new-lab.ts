@@ -1,6 +1,6 @@
 /** Summarizes a new lab, so that the user sees every guessed value before it is deployed. */
 import { pluralize } from '../plural.ts'
-import type { InitWizardAnswers, InitWizardNode } from './answers.ts'
+import { isProxmoxPlatform, type InitWizardAnswers, type InitWizardNode } from './answers.ts'
 import { chooseExampleGuestAddress, exampleGuestPath } from './guest-example.ts'
 
 export function describeNewLab(answers: InitWizardAnswers): string {
@@ -26,7 +26,7 @@ function describeNode({ name, addresses, gateways, isGatewayGuessed, port }: Ini
 }
 
 function describeGuests(answers: InitWizardAnswers): readonly string[] {
-  if (answers.platform !== 'proxmox') return []
+  if (!isProxmoxPlatform(answers.platform)) return []
   const example = chooseExampleGuestAddress(answers)
   if (example === null) return ['The lab has no example guest, because it has no guest network with a free address.']
   const storage = (answers.storage ?? answers.nodes[0]?.storages?.[0])?.id

@@ -1,6 +1,6 @@
 /** The questions of `quorate init`. Each has a command-line option, a prompt, and usually a default. */
 import { usableIpRangeOfSubnet, parseIpAddress } from '../definition/ip-address.ts'
-import { findFreeSubnet, type InitWizardAnswers, type InitWizardStorage } from './answers.ts'
+import { findFreeSubnet, isProxmoxPlatform, type InitWizardAnswers, type InitWizardStorage } from './answers.ts'
 import { findSharedSubnet, isOnPrivateLan } from './lab-shape.ts'
 import { parseNodeArgument } from './parse-node.ts'
 import { invalidInitAnswerError } from './invalid-answer.ts'
@@ -122,11 +122,11 @@ export const baseInitWizardQuestions: readonly InitWizardQuestion[] = [
   {
     option: 'repository',
     text: 'Proxmox VE package repository: no-subscription, enterprise (needs a subscription), or "none" to keep the current one',
-    defaultAnswer: (answers) => (hasRepositories(answers) ? 'none' : null),
+    defaultAnswer: (answers) => (isProxmoxPlatform(answers.platform) ? 'none' : null),
     isOptional: true,
     applyAnswer(answers, repository) {
       if (repository === 'none') return answers
-      if (!hasRepositories(answers))
+      if (!isProxmoxPlatform(answers.platform))
         throw invalidInitAnswerError(
           'these repositories are only available for Proxmox VE',
           'repository',
@@ -139,7 +139,7 @@ export const baseInitWizardQuestions: readonly InitWizardQuestion[] = [
     option: 'storage',
     text: `storage for guests, as shown by "pvesm status": ${[...installerStorageTypes.keys()].join(', ')}, or "default" for the first`,
     defaultAnswer: ({ platform, guests, nodes }) =>
-      platform === 'proxmox' && guests !== null && nodes[0]?.storages === undefined ? 'default' : null,
+      isProxmoxPlatform(platform) && guests !== null && nodes[0]?.storages === undefined ? 'default' : null,
     isOptional: true,
     applyAnswer: (answers, text) =>
       text === 'default' ? answers : { ...answers, storage: parseStorage(text, answers) },
@@ -156,7 +156,7 @@ function applyShape(answers: InitWizardAnswers, shape: string): InitWizardAnswer
       'shape',
       'correct their addresses and prefix lengths, or use rented',
     )
-  const canBridgeGuests = answers.platform === 'proxmox' && answers.installed?.bridge !== null
+  const canBridgeGuests = isProxmoxPlatform(answers.platform) && answers.installed?.bridge !== null
   return { ...answers, shape, guests: canBridgeGuests ? subnet : null }
 }
 
@@ -172,23 +172,20 @@ function refuseOnLan({ shape }: InitWizardAnswers, option: string): void {
 /** A single rented node needs no cluster network, but its guests still need a network of their own. */
 function defaultGuestSubnet({ nodes, vpn, shape, platform }: InitWizardAnswers): string | null {
   if (vpn !== null) return findFreeSubnet(nodes, [vpn])
-  const isSingleRentedNode = shape !== 'lan' && nodes.length === 1 && platform === 'proxmox'
+  const isSingleRentedNode = shape !== 'lan' && nodes.length === 1 && isProxmoxPlatform(platform)
   return isSingleRentedNode ? findFreeSubnet(nodes, [findFreeSubnet(nodes)]) : null
 }
 
 /** Accepts a storage of the installer, or any other as ID:TYPE. The lab's validation checks both parts. */
 function parseStorage(text: string, { platform }: InitWizardAnswers): InitWizardStorage {
-  if (platform !== 'proxmox') throw invalidInitAnswerError('only Proxmox VE has storages', 'storage', 'omit --storage')
+  if (!isProxmoxPlatform(platform))
+    throw invalidInitAnswerError('only Proxmox VE has storages', 'storage', 'omit --storage')
   const [, id = text, type = installerStorageTypes.get(text)] = /^(.+):(.+)$/.exec(text) ?? []
   // On Btrfs, the installer disables the storage "local", which otherwise holds the templates.
   if (type !== undefined)
     return { id, type, content: ['images', 'rootdir', ...(id === 'local-btrfs' ? ['vztmpl'] : [])] }
   const next = `use ${[...installerStorageTypes.keys()].join(', ')}, or add the type that "pvesm status" shows, for example tank:zfspool`
   throw invalidInitAnswerError(`"${text}" is not a storage of the Proxmox VE installer`, 'storage', next)
-}
-
-function hasRepositories({ platform }: InitWizardAnswers): boolean {
-  return platform !== 'debian'
 }
 
 function hasEvenCount({ length }: readonly unknown[]): boolean {
