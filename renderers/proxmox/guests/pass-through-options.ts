@@ -1,0 +1,105 @@
+/**
+ * Decides which keys `create.options` accepts, and spells their values as Proxmox VE stores them. A key that is not
+ * listed here is passed on, and Proxmox VE validates it. Based on qemu-server 9.2.6 and pve-container 6.1.10.
+ */
+import type { GuestCreateOptions } from '../../renderer.ts'
+
+type GuestType = 'lxc' | 'vm'
+type OptionValue = NonNullable<GuestCreateOptions['options']>[string]
+
+export interface OptionRefusal {
+  /** Completes a sentence that starts with the key. */
+  readonly reason: string
+  readonly help: string
+}
+
+function words(text: string): readonly string[] {
+  return text.split(/\s+/)
+}
+
+function refuseAll(keys: string, reason: string, help: string): readonly (readonly [string, OptionRefusal])[] {
+  return words(keys).map((key) => [key, { reason, help }])
+}
+
+const byHand = 'remove it, and set it in Proxmox VE, where quorate leaves it alone'
+
+/** "#" stands for any number. */
+// prettier-ignore
+const labKeys: Readonly<Record<string, string>> = {
+  bios: 'create.firmware', bootdisk: 'create.bootDisk', cdrom: 'create.iso', cicustom: 'create.cloudInit',
+  copies: 'survives', cores: 'create.cores', cpu: 'create.cpu', 'dev#': 'create.devices', disk: 'create.disk',
+  'efidisk#': 'create.firmware', features: 'create.features', hostname: 'the name of the file',
+  'hostpci#': 'create.pci', 'ide#': 'create.disks', 'ipconfig#': 'addresses', machine: 'create.machine',
+  memory: 'memory', 'mp#': 'create.mounts or create.bindMounts', name: 'the name of the file', 'net#': 'addresses',
+  onboot: 'create.boot', rootfs: 'create.disk', 'sata#': 'create.disks', 'scsi#': 'create.disks', smp: 'create.cores',
+  startup: 'create.order', swap: 'create.swap', tags: 'tags', 'tpmstate#': 'create.tpm',
+  unprivileged: 'create.privileged', 'usb#': 'create.usb', 'virtio#': 'create.disks',
+}
+
+const refusals: ReadonlyMap<string, OptionRefusal> = new Map([
+  // The parameters of create, set and clone, and the options of pvesh.
+  ...refuseAll(
+    `archive background_delay bwlimit delete digest force format full ha-managed help human-readable
+     ignore-unpack-errors import-working-storage live-restore newid noborder node noheader noproxy ostemplate
+     output-format pool quiet restore revert skip_cloud_init skiplock snapname start storage target unique vmid`,
+    'is a parameter of the call, not a configuration key',
+    'remove it',
+  ),
+  ...refuseAll('args hookscript lxc', 'can run commands as root on the node', byHand),
+  ...refuseAll('cipassword env password', 'can hold a secret, which would be readable in git', byHand),
+  ...refuseAll('ciuser ssh-public-keys sshkeys', "controls quorate's SSH access to the guest", 'remove it'),
+  ...refuseAll('parallel# serial# unused# virtiofs#', 'is a disk or a device of the node', byHand),
+  ...refuseAll(
+    `lock meta parent pending running-nets-host-mtu runningcpu runningmachine snapshots snapstate snaptime template
+     vmgenid vmstate`,
+    'is state that Proxmox VE maintains',
+    'remove it',
+  ),
+  ...Object.entries(labKeys).flatMap(([key, labKey]) => refuseAll(key, 'has a key of its own', `use ${labKey}`)),
+])
+
+const booleanKeys = words(
+  'acpi allow-ksm autostart ciupgrade console debug freeze keephugepages kvm localtime numa protection reboot tablet tdf',
+)
+
+/** Only used to recognize abbreviations, which qm and pct would accept and store under the full name. */
+const fullNames = [
+  ...booleanKeys,
+  ...words(`affinity agent amd-sev arch audio0 balloon boot citype cmode cpulimit cpuunits description entrypoint hotplug
+    hugepages intel-tdx ivshmem keyboard migrate_downtime migrate_speed nameserver ostype rng0 scsihw searchdomain shares
+    smbios1 sockets spice_enhancements startdate timezone tty vcpus vga vmstatestorage watchdog`),
+]
+
+/** Returns why the key may not be in `create.options`, or null if it may. */
+export function findOptionKeyRefusal(type: GuestType, key: string, value?: OptionValue): OptionRefusal | null {
+  if (fullNames.includes(key) || (type === 'vm' && /^serial\d$/.test(key) && value === 'socket')) return null
+  const spell = (name: string) => name.replaceAll(/[-_]/g, '')
+  const name = spell(key.replace(/\..*/, '').replace(/\d+$/, '#'))
+  const exact = [...refusals].find(([refused]) => spell(refused) === name)
+  if (exact !== undefined) return exact[1]
+  if (!/^[a-z][a-z_-]*\d*$/.test(key)) return { reason: 'is not a configuration key', help: 'remove it' }
+  const meant = [...fullNames, ...refusals.keys()].find((full) => spell(full).startsWith(name))
+  if (meant === undefined) return null
+  const reason = `is an abbreviation or another spelling of "${meant.replace('#', '0')}"`
+  return { reason, help: refusals.get(meant)?.help ?? `write ${meant}` }
+}
+
+/** Only a description can have several lines, because Proxmox VE encodes it. */
+export function isValidOptionValue(key: string, value: OptionValue): boolean {
+  const text = String(value).trim()
+  return key === 'description' ? text !== '' && !text.includes('\0') : /^[ -~]+$/.test(text)
+}
+
+/** Whether `check` accepts the key under `create.options`, and the value if one is given. */
+export function isPassThroughOption(type: GuestType, key: string, value?: OptionValue): boolean {
+  return findOptionKeyRefusal(type, key, value) === null && (value === undefined || isValidOptionValue(key, value))
+}
+
+/** Returns the value as it appears in the guest's configuration. The lines of a description are joined by "%0A". */
+export function formatOptionValue(key: string, value: OptionValue): string {
+  const text = String(typeof value === 'boolean' ? Number(value) : value).trim()
+  if (key === 'description') return text.toWellFormed().replaceAll(/[^ -$&-9;-~]/gu, encodeURIComponent)
+  if (key === 'nameserver' || key === 'searchdomain') return text.split(/[\s,;]+/).join(' ')
+  if (booleanKeys.includes(key)) return text.replace(/^(?:on|yes|true)$/i, '1').replace(/^(?:off|no|false)$/i, '0')
+  return /^\d{1,15}(?:\.\d+)?$/.test(text) ? String(Number(text)) : text
+}
