@@ -11,7 +11,7 @@ export function addedRemovedOrReaddressedNics(old: GuestConfig, next: GuestConfi
   return [...keys].filter((key) => withoutMtu(old.get(key)) !== withoutMtu(next.get(key)))
 }
 
-/** Whether a NIC moves from one bridge to another. */
+/** Whether a NIC moves to another bridge or VLAN. */
 export function isNicMovedToOtherBridge(old: GuestConfig, next: GuestConfig): boolean {
   return nicKeys(old).some((key) => !next.has(key)) && nicKeys(next).some((key) => !old.has(key))
 }
@@ -29,5 +29,5 @@ function nicKeys(config: GuestConfig): readonly string[] {
 }
 
 function nicAddresses(config: GuestConfig): readonly string[] {
-  return nicKeys(config).flatMap((key) => config.get(key)?.match(/(?<=\bip6?=)[^/,]+/g) ?? [])
+  return nicKeys(config).flatMap((key) => config.get(key)?.match(/(?<=\bip6?=)[^/,]+(?=\/)/g) ?? [])
 }

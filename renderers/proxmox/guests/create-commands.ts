@@ -3,7 +3,6 @@
  * (API2/LXC.pm) and qemu-server 9.2.6 (API2/Qemu.pm, QemuServer/Cloudinit.pm).
  */
 import {
-  networkAttachmentId,
   serviceDefinition,
   defaultDebianRelease,
   type Lab,
@@ -17,6 +16,7 @@ import {
   type GuestWithCreateOptions,
   type GuestHardwareSpec,
 } from './guest-spec.ts'
+import { containerNicOptions, listNicNeeds, vmNicOptions } from './nics.ts'
 import type { PveHaDefinition } from '../definition-types.ts'
 import type { ProxmoxService } from '../schema.ts'
 import {
@@ -76,7 +76,7 @@ function planGuest(
     // The guest is added to the HA resources only once it exists. HA would otherwise look for a guest that is on no
     // node (pve-ha-manager 5.2.0, Manager.pm).
     ...(Object.hasOwn(resources, host.name) ? { namedIn: ['/etc/pve/ha/resources.cfg'] } : {}),
-    needs: [...spec.nics.map(({ network }) => networkAttachmentId(network, node)), `proxmox@${node}`],
+    needs: [...listNicNeeds(lab, node, spec.nics), `proxmox@${node}`],
     title: `${isVm ? 'VM' : 'container'} ${vmid} on ${node}: ${size}, from ${isVm ? create.image : template}${replication === null ? '' : ', with replication'}`,
   }
 }
@@ -90,9 +90,6 @@ function containerCommand(host: GuestWithCreateOptions, spec: GuestHardwareSpec)
     const backup = mount.backup ? ',backup=1' : ''
     return [`mp${index}`, `${storage}:${mount.diskGiB},mp=${mount.folder}${backup}`] as const
   })
-  const nicOptions = nics.map(({ bridge, at }, index) => {
-    return [`net${index}`, `name=eth${index},bridge=${bridge},${at.join(',')}`] as const
-  })
   return [
     'pct',
     'create',
@@ -102,7 +99,7 @@ function containerCommand(host: GuestWithCreateOptions, spec: GuestHardwareSpec)
       hostname: host.name,
       rootfs: `${storage}:${diskGiB}`,
       ...Object.fromEntries(disks),
-      ...Object.fromEntries(nicOptions),
+      ...containerNicOptions(nics),
       swap: swapMiB,
       features: features === '' ? null : features,
       unprivileged: 1,
@@ -117,12 +114,6 @@ function vmCommands(host: GuestWithCreateOptions, spec: GuestHardwareSpec): read
   const { vmid, create } = host.guest
   const { storage, diskGiB, nics } = spec
   const id = String(vmid)
-  const nicOptions = nics.flatMap(({ bridge, at }, index) => {
-    const isMtu = (option: string) => option.startsWith('mtu=')
-    const nic = ['virtio', `bridge=${bridge}`, ...at.filter(isMtu)].join(',')
-    const addresses = at.filter((option) => !isMtu(option)).join(',')
-    return [[`net${index}`, nic] as const, [`ipconfig${index}`, addresses] as const]
-  })
   const options: CommandOptions = {
     name: host.name,
     ostype: 'l26',
@@ -134,7 +125,7 @@ function vmCommands(host: GuestWithCreateOptions, spec: GuestHardwareSpec): read
     ide2: `${storage}:cloudinit`,
     serial0: 'socket',
     vga: 'serial0',
-    ...Object.fromEntries(nicOptions),
+    ...vmNicOptions(nics),
     ciuser: 'root',
     // cloud-init prints the host keys only after the upgrade, which can take longer than quorate waits.
     ciupgrade: 0,

@@ -6,6 +6,7 @@ import {
   type GuestWithCreateOptions,
   type GuestHardwareSpec,
 } from './guest-spec.ts'
+import { formatNicLines } from './nics.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { formatGuestReplicationJobs, listHaGuests } from '../ha/replication-jobs-and-ha-guests.ts'
@@ -93,7 +94,7 @@ function formatSpecLines(
   const { create } = host.guest
   const line = (key: string, value: string | number | undefined) => (value === undefined ? [] : [`${key}: ${value}`])
   return [
-    ...nics.map(({ bridge, at }) => `card/${bridge}: ${at.join(',')}`),
+    ...formatNicLines(nics),
     ...line('cores', create.cores),
     ...line('disk', create.diskGiB === undefined ? undefined : formatSize(create.diskGiB)),
     ...line('features', create.features === undefined || features === '' ? undefined : features),

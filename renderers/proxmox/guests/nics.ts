@@ -1,20 +1,26 @@
 /** Builds the NICs of a new guest, one for each of its networks, in network order. */
+import { findUplinkNetwork } from '../../shared/network/guest-networks.ts'
 import { findContainingSubnet } from '../../shared/network/subnet.ts'
-import type { InterfaceAddress, Lab } from '../../renderer.ts'
+import { networkAttachmentId, type Id, type InterfaceAddress, type Lab } from '../../renderer.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
 
 export interface GuestNic {
   readonly network: string
   readonly bridge: string
+  /** Absent for an untagged NIC. */
+  readonly vlan?: number
+  /** Absent if Proxmox VE chooses the MAC address. */
+  readonly mac?: string
   /** Sorted options in the format of pct(1) and qm(1): "gw=10.0.1.1", "ip=10.0.1.60/24", "mtu=1400". */
   readonly at: readonly string[]
 }
 
 export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly GuestNic[] {
   const defaultRoutes = { 4: findGateway(lab, host, 4), 6: findGateway(lab, host, 6) }
-  return Object.values(host.addresses).map(({ network, addresses }) => {
-    const { bridge, mtu } = lab.networks[network]!
+  return Object.values(host.addresses).map(({ network, addresses, byDhcp, mac }) => {
+    const { bridge, vlan, mtu } = lab.networks[network]!
     const ip = ([4, 6] as const).flatMap((family) => {
+      if (family === 4 && byDhcp === true) return ['ip=dhcp']
       // Proxmox VE supports one address per family on a NIC.
       const address = addresses.find((candidate) => candidate.family === family)
       if (address === undefined) return []
@@ -26,25 +32,84 @@ export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly Gues
       ]
     })
     const at = [...ip, ...(mtu === null ? [] : [`mtu=${mtu}`])].toSorted()
-    return { network, bridge: bridge ?? '', at }
+    return {
+      network,
+      bridge: bridge ?? '',
+      ...(vlan === undefined ? {} : { vlan }),
+      ...(mac === undefined ? {} : { mac }),
+      at,
+    }
   })
+}
+
+/** The options of `pct create` for the NICs, by name. */
+export function containerNicOptions(nics: readonly GuestNic[]): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    nics.map(({ bridge, vlan, mac, at }, index) => {
+      const hardwareAddress = mac === undefined ? [] : [`hwaddr=${mac}`]
+      return [
+        `net${index}`,
+        [`name=eth${index}`, `bridge=${bridge}`, ...hardwareAddress, ...at, ...tagOption(vlan)].join(','),
+      ]
+    }),
+  )
+}
+
+/** The options of `qm create` for the NICs, by name. cloud-init reads the addresses from ipconfigN. */
+export function vmNicOptions(nics: readonly GuestNic[]): Readonly<Record<string, string>> {
+  const isMtu = (option: string) => option.startsWith('mtu=')
+  return Object.fromEntries(
+    nics.flatMap(({ bridge, vlan, mac, at }, index) => {
+      const model = mac === undefined ? 'virtio' : `virtio=${mac}`
+      return [
+        [`net${index}`, [model, `bridge=${bridge}`, ...at.filter(isMtu), ...tagOption(vlan)].join(',')],
+        [`ipconfig${index}`, at.filter((option) => !isMtu(option)).join(',')],
+      ]
+    }),
+  )
+}
+
+/** The lines of the guest's managed configuration that describe its NICs. guest-nics.sh explains the keys. */
+export function formatNicLines(nics: readonly GuestNic[]): readonly string[] {
+  return nics.flatMap(({ bridge, vlan, mac, at }) => {
+    const id = vlan === undefined ? bridge : `${bridge}/${vlan}`
+    return [`card/${id}: ${at.join(',')}`, ...(mac === undefined ? [] : [`mac/${id}: ${mac}`])]
+  })
+}
+
+/** The node's network attachments that must be up before the guest starts. */
+export function listNicNeeds(lab: Lab, node: string, nics: readonly GuestNic[]): readonly Id[] {
+  const host = lab.hosts[node]
+  const uplinks = nics.map(
+    ({ network }) => (host === undefined ? null : findUplinkNetwork(lab, host, network)) ?? network,
+  )
+  return [...new Set(uplinks)].map((network) => networkAttachmentId(network, node))
+}
+
+function tagOption(vlan: number | undefined): readonly string[] {
+  return vlan === undefined ? [] : [`tag=${vlan}`]
 }
 
 function formatCidr({ ip, prefix }: InterfaceAddress): string {
   return `${ip}/${prefix}`
 }
 
-/** Returns the gateway that the guest sets, or else the virtual router of its first network that has one. */
+/**
+ * Returns the gateway that the guest sets, or else the gateway or virtual router of its first network that has one. A
+ * guest that uses DHCP gets its IPv4 gateway from there.
+ */
 function findGateway(lab: Lab, { addresses }: VmOrContainerHost, family: 4 | 6) {
   const isInFamily = (address: string) => address.includes(':') === (family === 6)
   const attachments = Object.values(addresses)
   const explicit = attachments.flatMap(({ network, gateways }) =>
     gateways.filter(isInFamily).map((address) => ({ network, address })),
   )
-  const routers = attachments.flatMap(({ network }) => {
-    const { router, subnets } = lab.networks[network]!
-    return router
-      .filter((address) => isInFamily(address) && findContainingSubnet(address, subnets) !== null)
+  if (family === 4 && attachments.some(({ byDhcp }) => byDhcp === true)) return explicit[0] ?? null
+  const routers = attachments.flatMap(({ network, addresses: own }) => {
+    const { router, gateway = [], subnets } = lab.networks[network]!
+    const external = own.some((address) => address.family === family) ? gateway : []
+    return [...external, ...router.filter((address) => findContainingSubnet(address, subnets) !== null)]
+      .filter(isInFamily)
       .map((address) => ({ network, address }))
   })
   return explicit[0] ?? routers[0] ?? null

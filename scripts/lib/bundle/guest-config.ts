@@ -1,3 +1,5 @@
+import { deriveNicLines, optionValue } from './guest-nics.ts'
+
 /**
  * Whether two paths refer to the same file. A guest's configuration in /etc/pve moves with the guest between nodes, and
  * its VMID is unique in the cluster (pve-cluster 9.1.6, memdb.c).
@@ -28,37 +30,9 @@ export function normalizeGuestConfig(text: string): string {
   return [...configLines, ...derived].map((line) => `${line}\n`).join('')
 }
 
-const nicAddressOptions = ['gw', 'gw6', 'ip', 'ip6'] as const
-
-function optionValue(from: string, name: string): string | undefined {
-  return from
-    .split(',')
-    .find((option) => option.startsWith(`${name}=`))
-    ?.slice(name.length + 1)
-}
-
-/** Returns the key of the NIC that the lab manages on a bridge: the first without a VLAN tag, otherwise the first. */
-function chooseNic(bridge: string, values: ReadonlyMap<string, string>): string | undefined {
-  const rank = ([key, value]: readonly [string, string]) =>
-    Number(key.slice('net'.length)) + (optionValue(value, 'tag') === undefined ? 0 : 1000)
-  const nics = [...values].filter(([key, value]) => /^net\d+$/.test(key) && optionValue(value, 'bridge') === bridge)
-  return nics.toSorted((one, other) => rank(one) - rank(other))[0]?.[0]
-}
-
 function derivedLines(key: string, value: string, values: ReadonlyMap<string, string>): readonly string[] {
-  const [, kind, number] = /^([a-z]+)(\d*)$/.exec(key) ?? []
-  const bridge = optionValue(value, 'bridge')
-  if (kind === 'net' && bridge !== undefined) {
-    if (chooseNic(bridge, values) !== key) return []
-    const ipConfig = values.get(`ipconfig${number}`) ?? value
-    const all = [
-      ...nicAddressOptions.map((name) => [name, optionValue(ipConfig, name)] as const),
-      ['mtu', optionValue(value, 'mtu')] as const,
-    ]
-    return [
-      `card/${bridge}: ${all.flatMap(([name, setting]) => (setting === undefined ? [] : [`${name}=${setting}`])).join(',')}`,
-    ]
-  }
+  const [, kind] = /^([a-z]+)(\d*)$/.exec(key) ?? []
+  if (kind === 'net') return deriveNicLines(key, values)
   const size = optionValue(value, 'size')
   if ((key === 'rootfs' || key === 'scsi0') && size !== undefined) return [`disk: ${size}`]
   if (kind !== 'mp' || value.startsWith('/')) return []

@@ -5,6 +5,7 @@ import {
   type SharedConfigFileFormat,
   type SharedConfigFileTextSpan,
 } from './format.ts'
+import { removeManagedNicAliases } from '../guest-nics.ts'
 import { threeWayMergeConfigEntry } from './merge-entry.ts'
 
 /**
@@ -56,7 +57,7 @@ export function revertSharedConfigFileChange(
   const restored = new Map([...old].filter(([name]) => changed.has(name)))
   return mergeIntoSharedConfigFile(
     format,
-    text,
+    removeManagedNicAliases(text, changed),
     changed,
     restored,
     new Map([...written].map(([name, entry]) => [name, [entry]])),

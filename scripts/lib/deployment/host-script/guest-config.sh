@@ -3,7 +3,7 @@
 # The rest of the script sees a guest's .conf through its view: the settings that apply from the next start, as lines "key: value", whichever node the guest is
 # on. Derived lines follow, which do not depend on the number in a key, so that adding or removing a NIC or disk does not shift the others:
 #
-#   card/BRIDGE   the addresses and MTU on that bridge
+#   card/BRIDGE   the addresses and MTU on that bridge; guest-nics.sh has this and the other lines for NICs
 #   disk          the size of the first disk
 #   mount/FOLDER  the size of another disk
 #   copies        the nodes that have its disks, including its own. A migration reverses the jobs in replication.cfg, and leaves this line unchanged.
@@ -67,7 +67,6 @@ write_guest_views() {
   awk -v "folder=$T/guests" "$guest_view" "$@"
 }
 
-# A guest may have several NICs on one bridge. The lab's is the first without a VLAN tag, or else the first. choose_nic is called for each NIC, and keeps the result in `nic`.
 # Property strings: "name=eth0,bridge=vmbr1,ip=10.0.1.60/24".
 # shellcheck disable=SC2016 # awk's own variables
 guest_properties='
@@ -77,11 +76,6 @@ function property(text, name,  all, count, i) {
   return ""
 }
 function mebibytes(size) { return size * (size ~ /T$/ ? 1048576 : size ~ /G$/ ? 1024 : size ~ /K$/ ? 1 / 1024 : 1) }
-function choose_nic(key, text,  bridge, rank) {
-  bridge = property(text, "bridge")
-  rank = substr(key, 4) + (property(text, "tag") == "" ? 0 : 1000)
-  if (!(bridge in nic) || rank < nic_rank[bridge]) { nic[bridge] = substr(key, 4); nic_rank[bridge] = rank }
-}
 function with_property(text, name, to,  all, count, i, made, done) {
   count = split(text, all, ",")
   for (i = 1; i <= count; i++) {
@@ -97,7 +91,7 @@ function with_property(text, name, to,  all, count, i, made, done) {
 '
 
 # shellcheck disable=SC2016 # awk's own variables
-guest_view=$guest_properties'
+guest_view=$guest_properties$guest_nic_view'
 function volume(text) {
   sub(/,.*/, "", text)
   return text
@@ -107,6 +101,7 @@ function done_with(  i) {
   printf "" >out
   for (i = 1; i <= count; i++) if (order[i] in value) printf "%s: %s\n", order[i], value[order[i]] >out
   split("", nic)
+  split("", first_nic)
   for (i = 1; i <= count; i++) if (order[i] in value && order[i] ~ /^net[0-9]+$/) choose_nic(order[i], value[order[i]])
   for (i = 1; i <= count; i++) if (order[i] in value) derive(order[i])
   if (id in said) printf "copies: %s\n", copies() >out
@@ -115,15 +110,10 @@ function done_with(  i) {
   printf "%s%s\n", at, waits >(out ".waits")
   close(out ".waits")
 }
-function derive(key,  text, names, i, said) {
+function derive(key,  text) {
   text = value[key]
-  if (key ~ /^net[0-9]+$/ && property(text, "bridge") != "") {
-    if (key != "net" nic[property(text, "bridge")]) return
-    said = ("ipconfig" substr(key, 4)) in value ? value["ipconfig" substr(key, 4)] : text
-    split("gw gw6 ip ip6", names, " ")
-    text = with_property("", "mtu", property(text, "mtu"))
-    for (i = 4; i > 0; i--) if (property(said, names[i]) != "") text = names[i] "=" property(said, names[i]) (text == "" ? "" : ",") text
-    printf "card/%s: %s\n", property(value[key], "bridge"), text >out
+  if (key ~ /^net[0-9]+$/) {
+    derive_nic(key)
   } else if (key == "rootfs" || key == "scsi0") {
     if (property(text, "size") != "") printf "disk: %s\n", property(text, "size") >out
   } else if (key ~ /^mp[0-9]+$/ && text !~ /^\//) {

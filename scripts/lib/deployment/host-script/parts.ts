@@ -15,6 +15,7 @@ import createGuest from './create-guest.sh'
 import fileStatus from './file-status.sh'
 import generations from './generations.sh'
 import guestConfig from './guest-config.sh'
+import guestNics from './guest-nics.sh'
 import guestStatus from './guest-status.sh'
 import haStatus from './ha-status.sh'
 import highAvailability from './high-availability.sh'
@@ -83,7 +84,8 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   serials: { file: serials },
   generations: { file: generations, requires: ['lease'] },
   lease: { file: lease, verbs: ['fence', 'lease'], requires: ['generations', 'managed-files'] },
-  'guest-config': { file: guestConfig },
+  'guest-nics': { file: guestNics },
+  'guest-config': { file: guestConfig, requires: ['guest-nics'] },
   plan: { file: plan, requires: ['guest-config'] },
   'pmxcfs-locks': { file: pmxcfsLocks, requires: ['generations'] },
   task: { file: task, verbs: ['ask', 'task', 'tasked'], requires: ['lease'] },

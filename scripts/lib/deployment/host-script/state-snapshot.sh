@@ -199,5 +199,5 @@ list_guest_settings() {
   [ $# -eq 0 ] || awk -v 'OFS=\t' '
     { id = FILENAME; sub(/.*\//, "", id); sub(/\..*/, "", id) }
     FILENAME ~ /\.waits$/ { for (i = 2; i <= NF; i++) print "pending", id, $i, "present", $1 ~ /\/lxc\// ? "pct" : "qm"; next }
-    !/^(copies|disk|lock|mount\/.*|mp[0-9]+|parent|rootfs|scsi[0-9]+|unused[0-9]+):/ { print "setting", id, substr($1, 1, length($1) - 1), "\"" substr($0, length($1) + 2) "\"" }' "$@"
+    !/^(alias\/.*|mac\/.*|copies|disk|lock|mount\/.*|mp[0-9]+|parent|rootfs|scsi[0-9]+|unused[0-9]+):/ { print "setting", id, substr($1, 1, length($1) - 1), "\"" substr($0, length($1) + 2) "\"" }' "$@"
 }

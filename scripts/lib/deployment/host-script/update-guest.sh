@@ -130,7 +130,7 @@ check_memory_fits() {
 
 # Prints the conflicting keys and, after "|", the other tasks in the first line. Then prints one line for each argument of "set".
 # shellcheck disable=SC2016 # awk's own variables
-guest_changes=$guest_properties'
+guest_changes=$guest_properties$guest_nic_view$guest_nic_changes'
 {
   key = $0
   sub(/[ \t]*:.*/, "", key)
@@ -150,20 +150,6 @@ function grow(disk, size) {
   if (mebibytes(size) > mebibytes(now_size)) sizes = sizes " " disk "=" size
   else if (mebibytes(size) < mebibytes(now_size)) sizes = sizes " smaller=" now_size
 }
-# Sets the bridge, MTU and addresses of a NIC, and keeps its other properties.
-function place(number, bridge, said,  names, all, i, text, config) {
-  text = value["now", "net" number]
-  if (text == "") text = tool == "pct" ? "name=eth" number : "virtio"
-  # A VLAN tag belongs to the bridge that the NIC leaves.
-  if (property(text, "bridge") != bridge) text = with_property(text, "tag", "")
-  text = with_property(with_property(text, "bridge", bridge), "mtu", property(said, "mtu"))
-  all = split("ip gw ip6 gw6", names, " ")
-  for (i = 1; i <= all; i++)
-    if (tool == "pct") text = with_property(text, names[i], property(said, names[i]))
-    else config = with_property(config, names[i], property(said, names[i]))
-  say("net" number, text)
-  if (tool != "pct" && config != "") say("ipconfig" number, config)
-}
 function remount(folder, said,  number, storage, size) {
   size = said
   sub(/,.*/, "", size)
@@ -181,10 +167,10 @@ function remount(folder, said,  number, storage, size) {
 END {
   for (i = 1; i <= count; i++) {
     key = order[i]
+    if (key ~ /^(alias|card|mac)\//) continue
     if (of("from", key) == of("to", key) || of("now", key) == of("to", key)) continue
     is_going = of("to", key) == ""
     if (of("now", key) != of("from", key)) theirs = theirs " " key
-    else if (key ~ /^card\//) { if (is_going) going[++leaving] = substr(key, 6); else coming[++arriving] = substr(key, 6) }
     # Disks only grow and are never removed. One that the lab no longer lists stays as it is.
     else if (key == "disk") { now_size = value["now", key]; if (!is_going) grow(tool == "pct" ? "rootfs" : "scsi0", value["to", key]) }
     else if (key ~ /^mount\//) { if (!is_going) remount(substr(key, 6), value["to", key]) }
@@ -195,18 +181,7 @@ END {
       say(key, value["to", key])
     }
   }
-  # A guest that moves to another network keeps its NIC.
-  for (i = 1; i <= arriving; i++) {
-    bridge = coming[i]
-    if (bridge in nic) number = nic[bridge]
-    else if (used < leaving) number = nic[going[++used]]
-    else number = free("net")
-    place(number, bridge, value["to", "card/" bridge])
-  }
-  while (used < leaving) {
-    number = nic[going[++used]]
-    gone = gone ",net" number (("now", "ipconfig" number) in value ? ",ipconfig" number : "")
-  }
+  change_nics()
   print "theirs:" theirs "|" substr(sizes, 2) words (gone == "" ? "" : "\n--delete\n" substr(gone, 2))
 }'
 

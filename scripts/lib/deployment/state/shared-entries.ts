@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
 import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../../bundle/entries/format.ts'
 import { isSamePathIgnoringGuestNode } from '../../bundle/guest-config.ts'
+import { removeManagedNicAliases } from '../../bundle/guest-nics.ts'
 import { haveSameManagedFields } from '../../bundle/entries/merge-entry.ts'
 import { mergeIntoSharedConfigFile, type DeployedConfigEntryVersions } from '../../bundle/entries/merge-file.ts'
 import type { HostConfigBundle, ManagedFileMetadata } from '../../bundle/rendering.ts'
@@ -51,10 +52,9 @@ export function mergeEntriesIntoCoManagedFile(
     ...(leaves === null ? managedAndReplacedEntryNames(file) : fileEntries(file).keys()),
   ])
   const previous = leaves === null ? live.previous : deployedAndDesiredEntryTexts(file, live)
-  return Buffer.from(
-    mergeIntoSharedConfigFile(selectSharedConfigFileFormat(file.own), live.text, names, ours, previous),
-    'latin1',
-  )
+  const text = file.own.by === 'keys' ? removeManagedNicAliases(live.text, names) : live.text
+  const merged = mergeIntoSharedConfigFile(selectSharedConfigFileFormat(file.own), text, names, ours, previous)
+  return Buffer.from(merged === text ? live.text : merged, 'latin1')
 }
 
 export function currentCoManagedFileOnHost(
@@ -152,8 +152,11 @@ export function haveSameConfigFileEntries(
   ours: DeployedConfigEntryVersions,
 ): boolean {
   const format = selectSharedConfigFileFormat(own)
-  const [a, b] = [parseSharedConfigFileEntries(format, textA), parseSharedConfigFileEntries(format, textB)]
-  return [...names].every((name) => {
+  const managed = new Set(names)
+  const parse = (text: string) =>
+    parseSharedConfigFileEntries(format, own.by === 'keys' ? removeManagedNicAliases(text, managed) : text)
+  const [a, b] = [parse(textA), parse(textB)]
+  return [...managed].every((name) => {
     const [first, second] = [a.get(name), b.get(name)]
     if (first === undefined || second === undefined) return first === second
     return haveSameManagedFields(format, first, second, ours.get(name) ?? [first, second])

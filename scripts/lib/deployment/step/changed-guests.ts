@@ -99,7 +99,7 @@ export function findVmsWithChangedNics(
 ): readonly VmWithChangedNics[] {
   const nics = (text = '') =>
     text
-      .match(/^card\/.*/gm)
+      .match(/^(?:card|mac)\/.*/gm)
       ?.toSorted()
       .join()
   return files

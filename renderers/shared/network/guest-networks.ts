@@ -1,0 +1,70 @@
+/** How guests are connected to networks in which their node needs no address: VLANs and unmanaged bridges. */
+import { listNodes, runsProxmox, type Attachment, type Host, type Lab, type Network } from '../model/lab.ts'
+
+/** Returns the untagged network on the bridge of `network`, which may be that network itself. */
+export function findUntaggedNetwork({ networks }: Pick<Lab, 'networks'>, network: Network): Network | undefined {
+  if (network.vlan === undefined) return network
+  return Object.values(networks).find(({ bridge, vlan }) => bridge === network.bridge && vlan === undefined)
+}
+
+/** Whether the network's bridge is defined outside the lab, as an SDN VNet is. No node has an address on such a bridge. */
+export function isOnUnmanagedBridge(lab: Lab, network: Network): boolean {
+  if (network.carrier !== 'physical' || network.bridge === null) return false
+  const untagged = findUntaggedNetwork(lab, network)
+  return untagged === undefined || listNodes(lab, untagged.name).length === 0
+}
+
+/**
+ * Returns the network of `node` that carries the traffic of its guests in `name`, or null if the node cannot run such
+ * guests. The uplink of an unmanaged bridge is unknown, so the management network is assumed.
+ */
+export function findUplinkNetwork(lab: Lab, node: Host, name: string): string | null {
+  if (Object.hasOwn(node.addresses, name)) return name
+  const network = lab.networks[name]
+  if (network === undefined) return null
+  if (isOnUnmanagedBridge(lab, network)) return lab.management.network
+  const untagged = findUntaggedNetwork(lab, network)
+  return untagged !== undefined && Object.hasOwn(node.addresses, untagged.name) ? untagged.name : null
+}
+
+/**
+ * Returns the bridge that has a node's address in a network, or null if the address is on `port` itself. For a VLAN on
+ * a NIC it is the bridge that Proxmox VE would create for tagged guests, and reuses (pve-common 9.2.1, Network.pm). A
+ * port such as vmbr0.20 on a VLAN-aware bridge needs none.
+ */
+export function nodeBridgeName({ bridge, vlan }: Network, port: string | null): string | null {
+  if (bridge === null || vlan === undefined) return bridge
+  return port !== null && port.endsWith(`.${vlan}`) && port !== `${bridge}.${vlan}` ? `${bridge}v${vlan}` : null
+}
+
+/** Whether a guest gets its address by DHCP and the lab does not know it. */
+export function hasUnknownAddress({ addresses }: Attachment): boolean {
+  return addresses.length === 0
+}
+
+/** How a node reaches one of its guests. */
+export interface GuestAccess {
+  /**
+   * - direct: the node has an address in the guest's network.
+   * - namespace: the node connects from inside the container's network namespace.
+   * - routed: the connection goes through a router.
+   * - agent: the VM's guest agent reports its address.
+   */
+  readonly kind: 'direct' | 'namespace' | 'routed' | 'agent'
+  /** The guest's networks that are used, sorted. Empty if the lab knows none of its addresses. */
+  readonly networks: readonly string[]
+}
+
+export function chooseGuestAccess(lab: Lab, { guest, addresses }: Host): GuestAccess {
+  const node = guest !== null && Object.hasOwn(lab.hosts, guest.node) ? lab.hosts[guest.node] : undefined
+  if (node === undefined) return { kind: 'direct', networks: [] }
+  const known = Object.keys(addresses)
+    .filter((name) => !hasUnknownAddress(addresses[name]!))
+    .toSorted()
+  const shared = known.filter((name) => Object.hasOwn(node.addresses, name))
+  if (shared.length > 0) return { kind: 'direct', networks: shared }
+  if (!runsProxmox(node)) return { kind: 'routed', networks: known }
+  if (guest?.type === 'lxc') return { kind: 'namespace', networks: known }
+  const usesDhcp = Object.values(addresses).some(hasUnknownAddress)
+  return usesDhcp ? { kind: 'agent', networks: [] } : { kind: 'routed', networks: known }
+}

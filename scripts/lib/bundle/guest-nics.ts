@@ -1,0 +1,53 @@
+/** The lines that describe NICs in the view of a guest's configuration. host-script/guest-nics.sh explains them. */
+
+type GuestConfigValues = ReadonlyMap<string, string>
+
+const addressOptions = ['gw', 'gw6', 'ip', 'ip6'] as const
+
+/** Returns one value of a property string such as "name=eth0,bridge=vmbr0". */
+export function optionValue(from: string, name: string): string | undefined {
+  return from
+    .split(',')
+    .find((option) => option.startsWith(`${name}=`))
+    ?.slice(name.length + 1)
+}
+
+/** Derives the lines for the NIC `key`, such as "net0". */
+export function deriveNicLines(key: string, values: GuestConfigValues): readonly string[] {
+  const value = values.get(key) ?? ''
+  const bridge = optionValue(value, 'bridge')
+  const onBridge = [...values]
+    .filter(([name, nic]) => /^net\d+$/.test(name) && optionValue(nic, 'bridge') === bridge)
+    .map(([name, nic]) => ({ name, tag: optionValue(nic, 'tag') }))
+    .toSorted((one, other) => Number(one.name.slice('net'.length)) - Number(other.name.slice('net'.length)))
+  const tag = optionValue(value, 'tag')
+  if (bridge === undefined || onBridge.find((nic) => nic.tag === tag)?.name !== key) return []
+  const addresses = values.get(key.replace('net', 'ipconfig')) ?? value
+  const settings = [
+    ...addressOptions.map((name) => [name, optionValue(addresses, name)] as const),
+    ['mtu', optionValue(value, 'mtu')] as const,
+  ].flatMap(([name, setting]) => (setting === undefined ? [] : [`${name}=${setting}`]))
+  const mac = optionValue(value, 'hwaddr') ?? /^[a-z0-9_-]+=((?:..:){5}..)(?:,|$)/.exec(value)?.[1]
+  const lines = (id: string) => [
+    ...(mac === undefined ? [] : [`mac/${id}: ${mac.toUpperCase()}`]),
+    `card/${id}: ${settings.join(',')}`,
+  ]
+  if (tag === undefined) return lines(bridge)
+  const isAliased = onBridge[0]?.name === key && onBridge.every((nic) => nic.tag !== undefined)
+  return [...lines(`${bridge}/${tag}`), ...(isAliased ? [`alias/${bridge}: ${bridge}/${tag}`, ...lines(bridge)] : [])]
+}
+
+/**
+ * Removes the aliases of NICs that the lab manages by their VLAN tag. `names` are the keys that it manages, or managed
+ * until now. For such a lab, card/BRIDGE means an untagged NIC.
+ */
+export function removeManagedNicAliases(view: string, names: ReadonlySet<string>): string {
+  const aliasKeys = [...view.matchAll(/^alias\/(\S+): (\S+)$/gm)].flatMap(([, bridge, id]) =>
+    names.has(`card/${id}`) ? ['alias', 'card', 'mac'].map((kind) => `${kind}/${bridge}:`) : [],
+  )
+  if (aliasKeys.length === 0) return view
+  return view
+    .split(/^/m)
+    .filter((line) => !aliasKeys.some((key) => line.startsWith(key)))
+    .join('')
+}
