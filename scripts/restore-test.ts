@@ -58,12 +58,21 @@ function untestedResult(guest: string): RestoreTestResult {
   return { guest, backup: null, passed: [], failure }
 }
 
-function formatRestoreResult({ guest, backup, passed, skipped, failure }: RestoreTestResult): readonly string[] {
+function formatRestoreResult({
+  guest,
+  backup,
+  passed,
+  skipped,
+  otherSystem,
+  failure,
+}: RestoreTestResult): readonly string[] {
   if (failure !== null)
     return [`${guest}  failed: ${failure.what} (${failure.where})`, `  now   ${failure.now}`, `  next  ${failure.next}`]
   if (passed.length === 0)
     return [`${guest}  there is enough space to restore ${backup}; add --apply to restore and test it`]
   const line = `${guest}  ${backup} was restored and tested, and the restored guest was removed: ${passed.join(' · ')}`
+  if (otherSystem === true)
+    return [line, '  note  The guest has "os: other", so quorate did not check that its system boots.']
   if (skipped === undefined) return [line]
   const names = skipped.length === 0 ? '' : ` (${skipped.join(' · ')})`
   return [line, `  note  The guest's services were not probed${names}, because that needs qemu-guest-agent in the VM.`]

@@ -3,8 +3,8 @@
  * firewall that blocks SSH.
  */
 import {
-  selectHosts,
-  isHostSelected,
+  selectServiceHosts,
+  isServiceHost,
   errorFinding,
   serviceLabPath,
   type Finding,
@@ -48,7 +48,7 @@ export function findCustomFileSshLockouts(lab: Lab, service: CustomService): rea
 
 function hostAccessFiles(lab: Lab, host: Host, service: CustomService): readonly AccessFile[] {
   return Object.entries(service).flatMap(([name, item]) =>
-    isHostSelected(host, item.hosts) ? itemAccessFiles(lab, host, name, item) : [],
+    isServiceHost(host, item.hosts) ? itemAccessFiles(lab, host, name, item) : [],
   )
 }
 
@@ -97,7 +97,7 @@ function requiredLayer({ kind, text }: AccessFile): 'access' | 'interfaces' | nu
 /** Files that control access must be in a rollout layer that goes to one host first and is verified there. */
 function layerProblems(lab: Lab, service: CustomService): readonly Finding[] {
   return Object.entries(service).flatMap(([name, item]) => {
-    const files = selectHosts(lab, item.hosts).flatMap((host) => itemAccessFiles(lab, host, name, item))
+    const files = selectServiceHosts(lab, item.hosts).flatMap((host) => itemAccessFiles(lab, host, name, item))
     const file = files.find(
       (candidate) =>
         rolloutLayerNumbersByName[item.layer] < rolloutLayerNumbersByName[requiredLayer(candidate) ?? item.layer],

@@ -1,6 +1,6 @@
 import {
   warningFinding,
-  selectHosts,
+  selectServiceHosts,
   errorFinding,
   serviceDefinition,
   serviceLabPath,
@@ -33,6 +33,7 @@ export function validateCustomService(lab: Lab): readonly Finding[] {
       ...errorsForUnknownHostsInList(lab, item.hosts, serviceLabPath('custom', name, 'hosts')),
       ...fileProblems(lab, name, item),
       ...retiredFileProblems(lab, name, item),
+      ...ifupdownOnUbuntuProblems(lab, name, item),
       ...patternProblems(name, item),
     ]),
     ...duplicatePathProblems(lab, service),
@@ -42,7 +43,7 @@ export function validateCustomService(lab: Lab): readonly Finding[] {
 }
 
 function fileProblems(lab: Lab, name: string, item: CustomFileSetDefinition): readonly Finding[] {
-  const hosts = selectHosts(lab, item.hosts)
+  const hosts = selectServiceHosts(lab, item.hosts)
   return item.files.flatMap((entry, index) => {
     const at = serviceLabPath('custom', name, 'files', index)
     const searched = new Set<string>()
@@ -71,7 +72,9 @@ function retiredFileProblems(lab: Lab, name: string, item: CustomFileSetDefiniti
   return item.files.flatMap((entry, index) => {
     const retired = retiredFiles.get(customFileDestinationPath(entry))
     if (retired === undefined) return []
-    const host = selectHosts(lab, item.hosts).find(({ debian = defaultDebianRelease }) => debian >= retired.since)
+    const host = selectServiceHosts(lab, item.hosts).find(
+      ({ guest, debian = defaultDebianRelease }) => guest?.os === undefined && debian >= retired.since,
+    )
     if (host === undefined) return []
     const message = `${host.name} runs Debian ${host.debian ?? defaultDebianRelease}, which does not read ${customFileDestinationPath(entry)} at boot`
     return [
@@ -82,6 +85,17 @@ function retiredFileProblems(lab: Lab, name: string, item: CustomFileSetDefiniti
         `use ${retired.instead}`,
       ),
     ]
+  })
+}
+
+function ifupdownOnUbuntuProblems(lab: Lab, name: string, item: CustomFileSetDefinition): readonly Finding[] {
+  return item.files.map(customFileDestinationPath).flatMap((path, index) => {
+    if (!path.startsWith('/etc/network/')) return []
+    const host = selectServiceHosts(lab, item.hosts).find(({ guest }) => guest?.os === 'ubuntu')
+    if (host === undefined) return []
+    const message = `${host.name} runs Ubuntu, which does not read ${path}`
+    const help = 'use a file in /etc/netplan/ for a VM, or in /etc/systemd/network/ for a container'
+    return [warningFinding('file-not-read', serviceLabPath('custom', name, 'files', index), message, help)]
   })
 }
 
@@ -189,7 +203,7 @@ function duplicatePathProblems(lab: Lab, service: CustomService): readonly Findi
       name,
       index,
       path: customFileDestinationPath(entry),
-      hosts: selectHosts(lab, item.hosts),
+      hosts: selectServiceHosts(lab, item.hosts),
     })),
   )
   const byPath = new Map<string, typeof uses>()
@@ -214,7 +228,7 @@ function unusedSourceProblems(lab: Lab, service: CustomService): readonly Findin
   const items = Object.values(service)
   const used = new Set(
     items.flatMap((item) =>
-      selectHosts(lab, item.hosts).flatMap((host) =>
+      selectServiceHosts(lab, item.hosts).flatMap((host) =>
         item.files.map((entry) => findCustomFileSource(lab, host, customFileDestinationPath(entry))),
       ),
     ),

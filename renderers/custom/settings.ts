@@ -1,5 +1,5 @@
 import {
-  isHostSelected,
+  isServiceHost,
   serviceDefinition,
   template,
   type HostAction,
@@ -70,7 +70,7 @@ export function customFilesSettingsByHost(lab: Lab): PerHost<CustomFilesSettings
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, asked]) => ({ name, asked, on: createItemRenderer(lab, name, asked) }))
   const hosts = Object.values(lab.hosts).map((host) => {
-    const hostItems = all.filter(({ asked }) => isHostSelected(host, asked.hosts))
+    const hostItems = all.filter(({ asked }) => isServiceHost(host, asked.hosts))
     const items = hostItems.map(({ name, on }) => [name, on(host)] as const)
     return [host.name, { kind: host.kind, items: Object.fromEntries(items) }] as const
   })

@@ -1,4 +1,11 @@
-import { allNetworkSources, fullMeshFlow, selectHosts, serviceDefinition, type Flow, type Lab } from '../renderer.ts'
+import {
+  allNetworkSources,
+  fullMeshFlow,
+  selectServiceHosts,
+  serviceDefinition,
+  type Flow,
+  type Lab,
+} from '../renderer.ts'
 import { etcdPorts } from './member.ts'
 import type { EtcdService } from './schema.ts'
 
@@ -10,7 +17,7 @@ export function etcdNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<EtcdService>(lab, 'etcd')
   if (service === null) return []
   const { network, clients } = service
-  const members = selectHosts(lab, service.hosts)
+  const members = selectServiceHosts(lab, service.hosts)
   const traffic = [{ protocol: 'tcp', ports: [etcdPorts.client] }] as const
   return [
     fullMeshFlow(lab, 'etcd', members, network, [{ protocol: 'tcp', ports: [etcdPorts.client, etcdPorts.peer] }]),

@@ -1,7 +1,7 @@
 import {
   warningFinding,
   hostLabPath,
-  selectHosts,
+  selectServiceHosts,
   errorFinding,
   keyErrorFinding,
   serviceDefinition,
@@ -21,7 +21,7 @@ export function validateEtcdService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<EtcdService>(lab, 'etcd')
   if (service === null) return []
   const at = serviceLabPath('etcd', 'hosts')
-  const hosts = selectHosts(lab, service.hosts)
+  const hosts = selectServiceHosts(lab, service.hosts)
   return [
     ...errorsForUnknownHostsInList(lab, service.hosts, at),
     ...(lab.networks[service.network] === undefined

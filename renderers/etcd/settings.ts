@@ -1,5 +1,5 @@
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
-import { selectHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { selectServiceHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import type { EtcdService } from './schema.ts'
 import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 
@@ -35,7 +35,7 @@ export function etcdSettingsByHost(lab: Lab): PerHost<EtcdSettings> {
   const service = serviceDefinition<EtcdService>(lab, 'etcd')
   if (service === null) return {}
   const { network } = service
-  const hosts = selectHosts(lab, service.hosts)
+  const hosts = selectServiceHosts(lab, service.hosts)
   const family = etcdAddressFamily(hosts, network)
   const members = hosts.flatMap((host) => {
     const ip = firstHostAddressInNetwork(host, network, family)

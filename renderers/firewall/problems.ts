@@ -4,6 +4,7 @@ import {
   warningFinding,
   selectHosts,
   isHostSelected,
+  isManagedHost,
   errorFinding,
   keyErrorFinding,
   serviceDefinition,
@@ -83,7 +84,8 @@ function checkTargetsHaveFirewall(
   at: LabPath,
 ): readonly Finding[] {
   return to.flatMap((entry, index) => {
-    const targets = selectHosts(lab, [entry])
+    // A guest with `os: other` cannot get the firewall, so there is nothing to advise.
+    const targets = selectHosts(lab, [entry]).filter(isManagedHost)
     if (targets.length === 0 || targets.some((host) => isHostSelected(host, hosts))) return []
     const message = `"${entry}" has no firewall, so it accepts every connection anyway`
     return [

@@ -1,6 +1,7 @@
 import {
   anySourceLabel,
   selectHosts,
+  selectServiceHosts,
   listNodes,
   serviceDefinition,
   type Flow,
@@ -32,7 +33,7 @@ export function firewallSettingsByHost(lab: Lab): PerHost<FirewallSettings> {
     ...proxmoxFlows(lab),
     ...sortByTitle([...lab.flows, ...userFlows(lab, service)]),
   ]
-  const byHost = new Map(selectHosts(lab, service.hosts).map((host) => [host.name, [] as Flow[]]))
+  const byHost = new Map(selectServiceHosts(lab, service.hosts).map((host) => [host.name, [] as Flow[]]))
   for (const flow of flows) for (const host of new Set(flow.to)) byHost.get(host)?.push(flow)
   return Object.fromEntries(
     [...byHost].map(([name, hostFlows]) => [name, hostSettings(lab, lab.hosts[name] as Host, hostFlows)]),
@@ -47,7 +48,7 @@ export function firewallHostsAndOwnFlows(lab: Lab) {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return null
   const flows = [...sshFlows(lab, service), ...proxmoxFlows(lab), ...userFlows(lab, service)]
-  return { hosts: selectHosts(lab, service.hosts).map(({ name }) => name), flows }
+  return { hosts: selectServiceHosts(lab, service.hosts).map(({ name }) => name), flows }
 }
 
 /** Returns the flows defined under "flows:". */

@@ -1,4 +1,4 @@
-import { selectHosts, virtualIps, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { selectServiceHosts, virtualIps, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import {
   haproxyMetricsPort,
   type HaproxyBackendDefinition,
@@ -80,7 +80,7 @@ export function haproxySettingsByHost(lab: Lab): PerHost<HaproxySettings> {
 
 /** Returns the hosts that run HAProxy, in update order. */
 export function haproxyHosts(lab: Lab, service: HaproxyService): readonly Host[] {
-  const inOrder = service.hosts.flatMap((name) => selectHosts(lab, [name]))
+  const inOrder = service.hosts.flatMap((name) => selectServiceHosts(lab, [name]))
   return inOrder.filter((host, index) => inOrder.findIndex(({ name }) => name === host.name) === index)
 }
 

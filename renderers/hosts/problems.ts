@@ -1,6 +1,6 @@
 import {
   hostLabPath,
-  selectHosts,
+  selectServiceHosts,
   keyErrorFinding,
   serviceDefinition,
   serviceLabPath,
@@ -17,7 +17,9 @@ export function validateHostsFileService(lab: Lab): readonly Finding[] {
   const { network, hosts } = service
   if (lab.networks[network] === undefined)
     return [unknownNetworkError(lab, network, serviceLabPath('hosts', 'network'))]
-  const withoutAddress = selectHosts(lab, hosts ?? ['nodes']).filter((host) => host.addresses[network] === undefined)
+  const withoutAddress = selectServiceHosts(lab, hosts ?? ['nodes']).filter(
+    (host) => host.addresses[network] === undefined,
+  )
   return [
     ...errorsForUnknownHostsInList(lab, hosts ?? [], serviceLabPath('hosts', 'hosts')),
     ...withoutAddress.map((host) => {

@@ -1,5 +1,5 @@
 import { isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
-import { selectHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { selectServiceHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import type { HostsService } from './schema.ts'
 
 export type EtcHostsSettings = {
@@ -17,7 +17,9 @@ export function etcHostsSettingsByHost(lab: Lab): PerHost<EtcHostsSettings> {
   if (service === null) return {}
   const { network } = service
   const listedHosts = Object.values(lab.hosts).filter((host) => host.addresses[network] !== undefined)
-  const hosts = selectHosts(lab, service.hosts ?? ['all']).filter((host) => host.addresses[network] !== undefined)
+  const hosts = selectServiceHosts(lab, service.hosts ?? ['all']).filter(
+    (host) => host.addresses[network] !== undefined,
+  )
   // Builds the common lines once and shares them between hosts, because the list is long in a large lab.
   const common = listedHosts.flatMap((listed) => hostLines(lab, network, listed, false))
   return Object.fromEntries(

@@ -2,7 +2,7 @@
 import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
 import {
   hostLabPath,
-  selectHosts,
+  selectServiceHosts,
   networkAttachmentId,
   networkLabPath,
   noEffect,
@@ -71,7 +71,7 @@ function rollback({ files }: PartActivation): RollbackScope {
 function settings(lab: Lab): PerHost<NetworkInterfacesSettings> {
   const service = serviceDefinition<InterfacesService>(lab, 'interfaces')
   if (service === null) return {}
-  const nodes = selectHosts(lab, service.hosts).filter((host) => host.kind === 'node')
+  const nodes = selectServiceHosts(lab, service.hosts).filter((host) => host.kind === 'node')
   return Object.fromEntries(
     nodes.map((host) => {
       const links = Object.values(host.addresses).flatMap((attachment) =>

@@ -1,6 +1,6 @@
 import {
   hostLabPath,
-  selectHosts,
+  selectServiceHosts,
   isAsFound,
   errorFinding,
   listNodes,
@@ -19,14 +19,14 @@ export function validateInterfacesService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<{ hosts: readonly string[] }>(lab, 'interfaces')
   if (service === null) return []
   const at = serviceLabPath('interfaces', 'hosts')
-  const guests = selectHosts(lab, service.hosts).filter(({ kind }) => kind === 'guest')
+  const guests = selectServiceHosts(lab, service.hosts).filter(({ kind }) => kind === 'guest')
   return [
     ...errorsForUnknownHostsInList(lab, service.hosts, at),
     ...guests.map(({ name }) => {
       const message = `"${name}" is a guest, so its network is configured by its node`
       return errorFinding('interfaces-of-a-guest', at, message, 'list only nodes')
     }),
-    ...selectHosts(lab, service.hosts).flatMap((host) => [
+    ...selectServiceHosts(lab, service.hosts).flatMap((host) => [
       ...warnOfUndefinedVirtualInterfaces(lab, host),
       ...missingRouteProblems(lab, host),
     ]),

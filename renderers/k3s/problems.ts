@@ -1,7 +1,7 @@
 import {
   warningFinding,
   hostLabPath,
-  selectHosts,
+  selectServiceHosts,
   errorFinding,
   keyErrorFinding,
   virtualIps,
@@ -28,12 +28,15 @@ export function validateK3sService(lab: Lab): readonly Finding[] {
     ...errorsForUnknownHostsInList(lab, agents, serviceLabPath('k3s', 'agents')),
     ...(lab.networks[network] === undefined
       ? [unknownNetworkError(lab, network, serviceLabPath('k3s', 'network'))]
-      : [...checkAddresses([...servers, ...selectHosts(lab, agents)], network), ...checkApiAddress(lab, service)]),
-    ...checkRoleOverlap(servers, selectHosts(lab, agents)),
+      : [
+          ...checkAddresses([...servers, ...selectServiceHosts(lab, agents)], network),
+          ...checkApiAddress(lab, service),
+        ]),
+    ...checkRoleOverlap(servers, selectServiceHosts(lab, agents)),
     ...checkAgentToken(service),
     ...checkServerPlacement(servers, service),
     ...checkAddressRanges(lab, service),
-    ...checkContainers([...servers, ...selectHosts(lab, agents)]),
+    ...checkContainers([...servers, ...selectServiceHosts(lab, agents)]),
   ]
 }
 

@@ -1,5 +1,5 @@
 import {
-  selectHosts,
+  selectServiceHosts,
   virtualIps,
   tcpPortId,
   serviceDefinition,
@@ -66,7 +66,10 @@ export function k3sSettingsByHost(lab: Lab): PerHost<K3sSettings> {
     disable: disable.toSorted(),
   }
   const members = [
-    ...withAddresses(selectHosts(lab, service.agents ?? [])).map((host) => ({ ...host, role: 'agent' as const })),
+    ...withAddresses(selectServiceHosts(lab, service.agents ?? [])).map((host) => ({
+      ...host,
+      role: 'agent' as const,
+    })),
     ...servers.map((host) => ({ ...host, role: 'server' as const })),
   ]
   const release = service.release === undefined ? {} : { release: service.release }
@@ -92,7 +95,7 @@ function datastoreDependencies(lab: Lab, urls: readonly string[]): Pick<K3sClust
 
 /** In definition order, without duplicates. The hosts of a group are sorted by name. */
 export function k3sServerHosts(lab: Lab, { servers }: K3sService): readonly Host[] {
-  return [...new Set(servers.flatMap((name) => selectHosts(lab, [name])))]
+  return [...new Set(servers.flatMap((name) => selectServiceHosts(lab, [name])))]
 }
 
 /** Unset ranges get k3s's defaults (docs.k3s.io/cli/server). */

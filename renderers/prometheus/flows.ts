@@ -1,5 +1,5 @@
 import { hostSourceAddresses, fullMeshFlow, serviceDefinition, type Flow, type Host, type Lab } from '../renderer.ts'
-import { hostsWithMonitoringAddress } from './service.ts'
+import { hostsWithMonitoringAddress, listScrapedHosts } from './service.ts'
 import { prometheusPorts } from './settings.ts'
 import type { PrometheusService } from './schema.ts'
 
@@ -28,7 +28,7 @@ export function prometheusNetworkFlows(lab: Lab): readonly Flow[] {
       { protocol: 'udp', ports: [prometheusPorts.mesh] },
     ]),
     ...jobs.flatMap(([name, { hosts = [], port }]) =>
-      port === undefined ? [] : [scrapeFlow(name, hostsWithMonitoringAddress(lab, service, hosts), port)],
+      port === undefined ? [] : [scrapeFlow(name, listScrapedHosts(lab, service, hosts), port)],
     ),
   ]
 }

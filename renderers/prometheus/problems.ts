@@ -1,6 +1,7 @@
 import {
   hostLabPath,
   selectHosts,
+  selectServiceHosts,
   errorFinding,
   keyErrorFinding,
   warningFinding,
@@ -65,8 +66,8 @@ function hostLists({ servers, exporters, quorum = [], targets = {} }: Prometheus
 /** Reports each host only once. */
 function checkAddresses(lab: Lab, service: PrometheusService): readonly Finding[] {
   const seen = new Set<string>()
-  return hostLists(service).flatMap(({ list, role }) =>
-    selectHosts(lab, list).flatMap((host) => {
+  return hostLists(service).flatMap(({ list, at, role }) =>
+    (at[0] === 'targets' ? selectHosts : selectServiceHosts)(lab, list).flatMap((host) => {
       if (hostIpInMonitoringNetwork(lab, service, host) !== null || seen.has(host.name)) return []
       seen.add(host.name)
       if (host.addresses[service.network] !== undefined) return [addressFamilyError(lab, service, host)]

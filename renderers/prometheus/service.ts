@@ -1,4 +1,4 @@
-import { selectHosts, type Host, type Lab } from '../renderer.ts'
+import { selectHosts, selectServiceHosts, type Host, type Lab } from '../renderer.ts'
 import type { PrometheusService } from './schema.ts'
 import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 
@@ -11,12 +11,17 @@ export type WebhookReceiverDefinition = NonNullable<AlertmanagerDefinition['webh
 
 export type EmailReceiverDefinition = NonNullable<AlertmanagerDefinition['email']>
 
-/** Returns the listed hosts that have a usable address in the monitoring network, sorted by name. */
+/** Returns the listed servers or exporters that have a usable address in the monitoring network, sorted by name. */
 export function hostsWithMonitoringAddress(
   lab: Lab,
   service: PrometheusService,
   names: readonly string[],
 ): readonly Host[] {
+  return selectServiceHosts(lab, names).filter((host) => hostIpInMonitoringNetwork(lab, service, host) !== null)
+}
+
+/** The same for the hosts of a job under "targets", which may be guests with `os: other`. */
+export function listScrapedHosts(lab: Lab, service: PrometheusService, names: readonly string[]): readonly Host[] {
   return selectHosts(lab, names).filter((host) => hostIpInMonitoringNetwork(lab, service, host) !== null)
 }
 
@@ -39,7 +44,7 @@ function cachedFamily(lab: Lab, service: PrometheusService): 4 | 6 {
 /** Returns 4 unless a server or monitored host has only IPv6, because hosts cannot reach each other across families. */
 function commonFamily(lab: Lab, { network, servers, exporters, targets = {} }: PrometheusService): 4 | 6 {
   const scraped = Object.values(targets).flatMap(({ hosts = [] }) => hosts)
-  const attached = selectHosts(lab, [...servers, ...exporters, ...scraped]).filter(
+  const attached = [...selectServiceHosts(lab, [...servers, ...exporters]), ...selectHosts(lab, scraped)].filter(
     (host) => host.addresses[network] !== undefined,
   )
   return attached.some((host) => firstHostAddressInNetwork(host, network, 4) === null) ? 6 : 4

@@ -4,6 +4,7 @@ import { listHostSelfCheckMetrics, type HostSelfCheckMetric } from './facts.ts'
 import {
   hostIpInMonitoringNetwork,
   hostsWithMonitoringAddress,
+  listScrapedHosts,
   type ScrapeJobDefinition,
   type EmailReceiverDefinition,
   type AlertRuleDefinition,
@@ -133,7 +134,8 @@ function hostTargets(
   port: keyof typeof prometheusPorts | number,
 ): readonly ScrapeTarget[] {
   const portNumber = typeof port === 'number' ? port : prometheusPorts[port]
-  return hostsWithMonitoringAddress(lab, service, names).map((host) => ({
+  const select = typeof port === 'number' ? listScrapedHosts : hostsWithMonitoringAddress
+  return select(lab, service, names).map((host) => ({
     address: formatHostAndPort(hostIpInMonitoringNetwork(lab, service, host) ?? '', portNumber),
     host: host.name,
   }))

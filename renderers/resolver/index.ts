@@ -16,6 +16,7 @@ import { validateResolverService } from './problems.ts'
 import file from './resolv.conf.njk'
 import schema from './schema.json' with { type: 'json' }
 import { resolvConfSettingsByHost, type ResolvConfSettings } from './settings.ts'
+import { systemdResolvedPart } from './systemd-resolved.ts'
 
 export const resolver: Renderer<ResolvConfSettings> = {
   service: 'resolver',
@@ -23,7 +24,9 @@ export const resolver: Renderer<ResolvConfSettings> = {
   schema,
   problems: validateResolverService,
   settings: resolvConfSettingsByHost,
-  parts: (host, hostSettings) => [resolverPart(host, hostSettings)],
+  parts: (host, hostSettings) => [
+    (hostSettings.usesResolved === true ? systemdResolvedPart : resolverPart)(host, hostSettings),
+  ],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,

@@ -1,4 +1,11 @@
-import { selectHosts, errorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import {
+  selectServiceHosts,
+  errorFinding,
+  serviceDefinition,
+  serviceLabPath,
+  type Finding,
+  type Lab,
+} from '../renderer.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import type { ResolverService } from './schema.ts'
@@ -25,7 +32,7 @@ export function validateResolverService(lab: Lab): readonly Finding[] {
  * certificates and VPNs before any guest runs (DOMAIN §5).
  */
 function circularDependencyProblems(lab: Lab, { hosts, servers }: ResolverService): readonly Finding[] {
-  const node = selectHosts(lab, hosts).find(({ kind }) => kind === 'node')
+  const node = selectServiceHosts(lab, hosts).find(({ kind }) => kind === 'node')
   if (node === undefined || servers.some((ip) => !dependsOnLab(lab, ip))) return []
   const message = `all DNS servers of ${node.name} (${servers.join(', ')}) depend on the lab, so it cannot resolve names while the lab is down`
   const help =

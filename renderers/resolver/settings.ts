@@ -1,5 +1,5 @@
 import { isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
-import { selectHosts, serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
+import { selectServiceHosts, serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
 import type { ResolverService } from './schema.ts'
 
 export type ResolvConfSettings = {
@@ -9,6 +9,8 @@ export type ResolvConfSettings = {
   readonly servers: readonly string[]
   /** Set if the host runs a DHCP client. */
   readonly byDhcp?: true
+  /** Set if /etc/resolv.conf is a link to a file of systemd-resolved. Proxmox VE writes that file in its containers. */
+  readonly usesResolved?: true
 }
 
 export function resolvConfSettingsByHost(lab: Lab): PerHost<ResolvConfSettings> {
@@ -16,11 +18,15 @@ export function resolvConfSettingsByHost(lab: Lab): PerHost<ResolvConfSettings> 
   if (service === null) return {}
   const { servers } = service
   return Object.fromEntries(
-    selectHosts(lab, service.hosts).map((host) => {
+    selectServiceHosts(lab, service.hosts).map((host) => {
       const usesDhcp = Object.values(host.addresses).some(({ byDhcp }) => byDhcp === true)
       const dhcp = usesDhcp ? { byDhcp: true as const } : {}
       const isContainer = isProxmoxContainer(lab, host)
-      return [host.name, { kind: host.kind, isContainerOfProxmox: isContainer, domain: lab.domain, servers, ...dhcp }]
+      const resolved = host.guest?.os === 'ubuntu' && !isContainer ? { usesResolved: true as const } : {}
+      return [
+        host.name,
+        { kind: host.kind, isContainerOfProxmox: isContainer, domain: lab.domain, servers, ...dhcp, ...resolved },
+      ]
     }),
   )
 }

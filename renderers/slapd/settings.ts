@@ -1,5 +1,5 @@
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
-import { selectHosts, serviceDefinition, type Host, type Id, type Lab, type PerHost } from '../renderer.ts'
+import { selectServiceHosts, serviceDefinition, type Host, type Id, type Lab, type PerHost } from '../renderer.ts'
 import type { SlapdService } from './schema.ts'
 import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 
@@ -50,5 +50,5 @@ export function slapdSettingsByHost(lab: Lab): PerHost<SlapdSettings> {
 
 /** In definition order, without duplicates. */
 export function slapdServerHosts(lab: Lab, { hosts }: SlapdService): readonly Host[] {
-  return [...new Set(hosts.flatMap((name) => selectHosts(lab, [name])))]
+  return [...new Set(hosts.flatMap((name) => selectServiceHosts(lab, [name])))]
 }

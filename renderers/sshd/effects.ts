@@ -1,5 +1,12 @@
 /** Describes which accounts gain or lose SSH access. */
-import { defineEffect, selectHosts, serviceDefinition, setDifference, type Lab, type LabEffect } from '../renderer.ts'
+import {
+  defineEffect,
+  selectServiceHosts,
+  serviceDefinition,
+  setDifference,
+  type Lab,
+  type LabEffect,
+} from '../renderer.ts'
 import type { SshdService } from './schema.ts'
 
 const granted = defineEffect('access-granted', 'info', 'Grants SSH access to', 'account')
@@ -8,7 +15,7 @@ const passwords = defineEffect('passwords-allowed', 'unprotected', 'Allows SSH p
 
 export function describeSshAccessChanges(before: Lab, after: Lab): readonly LabEffect[] {
   const [old, next] = [before, after].map((lab) => serviceDefinition<SshdService>(lab, 'sshd') ?? undefined)
-  const hosts = old?.passwords !== true && next?.passwords === true ? selectHosts(after, next.hosts) : []
+  const hosts = old?.passwords !== true && next?.passwords === true ? selectServiceHosts(after, next.hosts) : []
   return [
     ...compareLogins(next, old).map(([account, method]) => granted(account, `${account} may log in ${method}.`)),
     ...compareLogins(old, next).map(([account, method]) =>

@@ -48,6 +48,19 @@ const reload: HostEffect = {
   interrupts: [],
   maxSeconds: 1,
 }
+
+/**
+ * Since Ubuntu 22.10, ssh.socket owns the ports, so a reload does not change them. Since 24.04 a generator derives the
+ * socket from sshd's configuration (README.Debian of openssh-server). Sessions survive the restart.
+ */
+const restartSocket =
+  'if systemctl is-active --quiet ssh.socket; then systemctl daemon-reload && systemctl restart ssh.socket; fi'
+const reloadOnUbuntu: HostEffect = {
+  ...reload,
+  acts: [{ run: ['sh', '-c', restartSocket] }, ...reload.acts],
+  maxSeconds: 5,
+}
+
 function sshdPart(host: string, hostSettings: SshdSettings): Part {
   const from = [serviceLabPath('sshd'), hostLabPath({ name: host, kind: hostSettings.kind }, 'addresses')]
   // Removing these files could change the SSH port, users and keys, either immediately or at the next boot.
@@ -65,7 +78,13 @@ function sshdPart(host: string, hostSettings: SshdSettings): Part {
     layer: 5,
     reach: 'host',
     files: [
-      { ...file, path: sshdDropInPath, text: renderSshdConfig(hostSettings), from, onChange: reload },
+      {
+        ...file,
+        path: sshdDropInPath,
+        text: renderSshdConfig(hostSettings),
+        from,
+        onChange: hostSettings.isUbuntu === true ? reloadOnUbuntu : reload,
+      },
       ...(hostSettings.listen.length === 0 ? [] : [lateAddressDropIn(hostSettings.listen, from)]),
       ...keys,
     ],

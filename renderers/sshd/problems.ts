@@ -1,5 +1,5 @@
 import {
-  selectHosts,
+  selectServiceHosts,
   errorFinding,
   serviceDefinition,
   serviceLabPath,
@@ -24,7 +24,7 @@ export function validateSshdService(lab: Lab): readonly Finding[] {
       ? [unknownNetworkError(lab, network, serviceLabPath('sshd', 'listen', index))]
       : [],
   )
-  const hostFindings = selectHosts(lab, service.hosts).flatMap((host) => [
+  const hostFindings = selectServiceHosts(lab, service.hosts).flatMap((host) => [
     ...lockoutProblems(lab, service, host),
     ...rootBetweenNodesProblems(lab, service, host),
   ])

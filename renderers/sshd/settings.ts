@@ -1,4 +1,4 @@
-import { selectHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { selectServiceHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import type { SshdService } from './schema.ts'
 
 export type SshdSettings = {
@@ -11,13 +11,15 @@ export type SshdSettings = {
   readonly rootLogin: boolean
   readonly passwords: boolean
   readonly keys: Readonly<Record<string, readonly string[]>>
+  /** Absent for Debian. */
+  readonly isUbuntu?: true
 }
 
 export function sshdSettingsByHost(lab: Lab): PerHost<SshdSettings> {
   const service = serviceDefinition<SshdService>(lab, 'sshd')
   if (service === null) return {}
   return Object.fromEntries(
-    selectHosts(lab, service.hosts).map((host) => [host.name, buildSshdSettingsForHost(lab, service, host)]),
+    selectServiceHosts(lab, service.hosts).map((host) => [host.name, buildSshdSettingsForHost(lab, service, host)]),
   )
 }
 
@@ -31,6 +33,7 @@ export function buildSshdSettingsForHost(lab: Lab, service: SshdService, host: H
     rootLogin: service.rootLogin ?? true,
     passwords: service.passwords ?? false,
     keys: service.keys ?? {},
+    ...(host.guest?.os === 'ubuntu' ? { isUbuntu: true } : {}),
   }
 }
 

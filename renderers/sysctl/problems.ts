@@ -1,6 +1,6 @@
 import {
   builtinHostGroups,
-  selectHosts,
+  selectServiceHosts,
   keyErrorFinding,
   serviceDefinition,
   serviceLabPath,
@@ -28,7 +28,7 @@ export function validateSysctlService(lab: Lab): readonly Finding[] {
 }
 
 function unsettableVariableProblems(lab: Lab, group: string, key: string): readonly Finding[] {
-  const hosts = selectHosts(lab, [group])
+  const hosts = selectServiceHosts(lab, [group])
   const at = serviceLabPath('sysctl', 'values', group, key)
   const node = hosts.find(({ kind, platform }) => kind === 'node' && platform === 'proxmox')
   if (node !== undefined && key.startsWith('net.bridge.bridge-nf-')) {

@@ -1,4 +1,11 @@
-import { selectHosts, isHostSelected, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import {
+  selectServiceHosts,
+  isHostSelected,
+  serviceDefinition,
+  type Host,
+  type Lab,
+  type PerHost,
+} from '../renderer.ts'
 import type { SysctlService } from './schema.ts'
 
 export type SysctlSettings = {
@@ -22,7 +29,7 @@ const forwardingVariables = {
 export function sysctlSettingsByHost(lab: Lab): PerHost<SysctlSettings> {
   const service = serviceDefinition<SysctlService>(lab, 'sysctl') ?? {}
   const groups = Object.keys(service.values ?? {})
-  const hosts = selectHosts(lab, [...groups, ...(service.forwarding ?? [])])
+  const hosts = selectServiceHosts(lab, [...groups, ...(service.forwarding ?? [])])
   return Object.fromEntries(
     hosts.map((host) => [host.name, { kind: host.kind, variables: hostVariables(service, host) }]),
   )

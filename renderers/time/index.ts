@@ -6,7 +6,7 @@ import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import {
   filesAndUnitsRollback,
   hostLabPath,
-  selectHosts,
+  selectServiceHosts,
   serviceDefinition,
   serviceLabPath,
   type HostAction,
@@ -31,7 +31,7 @@ export const time: Renderer<TimeSyncSettings> = {
   settings(lab): PerHost<TimeSyncSettings> {
     const service = serviceDefinition<TimeService>(lab, 'time')
     if (service === null) return {}
-    const hosts = selectHosts(lab, service.hosts).filter(({ guest }) => guest?.type !== 'lxc')
+    const hosts = selectServiceHosts(lab, service.hosts).filter(({ guest }) => guest?.type !== 'lxc')
     return Object.fromEntries(hosts.map(({ name, kind }) => [name, { kind, servers: service.servers }]))
   },
   parts: (host, hostSettings) => [chronyPart(host, hostSettings)],

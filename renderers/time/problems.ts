@@ -1,4 +1,11 @@
-import { selectHosts, errorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import {
+  selectServiceHosts,
+  errorFinding,
+  serviceDefinition,
+  serviceLabPath,
+  type Finding,
+  type Lab,
+} from '../renderer.ts'
 import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import type { TimeService } from './schema.ts'
 
@@ -8,7 +15,7 @@ export function validateTimeSyncService(lab: Lab): readonly Finding[] {
   const at = (name: string) => serviceLabPath('time', 'hosts', hosts.indexOf(name))
   return [
     ...errorsForUnknownHostsInList(lab, hosts, serviceLabPath('time', 'hosts')),
-    ...selectHosts(lab, hosts)
+    ...selectServiceHosts(lab, hosts)
       .filter(({ name, guest }) => guest?.type === 'lxc' && hosts.includes(name))
       .map(({ name }) => {
         const message = `${name} is a container, which uses the clock of its node`

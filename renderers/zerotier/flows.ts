@@ -1,4 +1,4 @@
-import { selectHosts, serviceDefinition, type Flow, type Lab } from '../renderer.ts'
+import { selectServiceHosts, serviceDefinition, type Flow, type Lab } from '../renderer.ts'
 import { zerotierRuleTargetHosts, zerotierRuleAllowedPorts } from './definition.ts'
 import type { ZerotierService } from './schema.ts'
 
@@ -13,7 +13,7 @@ export function zerotierNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<ZerotierService>(lab, 'zerotier')
   if (service === null) return []
   const { hosts, subnets, access = {} } = service
-  const gateways = selectHosts(lab, hosts).map(({ name }) => name)
+  const gateways = selectServiceHosts(lab, hosts).map(({ name }) => name)
   const services = Object.keys(access)
     .toSorted()
     .flatMap((name): readonly Flow[] => {

@@ -1,5 +1,5 @@
 import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
-import { selectHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { selectServiceHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
 import { zerotierRuleTargetAddresses, zerotierRuleAllowedPorts } from './definition.ts'
 import { zerotierMacAddress } from './naming.ts'
@@ -26,7 +26,7 @@ export function zerotierSettingsByHost(lab: Lab): PerHost<ZerotierSettings> {
   if (service === null) return {}
   const accepts = visitorAcceptStatements(lab, service)
   return Object.fromEntries(
-    selectHosts(lab, service.hosts).map((host) => {
+    selectServiceHosts(lab, service.hosts).map((host) => {
       const over = uplinkNetworks(host)
       return [
         host.name,

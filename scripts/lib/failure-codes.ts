@@ -150,6 +150,7 @@ export const failureCodeDescriptions = {
 
   // Guests and backups
   'guest-not-created': 'A guest of the lab does not exist yet.',
+  'guest-not-managed': 'The command needs a login to a guest with os: other.',
   'guest-missing': 'No node has a guest that should exist.',
   'guest-conflict': 'An existing guest, or what it left behind, is in the way.',
   'guest-half-created': 'The creation of a guest was cut off.',

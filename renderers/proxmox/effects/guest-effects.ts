@@ -86,7 +86,7 @@ function describeRename(old: GuestWithCreateOptions, next: GuestWithCreateOption
   const rename = isDeepStrictEqual(old.addresses, next.addresses)
     ? renamed(old.name, `${old.name} is renamed to ${name}. The new host name takes effect at its next start.`)
     : reused(old.name, `${name} has the VMID of ${old.name}, so that guest is renamed and keeps its data.`)
-  if (guest.type === 'lxc' || guest.create.restart === false) return [rename]
+  if (guest.type === 'lxc' || guest.os === 'other' || guest.create.restart === false) return [rename]
   return [rename, rebooted(name, `${name} reboots to apply its new name, and keeps its SSH host keys.`, restartSeconds)]
 }
 

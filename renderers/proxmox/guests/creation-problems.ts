@@ -39,7 +39,7 @@ function prerequisiteProblems(lab: Lab, host: VmOrContainerHost): readonly Findi
     const message = `${node.name} does not run Proxmox VE, and quorate can only create guests on Proxmox VE nodes`
     return [keyErrorFinding('create-without-proxmox', at, message, `remove "create", and create ${host.name} yourself`)]
   }
-  if (lab.management.user === 'root') return []
+  if (lab.management.user === 'root' || host.guest.os === 'other') return []
   const message = `a new guest has only the root account, but quorate would log in as ${lab.management.user}`
   const help = `remove "create" and create ${host.name} yourself, or set management.user to root in lab.yaml`
   return [keyErrorFinding('create-for-root', at, message, help)]

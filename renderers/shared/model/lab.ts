@@ -273,6 +273,19 @@ export function isHostSelected(host: Host, names: readonly string[]): boolean {
   return names.some((name) => selectors.includes(name))
 }
 
+/**
+ * Like `selectHosts`, for a list of the hosts that run a service: groups skip guests with `os: other`. Such a guest is
+ * still returned if the list names it, which `quorate check` reports as an error.
+ */
+export function selectServiceHosts(lab: Lab, names: readonly string[]): readonly Host[] {
+  return selectHosts(lab, names).filter((host) => isManagedHost(host) || names.includes(host.name))
+}
+
+/** Like `isHostSelected`, with the rule of `selectServiceHosts`. */
+export function isServiceHost(host: Host, names: readonly string[]): boolean {
+  return isManagedHost(host) ? isHostSelected(host, names) : names.includes(host.name)
+}
+
 /** Returns all nodes, or only those attached to `network`. */
 export function listNodes(lab: Lab, network?: string): readonly Host[] {
   const { nodes, nodesByNetwork } = indexHosts(lab)

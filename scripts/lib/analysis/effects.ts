@@ -14,6 +14,7 @@ import { groupByKey } from '../rollout/group-by-key.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import { allOtherPortsLabel, diffAllowedTraffic, type AllowedTrafficRule } from './reachability.ts'
+import { describeGuestSystemChanges } from './guest-system-effects.ts'
 
 const nodeJoins = defineEffect('node-joins', 'info', 'Adds the node', 'node', false)
 const nodeLeaves = defineEffect('node-leaves', 'notice', 'Removes the node', 'node', false)
@@ -78,6 +79,7 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
     ...setDifference(nodes, oldNodes).map((node) => nodeJoins(node, `${node} joins the lab.`)),
     ...setDifference(oldNodes, nodes).map((node) => nodeLeaves(node, `${node} leaves the lab, and its services stop.`)),
     ...renderers.flatMap((renderer) => renderer.effects?.(before, after) ?? []),
+    ...describeGuestSystemChanges(before, after, renderers),
     ...describePorts(before, after, renderers),
     ...policies.flatMap(([previous, current, name]) =>
       oldNodes.length === 0 || isDeepStrictEqual(previous, current)

@@ -85,6 +85,7 @@ function staysOnHost(
   after: HostConfigBundle | undefined,
   services: ReadonlySet<string>,
 ): boolean {
+  if (after?.os === 'other') return true
   if (file.own?.by === 'keys' && file.own.goes !== undefined) return true
   // If the service part still exists, the service itself is not being removed. Only one of its items is, such as a key
   // or an address.

@@ -1,6 +1,7 @@
 /** Renders a lab into the desired state of every host. Pure: the same lab always gives the same bytes. */
 import {
   hostLabPath,
+  isManagedHost,
   serviceLabPath,
   type Finding,
   type Group,
@@ -171,8 +172,11 @@ function buildBundle(
     kind: host.kind,
     platform: host.platform,
     ...(host.debian === undefined ? {} : { debian: host.debian }),
+    ...(host.guest?.os === undefined ? {} : { os: host.guest.os }),
+    ...(host.guest?.os === 'other' ? { vmid: host.guest.vmid } : {}),
     way: {
       ...buildSshRoute(lab, host),
+      ...(isManagedHost(host) ? {} : { addresses: [], noLogin: true }),
       ...(newGuest === undefined ? {} : { guest: { tool: newGuest.tool, vmid: newGuest.vmid } }),
     },
     services: Object.fromEntries(services),

@@ -61,6 +61,10 @@ export interface HostConfigBundle {
    * The Debian release that the lab specifies. Absent if it specifies none, and in manifests that predate this field.
    */
   readonly debian?: DebianRelease
+  /** Absent for Debian. An "other" guest has no services, no parts and no SSH addresses. */
+  readonly os?: 'ubuntu' | 'other'
+  /** Only set for an "other" guest, whose state is read from its node. */
+  readonly vmid?: number
   readonly way: SshRoute
   /** The host has been removed from the lab, and this bundle is its final state. */
   readonly leaves?: true
@@ -75,6 +79,8 @@ export interface HostConfigBundle {
 export interface SshRoute {
   /** In order of preference. */
   readonly addresses: readonly string[]
+  /** Set for a guest with `os: other`. quorate refuses to connect to it. */
+  readonly noLogin?: true
   readonly port: number
   /** Additional ports on which sshd listens while the port is being changed. Absent if there are none. */
   readonly otherPorts?: readonly number[]

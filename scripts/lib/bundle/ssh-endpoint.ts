@@ -19,6 +19,7 @@ export function listSshRouteEndpoints({ addresses, port, otherPorts, user }: Ssh
  * Whether a guest that quorate creates (one with a `create` key) is no longer reachable at one of its old addresses.
  */
 export function hasGuestSshAddressBeenRemoved(old: SshRoute | undefined, next: SshRoute | undefined): boolean {
+  if (next?.noLogin === true) return false
   return next?.guest !== undefined && old?.addresses.some((address) => !next.addresses.includes(address)) === true
 }
 

@@ -22,6 +22,7 @@ import {
 } from './service-findings.ts'
 import { sortKeysDeep } from './sort-keys.ts'
 import type { LabSourceFile } from './read-sources.ts'
+import { findServicesOnOtherGuests } from './services-on-other-guests.ts'
 
 export interface LabDefinitionWithProblems {
   /** The title from lab.yaml, or null if it has none. */
@@ -77,7 +78,13 @@ export function parseAndValidateLab(
   const lab = found.some(isError) ? null : sortKeysDeep(addServiceNetworkFlowsToLab(draft.lab, renderers))
   const locate = (finding: Finding) => toProblem(finding, files.byPath, labPath)
   const late =
-    lab === null ? [] : [...networkCarrierMissingErrors(lab, renderers), ...unservedRouterAddressWarnings(lab)]
+    lab === null
+      ? []
+      : [
+          ...networkCarrierMissingErrors(lab, renderers),
+          ...unservedRouterAddressWarnings(lab),
+          ...findServicesOnOtherGuests(lab, renderers),
+        ]
   const withFindings = (reported: readonly Finding[]): LabDefinitionWithProblems => ({
     title: labTitle(files.definitions),
     lab: reported.some(isError) ? null : lab,

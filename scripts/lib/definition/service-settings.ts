@@ -1,17 +1,40 @@
-import type { Group, Json, Lab, PerHost, Renderer } from '../../../renderers/renderer.ts'
+import {
+  isManagedHost,
+  type Group,
+  type Json,
+  type Lab,
+  type PerHost,
+  type Renderer,
+} from '../../../renderers/renderer.ts'
 import { sortKeysDeep } from './sort-keys.ts'
 
-const settingsCache = new WeakMap<Lab, Map<Renderer, PerHost<Json>>>()
+interface ServicePlacement {
+  readonly settings: PerHost<Json>
+  /** The guests with `os: other` for which the renderer returned settings. */
+  readonly skipped: readonly string[]
+}
 
-/**
- * Returns a service's settings for each host. They are cached per lab, because both validation and rendering need them.
- */
+const placementCache = new WeakMap<Lab, Map<Renderer, ServicePlacement>>()
+
+/** Cached per lab, because both validation and rendering need it. */
+export function cachedServicePlacement(lab: Lab, renderer: Renderer): ServicePlacement {
+  const byRenderer = placementCache.get(lab) ?? new Map<Renderer, ServicePlacement>()
+  placementCache.set(lab, byRenderer)
+  const placement = byRenderer.get(renderer) ?? placeService(lab, renderer)
+  byRenderer.set(renderer, placement)
+  return placement
+}
+
+function placeService(lab: Lab, renderer: Renderer): ServicePlacement {
+  const all = sortKeysDeep(renderer.settings(lab))
+  const skipped = Object.keys(all).filter((host) => !isManagedHost(lab.hosts[host]))
+  if (skipped.length === 0) return { settings: all, skipped }
+  return { settings: Object.fromEntries(Object.entries(all).filter(([host]) => !skipped.includes(host))), skipped }
+}
+
+/** Returns a service's settings for each host. Guests with `os: other` never get any, whatever the renderer returns. */
 export function cachedServiceSettings(lab: Lab, renderer: Renderer): PerHost<Json> {
-  const byRenderer = settingsCache.get(lab) ?? new Map<Renderer, PerHost<Json>>()
-  settingsCache.set(lab, byRenderer)
-  const settings = byRenderer.get(renderer) ?? sortKeysDeep(renderer.settings(lab))
-  byRenderer.set(renderer, settings)
-  return settings
+  return cachedServicePlacement(lab, renderer).settings
 }
 
 const groupsCache = new WeakMap<PerHost<Json>, { readonly of: Renderer; readonly all: readonly Group[] }>()

@@ -9,11 +9,17 @@ import { abbreviateHostList } from './run/deployment-coverage.ts'
 import { findDriftedFiles, type FileDrift } from './state/assess.ts'
 import type { HostFacts } from './state/facts.ts'
 import { describeKilledRunLeftovers } from './run/after-failure/finish-killed-run.ts'
-import { findDebianReleaseMismatch, type DebianReleaseMismatch } from './run/debian-release-mismatch.ts'
+import {
+  describeUbuntuMismatch,
+  findDebianReleaseMismatch,
+  type DebianReleaseMismatch,
+} from './run/debian-release-mismatch.ts'
 import type { SshHostConnector } from './ssh/remote.ts'
 import { openMultiHostSshSession } from './host/session.ts'
 import { hostsToInspect, inspectHostsConcurrently, type HostInspectionResults } from './state/survey.ts'
 import { wallClock } from './wall-clock.ts'
+import { createHostCommandRunner } from './host/command-runner.ts'
+import { queryOtherGuestStatus, type OtherGuestStatus } from './proxmox-guests/other-guest-status.ts'
 
 export interface HostDriftStatus {
   readonly reachable: boolean
@@ -49,6 +55,8 @@ export interface LabDriftStatus {
   readonly format: 1
   readonly lab: string
   readonly hosts: Readonly<Record<string, HostDriftStatus>>
+  /** The guests with `os: other`, as their nodes report them. Absent if there are none. */
+  readonly otherGuests?: Readonly<Record<string, OtherGuestStatus>>
 }
 
 /**
@@ -64,7 +72,9 @@ export async function queryLabDriftStatus(
   const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
   const session = openMultiHostSshSession(connect, routes, '-', wallClock)
   try {
-    const hosts = only.length > 0 ? only.toSorted() : hostsToInspect(rendering)
+    const isOther = (host: string) => rendering.hosts[host]?.os === 'other'
+    const others = (only.length > 0 ? only.toSorted() : Object.keys(rendering.hosts)).filter(isOther)
+    const hosts = only.length > 0 ? only.filter((host) => !isOther(host)).toSorted() : hostsToInspect(rendering)
     const empty = { ...rendering, hosts: {} }
     const inspected = await inspectHostsConcurrently(session, empty, hosts)
     const drifted = driftByHost(inspected)
@@ -74,7 +84,10 @@ export async function queryLabDriftStatus(
       const [state, commit] = [toHostStatus(host, inspected, drifted.get(host) ?? [], rendering), behind?.get(host)]
       return [host, commit === undefined ? state : { ...state, behind: commit }] as const
     })
-    return { format: 1, lab: rendering.lab, hosts: Object.fromEntries(states) }
+    const status = { format: 1, lab: rendering.lab, hosts: Object.fromEntries(states) } as const
+    if (others.length === 0) return status
+    const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
+    return { ...status, otherGuests: await queryOtherGuestStatus(commands, rendering, others) }
   } finally {
     session.close()
   }
@@ -104,7 +117,7 @@ function toHostStatus(
     owner === rendering.lab
       ? []
       : [`this host belongs to the lab "${owner}" and was compared with what that lab deployed`]
-  const troubles = [...foreign, ...(fact.troubles ?? [])]
+  const troubles = [...foreign, ...(fact.troubles ?? []), ...describeUbuntuMismatch(fact, bundle)]
   const other = findDebianReleaseMismatch(fact, bundle)
   return {
     reachable: true,

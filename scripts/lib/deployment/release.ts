@@ -20,6 +20,7 @@ import { openMultiHostSshSession, type Session } from './host/session.ts'
 import { inspectHostsConcurrently } from './state/survey.ts'
 import { wallClock } from './wall-clock.ts'
 import { previewHostStateRemoval, removeQuorateStateFromHost } from './host/client/host-state.ts'
+import { refuseOtherGuestNames } from '../bundle/unknown-hosts.ts'
 
 export interface UnmanageHostsRequest extends Pick<HostOwnershipCheckRequest, 'isInHistory'> {
   readonly rendering: LabRendering
@@ -70,6 +71,7 @@ const leaseSeconds = 60
  */
 export async function releaseHostsFromManagement(request: UnmanageHostsRequest): Promise<UnmanageHostsOutcome> {
   const { rendering, apply, connect } = request
+  refuseOtherGuestNames(rendering, request.hosts, 'quorate release')
   const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
   const session = openMultiHostSshSession(connect, routes, request.token, wallClock)
   try {

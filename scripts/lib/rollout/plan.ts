@@ -30,6 +30,7 @@ import { resolveServiceRolloutStrategy, type PlannedServiceRolloutStrategy } fro
 import { packStepsIntoParallelWaves } from './ordering/pack-into-waves.ts'
 import { keepServicesAtOldRevision } from './steps/withhold-services.ts'
 import { findRenderedHostBundle, type RolloutPlannerModel, buildRolloutPlannerModel } from './planner-model.ts'
+import { omitFilesOfOtherGuests } from './steps/other-guests.ts'
 
 export type RolloutPlannerResult =
   | Extract<RolloutPlan, { readonly kind: 'refused' }>
@@ -41,12 +42,13 @@ export type RolloutPlannerResult =
  * difference between the two. The `renderers` define how each service moves from its old settings to its new ones.
  */
 export function planRollout(
-  before: LabRendering,
+  deployed: LabRendering,
   after: LabRendering,
-  changes: readonly FileChange[],
+  allChanges: readonly FileChange[],
   renderers: readonly Renderer[],
   options: RolloutPlannerOptions,
 ): RolloutPlannerResult {
+  const { before, changes } = omitFilesOfOtherGuests(deployed, after, allChanges)
   const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
   const carrierRefusals = findNetworkCarrierChangeRefusals(before, after, carriers)
   if (carrierRefusals.length > 0) return { kind: 'refused', refusals: carrierRefusals }

@@ -70,7 +70,7 @@ function hostFacts({ lab }: DocsSiteInputData, host: Host): readonly (readonly [
       'Kind',
       host.guest === null ? 'node' : html`${host.guest.type} on ${htmlLinkToDetailPage('host', host.guest.node)}`,
     ],
-    ['Platform', host.platform],
+    ['Platform', host.guest?.os === 'other' ? 'other (quorate never logs in)' : (host.guest?.os ?? host.platform)],
     ['ID', host.id],
     ['VMID', host.guest?.vmid ?? null],
     ['Memory', host.memoryMiB === undefined ? null : formatMebibytes(host.memoryMiB)],

@@ -4,7 +4,7 @@
  */
 import type { Host } from '../../../renderers/renderer.ts'
 import type { HostDriftStatus, LabDriftStatus } from '../deployment/drift.ts'
-import { driftKindLabels } from '../review/text/lab-state-text.ts'
+import { driftKindLabels, formatOtherGuestStatus } from '../review/text/lab-state-text.ts'
 import { htmlLinkToDetailPage } from './links.ts'
 import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
 import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable } from './table.ts'
@@ -53,6 +53,11 @@ export function liveHostStatusHtmlSummary({ state }: LiveLabState): Markup {
 /** For a host's page. */
 export function liveHostStatusHtmlSection({ at, state }: LiveLabState, { name }: Host): Markup {
   const host = Object.hasOwn(state.hosts, name) ? state.hosts[name] : undefined
+  const other = Object.entries(state.otherGuests ?? {}).find(([guest]) => guest === name)?.[1]
+  if (other !== undefined) {
+    return html`<h2>Status</h2>
+      <p>As of ${formatTimestamp(at)}: ${formatOtherGuestStatus(other)}.</p>`
+  }
   if (host === undefined) {
     return html`<h2>Status</h2>
       <p>Not checked at ${formatTimestamp(at)}, because quorate writes no files to this host.</p>`

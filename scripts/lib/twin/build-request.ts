@@ -14,6 +14,7 @@ import { hostsWithNetworkBonds, simplifyNetworkConfigForRehearsal } from './mach
 import { usePveNodeImageInRehearsal } from './node-image/apply-node-image.ts'
 import type { RehearsalRequest } from './request.ts'
 import { buildRehearsalNetworkTopology } from './machines/topology.ts'
+import { omitUbuntuOnlyParts } from './machines/omit-ubuntu-parts.ts'
 
 export interface RehearsalCommandAndImageCache {
   /** The command line that starts this quorate. */
@@ -43,7 +44,9 @@ export async function buildRehearsalRequest(
   const { labs, base } = sides
   const absent = manuallyInstalledServices([sides.before, sides.after])
   const adaptForTwin = (side: LabRendering) =>
-    simplifyNetworkConfigForRehearsal(omitServicesFromRenderedLab(omitQuorumDevice(side, sides.renderers), absent))
+    simplifyNetworkConfigForRehearsal(
+      omitServicesFromRenderedLab(omitQuorumDevice(omitUbuntuOnlyParts(side), sides.renderers), absent),
+    )
   const [before, after] = [adaptForTwin(sides.before), adaptForTwin(sides.after)]
   const wiring = buildRehearsalNetworkTopology(labs)
   const wiredHosts = new Set([...wiring.nodes, ...wiring.guests].map(({ name }) => name))

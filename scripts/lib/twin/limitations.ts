@@ -60,6 +60,11 @@ export function listWhatRehearsalDidNotTest(
     ...(request.uncreatedVms ?? []).map(
       (vm) => `creating and changing the VM ${vm}: it runs beside its node instead of under qm`,
     ),
+    ...platforms.flatMap(({ host, os }) =>
+      os === undefined
+        ? []
+        : `${os === 'ubuntu' ? 'Ubuntu on' : 'the system of'} ${host}: its rehearsal host runs Debian`,
+    ),
     ...request.absent.map(
       (service) => `${service}: its program must be installed manually, so the rehearsal hosts do not have it`,
     ),

@@ -73,7 +73,9 @@ export async function createRehearsalContext(
   const guests = wiring.guests.map(({ name }) => name)
   const cachePath = await rehearsalBaselineCachePath(request)
   const cached = await loadCachedRehearsalBaseline(cachePath)
-  const bundles = { ...before.hosts, ...after.hosts }
+  // A guest that changes to `os: other` needs SSH access until the base revision is deployed.
+  const managedBefore = Object.entries(before.hosts).filter(([host]) => after.hosts[host]?.os === 'other')
+  const bundles = { ...before.hosts, ...after.hosts, ...Object.fromEntries(managedBefore) }
   const failSetup = async (error: unknown): Promise<never> => {
     throw cached === null ? error : await discardCachedRehearsalBaseline(cached.folder, error)
   }

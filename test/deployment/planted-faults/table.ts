@@ -678,7 +678,8 @@ export const table: GuardTable = {
     ['remoteHostFromSshClient', 'deployment/refusals/connection', 'on a connection that has ended'],
   ],
   'ssh/connector.ts': [
-    ['withHostSocketDialer', 'deployment/refusals/connection', 'a guest that is migrating is not'],
+    ['withHostSocketDialer: route.noLogin', 'deployment/proxmox-guests/other-guests', 'the connector refuses'],
+    ['withHostSocketDialer: hostUnreachableError', 'deployment/refusals/connection', 'a guest that is migrating is not'],
     ['withGuestHostKeys: ownerRoute === undefined', 'deployment/refusals/connection', 'a guest on a node outside the'],
     ['withGuestHostKeys: ownerReply.node', 'deployment/refusals/connection', 'a guest that is migrating is not'],
   ],

@@ -18,6 +18,7 @@ import { parseMebibytes } from './mebibytes.ts'
 import { resolveGuestCreateOptions, type RawGuestCreateSection } from './resolve-creation.ts'
 import { invalidIpAddressError } from './resolve-networks.ts'
 import { sortKeysDeep } from '../sort-keys.ts'
+import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
 
 /** A host's file after schema validation. A node has an id, and a guest has a type, vmid and node. */
 export interface RawHostDefinition {
@@ -82,6 +83,8 @@ export function resolveHostDefinition(
     return network === null ? [] : [resolveAttachment(identity, network, attachment, findings)]
   })
   const debian = raw.debian ?? defaults.debian
+  if (raw.debian !== undefined && (raw.os ?? 'debian') !== 'debian')
+    findings.push(debianWithOtherOsError(identity, raw))
   const reachedAtIp = parseIpAddress(raw.reachedAt ?? '')?.ip ?? null
   if (raw.reachedAt !== undefined && reachedAtIp === null)
     findings.push(invalidIpAddressError(raw.reachedAt, hostLabPath(identity, 'reachedAt')))
@@ -104,6 +107,12 @@ export function resolveHostDefinition(
     gateways: attachments.flatMap(({ gateways }) => gateways),
     findings,
   }
+}
+
+function debianWithOtherOsError(identity: Pick<Host, 'name' | 'kind'>, { os }: RawHostDefinition): Finding {
+  const message = `"debian" sets a Debian release, but ${identity.name} has "os: ${os}"`
+  const help = 'remove "debian" or, if the guest runs Debian, remove "os"'
+  return keyErrorFinding('debian-with-other-os', hostLabPath(identity, 'debian'), message, help)
 }
 
 function resolveGuest(identity: Pick<Host, 'name' | 'kind'>, raw: RawHostDefinition): Host['guest'] {

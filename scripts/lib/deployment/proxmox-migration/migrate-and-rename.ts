@@ -92,7 +92,7 @@ function migrateCommand({ guest: { tool, vmid, node } }: GuestRenameOrMove): rea
 
 /**
  * Skips the restart, with a warning, if restarts are postponed or the guest must keep running. A container needs a
- * restart to migrate, and a VM needs one to get its new name.
+ * restart to migrate, and a managed VM needs one to get its new name.
  */
 function applyRestartPolicy(
   run: DeploymentRun,
@@ -100,7 +100,8 @@ function applyRestartPolicy(
   live: PveClusterGuestSummary,
 ): GuestMigrationOrRename {
   const { host, guest, node } = edit
-  const restarts = live.isRunning && (guest.tool === 'pct' ? edit.needsMove : edit.needsRename)
+  const takesNewName = edit.needsRename && run.target.hosts[host]?.os !== 'other'
+  const restarts = live.isRunning && (guest.tool === 'pct' ? edit.needsMove : takesNewName)
   if (!restarts || (run.postponeRestarts !== true && guest.keepsRunning !== true)) return { ...edit, live, restarts }
   const command = guest.tool === 'pct' ? migrateCommand(edit).join(' ') : `qm reboot ${guest.vmid}`
   const what = guest.tool === 'pct' ? `stays on ${node}` : 'keeps its old host name'
@@ -213,7 +214,7 @@ export async function migrateOrRenameGuest(
   const vmid = String(guest.vmid)
   if (needsRename && guest.tool === 'pct') await call('pct', 'set', vmid, '--hostname', host)
   if (needsRename && guest.tool === 'qm') {
-    await disableHostKeyRegeneration(run.session, host)
+    if (run.target.hosts[host]?.os !== 'other') await disableHostKeyRegeneration(run.session, host)
     await call('qm', 'set', vmid, '--name', host)
     if (restarts) await call('qm', 'reboot', vmid, '--timeout', '60')
   }

@@ -30,6 +30,8 @@ export interface RestoreTestResult {
   readonly passed: readonly string[]
   /** Probes that were not run, because the VM has no guest agent; may be empty. Absent for all other guests. */
   readonly skipped?: readonly string[]
+  /** Set for a guest with `os: other`, whose system and services are not checked. */
+  readonly otherSystem?: true
   readonly failure: Failure | null
 }
 

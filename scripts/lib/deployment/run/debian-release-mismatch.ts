@@ -12,11 +12,12 @@ export interface DebianReleaseMismatch {
   readonly lab: DebianRelease
 }
 
-/** Returns null if the releases match or the host does not report one. */
+/** Returns null if the releases match, the host does not report one, or the lab does not declare it as Debian. */
 export function findDebianReleaseMismatch(
   { debian }: Pick<HostFacts, 'debian'>,
   bundle: HostConfigBundle | undefined,
 ): DebianReleaseMismatch | null {
+  if (bundle?.os !== undefined) return null
   const lab = bundle?.debian ?? defaultDebianRelease
   const runs = /^\d+/.exec(debian)?.[0]
   return bundle === undefined || runs === undefined || runs === String(lab) ? null : { runs, lab }
@@ -34,4 +35,13 @@ export function describeDebianReleaseMismatches(
   if (found.length === 0) return null
   const list = found.map(({ host, runs, lab }) => `${host} runs Debian ${runs} (the lab says ${lab})`).join(', ')
   return `${list}. Rehearsals use the release that the lab specifies, so correct "debian:" in lab.yaml or in the host's own file`
+}
+
+/** Ubuntu's /etc/debian_version has a code name, such as "trixie/sid". A number there means that the guest runs Debian. */
+export function describeUbuntuMismatch(
+  { host, debian, unmade }: HostFacts,
+  bundle: HostConfigBundle | undefined,
+): readonly string[] {
+  if (bundle?.os !== 'ubuntu' || unmade === true || !/^\d/.test(debian)) return []
+  return [`${host} runs Debian ${Number.parseInt(debian)}, so remove "os: ubuntu" from guests/${host}.yaml`]
 }

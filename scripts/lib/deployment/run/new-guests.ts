@@ -60,7 +60,9 @@ export function createGuestsOnDemand(run: LockedDeploymentRun, state: RolloutSta
       await mapConcurrently(missingGuests, ({ host }) => create(host))
     },
     async stopEmpty(isEmpty) {
-      await mapConcurrently([...created.keys()].filter(isEmpty), async (host) => {
+      // A guest with `os: other` is complete without files, and its installer may be running.
+      const unused = [...created.keys()].filter((host) => state.target.hosts[host]?.os !== 'other' && isEmpty(host))
+      await mapConcurrently(unused, async (host) => {
         // If the guest was not created or cannot be stopped, the next run detects its state.
         await (created.get(host) as Promise<HostFacts>)
           .then(() => stopUnusedNewGuest(run, host, resolveGuestNode(state, host)))
@@ -107,6 +109,7 @@ async function createAndInspectGuest(
     )
   }
   await createAndStartGuest(run, host, guest, findGuestNode(state.facts, guest) !== null)
+  if (state.target.hosts[host]?.os === 'other') return state.facts.get(host) as HostFacts
   // Prevents older runs from writing to the newly added host.
   await run.raiseFence(host)
   const installed = await installMissingPackages(run, state.target, host)

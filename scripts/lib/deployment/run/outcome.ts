@@ -174,6 +174,7 @@ function findOutdatedHosts(run: DeploymentOutcomeInput): ReadonlyMap<string, str
 
 function uninspectedHostOutcome({ target, without }: DeploymentOutcomeInput, host: string): HostDeployOutcome {
   if (without.includes(host)) return { outcome: 'unknown', detail: 'skipped (--without)' }
+  if (target.hosts[host]?.os === 'other') return { outcome: 'unchanged', detail: 'no login (os: other)' }
   if (target.hosts[host]?.parts.length === 0 && target.hosts[host]?.kind === 'guest') {
     return { outcome: 'unchanged', detail: 'no managed files' }
   }

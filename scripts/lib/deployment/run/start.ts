@@ -16,7 +16,7 @@ import { keepDeployLeaseAlive } from './lease/keep-lease.ts'
 import { fenceOutOlderDeployRuns, takeDeployLeaseOnMajority } from './lease/lease.ts'
 import type { DeployLeaseHolder } from '../host/client/lease.ts'
 import { describeKilledRunLeftovers, recoverFromKilledDeployment } from './after-failure/finish-killed-run.ts'
-import { describeDebianReleaseMismatches } from './debian-release-mismatch.ts'
+import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
 import { findAptRepositoryChanges } from './apt-repositories.ts'
 import type { DeployRequest } from '../request.ts'
 import type { LockedDeploymentRun, DeploymentRun } from './run.ts'
@@ -53,6 +53,8 @@ export async function inspectHostsBeforeLocking(run: DeploymentRun): Promise<Rea
     })
   const releaseWarning = describeDebianReleaseMismatches(first.values(), target.hosts)
   if (releaseWarning !== null) report({ kind: 'waiting', detail: releaseWarning })
+  for (const detail of [...first.values()].flatMap((fact) => describeUbuntuMismatch(fact, target.hosts[fact.host])))
+    report({ kind: 'waiting', detail })
   const [activeLease] = [...first.values()].flatMap((facts) => facts.lease ?? [])
   if (!apply && activeLease !== undefined)
     report({

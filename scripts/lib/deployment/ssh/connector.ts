@@ -47,6 +47,7 @@ export async function withHostSocketDialer<T>(
   options: SshRunOptions,
   use: (dial: SocketDialer, hangUp: () => void, node: JumpNode | null) => Promise<T>,
 ): Promise<T> {
+  if (route.noLogin === true) throw noLoginError(host)
   if (route.via.length === 0) return withProxyJump(host, route, options, (dial, hangUp) => use(dial, hangUp, null))
   const tried: string[] = []
   const causes: FailureError[] = []
@@ -70,6 +71,16 @@ export async function withHostSocketDialer<T>(
     }
   }
   throw hostUnreachableError(host, route, tried.join('; '), causes)
+}
+
+function noLoginError(host: string): FailureError {
+  const what = `${host} has "os: other", so quorate never connects to it`
+  const next = `if it runs Debian or Ubuntu, change "os" in guests/${host}.yaml`
+  return new FailureError(
+    { code: 'guest-not-managed', what, where: host, now: 'nothing was sent to this host', next },
+    4,
+    { host },
+  )
 }
 
 function connectToNode(node: string, route: OrderedSshRoute, options: SshRunOptions): Promise<SshConnection> {

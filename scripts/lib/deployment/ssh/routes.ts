@@ -19,7 +19,7 @@ export function mergeOldAndNewSshRoutes(target: LabRendering, previous: PerHost<
 }
 
 function mergeRoute(route: SshRoute, previous: SshRoute | undefined): OrderedSshRoute {
-  if (previous === undefined) return route
+  if (previous === undefined || route.noLogin === true) return route
   const [next, old] = [listSshRouteEndpoints(route), listSshRouteEndpoints(previous)]
   const entries = [
     ...intersectOrSubtractSshEndpoints(next, 'also', old),

@@ -90,7 +90,7 @@ export interface VmWithChangedNics {
 }
 
 /**
- * Finds the quorate-created VMs whose NICs the given files change. cloud-init treats such a VM as a new instance at its
+ * Finds the quorate-created, managed VMs whose NICs the given files change. cloud-init treats such a VM as a new instance at its
  * next boot.
  */
 export function findVmsWithChangedNics(
@@ -106,7 +106,7 @@ export function findVmsWithChangedNics(
     .filter(({ host, path, text }) => nics(text) !== nics(facts.get(host)?.texts[path]))
     .flatMap(({ host: node, path }) =>
       Object.entries(target.guests ?? {}).flatMap(([host, { vmid }]) =>
-        path.endsWith(`/qemu-server/${vmid}.conf`) ? [{ host, vmid, node }] : [],
+        path.endsWith(`/qemu-server/${vmid}.conf`) && target.hosts[host]?.os !== 'other' ? [{ host, vmid, node }] : [],
       ),
     )
 }

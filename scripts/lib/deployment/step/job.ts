@@ -112,13 +112,15 @@ export async function prepareRolloutStep(
         const probes = hostParts(host).flatMap(({ probe }) => probe)
         return buildHostHealthCheckSpec(host, probes, acts, isFreshHost(state, host, step.parts))
       }),
-      ...(step.restarts ?? []).map((guest) =>
-        buildRestartedGuestHealthCheck(
-          guest,
-          state.target.hosts[guest]?.way.guest?.tool ?? 'pct',
-          losesAddress(guest) === true ? null : currentHostBundle(state, guest),
+      ...(step.restarts ?? [])
+        .filter((guest) => state.target.hosts[guest]?.os !== 'other')
+        .map((guest) =>
+          buildRestartedGuestHealthCheck(
+            guest,
+            state.target.hosts[guest]?.way.guest?.tool ?? 'pct',
+            losesAddress(guest) === true ? null : currentHostBundle(state, guest),
+          ),
         ),
-      ),
     ],
     gateViews: buildMidRolloutGroupViews(state, step.gate, (id) => [
       ...step.missing,

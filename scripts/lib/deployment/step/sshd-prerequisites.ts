@@ -37,10 +37,15 @@ export async function refuseLoginsThatSshdWouldReject(
 ): Promise<void> {
   const writes = waves.flat().flatMap((step) => step.writes)
   const changed = new Set(writes.filter(changesSshd).map(({ host }) => host))
-  const candidates = Object.values(after).filter(({ host }) => before[host] !== undefined && !changed.has(host))
-  const found = await mapConcurrently(candidates, async ({ host, way }) => {
+  const candidates = Object.values(after).filter(
+    ({ host }) => before[host] !== undefined && before[host].noLogin !== true && !changed.has(host),
+  )
+  const found = await mapConcurrently(candidates, async ({ host, way, os }) => {
     const [old, next] = [listSshRouteEndpoints(before[host] ?? way), listSshRouteEndpoints(way)]
-    return [...(await checkNewPorts(session, host, old, next)), ...(await checkNewUser(session, host, old, next))]
+    return [
+      ...(await checkNewPorts(session, host, old, next, os === 'ubuntu')),
+      ...(await checkNewUser(session, host, old, next)),
+    ]
   })
   const all = found.flat()
   if (all.length === 0) return
@@ -67,6 +72,7 @@ async function checkNewPorts(
   host: string,
   old: readonly SshEndpoint[],
   next: readonly SshEndpoint[],
+  isUbuntu: boolean,
 ): Promise<readonly SshdProblem[]> {
   const oldPorts = uniquePorts(old)
   const newPorts = uniquePorts(next).filter((port) => !oldPorts.includes(port))
@@ -78,7 +84,11 @@ async function checkNewPorts(
   const closed = newPorts.filter((_, index) => results[index]?.exit === 0 && results[index].stdout.trim() === '')
   if (closed.length === 0) return []
   const lines = [...oldPorts, ...newPorts].map((port) => String.raw`Port ${port}\n`).join('')
-  const way = `printf '${lines}' >/etc/ssh/sshd_config.d/ports.conf && systemctl restart ssh.service`
+  // Ubuntu generates ssh.socket, which owns the ports, from sshd's configuration.
+  const restart = isUbuntu
+    ? 'systemctl daemon-reload && systemctl try-restart ssh.socket ssh.service'
+    : 'systemctl restart ssh.service'
+  const way = `printf '${lines}' >/etc/ssh/sshd_config.d/ports.conf && ${restart}`
   return [{ host, what: `nothing listens on port ${closed.join(', ')}`, way }]
 }
 

@@ -10,7 +10,7 @@ import {
   type ConfirmedFingerprints,
 } from './fingerprints.ts'
 import type { KnownHosts } from '../ssh/known-hosts.ts'
-import { refuseUnknownHostNames } from '../../bundle/unknown-hosts.ts'
+import { refuseOtherGuestNames, refuseUnknownHostNames } from '../../bundle/unknown-hosts.ts'
 import { hostsToInspect } from '../state/survey.ts'
 
 export interface TrustCommandArguments {
@@ -50,6 +50,7 @@ export async function parseHostKeyTrustRequest(
   const exceptDevice = (names: readonly string[]) => names.filter((name) => name !== device)
   refuseUnknownHostNames(rendering, exceptDevice(requested), 'quorate trust')
   refuseUnknownHostNames(rendering, exceptDevice(replace), '--replace')
+  refuseOtherGuestNames(rendering, [...requested, ...replace], 'quorate trust')
   const from = file === undefined ? null : { known: parseKnownHostsFile(await readTextFile(file), file), file }
   const unconfirmed = [...(confirmed.size === 0 ? [] : requested), ...replace].find((host) => !confirmed.has(host))
   if (unconfirmed !== undefined && from === null)

@@ -77,7 +77,12 @@ const releaseUpgradeGuides = new Map([
   ['pve-manager', 'https://pve.proxmox.com/wiki/Category:Upgrade'],
 ])
 const essentialPackages =
-  /^(proxmox-ve$|pve-(?!kernel)|openssh-server$|ifupdown2?$|systemd(-sysv|-boot)?$|grub-|sudo$|zfs)/
+  /^(proxmox-ve$|pve-(?!kernel)|openssh-server$|ifupdown2?$|netplan\.io$|systemd(-sysv|-boot)?$|grub-|sudo$|zfs)/
+
+/** Ubuntu 24.04 has base-files 13ubuntu10 and its updates, and 24.10 has 13.3ubuntu6. */
+function parseRelease(version: string): string {
+  return /^[\d.]+ubuntu\d+|^\d*/.exec(version)?.[0] ?? ''
+}
 
 export function findPackageUpgradeRisks(
   { packages, removed }: PendingAptUpdates,
@@ -88,11 +93,11 @@ export function findPackageUpgradeRisks(
     ...packages
       .filter(
         ({ name, from, to }) =>
-          releaseUpgradeGuides.has(name) && from !== null && Number.parseInt(from) !== Number.parseInt(to),
+          releaseUpgradeGuides.has(name) && from !== null && parseRelease(from) !== parseRelease(to),
       )
       .map(
         ({ name, from, to }) =>
-          `${name} ${from} → ${to} is a release upgrade, which you must do manually: ${releaseUpgradeGuides.get(name)}`,
+          `${name} ${from} → ${to} is a release upgrade, which you must do manually: ${to.includes('ubuntu') ? 'do-release-upgrade' : releaseUpgradeGuides.get(name)}`,
       ),
     ...removed
       .filter((name) => essentialPackages.test(name) || needed.includes(name))

@@ -225,7 +225,8 @@ function similarHosts(
   hostSurvey: HostPendingUpdatesReport,
   surveys: readonly HostPendingUpdatesReport[],
 ): readonly HostPendingUpdatesReport[] {
-  const similarityKey = ({ host }: HostPendingUpdatesReport) => `${lab.hosts[host]?.kind} ${lab.hosts[host]?.debian}`
+  const similarityKey = ({ host }: HostPendingUpdatesReport) =>
+    `${lab.hosts[host]?.kind} ${lab.hosts[host]?.guest?.os ?? lab.hosts[host]?.debian}`
   return surveys.filter((each) => each.host !== hostSurvey.host && similarityKey(each) === similarityKey(hostSurvey))
 }
 

@@ -1,6 +1,7 @@
 /** Formats the hosts' deployed state and their drift for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { HostDriftStatus, LabDriftStatus } from '../../deployment/drift.ts'
+import type { OtherGuestStatus } from '../../deployment/proxmox-guests/other-guest-status.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
@@ -38,13 +39,21 @@ function driftSummary(states: readonly HostDriftStatus[]): string {
  * Shows one line per host with its commit, deployment time, drift, pending changes and lease holder. `now` is in
  * milliseconds since 1970.
  */
-export function formatLabStatus({ hosts }: LabDriftStatus, now: number): string {
-  const width = Math.max(0, ...Object.keys(hosts).map((host) => host.length))
+export function formatLabStatus({ hosts, otherGuests = {} }: LabDriftStatus, now: number): string {
+  const width = Math.max(0, ...Object.keys({ ...hosts, ...otherGuests }).map((host) => host.length))
   const lines = Object.entries(hosts).flatMap(([host, state]) => [
     `${host.padEnd(width)}  ${formatHostStatus(state, now)}`,
     ...(state.troubles ?? []).map((text) => `${' '.repeat(width)}  ! ${sanitizeForDisplay(text)}`),
   ])
-  return [...lines, ''].join('\n')
+  const others = Object.entries(otherGuests).map(
+    ([host, state]) => `${host.padEnd(width)}  ${formatOtherGuestStatus(state)} · no login (os: other)`,
+  )
+  return [...lines, ...others, ''].join('\n')
+}
+
+export function formatOtherGuestStatus({ node, state }: OtherGuestStatus): string {
+  if (state === 'unknown') return `unknown, because ${node} does not report it`
+  return state === 'missing' ? `does not exist on ${node}` : `${state} on ${node}`
 }
 
 function formatHostStatus(state: HostDriftStatus, now: number): string {

@@ -1,0 +1,35 @@
+/** Configures systemd-resolved, which owns /etc/resolv.conf on Ubuntu. */
+import { hostLabPath, serviceLabPath, type HostEffect, type Part } from '../renderer.ts'
+import { template } from '../shared/templates/template.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import file from './resolved.conf.njk'
+import type { ResolvConfSettings } from './settings.ts'
+
+const unit = 'systemd-resolved.service'
+const restart: HostEffect = { acts: [{ unit, do: 'restart' }], interrupts: [], maxSeconds: 1 }
+
+/** The part has its own ID, so that an /etc/resolv.conf that was deployed earlier stays on the host. */
+export function systemdResolvedPart(host: string, { kind, domain, servers }: ResolvConfSettings): Part {
+  // "~." makes these servers take precedence over those that netplan sets for an interface (resolved.conf(5)).
+  const domains = [...(domain === null ? [] : [domain]), '~.']
+  return {
+    id: 'resolver.resolved',
+    layer: 2,
+    reach: 'host',
+    files: [
+      {
+        path: '/etc/systemd/resolved.conf.d/quorate.conf',
+        mode: '0644',
+        owner: 'root:root',
+        store: 'disk',
+        text: template(file, { servers, domains }),
+        from: [serviceLabPath('resolver'), hostLabPath({ name: host, kind })],
+        onChange: restart,
+      },
+    ],
+    onRemove: restart,
+    needs: { packages: { 'systemd-resolved': '/usr/bin/resolvectl' }, directories: [] },
+    check: [],
+    probe: [systemdUnitActiveProbe(unit, 10)],
+  }
+}

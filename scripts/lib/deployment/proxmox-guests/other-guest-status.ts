@@ -1,0 +1,47 @@
+/** Reads the state of guests with `os: other` from Proxmox VE, because the guests themselves are never contacted. */
+import type { PerHost } from '../../../../renderers/renderer.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { FailureError } from '../../failure.ts'
+import type { HostCommandRunner } from '../host/command-runner.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox-cluster/pvesh-api.ts'
+
+export interface OtherGuestStatus {
+  /** The node that has the guest now or, if there is none, the node in the lab. */
+  readonly node: string
+  /** "unknown" if that node does not respond or does not run Proxmox VE. */
+  readonly state: 'running' | 'stopped' | 'missing' | 'unknown'
+}
+
+/** Asks each guest's own node first, because the nodes may not form a cluster. */
+export async function queryOtherGuestStatus(
+  commands: HostCommandRunner,
+  { hosts }: LabRendering,
+  names: readonly string[],
+): Promise<PerHost<OtherGuestStatus>> {
+  const replies = new Map<string, Promise<readonly PveClusterGuestSummary[] | null>>()
+  const ask = (node: string) => {
+    if (hosts[node]?.platform !== 'proxmox') return Promise.resolve(null)
+    const reply = replies.get(node) ?? listClusterGuests(commands, node).catch(nullForFailure)
+    replies.set(node, reply)
+    return reply
+  }
+  const query = async (name: string): Promise<OtherGuestStatus> => {
+    const [home = '', ...others] = hosts[name]?.way.via ?? []
+    const find = async (node: string) => (await ask(node))?.find(({ vmid }) => vmid === hosts[name]?.vmid)
+    const found = await find(home)
+    if (found !== undefined) return { node: found.node, state: found.isRunning ? 'running' : 'stopped' }
+    if ((await ask(home)) !== null) return { node: home, state: 'missing' }
+    for (const node of others) {
+      // HA may have started the guest on another node.
+      const moved = await find(node)
+      if (moved?.isRunning === true) return { node: moved.node, state: 'running' }
+    }
+    return { node: home, state: 'unknown' }
+  }
+  return Object.fromEntries(await Promise.all(names.map(async (name) => [name, await query(name)] as const)))
+}
+
+function nullForFailure(error: unknown): null {
+  if (error instanceof FailureError) return null
+  throw error
+}
