@@ -66,7 +66,7 @@ function render(files: Files) {
 /** By service: a file in which HOSTS lists the hosts that run it, and the path of that list. */
 const placements: Readonly<Record<string, readonly [string, string]>> = {
   agent: ['hosts: HOSTS\nclients: [talos, all]', 'hosts'],
-  custom: ['talos: { hosts: HOSTS, layer: monitoring, files: [/etc/motd] }', 'talos.hosts'],
+  custom: ['talos: { title: Greeting, hosts: HOSTS, layer: monitoring, files: [/etc/motd] }', 'talos.hosts'],
   etcd: ['cluster: data\nnetwork: lan\nhosts: HOSTS', 'hosts'],
   firewall: ['hosts: HOSTS\nflows: { web: { from: [talos], to: [apps], tcp: [8080] } }', 'hosts'],
   haproxy: [
