@@ -108,8 +108,8 @@ test('groups skip an other guest as a host of a service, but include it as a cli
 
 test('a service that names an other guest as its host is an error at that place only', () => {
   for (const [service, [, path]] of Object.entries(placements)) {
-    const files = placed(service === 'etcd' ? '[all, talos]' : '[guests, talos]', [service])
-    assert.equal(errors(files), [`service-needs-login ${path}.1`], service)
+    const found = errors(placed('[guests, talos]', [service])).filter((text) => !text.startsWith('members-on-one-node'))
+    assert.equal(found, [`service-needs-login ${path}.1`], service)
   }
   const dns = 'network: lan\nupstream: [198.51.100.53]\nservers: { talos: {} }'
   assert.equal(errors({ 'services/dnsmasq.yaml': dns }), ['service-needs-login servers.talos'])

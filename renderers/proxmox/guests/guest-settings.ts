@@ -28,6 +28,8 @@ export type ManagedPveGuestConfig = {
   readonly survives?: string
   /** Set if only the administrator may restart the guest. Absent if a deployment may. */
   readonly byHand?: true
+  /** The VMID of a container with `os: other`. container-mtu.sh looks for it in the node's manifest. */
+  readonly otherContainer?: number
   /** "key: value" lines. Keys that contain "/" are specific to quorate, and are explained in guest-config.sh. */
   readonly lines: readonly string[]
 }
@@ -48,7 +50,8 @@ export function buildManagedPveGuestConfigs(
     const existing = all.get(guest.name) ?? { path: configPath(guest), lines: [] }
     const keys = new Set(lines.map(lineKey))
     const kept = existing.lines.filter((line) => !keys.has(lineKey(line)))
-    all.set(guest.name, { ...existing, ...fields, lines: [...kept, ...lines].toSorted() })
+    const other = guest.guest.os === 'other' && guest.guest.type === 'lxc' ? { otherContainer: guest.guest.vmid } : {}
+    all.set(guest.name, { ...existing, ...fields, ...other, lines: [...kept, ...lines].toSorted() })
   }
   for (const [named, options] of Object.entries(guests))
     for (const guest of selectGuestsByNameOrTag(lab, [named])) add(guest, formatOptionLines(options), { named })

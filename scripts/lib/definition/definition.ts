@@ -22,7 +22,7 @@ import {
 } from './service-findings.ts'
 import { sortKeysDeep } from './sort-keys.ts'
 import type { LabSourceFile } from './read-sources.ts'
-import { findServicesOnOtherGuests } from './services-on-other-guests.ts'
+import { findServicesOnOtherGuests, tryFindServicesOnOtherGuests } from './services-on-other-guests.ts'
 
 export interface LabDefinitionWithProblems {
   /** The title from lab.yaml, or null if it has none. */
@@ -79,7 +79,9 @@ export function parseAndValidateLab(
   const locate = (finding: Finding) => toProblem(finding, files.byPath, labPath)
   const late =
     lab === null
-      ? []
+      ? general.some(isError) || unreadable !== null
+        ? []
+        : tryFindServicesOnOtherGuests(draft.lab, renderers)
       : [
           ...networkCarrierMissingErrors(lab, renderers),
           ...unservedRouterAddressWarnings(lab),

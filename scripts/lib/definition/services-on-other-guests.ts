@@ -14,6 +14,7 @@ import {
   type Renderer,
 } from '../../../renderers/renderer.ts'
 import { cachedServicePlacement } from './service-settings.ts'
+import { addServiceNetworkFlowsToLab } from './flows.ts'
 
 /** A key or a value in a service's file that selects a guest. */
 interface HostMention {
@@ -33,6 +34,19 @@ export function findServicesOnOtherGuests(lab: Lab, renderers: readonly Renderer
     }),
     ...quorumDeviceErrors(lab, renderer),
   ])
+}
+
+/**
+ * For a lab in which services have reported errors. Those may only follow from the guest being in the wrong list.
+ * Renderers expect a valid lab, so nothing is found if one throws.
+ */
+export function tryFindServicesOnOtherGuests(lab: Lab, renderers: readonly Renderer[]): readonly Finding[] {
+  if (Object.values(lab.hosts).every(isManagedHost)) return []
+  try {
+    return findServicesOnOtherGuests(addServiceNetworkFlowsToLab(lab, renderers), renderers)
+  } catch {
+    return []
+  }
 }
 
 /**
