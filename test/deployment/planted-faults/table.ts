@@ -524,6 +524,9 @@ export const table: GuardTable = {
     ['inspectReplacement', 'deployment/refusals/cluster', 'a node is not replaced while the'],
     ['refuseUnreachable', 'deployment/refusals/cluster', 'a node is not replaced if the'],
   ],
+  'proxmox-restore-test/watch-other-guest.ts': [
+    ['requireRestoredGuestKeepsRunning', 'deployment/proxmox-guests/restore-test', 'is only started, and no command'],
+  ],
   'proxmox-restore-test/test-guest.ts': [
     ['isolateAndStartTestGuest', 'deployment/proxmox-guests/restore-test', 'a copy that could not be isolated'],
     ['readTaggedConfig', 'deployment/proxmox-guests/restore-test', "a guest that takes the copy's number"],

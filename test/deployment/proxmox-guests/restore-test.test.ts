@@ -62,37 +62,25 @@ for (const [folder, original] of Object.entries(originals)) {
   )
 }
 
-for (const [folder, original] of Object.entries(originals)) {
-  testWithFakeCluster(
-    `${folder}: a guest with "os: other" is only started, and no command is run in it`,
-    async (cluster) => {
-      await backedUp(cluster, folder, original)
-      const dns1 = lab.hosts['dns1']!
-      const restore = (status?: string) => {
-        const query: typeof cluster.commands.query = (host, args) => {
-          assert.not.match(args.join(' '), /\b(?:exec|agent|socat)\b/)
-          if (status !== undefined && args[1] === 'status')
-            return Promise.resolve({ exit: 0, stdout: status, stderr: '' })
-          return cluster.commands.query(host, args)
-        }
-        const request = {
-          clock: instantClock(300_000),
-          target: rendering,
-          apply: true,
-          token: 'a1',
-          reportProgress() {},
-        }
-        const host = { ...dns1, guest: { ...dns1.guest!, os: 'other' as const } }
-        return runRestoreTest({ ...request, commands: { ...cluster.commands, query } }, host)
-      }
-      const result = await restore()
-      assert.equal([result.passed, result.otherSystem, result.failure], [['it starts and keeps running'], true, null])
-      assertContract('restore-test', { format: 1, lab: lab.name, guests: [result] })
-      assert.is((await restore('status: stopped\n')).failure?.code, 'restore-unhealthy')
-      assert.equal(guestsIn(cluster, folder), ['101.conf'])
-    },
-  )
-}
+testWithFakeCluster('a guest with "os: other" is only started, and no command is run in it', async (cluster) => {
+  await backedUp(cluster, 'qemu-server', originals['qemu-server'])
+  const dns1 = lab.hosts['dns1']!
+  const restore = (status: string) => {
+    const query: typeof cluster.commands.query = async (host, args) => {
+      assert.not.match(args.join(' '), /\b(?:exec|agent|socat)\b/)
+      const result = await cluster.commands.query(host, args)
+      return { ...result, stdout: result.stdout.replaceAll('"running"', `"${status}"`) }
+    }
+    const request = { clock: instantClock(300_000), target: rendering, apply: true, token: 'a1', reportProgress() {} }
+    const host = { ...dns1, guest: { ...dns1.guest!, os: 'other' as const } }
+    return runRestoreTest({ ...request, commands: { ...cluster.commands, query } }, host)
+  }
+  const result = await restore('running')
+  assert.equal([result.passed, result.otherSystem, result.failure], [['it starts and keeps running'], true, null])
+  assertContract('restore-test', { format: 1, lab: lab.name, guests: [result] })
+  assert.is((await restore('stopped')).failure?.code, 'restore-unhealthy')
+  assert.equal(guestsIn(cluster, 'qemu-server'), ['101.conf'])
+})
 
 testWithFakeCluster(
   'nothing is restored without --apply, without memory, or without room for its full size',

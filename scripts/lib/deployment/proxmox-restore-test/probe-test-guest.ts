@@ -2,21 +2,19 @@
  * Checks that a restored guest boots and that its services work. The probes run through its node, because the guest has
  * no network.
  */
-import { isManagedHost, type Host, type Probe } from '../../../../renderers/renderer.ts'
+import type { Host, Probe } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import { parsePveApiRows, pveApiValueToString } from '../proxmox-cluster/pvesh-api.ts'
 import { describeProbeFailure, type CommandResult } from '../host/probe-failure.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
-import { guestCliToolName, type RestoreTestGuest } from './test-guest.ts'
+import type { RestoreTestGuest } from './test-guest.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
 
 const bootTimeoutSeconds = 300
 /** A guest agent may start after the login prompt has appeared. */
 const agentTimeoutSeconds = 20
-/** How long a guest with `os: other` runs before its status is read. */
-const otherGuestRunSeconds = 30
 
 /**
  * Adds a local route for each of the guest's addresses, so that daemons can bind to them although no interface has
@@ -34,8 +32,6 @@ export interface RestoredGuestProbeResults {
   readonly passed: readonly string[]
   /** The probes that were not run, because the VM has no guest agent. Absent if commands could be run in the guest. */
   readonly skipped?: readonly string[]
-  /** Set for a guest with `os: other`, whose system and services are not checked. */
-  readonly otherSystem?: true
 }
 
 /** Throws a FailureError if the restored guest does not become healthy in time. */
@@ -73,14 +69,6 @@ export async function probeRestoredGuest(
         },
         4,
       )
-  }
-  if (!isManagedHost(host)) {
-    // No command is run in the guest, and its console is left alone.
-    const run = [guestCliToolName(testGuest), 'status', vmid]
-    const probe = { title: 'it starts and keeps running', run, exit: [0], stdout: 'running', withinSeconds: 0 }
-    await clock.sleep(otherGuestRunSeconds * 1000)
-    await requireProbe(probe, () => commands.query(node, run), 'check that the original guest can boot')
-    return { passed: [probe.title], otherSystem: true }
   }
   const run = type === 'lxc' ? ['pct', 'exec', vmid, '--', 'true'] : ['qm', 'agent', vmid, 'ping']
   const bootProbe = { title: 'it boots', run, exit: [0], withinSeconds: bootTimeoutSeconds }

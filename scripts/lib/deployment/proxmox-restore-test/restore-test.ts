@@ -1,5 +1,5 @@
 /** Tests that the newest backup of a guest can be restored, that it boots, and that its services work. */
-import type { Host } from '../../../../renderers/renderer.ts'
+import { isManagedHost, type Host } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { FailureError, type Failure } from '../../failure.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox-cluster/pvesh-api.ts'
@@ -13,6 +13,7 @@ import {
 } from './test-guest.ts'
 import { findRestorableBackup } from './find-backup.ts'
 import { probeRestoredGuest } from './probe-test-guest.ts'
+import { requireRestoredGuestKeepsRunning } from './watch-other-guest.ts'
 
 export interface RestoreTestRequest extends DeploymentLockContext {
   readonly target: LabRendering
@@ -57,6 +58,10 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
       await restoreBackupAsTestGuest(commands, testGuest, backup)
       await isolateAndStartTestGuest(commands, testGuest)
       reportProgress(host.name, 'the restored guest is running without a network')
+      if (!isManagedHost(host)) {
+        await requireRestoredGuestKeepsRunning(request, testGuest, host.name)
+        return { ...result, passed: ['it starts and keeps running'], otherSystem: true }
+      }
       return {
         ...result,
         ...(await probeRestoredGuest(request, testGuest, host, target.hosts[host.name]?.parts ?? [])),
