@@ -151,6 +151,8 @@ test('a change to or from "os: other" is explained, and the files stay', () => {
       .map(({ detail }) => detail)
       .join()
   assert.match(explain(managed, other), /no longer logs in to talos.*files for hosts, sshd stay/)
+  const changes = listRenderedFileChanges(managed.rendering, other.rendering)
+  assert.equal([...new Set(changes.map(({ host, stays }) => `${host} ${stays}`))], ['talos true'])
   assert.match(explain(other, managed), /manages talos as Debian.*quorate trust talos/)
 })
 

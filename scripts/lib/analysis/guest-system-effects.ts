@@ -41,6 +41,7 @@ function describeLoginStart(host: Host): string {
   return [
     `quorate manages ${name} as ${systemName(host)} from now on, and needs SSH access to it. The guest is not reinstalled.`,
     'Files that quorate did not write, or that were edited since, are not replaced without your consent.',
+    'If it still has files from an earlier deployment, the steps may differ from this plan.',
     `If its host key is not known, run: quorate trust ${name}`,
   ].join(' ')
 }

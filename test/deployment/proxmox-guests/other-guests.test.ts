@@ -46,7 +46,7 @@ function watchConnections(git: GitLab) {
     },
   }
   /** Deploys the files with the digest of their plan, and returns the plan's text. */
-  const deploy = async (files: GitLabFiles) => {
+  const deploy = async (files: GitLabFiles, isPlanExact = true) => {
     const from = git.deployed()
     await git.commit(files)
     const plan = async (format: PlanCommandOptions['format']) => {
@@ -54,7 +54,8 @@ function watchConnections(git: GitLab) {
       await runPlanCommand({ lab: git.lab, base: from ?? '', format, json: false }, terminal)
       return printed.out
     }
-    const reviewed = from === null ? {} : { reviewed: /"digest": "(\w+)"/.exec(await plan('json'))![1]! }
+    const reviewed =
+      from === null || !isPlanExact ? {} : { reviewed: /"digest": "(\w+)"/.exec(await plan('json'))![1]! }
     const { printed, terminal } = recordingTerminal()
     const options = { ...plainDeployOptions, lab: git.lab, apply: true, adopt: from === null, ...reviewed }
     assert.is(await runDeployCommand(options, terminal, reach), 0, printed.note + printed.out)
@@ -93,11 +94,11 @@ test('a VM is created, changed, restarted, renamed, updated around and removed w
     }
     const trust = (...words: readonly string[]) => parseHostKeyTrustRequest({ words, replace: [] }, rendering)
     assert.equal((await trust()).hosts, ['pve1'])
-    await assertRefused(trust('kube'), 'guest-not-managed')
+    await assertRefused(trust('kube'), 'guest-not-managed', ['kube'], 2)
     const release = (host: string) =>
       releaseHostsFromManagement({ rendering, hosts: [host], apply: false, connect, owner: 'a', run: 'b', token: 'c' })
     assert.is((await release('pve1')).exit, 0)
-    await assertRefused(release('kube'), 'guest-not-managed')
+    await assertRefused(release('kube'), 'guest-not-managed', ['kube'], 2)
 
     await deploy(base)
     assert.is.not(startMarker(), null)
@@ -118,7 +119,8 @@ test('a managed guest changes to "os: other" and back, and keeps its files meanw
       'no longer logs in to wiki',
     )
     assert.equal([[...contacted], git.read('wiki', 'etc/hosts')], [['pve1'], deployed])
-    assert.match(await deploy({ ...managed, ...more }), 'manages wiki as Debian')
+    // The plan cannot know which files the guest still has.
+    assert.match(await deploy({ ...managed, ...more }, false), 'manages wiki as Debian')
     assert.match(git.read('wiki', 'etc/hosts') ?? '', /192\.0\.2\.130\s+nas/)
   })
 })
