@@ -8,6 +8,7 @@ guests/wiki.yaml:
     features: [keyctl, nesting]
     mounts: { /srv: { disk: 6GiB } }
 guests/shop.yaml: { create: { image: 'local:import/other.qcow2' }, survives: { node: 2h } }
+guests/media.yaml: { os: other }
 services/proxmox.yaml:
   storage:
     big: { lvm: vg1 }

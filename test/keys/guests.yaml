@@ -27,6 +27,7 @@ guests/shop.yaml:
   create: { image: 'local:import/debian-13-genericcloud-amd64.qcow2' }
   survives: { node: 15m }
   backup: daily
+guests/media.yaml: { type: vm, vmid: 119, node: n2, os: ubuntu, addresses: { lan: 192.0.2.119 } }
 services/interfaces.yaml: { hosts: [nodes] }
 services/proxmox.yaml:
   version: 9

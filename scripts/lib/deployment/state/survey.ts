@@ -32,7 +32,7 @@ export const maxConcurrentHosts = 32
 const minFreeKib = 16 * 1024
 
 /**
- * Returns these hosts, sorted:
+ * Returns these hosts, sorted, except guests with `os: other`:
  * - the hosts that get files
  * - the hosts in `previouslyManaged`, which may still have files
  * - all nodes, because they store the deployment lock
@@ -42,7 +42,7 @@ export function hostsToInspect(target: LabRendering, previouslyManaged: readonly
   return Object.values(target.hosts)
     .filter(({ host, kind, parts, way }) => {
       const isRelevant = kind === 'node' || parts.length > 0 || previous.has(host)
-      return way.addresses.length > 0 && isRelevant
+      return way.noLogin !== true && way.addresses.length > 0 && isRelevant
     })
     .map(({ host }) => host)
     .toSorted()
