@@ -13,6 +13,7 @@ import {
   type Renderer,
 } from '../renderer.ts'
 import { customFileRemovalPolicy } from './essential-files.ts'
+import { listFilesForCustomService } from './source-lookup.ts'
 import { validateCustomService } from './problems.ts'
 import { masqueradingRulesForNewLab } from './new-lab-masquerading.ts'
 import schema from './schema.json' with { type: 'json' }
@@ -23,8 +24,8 @@ export const custom: Renderer<CustomFilesSettings> = {
   version: 1,
   schema,
   problems: validateCustomService,
-  missed: ({ files }) =>
-    Object.keys(files)
+  missed: (lab) =>
+    listFilesForCustomService(lab)
       .toSorted()
       .map((source) => {
         const at = { file: `files/${source}`, path: [] }

@@ -19,7 +19,7 @@ import {
   renderCustomFile,
   type CustomFileSetDefinition,
 } from './settings.ts'
-import { customFileSourceCandidates, findCustomFileSource } from './source-lookup.ts'
+import { customFileSourceCandidates, findCustomFileSource, listFilesForCustomService } from './source-lookup.ts'
 import { findCustomFileSshLockouts } from './lockout-problems.ts'
 import type { CustomService } from './schema.ts'
 
@@ -239,7 +239,7 @@ function unusedSourceProblems(lab: Lab, service: CustomService): readonly Findin
     .flatMap((item) => item.files.map(customFileDestinationPath))
   const mayBeUsed = (source: string) =>
     uncertainPaths.some((path) => [path, `${path}.njk`].some((end) => source.endsWith(end)))
-  return Object.keys(lab.files)
+  return listFilesForCustomService(lab)
     .filter((source) => !used.has(source) && !mayBeUsed(source))
     .toSorted()
     .map((source) => {

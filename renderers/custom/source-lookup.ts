@@ -44,3 +44,9 @@ function indexSources(files: Lab['files']): SourceIndex {
   indexCache.set(files, sources)
   return sources
 }
+
+/** Returns the paths in lab/files/, except those that a guest names as its cloud-init data. */
+export function listFilesForCustomService({ files, hosts }: Lab): readonly string[] {
+  const cloudInit = new Set(Object.values(hosts).map(({ guest }) => guest?.create?.cloudInit))
+  return Object.keys(files).filter((path) => !cloudInit.has(path))
+}

@@ -12,6 +12,7 @@ import { defaultDeployOptions } from '../lib/deployment/request.ts'
 import { pregenerateFakeSecrets } from '../lib/deployment/secrets/sources.ts'
 import { listJumpHosts } from '../lib/rollout/planner-options.ts'
 import { startSimulatedLab } from '../lib/twin/simulated/lab.ts'
+import { substituteGuestSources } from '../lib/twin/substitute-guest-sources.ts'
 import { createSshConnector } from '../lib/deployment/ssh/connector.ts'
 
 /**
@@ -60,7 +61,7 @@ export async function startDemoCluster(
     clock: lab.clock,
     deploy: (target, report) =>
       runDeployment({
-        target: stripChecksDemoCannotSimulate(target),
+        target: stripChecksDemoCannotSimulate(substituteGuestSources(target)),
         renderers,
         secrets,
         commit: null,

@@ -156,6 +156,7 @@ export const failureCodeDescriptions = {
   'guest-half-created': 'The creation of a guest was cut off.',
   'guest-create-failed': 'A guest cannot be created.',
   'guest-create-timeout': 'Creating a guest did not finish in time.',
+  'guest-not-installed': 'A new VM waits for its system to be installed by hand.',
   'guest-unreachable': 'A guest does not answer after it was created or moved.',
   'guest-rename-refused': 'A guest cannot be renamed.',
   'guest-migration-blocked': 'A guest cannot migrate to its new node.',

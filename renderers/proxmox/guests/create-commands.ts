@@ -1,22 +1,6 @@
-/**
- * Builds the pct and qm commands that create a guest from its file. The options follow pve-container 6.1.10
- * (API2/LXC.pm) and qemu-server 9.2.6 (API2/Qemu.pm, QemuServer/Cloudinit.pm).
- */
-import {
-  serviceDefinition,
-  defaultDebianRelease,
-  type Lab,
-  type GuestCreationPlan,
-  type PerHost,
-} from '../../renderer.ts'
-import {
-  listGuestsWithCreateOptions,
-  resolveGuestHardwareSpec,
-  findNodeStorageForContentType,
-  type GuestWithCreateOptions,
-  type GuestHardwareSpec,
-} from './guest-spec.ts'
-import { containerNicOptions, listNicNeeds, vmNicOptions } from './nics.ts'
+/** Plans how each guest is created from its file. */
+import { serviceDefinition, type Lab, type GuestCreationPlan, type PerHost } from '../../renderer.ts'
+import { listGuestsWithCreateOptions, resolveGuestHardwareSpec, type GuestWithCreateOptions } from './guest-spec.ts'
 import type { PveHaDefinition } from '../definition-types.ts'
 import type { ProxmoxService } from '../schema.ts'
 import {
@@ -24,9 +8,12 @@ import {
   listHaGuests,
   addHaGuestsToPveDefinition,
 } from '../ha/replication-jobs-and-ha-guests.ts'
-
-/** The template storage of a default Proxmox VE installation. */
-const defaultTemplateStorage = 'local'
+import { buildManagedPveGuestConfigs } from './guest-settings.ts'
+import { describeGuestSource, resolveContainerTemplate, resolveGuestSource, type GuestSource } from './guest-source.ts'
+import { bootDiskKey, hardwareCreateSettings } from './hardware-options.ts'
+import { containerCommand, planClone, vmCommands, type NewGuest } from './new-guest-options.ts'
+import { listNicNeeds } from './nics.ts'
+import { planVendorData } from './vendor-data.ts'
 
 export function planGuestCreation(lab: Lab): PerHost<GuestCreationPlan> {
   const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
@@ -34,114 +21,92 @@ export function planGuestCreation(lab: Lab): PerHost<GuestCreationPlan> {
   const replication = new Map(
     listHaGuests(lab).map((haGuest) => [haGuest.host.name, formatGuestReplicationJobs(haGuest)]),
   )
+  const guests = listGuestsWithCreateOptions(lab)
+  const hasClones = service !== null && guests.some(({ guest }) => guest.create.clone !== undefined)
+  const managed = new Map(
+    (hasClones ? buildManagedPveGuestConfigs(lab, service) : []).map(({ made, lines }) => [made, lines]),
+  )
   return Object.fromEntries(
-    listGuestsWithCreateOptions(lab).map((guest) => [
+    guests.map((guest) => [
       guest.name,
-      planGuest(lab, guest, resources, replication.get(guest.name) ?? null),
+      planGuest(lab, guest, resources, replication.get(guest.name) ?? null, managed.get(guest.name) ?? []),
     ]),
   )
 }
 
 /**
  * `resources`: the HA resources, keyed by guest name. `replication`: the guest's replication jobs, which must exist
- * before HA manages the guest.
+ * before HA manages the guest. `managedLines`: all that the lab says about the guest's configuration, for a clone.
  */
 function planGuest(
   lab: Lab,
   host: GuestWithCreateOptions,
   resources: PveHaDefinition['resources'],
   replication: string | null,
+  managedLines: readonly string[],
 ): GuestCreationPlan {
-  const { type, vmid, node, create } = host.guest
+  const { type, vmid, node, os, create } = host.guest
   const spec = resolveGuestHardwareSpec(lab, host)
+  const source = resolveGuestSource(lab, host)
+  const vendorData = planVendorData(lab, host)
+  const guest = { host, spec, vendorVolume: vendorData?.volume ?? null }
+  const creation = planCreation(guest, source)
   const isVm = type === 'vm'
-  const template = create.template ?? `debian-${host.debian ?? defaultDebianRelease}-standard`
-  const size = `${spec.diskGiB} GiB on ${spec.storage}, ${spec.memoryMiB} MiB of memory`
-  const settings = [
-    ...(isVm ? [`disk: ${spec.diskGiB}G`] : []),
+  const newSettings = [
+    ...(source.kind === 'image' ? [`${bootDiskKey(create)}: ${spec.diskGiB}G`] : []),
+    ...hardwareCreateSettings(lab, host),
     ...(replication === null ? [] : [`copies: ${replication}`]),
   ]
+  const settings = source.kind === 'existing' ? [] : source.kind === 'clone' ? managedLines : newSettings
+  const isSelfContained = vendorData === null && (creation.template !== null || creation.image !== undefined)
+  const size =
+    source.kind === 'clone'
+      ? `on ${spec.storage}`
+      : `${spec.diskGiB} GiB on ${spec.storage}, ${spec.memoryMiB} MiB of memory`
+  const extras = [...(vendorData === null ? [] : ['cloud-init data']), ...(replication === null ? [] : ['replication'])]
   return {
     node,
     tool: isVm ? 'qm' : 'pct',
     vmid,
-    template: isVm
-      ? null
-      : { name: template, storage: findNodeStorageForContentType(lab, node, 'vztmpl') ?? defaultTemplateStorage },
-    commands: isVm ? vmCommands(host, spec) : [containerCommand(host, spec)],
+    ...creation,
     storage: spec.storage,
     ...(create.restart === false ? { keepsRunning: true } : {}),
-    ...(isVm ? { image: { volume: create.image ?? '', diskGiB: spec.diskGiB } } : {}),
+    ...(os === 'other' ? { unmanaged: true } : {}),
+    ...(vendorData === null ? {} : { vendorData }),
+    ...(isSelfContained ? {} : { substitute: planSubstitute(lab, guest) }),
     ...(settings.length === 0 ? {} : { settings }),
     // The guest is added to the HA resources only once it exists. HA would otherwise look for a guest that is on no
     // node (pve-ha-manager 5.2.0, Manager.pm).
     ...(Object.hasOwn(resources, host.name) ? { namedIn: ['/etc/pve/ha/resources.cfg'] } : {}),
     needs: [...listNicNeeds(lab, node, spec.nics), `proxmox@${node}`],
-    title: `${isVm ? 'VM' : 'container'} ${vmid} on ${node}: ${size}, from ${isVm ? create.image : template}${replication === null ? '' : ', with replication'}`,
+    title: `${isVm ? 'VM' : 'container'} ${vmid} on ${node}: ${size}, ${describeGuestSource(source)}${extras.length === 0 ? '' : `, with ${extras.join(' and ')}`}`,
   }
 }
 
-/** Command line options by name. Options with a null value are omitted. */
-type CommandOptions = Readonly<Record<string, string | number | null>>
-
-function containerCommand(host: GuestWithCreateOptions, spec: GuestHardwareSpec): readonly string[] {
-  const { storage, diskGiB, mounts, nics, swapMiB, features } = spec
-  const disks = mounts.map((mount, index) => {
-    const backup = mount.backup ? ',backup=1' : ''
-    return [`mp${index}`, `${storage}:${mount.diskGiB},mp=${mount.folder}${backup}`] as const
-  })
-  return [
-    'pct',
-    'create',
-    String(host.guest.vmid),
-    '{template}',
-    ...toArguments({
-      hostname: host.name,
-      rootfs: `${storage}:${diskGiB}`,
-      ...Object.fromEntries(disks),
-      ...containerNicOptions(nics),
-      swap: swapMiB,
-      features: features === '' ? null : features,
-      unprivileged: 1,
-      'ssh-public-keys': '{keys}',
-      ...commonOptions(spec),
-    }),
-  ]
+function planCreation(
+  guest: NewGuest,
+  source: GuestSource,
+): Pick<GuestCreationPlan, 'template' | 'commands' | 'image' | 'download' | 'installer' | 'clone' | 'existing'> {
+  if (source.kind === 'existing') return { template: null, commands: [], existing: true }
+  if (source.kind === 'clone') return { template: null, commands: [], clone: planClone(guest, source.vmid) }
+  if (source.kind === 'template')
+    return { template: { name: source.name, storage: source.storage }, commands: [containerCommand(guest)] }
+  const { kind, volume, download } = source
+  const { diskGiB } = guest.spec
+  const base = { template: null, commands: vmCommands(guest, source) }
+  if (kind === 'iso')
+    return { ...base, installer: download?.url ?? volume, ...(download === undefined ? {} : { download }) }
+  return download === undefined
+    ? { ...base, image: { volume, diskGiB } }
+    : { ...base, download: { ...download, diskGiB } }
 }
 
-/** The imported disk has the size of the image, so a second command grows it. */
-function vmCommands(host: GuestWithCreateOptions, spec: GuestHardwareSpec): readonly (readonly string[])[] {
-  const { vmid, create } = host.guest
-  const { storage, diskGiB, nics } = spec
-  const id = String(vmid)
-  const options: CommandOptions = {
-    name: host.name,
-    ostype: 'l26',
-    cpu: 'x86-64-v2-AES',
-    agent: 1,
-    scsihw: 'virtio-scsi-single',
-    scsi0: `${storage}:0,import-from=${create.image ?? ''}`,
-    boot: 'order=scsi0',
-    ide2: `${storage}:cloudinit`,
-    serial0: 'socket',
-    vga: 'serial0',
-    ...vmNicOptions(nics),
-    ciuser: 'root',
-    // cloud-init prints the host keys only after the upgrade, which can take longer than quorate waits.
-    ciupgrade: 0,
-    sshkeys: '{keys}',
-    ...commonOptions(spec),
-  }
-  return [
-    ['qm', 'create', id, ...toArguments(options)],
-    ['qm', 'disk', 'resize', id, 'scsi0', `${diskGiB}G`],
-  ]
-}
-
-function commonOptions({ memoryMiB, cores, onboot, startup, tags }: GuestHardwareSpec): CommandOptions {
-  return { memory: memoryMiB, cores, onboot, startup, tags: tags === '' ? null : tags }
-}
-
-function toArguments(options: CommandOptions): readonly string[] {
-  return Object.entries(options).flatMap(([name, value]) => (value === null ? [] : [`--${name}`, String(value)]))
+function planSubstitute(lab: Lab, guest: NewGuest): NonNullable<GuestCreationPlan['substitute']> {
+  const { host } = guest
+  const source: GuestSource =
+    host.guest.type === 'vm'
+      ? { kind: 'image', volume: 'local:import/substitute.qcow2' }
+      : resolveContainerTemplate(lab, host)
+  const { template, commands } = planCreation({ ...guest, vendorVolume: null }, source)
+  return { template, commands }
 }

@@ -10,6 +10,7 @@ import {
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
 import { findIneffectiveGuestSettings } from './ineffective-settings.ts'
 import { storageAcceptsContentOnNode } from './guest-spec.ts'
+import { findGuestSourceProblems } from './source-problems.ts'
 import type { ProxmoxService } from '../schema.ts'
 
 const containerOnlyKeys = ['template', 'features', 'mounts', 'swapMiB'] as const
@@ -23,6 +24,7 @@ export function validateGuestCreateOptions(lab: Lab): readonly Finding[] {
       return [
         ...prerequisiteProblems(lab, host),
         ...guestTypeProblems(host),
+        ...findGuestSourceProblems(lab, { ...host, guest: { ...host.guest, create: host.guest.create } }),
         ...diskStorageProblems(lab, host),
         ...findIneffectiveGuestSettings(lab, host),
       ]
@@ -39,7 +41,7 @@ function prerequisiteProblems(lab: Lab, host: VmOrContainerHost): readonly Findi
     const message = `${node.name} does not run Proxmox VE, and quorate can only create guests on Proxmox VE nodes`
     return [keyErrorFinding('create-without-proxmox', at, message, `remove "create", and create ${host.name} yourself`)]
   }
-  if (lab.management.user === 'root' || host.guest.os === 'other') return []
+  if (lab.management.user === 'root' || host.guest.os === 'other' || host.guest.create?.existing === true) return []
   const message = `a new guest has only the root account, but quorate would log in as ${lab.management.user}`
   const help = `remove "create" and create ${host.name} yourself, or set management.user to root in lab.yaml`
   return [keyErrorFinding('create-for-root', at, message, help)]
@@ -47,36 +49,11 @@ function prerequisiteProblems(lab: Lab, host: VmOrContainerHost): readonly Findi
 
 function guestTypeProblems(host: VmOrContainerHost): readonly Finding[] {
   const { type, create = {} } = host.guest
-  if (type === 'lxc') {
-    if (create.image === undefined) return []
-    const message = 'a container is created from a template, not from an image'
-    return [
-      keyErrorFinding(
-        'image-of-a-container',
-        hostLabPath(host, 'create', 'image'),
-        message,
-        'use "template" instead, or remove "image"',
-      ),
-    ]
-  }
-  const misplaced = containerOnlyKeys.filter((key) => create[key] !== undefined)
-  const missing = create.image === undefined
-  return [
-    ...misplaced.map((key) => {
-      const message = `"${yamlKeys[key]}" applies only to containers, and ${host.name} is a VM`
-      return keyErrorFinding('container-only', hostLabPath(host, 'create', yamlKeys[key]), message, 'remove it')
-    }),
-    ...(missing
-      ? [
-          keyErrorFinding(
-            'vm-without-image',
-            hostLabPath(host, 'create'),
-            `${host.name} is a VM, so it needs an "image" to create its disk from`,
-            'name a cloud image in a storage on its node:  image: local:import/debian-13-genericcloud-amd64.qcow2',
-          ),
-        ]
-      : []),
-  ]
+  const misplaced = type === 'lxc' ? [] : containerOnlyKeys.filter((key) => create[key] !== undefined)
+  return misplaced.map((key) => {
+    const message = `"${yamlKeys[key]}" applies only to containers, and ${host.name} is a VM`
+    return keyErrorFinding('container-only', hostLabPath(host, 'create', yamlKeys[key]), message, 'remove it')
+  })
 }
 
 /** Checks only storages that the lab defines, because the others are known only to Proxmox VE. */

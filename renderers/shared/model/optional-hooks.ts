@@ -3,6 +3,7 @@
  * checks.
  */
 import type { Flow, FlowSnippet, PacketFilter, SuggestedFlow } from './flow.ts'
+import type { GuestSourcePlan } from './guest-source-plan.ts'
 import type { Json, Lab, Id, PerHost, LabPath, Platform } from './lab.ts'
 import type { Finding } from '../../renderer.ts'
 
@@ -160,7 +161,7 @@ export interface ProxmoxClusterMember {
 }
 
 /** The commands and prerequisites for creating a guest on its node. */
-export interface GuestCreationPlan {
+export interface GuestCreationPlan extends GuestSourcePlan {
   readonly node: string
   readonly tool: 'pct' | 'qm'
   readonly vmid: number

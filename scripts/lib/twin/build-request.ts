@@ -13,6 +13,7 @@ import { ensureRootfsImageForEachHost } from './machines/image.ts'
 import { hostsWithNetworkBonds, simplifyNetworkConfigForRehearsal } from './machines/simplify-interfaces.ts'
 import { usePveNodeImageInRehearsal } from './node-image/apply-node-image.ts'
 import type { RehearsalRequest } from './request.ts'
+import { substituteGuestSources } from './substitute-guest-sources.ts'
 import { buildRehearsalNetworkTopology } from './machines/topology.ts'
 import { omitUbuntuOnlyParts } from './machines/omit-ubuntu-parts.ts'
 
@@ -45,7 +46,10 @@ export async function buildRehearsalRequest(
   const absent = manuallyInstalledServices([sides.before, sides.after])
   const adaptForTwin = (side: LabRendering) =>
     simplifyNetworkConfigForRehearsal(
-      omitServicesFromRenderedLab(omitQuorumDevice(omitUbuntuOnlyParts(side), sides.renderers), absent),
+      omitServicesFromRenderedLab(
+        omitQuorumDevice(omitUbuntuOnlyParts(substituteGuestSources(side)), sides.renderers),
+        absent,
+      ),
     )
   const [before, after] = [adaptForTwin(sides.before), adaptForTwin(sides.after)]
   const wiring = buildRehearsalNetworkTopology(labs)

@@ -16,8 +16,13 @@ write_guest_marker() {
 
 # $1 VMID. Starts the creation. Input:
 #   script SCRIPT          this script in base64
-#   name NAME
 #   tool pct|qm
+#   unmanaged              if quorate does not log in to the new guest
+#   download ARGUMENT …    for provide_download
+#   source ARGUMENT …      for check_clone_source
+#   name NAME              writes the marker
+#   clone VMID STORAGE
+#   configure OPTION …     for configure_clone
 #   template NAME STORAGE  if one is needed
 #   run ARGUMENT …         each command, in order
 #   set LINE …             for apply_settings
@@ -52,7 +57,8 @@ verb_making() {
 }
 
 create_guest() {
-  create_id=$1 create_name='' create_tool=pct create_template='' guest_exists=no
+  create_id=$1 create_name='' create_tool=pct create_template='' guest_exists=no create_is_managed=yes downloaded_volume=''
+  clone_marker=$R/etc/pve/quorate/guests/$1.clone clone_is_configured=no
   cd "$R/" || return
   find_guest_by_vmid "$1"
   # An existing guest is never created again. If it has no marker, another user has taken the VMID.
@@ -63,7 +69,12 @@ create_guest() {
       return 1
     }
   fi
-  while IFS= read -r create_line; do with_fields "$create_line" run_creation_line || return; done <"$S/making/$create_id.plan"
+  # pvesh runs ssh for another node, which would read the rest of the plan.
+  while IFS= read -r create_line; do with_fields "$create_line" run_creation_line </dev/null || return; done <"$S/making/$create_id.plan"
+  if [ -f "$clone_marker" ] && [ "$clone_is_configured" = no ]; then
+    echo "the guest is an unfinished clone that still has its template's addresses: write  clone: $(cat "$clone_marker")  under \"create\" again"
+    return 1
+  fi
   # Each call of pct or qm takes a second, and a guest that was just created is known to be stopped.
   create_guest_status=stopped
   [ "$guest_exists" = no ] || create_guest_status=$("$create_tool" status "$create_id")
@@ -71,12 +82,14 @@ create_guest() {
   *running*) ;;
   *) "$create_tool" start "$create_id" || return ;;
   esac
-  if [ "$create_tool" = pct ]; then
+  finish_clone || return
+  case $create_tool:$create_is_managed in
+  pct:yes)
     find_guest_by_vmid "$create_id"
     sync_container_mtu "$create_id" "$guest_at" running || return
-  else
-    capture_host_keys "$create_id"
-  fi
+    ;;
+  qm:yes) capture_host_keys "$create_id" ;;
+  esac
   write_guest_marker "$create_id" made "$create_name"
 }
 
@@ -87,32 +100,54 @@ run_creation_line() {
   case $create_word in
   name)
     create_name=$1
+    [ "$guest_exists" = yes ] || claim_vmid || return
     write_guest_marker "$create_id" making "$create_name"
     ;;
   tool) create_tool=$1 ;;
+  unmanaged) create_is_managed=no ;;
+  download) [ "$guest_exists" = yes ] || provide_download "$@" ;;
+  source) [ "$guest_exists" = yes ] || check_clone_source "$@" ;;
+  clone) [ "$guest_exists" = yes ] || clone_template "$@" ;;
+  configure) configure_clone "$@" ;;
   template) [ "$guest_exists" = yes ] || find_template "$@" ;;
   run) [ "$guest_exists" = yes ] || run_with_placeholders "$@" ;;
   set) apply_settings "$@" ;;
   esac
 }
 
-# $1 … a command. Replaces "{template}" with the template's volume and "{keys}" with a file of SSH keys.
-run_with_placeholders() {
-  create_keys=$S/making/$create_id.keys
-  # The guest accepts the same keys as root on this node. pct rejects comment lines.
-  grep -v '^[[:space:]]*\(#\|$\)' "$R/root/.ssh/authorized_keys" >"$create_keys" || {
-    echo "root has no authorized SSH keys on this node, so the guest would have no SSH access"
+# Checks the VMID again, because a download takes minutes, and removes what an earlier clone with this VMID left.
+claim_vmid() {
+  find_guest_by_vmid "$create_id"
+  [ "$guest_owner" = - ] || {
+    echo "another guest with VMID $create_id was created on $guest_owner in the meantime"
     return 1
   }
+  [ ! -f "$clone_marker" ] || rm -f "$clone_marker"
+}
+
+# $1 … a command. Replaces "{template}" and "{download}" with their volumes, and "{keys}" with a file of SSH keys.
+run_with_placeholders() {
   for create_word; do
     shift
     case $create_word in
     '{template}') create_word=$create_template ;;
-    '{keys}') create_word=$create_keys ;;
+    '{download}',* | *'import-from={download}') create_word=${create_word%%'{download}'*}$downloaded_volume${create_word#*'{download}'} ;;
+    '{keys}')
+      write_authorized_keys || return
+      create_word=$create_keys
+      ;;
     esac
     set -- "$@" "$create_word"
   done
   "$@"
+}
+
+# Sets create_keys. The guest accepts the same keys as root on this node. pct rejects comment lines.
+write_authorized_keys() {
+  create_keys=$S/making/$create_id.keys
+  grep -v '^[[:space:]]*\(#\|$\)' "$R/root/.ssh/authorized_keys" >"$create_keys" && return
+  echo "root has no authorized SSH keys on this node, so the guest would have no SSH access"
+  return 1
 }
 
 # $1 a template's name without its version, or a volume on a storage; $2 the storage to download it to. Sets create_template.
@@ -157,11 +192,15 @@ apply_settings() {
   return 1
 }
 
-# $1 VMID of a VM that has just been started. cloud-init prints the host keys on the console once. socat does not end by itself, and a pipe would hold its output back.
+# $1 VMID of a VM that has just been started. cloud-init prints the host keys on the console once, after it has run the vendor data.
+# socat does not end by itself, and a pipe would hold its output back.
 capture_host_keys() {
   host_keys_file=$R/etc/pve/quorate/guests/$1.keys console_log=$S/making/$1.console
   [ ! -f "$host_keys_file" ] || return 0
-  timeout 600 socat -u "UNIX-CONNECT:/var/run/qemu-server/$1.serial0" - >"$console_log" 2>/dev/null </dev/null &
+  find_guest_by_vmid "$1"
+  console_seconds=600
+  [ -z "$(print_guest_value cicustom)" ] || console_seconds=1500
+  timeout "$console_seconds" socat -u "UNIX-CONNECT:/var/run/qemu-server/$1.serial0" - >"$console_log" 2>/dev/null </dev/null &
   console_pid=$! console_polls=0
   while kill -0 "$console_pid" 2>/dev/null && ! grep -qa 'END SSH HOST KEY KEYS' "$console_log"; do
     console_polls=$((console_polls + 1))

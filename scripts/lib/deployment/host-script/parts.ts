@@ -2,6 +2,7 @@
 import activate from './activate.sh'
 import base from './base.sh'
 import bootGuard from './boot-guard.sh'
+import cloneGuest from './clone-guest.sh'
 import cluster from './cluster.sh'
 import clusterConfig from './cluster-config.sh'
 import clusterLeave from './cluster-leave.sh'
@@ -12,6 +13,7 @@ import clusterStatus from './cluster-status.sh'
 import confirm from './confirm.sh'
 import containerMtu from './container-mtu.sh'
 import createGuest from './create-guest.sh'
+import downloadImage from './download-image.sh'
 import fileStatus from './file-status.sh'
 import generations from './generations.sh'
 import guestConfig from './guest-config.sh'
@@ -57,6 +59,7 @@ import traffic from './traffic.sh'
 import unitState from './unit-state.sh'
 import updateGuest from './update-guest.sh'
 import validate from './validate.sh'
+import vendorFile from './vendor-file.sh'
 import writeFiles from './write-files.sh'
 
 interface PartDeclaration {
@@ -122,7 +125,10 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'state-differences': { file: stateDifferences },
   'state-restore': { file: stateRestore, requires: ['plan', 'rollback-units', 'state-differences', 'state-snapshot'] },
   // Parts that manage guests.
-  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['container-mtu', 'guest-config', 'guest-status', 'lease', 'rollback-timer', 'update-guest'] },
+  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'container-mtu', 'download-image', 'guest-config', 'guest-status', 'lease', 'rollback-timer', 'update-guest'] },
+  'clone-guest': { file: cloneGuest, requires: ['create-guest', 'guest-config'] },
+  'download-image': { file: downloadImage },
+  'vendor-file': { file: vendorFile, verbs: ['vendor'], requires: ['guest-config', 'lease'] },
   'update-guest': { file: updateGuest, requires: ['container-mtu', 'guest-config', 'plan', 'pmxcfs-locks', 'replication', 'write-files'] },
   'restart-guest': { file: restartGuest, requires: ['guest-config'] },
   replication: { file: replication },

@@ -1,4 +1,4 @@
-/** Creates a guest on its node, starts it, and waits until it is reachable over SSH. */
+/** Creates a guest on its node and starts it. For a managed guest, waits until it is reachable over SSH. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
@@ -8,6 +8,9 @@ import { createHostCommandRunner, type HostCommandRunner } from '../host/command
 import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import { disableHostKeyRegeneration } from './vm-host-keys.ts'
+import { refuseUnsuitableStorage } from './file-storage.ts'
+import { installGuestAgent } from './guest-agent.ts'
+import { writeNewVendorFile } from './vendor-files.ts'
 import { formatGuestLabel } from './missing-guests.ts'
 import { queryImageSizeBytes, listVmidVolumes } from './volumes.ts'
 import {
@@ -38,6 +41,7 @@ export async function createAndStartGuest(
   host: string,
   guest: GuestCreationPlan,
   exists: boolean,
+  hostsInRun: Pick<ReadonlySet<string>, 'has'>,
 ): Promise<void> {
   const { session, report } = tools
   const { node } = guest
@@ -46,15 +50,40 @@ export async function createAndStartGuest(
     const commands = createHostCommandRunner(session, tools.clock, tools.keepLease)
     await refuseLeftoverVolumes(commands, host, guest)
     await refuseLargeImage(commands, host, guest)
+    if (guest.download !== undefined) await refuseUnsuitableStorage(commands, host, node, guest.download)
+    await writeNewVendorFile(session, commands, hostsInRun, host, guest)
     await tools.keepLease()
   }
   report({ kind: 'guest', host, detail: exists ? `starting on ${node}` : `creating ${guest.title}` })
   await startGuestCreation(session, host, guest)
   await waitForCreation(tools, host, guest)
+  if (guest.unmanaged === true) {
+    const install = guest.installer === undefined ? '' : '; install its system on the console in the web interface'
+    report({ kind: 'guest', host, detail: `running on ${node}${install}` })
+    return
+  }
+  if (guest.installer !== undefined) throw notInstalledError(host, guest)
   session.reconnect(host)
   await waitForSsh(tools, host, guest)
-  if (guest.tool === 'qm') await disableHostKeyRegeneration(session, host)
+  if (guest.tool === 'qm') await prepareNewVm(tools, host)
   report({ kind: 'guest', host, detail: `reachable after ${Math.round((tools.clock.now() - startedAt) / 1000)} s` })
+}
+
+async function prepareNewVm(tools: GuestCreationContext, host: string): Promise<void> {
+  await disableHostKeyRegeneration(tools.session, host)
+  if (await installGuestAgent(tools, host)) return
+  const detail = 'has no guest agent yet; until it reboots, it tries to install qemu-guest-agent every 30 minutes'
+  tools.report({ kind: 'guest', host, detail })
+}
+
+function notInstalledError(host: string, guest: GuestCreationPlan): FailureError {
+  return guestError(
+    'guest-not-installed',
+    host,
+    `${host} was created with an empty disk, so quorate cannot log in to it yet`,
+    `${formatGuestLabel(guest)} is running its installer on ${guest.node}`,
+    `install the system on the console in the web interface, with the address from guests/${host}.yaml, an SSH server, qemu-guest-agent, and the deployer's key in /root/.ssh/authorized_keys; then deploy again`,
+  )
 }
 
 /** Stops a new guest to which the run has deployed nothing. The guest is not deleted. */

@@ -46,12 +46,15 @@ export function addUncreatedGuestsToHostSurvey(
   if (undetermined.length > 0) throw existenceUnknownError(undetermined)
   const changed = declared.filter((each) => hasChangedIdentity(each, survey, input))
   if (changed.length > 0) throw identityChangedError(changed, input.former)
+  const backups = input.backups ?? { newest: new Map(), queryErrors: [] }
   const lost = declared.filter((each) => isLost(each, input.former))
-  if (lost.length > 0) throw lostGuestsError(lost, input.backups ?? { newest: new Map(), queryErrors: [] })
+  const uncreatable = lost.filter(({ guest }) => guest.existing === true)
+  if (uncreatable.length > 0) throw missingExistingGuestsError(uncreatable, backups)
+  if (lost.length > 0) throw lostGuestsError(lost, backups)
   const taken = declared.filter(isVmidTaken)
   if (taken.length > 0) throw vmidTakenError(taken)
   const halfCreated = declared.filter(
-    ({ fact }) => fact?.lock === 'create' && fact.note === 'making' && !fact.isCreating,
+    ({ fact }) => (fact?.lock === 'create' || fact?.lock === 'clone') && fact.note === 'making' && !fact.isCreating,
   )
   if (halfCreated.length > 0) throw halfCreatedError(halfCreated)
   const uncreated = declared.filter(({ fact }) => fact !== null && (fact.node === null || isCreationUnfinished(fact)))
@@ -99,9 +102,10 @@ function isCreationUnfinished({ note }: GuestCreationStatus): boolean {
 
 /**
  * A missing guest is lost if it once existed. Either quorate recorded its creation, or the previous lab listed it as a
- * guest that was created by hand.
+ * guest that was created by hand, or its file says that it exists.
  */
-function isLost({ host, fact }: DeclaredGuest, former: PerHost<SshRoute>): boolean {
+function isLost({ host, guest, fact }: DeclaredGuest, former: PerHost<SshRoute>): boolean {
+  if (guest.existing === true) return fact !== null && fact.node === null
   const previous = former[host]
   const mustExist = previous !== undefined && previous.guest === undefined
   return fact !== null && fact.node === null && (fact.note === 'made' || (fact.note === null && mustExist))
@@ -159,6 +163,19 @@ function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureE
     `${names} cannot be reached and may not exist; quorate cannot check, because /etc/pve is not mounted on ${nodes}`,
     nodes,
     `on ${nodes}: systemctl status pve-cluster; once the service is running, deploy again`,
+  )
+}
+
+function missingExistingGuestsError(missing: readonly DeclaredGuest[], backups: NewestGuestBackups): FailureError {
+  const messages = missing.map(
+    ({ host, guest }) => `${host} has "existing: true", but no node has ${formatGuestLabel(guest)}`,
+  )
+  const restore = missing.map(({ guest }) => restoreInstructions(guest, backups))
+  return createRunRefusedError(
+    'guest-missing',
+    `${messages.join('; ')}, and quorate never creates such a guest`,
+    missing.map(({ host }) => host).join(', '),
+    `check "vmid" and "type", or replace "existing" with a source to create it from; if it was lost: ${restore.join('; ')}`,
   )
 }
 

@@ -9,6 +9,7 @@ import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-gues
 import type { Step } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { createAndStartGuest, stopUnusedNewGuest } from '../proxmox-guests/create-guest.ts'
+import { writeMissingVendorFiles } from '../proxmox-guests/vendor-files.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { installMissingPackages } from '../packages/install-packages.ts'
 import type { HostFacts } from '../state/facts.ts'
@@ -58,6 +59,7 @@ export function createGuestsOnDemand(run: LockedDeploymentRun, state: RolloutSta
     },
     async createRemaining() {
       await mapConcurrently(missingGuests, ({ host }) => create(host))
+      await writeMissingVendorFiles(run.session, state.facts, state.target.guests ?? {})
     },
     async stopEmpty(isEmpty) {
       // A guest with `os: other` is complete without files, and its installer may be running.
@@ -108,7 +110,7 @@ async function createAndInspectGuest(
       4,
     )
   }
-  await createAndStartGuest(run, host, guest, findGuestNode(state.facts, guest) !== null)
+  await createAndStartGuest(run, host, guest, findGuestNode(state.facts, guest) !== null, state.facts)
   if (state.target.hosts[host]?.os === 'other') return state.facts.get(host) as HostFacts
   // Prevents older runs from writing to the newly added host.
   await run.raiseFence(host)

@@ -11,7 +11,9 @@ import type { RolloutPlannerModel } from '../planner-model.ts'
  * query to the cluster can show.
  */
 export function findNewGuests(before: LabRendering, { guests = {} }: LabRendering): PerHost<GuestCreationPlan> {
-  return Object.fromEntries(Object.entries(guests).filter(([name]) => !Object.hasOwn(before.hosts, name)))
+  return Object.fromEntries(
+    Object.entries(guests).filter(([name, { existing }]) => existing !== true && !Object.hasOwn(before.hosts, name)),
+  )
 }
 
 /**

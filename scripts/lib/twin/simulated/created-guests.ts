@@ -56,7 +56,7 @@ export function currentSimulatedGuestIps(
   const nics = new Map([...booted.matchAll(/^((?:net|ipconfig)\d+): (.*)/gm)].map(([, key, value]) => [key, value]))
   for (const key of /^added: (.*)/m.exec(booted)?.[1]?.split(',') ?? []) nics.delete(key)
   const parseAddresses = (text: string): readonly string[] => text.match(/(?<=\bip6?=)[^/,]+/g) ?? []
-  const created = parseAddresses(guest.commands.flat().join())
+  const created = parseAddresses((guest.substitute ?? guest).commands.flat().join())
   return [...parseAddresses([...nics.values()].join()), ...planned.filter((address) => !created.includes(address))]
 }
 
@@ -64,7 +64,9 @@ export function currentSimulatedGuestIps(
 const omittedOptions = ['ssh-public-keys', 'sshkeys']
 
 /** Writes the configuration file that the guest's create commands would leave in the node's /etc/pve. */
-export function writeSimulatedGuestConfig(folder: string, { node, tool, vmid, commands }: GuestCreationPlan): void {
+export function writeSimulatedGuestConfig(folder: string, guest: GuestCreationPlan): void {
+  const { node, tool, vmid } = guest
+  const { commands } = guest.substitute ?? guest
   const [args = [], [, , , disk = '', size = ''] = []] = commands
   const first = args.findIndex((arg) => arg.startsWith('--'))
   const lines = args.slice(first).flatMap((arg, index, all) => {

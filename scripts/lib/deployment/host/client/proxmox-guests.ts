@@ -1,5 +1,6 @@
 /** Creates and stops guests on a Proxmox VE node. */
 import type { GuestCreationPlan } from '../../../../../renderers/renderer.ts'
+import type { GuestClonePlan, GuestFileDownload } from '../../../../../renderers/shared/model/guest-source-plan.ts'
 import { callHostScriptVerb, hostScriptUploadInputLine, type HostScriptVerbReply } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
@@ -7,16 +8,48 @@ export type GuestCreationRecord = HostScriptVerbReply<'made'>['guest'][number]
 
 /** Starts to create and boot the guest on its node, in a systemd unit that outlives the connection. */
 export async function startGuestCreation(session: Session, name: string, guest: GuestCreationPlan): Promise<void> {
-  const { node, vmid, tool, template, commands, settings } = guest
+  const { node, vmid, tool, template, commands, settings, download, clone, storage = '' } = guest
   const input = [
     hostScriptUploadInputLine(),
-    ['name', name],
     ['tool', tool],
+    ...(guest.unmanaged === true || guest.installer !== undefined ? [['unmanaged']] : []),
+    ...(download === undefined ? [] : [formatDownloadLine(download)]),
+    ...(clone === undefined ? [] : [['source', String(clone.source), String(clone.privileged ?? '-')]]),
+    ['name', name],
+    ...(clone === undefined ? [] : formatCloneLines(clone, storage)),
     ...(template === null ? [] : [['template', template.name, template.storage]]),
     ...commands.map((command) => ['run', ...command]),
     ...(settings === undefined ? [] : [['set', ...settings]]),
   ]
   await callHostScriptVerb(session, node, 'make', { args: [vmid], input, timeoutMs: 60_000 })
+}
+
+function formatDownloadLine({ content, storage, algorithm, checksum, url, diskGiB = 0 }: GuestFileDownload) {
+  return ['download', content, storage, algorithm, checksum, url, String(diskGiB)]
+}
+
+function formatCloneLines({ source, options, cloudInitSlots }: GuestClonePlan, storage: string) {
+  const drive = cloudInitSlots === undefined ? '-' : [storage, ...cloudInitSlots].join(' ')
+  return [
+    ['clone', String(source), storage],
+    ['configure', drive, ...Object.entries(options).map((option) => option.join('='))],
+  ]
+}
+
+/** Files of `known` VMs are written only if the VM refers to its file and the node lacks it. */
+export async function writeVendorFiles(
+  session: Session,
+  node: string,
+  kind: 'new' | 'known',
+  files: readonly { readonly vmid: number; readonly volume: string; readonly text: string }[],
+): Promise<void> {
+  const input = files.map(({ vmid, volume, text }) => [
+    kind,
+    String(vmid),
+    volume,
+    Buffer.from(text).toString('base64'),
+  ])
+  await callHostScriptVerb(session, node, 'vendor', { input, timeoutMs: 30_000 * (files.length + 1) })
 }
 
 /**

@@ -269,6 +269,7 @@ export const hostScriptVerbs = {
   made: fenced({ making: requiredRecord({ state: jobState, output: base64TextField }), guest: guests }),
   seen: fenced({ seen: done }),
   stop: fenced({ stopped: done }),
+  vendor: fenced({ vendor: done }),
   volumes: unfenced("list the guests' volumes", {
     volume: repeatedRecord({
       node: nonEmptyField,

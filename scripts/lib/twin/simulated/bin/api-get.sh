@@ -27,7 +27,7 @@ show() { [ ! -f "$pve/$1" ] || cat "$pve/$1"; }
 # Prints one line per storage of the node: ID, type, content, shared. Every node has the installer's two default storages.
 storages() {
   show storage.cfg | awk -v "node=$node" '
-    BEGIN { type["local"] = "dir"; has["local"] = "backup,iso,vztmpl"; type["local-lvm"] = "lvmthin"; has["local-lvm"] = "images,rootdir" }
+    BEGIN { type["local"] = "dir"; has["local"] = "backup,import,iso,snippets,vztmpl"; type["local-lvm"] = "lvmthin"; has["local-lvm"] = "images,rootdir" }
     /^[a-z]+:/ { id = $2; type[id] = substr($1, 1, length($1) - 1); shared[id] = $1 ~ /^(nfs|cifs|pbs|rbd|cephfs|iscsi):/ }
     $1 == "content" { has[id] = $2 }
     $1 == "shared" { shared[id] = $2 != "0" }

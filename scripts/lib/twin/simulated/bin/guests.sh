@@ -47,6 +47,7 @@ check() {
   qm:net[0-9]) case $2 in virtio*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   qm:ipconfig[0-9]) case ,$2 in *,ip=*/* | *,ip6=*/*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   pct:mp[0-9]) case $2 in *:*,mp=/*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.mp: property is missing and it is not optional" ;; esac ;;
+  qm:agent | qm:serial0 | qm:ciuser | qm:ciupgrade | qm:cicustom | qm:sshkeys) ;;
   qm:vga)
     case ${2%%,*} in
     cirrus | none | qxl | qxl[234] | serial[0-3] | std | virtio | virtio-gl | vmware) ;;
@@ -87,8 +88,8 @@ while [ $# -gt 0 ]; do
   elif [ "$key" = digest ]; then
     digest=$2
   else
-    check "$key" "$2"
     value=$2
+    case $2 in *:cloudinit) value=${2%%:*}:vm-$vmid-cloudinit,media=cdrom ;; *) check "$key" "$2" ;; esac
     case $program:$key in pct:net*) value=$(container_nic "$vmid" "$key" "$2") ;; esac
     # "STORE:GIB" requests a new volume.
     case $program:$key:${2%%,*} in pct:mp*:*:*[!0-9]*) ;; pct:mp*)

@@ -91,12 +91,14 @@ take() {
     allocate "$2" "$1"
     value=$volume
     ;;
-  qm:scsi0)
-    case $2 in *,import-from=*) ;; *) wrong "$1" 'invalid format' ;; esac
-    allocate "$2" "$1"
-    value=$volume
+  qm:scsi[0-9]* | qm:virtio[0-9]* | qm:sata[0-5] | qm:ide[0-3] | qm:efidisk0)
+    case $2 in
+    *:cloudinit) value=${2%%:*}:vm-$vmid-cloudinit,media=cdrom ;;
+    *:iso/*,media=cdrom) ;;
+    *) allocate "$2" "$1" && value=$volume ;;
+    esac
     ;;
-  qm:ide2) case $2 in *:cloudinit) value=${2%%:*}:vm-$vmid-cloudinit,media=cdrom ;; *) wrong "$1" 'invalid format' ;; esac ;;
+  qm:cicustom) case $2 in *=*:snippets/*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
   qm:net[0-9]) value=virtio=BC:24:11:00:0${1#net}:$(printf %02X $((vmid % 256)))${2#virtio} ;;
   qm:ipconfig[0-9]) case ,$2 in *,ip=*/* | *,ip6=*/*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
   qm:archive) not_implemented create --archive ;;
@@ -145,6 +147,32 @@ create() {
   grep -v '^lock: ' "$conf" >"$conf.tmp" && mv -f "$conf.tmp" "$conf"
 }
 
+# Arguments: clone TEMPLATE VMID --full 1 --storage STORAGE --name NAME [--target NODE]. Every disk gets a new volume.
+clone() {
+  need_conf
+  template=$conf vmid=$3 target=$node name=''
+  shift 3
+  while [ $# -ge 2 ]; do
+    case $1 in --storage) to=$2 ;; --target) target=$2 ;; --name | --hostname) name="${1#--}: $2" ;; esac
+    shift 2
+  done
+  [ "$target" = "$node" ] || sed -n "/^[a-z]*: $to\$/,/^\$/p" "$R/etc/pve/storage.cfg" 2>/dev/null | grep -Eq '^(nfs|cifs|rbd):|shared 1' ||
+    die "can't clone to non-shared storage '$to'"
+  conf=$R/etc/pve/nodes/$target/$kind/$vmid.conf
+  [ ! -e "$conf" ] || die "$what $vmid already exists on node '$target'"
+  lines=$name$NL
+  while IFS= read -r line; do
+    case $line in
+    template:* | name:* | hostname:*) continue ;;
+    *-cloudinit*) line="${line%%:*}: $to:vm-$vmid-cloudinit,media=cdrom" ;;
+    *-disk-*,size=*G) size=${line##*size=} && allocate "$to:${size%G}" "${line%%:*}" && line="${line%%:*}: $volume" ;;
+    esac
+    lines=$lines$line$NL
+  done <"$template"
+  mkdir -p "${conf%/*}"
+  printf '%s' "$lines" | sort | tee "$conf" >/dev/null
+}
+
 # Applies pending changes. A disk keeps its actual size, regardless of the size recorded with the pending change (LXC/Config.pm apply_pending_mountpoint).
 apply_pending() {
   grep -qE '^\[(PENDING|pve:pending|special:cloudinit)\]' "$conf" || return 0
@@ -183,6 +211,10 @@ run_inside() {
   case $* in
   true | 'sh -ec file=/etc/network/interfaces'*) ;;
   false) return 1 ;;
+  'sh -ec umask 077; mkdir -p /root/.ssh'*)
+    name=$(sed -n 's/^hostname: *//p' "$conf" | head -n 1)
+    [ -z "$lab" ] || [ ! -d "$lab/$name" ] || { mkdir -p "$lab/$name/root/.ssh" && cat >>"$lab/$name/root/.ssh/authorized_keys"; }
+    ;;
   'sh -c cat /etc/ssh/ssh_host_*_key.pub')
     name=$(sed -n 's/^\(host\)*name: *//p' "$conf" | head -n 1)
     set +f
@@ -197,6 +229,7 @@ switch_on() { mkdir -p "${runs%/*}" && tr -d '\n' </proc/sys/kernel/random/uuid 
 
 case $program:$command in
 *:create) create "$@" ;;
+*:clone) clone "$@" ;;
 *:start)
   need_conf
   [ ! -e "$runs" ] || die "$what $vmid already running"

@@ -17,7 +17,8 @@ need_storage() {
 }
 
 offered() {
-  if [ -f "$SIM/templates" ]; then cat "$SIM/templates"; else printf '%s\n' "debian-12-standard_12.12-1_$arch.tar.zst" "debian-13-standard_13.1-2_$arch.tar.zst"; fi
+  if [ -f "$SIM/templates" ]; then cat "$SIM/templates"; else printf '%s\n' "debian-12-standard_12.12-1_$arch.tar.zst" "debian-13-standard_13.1-2_$arch.tar.zst" \
+    "ubuntu-24.04-standard_24.04-2_$arch.tar.zst"; fi
 }
 
 case ${1-} in

@@ -1,0 +1,16 @@
+/** The demo and rehearsals download nothing, and have no templates and no guests that were installed by hand. Pure. */
+import type { GuestCreationPlan } from '../../../renderers/renderer.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+
+/** Returns the rendering with every guest created from a source that a rehearsal has. */
+export function substituteGuestSources(rendering: LabRendering): LabRendering {
+  if (rendering.guests === undefined) return rendering
+  const guests = Object.entries(rendering.guests).map(([name, guest]) => [name, useSubstitute(guest)] as const)
+  return { ...rendering, guests: Object.fromEntries(guests) }
+}
+
+function useSubstitute({ substitute, ...guest }: GuestCreationPlan): GuestCreationPlan {
+  if (substitute === undefined) return guest
+  const { download: _download, clone: _clone, existing: _existing, installer: _iso, vendorData: _data, ...rest } = guest
+  return { ...rest, ...substitute }
+}
