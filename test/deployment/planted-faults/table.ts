@@ -89,13 +89,23 @@ export const table: GuardTable = {
   'proxmox-guests/create-guest.ts': [
     ['createAndStartGuest: refuseLeftoverVolumes', 'deployment/proxmox-guests/new-guest', 'the number of somebody else’s guest is'],
     ['createAndStartGuest: refuseLargeImage', 'deployment/proxmox-guests/new-guest', 'an image is no leftover of an earlier guest'],
+    ['createAndStartGuest: refuseUnsuitableStorage', 'deployment/proxmox-guests/guest-sources', 'a download needs a suitable storage'],
+    ['createAndStartGuest: notInstalledError', 'deployment/proxmox-guests/guest-sources', 'a managed VM from an ISO is started'],
     ['refuseLargeImage', 'deployment/proxmox-guests/new-guest', 'an image is no leftover of an earlier guest'],
     ['waitForCreation: creationFailedError', 'deployment/proxmox-guests/new-guest', 'who is quicker to take the number'],
     ['waitForCreation: guest-create-timeout', 'deployment/refusals/guests', 'the creation of a guest is given'],
     ['refuseLeftoverVolumes', 'deployment/proxmox-guests/new-guest', 'the number of somebody else’s guest is'],
     ['waitForSsh', 'deployment/refusals/guests', 'a new guest that does not answer'],
   ],
+  'proxmox-guests/file-storage.ts': [
+    ['refuseUnsuitableStorage', 'deployment/proxmox-guests/guest-sources', 'a download needs a suitable storage'],
+  ],
+  'proxmox-guests/vendor-files.ts': [
+    ['writeNewVendorFile: node-excluded', 'deployment/proxmox-guests/guest-sources', 'a VM with cloud-init data is created only once'],
+    ['writeNewVendorFile: refuseUnsuitableStorage', 'deployment/proxmox-guests/guest-sources', 'a VM with cloud-init data is created only once'],
+  ],
   'proxmox-guests/missing-guests.ts': [
+    ['addUncreatedGuestsToHostSurvey: missingExistingGuestsError', 'deployment/proxmox-guests/guest-sources', 'a guest with existing: true is never created'],
     ['addUncreatedGuestsToHostSurvey: existenceUnknownError', 'deployment/proxmox-guests/new-guest', 'where /etc/pve is not mounted nobody sees'],
     ['addUncreatedGuestsToHostSurvey: identityChangedError', 'deployment/proxmox-guests/guest-changes', 'a container that is to be a'],
     ['addUncreatedGuestsToHostSurvey: lostGuestsError', 'deployment/proxmox-guests/new-guest', 'a guest that was there before the'],

@@ -27,12 +27,15 @@ const wiki: GuestCreationPlan = {
 
 test('the creation of a guest is given up after half an hour', () => {
   const hosts = createScriptedHosts({ made: [['making', 'running', '-']] }, ['n1', 'wiki'])
-  return assertRefused(createAndStartGuest(hosts, 'wiki', wiki, true), 'guest-create-timeout', ['n1', 'wiki'])
+  return assertRefused(createAndStartGuest(hosts, 'wiki', wiki, true, new Set()), 'guest-create-timeout', [
+    'n1',
+    'wiki',
+  ])
 })
 
 test('a new guest that does not answer stops the run', () => {
   const hosts = createScriptedHosts({ made: [['making', '0', '-']], probe: refusalReply('no shell') }, ['n1', 'wiki'])
-  return assertRefused(createAndStartGuest(hosts, 'wiki', wiki, true), 'guest-unreachable', ['wiki'])
+  return assertRefused(createAndStartGuest(hosts, 'wiki', wiki, true, new Set()), 'guest-unreachable', ['wiki'])
 })
 
 test('a guest is not created on a node that is left out of the run', async () => {

@@ -24,9 +24,9 @@ export async function writeNewVendorFile(
     throw new FailureError({ code: 'node-excluded', what, where: host, now: 'the guest was not created', next }, 4)
   }
   const storage = volume.slice(0, volume.indexOf(':'))
-  await mapConcurrently(nodes, (node) =>
-    refuseUnsuitableStorage(commands, host, node, { storage, content: 'snippets' }),
-  )
+  await mapConcurrently(nodes, async (node) => {
+    await refuseUnsuitableStorage(commands, host, node, { storage, content: 'snippets' })
+  })
   await mapConcurrently(nodes, (node) => writeVendorFiles(session, node, 'new', [{ vmid, ...vendorData }]))
 }
 

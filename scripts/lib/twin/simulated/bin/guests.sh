@@ -47,7 +47,12 @@ check() {
   qm:net[0-9]) case $2 in virtio*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   qm:ipconfig[0-9]) case ,$2 in *,ip=*/* | *,ip6=*/*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   pct:mp[0-9]) case $2 in *:*,mp=/*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.mp: property is missing and it is not optional" ;; esac ;;
-  qm:agent | qm:serial0 | qm:ciuser | qm:ciupgrade | qm:cicustom | qm:sshkeys) ;;
+  qm:agent | qm:serial0 | qm:ciuser | qm:ciupgrade | qm:cicustom) ;;
+  # The simulated VM gets the keys at once.
+  qm:sshkeys)
+    home=${R%/*}/$(sed -n 's/^name: *//p' "$conf" | head -n 1)
+    [ -z "$R" ] || [ "$home" = "${R%/*}/" ] || [ ! -d "$home" ] || { mkdir -p "$home/root/.ssh" && cp "$2" "$home/root/.ssh/authorized_keys"; }
+    ;;
   qm:vga)
     case ${2%%,*} in
     cirrus | none | qxl | qxl[234] | serial[0-3] | std | virtio | virtio-gl | vmware) ;;
