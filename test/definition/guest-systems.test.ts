@@ -14,6 +14,7 @@ import {
 import type { HostFacts } from '../../scripts/lib/deployment/state/facts.ts'
 import { findPackageUpgradeRisks, parsePendingAptUpdates } from '../../scripts/lib/deployment/upkeep/pending-updates.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
+import { omitWhatNeedsOtherSystems } from '../../scripts/lib/twin/machines/omit-other-systems.ts'
 
 type Files = Readonly<Record<string, string>>
 
@@ -168,6 +169,10 @@ test('Ubuntu gets its resolver through systemd-resolved and its SSH ports throug
       ['/etc/resolv.conf', true],
       [path, undefined],
     ],
+  )
+  assert.equal(
+    omitWhatNeedsOtherSystems(ubuntu.rendering).hosts['web']?.parts.map(({ id }) => id),
+    ['sshd'],
   )
   const usesSocket = ({ rendering }: typeof debian) =>
     JSON.stringify(rendering.hosts['web']).includes('restart ssh.socket')

@@ -15,7 +15,7 @@ import { usePveNodeImageInRehearsal } from './node-image/apply-node-image.ts'
 import type { RehearsalRequest } from './request.ts'
 import { substituteGuestSources } from './substitute-guest-sources.ts'
 import { buildRehearsalNetworkTopology } from './machines/topology.ts'
-import { omitUbuntuOnlyParts } from './machines/omit-ubuntu-parts.ts'
+import { omitWhatNeedsOtherSystems } from './machines/omit-other-systems.ts'
 
 export interface RehearsalCommandAndImageCache {
   /** The command line that starts this quorate. */
@@ -47,7 +47,7 @@ export async function buildRehearsalRequest(
   const adaptForTwin = (side: LabRendering) =>
     simplifyNetworkConfigForRehearsal(
       omitServicesFromRenderedLab(
-        omitQuorumDevice(omitUbuntuOnlyParts(substituteGuestSources(side)), sides.renderers),
+        omitQuorumDevice(omitWhatNeedsOtherSystems(substituteGuestSources(side)), sides.renderers),
         absent,
       ),
     )

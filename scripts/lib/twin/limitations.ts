@@ -63,7 +63,7 @@ export function listWhatRehearsalDidNotTest(
     ...platforms.flatMap(({ host, os }) =>
       os === undefined
         ? []
-        : `${os === 'ubuntu' ? 'Ubuntu on' : 'the system of'} ${host}: its rehearsal host runs Debian`,
+        : `${os === 'ubuntu' ? 'Ubuntu on' : 'the system and services of'} ${host}: its rehearsal host runs Debian`,
     ),
     ...request.absent.map(
       (service) => `${service}: its program must be installed manually, so the rehearsal hosts do not have it`,

@@ -506,6 +506,7 @@ export const table: GuardTable = {
     ['waitForAptJob', 'deployment/refusals/packages', 'stops answering during an installation'],
   ],
   'release.ts': [
+    ['releaseHostsFromManagement: refuseOtherGuestNames', 'deployment/proxmox-guests/other-guests', 'a VM is created, changed'],
     ['releaseHostsFromManagement: refuseIfPreflightCheckFails', 'deployment/upkeep/beside-deploy', 'are neither updated nor released'],
     ['releaseHostsFromManagement: refuseUnreachable', 'deployment/refusals/run', 'a host that does not answer is'],
     ['releaseHostsFromManagement: refuseUnfinished', 'deployment/release', 'whoever deploys keeps the hosts, and so'],
@@ -850,6 +851,7 @@ export const table: GuardTable = {
     ['pinHostKeys', 'deployment/ssh/trust', 'an old key that a pattern pins'],
   ],
   'trust/trust-request.ts': [
+    ['parseHostKeyTrustRequest: refuseOtherGuestNames', 'deployment/proxmox-guests/other-guests', 'a VM is created, changed'],
     ['parseHostKeyTrustRequest: exceptDevice(requested)', 'deployment/refusals/options', 'a host that is not in the lab is not trusted'],
     ['parseHostKeyTrustRequest: exceptDevice(replace)', 'deployment/refusals/options', '--replace is refused for a host'],
     ['parseHostKeyTrustRequest: createCliUsageError', 'deployment/refusals/options', 'a host key is not replaced without'],
