@@ -64,6 +64,11 @@ const nfsAt = (server: string) => ({ nfs: { server, export: '/vz' }, content: ['
 const madeOf = (guest: string, ...path: readonly string[]) => ['hosts', guest, 'guest', 'create', ...path]
 /** A lab with a container that the deployment creates. */
 const making = withLabValue(office, madeOf('files1'), {})
+const imageUrl = { url: 'https://images.example.com/a.img', sha256: 'a'.repeat(64) }
+/** A lab with a VM that is created from a download and has cloud-init data. */
+const sourced = withLabValue(office, madeOf('desk1'), { imageDownload: imageUrl, cloudInit: 'vendor.yaml' })
+const withVendorFile = withLabValue(sourced, ['files', 'vendor.yaml'], '#cloud-config\n')
+const localWith = (...content: readonly string[]) => ({ local: { dir: '/var/lib/vz', content } })
 const lossOf = (guest: string) => ['hosts', guest, 'guest', 'lossMinutes']
 /** Labs with HA guests, which fail over when their node fails. */
 const [livingDesk, livingFiles] = [
@@ -1072,6 +1077,20 @@ const planted: readonly Planted[] = [
     /"swap" applies only to containers/,
   ],
   ['vm-without-image', 'proxmox', office, madeOf('desk1'), {}, /desk1 .* needs an "image"/],
+  ['conflicting-sources', 'proxmox', withVendorFile, madeOf('desk1', 'clone'), 900, /both "image" and "clone"/],
+  ['source-for-vms-only', 'proxmox', making, madeOf('files1', 'iso'), 'local:iso/a.iso', /"iso" applies only to VMs/],
+  ['container-without-template', 'proxmox', making, ['hosts', 'files1', 'guest', 'os'], 'other', /no default template/],
+  ['installed-by-hand', 'proxmox', office, madeOf('desk1'), { iso: 'local:iso/a.iso' }, /until you have installed/],
+  ['clone-of-a-guest', 'proxmox', making, madeOf('files1', 'clone'), office.hosts['desk1']!.guest!.vmid, /guest desk1/],
+  ['download-checksum', 'proxmox', withVendorFile, madeOf('desk1', 'imageDownload', 'sha256'), undefined, /one checksum/],
+  ['download-credentials', 'proxmox', withVendorFile, madeOf('desk1', 'imageDownload', 'url'), 'https://a:b@example.com/a.img', /credentials/],
+  ['download-not-pinned', 'proxmox', withVendorFile, madeOf('desk1', 'imageDownload', 'url'), 'https://example.com/latest/a.img', /changes with each release/],
+  ['storage-without-downloads', 'proxmox', withVendorFile, pve('storage'), localWith('snippets'), /cannot keep the "image"/],
+  ['storage-without-snippets', 'proxmox', withVendorFile, pve('storage'), localWith('import'), /accepts snippets/],
+  ['cloud-init-file-missing', 'proxmox', withVendorFile, madeOf('desk1', 'cloudInit'), 'other.yaml', /does not exist/],
+  ['cloud-init-without-header', 'proxmox', withVendorFile, ['files', 'vendor.yaml'], 'packages: []', /would ignore/],
+  ['cloud-init-too-large', 'proxmox', withVendorFile, ['files', 'vendor.yaml'], '#!'.padEnd(2 ** 20 + 1), /1 MiB/],
+  ['cloud-init-secret', 'proxmox', withVendorFile, madeOf('desk1', 'cloudInit'), { password: 'hunter2' }, /a password/],
   [
     'survives-without-service',
     'proxmox',

@@ -219,6 +219,10 @@ export const table: GuardTable = {
     ['verb_confirm: «check_fence»', 'deployment/host-script/refusals/fence', 'every verb that writes'],
     ['verb_prune: «check_fence»', 'deployment/host-script/refusals/fence', 'every verb that writes'],
   ],
+  'host-script/vendor-file.sh': [
+    ['verb_vendor: invalid VMID', 'deployment/host-script/refusals/tasks', 'a vendor file is not written without a'],
+    ['verb_vendor: cannot write', 'deployment/host-script/refusals/tasks', 'a vendor file that cannot be written'],
+  ],
   'host-script/create-guest.sh': [
     ['verb_make: invalid VMID', 'deployment/host-script/refusals/tasks', 'a guest is not created without a'],
     ['verb_make: cannot write to /var/lib/quorate', 'deployment/host-script/refusals/tasks', 'a guest is not created without its'],

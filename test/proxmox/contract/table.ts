@@ -4,6 +4,7 @@ import { backups, storage } from './rows/backups.ts'
 import { clusterForming, clusterLeaving } from './rows/cluster.ts'
 import { configuration } from './rows/configuration.ts'
 import { containerChanges, containerCreation, containerPower } from './rows/containers.ts'
+import { guestSources } from './rows/guest-sources.ts'
 import { highAvailability } from './rows/high-availability.ts'
 import { proxmoxConfigFiles, nodeApi } from './rows/node.ts'
 import { otherNode } from './rows/other-node.ts'
@@ -20,6 +21,7 @@ export const contractTable: readonly ContractSection[] = [
   containerChanges,
   vmCreation,
   runningVm,
+  guestSources,
   storage,
   backups,
   nodeApi,

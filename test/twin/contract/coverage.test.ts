@@ -134,7 +134,7 @@ test('every file below /etc/pve that the sources name has a row, and every such 
 })
 
 const planted: readonly (readonly [path: string, text: string])[] = [
-  ['a.sh', 'pct clone "$1" 200'],
+  ['a.sh', 'pct snapshot "$1" before'],
   ['a.sh', 'version=$(timeout 5 /usr/bin/pveversion)'],
   ['a.sh', 'pvesm "$1" local'],
   ['a.sh', 'pct start "$1" --debug 1'],

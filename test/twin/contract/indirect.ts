@@ -103,6 +103,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'effects/guest-effects.ts': ['pct move-volume', 'qm disk move'],
   'ha/backup-problems.ts': ['proxmox-backup-client key'],
   'proxmox-guests/create-guest.ts': ['pvesm free'],
+  'proxmox-guests/file-storage.ts': ['pvesm set', 'pvesm status'],
   'proxmox-guests/missing-guests.ts': ['pvesm list', 'qmrestore', 'tool unlock'],
   'host-script/create-guest.sh': ['pct or'],
   'host-script/update-guest.sh': ['qm resize'],

@@ -109,6 +109,16 @@ refuses('a guest is not reported as recorded while /etc/pve is not mounted', {
   says: 'pmxcfs: cannot write to /etc/pve',
 })
 
+refuses('a vendor file is not written without a numeric VMID', {
+  call: ['vendor', 'known ../100 local:snippets/a.yaml YQ=='],
+  says: 'input: invalid VMID',
+})
+
+refuses('a vendor file that cannot be written is reported', {
+  call: ['vendor', 'new 100 absent YQ=='],
+  says: 'guests: cannot write absent',
+})
+
 refuses('only pct and qm are run to stop a guest', {
   given: [givenFile('/etc/pve/.version')],
   call: ['stop true 100', 'name wiki'],
