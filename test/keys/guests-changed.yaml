@@ -1,4 +1,27 @@
 # The same with another value for each setting, but for those to which the schema knows one.
+guests/cloud1.yaml:
+  create:
+    image:
+      url: https://images.example.com/a-2.img
+      sha256: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
+      storage: local
+guests/cloud2.yaml:
+  create:
+    image:
+      url: https://images.example.com/a-2.img
+      sha512: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
+    cloudInit: { packages: [tmux] }
+guests/setup1.yaml:
+  create:
+    iso:
+      url: https://images.example.com/a-2.iso
+      sha256: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
+      storage: local
+guests/setup2.yaml:
+  create:
+    iso:
+      url: https://images.example.com/a-2.iso
+      sha512: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
 guests/wiki.yaml:
   create:
     storage: fast

@@ -3,6 +3,59 @@ lab.yaml: { name: guests, platform: proxmox, debian: 13, management: { network: 
 networks.yaml: { lan: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0 } }
 nodes/n1.yaml: { id: 1, addresses: { lan: { port: eno1, address: 192.0.2.11, gateway: 192.0.2.1 } } }
 nodes/n2.yaml: { id: 2, addresses: { lan: { port: eno1, address: 192.0.2.12, gateway: 192.0.2.1 } } }
+guests/cloud1.yaml:
+  type: vm
+  vmid: 171
+  node: n1
+  addresses: { lan: 192.0.2.171 }
+  create:
+    image:
+      url: https://images.example.com/a-1.img
+      sha256: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
+      storage: butter
+guests/cloud2.yaml:
+  type: vm
+  vmid: 172
+  node: n1
+  addresses: { lan: 192.0.2.172 }
+  create:
+    image:
+      url: https://images.example.com/a-1.img
+      sha512: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
+    cloudInit: { packages: [htop] }
+guests/setup1.yaml:
+  type: vm
+  vmid: 173
+  node: n1
+  addresses: { lan: 192.0.2.173 }
+  create:
+    iso:
+      url: https://images.example.com/a-1.iso
+      sha256: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
+      storage: butter
+guests/setup2.yaml:
+  type: vm
+  vmid: 174
+  node: n1
+  addresses: { lan: 192.0.2.174 }
+  create:
+    iso:
+      url: https://images.example.com/a-1.iso
+      sha512: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
+guests/copy.yaml:
+  type: lxc
+  vmid: 175
+  node: n1
+  addresses: { lan: 192.0.2.175 }
+  create:
+    clone: 9000
+guests/old.yaml:
+  type: lxc
+  vmid: 176
+  node: n1
+  addresses: { lan: 192.0.2.176 }
+  create:
+    existing: true
 guests/wiki.yaml:
   type: lxc
   vmid: 110

@@ -4,6 +4,7 @@ import { defineEffect, setDifference, type Lab, type LabEffect } from '../../ren
 import { resolveGuestHardwareSpec, type GuestWithCreateOptions, type GuestHardwareSpec } from '../guests/guest-spec.ts'
 import type { VmOrContainerHost } from '../guests/select-guests.ts'
 import type { GuestBeforeAndAfter } from './guest-pairs.ts'
+import { describeNewGuestSource, listIgnoredSourceEdits } from './source-effects.ts'
 
 const created = defineEffect('guest-created', 'info', 'Creates', 'guest', false)
 const listed = defineEffect('guest-listed', 'info', 'Adds', 'guest')
@@ -28,7 +29,11 @@ export function describeGuestChangeImpact(
   if (next === undefined)
     return [unmanaged(name, `${name} is no longer managed. It keeps running, with its disks and files.`)]
   if (old === undefined)
-    return [isCreated(next) ? describeNew(after, next) : listed(name, `${name} must already exist.`)]
+    return [
+      isCreated(next) && next.guest.create.existing !== true
+        ? describeNew(after, next)
+        : listed(name, `${name} must already exist.`),
+    ]
   if (!isCreated(next)) return describeUnmanagedEdits(old, next)
   if (!isCreated(old)) return [listed(name, `quorate manages the settings of ${name} from now on.`)]
   const shapes = [resolveGuestHardwareSpec(before, old), resolveGuestHardwareSpec(after, next)] as const
@@ -37,6 +42,7 @@ export function describeGuestChangeImpact(
     ...describeMove(old, next),
     ...describeSettings(next, ...shapes),
     ...describeCreationEdits(old, next, ...shapes),
+    ...listIgnoredSourceEdits([before, old], [after, next]).map((detail) => ignored(next.name, detail)),
   ]
 }
 
@@ -51,10 +57,11 @@ function guestTool({ guest }: VmOrContainerHost): string {
 function describeNew(lab: Lab, host: GuestWithCreateOptions): LabEffect {
   const { type, vmid, node } = host.guest
   const { memoryMiB, diskGiB, storage } = resolveGuestHardwareSpec(lab, host)
-  const size = `${memoryMiB} MiB of memory and ${diskGiB} GiB on ${storage}`
+  const disks = host.guest.create.clone === undefined ? `${memoryMiB} MiB of memory and ${diskGiB} GiB` : 'its disks'
+  const size = `${disks} on ${storage}`
   return created(
     host.name,
-    `${host.name} is created as ${type === 'vm' ? 'VM' : 'container'} ${vmid} on ${node}, with ${size}.`,
+    `${host.name} is created as ${type === 'vm' ? 'VM' : 'container'} ${vmid} on ${node}, with ${size}.${describeNewGuestSource(lab, host)}`,
   )
 }
 
@@ -132,7 +139,7 @@ function describeCreationEdits(
 ): readonly LabEffect[] {
   const { name, guest } = host
   const { vmid, create } = guest
-  const differs = (key: 'template' | 'image' | 'storage') => previous.guest.create[key] !== create[key]
+  const differs = (key: 'storage') => previous.guest.create[key] !== create[key]
   const moveDisk =
     guest.type === 'vm'
       ? `qm disk move ${vmid} scsi0 ${next.storage} --delete 1`
@@ -153,8 +160,6 @@ function describeCreationEdits(
       !differs('storage') &&
       guest.lossMinutes !== undefined &&
       `The disk of ${name} stays on ${old.storage}, which is no longer the default. Add "storage: ${old.storage}" under "create".`,
-    (differs('template') || differs('image')) &&
-      `A template or image is only used when ${name} is created. To start over, add a guest with another name and VMID.`,
     dropped.length > 0 &&
       `${name} keeps its ${dropped.join(', ')}. To remove a setting, run: ${guestTool(host)} set ${vmid} --delete KEY`,
   ]

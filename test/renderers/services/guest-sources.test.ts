@@ -11,7 +11,8 @@ const download = (url: string) => ({ url, sha256: 'A'.repeat(64) })
 const guestFile = (create: object, keys: object = {}) =>
   JSON.stringify({ type: 'vm', vmid: 110, node: 'pve1', addresses: { public: '192.0.2.110' }, ...keys, create })
 const render = (create: object, keys: object = {}) => renderGuestLab({ 'guests/wiki.yaml': guestFile(create, keys) })
-const command = (create: object, keys: object = {}) => render(create, keys).guests?.['wiki']?.commands[0]?.join(' ') ?? ''
+const command = (create: object, keys: object = {}) =>
+  render(create, keys).guests?.['wiki']?.commands[0]?.join(' ') ?? ''
 
 /** Returns the rules that report something about the guest's source or about lab/files/. */
 function listRules(create: object, files: Readonly<Record<string, string>> = {}): readonly string[] {
@@ -48,7 +49,13 @@ test('an Ubuntu container is created from the template of Ubuntu', () => {
 
 test('the demo and rehearsals get a plan that needs no download, template or vendor file', () => {
   const url = download('https://images.example.com/a.img')
-  for (const create of [{ image: url }, { iso: url }, { clone: 900 }, { existing: true }, { image, cloudInit: { a: 1 } }]) {
+  for (const create of [
+    { image: url },
+    { iso: url },
+    { clone: 900 },
+    { existing: true },
+    { image, cloudInit: { a: 1 } },
+  ]) {
     const { title: _, ...plan } = substituteGuestSources(render(create)).guests!['wiki']!
     assert.match(plan.commands[0]?.join(' ') ?? '', /^qm create 110 /)
     assert.not.match(JSON.stringify(plan), /download|example\.com|clone|existing|installer|vendor/)

@@ -95,7 +95,7 @@ drop_custom_cloud_init() {
 # After the first start. A cloned container has the host keys and authorized keys of its template; in a VM, cloud-init replaces them.
 finish_clone() {
   [ -f "$clone_marker" ] || return 0
-  if [ "$create_tool $create_is_managed" = 'pct yes' ]; then
+  if [ "$create_tool:$create_is_managed" = pct:yes ]; then
     write_authorized_keys && pct exec "$create_id" -- sh -ec "$clone_keys_script" <"$create_keys" || return
   fi
   rm -f "$clone_marker"

@@ -10,7 +10,7 @@ provide_download() {
   download_base=${download_base%.*}
   mkdir -p "${download_base%/*}" || return
   # Another guest may be waiting for the same file.
-  (flock 5 && { find_download || fetch_download "$3" "$4" "$5"; }) 5>"$S/making/$download_name.lock" && find_download || return 1
+  (flock 5 && { find_download || fetch_download "$3" "$4" "$5"; }) 5>"$S/making/download.lock" && find_download || return 1
   downloaded_volume=$2:$1/$download_name.$download_format
   [ "$1" = import ] || return 0
   if [ "$download_format" = qcow2 ]; then
