@@ -38,7 +38,22 @@ export function validateDnsmasqService(lab: Lab): readonly Finding[] {
     ...checkUpstream(service),
     ...checkRanges(lab, service),
     ...checkReservations(lab, service),
+    ...checkDhcpGuests(lab, service),
   ]
+}
+
+/** dnsmasq recognizes a guest by its MAC address, so without one the guest would get any free address. */
+function checkDhcpGuests(lab: Lab, { network, servers, reservations = {} }: DnsmasqService): readonly Finding[] {
+  if (Object.values(servers).every(({ ranges = [] }) => ranges.length === 0)) return []
+  return Object.values(lab.hosts).flatMap((host) => {
+    const { byDhcp, mac, addresses = [] } = host.addresses[network] ?? {}
+    const ip = addresses.find(({ family }) => family === 4)?.ip
+    const isReserved = mac !== undefined || Object.hasOwn(reservations, host.name)
+    if (host.kind === 'node' || byDhcp === undefined || ip === undefined || isReserved) return []
+    const message = `dnsmasq cannot reserve ${ip} for ${host.name}, because the guest has no fixed MAC address`
+    const help = 'add one next to the address, for example  mac: BC:24:11:00:00:05'
+    return [keyErrorFinding('reservation-without-mac', hostLabPath(host, 'addresses', network), message, help)]
+  })
 }
 
 /** Matches a domain that can be registered publicly, but not its subdomains. */
@@ -195,6 +210,7 @@ function usedAddresses(lab: Lab, service: DnsmasqService): readonly { readonly i
       hostIpsInNetwork(host, service.network).map((ip) => ({ ip, by: `the address of ${host.name}` })),
     ),
     ...(lab.networks[service.network]?.router ?? []).map((ip) => ({ ip, by: 'the address of the virtual router' })),
+    ...(lab.networks[service.network]?.gateway ?? []).map((ip) => ({ ip, by: 'the address of the gateway' })),
     ...Object.entries(lab.networks[service.network]?.virtual ?? {}).flatMap(([name, ips]) =>
       ips.map((ip) => ({ ip, by: `the virtual IP "${name}"` })),
     ),

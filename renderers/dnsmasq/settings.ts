@@ -55,7 +55,7 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
   const network = lab.networks[service.network]
   const server = service.servers[host.name] ?? {}
   const subnets = network?.subnets ?? []
-  const reservations = sortedReservations(service)
+  const reservations = sortedReservations(lab, service)
   const dhcpServers = Object.values(service.servers).filter(({ ranges = [] }) => ranges.length > 0)
   return {
     kind: host.kind,
@@ -77,7 +77,7 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
     }),
     ...(dhcpServers.length > 1 ? { amongOthers: true } : {}),
     ...(typeof network?.mtu === 'number' ? { mtu: network.mtu } : {}),
-    routers: (network?.router ?? []).filter(isIpv4),
+    routers: [...(network?.router ?? []), ...(network?.gateway ?? [])].filter(isIpv4),
     servers: Object.keys(service.servers)
       .toSorted()
       .flatMap((name) => hostIpsInNetwork(lab.hosts[name], service.network))
@@ -117,8 +117,14 @@ export function hostIpsInNetwork(host: Host | undefined, network: string): reado
   return host?.addresses[network]?.addresses.map((address) => address.ip) ?? []
 }
 
-function sortedReservations(service: DnsmasqService): DnsmasqSettings['reservations'] {
-  return Object.entries(service.reservations ?? {})
+/** Includes the guests that use DHCP and have both an address and a MAC address in their own file. */
+function sortedReservations(lab: Lab, service: DnsmasqService): DnsmasqSettings['reservations'] {
+  const guests = Object.values(lab.hosts).flatMap(({ name, addresses }) => {
+    const { byDhcp, mac, addresses: own = [] } = addresses[service.network] ?? {}
+    const address = own.find(({ family }) => family === 4)?.ip
+    return byDhcp === undefined || mac === undefined || address === undefined ? [] : [[name, { mac, address }] as const]
+  })
+  return Object.entries({ ...Object.fromEntries(guests), ...service.reservations })
     .map(([name, { mac, address }]) => ({ name, mac: mac.toLowerCase(), ip: address }))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
 }

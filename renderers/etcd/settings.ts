@@ -68,6 +68,6 @@ export function etcdHeartbeatAndElectionMs({
 
 /** Returns 4 unless a member has only IPv6, because all members must be able to reach each other. */
 export function etcdAddressFamily(hosts: readonly Host[], network: string): 4 | 6 {
-  const isAttached = (host: Host) => host.addresses[network] !== undefined
+  const isAttached = (host: Host) => (host.addresses[network]?.addresses.length ?? 0) > 0
   return hosts.some((host) => isAttached(host) && firstHostAddressInNetwork(host, network, 4) === null) ? 6 : 4
 }

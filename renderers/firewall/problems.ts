@@ -19,6 +19,7 @@ import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import { parsePortOrRange, type FirewallFlowDefinition } from './definition.ts'
 import { resolveFirewallFlowSource } from './sources.ts'
 import type { FirewallService } from './schema.ts'
+import { hasUnknownAddress } from '../shared/network/guest-networks.ts'
 
 /** Finds unknown or ambiguous names, flows that allow nothing, and SSH access that works only through a VPN. */
 export function validateFirewallService(lab: Lab): readonly Finding[] {
@@ -67,13 +68,28 @@ function checkSources(lab: Lab, entries: readonly string[], at: LabPath): readon
         ),
       ]
     }
-    if (resolveFirewallFlowSource(lab, entry) !== null) return []
+    if (resolveFirewallFlowSource(lab, entry) !== null) return checkSourceAddresses(lab, entry, location)
     const hosts = Object.values(lab.hosts)
     const names = [...hosts.map(({ name }) => name), ...hosts.flatMap(({ tags }) => tags)]
     const knownNames = [anySourceLabel, ...Object.keys(lab.networks), ...builtinHostGroups, ...names]
     const message = `"${entry}" is not a network, host, group, address or subnet`
     return [errorFinding('unknown-source', location, message, formatDidYouMeanHelp(entry, knownNames, 'source'))]
   })
+}
+
+/** A rule cannot match a guest whose DHCP address is unknown. That is an error if the source then matches nothing. */
+function checkSourceAddresses(lab: Lab, entry: string, at: LabPath): readonly Finding[] {
+  const [unknown] = selectHosts(lab, [entry]).flatMap(({ name, addresses }) =>
+    Object.values(addresses)
+      .filter(hasUnknownAddress)
+      .map(({ network }) => ({ name, network })),
+  )
+  if (unknown === undefined) return []
+  const { name, network } = unknown
+  const message = `traffic from ${name} in "${network}" cannot be allowed, because its DHCP address is unknown`
+  const help = `allow the whole network "${network}", or reserve an address and write  ${network}: { dhcp: true, address: ADDRESS }  in guests/${name}.yaml`
+  const finding = resolveFirewallFlowSource(lab, entry)?.from?.length === 0 ? errorFinding : warningFinding
+  return [finding('source-without-address', at, message, help)]
 }
 
 /** A flow to a host without a firewall has no effect, because that host accepts everything anyway. */

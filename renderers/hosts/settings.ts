@@ -18,7 +18,7 @@ export function etcHostsSettingsByHost(lab: Lab): PerHost<EtcHostsSettings> {
   const { network } = service
   const listedHosts = Object.values(lab.hosts).filter((host) => host.addresses[network] !== undefined)
   const hosts = selectServiceHosts(lab, service.hosts ?? ['all']).filter(
-    (host) => host.addresses[network] !== undefined,
+    (host) => (host.addresses[network]?.addresses.length ?? 0) > 0,
   )
   // Builds the common lines once and shares them between hosts, because the list is long in a large lab.
   const common = listedHosts.flatMap((listed) => hostLines(lab, network, listed, false))

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Attachment, Lab } from '../renderer.ts'
+import { nodeBridgeName } from '../shared/network/guest-networks.ts'
 
 /** One network interface that ifupdown2 configures. */
 export type NodeNetworkInterface = {
@@ -37,14 +38,15 @@ export function nodeInterfacesForNetwork(
   if (network === undefined) return []
   const physical = network.carrier === 'physical'
   const port = physical ? attachment.port : network.interface
-  const name = network.bridge ?? (physical ? port : null)
+  const bridgeName = nodeBridgeName(network, port)
+  const name = bridgeName ?? (physical ? port : null)
   if (name === null || port === null) return []
   const bridgeSettings = {
     ports: physical && port !== network.bridge ? [port] : [],
     condone: condonedPortsPattern(port, physical),
     hardwareAddress: physical ? null : stableMacAddress(network.name, host),
   }
-  const bridge = network.bridge === null ? null : bridgeSettings
+  const bridge = bridgeName === null ? null : bridgeSettings
   const { addresses, gateways, byDhcp } = attachment
   const dhcp = byDhcp === undefined ? {} : { byDhcp }
   return [{ name, network: network.name, physical, bridge, addresses, gateways, mtu: network.mtu, ...dhcp }]

@@ -13,6 +13,7 @@ import {
 import { findContainingSubnet } from '../shared/network/subnet.ts'
 import { warnOfUndefinedVirtualInterfaces } from './virtual-port-problems.ts'
 import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
+import { validateVlanPorts } from './vlan-problems.ts'
 
 /** Reports hosts that do not exist or are not nodes, and virtual ports that nothing creates. */
 export function validateInterfacesService(lab: Lab): readonly Finding[] {
@@ -29,6 +30,7 @@ export function validateInterfacesService(lab: Lab): readonly Finding[] {
     ...selectServiceHosts(lab, service.hosts).flatMap((host) => [
       ...warnOfUndefinedVirtualInterfaces(lab, host),
       ...missingRouteProblems(lab, host),
+      ...validateVlanPorts(lab, host),
     ]),
   ]
 }

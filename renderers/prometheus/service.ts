@@ -45,7 +45,7 @@ function cachedFamily(lab: Lab, service: PrometheusService): 4 | 6 {
 function commonFamily(lab: Lab, { network, servers, exporters, targets = {} }: PrometheusService): 4 | 6 {
   const scraped = Object.values(targets).flatMap(({ hosts = [] }) => hosts)
   const attached = [...selectServiceHosts(lab, [...servers, ...exporters]), ...selectHosts(lab, scraped)].filter(
-    (host) => host.addresses[network] !== undefined,
+    (host) => (host.addresses[network]?.addresses.length ?? 0) > 0,
   )
   return attached.some((host) => firstHostAddressInNetwork(host, network, 4) === null) ? 6 : 4
 }

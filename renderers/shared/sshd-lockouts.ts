@@ -8,6 +8,7 @@ import {
   type SshdDirective,
 } from './formats/parse-sshd-config.ts'
 import { findNodeToNodeSshLockouts } from './node-to-node-ssh.ts'
+import { chooseGuestAccess } from './network/guest-networks.ts'
 
 export interface SshdLockout {
   readonly rule: string
@@ -66,12 +67,14 @@ function addressLockouts(lab: Lab, host: Host, lines: readonly SshdDirective[]):
 }
 
 /**
- * Returns the addresses that the deployer connects to. For a guest, these are the addresses that its node can reach.
+ * Returns the addresses that the deployer connects to. For a guest whose DHCP address is unknown, sshd has to listen on
+ * all addresses.
  */
-function managementAddresses(lab: Lab, { guest, addresses: attachments }: Host): readonly string[] {
-  const networks =
-    guest === null ? [lab.management.network] : Object.keys(lab.hosts[guest.node]?.addresses ?? {}).toSorted()
-  return networks.flatMap((network) => attachments[network]?.addresses.map(({ ip }) => ip) ?? [])
+function managementAddresses(lab: Lab, host: Host): readonly string[] {
+  const { kind, networks } =
+    host.guest === null ? { kind: 'direct', networks: [lab.management.network] } : chooseGuestAccess(lab, host)
+  if (networks.length === 0 && kind !== 'direct') return ['0.0.0.0']
+  return networks.flatMap((network) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])
 }
 
 function userLockouts({ management: { user } }: Lab, lines: readonly SshdDirective[]): readonly SshdLockout[] {

@@ -161,6 +161,7 @@ export const failureCodeDescriptions = {
   'guest-rename-refused': 'A guest cannot be renamed.',
   'guest-migration-blocked': 'A guest cannot migrate to its new node.',
   'guest-relocation-timeout': 'A guest did not stop or arrive in time for a migration or rename.',
+  'bridge-missing': 'A node lacks a bridge that one of its guests needs.',
   'storage-mismatch': "A guest's disk is on another storage than the lab says.",
   'backup-job-missing': 'No backup job covers a guest that has to be backed up.',
   'backup-not-found': 'A guest has no backup.',

@@ -11,6 +11,21 @@ export function addedRemovedOrReaddressedNics(old: GuestConfig, next: GuestConfi
   return [...keys].filter((key) => withoutMtu(old.get(key)) !== withoutMtu(next.get(key)))
 }
 
+/**
+ * The changes that need a restart although Proxmox VE applies them at once: "dhcp/ID" for a NIC that uses or used DHCP,
+ * because nothing starts or stops the DHCP client of a running container.
+ */
+export function changedDhcpNics(old: GuestConfig, next: GuestConfig): readonly string[] {
+  const macChanges = nicKeys(next).filter((key) => {
+    const macKey = key.replace('card/', 'mac/')
+    return next.has(macKey) && next.get(macKey) !== old.get(macKey)
+  })
+  const keys = new Set([...addedRemovedOrReaddressedNics(old, next), ...macChanges])
+  return [...keys]
+    .filter((key) => [old, next].some((config) => config.get(key)?.includes('ip=dhcp') === true))
+    .map((key) => key.replace('card/', 'dhcp/'))
+}
+
 /** Whether a NIC moves to another bridge or VLAN. */
 export function isNicMovedToOtherBridge(old: GuestConfig, next: GuestConfig): boolean {
   return nicKeys(old).some((key) => !next.has(key)) && nicKeys(next).some((key) => !old.has(key))

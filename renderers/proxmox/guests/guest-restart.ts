@@ -6,7 +6,10 @@ import type { ManagedPveGuestConfig } from './guest-settings.ts'
  * Keyed by the guest's configuration folder. See pve-container 6.1.10, LXC/Config.pm, and qemu-server 9.2.6,
  * QemuServer.pm vmconfig_hotplug_pending. cloud-init reads a VM's addresses only at boot.
  */
-const restartKeyPatterns = { lxc: /^(?:features|mount\/.*)$/, 'qemu-server': /^(?:cores|memory|card\/.*)$/ } as const
+const restartKeyPatterns = {
+  lxc: /^(?:features|dhcp\/.*|mount\/.*)$/,
+  'qemu-server': /^(?:cores|memory|card\/.*|mac\/.*)$/,
+} as const
 
 /**
  * `stopSeconds` is the time that a guest gets to shut down, before pct and qm kill it or give up. `bootSeconds` is the
@@ -41,7 +44,7 @@ export function planGuestRestartForChanges(guest: ManagedPveGuestConfig, keys: r
     restarts: {
       guest: guest.made ?? '',
       brings: pendingKeys
-        .map((key) => key.replace(/^mount/, 'the backup of ').replace(/^card\//, 'its address on '))
+        .map((key) => key.replace(/^mount/, 'the backup of ').replace(/^(?:card|dhcp|mac)\//, 'its address on '))
         .join(', '),
       command: `${tool} reboot ${vmid}`,
       ...(isManual ? { byHand: true } : {}),

@@ -1,6 +1,11 @@
 /** Decides how guests with `create` move from their old to their new settings. */
 import type { HostEffect, PerHost, RolloutTransition } from '../../renderer.ts'
-import { diffGuestIpAddresses, addedRemovedOrReaddressedNics, isNicMovedToOtherBridge } from './address-change.ts'
+import {
+  changedDhcpNics,
+  diffGuestIpAddresses,
+  addedRemovedOrReaddressedNics,
+  isNicMovedToOtherBridge,
+} from './address-change.ts'
 import { guestHomeNode, guestConfigServicePartId } from './guest-part.ts'
 import { planGuestRestartForChanges } from './guest-restart.ts'
 import type { ProxmoxSettings } from '../settings.ts'
@@ -35,6 +40,7 @@ function changeEffect(previous: GuestEntry, current: GuestEntry): HostEffect {
   const { restarts, ...effect } = planGuestRestartForChanges(current, [
     ...changedKeys(previous, current),
     ...addedRemovedOrReaddressedNics(old, next),
+    ...changedDhcpNics(old, next),
   ])
   const readdresses = diffGuestIpAddresses(current.made ?? '', old, next)
   // A VM's NIC moves to the other bridge immediately, but keeps its old address until the next boot.

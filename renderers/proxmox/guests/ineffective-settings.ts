@@ -9,7 +9,8 @@ export function findIneffectiveGuestSettings(lab: Lab, host: VmOrContainerHost):
 
 /** Warns only if the guest's node has a gateway in that network. Otherwise the network is isolated on purpose. */
 function findMissingGateway(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
-  if (buildGuestNics(lab, host).some(({ at }) => at.some((option) => option.startsWith('gw')))) return []
+  if (buildGuestNics(lab, host).some(({ at }) => at.some((option) => option.startsWith('gw') || option === 'ip=dhcp')))
+    return []
   const routed = Object.values(lab.hosts[host.guest.node]?.addresses ?? {}).find(
     ({ network, gateways }) => gateways.length > 0 && Object.hasOwn(host.addresses, network),
   )

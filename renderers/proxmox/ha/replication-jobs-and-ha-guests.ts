@@ -8,6 +8,7 @@ import { selectGuestsByNameOrTag, type VmOrContainerHost } from '../guests/selec
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage } from '../storage.ts'
+import { findUplinkNetwork } from '../../shared/network/guest-networks.ts'
 
 export interface HaGuest {
   readonly host: VmOrContainerHost
@@ -40,10 +41,10 @@ export function listHaGuests(lab: Lab): readonly HaGuest[] {
     const definition = storage === null ? undefined : service.storage?.[storage]
     const placement = findGuestHaPlacementRule(host.name, service.ha)
     const nodes = proxmoxNodes(lab).filter(
-      ({ name, addresses }) =>
+      ({ name }) =>
         (definition?.nodes ?? [name]).includes(name) &&
         (placement?.only !== true || Object.hasOwn(placement.nodes, name)) &&
-        Object.keys(host.addresses).every((network) => Object.hasOwn(addresses, network)),
+        Object.keys(host.addresses).every((network) => findUplinkNetwork(lab, lab.hosts[name]!, network) !== null),
     )
     const names = nodes.map(({ name }) => name).toSorted()
     const rate = service.datacenter?.bandwidth ?? defaultReplicationRateMBps

@@ -1,4 +1,5 @@
 import type { Host, Lab } from '../../renderer.ts'
+import { nodeBridgeName } from './guest-networks.ts'
 
 /**
  * Returns the interface that attaches a node to a network: its bridge, the VPN's tap device or the port. Null for a
@@ -8,5 +9,5 @@ export function nodeInterfaceNameForNetwork(lab: Lab, host: Host, network: strin
   const attachment = host.addresses[network]
   const net = lab.networks[network]
   if (host.kind !== 'node' || attachment === undefined || net === undefined) return null
-  return net.bridge ?? net.interface ?? attachment.port
+  return nodeBridgeName(net, attachment.port) ?? net.interface ?? attachment.port
 }

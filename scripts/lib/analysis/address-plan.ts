@@ -92,9 +92,9 @@ function assignedRanges(lab: Lab, network: Network): readonly UsedRange[] {
     addresses.map((ip) => singleAddress(ip, { kind: 'moving', name })),
   )
   const known = new Set([...hostAddresses, ...virtualIps].map(({ range }) => range.first))
-  const gateways = [...new Set(attachments.flatMap(({ attachment }) => attachment.gateways))].map((ip) =>
-    singleAddress(ip, { kind: 'gateway' }),
-  )
+  const gateways = [
+    ...new Set([...(network.gateway ?? []), ...attachments.flatMap(({ attachment }) => attachment.gateways)]),
+  ].map((ip) => singleAddress(ip, { kind: 'gateway' }))
   return [...hostAddresses, ...virtualIps, ...gateways.filter(({ range }) => !known.has(range.first))]
 }
 

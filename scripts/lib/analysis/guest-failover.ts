@@ -11,6 +11,7 @@ import {
   type FailoverGuest,
 } from '../../../renderers/renderer.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
+import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
 
 /** A guest that another node has to start. */
 export interface GuestFailover {
@@ -109,9 +110,10 @@ function findObstacle(
     const help = 'move the disks to shared storage'
     return blocked(disksAt, `${guest} would fail over to ${node.name}, which has no access to the guest's disks`, help)
   }
-  const missingNetwork = Object.keys(host.addresses).find(
-    (name) => node.addresses[name] === undefined || away.has(networkAttachmentId(name, node.name)),
-  )
+  const missingNetwork = Object.keys(host.addresses).find((name) => {
+    const uplink = findUplinkNetwork(lab, node, name)
+    return uplink === null || away.has(networkAttachmentId(uplink, node.name))
+  })
   if (missingNetwork !== undefined) {
     const message = `${guest} would fail over to ${node.name}, which is not connected to the guest's network "${missingNetwork}"`
     return blocked(hostLabPath(node, 'addresses'), message, `give ${node.name} an address in "${missingNetwork}"`)

@@ -64,13 +64,15 @@ function checkSharedBy(lab: Lab, { name }: Network, hostNames: readonly string[]
  * A VPN is always isolated, because joining it takes a key. A physical network is isolated if it has no gateway and no
  * public address.
  */
-function checkIsolated(lab: Lab, { name, carrier }: Network): RequirementVerdict | null {
+function checkIsolated(lab: Lab, { name, carrier, gateway }: Network): RequirementVerdict | null {
   if (carrier !== 'physical') return null
   const exposed = Object.values(lab.hosts).filter(({ addresses }) => {
     const attachment = addresses[name]
     return (
       attachment !== undefined &&
-      (attachment.gateways.length > 0 || attachment.addresses.some(({ ip }) => !isPrivateAddress(ip)))
+      (gateway !== undefined ||
+        attachment.gateways.length > 0 ||
+        attachment.addresses.some(({ ip }) => !isPrivateAddress(ip)))
     )
   })
   if (exposed.length === 0) return null

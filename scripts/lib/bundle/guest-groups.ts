@@ -3,10 +3,10 @@
  * node or its VPN goes down.
  */
 import { networkAttachmentId, type Group, type Host, type Lab, type GroupMember } from '../../../renderers/renderer.ts'
-import { networksSharedByGuestAndNode } from './ssh-route.ts'
+import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
 
 /**
- * One group per guest, with a member for each network that the guest shares with its node. These groups never block a
+ * One group per guest, with a member for each of the guest's networks. These groups never block a
  * rollout, because their minimum is 0 and they have no probes.
  */
 export function buildGuestNetworkDependencyGroups(lab: Lab): readonly Group[] {
@@ -23,13 +23,17 @@ export function buildGuestNetworkDependencyGroups(lab: Lab): readonly Group[] {
 }
 
 function attachmentMembers(lab: Lab, guest: Host): readonly GroupMember[] {
-  const node = guest.guest?.node ?? ''
-  return networksSharedByGuestAndNode(lab, guest, node).map((network) => ({
-    id: `guest.${network}@${guest.name}`,
-    host: guest.name,
-    votes: 1,
-    needs: [[networkAttachmentId(network, node)]],
-    provides: [networkAttachmentId(network, guest.name)],
-    up: [],
-  }))
+  const node = lab.hosts[guest.guest?.node ?? '']
+  return Object.keys(guest.addresses).flatMap((network) => {
+    const uplink = node === undefined ? null : findUplinkNetwork(lab, node, network)
+    if (node === undefined || uplink === null) return []
+    return {
+      id: `guest.${network}@${guest.name}`,
+      host: guest.name,
+      votes: 1,
+      needs: [[networkAttachmentId(uplink, node.name)]],
+      provides: [networkAttachmentId(network, guest.name)],
+      up: [],
+    }
+  })
 }

@@ -1,5 +1,6 @@
 /** A lab's addresses and flows, which a deployment compares with the hosts' connections and firewalls. */
 import type { Flow, Host, Lab, PerHost, Renderer } from '../../../renderers/renderer.ts'
+import { nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
 
 export interface LabAddressesAndNetworkFlows {
   /** The subnets of each network. */
@@ -47,7 +48,10 @@ export function collectAddressesAndNetworkFlows(
 function hostAddresses(lab: Lab, host: Host): readonly LabIpAddressAssignment[] {
   return Object.entries(host.addresses).flatMap(([network, { addresses, port }]) => {
     const { bridge = null, interface: networkInterface = null } = lab.networks[network] ?? {}
-    const name = host.kind === 'node' ? (bridge ?? networkInterface ?? port) : bridge
+    const name =
+      host.kind === 'node'
+        ? ((bridge && nodeBridgeName(lab.networks[network]!, port)) ?? networkInterface ?? port)
+        : bridge
     return addresses.map(({ ip }) => ({ ip, network, host: host.name, interface: name }))
   })
 }

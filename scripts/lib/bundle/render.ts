@@ -24,6 +24,7 @@ import type { HostConfigBundle, ServicePartManifest, LabRendering } from './rend
 import type { ServicePart } from './service-part.ts'
 import { createRenderedServicePartCache, type ServiceInstanceOnHost, type LabWithRendering } from './reuse-parts.ts'
 import { buildSshRoute } from './ssh-route.ts'
+import { listGuestBridges } from './guest-bridges.ts'
 
 interface ServiceSettings {
   readonly renderer: Renderer
@@ -74,6 +75,7 @@ export function renderLab(
     sorted,
     rendered.map(({ renderer }) => renderer),
   )
+  const guestBridges = listGuestBridges(sorted)
   return {
     rendering: {
       format: 1,
@@ -84,6 +86,7 @@ export function renderLab(
       contents,
       secrets,
       ...(Object.keys(guests).length === 0 ? {} : { guests }),
+      ...(guestBridges.length === 0 ? {} : { guestBridges }),
       ...(quorumDevice === undefined ? {} : { quorumDevice }),
       ...(traffic === null ? {} : { traffic }),
     },

@@ -17,6 +17,7 @@ import type {
   FileContent,
 } from '../../../renderers/renderer.ts'
 import type { LabAddressesAndNetworkFlows } from './lab-traffic.ts'
+import type { GuestBridge } from './guest-bridges.ts'
 
 export type Sha256 = string
 
@@ -33,6 +34,8 @@ export interface LabRendering {
   readonly secrets: Readonly<Record<Id, RenderedSecretMetadata>>
   /** Guests that a deployment creates if they do not exist yet. Absent if there are none. */
   readonly guests?: PerHost<GuestCreationPlan>
+  /** The bridges that guests need, but on which their node has no address. Absent if there are none. */
+  readonly guestBridges?: readonly GuestBridge[]
   /** Absent if the lab has none, and in renderings by older releases. */
   readonly quorumDevice?: QuorumDevice
   /** Absent if the lab has neither a firewall nor a flow, and in renderings by older releases. */
@@ -89,6 +92,14 @@ export interface SshRoute {
   readonly via: readonly string[]
   /** Only set for a guest whose SSH host keys are read from its node, so the user does not need to pin them. */
   readonly guest?: { readonly tool: 'pct' | 'qm'; readonly vmid: number }
+  /** Set for a guest that its node cannot simply connect to. Only the node that has the guest can then reach it. */
+  readonly indirect?: {
+    /** From inside a container's network namespace, or at the address that a VM's guest agent reports. */
+    readonly through: 'namespace' | 'agent'
+    readonly vmid: number
+    /** While the route changes: the old addresses, which alone are reached this way. */
+    readonly addresses?: readonly string[]
+  }
   /** The network attachments that the connection depends on. Absent in manifests that predate this field. */
   readonly carriers?: readonly SshRouteNetworkDependency[]
 }

@@ -2,32 +2,45 @@
 import { networkAttachmentId, listNodes, type Host, type Lab } from '../../../renderers/renderer.ts'
 import type { SshRouteNetworkDependency, SshRoute } from './rendering.ts'
 import { compareStringsByCodeUnit } from './canonical.ts'
+import { chooseGuestAccess, nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
 
 /**
  * A node is reached at its addresses in the management network. A guest is reached at its addresses in the networks it
- * shares with its node, through any node attached to those networks.
+ * shares with its node, through any node attached to those networks. See `GuestAccess` for a guest that shares none.
  */
 export function buildSshRoute(lab: Lab, host: Host): SshRoute {
   const { port, otherPorts, user, network } = lab.management
-  const networks = host.guest === null ? [network] : networksSharedByGuestAndNode(lab, host, host.guest.node)
+  const { kind, networks } =
+    host.guest === null ? { kind: 'direct' as const, networks: [network] } : chooseGuestAccess(lab, host)
+  const indirect =
+    host.guest !== null && (kind === 'namespace' || kind === 'agent') ? { through: kind, vmid: host.guest.vmid } : null
   const addresses = networks.flatMap((name) => getOwn(host.addresses, name)?.addresses.map(({ ip }) => ip) ?? [])
+  if (indirect !== null && addresses.length === 0) addresses.push(placeholderAddress(indirect.vmid))
   return {
     addresses: host.reachedAt === undefined ? [...new Set(addresses)] : [host.reachedAt],
     port,
     ...(otherPorts === undefined ? {} : { otherPorts }),
     user,
-    via: host.guest === null ? [] : jumpHosts(lab, host.guest.node, networks),
-    carriers: routeCarriers(lab, host.guest === null ? host : getOwn(lab.hosts, host.guest.node), networks),
+    via: host.guest === null ? [] : jumpHosts(lab, host.guest.node, kind === 'direct' ? networks : []),
+    ...(indirect === null ? {} : { indirect }),
+    carriers: routeCarriers(
+      lab,
+      host.guest === null ? host : getOwn(lab.hosts, host.guest.node),
+      kind === 'direct' ? networks : [network],
+    ),
   }
 }
 
-/** Lists the networks to which both the guest and its node are attached, sorted. */
-export function networksSharedByGuestAndNode(lab: Lab, guest: Host, node: string): readonly string[] {
-  const nodeHost = getOwn(lab.hosts, node)
-  if (nodeHost === undefined) return []
-  return Object.keys(guest.addresses)
-    .filter((network) => getOwn(nodeHost.addresses, network) !== undefined)
-    .toSorted(compareStringsByCodeUnit)
+/**
+ * Identifies a guest whose DHCP address is unknown, wherever an address is needed, as in known_hosts. 240.0.0.0/4 is
+ * reserved and never routed (RFC 1112).
+ */
+function placeholderAddress(vmid: number): string {
+  return [240, (vmid >> 16) & 255, (vmid >> 8) & 255, vmid & 255].join('.')
+}
+
+export function isPlaceholderAddress(address: string): boolean {
+  return address.startsWith('240.')
 }
 
 /**
@@ -45,7 +58,7 @@ function routeCarriers(
     return [
       {
         net: networkAttachmentId(name, node.name),
-        interface: network?.bridge ?? network?.interface ?? attachment.port,
+        interface: (network && nodeBridgeName(network, attachment.port)) ?? network?.interface ?? attachment.port,
       },
     ]
   })

@@ -14,6 +14,7 @@ import { warningFinding, errorFinding } from '../../../renderers/shared/model/fi
 import type { PartiallyResolvedLab, UnresolvedLabItemNames } from './resolve/draft.ts'
 import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
 import { cachedServiceAvailabilityGroups } from './service-settings.ts'
+import { addUnknownAddressErrors } from './unknown-address-problems.ts'
 
 /**
  * Runs the checks of the lab's services. Drops errors that merely follow from an error in `general`. For example, a
@@ -27,7 +28,9 @@ export function collectServiceConfigProblems(
 ): readonly Finding[] {
   const { lab, unresolved } = draft
   const reported = [
-    ...enabledRenderers(lab, renderers).flatMap((renderer) => renderer.problems(lab)),
+    ...addUnknownAddressErrors(lab, (checked) =>
+      enabledRenderers(lab, renderers).flatMap((renderer) => renderer.problems(checked)),
+    ),
     ...renderers.flatMap(({ service, missed }) =>
       Object.hasOwn(lab.services, service) || unresolved.services.has(service) ? [] : (missed?.(lab) ?? []),
     ),

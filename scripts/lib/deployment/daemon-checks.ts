@@ -25,6 +25,7 @@ import script from './as-host.sh'
 import { describeProbeFailure, type CommandResult } from './host/probe-failure.ts'
 import { pregenerateFakeSecrets } from './secrets/sources.ts'
 import { encodeArgvAsTabSeparatedFields } from './host/encode-command.ts'
+import { nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
 
 const checkerTimeoutSeconds = 30
 
@@ -154,7 +155,7 @@ function interfaceList(lab: Lab, rendering: LabRendering, name: string): string 
     const cidrs = addresses.map(({ ip, prefix }) => `${ip}/${prefix}`).join(' ')
     if (host?.kind === 'guest') return [`eth${index} veth ${cidrs}`]
     const device = port ?? net?.interface ?? null
-    const bridge = net?.bridge ?? null
+    const bridge = net === undefined ? null : nodeBridgeName(net, port)
     if (bridge === null) return device === null ? [] : [`${device} veth ${cidrs}`]
     return [`${bridge} bridge ${cidrs}`, ...(device === null ? [] : [`${device} veth`])]
   })

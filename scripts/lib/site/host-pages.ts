@@ -84,7 +84,9 @@ function hostFacts({ lab }: DocsSiteInputData, host: Host): readonly (readonly [
 function addressRows({ lab }: DocsSiteInputData, { addresses }: Host): readonly (readonly HtmlTemplateValue[])[] {
   return Object.values(addresses).map((attachment) => [
     htmlLinkToDetailPage('network', attachment.network),
-    htmlPlainList(attachment.addresses.map(({ ip, prefix }) => monospaceSpan(`${ip}/${prefix}`))),
+    attachment.addresses.length === 0
+      ? 'DHCP'
+      : htmlPlainList(attachment.addresses.map(({ ip, prefix }) => monospaceSpan(`${ip}/${prefix}`))),
     attachment.port ?? lab.networks[attachment.network]?.interface ?? '',
     htmlPlainList(attachment.gateways.map(monospaceSpan)),
   ])

@@ -136,7 +136,7 @@ function dot(x: number, y: number): Markup {
 /** For example "10.0.0.11" or "198.51.100.11 +1". */
 function addressLabel(host: Host, { name }: Network): string {
   const [first, ...more] = host.addresses[name]?.addresses ?? []
-  if (first === undefined) return ''
+  if (first === undefined) return host.addresses[name]?.byDhcp === true ? 'DHCP' : ''
   return more.length === 0 ? first.ip : `${first.ip} +${more.length}`
 }
 

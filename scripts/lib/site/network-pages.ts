@@ -33,7 +33,9 @@ export function networkDetailHtmlPage({ lab }: DocsSiteInputData, network: Netwo
     return [
       htmlLinkToDetailPage('host', host.name),
       host.title,
-      htmlPlainList((attachment?.addresses ?? []).map(({ ip, prefix }) => monospaceSpan(`${ip}/${prefix}`))),
+      attachment?.addresses.length === 0
+        ? 'DHCP'
+        : htmlPlainList((attachment?.addresses ?? []).map(({ ip, prefix }) => monospaceSpan(`${ip}/${prefix}`))),
       attachment?.port ?? network.interface ?? '',
     ]
   })
@@ -46,6 +48,8 @@ export function networkDetailHtmlPage({ lab }: DocsSiteInputData, network: Netwo
         ([what, addresses]) => [`Virtual IP: ${what}`, htmlPlainList(addresses.map(monospaceSpan))] as const,
       ),
       ['Bridge', bridge],
+      ['VLAN', network.vlan ?? null],
+      ['Gateway', network.gateway === undefined ? null : htmlPlainList(network.gateway.map(monospaceSpan))],
       ['MTU', mtu],
       ['Free addresses', html`<a href="addresses.html#${name}">address plan</a>`],
     ])}

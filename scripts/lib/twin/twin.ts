@@ -21,6 +21,7 @@ import { proxmoxTestDoubleFiles } from './machines/proxmox-doubles.ts'
 import {
   nodeUplinkUpDownIpCommands,
   attachGuestToBridgeIpCommands,
+  createGuestBridgeIpCommands,
   netemLatencyAndLossCommands,
   cutOrRestoreNodeLinkCommands,
   type RehearsalNodeLinkState,
@@ -39,6 +40,7 @@ import { prepareNestedGuestNspawnSettings } from './node-image/prepare-nested-gu
 import { pveNodeImageOverlayFiles, type RehearsalPveNodeImageSetup } from './node-image/node-files.ts'
 import type {
   RehearsalGuestNetworkLayout,
+  RehearsalGuestNic,
   RehearsalNodeNetworkLayout,
   RehearsalTestClient,
   RehearsalNetworkTopology,
@@ -188,8 +190,18 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
       const { exit } = await machine(guest).exec(['systemctl', 'is-active', 'ssh'])
       return exit === 0
     })
+  /** Guests start concurrently, and may share a bridge. */
+  const guestBridges = new Map<string, Promise<unknown>>()
+  const createGuestBridge = (node: string, port: RehearsalGuestNic) => {
+    const key = `${port.bridge}@${node}`
+    const create = async () =>
+      (await hasBridge(node, port.bridge)) || runIpBatch(createGuestBridgeIpCommands(node, port))
+    guestBridges.set(key, (guestBridges.get(key) ?? Promise.resolve()).then(create))
+    return guestBridges.get(key)
+  }
   const startGuest = async (guest: RehearsalGuestNetworkLayout) => {
     for (const port of guest.ports) {
+      if (port.routedFrom !== undefined) await createGuestBridge(guest.node, port)
       await waitForBridge(guest.node, port.bridge)
       await runIpBatch(attachGuestToBridgeIpCommands(guest.name, guest.node, port))
     }

@@ -640,6 +640,10 @@ export const table: GuardTable = {
   'run/refusals/refuse-storage-mismatch.ts': [
     ['refuseGuestStorageMismatch', 'deployment/proxmox-guests/relocation', 'a new default storage does not end'],
   ],
+  'run/refusals/refuse-missing-bridges.ts': [
+    ['refuseMissingGuestBridges: removing the address', 'deployment/proxmox-guests/guest-networks', 'a node keeps a bridge'],
+    ['refuseMissingGuestBridges: has no bridge', 'deployment/proxmox-guests/guest-networks', 'a missing bridge is reported'],
+  ],
   'run/refusals/refuse-risks.ts': [
     ['refuseUnacceptedOutageRisks', 'deployment/proxmox-guests/guest-copies', 'HA is not turned on in a'],
   ],

@@ -98,7 +98,12 @@ export function resolveHostDefinition(
     tags: (raw.tags ?? []).toSorted(),
     ...(raw.memory === undefined ? {} : { memoryMiB: parseMebibytes(raw.memory) }),
     ...(reachedAtIp === null ? {} : { reachedAt: reachedAtIp }),
-    addresses: Object.fromEntries(attachments.map(({ attachment }) => [attachment.network, attachment])),
+    addresses: Object.fromEntries(
+      attachments.map(({ attachment }, _, all) => [
+        attachment.network,
+        identity.kind === 'node' ? addVlanPort(attachment, all, findNetwork) : attachment,
+      ]),
+    ),
     guest: resolveGuest(identity, raw),
   })
   return {
@@ -113,6 +118,20 @@ function debianWithOtherOsError(identity: Pick<Host, 'name' | 'kind'>, { os }: R
   const message = `"debian" sets a Debian release, but ${identity.name} has "os: ${os}"`
   const help = 'remove "debian" or, if the guest runs Debian, remove "os"'
   return keyErrorFinding('debian-with-other-os', hostLabPath(identity, 'debian'), message, help)
+}
+
+/** In a VLAN, a node's port defaults to that VLAN on the port of the bridge, such as eno1.20. */
+function addVlanPort(
+  attachment: Attachment,
+  all: readonly ResolvedAttachment[],
+  findNetwork: (name: string) => Network | null,
+): Attachment {
+  const { bridge, vlan } = findNetwork(attachment.network) ?? {}
+  if (vlan === undefined) return attachment
+  const isUntagged = (network: Network | null) => network?.bridge === bridge && network?.vlan === undefined
+  const parent = all.find((other) => isUntagged(findNetwork(other.attachment.network)))?.attachment.port ?? null
+  const isDefault = attachment.port === null || attachment.port === parent
+  return parent !== null && isDefault ? { ...attachment, port: `${parent}.${vlan}` } : attachment
 }
 
 function resolveGuest(identity: Pick<Host, 'name' | 'kind'>, raw: RawHostDefinition): Host['guest'] {

@@ -11,7 +11,7 @@ import type { PartiallyResolvedLab } from '../resolve/draft.ts'
 export function validateNodeDhcpAddresses({ lab }: PartiallyResolvedLab): readonly Finding[] {
   return Object.values(lab.hosts).flatMap((host) =>
     Object.values(host.addresses).flatMap(({ network, addresses, byDhcp }) => {
-      if (byDhcp === undefined) return []
+      if (byDhcp === undefined || host.kind === 'guest') return []
       const at = hostLabPath(host, 'addresses', network, 'dhcp')
       if (lab.networks[network]!.carrier !== 'physical') {
         const message = `"${network}" is not a physical network, so it has no external DHCP server`

@@ -3,6 +3,7 @@ import type { Finding } from '../../../../renderers/renderer.ts'
 import { isIpInSubnet, subnetOfInterfaceAddress } from '../ip-address.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
 import type { PartiallyResolvedLab, GatewayWithSourceLocation } from '../resolve/draft.ts'
+import { networkLabPath } from '../../../../renderers/shared/model/lab.ts'
 
 /**
  * Link-local addresses are reachable on every link, regardless of its subnets (RFC 4291). Hosting providers use fe80::1
@@ -20,6 +21,8 @@ export function validateDefaultGateways(draft: PartiallyResolvedLab): readonly F
   return draft.gateways.flatMap((gateway) => {
     const { host, ip, family, at } = gateway
     const hostAddresses = draft.lab.hosts[host]!.addresses[gateway.network]!.addresses
+    // guest-address-rules.ts reports the gateway of a guest that uses DHCP.
+    if (hostAddresses.length === 0 && family === 4) return []
     const findings: Finding[] = []
     const sameFamily = hostAddresses.filter((address) => address.family === family)
     const subnets = sameFamily.map(subnetOfInterfaceAddress)
@@ -46,4 +49,21 @@ export function validateDefaultGateways(draft: PartiallyResolvedLab): readonly F
     }
     return findings
   })
+}
+
+/** A network's gateway must be in one of its subnets, and be its only default gateway of that address family. */
+export function validateNetworkGateways({ lab }: PartiallyResolvedLab): readonly Finding[] {
+  return Object.values(lab.networks).flatMap(({ name, gateway = [], router, subnets }) =>
+    gateway.flatMap((ip, index) => {
+      const at = networkLabPath(name, 'gateway')
+      if (subnets.length > 0 && ![...subnets, linkLocal].some((subnet) => isIpInSubnet(ip, subnet))) {
+        const message = `the gateway ${ip} is not in network "${name}" (${subnets.join(', ')})`
+        return [errorFinding('gateway-outside-subnet', at, message, "write the router's address in this network")]
+      }
+      const other = [...router, ...gateway.slice(0, index)].find((each) => each.includes(':') === ip.includes(':'))
+      if (other === undefined) return []
+      const message = `${ip} is a second default gateway in "${name}", which already has ${other}`
+      return [errorFinding('two-default-gateways', at, message, 'remove one of the two')]
+    }),
+  )
 }

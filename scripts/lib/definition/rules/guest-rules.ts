@@ -5,8 +5,9 @@ import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/mode
 import { isUnresolvedNetwork, type PartiallyResolvedLab } from '../resolve/draft.ts'
 import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
 import { formatUntrustedValueForMessage } from '../display-value.ts'
+import { findUntaggedNetwork, findUplinkNetwork } from '../../../../renderers/shared/network/guest-networks.ts'
 
-/** The guest's node must exist and be attached to the guest's networks, and those networks must have a bridge. */
+/** The guest's node must exist and have a bridge for each of the guest's networks. */
 export function validateGuestNodeAndBridges(draft: PartiallyResolvedLab): readonly Finding[] {
   const { lab, unresolved } = draft
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
@@ -34,9 +35,11 @@ function checkGuestAttachments(
 ): readonly Finding[] {
   return Object.keys(guest.addresses).flatMap((name) => {
     const at = hostLabPath(guest, 'addresses', name)
-    if (home !== null && !Object.hasOwn(home.addresses, name) && !isUnresolvedNetwork(unresolved, name)) {
-      const message = `"${guest.name}" has an address in "${name}", but its node "${home.name}" does not`
-      const help = `give "${home.name}" an address in "${name}" (nodes/${home.name}.yaml), or use another network: ${Object.keys(home.addresses).join(', ')}`
+    if (home !== null && findUplinkNetwork(lab, home, name) === null && !isUnresolvedNetwork(unresolved, name)) {
+      const needed = findUntaggedNetwork(lab, lab.networks[name]!)?.name ?? name
+      const lacks = needed === name ? 'does not' : `is not in "${needed}", whose bridge carries that VLAN`
+      const message = `"${guest.name}" has an address in "${name}", but its node "${home.name}" ${lacks}`
+      const help = `give "${home.name}" an address in "${needed}" (nodes/${home.name}.yaml), or use another network: ${Object.keys(home.addresses).join(', ')}`
       return [keyErrorFinding('guest-network', at, message, help)]
     }
     if (lab.networks[name]!.bridge !== null) return []

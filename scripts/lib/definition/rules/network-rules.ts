@@ -101,17 +101,21 @@ function checkNetworkInterface({ name, carrier, interface: interfaceName }: Netw
 }
 
 function claimInterfaceNames(
-  { name, interface: interfaceName, bridge }: Network,
+  { name, interface: interfaceName, bridge, vlan }: Network,
   owners: Map<string, string>,
 ): readonly Finding[] {
-  const names = [['interface', interfaceName] as const, ['bridge', bridge] as const]
+  // VLANs share their bridge. Each gets the name that Proxmox VE uses for it.
+  const segment =
+    vlan === undefined ? (['bridge', bridge] as const) : (['vlan', bridge && `${bridge}v${vlan}`] as const)
+  const names = [['interface', interfaceName] as const, segment]
   return names.flatMap(([key, value]) => {
     if (value === null) return []
     const owner = owners.get(value)
     owners.set(value, owner ?? `the ${key} of network "${name}"`)
     if (owner === undefined) return []
     const message = `"${value}", the ${key} of network "${name}", is already ${owner}`
-    return [errorFinding('interface-taken', networkLabPath(name, key), message, 'choose another name')]
+    const help = key === 'vlan' ? 'choose another VLAN tag' : 'choose another name'
+    return [errorFinding('interface-taken', networkLabPath(name, key), message, help)]
   })
 }
 

@@ -5,7 +5,7 @@ import { checkUniqueIpAddresses, validateHostIpAddresses } from './address-rules
 import { validateNicBondDefinitions } from './bond-rules.ts'
 import { validateManagementNetwork, checkLabHasNodes } from './cluster-rules.ts'
 import { validateNodeDhcpAddresses } from './dhcp-rules.ts'
-import { validateDefaultGateways } from './gateway-rules.ts'
+import { validateDefaultGateways, validateNetworkGateways } from './gateway-rules.ts'
 import { validateGuestNodeAndBridges } from './guest-rules.ts'
 import { checkUniqueHostIds, checkHostTagNameConflicts } from './host-rules.ts'
 import {
@@ -21,6 +21,8 @@ import {
   checkUnattendedRebootWindow,
   checkVlanMtuFitsParentPort,
 } from './sanity-rules.ts'
+import { validateGuestAddresses } from './guest-address-rules.ts'
+import { validateVlans } from './vlan-rules.ts'
 
 const rules: readonly LabValidationRule[] = [
   checkUniqueIpAddresses,
@@ -28,6 +30,9 @@ const rules: readonly LabValidationRule[] = [
   validateNicBondDefinitions,
   validateDefaultGateways,
   validateGuestNodeAndBridges,
+  validateGuestAddresses,
+  validateNetworkGateways,
+  validateVlans,
   validateNetworkInterfaceNames,
   validateNodeDhcpAddresses,
   validateManagementNetwork,

@@ -1,4 +1,4 @@
-# The awk functions for the NICs of guests. They are part of the programs in guest-config.sh and update-guest.sh.
+# The NICs of guests. The awk functions are part of the programs in guest-config.sh and update-guest.sh.
 #
 # A NIC's ID is BRIDGE if it is untagged, and BRIDGE/TAG otherwise. Of several NICs with one ID, the first counts. A view has these lines:
 #
@@ -102,3 +102,9 @@ function change_nics(  i, id, is_changed, mac, going, leaving, coming, arriving,
   }
 }
 '
+
+# $1 old and $2 new view of a guest whose NICs change. Proxmox VE applies that at once and leaves nothing pending, but a DHCP client and a VM's record of its
+# MAC addresses only follow at the next start. The plan says whether the guest is restarted.
+nics_need_restart() {
+  awk '/^card\/.*ip=dhcp/ { waits = 1 } /^mac\// { if (FNR == NR) known[$2]; else if (!($2 in known)) waits = 1 } END { exit !waits }' "$1" "$2"
+}

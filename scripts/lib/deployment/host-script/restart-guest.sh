@@ -12,7 +12,7 @@ restart_guest() {
   find_guest_by_vmid "$2"
   [ -n "$guest_at" ] || return 0
   case $(run_power_command 20 "$2" status) in *stopped*) is_guest_off=yes ;; esac
-  { [ "$is_guest_off" = no ] && has_pending_changes; } || return 0
+  { [ "$is_guest_off" = no ] && { has_pending_changes || journal_has "nics $2"; }; } || return 0
   append_journal "restarting $2" && run_power_command "$1" "$2" reboot --timeout 60 && wait_for_restart "$2"
 }
 
@@ -36,7 +36,7 @@ undo_guest_restart() {
   if ! is_guest_running "$1"; then
     # pvesh exits 0 if the start fails.
     run_power_command 100 "$1" start && is_guest_running "$1"
-  elif has_pending_changes; then
+  elif has_pending_changes || journal_has "nics $1"; then
     read_uptime
     restart_until=$((up_seconds + 100))
     run_power_command 100 "$1" reboot --timeout 60 && wait_for_restart "$1"

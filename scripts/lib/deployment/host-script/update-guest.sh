@@ -195,6 +195,7 @@ update_guest() {
     return 1
   }
   [ "$guest_conflicts" = theirs: ] || refuse_concurrent_write "$f_path" staged
+  case $guest_args in *"$NL--net"*) ! nics_need_restart "$G/old/$f_index" "$G/new/$f_index" || append_journal "nics $guest_id" ;; esac
   write_guest_views "$f_path"
   check_applied || return 1
   show_pending_changes "$T/guests/${f_path##*/}.waits"

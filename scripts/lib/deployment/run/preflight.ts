@@ -25,6 +25,7 @@ import { refuseSshKeyLockout } from './refusals/refuse-key-lockout.ts'
 import { refuseHostsWithoutSystemd } from './refusals/refuse-without-systemd.ts'
 import { refuseHostNameMismatch, refuseNodeAddressChange } from './refusals/refuse-wrong-identity.ts'
 import type { DeploymentRun } from './run.ts'
+import { refuseMissingGuestBridges } from './refusals/refuse-missing-bridges.ts'
 
 export type HostOwnershipCheckRequest = Pick<
   DeployRequest,
@@ -114,6 +115,9 @@ const preflightChecks: PreflightChecks = {
     },
     guestsKeepTheirStorage({ state }) {
       refuseGuestStorageMismatch(state)
+    },
+    async guestsHaveTheirBridges({ run, state }) {
+      await refuseMissingGuestBridges(run.session, state)
     },
     async nodesKeepTheirAddresses({ run, state }) {
       await refuseNodeAddressChange(run, state)

@@ -14,6 +14,8 @@ import type { SftpUploader } from './uploads.ts'
 /** sshd's default MaxSessions is 10. */
 const maxConcurrentExecs = 8
 
+const maxGreetingBytes = 64 * 1024
+
 const maxOutputBytes = 32 * 1024 * 1024
 
 /** `openUploads` opens a second connection for file uploads. */
@@ -73,6 +75,8 @@ export function remoteHostFromSshClient(
       call(`cannot forward the connection to ${to}`, 15_000, () =>
         callbackToPromise<ClientChannel>((done) => ssh.forwardOut('127.0.0.1', 0, to, port, done)),
       ),
+    openSshStream: (command, script) =>
+      call('cannot connect to the guest', 15_000, async () => waitForSshServer(await openChannel(command), script)),
     onClose: (listener) => closeListeners.push(listener),
     close: () => {
       ssh.destroy()
@@ -83,6 +87,26 @@ export function remoteHostFromSshClient(
       for (const listener of closeListeners) listener()
     },
   }
+}
+
+/** Nothing else may be written before the server's greeting, because the shell would read it as part of the script. */
+function waitForSshServer(channel: ClientChannel, script: string): Promise<ClientChannel> {
+  return new Promise((resolve, reject) => {
+    let output = Buffer.alloc(0)
+    let errors = ''
+    const onData = (chunk: Buffer) => {
+      output = Buffer.concat([output, chunk]).subarray(-maxGreetingBytes)
+      const start = output.indexOf('SSH-2.0-')
+      if (start === -1) return
+      channel.pause().off('data', onData).unshift(output.subarray(start))
+      resolve(channel)
+    }
+    channel.on('data', onData)
+    channel.stderr.on('data', (chunk: Buffer) => (errors = (errors + chunk.toString()).slice(-300)))
+    channel.on('error', reject)
+    channel.on('close', () => reject(new Error(errors.trim() || 'the connection was closed')))
+    channel.write(script)
+  })
 }
 
 function runOnChannel(channel: ClientChannel, stdin: string): Promise<RemoteCommandResult> {

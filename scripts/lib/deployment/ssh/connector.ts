@@ -11,6 +11,7 @@ import { queryGuestHostKeys } from './guest-host-keys.ts'
 import { createHostAccess } from './host-access.ts'
 import { withProxyJump } from './proxy-jump.ts'
 import { connectToAnyEndpoint, type SocketDialer, type SshConnection, type SshRunOptions } from './login.ts'
+import { createGuestDialer } from './guest-tunnel.ts'
 
 export function createSshRunOptions(options: SshConnectOptions): SshRunOptions {
   const isUnreachable = (error: unknown) =>
@@ -58,11 +59,10 @@ export async function withHostSocketDialer<T>(
     try {
       jump = await connectToNode(via, jumpRoute, options)
       const jumpConnection = jump
-      return await use(
-        (address, port) => jumpConnection.forward(address, port),
-        () => jumpConnection.close(),
-        { name: via, connection: jumpConnection },
-      )
+      return await use(await createGuestDialer(host, route, via, jumpConnection), () => jumpConnection.close(), {
+        name: via,
+        connection: jumpConnection,
+      })
     } catch (error) {
       jump?.close()
       if (!(error instanceof FailureError) || error.host === host) throw error

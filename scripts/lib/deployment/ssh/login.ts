@@ -76,6 +76,8 @@ export type SocketDialer = (address: string, port: number) => Promise<Duplex>
 
 export interface SshConnection extends RemoteHostConnection {
   forward(address: string, port: number): Promise<Duplex>
+  /** Runs a script that connects its stdin and stdout to an SSH server. Resolves once that server has answered. */
+  openSshStream(command: string, script: string): Promise<Duplex>
   onClose(listener: () => void): void
 }
 

@@ -28,5 +28,9 @@ function mergeRoute(route: SshRoute, previous: SshRoute | undefined): OrderedSsh
   ]
   // A host that is now a node is reached directly, even if it was a guest before.
   const via = route.via.length === 0 ? [] : [...new Set([...route.via, ...previous.via])]
-  return { ...route, via, entries }
+  const formerly =
+    previous.indirect === undefined || via.length === 0
+      ? {}
+      : { indirect: { ...previous.indirect, addresses: previous.addresses } }
+  return { ...formerly, ...route, via, entries }
 }

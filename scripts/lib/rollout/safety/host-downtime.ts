@@ -2,13 +2,7 @@
  * Works out what is interrupted while a whole host is down, and in which order to take hosts down. Uses the same
  * dependency model as rollout steps.
  */
-import {
-  networkAttachmentId,
-  type Group,
-  type Id,
-  type GroupMember,
-  type PerHost,
-} from '../../../../renderers/renderer.ts'
+import { type Group, type Id, type GroupMember, type PerHost } from '../../../../renderers/renderer.ts'
 import { indexIdsLostWithEachHost, createOutagePropagationModel } from './interruption.ts'
 
 export interface HostDowntimeImpact {
@@ -69,8 +63,8 @@ export function sortStandbyHostsFirst(hosts: readonly string[], groups: readonly
 }
 
 function relocateMember(member: GroupMember, nodes: PerHost<string>): GroupMember {
-  const network = member.id.slice('guest.'.length, member.id.indexOf('@'))
-  return { ...member, needs: [[networkAttachmentId(network, nodes[member.host] ?? '')]] }
+  const relocate = (id: Id) => `${id.slice(0, id.indexOf('@'))}@${nodes[member.host] ?? ''}`
+  return { ...member, needs: member.needs.map((alternatives) => alternatives.map(relocate)) }
 }
 
 function remainingWeight({ kind, members }: Group, down: ReadonlySet<Id>): number {

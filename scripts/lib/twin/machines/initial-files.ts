@@ -1,6 +1,11 @@
 /** The files that a rented or newly installed machine has before quorate first deploys to it. Pure. */
 import type { SshKeyPair } from '../simulated/ssh-server.ts'
-import type { RehearsalNodeNic, RehearsalGuestNetworkLayout, RehearsalNodeNetworkLayout } from './topology.ts'
+import type {
+  RehearsalNodeNic,
+  RehearsalGuestNetworkLayout,
+  RehearsalGuestNic,
+  RehearsalNodeNetworkLayout,
+} from './topology.ts'
 
 export interface RehearsalMachineFile {
   readonly path: string
@@ -169,13 +174,16 @@ function renderInterfaces(cables: readonly RehearsalNodeNic[]): string {
 
 function networkdFile(
   port: string,
-  { addresses, gateways, mtu }: Pick<RehearsalNodeNic, 'addresses' | 'gateways' | 'mtu'>,
+  { addresses, gateways, mtu, routedFrom }: Pick<RehearsalGuestNic, 'addresses' | 'gateways' | 'mtu' | 'routedFrom'>,
 ): RehearsalMachineFile {
   const lines = [
     ...addresses.map(({ ip, prefix }) => `Address=${ip}/${prefix}`),
     ...gateways.map((ip) => `Gateway=${ip}`),
     // A short-lived machine needs no routes from router advertisements.
     'IPv6AcceptRA=no',
+    ...(routedFrom === undefined || addresses.length === 0
+      ? []
+      : ['[Route]', `Destination=${routedFrom}`, 'Scope=link']),
   ]
   const link = mtu === null ? '' : `[Link]\nMTUBytes=${mtu}\n`
   return {

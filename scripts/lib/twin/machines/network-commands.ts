@@ -150,7 +150,16 @@ export function attachGuestToBridgeIpCommands(name: string, node: string, port: 
     `-n ${node} link add ${port.peer}${mtu} type veth peer name ${port.port}${mtu} netns ${name}`,
     `-n ${node} link set ${port.peer} master ${port.bridge}`,
     `-n ${node} link set ${port.peer} up`,
+    ...(port.routedFrom === undefined ? [] : port.addresses).map(
+      ({ ip }) =>
+        `-n ${node} route replace ${ip} dev ${port.bridge}${ip.includes(':') ? '' : ` src ${port.routedFrom}`}`,
+    ),
   ]
+}
+
+/** Creates the bridge of a port that has `routedFrom`. */
+export function createGuestBridgeIpCommands(node: string, { bridge }: RehearsalGuestNic): readonly string[] {
+  return [`-n ${node} link add ${bridge} type bridge`, `-n ${node} link set ${bridge} up`]
 }
 
 /** Connects a test client to a bridge and configures its address. */

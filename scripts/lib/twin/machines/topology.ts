@@ -15,6 +15,8 @@ import {
 } from '../../definition/ip-address.ts'
 import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
 import { FailureError } from '../../failure.ts'
+import { nodeBridgeName } from '../../../../renderers/shared/network/guest-networks.ts'
+import { buildSshRoute, isPlaceholderAddress } from '../../bundle/ssh-route.ts'
 
 export interface RehearsalNetworkTopology {
   /** Sorted by name. */
@@ -68,6 +70,11 @@ export interface RehearsalGuestNic {
   /** The other end of the veth pair, on the node. It is named as in Proxmox VE and has at most 15 bytes. */
   readonly peer: string
   readonly bridge: string
+  /**
+   * Set if the node has no bridge with an address in this network, or if the guest's address is unknown. The rehearsal
+   * then creates `bridge`, and routes between the guest and this address of the node. VLAN tags are not simulated.
+   */
+  readonly routedFrom?: string
   readonly addresses: readonly InterfaceAddress[]
   /** The guest's own gateways, or else the network's virtual router. */
   readonly gateways: readonly string[]
@@ -177,7 +184,7 @@ function connectNodePort(
       port,
       network,
       segment: segments.indexOf(segment),
-      bridge: settings?.bridge ?? null,
+      bridge: settings === undefined ? null : nodeBridgeName(settings, port),
       addresses: first?.addresses ?? [],
       gateways: first?.gateways ?? [],
       mtu: settings?.mtu ?? null,
@@ -186,26 +193,27 @@ function connectNodePort(
   ]
 }
 
-function guestWiring(lab: Lab, { name, guest, addresses }: Host): readonly RehearsalGuestNetworkLayout[] {
+function guestWiring(lab: Lab, host: Host): readonly RehearsalGuestNetworkLayout[] {
+  const { name, guest } = host
   if (guest === null) return []
-  const ports = Object.values(addresses).flatMap((attachment) => {
-    const network = lab.networks[attachment.network]
-    return network?.bridge === null || network === undefined ? [] : [{ attachment, network, bridge: network.bridge }]
+  const node = lab.hosts[guest.node]
+  const attachments = Object.values(host.addresses).filter(
+    ({ network }) => (lab.networks[network]?.bridge ?? null) !== null,
+  )
+  const placeholders = buildSshRoute(lab, host).addresses.filter(isPlaceholderAddress)
+  const ports = attachments.map(({ network: networkName, addresses, gateways }, index): RehearsalGuestNic => {
+    const network = lab.networks[networkName]!
+    const nic = { port: `eth${index}`, peer: `veth${guest.vmid}i${index}`, mtu: network.mtu }
+    const shared = addresses.length === 0 ? undefined : node?.addresses[networkName]
+    const bridge = shared === undefined ? null : nodeBridgeName(network, shared.port)
+    if (bridge !== null) return { ...nic, bridge, addresses, gateways: gateways.length > 0 ? gateways : network.router }
+    const nodeAddresses = (shared ?? node?.addresses[lab.management.network])?.addresses ?? []
+    const routedFrom = nodeAddresses.find(({ family }) => family === 4)?.ip ?? ''
+    const substitutes = index === 0 ? placeholders.map((ip) => ({ ip, prefix: 32, family: 4 as const })) : []
+    const segment = `guests${Object.keys(lab.networks).indexOf(networkName)}`
+    return { ...nic, bridge: segment, routedFrom, addresses: [...addresses, ...substitutes], gateways: [] }
   })
-  return [
-    {
-      name,
-      node: guest.node,
-      ports: ports.map(({ attachment, network, bridge }, index) => ({
-        port: `eth${index}`,
-        peer: `veth${guest.vmid}i${index}`,
-        bridge,
-        addresses: attachment.addresses,
-        gateways: attachment.gateways.length > 0 ? attachment.gateways : network.router,
-        mtu: network.mtu,
-      })),
-    },
-  ]
+  return [{ name, node: guest.node, ports }]
 }
 
 function externalAddresses(taken: readonly string[]): Pick<RehearsalNetworkTopology, 'runner' | 'beyond'> {

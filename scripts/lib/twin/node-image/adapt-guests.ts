@@ -32,13 +32,13 @@ export function zfsDatasetsByStorage({ hosts }: LabRendering): ReadonlyMap<strin
 
 /**
  * Containers are created from a template that has their packages. VMs are marked as not created by quorate, because
- * they would need a cloud image and KVM. `missing` lists the programs that test doubles replace; guests created with
+ * they would need a cloud image and KVM. So are containers that need a network outside the lab. `missing` lists the programs that test doubles replace; guests created with
  * those programs are left unchanged.
  */
 export function adaptGuestsForRealPveRehearsal(rendering: LabRendering, missing: readonly string[]): LabRendering {
   if (rendering.guests === undefined) return rendering
   const all = Object.entries(rendering.guests)
-  const vms = new Map(all.filter(([, { tool }]) => tool === 'qm' && !missing.includes(tool)))
+  const vms = new Map(all.filter(([, guest]) => (guest.tool === 'qm' || needsOutsideNetwork(rendering, guest)) && !missing.includes(guest.tool)))
   const zfs = zfsDatasetsByStorage(rendering)
   const guests = all
     .filter(([host]) => !vms.has(host))
@@ -47,6 +47,13 @@ export function adaptGuestsForRealPveRehearsal(rendering: LabRendering, missing:
     )
   const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => [host, withoutVms(bundle, vms)] as const)
   return { ...rendering, guests: Object.fromEntries(guests), hosts: Object.fromEntries(hosts) }
+}
+
+/** Whether the guest needs a VLAN, a DHCP server, or a bridge on which its node has no address. */
+function needsOutsideNetwork({ guestBridges = [] }: LabRendering, { node, commands }: GuestCreationPlan): boolean {
+  const nics = commands.flat().filter((arg) => /(?:^|,)bridge=/.test(arg))
+  const unmanaged = guestBridges.filter((bridge) => bridge.node === node).map(({ name }) => `bridge=${name}`)
+  return nics.some((nic) => /,(?:tag=|ip=dhcp)/.test(nic) || nic.split(',').some((option) => unmanaged.includes(option)))
 }
 
 function useRehearsalTemplate(
@@ -67,7 +74,7 @@ function useRehearsalTemplate(
 function withoutVms(bundle: HostConfigBundle, vms: ReadonlyMap<string, GuestCreationPlan>): HostConfigBundle {
   const { guest: _, ...way } = bundle.way
   if (vms.has(bundle.host)) return { ...bundle, way }
-  const configs = new Set([...vms.values()].map(({ vmid }) => `/etc/pve/nodes/*/qemu-server/${vmid}.conf`))
+  const configs = new Set([...vms.values()].map(({ tool, vmid }) => `/etc/pve/nodes/*/${tool === 'qm' ? 'qemu-server' : 'lxc'}/${vmid}.conf`))
   return {
     ...bundle,
     parts: bundle.parts.filter(

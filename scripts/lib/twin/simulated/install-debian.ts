@@ -65,6 +65,11 @@ export function installSimulatedDebian(
   writeFileSync(join(sim, 'routed'), extraAddresses.map((address) => `${address}\n`).join(''))
   if (extraAddresses.length > 0)
     writeFileSync(join(sim, 'dead'), extraAddresses.map((address) => `${address}\n`).join(''))
+  // Bridges that the lab does not manage.
+  const bridges = (rendering.guestBridges ?? []).filter(
+    ({ node, isCreatedOnDemand }) => node === bundle.host && isCreatedOnDemand === undefined,
+  )
+  if (bridges.length > 0) writeFileSync(join(sim, 'bridges'), bridges.map(({ name }) => `${name}\n`).join(''))
   writeFileSync(join(sim, 'cables'), ports.map((port) => `${port}\n`).join(''))
   writeFileSync(join(sim, 'gateways'), gateways.map((address) => `${address}\n`).join(''))
 }

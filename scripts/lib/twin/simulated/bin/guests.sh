@@ -45,7 +45,7 @@ check() {
   *:startup) case $2 in order=[0-9]*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   pct:net[0-9]) case ,$2 in *,name=*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.name: property is missing and it is not optional" ;; esac ;;
   qm:net[0-9]) case $2 in virtio*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
-  qm:ipconfig[0-9]) case ,$2 in *,ip=*/* | *,ip6=*/*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
+  qm:ipconfig[0-9]) case ,$2 in *,ip=dhcp* | *,ip=*/* | *,ip6=*/*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   pct:mp[0-9]) case $2 in *:*,mp=/*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.mp: property is missing and it is not optional" ;; esac ;;
   qm:agent | qm:serial0 | qm:ciuser | qm:ciupgrade | qm:cicustom) ;;
   # The simulated VM gets the keys at once.

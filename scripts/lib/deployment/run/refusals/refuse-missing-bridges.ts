@@ -1,0 +1,45 @@
+/** Checks the bridges that guests need, but in whose network their node has no address. */
+import type { PerHost } from '../../../../../renderers/renderer.ts'
+import type { GuestBridge } from '../../../bundle/guest-bridges.ts'
+import type { HostConfigBundle } from '../../../bundle/rendering.ts'
+import { createRunRefusedError } from '../../../failure.ts'
+import { runBatchedHostCommands } from '../../host/probe.ts'
+import type { Session } from '../../host/session.ts'
+import type { RolloutState } from '../../step/rollout-state.ts'
+
+/** Refuses if such a bridge does not exist, or if the rollout would remove it together with the node's address. */
+export async function refuseMissingGuestBridges(
+  session: Session,
+  { before, target, facts, rollout }: Pick<RolloutState, 'before' | 'target' | 'facts' | 'rollout'>,
+): Promise<void> {
+  const bridges = (target.guestBridges ?? []).filter(({ node }) => facts.has(node))
+  const removed = bridges.find((bridge) => isDefinedBy(before, bridge) && !isDefinedBy(target.hosts, bridge))
+  if (removed !== undefined) {
+    const { node, network, name, guest } = removed
+    throw createRunRefusedError(
+      'bridge-missing',
+      `removing the address of ${node} in "${network}" would remove the bridge ${name}, and disconnect ${guest}`,
+      node,
+      `keep the address in nodes/${node}.yaml, or remove "${network}" from the guests of ${node} in this commit and add it again in the next`,
+    )
+  }
+  if (rollout.waves.length === 0) return
+  const required = bridges.filter(({ isCreatedOnDemand }) => isCreatedOnDemand === undefined)
+  const results = await Promise.all(
+    required.map(({ node, name }) => runBatchedHostCommands(node, session, [['ip', 'link', 'show', 'dev', name]])),
+  )
+  const missing = required.find((_, index) => results[index]?.[0]?.exit !== 0)
+  if (missing === undefined) return
+  const { node, network, name, guest } = missing
+  throw createRunRefusedError(
+    'bridge-missing',
+    `${node} has no bridge ${name}, which ${guest} needs for the network "${network}"`,
+    node,
+    `create the bridge on ${node} (for an SDN VNet, apply the configuration: pvesh set /cluster/sdn), correct "bridge" in networks.yaml, or give ${node} an address in "${network}" so that quorate creates it`,
+  )
+}
+
+function isDefinedBy(bundles: PerHost<HostConfigBundle>, { node, name }: GuestBridge): boolean {
+  const members = bundles[node]?.groups.flatMap((group) => group.members) ?? []
+  return members.some(({ provides }) => provides.includes(`bridge:${name}@${node}`))
+}

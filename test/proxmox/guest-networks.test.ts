@@ -1,0 +1,84 @@
+/**
+ * Containers in networks in which their node has no address, on one real node. The test bed's kernel has no VLANs, so
+ * veth devices stand in for eno1.20 and eno1.30. Tagged traffic is tested in vm/vlans.test.ts.
+ */
+import * as assert from 'uvu/assert'
+import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { sequentialSuite } from './harness/story.ts'
+import { createLabUser, type LabUser } from './harness/user.ts'
+
+const test = sequentialSuite('guest networks')
+let user: LabUser
+let nodes: ProxmoxNodes
+
+const sh = (script: string) => nodes.sh('pve1', script)
+const nic = () => sh('grep ^net /etc/pve/lxc/110.conf')
+const networks = (vlan: number) => `lan: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0 }
+iot: { carrier: physical, bridge: vmbr0, vlan: ${vlan}, subnets: [10.20.0.0/24], gateway: 10.20.0.1 }
+tenant: { carrier: physical, bridge: tenant, subnets: [10.40.0.0/24] }
+`
+const camera = (addresses: string) =>
+  `type: lxc\nvmid: 110\nnode: pve1\naddresses: { ${addresses} }\ncreate: { storage: local-zfs }\n`
+const sshd = (more = '') => `hosts: [camera]\n${more}`
+
+/** Proxmox VE tags only physical ports, and eno1 is a veth device here, so ip is wrapped to leave that out. */
+const simulateVlans = String.raw`for tag in 20 30; do ip link add eno1.$tag type veth peer name switch$tag; done
+mv /usr/bin/ip /usr/bin/ip.real
+cat >/usr/bin/ip <<'END'
+#!/bin/bash
+case "$*" in *-json*) ;; *) exec -a ip /usr/bin/ip.real "$@" ;; esac
+(exec -a ip /usr/bin/ip.real "$@") | sed 's/\("ifname":"eno1",[^{]*{\)"info_kind":"veth",/\1/'
+END
+chmod 755 /usr/bin/ip`
+
+/** A bridge like an SDN VNet, with a DHCP server in a namespace of its own. */
+const createTenantBridge = `ip link add tenant type bridge; ip link set tenant up
+systemd-run --unit dhcp -p PrivateNetwork=yes dnsmasq -k -p 0 -C /dev/null -F 10.40.0.100,10.40.0.150 -G bc:24:11:00:00:05,10.40.0.77
+sleep 2; pid=$(systemctl show -P MainPID dhcp)
+ip link add router type veth peer name eth0 netns $pid; ip link set router master tenant up
+nsenter -t $pid -n sh -c 'ip address add 10.40.0.1/24 dev eth0; ip link set eth0 up'`
+
+test('a tagged container is created, and gets its files although its node has no address in the VLAN', async () => {
+  user = await createLabUser(null)
+  writeLab(user.lab, { ...lanLab(1), 'networks.yaml': networks(20), 'services/proxmox.yaml': 'version: 9\n' })
+  nodes = await bootLab(user.lab)
+  await user.trust(nodes)
+  await sh(simulateVlans)
+  user.commit({ 'guests/camera.yaml': camera('iot: 10.20.0.5'), 'services/sshd.yaml': sshd('listen: [iot]\n') })
+  await user.deploy()
+  assert.match(await nic(), /^net0: name=eth0,bridge=vmbr0,gw=10.20.0.1,hwaddr=\S+,ip=10.20.0.5\/24,tag=20,type=veth$/)
+  assert.match(await sh('pct exec 110 -- ss -ltn'), '10.20.0.5:22')
+  assert.not.match(await sh('ip address'), '10.20.0.')
+})
+
+test('another VLAN keeps the NIC and its MAC address', async () => {
+  const before = await nic()
+  user.commit({ 'networks.yaml': networks(30), 'services/sshd.yaml': sshd() })
+  await user.deploy()
+  assert.is(await nic(), before.replace('tag=20', 'tag=30'))
+  assert.match(await sh('ip link show veth110i0'), 'master vmbr0v30')
+})
+
+test('a bridge that the lab does not manage must exist, and the container is reached on it', async () => {
+  const before = await nic()
+  user.commit({ 'guests/camera.yaml': camera('tenant: 10.40.0.5'), 'services/sshd.yaml': sshd('users: [root]\n') })
+  assert.match((await user.quorate('deploy --apply', 4)).output, 'pve1 has no bridge tenant')
+  assert.is(await nic(), before)
+  await sh(createTenantBridge)
+  await user.deploy()
+  assert.match(await nic(), /^net0: name=eth0,bridge=tenant,hwaddr=\S+,ip=10.40.0.5\/24,type=veth$/)
+  assert.match(await sh('pct exec 110 -- sshd -T'), /^allowusers root$/m)
+})
+
+test('the container gets an address by DHCP, and is reached although the lab does not know it', async () => {
+  const addresses = "tenant: { dhcp: true, mac: 'bc:24:11:00:00:05' }"
+  user.commit({ 'guests/camera.yaml': camera(addresses), 'services/sshd.yaml': sshd() })
+  await user.deploy()
+  assert.is(await nic(), 'net0: name=eth0,bridge=tenant,hwaddr=BC:24:11:00:00:05,ip=dhcp,type=veth')
+  await nodes.until('pve1', 'pct exec 110 -- ip address | grep 10.40.0.77/24', 60)
+  assert.not.match(await sh('pct exec 110 -- sshd -T'), /^allowusers/m)
+  await user.quorate('status', 0)
+})
+
+test.after(() => nodes.twin.close())
+test.run()
