@@ -19,7 +19,9 @@ tenant: { carrier: physical, bridge: tenant, subnets: [10.40.0.0/24] }
 `
 const camera = (addresses: string) =>
   `type: lxc\nvmid: 110\nnode: pve1\naddresses: { ${addresses} }\ncreate: { storage: local-zfs }\n`
-const sshd = (more = '') => `hosts: [camera]\n${more}`
+const resolver = (end: number) => ({ 'services/resolver.yaml': `hosts: [camera]\nservers: [192.0.2.${end}]\n` })
+const assertDeployed = async (end: number) =>
+  assert.match(await sh('pct exec 110 -- cat /etc/resolv.conf'), `nameserver 192.0.2.${end}`)
 
 /** Proxmox VE tags only physical ports, and eno1 is a veth device here, so ip is wrapped to leave that out. */
 const simulateVlans = String.raw`for tag in 20 30; do ip link add eno1.$tag type veth peer name switch$tag; done
@@ -44,16 +46,16 @@ test('a tagged container is created, and gets its files although its node has no
   nodes = await bootLab(user.lab)
   await user.trust(nodes)
   await sh(simulateVlans)
-  user.commit({ 'guests/camera.yaml': camera('iot: 10.20.0.5'), 'services/sshd.yaml': sshd('listen: [iot]\n') })
+  user.commit({ 'guests/camera.yaml': camera('iot: 10.20.0.5'), ...resolver(51) })
   await user.deploy()
   assert.match(await nic(), /^net0: name=eth0,bridge=vmbr0,gw=10.20.0.1,hwaddr=\S+,ip=10.20.0.5\/24,tag=20,type=veth$/)
-  assert.match(await sh('pct exec 110 -- ss -ltn'), '10.20.0.5:22')
+  await assertDeployed(51)
   assert.not.match(await sh('ip address'), '10.20.0.')
 })
 
 test('another VLAN keeps the NIC and its MAC address', async () => {
   const before = await nic()
-  user.commit({ 'networks.yaml': networks(30), 'services/sshd.yaml': sshd() })
+  user.commit({ 'networks.yaml': networks(30), ...resolver(52) })
   await user.deploy()
   assert.is(await nic(), before.replace('tag=20', 'tag=30'))
   assert.match(await sh('ip link show veth110i0'), 'master vmbr0v30')
@@ -61,22 +63,22 @@ test('another VLAN keeps the NIC and its MAC address', async () => {
 
 test('a bridge that the lab does not manage must exist, and the container is reached on it', async () => {
   const before = await nic()
-  user.commit({ 'guests/camera.yaml': camera('tenant: 10.40.0.5'), 'services/sshd.yaml': sshd('users: [root]\n') })
+  user.commit({ 'guests/camera.yaml': camera('tenant: 10.40.0.5'), ...resolver(53) })
   assert.match((await user.quorate('deploy --apply', 4)).output, 'pve1 has no bridge tenant')
   assert.is(await nic(), before)
   await sh(createTenantBridge)
   await user.deploy()
   assert.match(await nic(), /^net0: name=eth0,bridge=tenant,hwaddr=\S+,ip=10.40.0.5\/24,type=veth$/)
-  assert.match(await sh('pct exec 110 -- sshd -T'), /^allowusers root$/m)
+  await assertDeployed(53)
 })
 
 test('the container gets an address by DHCP, and is reached although the lab does not know it', async () => {
   const addresses = "tenant: { dhcp: true, mac: 'bc:24:11:00:00:05' }"
-  user.commit({ 'guests/camera.yaml': camera(addresses), 'services/sshd.yaml': sshd() })
+  user.commit({ 'guests/camera.yaml': camera(addresses), ...resolver(54) })
   await user.deploy()
   assert.is(await nic(), 'net0: name=eth0,bridge=tenant,hwaddr=BC:24:11:00:00:05,ip=dhcp,type=veth')
   await nodes.until('pve1', 'pct exec 110 -- ip address | grep 10.40.0.77/24', 60)
-  assert.not.match(await sh('pct exec 110 -- sshd -T'), /^allowusers/m)
+  await assertDeployed(54)
   await user.quorate('status', 0)
 })
 

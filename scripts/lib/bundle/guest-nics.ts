@@ -42,12 +42,46 @@ export function deriveNicLines(key: string, values: GuestConfigValues): readonly
  * until now. For such a lab, card/BRIDGE means an untagged NIC.
  */
 export function removeManagedNicAliases(view: string, names: ReadonlySet<string>): string {
-  const aliasKeys = [...view.matchAll(/^alias\/(\S+): (\S+)$/gm)].flatMap(([, bridge, id]) =>
-    names.has(`card/${id}`) ? ['alias', 'card', 'mac'].map((kind) => `${kind}/${bridge}:`) : [],
+  return listAliases(view)
+    .filter(({ id }) => names.has(`card/${id}`))
+    .reduce((text, { bridge }) => removeAlias(text, bridge), view)
+}
+
+/** Returns the view without aliases. Each NIC that had one gets the lines of its alias, as in the host script. */
+export function resolveNicAliases(view: string): string {
+  return listAliases(view).reduce((text, { bridge, id }) => {
+    const rest = removeLines(removeAlias(text, bridge), nicKeys(id))
+    return rest + copyNicLines(text, bridge, id)
+  }, view)
+}
+
+/** Adds the aliases of `original` to a view that has none, if they still apply. */
+export function restoreNicAliases(view: string, original: string): string {
+  const aliases = listAliases(original).filter(
+    ({ bridge, id }) => copyNicLines(view, id, id).includes('card/') && !view.includes(`card/${bridge}:`),
   )
-  if (aliasKeys.length === 0) return view
-  return view
-    .split(/^/m)
-    .filter((line) => !aliasKeys.some((key) => line.startsWith(key)))
-    .join('')
+  return view + aliases.map(({ bridge, id }) => `alias/${bridge}: ${id}\n${copyNicLines(view, id, bridge)}`).join('')
+}
+
+function listAliases(view: string): readonly { readonly bridge: string; readonly id: string }[] {
+  return [...view.matchAll(/^alias\/(\S+): (\S+)$/gm)].map(([, bridge = '', id = '']) => ({ bridge, id }))
+}
+
+function nicKeys(id: string): readonly string[] {
+  return [`card/${id}:`, `mac/${id}:`]
+}
+
+function removeAlias(view: string, bridge: string): string {
+  return removeLines(view, [`alias/${bridge}:`, ...nicKeys(bridge)])
+}
+
+function removeLines(view: string, keys: readonly string[]): string {
+  const lines = view.split(/^/m).filter((line) => !keys.some((key) => line.startsWith(key)))
+  return lines.join('')
+}
+
+/** Returns the lines of the NIC `from`, with the ID `to`. */
+function copyNicLines(view: string, from: string, to: string): string {
+  const lines = view.split(/^/m).filter((line) => nicKeys(from).some((key) => line.startsWith(key)))
+  return lines.map((line) => line.replace(`/${from}:`, `/${to}:`)).join('')
 }

@@ -71,6 +71,8 @@ export async function buildRehearsalRequest(
   ])
   return {
     ...machines,
+    before: omitGuestBridges(machines.before),
+    after: omitGuestBridges(machines.after),
     absent,
     ...(device === undefined ? {} : { omittedQuorumDevice: device.host }),
     bonded: hostsWithNetworkBonds(sides.after),
@@ -134,4 +136,9 @@ function unwiredHostFailure(host: string): FailureError {
     },
     4,
   )
+}
+
+/** A rehearsal connects such guests to bridges of its own. See `RehearsalGuestNic.routedFrom`. */
+function omitGuestBridges({ guestBridges: _bridges, ...rendering }: LabRendering): LabRendering {
+  return rendering
 }

@@ -33,8 +33,7 @@ test('a container in a VLAN gets its files, keeps its NIC in another VLAN, and g
   withLab(lab('iot: 10.20.0.5'), async (bench) => {
     await expectSuccess(bench.deploy(lab('iot: 10.20.0.5')))
     assert.match(readFileSync(join(bench.lab.folder('wiki'), 'etc/resolv.conf'), 'utf8'), '192.0.2.53')
-    const [nic = ''] =
-      /^net0: .*gw=10\.20\.0\.1,hwaddr=.*,tag=20.*/m.exec(config(bench)) ?? []
+    const [nic = ''] = /^net0: .*gw=10\.20\.0\.1,hwaddr=.*,tag=20.*/m.exec(config(bench)) ?? []
     assert.ok(nic, config(bench))
     await expectSuccess(bench.deploy(lab('iot: 10.20.0.5', 30)))
     assert.match(config(bench), nic.replace('tag=20', 'tag=30'))

@@ -55,7 +55,8 @@ function apply(tool: string, lines: readonly string[], from: string, to: string)
 }
 
 const own = { by: 'keys', waits: true, goes: ['card/'] } as const
-const entriesOf = (lines: readonly string[]) => Object.fromEntries(lines.map((line) => [line.split(':')[0]!, `${line}\n`]))
+const entriesOf = (lines: readonly string[]) =>
+  Object.fromEntries(lines.map((line) => [line.split(':')[0]!, `${line}\n`]))
 const nic = (number: number, rest: string) =>
   `net${number}: name=eth${number},hwaddr=BC:24:11:00:00:0${number},bridge=${rest}`
 const [a, b] = ['ip=10.20.0.5/24', 'ip=192.0.2.5/24']

@@ -5,7 +5,7 @@ import {
   type SharedConfigFileFormat,
   type SharedConfigFileTextSpan,
 } from './format.ts'
-import { removeManagedNicAliases } from '../guest-nics.ts'
+import { resolveNicAliases, restoreNicAliases } from '../guest-nics.ts'
 import { threeWayMergeConfigEntry } from './merge-entry.ts'
 
 /**
@@ -52,12 +52,17 @@ export function revertSharedConfigFileChange(
   after: string,
 ): string {
   if (text === after) return before
+  const reverted = revertEntries(format, resolveNicAliases(text), resolveNicAliases(before), resolveNicAliases(after))
+  return restoreNicAliases(reverted, before)
+}
+
+function revertEntries(format: SharedConfigFileFormat, text: string, before: string, after: string): string {
   const [old, written] = [parseSharedConfigFileEntries(format, before), parseSharedConfigFileEntries(format, after)]
   const changed = new Set([...old.keys(), ...written.keys()].filter((name) => old.get(name) !== written.get(name)))
   const restored = new Map([...old].filter(([name]) => changed.has(name)))
   return mergeIntoSharedConfigFile(
     format,
-    removeManagedNicAliases(text, changed),
+    text,
     changed,
     restored,
     new Map([...written].map(([name, entry]) => [name, [entry]])),

@@ -38,7 +38,11 @@ export function zfsDatasetsByStorage({ hosts }: LabRendering): ReadonlyMap<strin
 export function adaptGuestsForRealPveRehearsal(rendering: LabRendering, missing: readonly string[]): LabRendering {
   if (rendering.guests === undefined) return rendering
   const all = Object.entries(rendering.guests)
-  const vms = new Map(all.filter(([, guest]) => (guest.tool === 'qm' || needsOutsideNetwork(rendering, guest)) && !missing.includes(guest.tool)))
+  const vms = new Map(
+    all.filter(
+      ([, guest]) => (guest.tool === 'qm' || needsOutsideNetwork(rendering, guest)) && !missing.includes(guest.tool),
+    ),
+  )
   const zfs = zfsDatasetsByStorage(rendering)
   const guests = all
     .filter(([host]) => !vms.has(host))
@@ -53,7 +57,9 @@ export function adaptGuestsForRealPveRehearsal(rendering: LabRendering, missing:
 function needsOutsideNetwork({ guestBridges = [] }: LabRendering, { node, commands }: GuestCreationPlan): boolean {
   const nics = commands.flat().filter((arg) => /(?:^|,)bridge=/.test(arg))
   const unmanaged = guestBridges.filter((bridge) => bridge.node === node).map(({ name }) => `bridge=${name}`)
-  return nics.some((nic) => /,(?:tag=|ip=dhcp)/.test(nic) || nic.split(',').some((option) => unmanaged.includes(option)))
+  return nics.some(
+    (nic) => /,(?:tag=|ip=dhcp)/.test(nic) || nic.split(',').some((option) => unmanaged.includes(option)),
+  )
 }
 
 function useRehearsalTemplate(
@@ -74,7 +80,9 @@ function useRehearsalTemplate(
 function withoutVms(bundle: HostConfigBundle, vms: ReadonlyMap<string, GuestCreationPlan>): HostConfigBundle {
   const { guest: _, ...way } = bundle.way
   if (vms.has(bundle.host)) return { ...bundle, way }
-  const configs = new Set([...vms.values()].map(({ tool, vmid }) => `/etc/pve/nodes/*/${tool === 'qm' ? 'qemu-server' : 'lxc'}/${vmid}.conf`))
+  const configs = new Set(
+    [...vms.values()].map(({ tool, vmid }) => `/etc/pve/nodes/*/${tool === 'qm' ? 'qemu-server' : 'lxc'}/${vmid}.conf`),
+  )
   return {
     ...bundle,
     parts: bundle.parts.filter(

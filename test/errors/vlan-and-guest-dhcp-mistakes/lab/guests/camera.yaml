@@ -1,0 +1,5 @@
+type: lxc
+vmid: 120
+node: pve1
+addresses:
+  iot: { dhcp: true, gateway: 10.20.0.1 }

@@ -1,0 +1,80 @@
+/**
+ * Tests tagged traffic on a kernel with VLANs. Network namespaces in the VM stand in for a guest and for the router
+ * behind the switch, and a veth pair for the NIC and its cable.
+ */
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import * as assert from 'uvu/assert'
+import { sequentialSuite } from '../proxmox/harness/story.ts'
+import { assertSuccess } from './deployed-lab.ts'
+import { nics } from './harness/machine.ts'
+import { createNetwork } from './harness/network.ts'
+import { gatewayAddress, Server, serverAddress, serverName } from './server.ts'
+import { Workstation } from './workstation.ts'
+
+const test = sequentialSuite('VLANs in a VM')
+let folder: string
+let server: Server
+let workstation: Workstation
+
+/** The router has an address only in VLAN 20, so it receives nothing that is not tagged. */
+const createRouter = `ip netns add router; ip link add trunk type veth peer name eth0 netns router
+ip -n router link add link eth0 name eth0.20 type vlan id 20; ip -n router address add 10.20.0.1/24 dev eth0.20
+ip -n router link set eth0 up; ip -n router link set eth0.20 up`
+
+/** Proxmox VE connects a guest with tag=20 to vmbr1v20, and reuses that bridge if it exists. */
+const createGuest = `ip netns add guest; ip link add veth110i0 type veth peer name eth0 netns guest
+ip link set veth110i0 master vmbr1v20 up; ip -n guest address add 10.20.0.5/24 dev eth0; ip -n guest link set eth0 up`
+
+const networks = `public: { carrier: physical }
+lan: { carrier: physical, bridge: vmbr1, subnets: [10.10.0.0/24] }
+iot: { carrier: physical, bridge: vmbr1, vlan: 20, subnets: [10.20.0.0/24] }
+`
+
+async function deploy(lanAddress: string): Promise<void> {
+  const node = `id: 1
+addresses:
+  public: { port: ${nics.connected}, address: ${serverAddress}/24, gateway: ${gatewayAddress} }
+  lan: { port: trunk, address: ${lanAddress} }
+  iot: 10.20.0.2
+`
+  await workstation.commit(`Use ${lanAddress}`, { 'networks.yaml': networks, [`nodes/${serverName}.yaml`]: node })
+  assertSuccess(await workstation.quorate('deploy', '--apply', '--adopt', '--identity', server.identity))
+}
+
+/** The image has no ping, but a refused connection shows that packets travel both ways. */
+async function assertReachable(namespace: string, address: string): Promise<void> {
+  const output = await server.console(
+    `ip netns exec ${namespace} timeout 10 bash -c '</dev/tcp/${address}/1' 2>&1 || true`,
+  )
+  assert.match(output, 'Connection refused')
+}
+
+test("a node's address in a VLAN, and a guest beside it, exchange tagged traffic with the router", async () => {
+  folder = await mkdtemp(join(tmpdir(), 'quorate-vm-'))
+  server = new Server(folder, await createNetwork(`${gatewayAddress}/24`))
+  workstation = new Workstation(folder, server.network)
+  await server.install('/srv', { files: {}, folders: {}, units: [] })
+  await server.boot()
+  await workstation.init('--node', `${serverName}=${serverAddress}/24`, '--platform=debian', `--port=${nics.connected}`)
+  const fingerprint = await server.console('ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub | cut -d" " -f2')
+  assertSuccess(await workstation.quorate('trust', `${serverName}=${fingerprint}`))
+  await server.console(createRouter)
+  await deploy('10.10.0.2')
+  await assertReachable('router', '10.20.0.2')
+  await server.console(createGuest)
+  await assertReachable('guest', '10.20.0.1')
+})
+
+test('the guest stays connected when the network configuration is reloaded', async () => {
+  await deploy('10.10.0.3')
+  await assertReachable('guest', '10.20.0.1')
+})
+
+test.after(async () => {
+  await server.cutPower()
+  server.network.close()
+  await rm(folder, { recursive: true })
+})
+test.run()
