@@ -59,7 +59,9 @@ test('a VPN is usual between two nodes or more, in a subnet that they do not sta
 test('nodes in one private subnet are a LAN, unless an option asks for a network of their own', async () => {
   const provider = ['pve1=198.51.100.11/24', 'pve2=198.51.100.12/24']
   const cases: readonly (readonly [Partial<InitCommandOptionValues>, string])[] = [
-    [{ node: home }, 'lan null 192.168.1.0/24'],
+    [{ node: home }, 'rented 10.0.0.0/24 10.1.0.0/24'],
+    [{ node: home, shape: 'lan' }, 'lan null 192.168.1.0/24'],
+    [{ node: home, witness: '192.168.1.53' }, 'lan null 192.168.1.0/24'],
     [{ node: home.slice(1) }, 'lan null 192.168.1.0/24'],
     [{ node: home, guests: 'none' }, 'lan null null'],
     [{ node: home, shape: 'rented' }, 'rented 10.0.0.0/24 10.1.0.0/24'],

@@ -43,6 +43,7 @@ test('it shows each gateway, and marks those that it guessed', async ({ folder }
   const { out } = await ran({ words: [folder], node }, null)
   assert.match(out, /pve1: .* gateway 192\.168\.1\.1 \(guessed\)\n {2}pve2: .* gateway 192\.168\.1\.254\n/)
   assert.match(out, 'local-lvm (guessed')
+  assert.match(out, '--shape lan')
 })
 
 test('with --ci none, neither the files nor the README refer to GitHub', async ({ folder }) => {

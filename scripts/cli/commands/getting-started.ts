@@ -37,11 +37,11 @@ function addInit(add: RegisterCliCommand): void {
       '--server <address...>',
       'log in to each server, given as [USER@]ADDRESS[:PORT][=FINGERPRINT], and read its host name, NIC, addresses, gateway, memory and storage. Replaces --node, --platform and --port',
     )
-    .option('--identity <file>', "SSH private key for --server (default: the SSH agent's keys)")
+    .option('--identity <file>', 'SSH private key for --server (default: the keys that ssh uses)')
     .option('--known-hosts <file>', 'verified SSH host keys for --server (default: ~/.ssh/known_hosts)')
     .option(
       '--shape <shape>',
-      'lan: guests join the LAN of the nodes, without VPNs. rented: guests get a private network, carried by a VPN (default: lan if all nodes are in one private subnet)',
+      'lan: guests join the LAN of the nodes, without VPNs. rented: guests get a private network, carried by a VPN (default: lan in a private subnet, but rented for several --node without --witness)',
     )
     .option('--name <name>', "the lab's name (default: the folder's name)")
     .option('--domain <domain>', "the lab's DNS domain (default: NAME.internal)")

@@ -53,12 +53,16 @@ export async function collectInitWizardAnswers(
   return answers
 }
 
-/** The shape that other options imply, if any. */
+/**
+ * The shape that other options imply, if any. Several `--node` options alone imply VPNs even on a LAN, because scripts
+ * for older releases rely on those networks.
+ */
 function impliedShape(
-  { vpn, guests, carrier }: InitCommandOptionValues,
+  { vpn, guests, carrier, node, witness = 'none' }: InitCommandOptionValues,
   { nodes, platform }: InitWizardAnswers,
 ): readonly string[] {
   if ([vpn, guests, carrier].some((value) => value !== undefined && value !== 'none')) return ['rented']
+  if (vpn === undefined && node.length > 1 && witness === 'none') return ['rented']
   return vpn === 'none' && isProxmoxPlatform(platform) && findSharedSubnet(nodes) !== null ? ['lan'] : []
 }
 

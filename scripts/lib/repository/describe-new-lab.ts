@@ -2,6 +2,7 @@
 import { pluralize } from '../plural.ts'
 import { isProxmoxPlatform, type InitWizardAnswers, type InitWizardNode } from './answers.ts'
 import { chooseExampleGuestAddress, exampleGuestPath } from './guest-example.ts'
+import { isOnPrivateLan } from './lab-shape.ts'
 
 export function describeNewLab(answers: InitWizardAnswers): string {
   const { nodes, shape, witness } = answers
@@ -14,6 +15,9 @@ export function describeNewLab(answers: InitWizardAnswers): string {
       : []),
     ...(nodes.length === 2 && witness === null
       ? ['The two nodes are not clustered, because they have no quorum device (--witness).']
+      : []),
+    ...(shape === undefined && isOnPrivateLan(nodes)
+      ? ['The nodes are on one LAN. For a lab without VPNs, run init again with --shape lan.']
       : []),
     ...describeGuests(answers),
   ]
