@@ -4,6 +4,7 @@ import { custom } from './custom/index.ts'
 import { dnsmasq } from './dnsmasq/index.ts'
 import { etcd } from './etcd/index.ts'
 import { firewall } from './firewall/index.ts'
+import { groups } from './groups/index.ts'
 import { haproxy } from './haproxy/index.ts'
 import { hosts } from './hosts/index.ts'
 import { interfaces } from './interfaces/index.ts'
@@ -27,6 +28,7 @@ export const renderers: readonly Renderer[] = [
   dnsmasq,
   etcd,
   firewall,
+  groups,
   haproxy,
   hosts,
   interfaces,

@@ -31,7 +31,7 @@ export interface StatusCommandOptions extends HostCommandOptions {
 
 /** Returns 0 if every host responded, otherwise 4. */
 export async function runStatusCommand(options: StatusCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
-  const state = await queryHostsDeploymentStatus(options, terminal)
+  const state = await queryHostsDeploymentStatus(options, terminal, options.host.length === 0)
   const git = await openGitRepository(findRepoRoot(options.lab))
   const head = (await git?.head()) ?? null
   const since = await commitsSinceDeployment(options.lab, head)
@@ -71,6 +71,7 @@ export function buildStatusJsonOutput(
 export async function queryHostsDeploymentStatus(
   options: StatusCommandOptions,
   terminal: TerminalOutput,
+  probesGroups = false,
 ): Promise<LabDriftStatus> {
   const lab = resolve(options.lab)
   const repoRoot = findRepoRoot(lab)
@@ -86,5 +87,5 @@ export async function queryHostsDeploymentStatus(
     { ...options, lab },
     process.env['SSH_AUTH_SOCK'],
   )
-  return queryLabDriftStatus(rendering, options.host, connect, history)
+  return queryLabDriftStatus(rendering, options.host, connect, history, probesGroups)
 }

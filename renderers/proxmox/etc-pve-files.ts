@@ -64,7 +64,8 @@ export function renderPveHaConfigFiles({ ha }: ProxmoxSettings): readonly Manage
  * migrate_groups_to_rules and Rules/NodeAffinity.pm).
  */
 function replaceMigratedGroups(placement: readonly PveConfigSection[]): EntryOwnership {
-  return { by: 'sections', replaces: Object.fromEntries(placement.map(({ id }) => [`ha-group-${id}`, 'resources'])) }
+  const nodeRules = placement.filter(({ type }) => type === 'node-affinity')
+  return { by: 'sections', replaces: Object.fromEntries(nodeRules.map(({ id }) => [`ha-group-${id}`, 'resources'])) }
 }
 
 /**

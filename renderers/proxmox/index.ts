@@ -17,6 +17,8 @@ import {
   validateBackupEncryptionKeys,
   validateGuestBackupSettings,
 } from './ha/backup-problems.ts'
+import { antiAffinityVmids } from './ha/anti-affinity.ts'
+import { listGuestPassthrough } from './ha/passthrough.ts'
 import { haFailoverPolicy } from './ha/failover.ts'
 import { renderPveGuestConfigFile, renderPveHaConfigFiles, renderClusterWidePveFiles } from './etc-pve-files.ts'
 import { guestHomeNode, guestConfigServicePartId } from './guests/guest-part.ts'
@@ -72,6 +74,8 @@ export const proxmox: Renderer<ProxmoxSettings> = {
   effects: describeProxmoxChangeImpact,
   secretProblems: validateBackupEncryptionKeys,
   failover: haFailoverPolicy,
+  antiAffinity: antiAffinityVmids,
+  passthrough: listGuestPassthrough,
   checks: { users: externalUserDirectoryRequirement },
   reader: async () => (await import('./read/read.ts')).proxmoxImportReader,
 }

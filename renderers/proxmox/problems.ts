@@ -1,6 +1,7 @@
 import { errorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
 import { validatePveDatacenterOptions } from './datacenter-problems.ts'
 import { validatePveGuestOptions } from './guests/guest-problems.ts'
+import { validateAntiAffinity } from './ha/anti-affinity-problems.ts'
 import { validatePveHaDefinition } from './ha/ha-problems.ts'
 import { validatePveAclPaths } from './acl-path-problems.ts'
 import { proxmoxNodes } from './nodes.ts'
@@ -22,6 +23,7 @@ export function validateProxmoxService(lab: Lab): readonly Finding[] {
     ...validatePveAccessControl(lab, service),
     ...validatePveAclPaths(lab, service),
     ...validatePveHaDefinition(lab, service),
+    ...validateAntiAffinity(lab, service),
     ...validatePveGuestOptions(lab, service),
   ]
 }

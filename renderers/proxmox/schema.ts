@@ -101,6 +101,7 @@ export type ProxmoxService = {
       }
     }
   }
+  readonly antiAffinity?: { readonly [name: string]: readonly string[] }
   readonly guests?: {
     readonly [name: string]: {
       readonly display?: 'spice' | 'vnc'

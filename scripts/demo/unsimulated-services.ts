@@ -1,5 +1,6 @@
 /** Adapts a rendering so that it can be deployed to simulated hosts. */
 import type { HostConfigBundle, LabRendering } from '../lib/bundle/rendering.ts'
+import { omitGuestProbesAndDeviceChecks } from '../lib/twin/omit-guest-checks.ts'
 
 /** Daemons that have no test double. Their checks and health probes are skipped. */
 const unsimulatedServices = ['haproxy', 'prometheus', 'k3s']
@@ -11,7 +12,8 @@ export function findServicesDemoCannotSimulate({ hosts }: LabRendering): readonl
   )
 }
 
-export function stripChecksDemoCannotSimulate(rendering: LabRendering): LabRendering {
+export function stripChecksDemoCannotSimulate(original: LabRendering): LabRendering {
+  const rendering = omitGuestProbesAndDeviceChecks(original)
   return { ...rendering, hosts: Object.fromEntries(Object.entries(rendering.hosts).map(stripBundleChecks)) }
 }
 

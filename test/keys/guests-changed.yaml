@@ -32,7 +32,11 @@ guests/wiki.yaml:
     mounts: { /srv: { disk: 6GiB } }
 guests/shop.yaml: { create: { image: 'local:import/other.qcow2' }, survives: { node: 2h } }
 guests/media.yaml: { os: other }
+services/groups.yaml:
+  web: { guests: [wiki, shop, media], minimum: 2, probe: { port: 8080, http: /healthz, status: 204 } }
+  api: { probe: { https: /readyz } }
 services/proxmox.yaml:
+  antiAffinity: { apps: [shop, media] }
   storage:
     big: { lvm: vg1 }
     butter: { btrfs: /srv/btrfs }

@@ -81,6 +81,9 @@ guests/shop.yaml:
   survives: { node: 15m }
   backup: daily
 guests/media.yaml: { type: vm, vmid: 119, node: n2, os: ubuntu, addresses: { lan: 192.0.2.119 } }
+services/groups.yaml:
+  web: { guests: [wiki, media], minimum: 1, probe: { network: lan, port: 80, http: /, status: 200 } }
+  api: { guests: [shop, media], minimum: 1, probe: { port: 443, https: / } }
 services/interfaces.yaml: { hosts: [nodes] }
 services/proxmox.yaml:
   version: 9
@@ -104,4 +107,5 @@ services/proxmox.yaml:
       content: [iso]
     share: { dir: /mnt/share, shared: true, content: [backup] }
   watch: true
+  antiAffinity: { apps: [wiki, media] }
   backups: { storage: safe, at: '01:15', keep: { days: 3, weeks: 2, months: 1, years: 1 } }

@@ -69,6 +69,16 @@ const imageUrl = { url: 'https://images.example.com/a.img', sha256: 'a'.repeat(6
 const sourced = withLabValue(office, madeOf('desk1'), { imageDownload: imageUrl, cloudInit: 'vendor.yaml' })
 const withVendorFile = withLabValue(sourced, ['files', 'vendor.yaml'], '#cloud-config\n')
 const localWith = (...content: readonly string[]) => ({ local: { dir: '/var/lib/vz', content } })
+const threeNodes = requireValidLabState(everydayLab).lab
+const apart = withLabValue(threeNodes, ['services', 'proxmox', 'antiAffinity'], { apps: ['wiki', 'docker'] })
+const placed = (name: string, nodes: Json) => ({
+  resources: { docker: {}, wiki: {} },
+  placement: { [name]: { guests: ['docker', 'wiki'], nodes, only: true } },
+})
+const group = (...path: readonly string[]) => ['services', 'groups', 'apps', ...path]
+const grouped = withLabValue(threeNodes, ['services', 'groups'], {
+  apps: { guests: ['wiki', 'docker'], minimum: 1, probe: { port: 80 } },
+})
 const lossOf = (guest: string) => ['hosts', guest, 'guest', 'lossMinutes']
 /** Labs with HA guests, which fail over when their node fails. */
 const [livingDesk, livingFiles] = [
@@ -1157,6 +1167,60 @@ const planted: readonly Planted[] = [
     1024,
     /not enough free memory/,
   ],
+  [
+    'survives-tied-to-node',
+    'proxmox',
+    livingFiles,
+    madeOf('files1'),
+    { devices: { '/dev/dri/card0': {} } },
+    /card0 ties it to/,
+  ],
+  [
+    'survives-with-mapping',
+    'proxmox',
+    threeNodes,
+    madeOf('wiki', 'usb'),
+    [{ mapping: 'stick' }],
+    /mapped USB device stick/,
+  ],
+  [
+    'survives-without-copies',
+    'proxmox',
+    threeNodes,
+    madeOf('wiki', 'disks'),
+    { scsi1: { diskGiB: 1, storage: 'spare' } },
+    /^additional disks/,
+  ],
+  ['unknown-guest', 'proxmox', threeNodes, pve('antiAffinity'), { apps: ['wiki', 'doker'] }, /"doker"/],
+  ['anti-affinity-same-node', 'proxmox', apart, ['hosts', 'docker', 'guest', 'node'], 'pve1', /both on pve1/],
+  [
+    'anti-affinity-too-few-nodes',
+    'proxmox',
+    withLabValue(apart, ['hosts', 'pve3'], undefined),
+    ['hosts', 'pve2', 'platform'],
+    'debian',
+    /only 1 Proxmox/,
+  ],
+  ['anti-affinity-on-version-8', 'proxmox', apart, pve('version'), 8, /8 has no anti-affinity/],
+  ['anti-affinity-without-ha', 'proxmox', apart, pve('version'), 9, /wiki next to docker/],
+  ['anti-affinity-name-taken', 'proxmox', apart, pve('ha'), placed('apps', { pve1: 0, pve2: 0 }), /also called "apps"/],
+  [
+    'anti-affinity-with-priorities',
+    'proxmox',
+    apart,
+    pve('ha'),
+    placed('near', { pve1: 0, pve2: 1 }),
+    /different priorities/,
+  ],
+  ['anti-affinity-too-few-nodes', 'proxmox', apart, pve('ha'), placed('near', { pve1: 0 }), /placed only on pve1/],
+  ['unknown-host', 'groups', grouped, group('guests'), ['wiki', 'doker'], /"doker"/],
+  ['unknown-network', 'groups', grouped, group('probe', 'network'), 'wan', /"wan"/],
+  ['probe-http-and-https', 'groups', grouped, group('probe'), { port: 80, http: '/', https: '/' }, /both/],
+  ['probe-status-without-path', 'groups', grouped, group('probe', 'status'), 401, /sends no request/],
+  ['probe-without-address', 'groups', grouped, ['hosts', 'wiki', 'addresses', 'lan', 'addresses'], [], /^wiki has no/],
+  ['group-with-node', 'groups', grouped, group('guests'), ['wiki', 'pve1'], /^pve1 is a node/],
+  ['group-too-small', 'groups', grouped, group('minimum'), 3, /has 2 guests/],
+  ['group-needs-one-node', 'groups', grouped, ['hosts', 'docker', 'guest', 'node'], 'pve1', /without pve1/],
   ['survives-by-watchdog', 'proxmox', office, lossOf('desk1'), 15, /enables the watchdog/],
   [
     'backup-without-storage',

@@ -128,6 +128,8 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   quorumDevice: 'no',
   withoutQuorumDevice: 'no',
   failover: 'no',
+  antiAffinity: 'no',
+  passthrough: 'no',
   making: 'no',
   carried: 'no',
   program: 'no',

@@ -9,12 +9,15 @@ import {
 } from '../../renderer.ts'
 import type { PveHaDefinition } from '../definition-types.ts'
 import { listGuestsWithCreateOptions, resolveGuestHardwareSpec } from '../guests/guest-spec.ts'
+import { listHaAntiAffinityRules } from './anti-affinity.ts'
 import { haResourceId } from './ha-settings.ts'
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage } from '../storage.ts'
 import {
   formatGuestReplicationJobs,
+  findGuestHaPlacementRule,
+  listDiskStorages,
   listHaGuests,
   addHaGuestsToPveDefinition,
   type HaGuest,
@@ -42,9 +45,15 @@ export function haFailoverPolicy(lab: Lab): FailoverPolicy | null {
     listGuestsWithCreateOptions(lab).map((guest) => [guest.name, resolveGuestHardwareSpec(lab, guest).storage]),
   )
   const haGuestsByName = new Map(listHaGuests(lab).map((haGuest) => [haGuest.host.name, haGuest]))
+  const antiAffinity = listHaAntiAffinityRules(lab, service.ha.resources)
   return {
     guests: ordered.map((guest) => {
-      const base = failoverGuest(lab, guest, nodes, service, storageByGuest.get(guest))
+      const partners = antiAffinity.flatMap(({ guests }) => (guests.includes(guest) ? guests : []))
+      const base: FailoverGuest = {
+        ...failoverGuest(lab, guest, nodes, service, storageByGuest.get(guest)),
+        ...(partners.length === 0 ? {} : { apartFrom: partners.filter((name) => name !== guest) }),
+        ...(findGuestHaPlacementRule(guest, definition?.ha)?.only === true ? { hasListedNodes: true } : {}),
+      }
       const haGuest = haGuestsByName.get(guest)
       return haGuest === undefined ? base : withReplication(base, haGuest)
     }),
@@ -62,12 +71,14 @@ function failoverGuest(
 ): FailoverGuest {
   const at = serviceLabPath('proxmox', 'ha', 'resources', guest)
   const id = ha?.resources[guest]?.storage ?? defaultStorage
-  const diskStorage = id === undefined ? undefined : storage[id]
+  const storages = id === undefined ? [undefined] : listDiskStorages(lab.hosts[guest]!, id).map((each) => storage[each])
   const home = lab.hosts[guest]?.guest?.node ?? ''
+  const hasDisks = (node: string) =>
+    storages.every((each) => (isSharedStorage(each!) ? (each!.nodes ?? nodes).includes(node) : node === home))
   return {
     guest,
     ranks: rankNodes(guest, nodes, ha?.placement),
-    disks: diskStorage === undefined ? null : isSharedStorage(diskStorage) ? (diskStorage.nodes ?? nodes) : [home],
+    disks: storages.includes(undefined) ? null : nodes.filter(hasDisks),
     at,
     disksAt: { ...at, path: [...at.path, 'storage'] },
   }

@@ -4,6 +4,7 @@ import {
   hostLabPath,
   errorFinding,
   keyErrorFinding,
+  listGuestNodeTies,
   serviceDefinition,
   type Finding,
   type Lab,
@@ -11,7 +12,7 @@ import {
 import { proxmoxReservedMemoryMiB } from './failover.ts'
 import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { pveStorageType } from '../storage.ts'
+import { isSharedStorage, pveStorageType } from '../storage.ts'
 import {
   formatGuestReplicationJobs,
   findGuestHaPlacementRule,
@@ -33,11 +34,17 @@ export function validateGuestsCanFailOver(lab: Lab): readonly Finding[] {
   }
   const all = listHaGuests(lab)
   const errors = all.flatMap((haGuest) => failoverProblems(haGuest, service))
-  return errors.length > 0 ? errors : [...all.slice(0, 1).map(() => watchdogWarning(all)), ...memoryWarnings(lab, all)]
+  return errors.length > 0
+    ? errors
+    : [
+        ...all.slice(0, 1).map(() => watchdogWarning(all)),
+        ...memoryWarnings(lab, all),
+        ...all.flatMap((each) => mappingWarnings(each, service)),
+      ]
 }
 
 function failoverProblems(haGuest: HaGuest, { ha, storage = {} }: ProxmoxService): readonly Finding[] {
-  const { host, nodes, isShared } = haGuest
+  const { host, nodes } = haGuest
   const at = hostLabPath(host, 'survives')
   const placement = findGuestHaPlacementRule(host.name, ha)
   if (placement !== undefined && placement.only !== true) {
@@ -46,17 +53,24 @@ function failoverProblems(haGuest: HaGuest, { ha, storage = {} }: ProxmoxService
       errorFinding('survives-anywhere', at, message, 'add  only: true  to its placement in services/proxmox.yaml'),
     ]
   }
-  const diskStorage = haGuest.storage === null ? undefined : storage[haGuest.storage]
-  if (haGuest.storage !== null && diskStorage === undefined) {
-    const message = `the disks of ${host.name} are on "${haGuest.storage}", which is not in services/proxmox.yaml, so quorate cannot tell whether they need replication`
-    const help = `add it under "storage" with its type, for example  ${haGuest.storage}: { existing: zfspool, content: [images, rootdir] }`
-    return [errorFinding('survives-on-unknown-storage', at, message, help)]
+  const tie = listGuestNodeTies(host).find(({ isMapped }) => !isMapped)
+  if (tie !== undefined) {
+    const message = `${host.name} cannot fail over, because ${tie.what} ties it to ${host.guest.node}`
+    return [errorFinding('survives-tied-to-node', at, message, `${tie.help}, or remove "survives"`)]
   }
-  const isAvailableElsewhere = isShared || diskStorage === undefined || pveStorageType(diskStorage) === 'zfspool'
-  if (!isAvailableElsewhere) {
-    const message = `the disks of ${host.name} are on "${haGuest.storage}", but Proxmox VE can only replicate disks on ZFS`
-    const help = `move them to a  zfspool:  storage or to shared storage, ${secondGuestHint}`
-    return [errorFinding('survives-without-copies', at, message, help)]
+  for (const id of haGuest.storages) {
+    const diskStorage = storage[id]
+    const disks = id === haGuest.storage ? 'the disks' : 'additional disks'
+    if (diskStorage === undefined) {
+      const message = `${disks} of ${host.name} are on "${id}", which is not in services/proxmox.yaml, so quorate cannot tell whether they need replication`
+      const help = `add it under "storage" with its type, for example  ${id}: { existing: zfspool, content: [images, rootdir] }`
+      return [errorFinding('survives-on-unknown-storage', at, message, help)]
+    }
+    if (!isSharedStorage(diskStorage) && pveStorageType(diskStorage) !== 'zfspool') {
+      const message = `${disks} of ${host.name} are on "${id}", but Proxmox VE can only replicate disks on ZFS`
+      const help = `move them to a  zfspool:  storage or to shared storage, ${secondGuestHint}`
+      return [errorFinding('survives-without-copies', at, message, help)]
+    }
   }
   if (nodes.length > 1) return []
   const message = `${nodes.length === 0 ? 'no node' : `only ${nodes[0]}`} has the storage and all the networks that ${host.name} needs, so failover is impossible`
@@ -68,6 +82,14 @@ function failoverProblems(haGuest: HaGuest, { ha, storage = {} }: ProxmoxService
       `give another node the same storage and networks, ${secondGuestHint}`,
     ),
   ]
+}
+
+/** The mapping is not in the lab, so only the administrator knows which nodes have the device. */
+function mappingWarnings({ host, nodes }: HaGuest, { ha }: ProxmoxService): readonly Finding[] {
+  const [tie] = listGuestNodeTies(host)
+  if (tie === undefined || findGuestHaPlacementRule(host.name, ha) !== undefined) return []
+  const message = `HA may start ${host.name} on any of ${nodes.join(', ')}, but it starts only on nodes that have ${tie.what}`
+  return [warningFinding('survives-with-mapping', hostLabPath(host, 'survives'), message, tie.help)]
 }
 
 /**

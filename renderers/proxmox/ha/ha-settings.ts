@@ -1,6 +1,7 @@
 import type { Lab } from '../../renderer.ts'
 import type { PveHaDefinition, HaNodePlacementRule } from '../definition-types.ts'
 import { booleanToPveFlag, createPveConfigSection, type PveConfigSection } from '../config-section.ts'
+import { listHaAntiAffinityRules } from './anti-affinity.ts'
 import type { ProxmoxService } from '../schema.ts'
 
 export type PveHaConfigSections = {
@@ -28,10 +29,18 @@ export function buildPveHaConfigSections(
         state,
       })
     }),
-    placement: placements.map(([name, definition]) =>
-      version === 8 ? groupSection(name, definition) : ruleSection(lab, name, definition),
-    ),
+    placement: [
+      ...placements.map(([name, definition]) =>
+        version === 8 ? groupSection(name, definition) : ruleSection(lab, name, definition),
+      ),
+      ...listHaAntiAffinityRules(lab, resources).map(({ name, guests }) => antiAffinitySection(lab, name, guests)),
+    ],
   }
+}
+
+function antiAffinitySection(lab: Lab, name: string, guests: readonly string[]): PveConfigSection {
+  const resources = guests.map((guest) => haResourceId(lab, guest)).toSorted()
+  return createPveConfigSection('resource-affinity', name, { affinity: 'negative', resources: resources.join(',') })
 }
 
 function groupSection(name: string, { nodes, only }: HaNodePlacementRule): PveConfigSection {

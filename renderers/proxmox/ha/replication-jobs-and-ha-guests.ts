@@ -1,7 +1,7 @@
 /**
  * Derives the candidate nodes, HA resources and replication jobs of the guests that enable failover with `survives`.
  */
-import { serviceDefinition, type Lab } from '../../renderer.ts'
+import { serviceDefinition, type Host, type Lab } from '../../renderer.ts'
 import type { PveHaDefinition } from '../definition-types.ts'
 import { resolveGuestHardwareSpec, type GuestWithCreateOptions } from '../guests/guest-spec.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from '../guests/select-guests.ts'
@@ -17,7 +17,9 @@ export interface HaGuest {
   readonly rate: number
   /** The storage of the guest's disks, or null if the lab does not specify it. */
   readonly storage: string | null
-  /** The nodes that can run the guest, sorted. They have its storage and all its networks. */
+  /** `storage` and the storages of the additional disks, without duplicates. */
+  readonly storages: readonly string[]
+  /** The nodes that can run the guest, sorted. They have its storages and all its networks. */
   readonly nodes: readonly string[]
   /** True if the disks are on shared storage that all those nodes can access. */
   readonly isShared: boolean
@@ -38,11 +40,12 @@ export function listHaGuests(lab: Lab): readonly HaGuest[] {
     const { lossMinutes } = host.guest
     if (lossMinutes === undefined) return []
     const storage = diskStorageId(lab, host, service)
-    const definition = storage === null ? undefined : service.storage?.[storage]
+    const storages = listDiskStorages(host, storage)
+    const definitions = storages.map((id) => service.storage?.[id])
     const placement = findGuestHaPlacementRule(host.name, service.ha)
     const nodes = proxmoxNodes(lab).filter(
       ({ name }) =>
-        (definition?.nodes ?? [name]).includes(name) &&
+        definitions.every((definition) => (definition?.nodes ?? [name]).includes(name)) &&
         (placement?.only !== true || Object.hasOwn(placement.nodes, name)) &&
         Object.keys(host.addresses).every((network) => findUplinkNetwork(lab, lab.hosts[name]!, network) !== null),
     )
@@ -54,8 +57,9 @@ export function listHaGuests(lab: Lab): readonly HaGuest[] {
         lossMinutes,
         rate,
         storage,
+        storages,
         nodes: names,
-        isShared: definition !== undefined && isSharedStorage(definition),
+        isShared: storage !== null && definitions.every((each) => each !== undefined && isSharedStorage(each)),
       },
     ]
   })
@@ -98,6 +102,12 @@ export function formatGuestReplicationJobs({ nodes, isShared, lossMinutes, rate 
 
 export function findGuestHaPlacementRule(guest: string, ha: PveHaDefinition | undefined) {
   return Object.values(ha?.placement ?? {}).find(({ guests }) => guests.includes(guest))
+}
+
+/** Returns the storages of all the guest's disks. `first` is that of its first disk, if known. */
+export function listDiskStorages({ guest }: Pick<Host, 'guest'>, first: string | null): readonly string[] {
+  const additional = Object.values(guest?.create?.disks ?? {}).flatMap(({ storage }) => storage ?? [])
+  return [...new Set([...(first === null ? [] : [first]), ...additional])]
 }
 
 function diskStorageId(lab: Lab, host: VmOrContainerHost, { ha }: ProxmoxService): string | null {

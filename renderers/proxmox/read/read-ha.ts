@@ -1,4 +1,4 @@
-/** Imports HA resources and their placement from ha/*.cfg. */
+/** Imports HA resources and their placement and anti-affinity from ha/*.cfg. */
 import type { Lab } from '../../renderer.ts'
 import type { PveHaDefinition, HaNodePlacementRule, PveHaResource } from '../definition-types.ts'
 import { splitCommaList } from './compare-entries.ts'
@@ -18,7 +18,9 @@ export function importPveHaConfig(
   const resourceSections = parsePveSectionConfig(resources.text)
   const [first] = resourceSections
   if (first === undefined) return []
-  const placementSections = placementFiles.flatMap(({ text }) => parsePveSectionConfig(text))
+  const placementSections = placementFiles
+    .flatMap(({ text }) => parsePveSectionConfig(text))
+    .filter(({ type }) => type !== 'resource-affinity')
   const entry: ImportablePveConfigEntry = {
     path: resources.path,
     line: first.line,
@@ -29,7 +31,24 @@ export function importPveHaConfig(
       return ha === null ? null : { ...service, ha }
     },
   }
-  return [entry]
+  return [entry, ...placementFiles.flatMap((file) => importAntiAffinityRules(file, lab))]
+}
+
+/** A positive rule, or one with a guest outside the lab, stays unmanaged. */
+function importAntiAffinityRules({ path, text }: PveConfigFile, lab: Lab): readonly ImportablePveConfigEntry[] {
+  const rules = parsePveSectionConfig(text).filter(({ type }) => type === 'resource-affinity')
+  return rules.map((section) => ({
+    path,
+    line: section.line,
+    what: `the HA rule "${section.id}"`,
+    sections: [section],
+    into: (service) => {
+      const ids = splitCommaList(section.value('resources'))
+      const guests = ids.flatMap((id) => findGuestNameByVmid(lab, id.replace(/^(vm|ct):/, '')) ?? [])
+      if (section.value('affinity') !== 'negative' || guests.length < ids.length) return null
+      return { ...service, antiAffinity: { ...service.antiAffinity, [section.id]: guests } }
+    },
+  }))
 }
 
 function toHaDefinition(

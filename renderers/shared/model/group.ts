@@ -53,6 +53,26 @@ export interface GroupMember {
   readonly provides: readonly Id[]
   /** All these probes must succeed for the member to count as up. */
   readonly up: readonly Probe[]
+  /** Set for a guest that is probed from its node instead. `up` is then empty. */
+  readonly endpoint?: GuestEndpoint
+}
+
+/** A TCP port or URL of a guest, which responds while the guest is up. */
+export type GuestEndpoint = {
+  readonly network: string
+  readonly address: string
+  readonly port: number
+  /** The path to request by HTTP. If absent, the port only has to accept a connection. */
+  readonly path?: string
+  readonly tls?: true
+  /** The expected HTTP status. If absent, any from 200 to 399. */
+  readonly status?: number
+  /** The nodes that the guest may be on, starting with its node in the lab. */
+  readonly nodes: readonly string[]
+  /** Absent if the node does not run Proxmox VE. */
+  readonly vmid?: number
+  /** How long the guest may take to respond after it was started. */
+  readonly bootSeconds: number
 }
 
 export interface Group {

@@ -3,6 +3,7 @@
  * checks.
  */
 import type { Flow, FlowSnippet, PacketFilter, SuggestedFlow } from './flow.ts'
+import type { PciDevice, UsbDevice } from './guest-create-options.ts'
 import type { GuestSourcePlan } from './guest-source-plan.ts'
 import type { Json, Lab, Id, PerHost, LabPath, Platform } from './lab.ts'
 import type { Finding } from '../../renderer.ts'
@@ -88,6 +89,10 @@ export interface OptionalRendererHooks<S extends Json> {
   withoutQuorumDevice?(settings: S): S | null
   /** Returns the guests that this service restarts on another node if their node fails. Used for failure analysis. */
   failover?(lab: Lab): FailoverPolicy | null
+  /** Returns the VMIDs of the guests that must run on different nodes, keyed by rule name. */
+  antiAffinity?(lab: Lab): Readonly<Record<string, readonly number[]>>
+  /** Returns the guests that get PCI or USB devices of their node. */
+  passthrough?(lab: Lab): PerHost<GuestPassthrough>
   /**
    * Returns the guests that a deployment creates if they do not exist. Called with any lab without errors, even if it
    * does not run the service.
@@ -191,6 +196,14 @@ export interface GuestCreationPlan extends GuestSourcePlan {
   readonly title: string
 }
 
+export interface GuestPassthrough {
+  readonly vmid: number
+  /** The guest's node, followed by the nodes that HA may start it on. */
+  readonly nodes: readonly string[]
+  readonly pci: readonly PciDevice[]
+  readonly usb: readonly UsbDevice[]
+}
+
 /** Describes which guests fail over to which nodes, and what that requires. */
 export interface FailoverPolicy {
   /** The running guests, in the order in which they are assigned to nodes. */
@@ -215,6 +228,10 @@ export interface FailoverGuest {
   readonly disks: readonly string[] | null
   /** The maximum data loss in minutes, if the nodes in `disks` have replicas. If absent, no data is lost. */
   readonly lossMinutes?: number
+  /** The HA guests whose nodes this guest must avoid. Absent if there are none. */
+  readonly apartFrom?: readonly string[]
+  /** Set if the lab lists the nodes that the guest is restricted to, and so vouches for its mapped devices there. */
+  readonly hasListedNodes?: true
   /** The lab path that enables failover for the guest. */
   readonly at: LabPath
   /** The lab path where the guest's storage is set, or would be set. */

@@ -2,6 +2,7 @@
 import {
   warningFinding,
   hostLabPath,
+  listGuestNodeTies,
   networkAttachmentId,
   type FailoverPolicy,
   type Finding,
@@ -54,7 +55,8 @@ export function predictGuestFailovers(
   for (const haGuest of failover.guests) {
     const from = homeNode(haGuest.guest)
     if (!failedNodes.has(from)) continue
-    const to = chooseTargetNode(haGuest, survivors.nodes, [...placement.values()])
+    const taken = (haGuest.apartFrom ?? []).map((name) => placement.get(name) ?? homeNode(name))
+    const to = chooseTargetNode(haGuest, survivors.nodes, [...placement.values()], taken)
     if (to !== null) placement.set(haGuest.guest, to)
     const fix = findObstacle(lab, failover, haGuest, to, survivors, placement)
     const { guest, lossMinutes } = haGuest
@@ -69,14 +71,18 @@ export function predictGuestFailovers(
   return found
 }
 
+/** `taken` are the nodes of the guests that this one is kept apart from. HA drops them after it has chosen the rank. */
 function chooseTargetNode(
   { ranks }: FailoverGuest,
   nodes: readonly string[],
   placement: readonly string[],
+  taken: readonly string[],
 ): string | null {
   const rank = ranks.map((names) => names.filter((name) => nodes.includes(name))).find((names) => names.length > 0)
   const load = (name: string) => placement.filter((node) => node === name).length
-  return rank?.toSorted((a, b) => load(a) - load(b) || (a < b ? -1 : 1))[0] ?? null
+  return (
+    rank?.filter((name) => !taken.includes(name)).toSorted((a, b) => load(a) - load(b) || (a < b ? -1 : 1))[0] ?? null
+  )
 }
 
 type FailoverObstacle = Pick<GuestFailover, 'runs' | 'fix'>
@@ -86,7 +92,7 @@ const rule = 'not-started-elsewhere'
 function findObstacle(
   lab: Lab,
   { ownMemoryMiB }: FailoverPolicy,
-  { guest, disks, at, disksAt }: FailoverGuest,
+  { guest, disks, at, disksAt, apartFrom, hasListedNodes }: FailoverGuest,
   to: string | null,
   { away }: ClusterStateAfterFailure,
   placement: ReadonlyMap<string, string>,
@@ -97,6 +103,14 @@ function findObstacle(
   })
   const [host, node] = [lab.hosts[guest], to === null ? undefined : lab.hosts[to]]
   if (host === undefined) return null
+  const ties = listGuestNodeTies(host)
+  const tie = ties.find(({ isMapped }) => !isMapped)
+  if (tie !== undefined)
+    return blocked(tie.at, `${guest} cannot fail over, because ${tie.what} ties it to ${host.guest?.node}`, tie.help)
+  if (node === undefined && apartFrom !== undefined) {
+    const message = `no other node is allowed to start ${guest}, which is kept apart from ${apartFrom.join(', ')}`
+    return blocked(at, message, 'add a node, or remove the guest from "antiAffinity" in services/proxmox.yaml')
+  }
   if (node === undefined)
     return blocked(at, `no other node is allowed to start ${guest}`, 'allow another node to start it')
   if (disks === null) {
@@ -121,7 +135,10 @@ function findObstacle(
   const others = Object.values(lab.hosts).filter(
     ({ name, guest: facts }) => facts !== null && name !== guest && (placement.get(name) ?? facts.node) === node.name,
   )
-  return checkMemory(host, node, others, ownMemoryMiB)
+  const memory = checkMemory(host, node, others, ownMemoryMiB)
+  if (memory !== null || ties[0] === undefined || hasListedNodes === true) return memory
+  const message = `quorate cannot tell whether ${node.name} has ${ties[0].what}, which ${guest} needs`
+  return { runs: 'unknown', fix: warningFinding(rule, ties[0].at, message, ties[0].help) }
 }
 
 /** `others` are the guests that already run on the node. */

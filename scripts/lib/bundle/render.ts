@@ -71,6 +71,8 @@ export function renderLab(
   findings.push(...secretConflicts, ...overlay.findings())
   const repositories = rendered.flatMap(({ renderer }) => Object.entries(renderer.repositories?.(sorted) ?? {}))
   const [quorumDevice] = rendered.flatMap(({ renderer }) => renderer.quorumDevice?.(sorted) ?? [])
+  const antiAffinity = rendered.flatMap(({ renderer }) => Object.entries(renderer.antiAffinity?.(sorted) ?? {}))
+  const passthrough = renderers.flatMap((renderer) => Object.entries(renderer.passthrough?.(sorted) ?? {}))
   const traffic = collectAddressesAndNetworkFlows(
     sorted,
     rendered.map(({ renderer }) => renderer),
@@ -88,6 +90,8 @@ export function renderLab(
       ...(Object.keys(guests).length === 0 ? {} : { guests }),
       ...(guestBridges.length === 0 ? {} : { guestBridges }),
       ...(quorumDevice === undefined ? {} : { quorumDevice }),
+      ...(antiAffinity.length === 0 ? {} : { antiAffinity: Object.fromEntries(antiAffinity) }),
+      ...(passthrough.length === 0 ? {} : { passthrough: Object.fromEntries(passthrough) }),
       ...(traffic === null ? {} : { traffic }),
     },
     findings: findings.toSorted((a, b) => compareStringsByCodeUnit(sortKey(a), sortKey(b))),

@@ -9,6 +9,7 @@ import type {
   Id,
   Json,
   GuestCreationPlan,
+  GuestPassthrough,
   Part,
   PerHost,
   QuorumDevice,
@@ -38,6 +39,10 @@ export interface LabRendering {
   readonly guestBridges?: readonly GuestBridge[]
   /** Absent if the lab has none, and in renderings by older releases. */
   readonly quorumDevice?: QuorumDevice
+  /** The VMIDs of the guests that must run on different nodes, by rule name. Absent if there are none. */
+  readonly antiAffinity?: Readonly<Record<string, readonly number[]>>
+  /** The guests that get PCI or USB devices. Absent if there are none. */
+  readonly passthrough?: PerHost<GuestPassthrough>
   /** Absent if the lab has neither a firewall nor a flow, and in renderings by older releases. */
   readonly traffic?: LabAddressesAndNetworkFlows
 }

@@ -3,6 +3,7 @@
  * itself.
  */
 import type { LabRendering } from '../bundle/rendering.ts'
+import { queryGuestGroupStatus, type GuestGroupStatus } from './groups/guest-group-status.ts'
 import { findHostsOnOlderCommit, type DeployedCommitHistory } from './hosts-behind.ts'
 import { formatGuestLabel } from './proxmox-guests/missing-guests.ts'
 import { abbreviateHostList } from './run/deployment-coverage.ts'
@@ -57,6 +58,8 @@ export interface LabDriftStatus {
   readonly hosts: Readonly<Record<string, HostDriftStatus>>
   /** The guests with `os: other`, as their nodes report them. Absent if there are none. */
   readonly otherGuests?: Readonly<Record<string, OtherGuestStatus>>
+  /** The groups of probed guests. Absent if there are none, or if they were not probed. */
+  readonly groups?: Readonly<Record<string, GuestGroupStatus>>
 }
 
 /**
@@ -68,6 +71,7 @@ export async function queryLabDriftStatus(
   only: readonly string[],
   connect: SshHostConnector,
   history?: DeployedCommitHistory,
+  probesGroups = false,
 ): Promise<LabDriftStatus> {
   const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
   const session = openMultiHostSshSession(connect, routes, '-', wallClock)
@@ -84,7 +88,14 @@ export async function queryLabDriftStatus(
       const [state, commit] = [toHostStatus(host, inspected, drifted.get(host) ?? [], rendering), behind?.get(host)]
       return [host, commit === undefined ? state : { ...state, behind: commit }] as const
     })
-    const status = { format: 1, lab: rendering.lab, hosts: Object.fromEntries(states) } as const
+    const unreachable = new Set(inspected.unreachable.keys())
+    const groups = probesGroups ? await queryGuestGroupStatus(session, rendering, unreachable) : {}
+    const status = {
+      format: 1,
+      lab: rendering.lab,
+      hosts: Object.fromEntries(states),
+      ...(Object.keys(groups).length === 0 ? {} : { groups }),
+    } as const
     if (others.length === 0) return status
     const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
     return { ...status, otherGuests: await queryOtherGuestStatus(commands, rendering, others) }

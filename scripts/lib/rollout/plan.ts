@@ -55,8 +55,13 @@ export function planRollout(
   const transitions = serviceTransitions(before, after, changes, renderers, options.lost)
   const byHand = pendingManualTasks(transitions, options)
   const postponed = byHand.map(({ service }) => service)
-  const model = buildRolloutPlannerModel(before, keepServicesAtOldRevision(before, after, postponed), options.lost)
   const guests = guestsToCreate(before, after, options)
+  const model = buildRolloutPlannerModel(
+    before,
+    keepServicesAtOldRevision(before, after, postponed),
+    options.lost,
+    Object.keys(guests),
+  )
   const currentChanges = changes.filter(
     (change) => !postponed.includes(change.service) && !isNewGuestConfig(change, guests),
   )

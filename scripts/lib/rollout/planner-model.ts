@@ -6,6 +6,7 @@ import type { Group, Id, GroupMember } from '../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit, canonicalJson } from '../bundle/canonical.ts'
 import type { ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from './groups.ts'
+import { applyProbedGuestGroups } from './probed-guest-groups.ts'
 import {
   indexIdsLostWithEachHost,
   type OutagePropagationModel,
@@ -47,14 +48,16 @@ export interface PlannerRevisionSnapshot {
   readonly deployed: ReadonlySet<Id>
 }
 
-/** `lost` lists hosts that are treated as failed. */
+/** `lost` lists hosts that are treated as failed, and `newGuests` the guests that the rollout creates. */
 export function buildRolloutPlannerModel(
   before: LabRendering,
   after: LabRendering,
   lost: readonly string[] = [],
+  newGuests: readonly string[] = [],
 ): RolloutPlannerModel {
   const memberParts = indexMemberParts(before, after)
-  const pair = [buildSide(before), buildSide(after)] as const
+  const [old, next] = [buildSide(before), buildSide(after)]
+  const pair = [{ ...old, groups: applyProbedGuestGroups(old.groups, next.groups, newGuests) }, next] as const
   const groups = pair.flatMap((side) => [...side.groups.values()])
   const members = uniqueMembers(groups)
   const isIncomplete = (member: GroupMember) => isUnfinished(before, after, member, memberParts)

@@ -6,6 +6,7 @@ import { openGitRepository } from '../bundle/revisions/git.ts'
 import { FailureError } from '../failure.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { findRepoRoot } from '../roots.ts'
+import { omitGuestProbesAndDeviceChecks } from './omit-guest-checks.ts'
 import { manuallyInstalledServices, omitServicesFromRenderedLab } from './machines/manual-services.ts'
 import { omitQuorumDevice } from './machines/omit-quorum-device.ts'
 import { parseFaultInjectionCliOption } from './faults/fault.ts'
@@ -47,7 +48,10 @@ export async function buildRehearsalRequest(
   const adaptForTwin = (side: LabRendering) =>
     simplifyNetworkConfigForRehearsal(
       omitServicesFromRenderedLab(
-        omitQuorumDevice(omitWhatNeedsOtherSystems(substituteGuestSources(side)), sides.renderers),
+        omitQuorumDevice(
+          omitWhatNeedsOtherSystems(substituteGuestSources(omitGuestProbesAndDeviceChecks(side))),
+          sides.renderers,
+        ),
         absent,
       ),
     )

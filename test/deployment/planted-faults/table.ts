@@ -606,6 +606,8 @@ export const table: GuardTable = {
     ['preflightChecks: refuseLoginsThatSshdWouldReject', 'deployment/step/verify-ssh-access', 'a user whom a host does not'],
     ['preflightChecks: refuseEndpointsWithoutPinnedKeys', 'deployment/step/verify-ssh-access', 'a key that is not pinned is missed before the first step'],
     ['preflightChecks: refuseUnreachableNewSshEndpoints', 'deployment/refusals/step', 'a new management address does not answer'],
+    ['preflightChecks: refuseOutageOfMovedGuests', 'deployment/proxmox-guests/guest-groups', 'two members are on one node'],
+    ['preflightChecks: refuseUnsafePassthrough', 'deployment/proxmox-guests/passthrough', 'a deployment is refused before'],
     ['preflightChecks: refuseGuestStorageMismatch', 'deployment/proxmox-guests/relocation', 'a new default storage does not end'],
     ['preflightChecks: refusePartialClusterJoinOrLeave', 'deployment/refusals/run', '--only is refused if it leaves out nodes'],
     ['preflightChecks: refuseOverrideOnUnselectedHost', 'deployment/state/manual-edits', '--override of what nobody edited, or of'],
@@ -643,6 +645,12 @@ export const table: GuardTable = {
   'run/refusals/refuse-missing-bridges.ts': [
     ['refuseMissingGuestBridges: removing the address', 'deployment/proxmox-guests/guest-networks', 'a node keeps a bridge'],
     ['refuseMissingGuestBridges: has no bridge', 'deployment/proxmox-guests/guest-networks', 'a missing bridge is reported'],
+  ],
+  'run/refusals/refuse-outage-of-moved-guests.ts': [
+    ['refuseOutageOfMovedGuests', 'deployment/proxmox-guests/guest-groups', 'two members are on one node'],
+  ],
+  'run/refusals/refuse-unsafe-passthrough.ts': [
+    ['refuseUnsafePassthrough', 'deployment/proxmox-guests/passthrough', 'a deployment is refused before'],
   ],
   'run/refusals/refuse-risks.ts': [
     ['refuseUnacceptedOutageRisks', 'deployment/proxmox-guests/guest-copies', 'HA is not turned on in a'],

@@ -86,6 +86,13 @@ test('each obstacle to a migration is found, and none where there is none', () =
     [{ target: { ...target, storages: [] } }, /^the storage tank is not active/],
     [{ definition: `${definition}mp0: tank:subvol-110-disk-1,mp=/srv,size=9G\n` }, /does not have 17 GiB free$/],
     [{ definition: `${definition}mp0: /media,mp=/media\ndev0: /dev/dri/card0\nserial0: socket\n` }, /\(mp0, dev0\)$/],
+    [{ definition: `${definition}hostpci0: mapping=gpu\n` }, /^it has mapped devices \(hostpci0\)[^;]*$/],
+    [{ definition: `${definition}hostpci0: mapping=gpu\n`, guest: { ...live, isRunning: false } }, /^$/],
+    [{ definition: `${definition}lxc.mount.entry: /dev/dri dev/dri none bind\n` }, /\(lxc.mount.entry\)$/],
+    [{ definition: `${definition}lxc.mount.entry: /dev/net/tun dev/net/tun none bind\n` }, /^$/],
+    [{ definition: `${definition}ide2: local:iso/a.iso,media=cdrom\n` }, /^it has an ISO/],
+    [{ processorDifference: 'pve2 lacks avx' }, /^it has "cpu: host" and pve2 lacks avx/],
+    [{ conflictingRules: ['dns'] }, /^the rule "dns" keeps it apart/],
     [{ jobs: [{ id: '110-0', guest: 110, target: 'pve2', last_sync: 1, fail_count: 1 }] }, /110-0 is not healthy$/],
     [{ guest: { ...live, ha: 'started' } }, /^HA would migrate it at full speed/],
     [

@@ -67,8 +67,10 @@ async function assertRolledBack(bench: TestBench, target: LabRendering, observe:
   return failure?.now ?? ''
 }
 
+const withoutFiles = ['groups']
+
 test('the twin compares every service that is not compared here', () => {
-  const compared = [...Object.keys(rollbackCases), 'k3s', 'proxmox', 'zerotier']
+  const compared = [...Object.keys(rollbackCases), 'k3s', 'proxmox', 'zerotier', ...withoutFiles]
   assert.equal(
     compared.toSorted(),
     renderers.map(({ service }) => service),

@@ -129,5 +129,5 @@ export function createFakeUpkeepHosts(archive: Versions) {
       },
       ...more,
     })
-  return { hosts, guests, state, clock, archive, run }
+  return { hosts, guests, state, clock, archive, run, commands: { query: ask } }
 }

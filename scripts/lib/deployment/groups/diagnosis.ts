@@ -52,7 +52,7 @@ function listGroupFailures(
   const group = view.group.id
   const down = view.members.flatMap(({ id, host }) => {
     const reason = health.down.get(id)
-    return reason === undefined || lost.has(host)
+    return reason === undefined || lost.has(host) || health.onLostNodes?.has(id) === true
       ? []
       : [{ host, group, text: id === host ? reason : `${id}: ${reason}` }]
   })

@@ -1,7 +1,9 @@
 /** Checks whether a group is healthy by running probes on each member's host. */
-import type { AgreementCheck, Group, Id, GroupMember, PerHost } from '../../../../renderers/renderer.ts'
+import type { AgreementCheck, Group, Id, GroupMember, GuestEndpoint, PerHost } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
+import { isProbedGuestGroup, omitNewGuestsFromGroup } from '../../rollout/probed-guest-groups.ts'
+import { probeGuestEndpoints } from './endpoint-probe.ts'
 import { updatePeerAddressProbes } from './peer-address-probes.ts'
 import { buildMidRolloutGroupMember } from '../state/intermediate-member.ts'
 import { matchRegexWithTimeout } from '../host/regex-timeout.ts'
@@ -13,6 +15,8 @@ import type { Session } from '../host/session.ts'
 export interface RolloutProgressLookup {
   readonly before: PerHost<HostConfigBundle>
   readonly after: PerHost<HostConfigBundle>
+  /** The guests that the rollout creates. */
+  readonly newGuests?: readonly string[]
   /** Whether every change to this host is confirmed, so that the new lab (`after`) defines its group members. */
   isUpdated(host: string): boolean
   /** Whether at least one change to this host is confirmed. */
@@ -33,6 +37,8 @@ export interface GroupHealthCheckSpec {
    * not changed yet. All other hosts run the group's checks.
    */
   readonly agree?: PerHost<readonly AgreementCheck[]>
+  /** By member, the deployed endpoints that the rollout changes. Either the old or the new one has to respond. */
+  readonly oldEndpoints?: ReadonlyMap<Id, GuestEndpoint>
   /**
    * Whether the values that the members report show that nothing is still running that could fail. The group then needs
    * no further monitoring.
@@ -45,6 +51,8 @@ export interface GroupHealthCheckSpec {
 export interface AvailabilityGroupHealth {
   /** Unhealthy members, with the reason. */
   readonly down: ReadonlyMap<Id, string>
+  /** The probed guests in `down` whose node is known to be down. Absent if there are none. */
+  readonly onLostNodes?: ReadonlySet<Id>
   /** Unreachable hosts of members, with the reason. */
   readonly away: ReadonlyMap<string, string>
   /** The agreement checks that failed, as messages. */
@@ -70,6 +78,8 @@ export function buildGroupHealthCheckSpec(id: Id, position: RolloutProgressLooku
   const old = findGroup(position.before, id)
   const group = next ?? old
   if (group === null) return null
+  if (isProbedGuestGroup(group))
+    return buildProbedGuestGroupSpec(omitNewGuestsFromGroup(group, position.newGuests ?? []), old)
   const previousMember = ({ id: member, host }: GroupMember) => findMember(position.before[host], id, member)
   if (next !== null && position.isCompleted(id))
     return {
@@ -87,6 +97,15 @@ export function buildGroupHealthCheckSpec(id: Id, position: RolloutProgressLooku
     return current === null ? [] : updatePeerAddressProbes(current, before, after, position)
   })
   return { group, members, agree: previousAgreementChecks(id, position, members) }
+}
+
+function buildProbedGuestGroupSpec(group: Group, old: Group | null): GroupHealthCheckSpec {
+  const target = (endpoint?: GuestEndpoint) => `${endpoint?.address} ${endpoint?.port}`
+  const changed = (old?.members ?? []).flatMap(({ id, endpoint }) => {
+    const next = group.members.find((member) => member.id === id)?.endpoint
+    return endpoint === undefined || target(endpoint) === target(next) ? [] : [[id, endpoint] as const]
+  })
+  return { group, members: group.members, oldEndpoints: new Map(changed) }
 }
 
 /**
@@ -157,6 +176,15 @@ export async function probeAvailabilityGroupHealth(
     members.map(async (member) => {
       const agreements = agreementChecks(member)
       if (lost.has(member.host)) return { member, fault: 'assumed to be down', picks: null }
+      if (member.endpoint !== undefined) {
+        const old = view.oldEndpoints?.get(member.id)
+        const { node, fault } = await probeGuestEndpoints(
+          session,
+          [member.endpoint, ...(old === undefined ? [] : [old])],
+          lost,
+        )
+        return { member, fault, picks: null, isOnLostNode: node !== null && lost.has(node) }
+      }
       try {
         const outputs = await runBatchedHostCommands(
           member.host,
@@ -209,7 +237,15 @@ export async function probeAvailabilityGroupHealth(
   const pausesSeconds = isOnlyPausing
     ? Math.min(...results.flatMap(({ pauses = [0], fault: reason }) => (reason === null ? [] : pauses)))
     : 0
-  const health = { down, away, disagree, common, ...(pausesSeconds > 0 ? { pausesSeconds } : {}) }
+  const onLostNodes = new Set(results.flatMap(({ member, isOnLostNode }) => (isOnLostNode === true ? [member.id] : [])))
+  const health = {
+    down,
+    away,
+    disagree,
+    common,
+    ...(pausesSeconds > 0 ? { pausesSeconds } : {}),
+    ...(onLostNodes.size > 0 ? { onLostNodes } : {}),
+  }
   view.onResult?.(health)
   return health
 }
@@ -220,7 +256,9 @@ export function describeUnhealthyGroup(
   health: AvailabilityGroupHealth,
   lost: ReadonlySet<string>,
 ): string | null {
-  const down = view.members.filter((member) => !lost.has(member.host) && health.down.has(member.id))
+  const down = view.members.filter(
+    (member) => !lost.has(member.host) && health.down.has(member.id) && health.onLostNodes?.has(member.id) !== true,
+  )
   const reasons = [...down.map((member) => `${member.id}: ${health.down.get(member.id)}`), ...health.disagree]
   return reasons.length === 0 ? null : reasons.join('; ')
 }

@@ -15,6 +15,9 @@ import {
   type PveClusterGuestSummary,
 } from '../proxmox-cluster/pvesh-api.ts'
 import { readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
+import { findViolatedAntiAffinityRules, parseAntiAffinityRules } from '../proxmox-guests/mobility/anti-affinity.ts'
+import { parseGuestConfigSettings } from '../proxmox-guests/mobility/hardware-obstacles.ts'
+import { queryProcessorDifference, usesHostProcessor } from '../proxmox-guests/mobility/processors.ts'
 import { disableHostKeyRegeneration } from '../proxmox-guests/vm-host-keys.ts'
 import { createHostCommandRunner, requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
@@ -68,7 +71,7 @@ export async function planGuestMigrationsAndRenames(
       )
     const relocation = applyRestartPolicy(run, edit, live)
     refuseOutage(run, facts, relocation)
-    if (relocation.needsMove) await refuseObstacles(run, commands, relocation, relocations)
+    if (relocation.needsMove) await refuseObstacles(run, commands, relocation, relocations, selected)
     relocations.push(relocation)
   }
   return relocations
@@ -133,12 +136,13 @@ function refuseOutage(run: DeploymentRun, facts: AllFacts, relocation: GuestMigr
   )
 }
 
-/** `earlier` are the relocations planned so far. Guests that migrate to the same node also need memory there. */
+/** `earlier` are the relocations planned so far. Guests that migrate to the same node also need memory there. `all` includes the later ones. */
 async function refuseObstacles(
-  { session }: DeploymentRun,
+  { session, target }: DeploymentRun,
   commands: HostCommandRunner,
   { host, guest, node, live }: GuestMigrationOrRename,
   earlier: readonly GuestMigrationOrRename[],
+  all: readonly GuestRenameOrMove[],
 ): Promise<void> {
   const read = async (on: string, script: string, path: string) =>
     requireCommandSuccess(
@@ -149,10 +153,28 @@ async function refuseObstacles(
   const arriving = earlier.filter((each) => each.needsMove && each.guest.node === guest.node && each.live.isRunning)
   const reservedBytes = arriving.reduce((sum, each) => sum + each.live.memoryBytes, 0)
   const folder = guest.tool === 'pct' ? 'lxc' : 'qemu-server'
+  const definition = await read(node, 'cat', `/etc/pve/nodes/${node}/${folder}/${guest.vmid}.conf`)
+  const config = await readPveConfigFiles(session, node)
+  const findConflicts = async (rules: Readonly<Record<string, readonly number[]>>, moved: typeof all) => {
+    if (!Object.values(rules).some((vmids) => vmids.includes(guest.vmid))) return []
+    const placement = (await listClusterGuests(commands, node)).map(({ vmid, node: current }) => ({
+      vmid,
+      node: moved.find((each) => each.needsMove && each.guest.vmid === vmid)?.guest.node ?? current,
+    }))
+    return findViolatedAntiAffinityRules(rules, placement, guest.vmid, guest.node)
+  }
+  // Guests may swap nodes under the lab's rules, but HA checks its own rules at each migration.
+  const conflictingRules = new Set([
+    ...(await findConflicts(target.antiAffinity ?? {}, all)),
+    ...(await findConflicts(parseAntiAffinityRules(config['ha/rules.cfg']), earlier)),
+  ])
+  const needsSameProcessor = live.isRunning && usesHostProcessor(parseGuestConfigSettings(definition))
   const facts: GuestMigrationPrecheckFacts = {
     guest: live,
-    definition: await read(node, 'cat', `/etc/pve/nodes/${node}/${folder}/${guest.vmid}.conf`),
-    config: await readPveConfigFiles(session, node),
+    definition,
+    config,
+    conflictingRules: [...conflictingRules],
+    processorDifference: needsSameProcessor ? await queryProcessorDifference(commands, node, guest.node) : null,
     jobs: await queryPveApi(commands, node, `/nodes/${node}/replication`),
     target: {
       name: guest.node,

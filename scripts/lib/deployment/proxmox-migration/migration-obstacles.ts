@@ -2,6 +2,12 @@
 import { pveApiValueToString, type PveClusterGuestSummary, type PveApiRow } from '../proxmox-cluster/pvesh-api.ts'
 import { parsePveSectionsById, type PveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
 import { isSharedStorageSection, parsePveStorageCfg } from '../proxmox-cluster/config/storages.ts'
+import {
+  findHardwareObstacles,
+  guestDiskKeyPattern,
+  parseGuestConfigSettings,
+  type GuestConfigSetting,
+} from '../proxmox-guests/mobility/hardware-obstacles.ts'
 
 /** What the source and target nodes report right before the migration. */
 export interface GuestMigrationPrecheckFacts {
@@ -11,6 +17,10 @@ export interface GuestMigrationPrecheckFacts {
   readonly config: PveConfigFiles
   /** The replication jobs of the source node. */
   readonly jobs: readonly PveApiRow[]
+  /** Set if the guest is running with the source node's processor model, and the target's processor differs. */
+  readonly processorDifference?: string | null
+  /** The anti-affinity rules that the guest would violate on the target. */
+  readonly conflictingRules?: readonly string[]
   readonly target: {
     readonly name: string
     readonly storages: readonly PveApiRow[]
@@ -21,36 +31,24 @@ export interface GuestMigrationPrecheckFacts {
 
 export function findMigrationObstacles(facts: GuestMigrationPrecheckFacts): readonly string[] {
   const { guest, definition, target } = facts
-  const lines = (definition.split(/^\[/m)[0] ?? '').matchAll(/^([a-z_]+\d*): *(.*)$/gm)
-  const settings = [...lines].map(([, key = '', value = '']) => ({ key, value }))
+  const settings = parseGuestConfigSettings(definition)
   const bridges = settings.flatMap(({ key, value }) => (/^net\d/.test(key) && /bridge=([^,]+)/.exec(value)?.[1]) || [])
-  const devices = settings.filter(isLocalDevice).map(({ key }) => key)
   const lacksMemory = guest.isRunning && !(guest.memoryBytes <= target.spareMemoryBytes)
   return [
     ...(guest.lock === '' ? [] : [`it is locked (${guest.lock})`]),
     ...(lacksMemory ? [`${target.name} does not have ${guest.memoryBytes / 2 ** 20} MiB of memory to spare`] : []),
     ...bridges.flatMap((name) => (target.interfaces.includes(name) ? [] : [`${target.name} has no bridge ${name}`])),
-    ...(devices.length === 0 ? [] : [`it uses devices or directories of ${guest.node} (${devices.join(', ')})`]),
+    ...findHardwareObstacles(guest, settings, facts.config['storage.cfg']),
+    ...(facts.processorDifference == null
+      ? []
+      : [`it has "cpu: host" and ${facts.processorDifference}, so shut it down first`]),
+    ...(facts.conflictingRules ?? []).map((rule) => `the rule "${rule}" keeps it apart from a guest on ${target.name}`),
     ...findStorageObstacles(facts, settings),
     ...findHaObstacles(facts),
     ...targetReplicationJobs(facts).flatMap((job) =>
       hasReplica(job) ? [] : [`its replication job ${pveApiValueToString(job['id'])} is not healthy`],
     ),
   ]
-}
-
-interface Setting {
-  readonly key: string
-  readonly value: string
-}
-
-const diskKey = /^(?:rootfs|(?:mp|scsi|sata|ide|virtio|efidisk|tpmstate|unused)\d+)$/
-
-function isLocalDevice({ key, value }: Setting): boolean {
-  if (diskKey.test(key)) return value.startsWith('/') && !value.includes('shared=1')
-  return (
-    /^(?:hostpci|dev|parallel|virtiofs)\d/.test(key) || (/^(?:usb|serial)\d/.test(key) && !/spice|socket/.test(value))
-  )
 }
 
 function targetReplicationJobs({ guest, jobs, target }: GuestMigrationPrecheckFacts): readonly PveApiRow[] {
@@ -61,12 +59,15 @@ function hasReplica(job: PveApiRow): boolean {
   return Number(job['last_sync']) > 0 && Number(job['fail_count']) === 0 && Number(job['disable']) !== 1
 }
 
-function findStorageObstacles(facts: GuestMigrationPrecheckFacts, settings: readonly Setting[]): readonly string[] {
+function findStorageObstacles(
+  facts: GuestMigrationPrecheckFacts,
+  settings: readonly GuestConfigSetting[],
+): readonly string[] {
   const { config, target } = facts
   const storages = parsePveStorageCfg(config['storage.cfg'])
   const needed = new Map<string, number>()
   for (const { key, value } of settings) {
-    const id = diskKey.test(key) ? /^([\w.-]+):/.exec(value)?.[1] : undefined
+    const id = guestDiskKeyPattern.test(key) ? /^([\w.-]+):/.exec(value)?.[1] : undefined
     const [, size = 0, unit = 'K'] = /size=([\d.]+)([KMGT])/.exec(value) ?? []
     if (id !== undefined) needed.set(id, (needed.get(id) ?? 0) + Number(size) * 1024 ** ('KMGT'.indexOf(unit) + 1))
   }

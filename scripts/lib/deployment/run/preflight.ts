@@ -16,6 +16,8 @@ import type { TargetVsHostsComparison } from './compare-with-hosts.ts'
 import type { RolloutPlannerInput } from './plan-or-refuse.ts'
 import { refuseFirewallBlockingLabTraffic } from './refusals/refuse-blocked-traffic.ts'
 import { refuseDestructivePveConfigChange } from './refusals/refuse-cluster-damage.ts'
+import { refuseOutageOfMovedGuests } from './refusals/refuse-outage-of-moved-guests.ts'
+import { refuseUnsafePassthrough } from './refusals/refuse-unsafe-passthrough.ts'
 import { refuseStaleGitCheckout } from './refusals/refuse-stale-checkout.ts'
 import { refuseGuestStorageMismatch } from './refusals/refuse-storage-mismatch.ts'
 import { refuseUnacceptedOutageRisks } from './refusals/refuse-risks.ts'
@@ -118,6 +120,12 @@ const preflightChecks: PreflightChecks = {
     },
     async guestsHaveTheirBridges({ run, state }) {
       await refuseMissingGuestBridges(run.session, state)
+    },
+    async movedGuestsKeepTheirGroups({ run, state }) {
+      await refuseOutageOfMovedGuests(run, state)
+    },
+    async nodesKeepTheirNicsAndDisks({ run, state }) {
+      await refuseUnsafePassthrough(run, state)
     },
     async nodesKeepTheirAddresses({ run, state }) {
       await refuseNodeAddressChange(run, state)

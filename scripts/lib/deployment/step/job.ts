@@ -22,6 +22,7 @@ import {
 } from './changed-guests.ts'
 import { stageLocalCopiesOfPmxcfsFiles } from './files/local-copies.ts'
 import { buildGroupHealthCheckSpec, type GroupHealthCheckSpec } from '../groups/group-health.ts'
+import { findGroupsAtRiskOnAnyNode, probedMembersOnGuests } from '../groups/moved-members.ts'
 import { formatConfigGenerationName } from './generation-name.ts'
 import { findRemovedGroupMembers, isAvailabilityGroupDissolved } from './removed-members.ts'
 import { buildHostHealthCheckSpec } from '../groups/host-health.ts'
@@ -101,6 +102,13 @@ export async function prepareRolloutStep(
   // The services of a guest that loses an address are probed in their own steps.
   const losesAddress = (host: string) =>
     step.readdresses?.some(({ guest, loses }) => guest === host && loses.length > 0)
+  // A probed guest may be on any node. Groups that the plan already covers are left to the plan.
+  const unplanned = findGroupsAtRiskOnAnyNode(state.target, step.interrupts)
+    .filter(({ members }) =>
+      members.some(({ host }) => state.rollout.makes?.some((made) => made.host === host) !== true),
+    )
+    .map(({ id }) => id)
+    .filter((id) => !step.groups.some(({ group }) => group === id))
   return {
     step,
     steps: state.rollout.waves.flat().length,
@@ -122,13 +130,17 @@ export async function prepareRolloutStep(
           ),
         ),
     ],
-    gateViews: buildMidRolloutGroupViews(state, step.gate, (id) => [
+    gateViews: buildMidRolloutGroupViews(state, [...step.gate, ...unplanned], (id) => [
       ...step.missing,
+      // The restart may be what repairs a probed guest.
+      ...probedMembersOnGuests(state.target, step.restarts ?? []),
       ...groupMembersOnReaddressedGuests(step),
       ...membersUnderRepair(state, hosts, id),
     ]),
-    verifyViews: buildMidRolloutGroupViews(markRolloutStepConfirmed(state, step), step.whole, (id) =>
-      step.completes.includes(id) ? [] : step.missing,
+    verifyViews: buildMidRolloutGroupViews(
+      markRolloutStepConfirmed(state, step),
+      [...new Set([...step.whole, ...unplanned])],
+      (id) => (step.completes.includes(id) ? [] : step.missing),
     ),
     lost,
     haHosts: [...state.facts.values()].filter(({ ha }) => ha !== 'none').map(({ host }) => host),

@@ -4,6 +4,7 @@
  */
 import { FailureError, type Failure } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
+import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { findReadOnlyPmxcfsNodes } from '../proxmox-cluster/pmxcfs-read-only.ts'
 import { diagnoseProbeFailures, type ProbeFailureDiagnosis } from '../groups/diagnosis.ts'
@@ -92,7 +93,9 @@ function recheckMinimum(
   { lost, step }: PreparedRolloutStep,
 ): string | null {
   const accepted = step.groups.some(({ group, during, needs }) => group === view.group.id && during < needs)
-  if (accepted || (lost.size === 0 && step.missing.length === 0)) return null
+  // The preflight checks cover a group of probed guests that the plan does not expect the step to affect.
+  const isUnplanned = isProbedGuestGroup(view.group) && !step.groups.some(({ group }) => group === view.group.id)
+  if (accepted || isUnplanned || (lost.size === 0 && step.missing.length === 0)) return null
   return checkGroupKeepsMinimumMembers(view, health, step.interrupts)
 }
 

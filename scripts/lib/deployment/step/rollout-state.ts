@@ -79,6 +79,7 @@ export function currentRolloutPosition(state: RolloutState): RolloutProgressLook
   return {
     before: state.assumed,
     after: state.target.hosts,
+    newGuests: state.rollout.makes?.map(({ host }) => host) ?? [],
     isUpdated: (host) => [...(changed.get(host) ?? [])].every((part) => done.get(host)?.has(part) === true),
     isTouched: (host) => (done.get(host)?.size ?? 0) > 0,
     hasBegun: ({ id, host }) => [...(done.get(host) ?? [])].some((part) => isServicePartOfGroupMember(part, id)),

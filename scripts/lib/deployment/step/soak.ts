@@ -45,8 +45,10 @@ export async function waitUntilGroupsStayHealthy(
   { session, clock, soaks }: Omit<RolloutStepContext, 'report'>,
   request: HealthSoakRequest,
 ): Promise<GroupHealthCheckFailure | null> {
-  const probes = request.groups.flatMap(({ members }) => members.flatMap(({ up }) => up))
-  const timeoutMs = Math.max(0, ...probes.map((probe) => probe.withinSeconds)) * 1000
+  const limits = request.groups.flatMap(({ members }) =>
+    members.flatMap(({ up, endpoint }) => [endpoint?.bootSeconds ?? 0, ...up.map((probe) => probe.withinSeconds)]),
+  )
+  const timeoutMs = Math.max(0, ...limits) * 1000
   const deadline = Math.min(request.until, clock.now() + timeoutMs)
   let snapshot = await checkAllGroups(session, request)
   for (

@@ -12,6 +12,7 @@ import { requireCommandSuccess } from '../host/command-runner.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
 import { describeFailedGuestTasks, waitForKnownGuestStatus } from './guest-status.ts'
+import { createMigrationCheck, findUnmovableHaGuests } from './unmovable-guests.ts'
 import type { UnfinishedHostUpdate } from './upkeep-note.ts'
 import type { RollingUpdateRequest } from './request.ts'
 import { hostRunsProxmox } from './survey-updates.ts'
@@ -22,7 +23,7 @@ const migrationTimeoutSeconds = 3600
 export async function listGuestsToDrain(
   request: RollingUpdateRequest,
   node: string,
-): Promise<Pick<UnfinishedHostUpdate, 'guests' | 'managed'>> {
+): Promise<Pick<UnfinishedHostUpdate, 'guests' | 'managed' | 'unmovable'>> {
   const isBusy = ({ lock, ha }: PveClusterGuestSummary) =>
     !['', 'suspended'].includes(lock) || !['', 'started', 'stopped', 'disabled'].includes(ha)
   await waitUntilNoGuestMatches(
@@ -36,7 +37,10 @@ export async function listGuestsToDrain(
   const running = (await listClusterGuests(request.commands, node)).filter(
     (guest) => guest.node === node && guest.isRunning,
   )
-  const ids = (isManaged: boolean) => running.filter(({ ha }) => (ha !== '') === isManaged).map(({ vmid }) => vmid)
+  const haGuests = running.filter(({ ha }) => ha !== '')
+  const unmovable = await findUnmovableHaGuests(request, node, haGuests)
+  const ids = (isManaged: boolean) =>
+    running.filter((guest) => (guest.ha !== '' && !unmovable.includes(guest)) === isManaged).map(({ vmid }) => vmid)
   const [{ bwlimit = '' } = {}] = await queryPveApi(request.commands, node, '/cluster/options')
   if (ids(true).length > 0 && !/default|migration/.test(JSON.stringify(bwlimit))) {
     const next =
@@ -48,7 +52,8 @@ export async function listGuestsToDrain(
     )
   }
   await waitForReplication(request, node, ids(true))
-  return { managed: ids(true), guests: ids(false) }
+  const resources = unmovable.map(({ type, vmid }) => `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`)
+  return { managed: ids(true), guests: ids(false), ...(resources.length === 0 ? {} : { unmovable: resources }) }
 }
 
 /**
@@ -88,10 +93,16 @@ function hasReplica(job: PveApiRow): boolean {
 export async function enterHaMaintenance(
   request: RollingUpdateRequest,
   node: string,
-  { managed }: UnfinishedHostUpdate,
+  { managed, unmovable = [] }: UnfinishedHostUpdate,
 ): Promise<void> {
-  if (managed.length === 0) return
-  request.reportProgress(node, `HA is migrating ${managed.join(', ')} to other nodes`)
+  for (const id of unmovable) await runOnNode(request, node, 'ha-manager', 'set', id, '--state', 'ignored')
+  if (unmovable.length > 0) {
+    const isStillManaged = ({ vmid, ha }: PveClusterGuestSummary) =>
+      ha !== '' && unmovable.some((id) => id.endsWith(`:${vmid}`))
+    await waitUntilNoGuestMatches(request, node, 'HA has not released guests that cannot migrate', 120, isStillManaged)
+  }
+  if (managed.length + unmovable.length === 0) return
+  if (managed.length > 0) request.reportProgress(node, `HA is migrating ${managed.join(', ')} to other nodes`)
   await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'enable', node)
   const what = `HA has not migrated all guests off ${node} (run "ha-manager set ID --state stopped" for a guest that cannot run on another node)`
   await waitUntilNoGuestMatches(
@@ -110,14 +121,15 @@ export async function enterHaMaintenance(
 export async function drainNode(
   request: RollingUpdateRequest,
   node: string,
-  { guests }: UnfinishedHostUpdate,
+  { guests, unmovable = [] }: UnfinishedHostUpdate,
 ): Promise<void> {
   const isStillRunningHere = (guest: PveClusterGuestSummary) =>
     guest.node === node && guest.isRunning && guests.includes(guest.vmid)
   const toShutDown: number[] = []
   await waitForKnownGuestStatus(request, node)
   for (const guest of (await listClusterGuests(request.commands, node)).filter(isStillRunningHere)) {
-    const to = await findMigrationTarget(request, guest)
+    const isUnmovable = unmovable.some((id) => id.endsWith(`:${guest.vmid}`))
+    const to = isUnmovable ? null : await findMigrationTarget(request, guest)
     if (to === null) toShutDown.push(guest.vmid)
     else await migrate(request, guest, to)
   }
@@ -142,7 +154,7 @@ export async function drainNode(
 export async function returnGuestsToNode(
   request: RollingUpdateRequest,
   node: string,
-  { guests, managed }: UnfinishedHostUpdate,
+  { guests, managed, unmovable = [] }: UnfinishedHostUpdate,
 ): Promise<void> {
   const { commands } = request
   const nodeGuests = (await listClusterGuests(commands, node)).filter(({ vmid }) => guests.includes(vmid))
@@ -160,12 +172,15 @@ export async function returnGuestsToNode(
       stoppedVmids.join(','),
     )
   for (const guest of nodeGuests)
-    if (guest.node !== node && isAvailableNode(request, guest.node)) await migrate(request, guest, node)
-  if (managed.length > 0) {
+    if (guest.node !== node && isAvailableNode(request, guest.node) && (await canMigrate(request, guest, node)))
+      await migrate(request, guest, node)
+  if (managed.length + unmovable.length > 0) {
     await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'disable', node)
     // The command is only queued, and the HA managers run every ten seconds.
     await request.clock.sleep(30_000)
   }
+  // HA would move these guests away if the node were still in maintenance mode.
+  for (const id of unmovable) await runOnNode(request, node, 'ha-manager', 'set', id, '--state', 'started')
   const isNotRunningYet = (guest: PveClusterGuestSummary) =>
     [...guests, ...managed].includes(guest.vmid) && shouldRun(guest) && !isSettled(guest)
   await waitUntilNoGuestMatches(
@@ -190,8 +205,9 @@ export async function returnGuestsToNode(
 
 async function findMigrationTarget(
   request: RollingUpdateRequest,
-  { node, vmid, memoryBytes }: PveClusterGuestSummary,
+  guest: PveClusterGuestSummary,
 ): Promise<string | null> {
+  const { node, vmid, memoryBytes } = guest
   for (const job of await queryPveApi(request.commands, node, `/nodes/${node}/replication`)) {
     const to = pveApiValueToString(job['target'])
     const isGood = isActiveJob(job) && hasReplica(job)
@@ -199,11 +215,18 @@ async function findMigrationTarget(
       Number(job['guest']) === vmid &&
       isGood &&
       isAvailableNode(request, to) &&
-      memoryBytes <= (await querySpareMemoryBytes(request.commands, to))
+      memoryBytes <= (await querySpareMemoryBytes(request.commands, to)) &&
+      (await canMigrate(request, guest, to))
     )
       return to
   }
   return null
+}
+
+async function canMigrate(request: RollingUpdateRequest, guest: PveClusterGuestSummary, to: string): Promise<boolean> {
+  const obstacle = await (await createMigrationCheck(request, guest.node, [guest])).findObstacle(guest, to)
+  if (obstacle !== null) request.reportProgress(guest.node, `${guest.vmid} cannot migrate to ${to}: ${obstacle}`)
+  return obstacle === null
 }
 
 async function migrate(

@@ -18,7 +18,9 @@ import { queryCurrentNodeOfEachGuest } from './survey-updates.ts'
  */
 export function createGroupHealthCheck(session: Session, clock: Clock): RollingUpdateRequest['checkGroupHealth'] {
   return async (groups, lost) => {
-    for (const host of new Set(groups.flatMap(({ members }) => members.map((member) => member.host))))
+    for (const host of new Set(
+      groups.flatMap(({ members }) => members.map(({ host: name, endpoint }) => endpoint?.nodes[0] ?? name)),
+    ))
       session.reconnect(host)
     const views = groups.map((group) => {
       // A member that is not probed may be the active one.

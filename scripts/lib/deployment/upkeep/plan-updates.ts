@@ -2,7 +2,7 @@
  * Plans a rolling update: which hosts are updated in which order, what each update interrupts, and which hosts must
  * wait. Pure.
  */
-import type { PerHost } from '../../../../renderers/renderer.ts'
+import { listGuestNodeTies, type PerHost } from '../../../../renderers/renderer.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import {
   createHostDowntimeModel,
@@ -149,8 +149,25 @@ export function planHostUpdate(
     includesKernelUpdate(hostSurvey) && hostSurvey.pinOwner === 'person'
       ? ['it will keep booting the manually pinned kernel']
       : []
-  const notes = [...(postponed === null ? trial : [postponed]), ...pinned, ...hostSurvey.warnings, ...caveats]
+  const notes = [
+    ...(postponed === null ? trial : [postponed]),
+    ...pinned,
+    ...(boot === 0 ? [] : describeTiedGuests(request, host, guestNodes)),
+    ...hostSurvey.warnings,
+    ...caveats,
+  ]
   return { ...plan, state: 'pending', notes }
+}
+
+function describeTiedGuests(
+  { lab }: RollingUpdateRequest,
+  node: string,
+  guestNodes: PerHost<string>,
+): readonly string[] {
+  return Object.values(lab.hosts).flatMap((host) => {
+    const [tie] = guestNodes[host.name] === node ? listGuestNodeTies(host) : []
+    return tie === undefined ? [] : [`${host.name} is shut down for the reboot, because it uses ${tie.what}`]
+  })
 }
 
 export function describeUnacceptedGroupOutages(

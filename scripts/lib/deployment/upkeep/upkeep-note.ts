@@ -36,6 +36,11 @@ export interface UnfinishedHostUpdate {
   /** The VMIDs of the guests that were running on the node. `managed` lists the HA guests, and `guests` the others. */
   readonly managed: readonly number[]
   readonly guests: readonly number[]
+  /**
+   * The HA resources, such as "vm:120", that cannot migrate. HA ignores them during the update, and they are listed in
+   * `guests`. Absent if there are none.
+   */
+  readonly unmovable?: readonly string[]
   /** By name, the planned versions of programs that are not installed from a package. */
   readonly programs?: Readonly<Record<string, string>>
   /** True if the node's guests may have been shut down. */
@@ -55,7 +60,8 @@ export function parseHostUpdateProgressRecord(host: string, text: string): HostU
       restarted,
       ...(turn === undefined ? [] : [...turn.guests, ...turn.managed, turn.failed.length]),
     ]
-    if (!numbers.every(Number.isFinite)) throw new Error('not a number')
+    if (!numbers.every(Number.isFinite) || turn?.unmovable?.some((id) => !/^(?:vm|ct):\d+$/.test(id)) === true)
+      throw new Error('not a number')
     return note
   } catch (error) {
     const next = `check that ${host} is not in maintenance mode and that its guests are running, then remove the file`

@@ -2,6 +2,7 @@
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { HostDriftStatus, LabDriftStatus } from '../../deployment/drift.ts'
 import type { OtherGuestStatus } from '../../deployment/proxmox-guests/other-guest-status.ts'
+import type { GuestGroupStatus } from '../../deployment/groups/guest-group-status.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
@@ -39,7 +40,7 @@ function driftSummary(states: readonly HostDriftStatus[]): string {
  * Shows one line per host with its commit, deployment time, drift, pending changes and lease holder. `now` is in
  * milliseconds since 1970.
  */
-export function formatLabStatus({ hosts, otherGuests = {} }: LabDriftStatus, now: number): string {
+export function formatLabStatus({ hosts, otherGuests = {}, groups = {} }: LabDriftStatus, now: number): string {
   const width = Math.max(0, ...Object.keys({ ...hosts, ...otherGuests }).map((host) => host.length))
   const lines = Object.entries(hosts).flatMap(([host, state]) => [
     `${host.padEnd(width)}  ${formatHostStatus(state, now)}`,
@@ -48,12 +49,22 @@ export function formatLabStatus({ hosts, otherGuests = {} }: LabDriftStatus, now
   const others = Object.entries(otherGuests).map(
     ([host, state]) => `${host.padEnd(width)}  ${formatOtherGuestStatus(state)} · no login (os: other)`,
   )
-  return [...lines, ...others, ''].join('\n')
+  return [...lines, ...others, ...Object.entries(groups).flatMap(formatGroupStatus), ''].join('\n')
 }
 
 export function formatOtherGuestStatus({ node, state }: OtherGuestStatus): string {
   if (state === 'unknown') return `unknown, because ${node} does not report it`
   return state === 'missing' ? `does not exist on ${node}` : `${state} on ${node}`
+}
+
+function formatGroupStatus([id, { minimum, members }]: readonly [string, GuestGroupStatus]): readonly string[] {
+  const all = Object.entries(members)
+  const faults = all.flatMap(([guest, { fault }]) => (fault === null ? [] : [`${guest} is down: ${fault}`]))
+  const up = all.length - faults.length
+  return [
+    `${id}  ${up} of ${all.length} up, ${up < minimum ? 'below its minimum of' : 'needs'} ${minimum}`,
+    ...faults.map((text) => `  ! ${sanitizeForDisplay(text)}`),
+  ]
 }
 
 function formatHostStatus(state: HostDriftStatus, now: number): string {

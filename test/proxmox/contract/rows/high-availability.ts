@@ -85,6 +85,18 @@ export const highAvailability: ContractSection = {
       doubles: ['guests'],
     },
     {
+      title: 'an ignored guest keeps running, and is listed as ignored',
+      call: 'ha-manager set ct:701 --state ignored',
+      effect: ['wait_for is_listed 701 running ignored && echo ignored', /ignored/],
+      doubles: [],
+    },
+    {
+      title: 'HA takes an ignored guest back',
+      call: 'ha-manager set ct:701 --state started',
+      effect: ['wait_for is_listed 701 running started && echo managed', /managed/],
+      doubles: [],
+    },
+    {
       title: 'disarm-ha releases all watchdogs, after the command has returned',
       call: 'ha-manager crm-command disarm-ha freeze',
       effect: [

@@ -9,6 +9,14 @@ export const nodeApi: ContractSection = {
   cleanUp: 'qm stop 404',
   rows: [
     {
+      title: 'a resource mapping has its name on one line, and an indented line for each node',
+      given: 'pvesh create /cluster/mapping/pci --id gpu --map "node=pve1,path=0000:01:00.0;0000:01:00.1,id=1234:5678"',
+      file: 'mapping/*.cfg',
+      call: 'cat "$pve/mapping/pci.cfg"',
+      stdout: /^gpu\n\tmap (?=\S*node=pve1)\S*path=0000:01:00.0;0000:01:00.1/m,
+      doubles: [],
+    },
+    {
       title: 'the status of a node has its memory in bytes',
       call: `pvesh get /nodes/pve1/status ${json}`,
       json: { memory: { total: Number, used: Number } },

@@ -1,0 +1,38 @@
+/** Reads a node's PCI and USB devices, and what the node uses. */
+import { requireCommandSuccess, type HostCommandRunner } from '../../host/command-runner.ts'
+import script from './list-devices.sh'
+
+export interface NodeDevices {
+  /** `group` is empty if the device is in no IOMMU group. */
+  readonly pci: readonly { readonly address: string; readonly group: string; readonly isBridge: boolean }[]
+  readonly usb: readonly { readonly port: string; readonly id: string }[]
+  /** The NICs and disks in use. `parents` are the folders of their sysfs path, such as PCI addresses and USB ports. */
+  readonly used: readonly { readonly name: string; readonly use: string; readonly parents: readonly string[] }[]
+  /** This node's entries in the cluster's resource mappings. */
+  readonly mappings: readonly {
+    readonly bus: string
+    readonly name: string
+    readonly id: string | undefined
+    readonly paths: readonly string[]
+  }[]
+}
+
+export async function queryNodeDevices(commands: HostCommandRunner, node: string): Promise<NodeDevices> {
+  const result = await commands.query(node, ['sh', '-c', script.text])
+  const lines = requireCommandSuccess(node, 'listing the devices', result).split('\n')
+  const records = (kind: string) =>
+    lines.filter((line) => line.startsWith(`${kind}\t`)).map((line) => line.split('\t').slice(1))
+  return {
+    pci: records('pci').map(([address = '', group = '', type = '']) => ({
+      address,
+      group,
+      isBridge: type.startsWith('0x0604'),
+    })),
+    usb: records('usb').map(([port = '', id = '']) => ({ port, id })),
+    used: records('used').map(([name = '', use = '', path = '']) => ({ name, use, parents: path.split('/') })),
+    mappings: records('mapping').flatMap(([bus = '', name = '', entry = '']) => {
+      const field = (key: string) => new RegExp(`(?:^|,)${key}=([^,]*)`).exec(entry)?.[1]
+      return field('node') === node ? [{ bus, name, id: field('id'), paths: field('path')?.split(';') ?? [] }] : []
+    }),
+  }
+}

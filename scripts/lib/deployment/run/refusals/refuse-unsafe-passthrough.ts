@@ -1,0 +1,34 @@
+import { createRunRefusedError } from '../../../failure.ts'
+import { createHostCommandRunner } from '../../host/command-runner.ts'
+import { queryNodeDevices, type NodeDevices } from '../../proxmox-guests/passthrough/node-devices.ts'
+import { findPassthroughProblems } from '../../proxmox-guests/passthrough/passthrough-problems.ts'
+import type { RolloutState } from '../../step/rollout-state.ts'
+import type { DeploymentRun } from '../run.ts'
+
+/**
+ * A node loses a device when the guest starts, and again at every boot, so no rollback could restore access. Checks only
+ * the guests that the rollout creates or changes, so that a removed card does not block other deployments.
+ */
+export async function refuseUnsafePassthrough(
+  { session, clock, target }: Pick<DeploymentRun, 'session' | 'clock' | 'target'>,
+  { rollout, facts }: Pick<RolloutState, 'rollout' | 'facts'>,
+): Promise<void> {
+  if (target.passthrough === undefined) return
+  const commands = createHostCommandRunner(session, clock, () => Promise.resolve())
+  const changes = rollout.waves.flat().flatMap(({ writes }) => writes.flatMap((write) => write.changes))
+  const devicesByNode = new Map<string, NodeDevices>()
+  for (const [guest, wanted] of Object.entries(target.passthrough)) {
+    const isCreated = rollout.makes?.some(({ host }) => host === guest) === true
+    if (!isCreated && !changes.some(({ path }) => path.endsWith(`/qemu-server/${wanted.vmid}.conf`))) continue
+    const current = [...facts.values()].flatMap(({ guests = [] }) => guests).find(({ vmid }) => vmid === wanted.vmid)
+    const homes = [...wanted.nodes.slice(0, 1), ...(current?.node == null ? [] : [current.node])]
+    for (const node of new Set([...homes, ...wanted.nodes].filter((each) => facts.has(each)))) {
+      const devices = devicesByNode.get(node) ?? (await queryNodeDevices(commands, node))
+      devicesByNode.set(node, devices)
+      const [problem] = findPassthroughProblems(wanted, devices, homes.includes(node))
+      if (problem === undefined) continue
+      const what = `${guest} cannot get its devices on ${node}: ${problem.what}`
+      throw createRunRefusedError('passthrough-unsafe', what, `guests/${guest}.yaml`, problem.next)
+    }
+  }
+}

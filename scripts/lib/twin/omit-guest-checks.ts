@@ -1,0 +1,16 @@
+/** Removes the checks that need the real guests' systems or the real nodes' devices. Pure. */
+import type { LabRendering } from '../bundle/rendering.ts'
+import { isProbedGuestGroup } from '../rollout/probed-guest-groups.ts'
+
+/** The groups and their minimums stay, and their members count as up. */
+export function omitGuestProbesAndDeviceChecks({ passthrough: _, ...rendering }: LabRendering): LabRendering {
+  const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => {
+    const groups = bundle.groups.map((group) =>
+      isProbedGuestGroup(group)
+        ? { ...group, soakSeconds: 0, members: group.members.map(({ endpoint: _endpoint, ...member }) => member) }
+        : group,
+    )
+    return [host, { ...bundle, groups }] as const
+  })
+  return { ...rendering, hosts: Object.fromEntries(hosts) }
+}

@@ -1,0 +1,53 @@
+/** Three Proxmox VE nodes with one `os: other` container each, of which two must stay up. */
+import { applyMergePatch, type LabValues } from '../../keys/lab-files.ts'
+import { requireValidLabState } from '../../keys/state.ts'
+
+const ids = [1, 2, 3]
+
+const guestGroupLab: LabValues = {
+  'lab.yaml': { name: 'talos', platform: 'proxmox', debian: 13, management: { network: 'lan' } },
+  'networks.yaml': { lan: { carrier: 'physical', subnets: ['192.0.2.0/24'], bridge: 'vmbr0' } },
+  ...Object.fromEntries(
+    ids.map((id) => [
+      `nodes/pve${id}.yaml`,
+      { id, memory: '16GiB', addresses: { lan: { port: 'eno1', address: `192.0.2.1${id}`, gateway: '192.0.2.1' } } },
+    ]),
+  ),
+  ...Object.fromEntries(
+    ids.map((id) => [
+      `guests/cp${id}.yaml`,
+      {
+        type: 'lxc',
+        vmid: 100 + id,
+        node: `pve${id}`,
+        os: 'other',
+        work: 'talos',
+        memory: '1GiB',
+        addresses: { lan: `192.0.2.10${id}` },
+        create: { template: 'debian-13-standard' },
+      },
+    ]),
+  ),
+  'services/proxmox.yaml': { version: 9 },
+  'services/groups.yaml': { talos: { minimum: 2, probe: { port: 50000 } } },
+}
+
+/** Returns the lab's files with the edits merged in. */
+export function editGuestGroupLab(...edits: readonly LabValues[]): LabValues {
+  return edits.reduce((files, edit) => applyMergePatch(files, edit), guestGroupLab)
+}
+
+export function renderGuestGroupLab(...edits: readonly LabValues[]) {
+  return requireValidLabState(editGuestGroupLab(...edits))
+}
+
+export function editEveryMember(edit: LabValues[string]): LabValues {
+  return Object.fromEntries(ids.map((id) => [`guests/cp${id}.yaml`, edit]))
+}
+
+/** HA with replication for the three guests. */
+export const withFailover: LabValues = {
+  ...editEveryMember({ survives: { node: '15m' } }),
+  'services/corosync.yaml': { cluster: 'talos', links: ['lan'] },
+  'services/proxmox.yaml': { storage: { tank: { zfspool: 'tank', content: ['rootdir', 'images'] } } },
+}

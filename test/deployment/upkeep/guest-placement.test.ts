@@ -1,0 +1,114 @@
+/** upkeep with a group of guests, and with guests that cannot migrate, on in-memory hosts. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { HostCommandRunner } from '../../../scripts/lib/deployment/host/command-runner.ts'
+import type { RollingUpdateRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
+import type { LabValues } from '../../keys/lab-files.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
+import { renderGuestGroupLab } from '../labs/guest-group-lab.ts'
+import { createFakeUpkeepHosts } from './upkeep-hosts.ts'
+
+interface ClusterSetup {
+  readonly edit?: LabValues
+  /** The configuration of guest 101. */
+  readonly config?: string
+  readonly rules?: string
+  readonly isHa?: boolean
+  /** The processor flags of pve3. */
+  readonly flags?: string
+}
+
+/** Guest 101 has a replica on pve2. A stopped guest responds again at the third health check after its start. */
+function createCluster({ edit = {}, config = '', rules = '', isHa = false, flags = 'sse avx' }: ClusterSetup = {}) {
+  const fake = createFakeUpkeepHosts({ 'linux-image-2': '2' })
+  const { lab, rendering } = renderGuestGroupLab(edit)
+  const { guests, state } = fake
+  const members = [1, 2, 3].map((id) => ({
+    vmid: 100 + id,
+    type: 'qemu',
+    node: `pve${id}`,
+    status: 'running',
+    hastate: isHa && id === 1 ? 'started' : '',
+  }))
+  guests.splice(0, guests.length, ...members)
+  state.jobs = [{ id: '101-0', guest: 101, target: 'pve2', last_sync: 1, fail_count: 0 }]
+  const booting = new Map<number, number>()
+  const isUp = ({ vmid, status }: (typeof members)[number]) => status === 'running' && (booting.get(vmid) ?? 0) <= 0
+  const seen = { fewestUp: 3, calls: [] as string[] }
+  const call: HostCommandRunner['run'] = async (host, args) => {
+    assert.match(host, /^pve/, 'logged in to a guest')
+    const reply = (stdout: string) => ({ exit: 0, stdout, stderr: '' })
+    if (args.includes('/proc/cpuinfo')) return reply(`model\t: 1\nflags\t: ${host === 'pve3' ? flags : 'sse avx'}\n`)
+    if (args.includes('storage.cfg'))
+      return reply(`\n==> ha/rules.cfg\n${rules}\n==> nodes/${host}/qemu-server/101.conf\n${config}\n`)
+    const line = args.join(' ')
+    if (/^(?:qm|ha-manager)|stopall.*101/.test(line)) seen.calls.push(line.replace(/ --(?:online|force).*/, ''))
+    if (args[1] === 'set') members[0]!.hastate = args[4]!
+    if (args[1] === 'crm-command' && args[4] === 'pve1' && members[0]!.hastate === 'started')
+      members[0]!.node = args[3] === 'enable' ? 'pve2' : 'pve1'
+    if (line.includes('stopall')) booting.set(Number(args.at(-1)), 3)
+    const result = await fake.commands.query(host, args)
+    seen.fewestUp = Math.min(seen.fewestUp, members.filter(isUp).length)
+    return result
+  }
+  const checkGroupHealth: RollingUpdateRequest['checkGroupHealth'] = (groups, lost) => {
+    const probed = groups.flatMap((group) => group.members).filter(({ host }) => !lost.includes(host))
+    const down = members.filter((each) => !isUp(each) && probed.some(({ endpoint }) => endpoint?.vmid === each.vmid))
+    for (const { vmid } of down) booting.set(vmid, (booting.get(vmid) ?? 0) - 1)
+    return Promise.resolve(down.map(({ vmid }) => `${vmid} is down`).join() || null)
+  }
+  const run = (more: Partial<RollingUpdateRequest> = {}) =>
+    fake.run({ lab, target: rendering, commands: { query: call, run: call }, checkGroupHealth, ...more })
+  return { run, members, seen, boots: () => [1, 2, 3].map((id) => fake.hosts[`pve${id}`]?.boot) }
+}
+
+test('every node is rebooted, and two of the three guests are up at all times', async () => {
+  const { run, seen, boots } = createCluster()
+  assert.is((await run()).failure, null)
+  assert.equal([boots(), seen.fewestUp], [[1, 1, 1], 2])
+  const ungrouped = createCluster({ edit: { 'services/groups.yaml': null } })
+  await ungrouped.run()
+  assert.ok(ungrouped.seen.fewestUp < 2, 'without the group, nothing waits for a guest')
+})
+
+test('no node is updated while a member is down, or while two members share a node', async () => {
+  const down = createCluster()
+  down.members[1]!.status = 'stopped'
+  assertFailure((await down.run()).failure, 'group-unhealthy', ['102 is down'])
+  const moved = createCluster()
+  moved.members[1]!.node = 'pve3'
+  assertFailure((await moved.run()).failure, 'upkeep-blocked', ['groups.talos would drop to 1'])
+  assert.equal([...down.boots(), ...moved.boots()], [0, 0, 0, 0, 0, 0])
+})
+
+async function listCallsForFirstNode(setup: ClusterSetup): Promise<readonly string[]> {
+  const { run, seen } = createCluster(setup)
+  assert.is((await run({ only: ['pve1'] })).failure, null)
+  return seen.calls
+}
+
+const shutDown = 'pvesh create /nodes/pve1/stopall'
+const maintenance = (verb: string) => `ha-manager crm-command node-maintenance ${verb} pve1`
+
+test('a replicated guest is shut down instead of migrated if a device or a rule keeps it from the replica', async () => {
+  assert.equal(await listCallsForFirstNode({ config: 'cpu: host' }), ['qm migrate 101 pve2', 'qm migrate 101 pve1'])
+  const apart = { 'services/proxmox.yaml': { antiAffinity: { talos: ['cp1', 'cp2'] } } }
+  for (const setup of [{ config: 'hostpci0: 01:00' }, { config: 'usb0: mapping=stick' }, { edit: apart }])
+    assert.equal(await listCallsForFirstNode(setup), [shutDown], JSON.stringify(setup))
+})
+
+test('an HA guest that cannot migrate safely is taken out of HA for the update, and handed back', async () => {
+  const left = await listCallsForFirstNode({ isHa: true, config: 'cpu: host' })
+  assert.equal(left, [maintenance('enable'), maintenance('disable')])
+  const rules = 'resource-affinity: talos\n\taffinity negative\n\tresources vm:101,vm:102,vm:103\n'
+  for (const setup of [{ config: 'cpu: host', flags: 'sse' }, { config: 'hostpci0: mapping=gpu' }, { rules }])
+    assert.equal(await listCallsForFirstNode({ isHa: true, ...setup }), [
+      'ha-manager set vm:101 --state ignored',
+      maintenance('enable'),
+      shutDown,
+      maintenance('disable'),
+      'ha-manager set vm:101 --state started',
+    ])
+})
+
+test.run()
