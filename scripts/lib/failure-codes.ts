@@ -163,6 +163,7 @@ export const failureCodeDescriptions = {
   'passthrough-unsafe': 'A PCI or USB device cannot be passed through, for example because the node uses it.',
   'guest-relocation-timeout': 'A guest did not stop or arrive in time for a migration or rename.',
   'bridge-missing': 'A node lacks a bridge that one of its guests needs.',
+  'hardware-conflict': "A guest's slot or mount point holds something else than the lab says.",
   'storage-mismatch': "A guest's disk is on another storage than the lab says.",
   'backup-job-missing': 'No backup job covers a guest that has to be backed up.',
   'backup-not-found': 'A guest has no backup.',

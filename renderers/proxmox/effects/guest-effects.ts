@@ -3,8 +3,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
 import { resolveGuestHardwareSpec, type GuestWithCreateOptions, type GuestHardwareSpec } from '../guests/guest-spec.ts'
 import type { VmOrContainerHost } from '../guests/select-guests.ts'
+import { bootDiskSlot } from '../guests/hardware-options.ts'
 import type { GuestBeforeAndAfter } from './guest-pairs.ts'
 import { describeNewGuestSource, listIgnoredSourceEdits } from './source-effects.ts'
+import { describeHardwareChanges } from './hardware-effects.ts'
 
 const created = defineEffect('guest-created', 'info', 'Creates', 'guest', false)
 const listed = defineEffect('guest-listed', 'info', 'Adds', 'guest')
@@ -43,6 +45,7 @@ export function describeGuestChangeImpact(
     ...describeSettings(next, ...shapes),
     ...describeCreationEdits(old, next, ...shapes),
     ...listIgnoredSourceEdits([before, old], [after, next]).map((detail) => ignored(next.name, detail)),
+    ...describeHardwareChanges(old.guest.create, next, shapes[1].storage),
   ]
 }
 
@@ -142,7 +145,7 @@ function describeCreationEdits(
   const differs = (key: 'storage') => previous.guest.create[key] !== create[key]
   const moveDisk =
     guest.type === 'vm'
-      ? `qm disk move ${vmid} scsi0 ${next.storage} --delete 1`
+      ? `qm disk move ${vmid} ${bootDiskSlot(create)} ${next.storage} --delete 1`
       : `pct move-volume ${vmid} rootfs ${next.storage} --delete 1`
   const [oldFolders = [], folders = []] = [old, next].map(({ mounts }) => mounts.map(({ folder }) => folder))
   const dropped = [

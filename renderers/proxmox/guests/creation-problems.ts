@@ -8,6 +8,7 @@ import {
   type Lab,
 } from '../../renderer.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
+import { validateGuestHardware } from './hardware-problems.ts'
 import { findIneffectiveGuestSettings } from './ineffective-settings.ts'
 import { storageAcceptsContentOnNode } from './guest-spec.ts'
 import { findGuestSourceProblems } from './source-problems.ts'
@@ -27,6 +28,7 @@ export function validateGuestCreateOptions(lab: Lab): readonly Finding[] {
         ...findGuestSourceProblems(lab, { ...host, guest: { ...host.guest, create: host.guest.create } }),
         ...diskStorageProblems(lab, host),
         ...findIneffectiveGuestSettings(lab, host),
+        ...validateGuestHardware(lab, host),
       ]
     const message = `${host.name} has "create", which requires the proxmox service`
     const help = 'add services/proxmox.yaml with the line  version: 9'

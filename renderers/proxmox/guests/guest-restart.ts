@@ -1,6 +1,8 @@
 /** Determines which setting changes need a guest restart, and how to restart the guest. */
 import { noEffect, type HostEffect } from '../../renderer.ts'
 import type { ManagedPveGuestConfig } from './guest-settings.ts'
+import { describeHardwareKey } from './hardware-lines.ts'
+import { canHardwareKeyNeedRestart } from './hardware-restart.ts'
 
 /**
  * Keyed by the guest's configuration folder. See pve-container 6.1.10, LXC/Config.pm, and qemu-server 9.2.6,
@@ -20,10 +22,11 @@ const bootSeconds = { lxc: 30, 'qemu-server': 120 } as const
 
 /** Returns the configuration keys that only take effect after a restart. */
 export function configKeysNeedingGuestRestart(
-  { path }: ManagedPveGuestConfig,
+  guest: ManagedPveGuestConfig,
   keys: readonly string[],
 ): readonly string[] {
-  return keys.filter((key) => restartKeyPatterns[configFolder(path)].test(key))
+  const pattern = restartKeyPatterns[configFolder(guest.path)]
+  return keys.filter((key) => pattern.test(key) || canHardwareKeyNeedRestart(guest, key))
 }
 
 /**
@@ -45,6 +48,7 @@ export function planGuestRestartForChanges(guest: ManagedPveGuestConfig, keys: r
       guest: guest.made ?? '',
       brings: pendingKeys
         .map((key) => key.replace(/^mount/, 'the backup of ').replace(/^(?:card|dhcp|mac)\//, 'its address on '))
+        .map(describeHardwareKey)
         .join(', '),
       command: `${tool} reboot ${vmid}`,
       ...(isManual ? { byHand: true } : {}),

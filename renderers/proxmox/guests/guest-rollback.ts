@@ -1,5 +1,6 @@
 /** Declares what a rollback can and cannot undo after a change to a guest's settings. */
 import type { PartActivation, RollbackScope } from '../../renderer.ts'
+import { describeHardwareKey } from './hardware-lines.ts'
 import type { ProxmoxSettings } from '../settings.ts'
 
 const guestPath = /^\/etc\/pve\/nodes\/[^/]+\/(?:lxc|qemu-server)\/(\d+)\.conf$/
@@ -31,9 +32,23 @@ function irreversibleChanges(guest: string, old: GuestConfig, next: GuestConfig)
   const dropped = replicaNodes(old).filter((node) => !kept.includes(node))
   return [
     ...disks,
+    ...irreversibleHardwareChanges(guest, old, next),
     ...(dropped.length === 0 ? [] : [`the deletion of replicas of ${guest}`]),
     ...(countNics(next) < countNics(old) ? [`the loss of the MAC address of a NIC of ${guest}`] : []),
   ]
+}
+
+/** A bind mount or device is added to a running container at once, but only removed at its next start. */
+function irreversibleHardwareChanges(guest: string, old: GuestConfig, next: GuestConfig): readonly string[] {
+  return [...next].flatMap(([key, value]) => {
+    const previous = old.get(key)
+    const name = describeHardwareKey(key).replace(/^the /, '')
+    if (/^(?:bind|device)\//.test(key))
+      return previous === undefined ? [`the new ${name} of ${guest}, until its next start`] : []
+    if (!/^(?:disk|drive)\//.test(key)) return []
+    if (previous === undefined) return key.startsWith('drive/') ? [`the new ${name} of ${guest}`] : []
+    return diskSize(previous) === diskSize(value) ? [] : [`the larger ${name} of ${guest}`]
+  })
 }
 
 function countNics(config: GuestConfig): number {

@@ -1,5 +1,4 @@
 import { hostLabPath, serviceLabPath, type Lab, type LabPath } from '../../renderer.ts'
-import type { PveGuestOptionsDefinition } from '../definition-types.ts'
 import {
   listGuestsWithCreateOptions,
   resolveGuestHardwareSpec,
@@ -7,6 +6,9 @@ import {
   type GuestHardwareSpec,
 } from './guest-spec.ts'
 import { formatNicLines } from './nics.ts'
+import { formatDiskSize, formatHardwareLines } from './hardware-lines.ts'
+import { bootDiskKey } from './hardware-options.ts'
+import { formatOptionLines } from './service-options.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { formatGuestReplicationJobs, listHaGuests } from '../ha/replication-jobs-and-ha-guests.ts'
@@ -30,6 +32,8 @@ export type ManagedPveGuestConfig = {
   readonly byHand?: true
   /** The VMID of a container with `os: other`. container-mtu.sh looks for it in the node's manifest. */
   readonly otherContainer?: number
+  /** The keys of `create.options`. Absent if there are none. */
+  readonly options?: readonly string[]
   /** "key: value" lines. Keys that contain "/" are specific to quorate, and are explained in guest-config.sh. */
   readonly lines: readonly string[]
 }
@@ -60,7 +64,12 @@ export function buildManagedPveGuestConfigs(
     const specLines = formatSpecLines(guest, resolveGuestHardwareSpec(lab, guest)).filter(
       (line) => !configured.includes(lineKey(line)),
     )
-    add(guest, specLines, { made: guest.name, ...(guest.guest.create.restart === false ? { byHand: true } : {}) })
+    const { restart, options } = guest.guest.create
+    add(guest, specLines, {
+      made: guest.name,
+      ...(restart === false ? { byHand: true } : {}),
+      ...(options === undefined ? {} : { options: Object.keys(options).toSorted() }),
+    })
   }
   for (const guest of selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))) {
     const configured = replication.get(guest.name) ?? null
@@ -99,43 +108,16 @@ function formatSpecLines(
   return [
     ...formatNicLines(nics),
     ...line('cores', create.cores),
-    ...line('disk', create.diskGiB === undefined ? undefined : formatSize(create.diskGiB)),
+    ...formatHardwareLines(create),
+    ...line(bootDiskKey(create), create.diskGiB === undefined ? undefined : formatDiskSize(create.diskGiB)),
     ...line('features', create.features === undefined || features === '' ? undefined : features),
     ...line('memory', host.memoryMiB),
     ...mounts.map(
-      ({ folder, diskGiB: size, backup }) => `mount${folder}: ${formatSize(size)}${backup ? ',backup=1' : ''}`,
+      ({ folder, diskGiB: size, backup }) => `mount${folder}: ${formatDiskSize(size)}${backup ? ',backup=1' : ''}`,
     ),
     ...line('onboot', create.boot === undefined ? undefined : onboot),
     ...line('startup', startup ?? undefined),
     ...line('swap', create.swapMiB),
     ...line('tags', tags === '' ? undefined : tags),
   ].toSorted()
-}
-
-/** Uses the largest unit that gives a whole number, as pve-common does (JSONSchema.pm format_size). */
-function formatSize(gibibytes: number): string {
-  return gibibytes % 1024 === 0 ? `${gibibytes / 1024}T` : `${gibibytes}G`
-}
-
-/**
- * For SPICE see pve-docs, qm(1): "Display", "Audio Device" and "SPICE Enhancements". The number of monitors is appended
- * to the display type, as in "qxl2".
- */
-function formatOptionLines({
-  display,
-  monitors = 1,
-  audio,
-  usb = 0,
-  sharing,
-  boot,
-}: PveGuestOptionsDefinition): readonly string[] {
-  const isSpice = display === 'spice'
-  const ports = Array.from({ length: usb }, (_, index) => `usb${index}: spice`)
-  return [
-    ...(audio === true ? [`audio0: device=ich9-intel-hda,driver=${isSpice ? 'spice' : 'none'}`] : []),
-    ...(boot === undefined ? [] : [`onboot: ${boot ? 1 : 0}`]),
-    ...(sharing === true ? ['spice_enhancements: foldersharing=1,videostreaming=all'] : []),
-    ...ports,
-    ...(display === undefined ? [] : [`vga: ${isSpice ? `qxl${monitors > 1 ? monitors : ''}` : 'std'}`]),
-  ]
 }

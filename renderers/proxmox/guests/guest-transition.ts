@@ -8,6 +8,8 @@ import {
 } from './address-change.ts'
 import { guestHomeNode, guestConfigServicePartId } from './guest-part.ts'
 import { planGuestRestartForChanges } from './guest-restart.ts'
+import { describeHardwareKey, isDeviceKey } from './hardware-lines.ts'
+import { isLiveHardwareChange } from './hardware-restart.ts'
 import type { ProxmoxSettings } from '../settings.ts'
 
 export function guestConfigRolloutStrategy(
@@ -59,22 +61,25 @@ function refuseShrinkingDisks(previous: GuestEntry, current: GuestEntry): readon
   return [...diskSizesGiB(current)].flatMap(([disk, size]): readonly RolloutTransition[] => {
     const oldSize = old.get(disk) ?? 0
     if (size >= oldSize) return []
-    const diskName = disk === 'disk' ? 'the disk' : disk.replace('mount', 'the disk at ')
+    const diskName = disk === 'disk' ? 'the disk' : describeHardwareKey(disk).replace(/^mount/, 'the disk at ')
     const why = `${diskName} of ${current.made} would shrink from ${oldSize} to ${size} GiB, but Proxmox VE cannot shrink disks`
     return [{ kind: 'refuse', why, manual: `write  disk: ${oldSize}GiB  for that disk in guests/${current.made}.yaml` }]
   })
 }
 
 /**
- * Returns the keys whose value changes, except NICs. Keys that are removed from the lab keep their value on the guest.
+ * Returns the keys whose change may need a restart, except NICs. Except for devices, keys that are removed from the lab
+ * keep their value on the guest.
  */
 function changedKeys(previous: GuestEntry, current: GuestEntry): readonly string[] {
-  const old = parseConfig(previous)
-  return [...parseConfig(current)].flatMap(([key, value]) => {
+  const [old, next] = [parseConfig(previous), parseConfig(current)]
+  const removed = [...old.keys()].filter((key) => isDeviceKey(key) && !next.has(key))
+  const changed = [...next].flatMap(([key, value]) => {
     // Only a changed backup flag counts for a mount point, because adding or growing a disk takes effect immediately.
     const isSame = key.startsWith('mount/') && hasBackup(old.get(key) ?? value) === hasBackup(value)
     return isSame || key.startsWith('card/') || old.get(key) === value ? [] : [key]
   })
+  return [...changed.filter((key) => !isLiveHardwareChange(key, old, next)), ...removed]
 }
 
 function hasBackup(disk: string): boolean {
@@ -101,7 +106,7 @@ function guestKey({ path }: GuestEntry): string {
 function diskSizesGiB({ lines }: GuestEntry): ReadonlyMap<string, number> {
   return new Map(
     lines.flatMap((line) => {
-      const [, disk = '', size, unit] = /^(disk|mount\/[^:]+): (\d+)([GT])/.exec(line) ?? []
+      const [, disk = '', size, unit] = /^(disk|(?:disk|drive|mount)\/[^:]+): (\d+)([GT])/.exec(line) ?? []
       return size === undefined ? [] : [[disk, Number(size) * (unit === 'T' ? 1024 : 1)] as const]
     }),
   )

@@ -1,7 +1,9 @@
 /** Builds what a new guest gets for its hardware and its `create.options`. */
 import type { GuestCreateOptions, Lab } from '../../renderer.ts'
+import { listServiceOptionLines } from './service-options.ts'
 import type { GuestWithCreateOptions } from './guest-spec.ts'
-import { formatOptionValue } from './pass-through-options.ts'
+import { listDeviceEntries, listDiskEntries, listOptionEntries, type GuestConfigEntry } from './hardware-lines.ts'
+import type { VmOrContainerHost } from './select-guests.ts'
 
 /** The slot of a VM's first disk. */
 export function bootDiskSlot({ bootDisk = 'scsi0' }: GuestCreateOptions): string {
@@ -28,7 +30,7 @@ export function hardwareCreateOptions(
     ...(machine === undefined ? {} : { machine }),
     ...(firmware === 'uefi' && clone === undefined ? { bios: 'ovmf', efidisk0: efiDisk } : {}),
     ...(type === 'lxc' && privileged === true && clone === undefined ? { unprivileged: '0' } : {}),
-    ...Object.fromEntries(listOptions(create).filter(isSafeArgument)),
+    ...Object.fromEntries(listOptionEntries(create).filter(isSafeArgument)),
   }
 }
 
@@ -36,15 +38,20 @@ export function hardwareCreateOptions(
  * Lines for `GuestCreationPlan.settings`, which the node applies before the first start: more disks, the TPM, bind
  * mounts and devices. The node chooses free slots for them, so a clone keeps what its template has.
  */
-export function hardwareCreateSettings(_lab: Lab, { guest: { create } }: GuestWithCreateOptions): readonly string[] {
-  return listOptions(create).flatMap((option) => (isSafeArgument(option) ? [] : [option.join(': ')]))
+export function hardwareCreateSettings(lab: Lab, host: GuestWithCreateOptions): readonly string[] {
+  const { create } = host.guest
+  const options = listOptionEntries(create).filter((option) => !isSafeArgument(option))
+  const entries = [...listDiskEntries(create), ...listDeviceEntries(create), ...options]
+  // SPICE ports have fixed slots, so they are set together with the USB devices.
+  const ports = create.usb === undefined ? [] : listSpicePortLines(lab, host)
+  return [...entries.map((entry) => entry.join(': ')), ...ports]
 }
 
-function listOptions({ options = {} }: GuestCreateOptions): readonly (readonly [string, string])[] {
-  return Object.entries(options).map(([key, value]) => [key, formatOptionValue(key, value)])
+export function listSpicePortLines(lab: Lab, host: VmOrContainerHost): readonly string[] {
+  return listServiceOptionLines(lab, host).filter((line) => line.startsWith('usb'))
 }
 
 /** Other values could be taken for an option or a placeholder, or are encoded. The boot order needs all disks. */
-function isSafeArgument([key, value]: readonly [string, string]): boolean {
+function isSafeArgument([key, value]: GuestConfigEntry): boolean {
   return key !== 'description' && key !== 'boot' && /^[\w/][^{]*$/.test(value)
 }

@@ -1,5 +1,7 @@
 import { deriveNicLines, optionValue } from './guest-nics.ts'
 
+import { deriveHardwareLines } from './guest-hardware.ts'
+
 /**
  * Whether two paths refer to the same file. A guest's configuration in /etc/pve moves with the guest between nodes, and
  * its VMID is unique in the cluster (pve-cluster 9.1.6, memdb.c).
@@ -22,12 +24,14 @@ export function wildcardNodeInGuestConfigPath(path: string): string {
  * keys such as net0 do not say which device they describe.
  */
 export function normalizeGuestConfig(text: string): string {
-  const configLines = (text.split(/^\[/m)[0] ?? '').split('\n').filter((line) => /^[a-z][a-z_]*\d*:/.test(line))
+  const mainLines = (text.split(/^\[/m)[0] ?? '').split('\n')
+  const configLines = mainLines.filter((line) => /^[a-z][a-z_-]*\d*:/.test(line))
   const values = new Map(
     configLines.map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 1).trim()]),
   )
   const derived = [...values].flatMap(([key, value]) => derivedLines(key, value, values))
-  return [...configLines, ...derived].map((line) => `${line}\n`).join('')
+  const comments = mainLines.filter((line) => line.startsWith('#'))
+  return [...configLines, ...derived, ...deriveHardwareLines(values, comments)].map((line) => `${line}\n`).join('')
 }
 
 function derivedLines(key: string, value: string, values: ReadonlyMap<string, string>): readonly string[] {

@@ -639,6 +639,9 @@ export const table: GuardTable = {
     ['refuseHostNameMismatch', 'deployment/refusals/identity', 'another host name'],
     ['refuseNodeAddressChange', 'deployment/refusals/identity', 'another of its addresses'],
   ],
+  'run/refusals/refuse-hardware-conflict.ts': [
+    ['refuseGuestHardwareConflict', 'deployment/proxmox-guests/hardware-conflicts', 'a slot or mount point that holds'],
+  ],
   'run/refusals/refuse-storage-mismatch.ts': [
     ['refuseGuestStorageMismatch', 'deployment/proxmox-guests/relocation', 'a new default storage does not end'],
   ],

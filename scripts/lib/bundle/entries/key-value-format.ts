@@ -16,13 +16,17 @@ const propertyString = { kind: 'list', assign: '=', keepsForeignItems: true } as
  * slash, so "net0" is found as "net". Sources: pve-cluster (DataCenterConfig.pm), qemu-server and pve-container.
  */
 const layouts = new Map<string, ConfigFieldValueFormat>([
+  ['agent', { ...propertyString, defaultKey: 'enabled' }],
   ['audio', { kind: 'list', assign: '=' }],
   ['bwlimit', propertyString],
   ['card', { kind: 'list', assign: '=' }],
+  ['cpu', { ...propertyString, defaultKey: 'cputype' }],
   ['features', { ...propertyString, implied: 'fuse=1,keyctl=1,nesting=1' }],
   ['ha', propertyString],
+  ['machine', { ...propertyString, defaultKey: 'type' }],
   ['memory', { ...propertyString, defaultKey: 'current' }],
   ['migration', { ...propertyString, defaultKey: 'type' }],
+  ['smbios', propertyString],
   ['spice_enhancements', propertyString],
   ['startup', { ...propertyString, defaultKey: 'order' }],
   ['tags', { kind: 'list', separator: ';', keepsForeignItems: true }],

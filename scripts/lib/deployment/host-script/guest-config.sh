@@ -7,6 +7,8 @@
 #   disk          the size of the first disk
 #   mount/FOLDER  the size of another disk
 #   copies        the nodes that have its disks, including its own. A migration reverses the jobs in replication.cfg, and leaves this line unchanged.
+#
+# guest-hardware.sh derives the lines for disks and devices.
 
 # $1 path.
 is_guest_config() {
@@ -91,7 +93,7 @@ function with_property(text, name, to,  all, count, i, made, done) {
 '
 
 # shellcheck disable=SC2016 # awk's own variables
-guest_view=$guest_properties$guest_nic_view'
+guest_view=$guest_properties$guest_nic_view$guest_hardware_view'
 function volume(text) {
   sub(/,.*/, "", text)
   return text
@@ -104,6 +106,10 @@ function done_with(  i) {
   split("", first_nic)
   for (i = 1; i <= count; i++) if (order[i] in value && order[i] ~ /^net[0-9]+$/) choose_nic(order[i], value[order[i]])
   for (i = 1; i <= count; i++) if (order[i] in value) derive(order[i])
+  for (i = 1; i <= count; i++) if (order[i] in value) derive_hardware(order[i], value[order[i]])
+  if (at ~ /\/qemu-server\//) printf "machine/unpinned: %s\n", unpinned_machine(value["machine"], value["ostype"]) >out
+  print_description(comments)
+  printf "%s", deleted >out
   if (id in said) printf "copies: %s\n", copies() >out
   close(out)
   if (waits == "") return
@@ -169,7 +175,7 @@ FNR == 1 {
   split("", order)
   count = 0
   part = "own"
-  waits = ""
+  waits = comments = deleted = ""
   at = out = FILENAME
   sub(/.*\//, "", out)
   id = out
@@ -180,10 +186,11 @@ FNR == 1 {
 # Until its next start, the old addresses of a running VM are listed here, and the keys that were added.
 part == "cloudinit" {
   gone = split($1 == "added:" ? $2 : $1, names, /[,:]/)
-  for (i = 1; i <= gone; i++) if (names[i] ~ /^ipconfig[0-9]+$/) waits = waits " " names[i]
+  for (i = 1; i <= gone; i++) if (names[i] ~ /^(ipconfig[0-9]+|nameserver|searchdomain)$/) waits = waits " " names[i]
   next
 }
-part != "snapshot" && /^[a-z][a-z_]*[0-9]*:/ {
+part == "own" && /^#/ { comments = comments encode_comment($0) }
+part != "snapshot" && /^[a-z][a-z_-]*[0-9]*:/ {
   key = $0
   sub(/:.*/, "", key)
   text = substr($0, length(key) + 2)
@@ -193,6 +200,7 @@ part != "snapshot" && /^[a-z][a-z_]*[0-9]*:/ {
     for (i = 1; i <= gone; i++) {
       sub(/^!/, "", names[i])
       waits = waits " " names[i]
+      if (slot_kind(names[i]) != "" && names[i] in value) deleted = deleted "deleted/" names[i] ": " value[names[i]] "\n"
       delete value[names[i]]
     }
     next

@@ -18,6 +18,7 @@ import fileStatus from './file-status.sh'
 import generations from './generations.sh'
 import guestConfig from './guest-config.sh'
 import guestNics from './guest-nics.sh'
+import guestHardware from './guest-hardware.sh'
 import guestStatus from './guest-status.sh'
 import haStatus from './ha-status.sh'
 import highAvailability from './high-availability.sh'
@@ -58,6 +59,7 @@ import task from './task.sh'
 import traffic from './traffic.sh'
 import unitState from './unit-state.sh'
 import updateGuest from './update-guest.sh'
+import updateHardware from './update-hardware.sh'
 import validate from './validate.sh'
 import vendorFile from './vendor-file.sh'
 import writeFiles from './write-files.sh'
@@ -88,7 +90,8 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   generations: { file: generations, requires: ['lease'] },
   lease: { file: lease, verbs: ['fence', 'lease'], requires: ['generations', 'managed-files'] },
   'guest-nics': { file: guestNics },
-  'guest-config': { file: guestConfig, requires: ['guest-nics'] },
+  'guest-hardware': { file: guestHardware },
+  'guest-config': { file: guestConfig, requires: ['guest-hardware', 'guest-nics'] },
   plan: { file: plan, requires: ['guest-config'] },
   'pmxcfs-locks': { file: pmxcfsLocks, requires: ['generations'] },
   task: { file: task, verbs: ['ask', 'task', 'tasked'], requires: ['lease'] },
@@ -129,7 +132,8 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'clone-guest': { file: cloneGuest, requires: ['create-guest', 'guest-config'] },
   'download-image': { file: downloadImage },
   'vendor-file': { file: vendorFile, verbs: ['vendor'], requires: ['guest-config', 'lease'] },
-  'update-guest': { file: updateGuest, requires: ['container-mtu', 'guest-config', 'plan', 'pmxcfs-locks', 'replication', 'write-files'] },
+  'update-hardware': { file: updateHardware, requires: ['guest-hardware'] },
+  'update-guest': { file: updateGuest, requires: ['container-mtu', 'guest-config', 'guest-nics', 'plan', 'pmxcfs-locks', 'replication', 'update-hardware', 'write-files'] },
   'restart-guest': { file: restartGuest, requires: ['guest-config'] },
   replication: { file: replication },
   'container-mtu': { file: containerMtu, requires: ['guest-config'] },

@@ -46,7 +46,7 @@ undo_guest_restart() {
 # Call find_guest_by_vmid first. A VM's new address is never in [PENDING], but its old one is in [special:cloudinit].
 has_pending_changes() {
   [ -n "$guest_at" ] && awk '/^\[/ { section = $0 }
-    section ~ /^\[(PENDING|pve:pending)\]/ || (section == "[special:cloudinit]" && /^(added: (.*,)?)?ipconfig[0-9]/) { waits = 1 }
+    section ~ /^\[(PENDING|pve:pending)\]/ || (section == "[special:cloudinit]" && /^(added: (.*,)?)?(ipconfig[0-9]|nameserver|searchdomain)/) { waits = 1 }
     END { exit !waits }' "$guest_at"
 }
 

@@ -187,7 +187,7 @@ list_peers() {
     }' "$1"
 }
 
-# $1 folder of write_guest_views. Disks and replicas are left out, because the plan lists them as irreversible.
+# $1 folder of write_guest_views. Disks, replicas and the pending removal of a container's device are left out, because the plan lists them as irreversible.
 list_guest_settings() {
   set +f
   set -- "$1"/*.conf "$1"/*.waits
@@ -198,6 +198,8 @@ list_guest_settings() {
   done
   [ $# -eq 0 ] || awk -v 'OFS=\t' '
     { id = FILENAME; sub(/.*\//, "", id); sub(/\..*/, "", id) }
-    FILENAME ~ /\.waits$/ { for (i = 2; i <= NF; i++) print "pending", id, $i, "present", $1 ~ /\/lxc\// ? "pct" : "qm"; next }
-    !/^(alias\/.*|mac\/.*|copies|disk|lock|mount\/.*|mp[0-9]+|parent|rootfs|scsi[0-9]+|unused[0-9]+):/ { print "setting", id, substr($1, 1, length($1) - 1), "\"" substr($0, length($1) + 2) "\"" }' "$@"
+    /^deleted\// { if ($1 ~ /\/(mp|dev)/) ignored[id, substr($1, 9, length($1) - 9)]; next }
+    /^drive\// { ignored[id, substr($1, 7, length($1) - 7)] }
+    FILENAME ~ /\.waits$/ { for (i = 2; i <= NF; i++) if (!((id, $i) in ignored)) print "pending", id, $i, "present", $1 ~ /\/lxc\// ? "pct" : "qm"; next }
+    !/^(alias\/.*|mac\/.*|copies|disk|lock|parent|rootfs|(disk|drive|mount|storage)\/.*|(ide|mp|sata|scsi|tpmstate|unused|virtio)[0-9]+):/ { print "setting", id, substr($1, 1, length($1) - 1), "\"" substr($0, length($1) + 2) "\"" }' "$@"
 }

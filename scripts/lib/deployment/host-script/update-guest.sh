@@ -30,6 +30,11 @@ apply_guest_changes() {
     # shellcheck disable=SC2086
     set -- $guest_args
     unset IFS
+    for guest_word; do
+      shift
+      case $guest_word in --description=*) guest_word=$(printf '%s' "$guest_word" | tr '\001' '\n') ;; esac
+      set -- "$@" "$guest_word"
+    done
     pending_before=" $(print_pending_keys) "
     run_guest_command set config "$@" --digest "$guest_digest" || {
       revert_pending "$@"
@@ -61,12 +66,13 @@ print_pending_keys() {
 }
 
 # $1 … the arguments of a "set" that failed. A change that cannot be hotplugged stays pending, and would be applied at the next start. Keys in pending_before
-# are left alone.
+# are left alone, and so are a VM's new disks, which a revert would detach.
 revert_pending() {
   revert_keys=
-  revert_words=$(printf '%s ' "$@" | tr ',' ' ')
+  revert_words=$(printf '%s ' "$@" | tr ',=' '  ')
   for revert_key in $(print_pending_keys); do
     case $pending_before in *" $revert_key "*) continue ;; esac
+    case $revert_key in scsi[0-9]* | virtio[0-9]* | sata[0-9] | ide[0-9] | tpmstate0) continue ;; esac
     case " $revert_words" in *" --$revert_key "* | *" --delete"*" $revert_key "*) revert_keys=$revert_keys,$revert_key ;; esac
   done
   [ -n "$revert_keys" ] || return 0
@@ -101,7 +107,7 @@ run_guest_command() {
   fi
   # Creating or growing a file system must not be interrupted.
   guest_limit=30
-  case "$guest_api $*" in resize* | *' --mp'*) guest_limit=900 ;; esac
+  case "$guest_api $*" in resize* | *' --mp'* | *' --scsi'* | *' --virtio'* | *' --sata'* | *' --ide'* | *' --tpmstate'*) guest_limit=900 ;; esac
   run_pve "$guest_limit" "$@" >/dev/null 2>"$T/err" </dev/null
 }
 
@@ -130,7 +136,7 @@ check_memory_fits() {
 
 # Prints the conflicting keys and, after "|", the other tasks in the first line. Then prints one line for each argument of "set".
 # shellcheck disable=SC2016 # awk's own variables
-guest_changes=$guest_properties$guest_nic_view$guest_nic_changes'
+guest_changes=$guest_properties$guest_nic_view$guest_nic_changes$guest_hardware_changes'
 {
   key = $0
   sub(/[ \t]*:.*/, "", key)
@@ -139,13 +145,16 @@ guest_changes=$guest_properties$guest_nic_view$guest_nic_changes'
   if (!(key in seen)) order[++count] = key
   seen[key]
   value[part, key] = text
+  note_slot(part, key, text)
   if (part != "now") next
   if (key ~ /^net[0-9]+$/) { choose_nic(key, text); taken[key] }
-  if (key ~ /^mp[0-9]+$/) { mount[property(text, "mp")] = substr(key, 3); taken[key] }
+  if (key ~ /^mp[0-9]+$/ && device_key("mp", text) == "") mount[property(text, "mp")] = substr(key, 3)
+  else if (key ~ /^mp[0-9]+$/) bound[property(text, "mp")] = device_key("mp", text)
 }
 function of(part, key) { return (part, key) in value ? "=" value[part, key] : "" }
 function free(kind,  number) { while ((kind number + 0) in taken) number++; taken[kind number + 0]; return number + 0 }
-function say(key, text) { words = words "\n--" key "\n" text }
+# After a boolean option, a separate value that starts with "-" would be read as another option.
+function say(key, text) { words = words "\n--" key (text ~ /^-/ ? "=" : "\n") text }
 function grow(disk, size) {
   if (mebibytes(size) > mebibytes(now_size)) sizes = sizes " " disk "=" size
   else if (mebibytes(size) < mebibytes(now_size)) sizes = sizes " smaller=" now_size
@@ -160,6 +169,7 @@ function remount(folder, said,  number, storage, size) {
     if (property(value["now", "mp" number], "backup") != property(said, "backup")) say("mp" number, with_property(value["now", "mp" number], "backup", property(said, "backup")))
     return
   }
+  if (folder in bound && ("to", bound[folder]) in value) refuse_change("the container has a bind mount at " folder ", which a disk would hide: use another mount point")
   storage = value["now", "rootfs"]
   sub(/:.*/, "", storage)
   say("mp" free("mp"), storage ":" mebibytes(size) / 1024 ",mp=" folder (property(said, "backup") == "" ? "" : ",backup=1"))
@@ -175,6 +185,7 @@ END {
     else if (key == "disk") { now_size = value["now", key]; if (!is_going) grow(tool == "pct" ? "rootfs" : "scsi0", value["to", key]) }
     else if (key ~ /^mount\//) { if (!is_going) remount(substr(key, 6), value["to", key]) }
     else if (key == "copies") { text = value["to", key]; gsub(/ /, "~", text); sizes = sizes " copies=" text }
+    else if (change_hardware(key, is_going)) continue
     else if (is_going) gone = gone "," key
     else {
       if (key == "memory" && tool == "pct" && value["to", key] + 0 < value["now", key] + 0) sizes = sizes " memory=" value["to", key]

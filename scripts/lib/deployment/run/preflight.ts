@@ -19,6 +19,7 @@ import { refuseDestructivePveConfigChange } from './refusals/refuse-cluster-dama
 import { refuseOutageOfMovedGuests } from './refusals/refuse-outage-of-moved-guests.ts'
 import { refuseUnsafePassthrough } from './refusals/refuse-unsafe-passthrough.ts'
 import { refuseStaleGitCheckout } from './refusals/refuse-stale-checkout.ts'
+import { refuseGuestHardwareConflict } from './refusals/refuse-hardware-conflict.ts'
 import { refuseGuestStorageMismatch } from './refusals/refuse-storage-mismatch.ts'
 import { refuseUnacceptedOutageRisks } from './refusals/refuse-risks.ts'
 import { refuseOverrideOnUnselectedHost, refuseOverwritingUnmanagedFiles } from './refusals/refuse-unmanaged-files.ts'
@@ -117,6 +118,7 @@ const preflightChecks: PreflightChecks = {
     },
     guestsKeepTheirStorage({ state }) {
       refuseGuestStorageMismatch(state)
+      refuseGuestHardwareConflict(state)
     },
     async guestsHaveTheirBridges({ run, state }) {
       await refuseMissingGuestBridges(run.session, state)

@@ -24,7 +24,7 @@ const diskSeconds = 60
 export function estimateGuestReconfigureSeconds(files: readonly WrittenFile[]): number {
   const guests = files.filter(({ path }) => wildcardNodeInGuestConfigPath(path) !== path)
   return guests.reduce((sum, { names, text }) => {
-    const disks = new Set(names.filter((name) => name === 'disk' || name.startsWith('mount/'))).size
+    const disks = new Set(names.filter((name) => /^(?:disk$|(?:disk|drive|mount)\/)/.test(name))).size
     const jobs = /^copies: (\S+)/m.exec(text)?.[1]?.split(',').length ?? 0
     return sum + callSeconds * (1 + jobs) + diskSeconds * disks
   }, 0)

@@ -62,15 +62,22 @@ export function currentCoManagedFileOnHost(
   host: string,
   file: ManagedFileMetadata,
 ): CoManagedFileOnHost {
-  const { path, store, own } = file
-  const goes = own?.by === 'keys' ? own.goes : undefined
-  const isManagedEntry = (name: string) =>
-    goes === undefined || fileEntries(file).has(name) || goes.some((prefix) => name.startsWith(prefix))
+  const { path, store } = file
   const hosts = store === 'pmxcfs' ? hostsSharingPmxcfs(facts, host) : [facts.get(host)]
   const written = hosts.filter((fact) => fact?.managed.some((item) => isSamePathIgnoringGuestNode(item.path, path)))
   const files = written.flatMap((fact) => findSharedFiles(fact?.manifest, path))
+  // The deployed versions count too, because a file only lists the prefixes that it uses.
+  const goes = [file, ...files].flatMap((version) => removedKeyPrefixes(version) ?? [])
+  const isManagedEntry = (name: string) =>
+    removedKeyPrefixes(file) === undefined ||
+    fileEntries(file).has(name) ||
+    goes.some((prefix) => name.startsWith(prefix))
   const previous = entryVersions(files, isManagedEntry)
   return { text: facts.get(host)?.texts[path] ?? '', names: new Set(previous.keys()), previous }
+}
+
+function removedKeyPrefixes({ own }: ManagedFileMetadata): readonly string[] | undefined {
+  return own?.by === 'keys' ? own.goes : undefined
 }
 
 function entryVersions(

@@ -90,8 +90,8 @@ export interface VmWithChangedNics {
 }
 
 /**
- * Finds the quorate-created, managed VMs whose NICs the given files change. cloud-init treats such a VM as a new instance at its
- * next boot.
+ * Finds the quorate-created, managed VMs whose NICs or cloud-init options the given files change. cloud-init treats
+ * such a VM as a new instance at its next boot.
  */
 export function findVmsWithChangedNics(
   { target, facts }: RolloutState,
@@ -99,7 +99,7 @@ export function findVmsWithChangedNics(
 ): readonly VmWithChangedNics[] {
   const nics = (text = '') =>
     text
-      .match(/^(?:card|mac)\/.*/gm)
+      .match(/^(?:(?:card|mac)\/|(?:ciupgrade|citype|ciuser|nameserver|searchdomain):).*/gm)
       ?.toSorted()
       .join()
   return files

@@ -9,6 +9,7 @@ import group from '../proxmox/group.py'
 import apiGet from '../simulated/bin/api-get.sh'
 import pveam from '../simulated/bin/pveam.sh'
 import containerNic from '../simulated/bin/container-nic.sh'
+import guestHardware from '../simulated/bin/guest-hardware.sh'
 import guests from '../simulated/bin/guests.sh'
 import newGuests from '../simulated/bin/new-guests.sh'
 import replication from '../simulated/bin/replication.sh'
@@ -88,6 +89,7 @@ export const proxmoxTestDoubleFiles: readonly RehearsalMachineFile[] = [
   { path: '/usr/bin/pvecm', mode: 0o755, content: pvecm.text },
   { path: `${folder}/api-get.sh`, mode: 0o644, content: apiGet.text },
   { path: `${folder}/container-nic.sh`, mode: 0o644, content: containerNic.text },
+  { path: `${folder}/guest-hardware.sh`, mode: 0o644, content: guestHardware.text },
   { path: `${folder}/guests.sh`, mode: 0o644, content: guests.text },
   { path: `${folder}/new-guests.sh`, mode: 0o644, content: newGuests.text },
   { path: `${folder}/replication.sh`, mode: 0o644, content: replication.text },

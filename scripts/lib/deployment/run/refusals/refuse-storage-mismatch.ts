@@ -15,7 +15,11 @@ export function refuseGuestStorageMismatch({
   for (const [host, { node, vmid, storage }] of Object.entries(target.guests ?? {})) {
     const [old, next] = [before, target.hosts].map((bundles) => findDefinition(bundles, node, vmid))
     if (old?.entries?.['copies'] === undefined || old.entries['copies'] === next?.entries?.['copies']) continue
-    const actual = /^(?:rootfs|scsi0): ([^:\n]+):/m.exec(facts.get(node)?.texts[old.path] ?? '')?.[1]
+    const slot =
+      Object.keys(old.entries)
+        .find((key) => key.startsWith('disk/'))
+        ?.slice('disk/'.length) ?? 'scsi0'
+    const actual = new RegExp(`^(?:rootfs|${slot}): ([^:\n]+):`, 'm').exec(facts.get(node)?.texts[old.path] ?? '')?.[1]
     if (actual === undefined || actual === storage) continue
     const what = `the replication of ${host} would be changed for the storage ${storage}, but its disk is on ${actual}`
     throw createRunRefusedError(

@@ -6,6 +6,8 @@
 set -fu
 # shellcheck source=container-nic.sh
 . "${0%/*}/container-nic.sh"
+# shellcheck source=guest-hardware.sh
+. "${0%/*}/guest-hardware.sh"
 R=${QUORATE_ROOT-}
 NL='
 '
@@ -40,13 +42,13 @@ conf=$R/etc/pve/$node/$kind/$vmid.conf
 check() {
   case $program:$1 in
   *:onboot | *:protection) case $2 in 0 | 1) ;; *) refuse_value "$1" "type check ('boolean') failed - got '$2'" ;; esac ;;
-  *:description | *:tags | *:memory | *:cores | qm:name | pct:hostname | pct:swap) ;;
+  *:tags | *:memory | *:cores | qm:name | pct:hostname | pct:swap) ;;
   pct:features) case ,$2 in ,nesting=[01]* | ,keyctl=[01]* | ,fuse=[01]*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   *:startup) case $2 in order=[0-9]*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   pct:net[0-9]) case ,$2 in *,name=*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.name: property is missing and it is not optional" ;; esac ;;
   qm:net[0-9]) case $2 in virtio*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   qm:ipconfig[0-9]) case ,$2 in *,ip=dhcp* | *,ip=*/* | *,ip6=*/*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
-  pct:mp[0-9]) case $2 in *:*,mp=/*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.mp: property is missing and it is not optional" ;; esac ;;
+  pct:mp[0-9]) case $2 in *:*,mp=/* | /*,mp=/*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.mp: property is missing and it is not optional" ;; esac ;;
   qm:agent | qm:serial0 | qm:ciuser | qm:ciupgrade | qm:cicustom) ;;
   # The simulated VM gets the keys at once.
   qm:sshkeys)
@@ -69,7 +71,7 @@ check() {
   qm:spice_enhancements)
     case ,$2, in *,foldersharing=[01],* | *,videostreaming=off,* | *,videostreaming=all,* | *,videostreaming=filter,*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac
     ;;
-  *) refuse "Unknown option: $1${NL}400 unable to parse option" ;;
+  *) check_hardware "$1" "$2" || refuse "Unknown option: $1${NL}400 unable to parse option" ;;
   esac
 }
 
@@ -79,11 +81,13 @@ new_volume() {
   while [ -e "$R/run/volumes/$storage.vm-$vmid-disk-$number" ]; do number=$((number + 1)); done
   mkdir -p "$R/run/volumes"
   tr -d '\n' </proc/sys/kernel/random/uuid >"$R/run/volumes/$storage.vm-$vmid-disk-$number"
-  value=$storage:vm-$vmid-disk-$number,${1#*,},size=${size#*:}G
+  case $key in tpmstate0) size=4M ;; *) size=${size#*:}G ;; esac
+  value=$storage:vm-$vmid-disk-$number${1#"${1%%,*}"},size=$size
 }
 
-changes='' gone='' reverted='' digest=
+changes='' gone='' reverted='' digest='' description=
 while [ $# -gt 0 ]; do
+  case $1 in --?*=*) option=$1 && shift && set -- "${option%%=*}" "${option#*=}" "$@" ;; esac
   case $1 in --?*) key=${1#--} ;; *) refuse '400 too many arguments' ;; esac
   [ $# -ge 2 ] || refuse "Option $key requires an argument"
   if [ "$key" = delete ]; then
@@ -92,21 +96,24 @@ while [ $# -gt 0 ]; do
     reverted=$2
   elif [ "$key" = digest ]; then
     digest=$2
+  elif [ "$key" = description ]; then
+    description=$(print_comments "$2")
   else
     value=$2
     case $2 in *:cloudinit) value=${2%%:*}:vm-$vmid-cloudinit,media=cdrom ;; *) check "$key" "$2" ;; esac
     case $program:$key in pct:net*) value=$(container_nic "$vmid" "$key" "$2") ;; esac
     # "STORE:GIB" requests a new volume.
-    case $program:$key:${2%%,*} in pct:mp*:*:*[!0-9]*) ;; pct:mp*)
-      [ -e "$R/run/sim/fails-to-hotplug" ] || new_volume "$2"
-      ;;
+    case $key:${2%%,*} in
+    *:/* | *:*:*[!0-9]*) ;;
+    mp*) [ -e "$R/run/sim/fails-to-hotplug" ] || new_volume "$2" ;;
+    scsi[0-9]*:*:* | virtio[0-9]*:*:* | sata?:*:* | ide?:*:* | tpmstate0:*:*) new_volume "$2" ;;
     esac
     changes=$changes$key:\ $value$NL
   fi
   shift 2
 done
 case $program:,$gone, in pct:*,memory,* | pct:*,rootfs,* | pct:*,ostype,* | *:*,unprivileged,*) refuse "unable to delete required option '$gone'" ;; esac
-[ -n "$changes$gone$reverted" ] || refuse 'no options specified'
+[ -n "$changes$gone$reverted$description" ] || refuse 'no options specified'
 [ -z "$digest" ] || [ "$digest  -" = "$(sha1sum <"$conf")" ] || case $program in
 pct) refuse 'detected modified configuration - file changed by other user? Try again.' ;;
 *) refuse 'checksum mismatch (file change by other user?)' ;;
@@ -121,17 +128,18 @@ stuck=
 
 # Proxmox VE writes the sorted keys first, then pending changes, then snapshots.
 # shellcheck disable=SC2016 # awk's own variables
-text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "reverted=$reverted" -v "stuck=$stuck" -v "program=$program" '
-  function at_once(key) {
+text=$(printf '%s' "$changes" | description=$description awk -v "runs=$runs" -v "gone=$gone" -v "reverted=$reverted" -v "stuck=$stuck" -v "program=$program" '
+  function at_once(key, is, text) {
     if (key == stuck) return 0
-    if (key ~ /^(description|onboot|startup|protection|tags|hostname|name|net[0-9]+)$/) return 1
-    return program == "pct" ? key ~ /^(cores|memory|swap)$/ || (key ~ /^mp[0-9]+$/ && !(key in own)) : key ~ /^(usb|ipconfig)[0-9]+$/
+    if (key ~ /^(cpulimit|cpuunits|onboot|startup|protection|tags|hostname|name|net[0-9]+)$/) return 1
+    if (key == "balloon") return (key in own && own[key] == "0") == (is && text == "0")
+    return program == "pct" ? key ~ /^(cores|memory|swap)$/ || (key ~ /^(mp|dev)[0-9]+$/ && !(key in own)) : key ~ /^((usb|ipconfig|scsi|virtio)[0-9]+|shares|tablet)$/
   }
   function change(key, is, text) {
     delete waits[key]
     delete leaves[key]
     if (is && (key in own) && own[key] == text) return
-    if (runs && !at_once(key)) { if (is) waits[key] = text; else if (key in own) leaves[key]; return }
+    if (runs && !at_once(key, is, text)) { if (is) waits[key] = text; else if (key in own) leaves[key]; return }
     if (runs && key ~ /^ipconfig/) keep_booted(key, is, text)
     if (is) own[key] = text; else delete own[key]
   }
@@ -156,7 +164,7 @@ text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "reverted
   /^\[/ { part = "snapshots" }
   part == "snapshots" { rest = rest $0 "\n"; next }
   /^#/ { comment = comment $0 "\n"; next }
-  /^[a-z][a-z_]*[0-9]*:/ {
+  /^[a-z][a-z_-]*[0-9]*:/ {
     key = $0
     sub(/:.*/, "", key)
     text = substr($0, length(key) + 2)
@@ -172,7 +180,8 @@ text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "reverted
     for (i = 1; i <= count; i++) { delete waits[names[i]]; delete leaves[names[i]] }
     count = split(gone, names, /,/)
     for (i = 1; i <= count; i++) change(names[i], 0, "")
-    printf "%s", comment
+    if (ENVIRON["description"] != "") print ENVIRON["description"]
+    else if (("," gone ",") !~ /,description,/) printf "%s", comment
     split("", names)
     count = sorted(own, names)
     for (i = 1; i <= count; i++) print names[i] ": " own[names[i]]

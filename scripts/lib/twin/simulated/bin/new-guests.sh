@@ -7,6 +7,8 @@
 set -u
 # shellcheck source=container-nic.sh
 . "${0%/*}/container-nic.sh"
+# shellcheck source=guest-hardware.sh
+. "${0%/*}/guest-hardware.sh"
 R=${QUORATE_ROOT-}
 SIM=$R/run/sim
 NL='
@@ -103,7 +105,7 @@ take() {
   qm:ipconfig[0-9]) case ,$2 in *,ip=*/* | *,ip6=*/*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
   qm:archive) not_implemented create --archive ;;
   qm:ostype | qm:cpu | qm:scsihw | qm:boot | qm:serial0 | qm:vga | qm:ciuser) ;;
-  *) die "Unknown option: $1${NL}400 unable to parse option" ;;
+  *) check_hardware "$1" "$2" || die "Unknown option: $1${NL}400 unable to parse option" ;;
   esac
 }
 
@@ -181,7 +183,8 @@ apply_pending() {
     /^\[/ { part = $0 ~ /^\[(PENDING|pve:pending)\]/ ? "pending" : $0 ~ /^\[special:cloudinit\]/ ? "cloudinit" : "snapshot" }
     part == "cloudinit" { next }
     part == "snapshot" { rest = rest $0 "\n"; next }
-    !/^[a-z][a-z_]*[0-9]*:/ { next }
+    /^#/ { print; fflush() }
+    !/^[a-z][a-z_-]*[0-9]*:/ { next }
     {
       key = $0
       sub(/:.*/, "", key)

@@ -1,0 +1,116 @@
+/** Describes changes to a guest's hardware and `create.options`, and edits that quorate does not apply. */
+import { defineEffect, type GuestCreateOptions, type LabEffect } from '../../renderer.ts'
+import type { GuestWithCreateOptions } from '../guests/guest-spec.ts'
+import {
+  describeHardwareKey,
+  listDeviceEntries,
+  listOptionEntries,
+  type GuestConfigEntry,
+} from '../guests/hardware-lines.ts'
+import { bootDiskSlot } from '../guests/hardware-options.ts'
+
+const reconfigured = defineEffect('guest-hardware-changed', 'info', 'Changes the hardware of', 'guest')
+const detached = defineEffect('guest-device-removed', 'notice', 'Removes a device from', 'guest')
+const grown = defineEffect('disk-grown', 'info', 'Adds disk space to', 'guest', false)
+const excluded = defineEffect('disk-not-backed-up', 'notice', 'Stops backing up a disk of', 'guest')
+const ignored = defineEffect('edit-ignored', 'notice', 'Ignores a change to', 'guest')
+
+/** `storage` is the storage of the first disk. */
+export function describeHardwareChanges(
+  old: GuestCreateOptions,
+  host: GuestWithCreateOptions,
+  storage: string,
+): readonly LabEffect[] {
+  const { name, guest } = host
+  const next = guest.create
+  const [oldDevices, devices] = [new Map(listDeviceEntries(old)), new Map(listDeviceEntries(next))]
+  const oldSettings = new Map(listSettings(old))
+  const changes = [
+    ...listSettings(next).flatMap(([key, value]) =>
+      oldSettings.get(key) === value ? [] : [key === 'description' ? 'a new description' : `${key}: ${value}`],
+    ),
+    ...[...devices].flatMap(([key, value]) =>
+      oldDevices.get(key) === value ? [] : [`${describeHardwareKey(key)}${describeProperties(key, value)}`],
+    ),
+  ]
+  const removed = [...oldDevices.keys()].filter((key) => !devices.has(key)).map(describeHardwareKey)
+  return [
+    ...(changes.length === 0 ? [] : [reconfigured(name, `${name} gets ${changes.join(', ')}.`)]),
+    ...(removed.length === 0 ? [] : [detached(name, `${name} loses ${removed.join(', ')}. No data is deleted.`)]),
+    ...describeDisks(name, old, next),
+    ...[...listCreationEdits(old, host, storage), ...listKeptSettings(old, host)].map((text) => ignored(name, text)),
+  ]
+}
+
+function listSettings(create: GuestCreateOptions): readonly GuestConfigEntry[] {
+  const own = (['cpu', 'machine'] as const).flatMap((key): readonly GuestConfigEntry[] =>
+    create[key] === undefined ? [] : [[key, create[key]]],
+  )
+  return [...own, ...listOptionEntries(create)]
+}
+
+function describeProperties(key: string, value: string): string {
+  const properties = value.split(',').slice(key.startsWith('bind/') ? 0 : 1)
+  return properties.length === 0 ? '' : ` (${properties.join(' ')})`
+}
+
+function describeDisks(name: string, old: GuestCreateOptions, next: GuestCreateOptions): readonly LabEffect[] {
+  const disks = Object.entries(next.disks ?? {})
+  const added = [
+    ...disks.flatMap(([slot, { diskGiB }]) =>
+      diskGiB > (old.disks?.[slot]?.diskGiB ?? 0) ? [`${diskGiB} GiB in ${slot}`] : [],
+    ),
+    ...(next.tpm === true && old.tpm !== true ? ['a TPM'] : []),
+  ]
+  const backups = disks.flatMap(([slot, { backup = true }]) => {
+    const previous = old.disks?.[slot]
+    if (previous === undefined || (previous.backup ?? true) === backup) return []
+    return backup
+      ? [reconfigured(name, `Backups of ${name} include ${slot}.`)]
+      : [excluded(name, `Backups of ${name} no longer include ${slot}.`)]
+  })
+  const detail = `${name} gets ${added.join(' and ')}. quorate never shrinks or removes a disk.`
+  return [...(added.length === 0 ? [] : [grown(name, detail)]), ...backups]
+}
+
+function listCreationEdits(
+  old: GuestCreateOptions,
+  { name, guest: { vmid, create } }: GuestWithCreateOptions,
+  storage: string,
+): readonly string[] {
+  const isUefi = create.firmware === 'uefi'
+  const hasOtherFirmware = isUefi !== (old.firmware === 'uefi')
+  const efiDisk = `--efidisk0 ${storage}:1,efitype=4m,pre-enrolled-keys=${create.secureBoot === true ? 1 : 0}`
+  const slot = bootDiskSlot(create)
+  return [
+    hasOtherFirmware &&
+      `${name} keeps its firmware, because its system may not boot with another. To change it, run: qm set ${vmid} --bios ${isUefi ? `ovmf ${efiDisk}` : 'seabios'}`,
+    !hasOtherFirmware &&
+      (old.secureBoot === true) !== (create.secureBoot === true) &&
+      `${name} keeps its Secure Boot keys. To replace its EFI disk, and so its boot entries, run: qm set ${vmid} ${efiDisk}`,
+    (old.privileged === true) !== (create.privileged === true) &&
+      `${name} stays ${old.privileged === true ? 'privileged' : 'unprivileged'}. To change that, stop it, back it up, and run: pct restore ${vmid} BACKUP --force 1 --storage ${storage} --unprivileged ${create.privileged === true ? 0 : 1}`,
+    bootDiskSlot(old) !== slot &&
+      `The first disk of ${name} is not moved. Stop the VM, and run: qm set ${vmid} --delete ${bootDiskSlot(old)} && qm set ${vmid} --${slot} VOLUME --boot order=${slot}`,
+    ...Object.entries(create.disks ?? {}).map(([disk, { storage: target }]) => {
+      const previous = old.disks?.[disk]
+      const isMoved = previous !== undefined && target !== undefined && target !== (previous.storage ?? storage)
+      return (
+        isMoved &&
+        `The disk ${disk} of ${name} is not moved. Before the deployment, run: qm disk move ${vmid} ${disk} ${target} --delete 1`
+      )
+    }),
+  ].filter((text) => text !== false)
+}
+
+function listKeptSettings(old: GuestCreateOptions, { name, guest }: GuestWithCreateOptions): readonly string[] {
+  const { type, vmid, create } = guest
+  const settings = new Map(listSettings(create))
+  const kept = [
+    ...listSettings(old).flatMap(([key]) => (settings.has(key) ? [] : [key])),
+    ...Object.keys(old.disks ?? {}).filter((slot) => create.disks?.[slot] === undefined),
+    ...(old.tpm === true && create.tpm !== true ? ['tpmstate0'] : []),
+  ]
+  const command = `${type === 'vm' ? 'qm' : 'pct'} set ${vmid} --delete ${kept.join(',')}`
+  return kept.length === 0 ? [] : [`${name} keeps its ${kept.join(', ')}. To remove that, run: ${command}`]
+}

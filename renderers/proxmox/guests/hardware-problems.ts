@@ -1,0 +1,144 @@
+/** Reports hardware and `create.options` that a guest cannot have. */
+import {
+  errorFinding,
+  hostLabPath,
+  keyErrorFinding,
+  warningFinding,
+  type Finding,
+  type GuestCreateOptions,
+  type Lab,
+} from '../../renderer.ts'
+import { formatPciEntry, formatUsbEntry } from './hardware-lines.ts'
+import { bootDiskSlot, listSpicePortLines } from './hardware-options.ts'
+import { findOptionKeyRefusal, isValidOptionValue } from './pass-through-options.ts'
+import type { VmOrContainerHost } from './select-guests.ts'
+import { listServiceOptionLines } from './service-options.ts'
+
+const keysByType = {
+  vm: ['cpu', 'machine', 'firmware', 'secureBoot', 'tpm', 'bootDisk', 'disks', 'pci', 'usb'],
+  lxc: ['privileged', 'bindMounts', 'devices'],
+} as const
+
+/** qemu-server 9.2.6, USB.pm. */
+const maxUsbPorts = 14
+
+export function validateGuestHardware(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
+  const { type, create = {} } = host.guest
+  const problems =
+    type === 'vm'
+      ? [...firmwareProblems(host, create), ...slotProblems(host, create), ...passthroughProblems(lab, host, create)]
+      : bindMountProblems(host, create)
+  return [
+    ...wrongTypeProblems(host, create),
+    ...problems,
+    ...cloneProblems(host, create),
+    ...optionProblems(lab, host, create),
+  ]
+}
+
+function wrongTypeProblems(host: VmOrContainerHost, create: GuestCreateOptions): readonly Finding[] {
+  const isVm = host.guest.type === 'vm'
+  return keysByType[isVm ? 'lxc' : 'vm']
+    .filter((key) => create[key] !== undefined)
+    .map((key) => {
+      const at = hostLabPath(host, 'create', key)
+      const message = `"${key}" applies only to ${isVm ? 'containers' : 'VMs'}, and ${host.name} is a ${isVm ? 'VM' : 'container'}`
+      return keyErrorFinding('hardware-of-other-type', at, message, 'remove it')
+    })
+}
+
+function firmwareProblems(host: VmOrContainerHost, { secureBoot, firmware }: GuestCreateOptions): readonly Finding[] {
+  if (secureBoot !== true || firmware === 'uefi') return []
+  const at = hostLabPath(host, 'create', 'secureBoot')
+  return [errorFinding('secure-boot-without-uefi', at, 'Secure Boot requires UEFI', 'add  firmware: uefi')]
+}
+
+function cloneProblems(host: VmOrContainerHost, create: GuestCreateOptions): readonly Finding[] {
+  if (create.clone === undefined) return []
+  return (['firmware', 'secureBoot'] as const)
+    .filter((key) => create[key] !== undefined)
+    .map((key) => {
+      const message = `"${key}" has no effect, because a clone takes it from its template`
+      return warningFinding('no-effect', hostLabPath(host, 'create', key), message, `remove "${key}"`)
+    })
+}
+
+function slotProblems(host: VmOrContainerHost, create: GuestCreateOptions): readonly Finding[] {
+  const slot = bootDiskSlot(create)
+  if (create.disks?.[slot] === undefined) return []
+  const at = hostLabPath(host, 'create', 'disks', slot)
+  return [keyErrorFinding('disk-slot-taken', at, `${slot} is the first disk`, 'use "disk" for it, or a free slot')]
+}
+
+function passthroughProblems(lab: Lab, host: VmOrContainerHost, create: GuestCreateOptions): readonly Finding[] {
+  const { pci = [], usb = [], machine, clone, existing } = create
+  const at = (...path: readonly (string | number)[]) => hostLabPath(host, 'create', ...path)
+  const devices = [
+    ...pci.map((device, index) => ({
+      path: at('pci', index),
+      key: formatPciEntry(device)[0],
+      names: [device.address, device.mapping],
+      choices: 'address or mapping',
+    })),
+    ...usb.map((device, index) => ({
+      path: at('usb', index),
+      key: formatUsbEntry(device)[0],
+      names: [device.id, device.port, device.mapping],
+      choices: 'id, port or mapping',
+    })),
+  ]
+  const named = devices.flatMap(({ path, key, names, choices }, index) => {
+    if (names.filter((name) => name !== undefined).length !== 1)
+      return [errorFinding('device-not-named', path, 'a device needs exactly one name', `set one of ${choices}`)]
+    // "0000:01:00" includes the function "0000:01:00.1".
+    const overlaps = (other: string) =>
+      other === key || (key.startsWith('pci/') && (other.startsWith(`${key}.`) || key.startsWith(`${other}.`)))
+    return devices.slice(0, index).some((other) => overlaps(other.key))
+      ? [errorFinding('device-listed-twice', path, 'this device is already listed', 'remove one of the two entries')]
+      : []
+  })
+  const lacksPcie = machine === undefined ? clone === undefined && existing !== true : !machine.includes('q35')
+  const express = pci.flatMap(({ pcie }, index) =>
+    pcie === true && lacksPcie
+      ? [errorFinding('pcie-without-q35', at('pci', index, 'pcie'), 'PCI Express requires q35', 'write  machine: q35')]
+      : [],
+  )
+  const spicePorts = usb.length === 0 ? 0 : listSpicePortLines(lab, host).length
+  if (spicePorts + usb.length <= maxUsbPorts) return [...named, ...express]
+  const message = `a VM has ${maxUsbPorts} USB ports, and services/proxmox.yaml uses ${spicePorts} of them for SPICE`
+  return [
+    ...named,
+    ...express,
+    keyErrorFinding('too-many-usb-devices', at('usb'), message, 'remove a device or a port'),
+  ]
+}
+
+function bindMountProblems(host: VmOrContainerHost, create: GuestCreateOptions): readonly Finding[] {
+  return Object.keys(create.bindMounts ?? {}).flatMap((folder) => {
+    const at = hostLabPath(host, 'create', 'bindMounts', folder)
+    if (Object.hasOwn(create.mounts ?? {}, folder))
+      return [keyErrorFinding('mount-point-taken', at, `"mounts" has a disk at ${folder}`, 'use another mount point')]
+    if (!/^\/(?:bin|dev|etc|lib|proc|sbin|sys|usr)$/.test(folder)) return []
+    const message = `a bind mount at ${folder} would prevent the container from starting`
+    return [keyErrorFinding('mount-on-system', at, message, 'use /srv, for example')]
+  })
+}
+
+function optionProblems(lab: Lab, host: VmOrContainerHost, { options }: GuestCreateOptions): readonly Finding[] {
+  if (options === undefined) return []
+  const serviceLines = listServiceOptionLines(lab, host)
+  return Object.entries(options).flatMap(([key, value]) => {
+    const at = hostLabPath(host, 'create', 'options', key)
+    // quorate never logs in to such a guest, so its account can have any name.
+    const isAccount = key === 'ciuser' && host.guest.os === 'other'
+    const refusal = isAccount ? null : findOptionKeyRefusal(host.guest.type, key, value)
+    if (refusal !== null) return [keyErrorFinding('option-refused', at, `"${key}" ${refusal.reason}`, refusal.help)]
+    if (serviceLines.some((line) => line.startsWith(`${key}: `))) {
+      const message = `"guests" in services/proxmox.yaml already sets "${key}" for ${host.name}`
+      return [keyErrorFinding('option-set-twice', at, message, 'set it in only one of the two files')]
+    }
+    if (isValidOptionValue(key, value)) return []
+    const help = key === 'description' ? 'write text without control characters' : 'write one line of ASCII text'
+    return [errorFinding('option-value', at, `Proxmox VE cannot store this value of "${key}"`, help)]
+  })
+}

@@ -1,0 +1,95 @@
+/** Refuses hardware for which a guest's slot or mount point is already in use. */
+import type { HostConfigBundle } from '../../../bundle/rendering.ts'
+import { createRunRefusedError } from '../../../failure.ts'
+import type { RolloutState } from '../../step/rollout-state.ts'
+
+/** The "key: value" lines that guest-config.sh and guest-hardware.sh explain. */
+type GuestLines = ReadonlyMap<string, string>
+
+interface GuestHardwareState {
+  readonly vmid: number
+  readonly actual: GuestLines
+  readonly deployed: GuestLines
+  readonly wanted: GuestLines
+}
+
+interface HardwareConflict {
+  readonly what: string
+  readonly next: string
+}
+
+export function refuseGuestHardwareConflict({
+  before,
+  target,
+  facts,
+}: Pick<RolloutState, 'before' | 'target' | 'facts'>): void {
+  const [old, next] = [indexGuestFiles(Object.values(before)), indexGuestFiles(Object.values(target.hosts))]
+  for (const [host, { node, vmid }] of Object.entries(target.guests ?? {})) {
+    const file = next.get(vmid)
+    const actual = parseLines(facts.get(node)?.texts[file?.path ?? ''] ?? '')
+    if (file === undefined || actual.size === 0) continue
+    const state = { vmid, actual, deployed: parseLines(old.get(vmid)?.text ?? ''), wanted: parseLines(file.text) }
+    const conflict = [...state.wanted.keys()].map((key) => findConflict(key, state)).find((found) => found !== null)
+    if (conflict === undefined) continue
+    throw createRunRefusedError('hardware-conflict', `${host} ${conflict.what}`, host, conflict.next)
+  }
+}
+
+function findConflict(key: string, state: GuestHardwareState): HardwareConflict | null {
+  const { vmid, actual, wanted } = state
+  if (actual.get(key) === wanted.get(key)) return null
+  const [, kind, name = ''] = /^([a-z]+)\/(.*)/.exec(key) ?? []
+  if (kind === 'drive') return findSlotConflict(name, state)
+  if (kind === 'disk' && !actual.has(key))
+    return { what: `has no disk ${name}`, next: 'set "bootDisk" to the slot of its first disk' }
+  if (kind === 'storage' && actual.has(key))
+    return {
+      what: `has its disk ${name} on ${actual.get(key)}, and quorate does not move disks`,
+      next: `write  storage: ${actual.get(key)}  for that disk, or run: qm disk move ${vmid} ${name} ${wanted.get(key)} --delete 1`,
+    }
+  if (kind === 'bind' && !actual.has(key)) return findMountConflict(`/${name.replaceAll('%3A', ':')}`, state)
+  const device = /^usb\d+$/.test(key) ? actual.get(key) : undefined
+  if (device === undefined || /^(?:host=)?spice\b/i.test(device)) return null
+  const free = Array.from({ length: 14 }, (_, index) => `usb${index}`).find((to) => !actual.has(to) && !wanted.has(to))
+  return {
+    what: `has the USB device ${device} in ${key}, which a SPICE port would replace`,
+    next: `move the device: qm set ${vmid} --delete ${key} && qm set ${vmid} --${free ?? 'usbN'} ${device}`,
+  }
+}
+
+/** A disk that the lab did not list before is only adopted at its current size, because growing it cannot be undone. */
+function findSlotConflict(slot: string, { actual, deployed, wanted }: GuestHardwareState): HardwareConflict | null {
+  const key = `drive/${slot}`
+  const [size, wantedSize] = [actual, wanted].map((lines) => lines.get(key)?.split(',')[0])
+  if (size === undefined || size === wantedSize) return null
+  const what = `already has ${actual.get(slot)} in ${slot}`
+  if (slot === 'tpmstate0') return { what, next: 'remove "tpm", because quorate does not replace a TPM' }
+  if (size === 'other') return { what, next: 'use a free slot under "disks"' }
+  if (deployed.has(key)) return null
+  return { what, next: `use a free slot under "disks", or write  disk: ${size}iB  to manage that disk` }
+}
+
+function findMountConflict(folder: string, { vmid, actual }: GuestHardwareState): HardwareConflict | null {
+  const isAtFolder = (value: string) => [`mp=${folder}`, `mp=${folder}/`].some((mp) => value.split(',').includes(mp))
+  const slot = [...actual].find(([key, value]) => /^mp\d+$/.test(key) && isAtFolder(value))?.[0]
+  if (slot === undefined) return null
+  return {
+    what: `has a disk at ${folder}, which the bind mount would hide`,
+    next: `use another mount point, or detach the disk, which keeps its data: pct set ${vmid} --delete ${slot} && pct reboot ${vmid}`,
+  }
+}
+
+/** The path and the managed lines of each guest's configuration, by VMID. */
+function indexGuestFiles(bundles: readonly HostConfigBundle[]): ReadonlyMap<number, { path: string; text: string }> {
+  const files = bundles.flatMap(({ parts }) => parts.flatMap((part) => (part.id.includes('.guest.') ? part.files : [])))
+  return new Map(
+    files.map(({ path, entries = {} }) => [
+      Number(/(\d+)\.conf$/.exec(path)?.[1]),
+      { path, text: Object.values(entries).join('') },
+    ]),
+  )
+}
+
+function parseLines(text: string): GuestLines {
+  return new Map([...text.matchAll(/^([^:\n]+): (.*)$/gm)].map(([, key = '', value = '']) => [key, value]))
+}

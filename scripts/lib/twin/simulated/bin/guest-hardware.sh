@@ -1,0 +1,36 @@
+#!/bin/sh
+# The hardware and the other configuration keys that the test doubles of qm and pct accept. Sourced by guests.sh and new-guests.sh.
+# shellcheck disable=SC2154 # `program` is set by the caller
+
+# $1 is the key, $2 the value. Fails for an unknown key, and exits for an invalid value.
+check_hardware() {
+  case $program:$1 in
+  qm:acpi | qm:allow-ksm | qm:autostart | qm:ciupgrade | qm:freeze | qm:keephugepages | qm:kvm | qm:localtime | qm:numa | qm:reboot | qm:tablet | qm:tdf | pct:console | pct:debug | *:protection)
+    case $2 in 0 | 1) ;; *) refuse_hardware "$1" "type check ('boolean') failed - got '$2'" ;; esac
+    ;;
+  qm:balloon | qm:migrate_speed | qm:shares | qm:sockets | qm:vcpus | pct:tty | *:cpuunits)
+    case $2 in *[!0-9]*) refuse_hardware "$1" "type check ('integer') failed - got '$2'" ;; esac
+    ;;
+  pct:dev[0-9]*) case $2 in /dev/* | *path=/dev/*) ;; *) refuse_hardware "$1" 'invalid format - format error' ;; esac ;;
+  qm:scsi[0-9]* | qm:virtio[0-9]* | qm:sata[0-5] | qm:ide[0-3] | qm:tpmstate0 | qm:hostpci[0-9]* | qm:numa[0-7] | qm:serial[0-3]) ;;
+  qm:affinity | qm:agent | qm:amd-sev | qm:audio0 | qm:bios | qm:boot | qm:citype | qm:ciuser | qm:cpu | qm:hotplug | qm:hugepages | qm:intel-tdx | qm:ivshmem) ;;
+  qm:keyboard | qm:machine | qm:migrate_downtime | qm:rng0 | qm:scsihw | qm:smbios1 | qm:spice_enhancements | qm:startdate | qm:vmstatestorage | qm:watchdog) ;;
+  pct:cmode | pct:entrypoint | pct:timezone | *:arch | *:cpulimit | *:nameserver | *:ostype | *:searchdomain) ;;
+  *) return 1 ;;
+  esac
+}
+
+refuse_hardware() {
+  printf '400 Parameter verification failed.\n%s: %s\n' "$1" "$2" >&2
+  exit 255
+}
+
+# $1 is a description. Prints it as Proxmox VE stores it: as percent-encoded comments.
+print_comments() {
+  printf '%s\n' "$1" | LC_ALL=C awk 'BEGIN { for (i = 1; i < 256; i++) byte[sprintf("%c", i)] = i }
+    {
+      line = "#"
+      for (i = 1; i <= length($0); i++) line = line ((one = substr($0, i, 1)) ~ /[ -$&-9;-~]/ ? one : sprintf("%%%02X", byte[one]))
+      print line
+    }'
+}
