@@ -52,6 +52,7 @@ const longFiles: readonly string[] = [
   'deployment/proxmox-cluster/forming-kills',
   'deployment/proxmox-cluster/quorum-device',
   'deployment/proxmox-cluster/replace-kills',
+  'deployment/proxmox-guests/guest-hardware',
   'deployment/proxmox-guests/guest-sources',
   'deployment/proxmox-guests/new-guest',
   'deployment/run/three-hundred',

@@ -22,6 +22,19 @@ guests/setup2.yaml:
     iso:
       url: https://images.example.com/a-2.iso
       sha512: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
+guests/media.yaml:
+  create:
+    bindMounts: { /media: { source: /tank/films } }
+    devices: { /dev/dri/renderD128: { uid: 2, gid: 44, mode: '0600' } }
+    options: { tty: 3 }
+guests/desk.yaml:
+  create:
+    cpu: x86-64-v3
+    machine: pc-q35-9.0
+    bootDisk: sata0
+    disks: { scsi1: { disk: 6GiB, storage: local-lvm } }
+    pci: [{ address: '0000:02:00', pcie: true, primaryGpu: true, romBar: false, mdev: nvidia-2 }, { mapping: nic }]
+    usb: [{ id: '1a86:7523', usb3: true }, { port: 1-3 }, { mapping: radio }]
 guests/wiki.yaml:
   create:
     storage: fast

@@ -56,6 +56,32 @@ guests/old.yaml:
   addresses: { lan: 192.0.2.176 }
   create:
     existing: true
+guests/media.yaml:
+  type: lxc
+  vmid: 180
+  node: n1
+  addresses: { lan: 192.0.2.180 }
+  create:
+    privileged: true
+    bindMounts: { /media: { source: /tank/media, readOnly: true, shared: true } }
+    devices: { /dev/dri/renderD128: { uid: 1, gid: 104, mode: '0666', readOnly: true } }
+    options: { tty: 1 }
+guests/desk.yaml:
+  type: vm
+  vmid: 181
+  node: n1
+  addresses: { lan: 192.0.2.181 }
+  create:
+    image: local:import/debian-13-genericcloud-amd64.qcow2
+    cpu: host
+    machine: q35
+    firmware: uefi
+    secureBoot: true
+    tpm: true
+    bootDisk: virtio0
+    disks: { scsi1: { disk: 4GiB, storage: tank, backup: false } }
+    pci: [{ address: '0000:01:00', pcie: true, primaryGpu: true, romBar: false, mdev: nvidia-1 }, { mapping: gpu }]
+    usb: [{ id: '10c4:ea60', usb3: true }, { port: 1-2 }, { mapping: stick }]
 guests/wiki.yaml:
   type: lxc
   vmid: 110

@@ -79,6 +79,7 @@ const group = (...path: readonly string[]) => ['services', 'groups', 'apps', ...
 const grouped = withLabValue(threeNodes, ['services', 'groups'], {
   apps: { guests: ['wiki', 'docker'], minimum: 1, probe: { port: 80 } },
 })
+const makingVm = withLabValue(office, madeOf('desk1'), { image: 'local:import/debian.qcow2' })
 const lossOf = (guest: string) => ['hosts', guest, 'guest', 'lossMinutes']
 /** Labs with HA guests, which fail over when their node fails. */
 const [livingDesk, livingFiles] = [
@@ -1250,6 +1251,47 @@ const planted: readonly Planted[] = [
   ['public-domain', 'dnsmasq', example, ['domain'], 'example.com', /www\.example\.com/],
   ['no-route', 'interfaces', example, ['hosts', 'pve2', 'addresses', 'public', 'gateways'], [], /cannot reach pve1/],
   ['mtu-too-large', 'tinc', example, ['networks', 'cluster', 'mtu'], 9000, /too large for "public"/],
+  ['hardware-of-other-type', 'proxmox', making, madeOf('files1', 'tpm'), true, /only to VMs/],
+  ['hardware-of-other-type', 'proxmox', makingVm, madeOf('desk1', 'privileged'), true, /only to containers/],
+  ['secure-boot-without-uefi', 'proxmox', makingVm, madeOf('desk1', 'secureBoot'), true, /requires UEFI/],
+  ['disk-slot-taken', 'proxmox', makingVm, madeOf('desk1', 'disks'), { scsi0: { diskGiB: 1 } }, /first disk/],
+  ['device-not-named', 'proxmox', makingVm, madeOf('desk1', 'usb'), [{ port: '1-2', mapping: 'stick' }], /one name/],
+  [
+    'device-listed-twice',
+    'proxmox',
+    makingVm,
+    madeOf('desk1', 'pci'),
+    [{ address: '01:00' }, { address: '0000:01:00.1' }],
+    /already listed/,
+  ],
+  ['pcie-without-q35', 'proxmox', makingVm, madeOf('desk1', 'pci'), [{ mapping: 'gpu', pcie: true }], /requires q35/],
+  [
+    'too-many-usb-devices',
+    'proxmox',
+    makingVm,
+    madeOf('desk1', 'usb'),
+    Array.from({ length: 14 }, (_, port) => ({ port: `1-${port}` })),
+    /for SPICE/,
+  ],
+  [
+    'mount-point-taken',
+    'proxmox',
+    making,
+    madeOf('files1'),
+    { mounts: { '/srv': { diskGiB: 1 } }, bindMounts: { '/srv': { source: '/tank' } } },
+    /has a disk at/,
+  ],
+  [
+    'mount-on-system',
+    'proxmox',
+    making,
+    madeOf('files1', 'bindMounts'),
+    { '/etc': { source: '/tank' } },
+    /bind mount at/,
+  ],
+  ['option-refused', 'proxmox', making, madeOf('files1', 'options'), { forc: 1 }, /abbreviation.*"force"/],
+  ['option-set-twice', 'proxmox', makingVm, madeOf('desk1', 'options'), { vga: 'none' }, /already sets "vga"/],
+  ['option-value', 'proxmox', making, madeOf('files1', 'options'), { timezone: 'Zürich' }, /cannot store/],
   ['mount-on-system', 'proxmox', making, madeOf('files1', 'mounts'), { '/proc': { diskGiB: 1 } }, /from starting/],
   ['no-effect', 'proxmox', livingFiles, madeOf('files1'), { order: 1 }, /HA decides/],
   [

@@ -3,7 +3,6 @@ import type { GuestCreateOptions, Lab } from '../../renderer.ts'
 import { listServiceOptionLines } from './service-options.ts'
 import type { GuestWithCreateOptions } from './guest-spec.ts'
 import { listDeviceEntries, listDiskEntries, listOptionEntries, type GuestConfigEntry } from './hardware-lines.ts'
-import type { VmOrContainerHost } from './select-guests.ts'
 
 /** The slot of a VM's first disk. */
 export function bootDiskSlot({ bootDisk = 'scsi0' }: GuestCreateOptions): string {
@@ -36,19 +35,15 @@ export function hardwareCreateOptions(
 
 /**
  * Lines for `GuestCreationPlan.settings`, which the node applies before the first start: more disks, the TPM, bind
- * mounts and devices. The node chooses free slots for them, so a clone keeps what its template has.
+ * mounts, devices, and the options in services/proxmox.yaml. The node chooses free slots, so a clone keeps what its
+ * template has.
  */
 export function hardwareCreateSettings(lab: Lab, host: GuestWithCreateOptions): readonly string[] {
   const { create } = host.guest
   const options = listOptionEntries(create).filter((option) => !isSafeArgument(option))
   const entries = [...listDiskEntries(create), ...listDeviceEntries(create), ...options]
-  // SPICE ports have fixed slots, so they are set together with the USB devices.
-  const ports = create.usb === undefined ? [] : listSpicePortLines(lab, host)
-  return [...entries.map((entry) => entry.join(': ')), ...ports]
-}
-
-export function listSpicePortLines(lab: Lab, host: VmOrContainerHost): readonly string[] {
-  return listServiceOptionLines(lab, host).filter((line) => line.startsWith('usb'))
+  // SPICE ports have fixed slots, so they must be set together with the USB devices.
+  return [...entries.map((entry) => entry.join(': ')), ...listServiceOptionLines(lab, host)]
 }
 
 /** Other values could be taken for an option or a placeholder, or are encoded. The boot order needs all disks. */

@@ -9,7 +9,7 @@ import {
   type Lab,
 } from '../../renderer.ts'
 import { formatPciEntry, formatUsbEntry } from './hardware-lines.ts'
-import { bootDiskSlot, listSpicePortLines } from './hardware-options.ts'
+import { bootDiskSlot } from './hardware-options.ts'
 import { findOptionKeyRefusal, isValidOptionValue } from './pass-through-options.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
 import { listServiceOptionLines } from './service-options.ts'
@@ -103,7 +103,8 @@ function passthroughProblems(lab: Lab, host: VmOrContainerHost, create: GuestCre
       ? [errorFinding('pcie-without-q35', at('pci', index, 'pcie'), 'PCI Express requires q35', 'write  machine: q35')]
       : [],
   )
-  const spicePorts = usb.length === 0 ? 0 : listSpicePortLines(lab, host).length
+  const spicePorts =
+    usb.length === 0 ? 0 : listServiceOptionLines(lab, host).filter((line) => line.startsWith('usb')).length
   if (spicePorts + usb.length <= maxUsbPorts) return [...named, ...express]
   const message = `a VM has ${maxUsbPorts} USB ports, and services/proxmox.yaml uses ${spicePorts} of them for SPICE`
   return [
@@ -138,7 +139,13 @@ function optionProblems(lab: Lab, host: VmOrContainerHost, { options }: GuestCre
       return [keyErrorFinding('option-set-twice', at, message, 'set it in only one of the two files')]
     }
     if (isValidOptionValue(key, value)) return []
-    const help = key === 'description' ? 'write text without control characters' : 'write one line of ASCII text'
-    return [errorFinding('option-value', at, `Proxmox VE cannot store this value of "${key}"`, help)]
+    return [
+      errorFinding(
+        'option-value',
+        at,
+        `Proxmox VE cannot store this value of "${key}"`,
+        'write one line of ASCII text',
+      ),
+    ]
   })
 }

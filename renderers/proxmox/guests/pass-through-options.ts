@@ -84,10 +84,10 @@ export function findOptionKeyRefusal(type: GuestType, key: string, value?: Optio
   return { reason, help: refusals.get(meant)?.help ?? `write ${meant}` }
 }
 
-/** Only a description can have several lines, because Proxmox VE encodes it. */
+/** A value is one line. Only a description can have other characters than ASCII, because Proxmox VE encodes it. */
 export function isValidOptionValue(key: string, value: OptionValue): boolean {
-  const text = String(value).trim()
-  return key === 'description' ? text !== '' && !/(?![\t\n])[\p{Cc}\p{Cs}]/u.test(text) : /^[ -~]+$/.test(text)
+  const pattern = key === 'description' ? /^[^\p{Cc}\p{Co}\p{Cs}\u2028\u2029]+$/u : /^[ -~]+$/
+  return pattern.test(String(value)) && String(value).trim() !== ''
 }
 
 /** Whether `check` accepts the key under `create.options`, and the value if one is given. */
@@ -95,11 +95,10 @@ export function isPassThroughOption(type: GuestType, key: string, value?: Option
   return findOptionKeyRefusal(type, key, value) === null && (value === undefined || isValidOptionValue(key, value))
 }
 
-/** Returns the value as it appears in the guest's configuration. The lines of a description are joined by "%0A". */
+/** Returns the value as it appears in the guest's configuration. */
 export function formatOptionValue(key: string, value: OptionValue): string {
   const text = String(typeof value === 'boolean' ? Number(value) : value).trim()
-  if (key === 'description')
-    return text.replaceAll(/[ \t]+$|\p{Cs}/gmu, '').replaceAll(/[^ -$&-9;-~]/gu, encodeURIComponent)
+  if (key === 'description') return text.replaceAll(/[^ -$&-9;-~]/gu, encodeURIComponent)
   if (key === 'nameserver' || key === 'searchdomain') return text.split(/[\s,;]+/).join(' ')
   if (booleanKeys.includes(key)) return text.replace(/^(?:on|yes|true)$/i, '1').replace(/^(?:off|no|false)$/i, '0')
   return /^\d{1,15}(?:\.\d+)?$/.test(text) ? String(Number(text)) : text

@@ -2,13 +2,13 @@
 import { serviceDefinition, type Lab } from '../../renderer.ts'
 import type { PveGuestOptionsDefinition } from '../definition-types.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
+import type { VmOrContainerHost } from './select-guests.ts'
 
 /** Returns the "key: value" lines that the service sets for one guest. */
 export function listServiceOptionLines(lab: Lab, host: VmOrContainerHost): readonly string[] {
   const guests = serviceDefinition<ProxmoxService>(lab, 'proxmox')?.guests ?? {}
   return Object.entries(guests).flatMap(([selector, options]) =>
-    selectGuestsByNameOrTag(lab, [selector]).some(({ name }) => name === host.name) ? formatOptionLines(options) : [],
+    selector === host.name || host.tags.includes(selector) ? formatOptionLines(options) : [],
   )
 }
 

@@ -101,6 +101,8 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'corosync/transition.ts': ['pvecm', 'pvecm qdevice remove.'],
   'corosync/qdevice-part.ts': ['pvecm qdevice setup'],
   'effects/guest-effects.ts': ['pct move-volume', 'qm disk move'],
+  'effects/hardware-effects.ts': ['pct restore', 'qm disk move'],
+  'refusals/refuse-hardware-conflict.ts': ['qm disk move'],
   'ha/backup-problems.ts': ['proxmox-backup-client key'],
   'proxmox-guests/create-guest.ts': ['pvesm free'],
   'proxmox-guests/file-storage.ts': ['pvesm set', 'pvesm status'],

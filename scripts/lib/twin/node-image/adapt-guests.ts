@@ -47,9 +47,15 @@ export function adaptGuestsForRealPveRehearsal(rendering: LabRendering, missing:
   const guests = all
     .filter(([host]) => !vms.has(host))
     .map(
-      ([host, guest]) => [host, missing.includes(guest.tool) ? guest : useRehearsalTemplate(host, guest, zfs)] as const,
+      ([host, guest]) =>
+        [
+          host,
+          missing.includes(guest.tool) ? guest : useRehearsalTemplate(host, withoutDeviceSettings(guest), zfs),
+        ] as const,
     )
-  const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => [host, withoutVms(bundle, vms)] as const)
+  const hosts = Object.entries(rendering.hosts).map(
+    ([host, bundle]) => [host, withoutDeviceEntries(withoutVms(bundle, vms))] as const,
+  )
   return { ...rendering, guests: Object.fromEntries(guests), hosts: Object.fromEntries(hosts) }
 }
 
@@ -60,6 +66,31 @@ function needsOutsideNetwork({ guestBridges = [] }: LabRendering, { node, comman
   return nics.some(
     (nic) => /,(?:tag=|ip=dhcp)/.test(nic) || nic.split(',').some((option) => unmanaged.includes(option)),
   )
+}
+
+/** A rehearsal node has neither the folders nor the devices of the real one. */
+function isNodeDevice(line: string): boolean {
+  return line.startsWith('bind/') || line.startsWith('device/')
+}
+
+function withoutDeviceSettings(guest: GuestCreationPlan): GuestCreationPlan {
+  return guest.settings === undefined
+    ? guest
+    : { ...guest, settings: guest.settings.filter((line) => !isNodeDevice(line)) }
+}
+
+function withoutDeviceEntries(bundle: HostConfigBundle): HostConfigBundle {
+  const parts = bundle.parts.map((part) => {
+    const files = part.files.map((file) => {
+      if (file.entries === undefined || !file.path.includes('/lxc/')) return file
+      return {
+        ...file,
+        entries: Object.fromEntries(Object.entries(file.entries).filter(([key]) => !isNodeDevice(key))),
+      }
+    })
+    return { ...part, files }
+  })
+  return { ...bundle, parts }
 }
 
 function useRehearsalTemplate(
