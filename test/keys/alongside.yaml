@@ -115,3 +115,5 @@ wireguard.over:
     services/wireguard.yaml: null
 wireguard.networks: { out: *tunnel }
 wireguard.networks.NAME.port: { out: *tunnel }
+
+guests.create.firmware: { changed: { guests/desk.yaml: { create: { secureBoot: false } } } }

@@ -22,7 +22,7 @@ guests/setup2.yaml:
     iso:
       url: https://images.example.com/a-2.iso
       sha512: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
-guests/media.yaml:
+guests/films.yaml:
   create:
     bindMounts: { /media: { source: /tank/films } }
     devices: { /dev/dri/renderD128: { uid: 2, gid: 44, mode: '0600' } }

@@ -56,7 +56,7 @@ guests/old.yaml:
   addresses: { lan: 192.0.2.176 }
   create:
     existing: true
-guests/media.yaml:
+guests/films.yaml:
   type: lxc
   vmid: 180
   node: n1

@@ -16,7 +16,6 @@ const config = (vmid: number) => sh(`cat /etc/pve/nodes/pve1/*/${vmid}.conf`)
 /** It changes when the container restarts. */
 const initPid = () => sh('lxc-info --name 110 --pid')
 
-const storage = { local: { dir: '/var/lib/vz', content: ['backup', 'images', 'import', 'iso', 'vztmpl'] } }
 let media: object = {
   storage: 'local-zfs',
   bindMounts: { '/media': { source: '/srv/media', readOnly: true } },
@@ -55,9 +54,10 @@ async function assertConfig(vmid: number, ...lines: readonly RegExp[]) {
 
 test('a container is created with a bind mount, a device and other options', async () => {
   user = await createLabUser(null)
-  writeLab(user.lab, { ...lanLab(1), 'services/proxmox.yaml': JSON.stringify({ version: 9, storage }) })
+  writeLab(user.lab, { ...lanLab(1), 'services/proxmox.yaml': 'version: 9\n' })
   nodes = await bootLab(user.lab)
   await user.trust(nodes)
+  await sh('pvesm set local --content backup,images,import,iso,vztmpl')
   await sh('mkdir -m 755 /srv/media /srv/music; echo film >/srv/media/title; echo song >/srv/music/title')
   changeContainer({})
   await user.deploy()

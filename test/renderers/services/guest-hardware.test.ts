@@ -92,10 +92,10 @@ const changes: readonly (readonly [guest: string, from: Create, to: Create, expe
   ['desk', {}, { usb: null }, /^live .*loses the USB device 10c4:ea60/],
   ['desk', { options: { balloon: 0 } }, { options: { balloon: 512 } }, /^restart/],
   ['desk', { options: { balloon: 256 } }, { options: { balloon: 512, cpulimit: 1 } }, /^live/],
-  ['media', {}, bind('/a'), /^live .*the new bind mount at \/new of guest 180, until its next start/],
-  ['media', bind('/a'), bind('/b'), /^restart/],
-  ['media', {}, { devices: null }, /^restart .*loses the device \/dev\/dri/],
-  ['media', {}, { privileged: false }, /^ignored .*pct restore 180 .*--unprivileged 1/],
+  ['films', {}, bind('/a'), /^live .*the new bind mount at \/new of guest 180, until its next start/],
+  ['films', bind('/a'), bind('/b'), /^restart/],
+  ['films', {}, { devices: null }, /^restart .*loses the device \/dev\/dri/],
+  ['films', {}, { privileged: false }, /^ignored .*pct restore 180 .*--unprivileged 1/],
 ]
 
 for (const [guest, from, to, expected] of changes)
