@@ -52,50 +52,12 @@ async function assertConfig(vmid: number, ...lines: readonly RegExp[]) {
   for (const line of lines) assert.ok(line.test(text), `${line} is not in:\n${text}`)
 }
 
-test('a container is created with a bind mount, a device and other options', async () => {
+test('a UEFI VM is created with a TPM and a second disk', async () => {
   user = await createLabUser(null)
   writeLab(user.lab, { ...lanLab(1), 'services/proxmox.yaml': 'version: 9\n' })
   nodes = await bootLab(user.lab)
   await user.trust(nodes)
   await sh('pvesm set local --content backup,images,import,iso,vztmpl')
-  await sh('mkdir -m 755 /srv/media /srv/music; echo film >/srv/media/title; echo song >/srv/music/title')
-  changeContainer({})
-  await user.deploy()
-  assert.is(await sh('pct exec 110 -- sh -c "cat /media/title; stat -c %g /dev/net/tun"'), 'film\n44')
-  await assertConfig(
-    110,
-    /^#--force \{keys\}%3A 100%25 caf%C3%A9$/m,
-    /^nameserver: 192.0.2.1 192.0.2.2$/m,
-    /^mp0: .*ro=1/m,
-  )
-})
-
-test('a bind mount is added at once, beside a hand-made device', async () => {
-  await sh('pct set 110 --dev1 /dev/fuse')
-  const before = await initPid()
-  const bindMounts = { '/media': { source: '/srv/media', readOnly: true }, '/music': { source: '/srv/music' } }
-  changeContainer({ bindMounts })
-  await user.deploy()
-  assert.is(await sh('pct exec 110 -- cat /music/title'), 'song')
-  assert.is(await initPid(), before)
-})
-
-test('a bind mount whose folder is missing is rolled back', async () => {
-  const before = await config(110)
-  changeContainer({ bindMounts: { '/media': { source: '/srv/missing' } }, devices: undefined })
-  await user.quorate('deploy --apply', 3)
-  assert.is(await config(110), before)
-  assert.is(await sh('pct exec 110 -- cat /media/title'), 'film')
-})
-
-test('changing a bind mount and removing devices restarts the container', async () => {
-  changeContainer({ bindMounts: { '/media': { source: '/srv/music' } } })
-  await user.deploy('--at HEAD')
-  assert.is(await sh('pct exec 110 -- cat /media/title'), 'song')
-  assert.equal((await config(110)).match(/^(?:dev|mp|\[).*/gm), ['dev1: /dev/fuse', 'mp0: /srv/music,mp=/media'])
-})
-
-test('a UEFI VM is created with a TPM and a second disk', async () => {
   await sh('mkdir -p /var/lib/vz/import; qemu-img create -f qcow2 /var/lib/vz/import/empty.qcow2 16M')
   changeVm({})
   await user.deploy()
@@ -132,6 +94,44 @@ test('PCI and USB devices are set and removed, and a removed disk stays', async 
   await user.deploy()
   assert.not.match(await config(120), /^(?:hostpci|usb|unused)/m)
   await assertConfig(120, /^sata1: /m)
+})
+
+test('a container is created with a bind mount, a device and other options', async () => {
+  await sh('mkdir -m 755 /srv/media /srv/music; echo film >/srv/media/title; echo song >/srv/music/title')
+  changeContainer({})
+  await user.deploy()
+  assert.is(await sh('pct exec 110 -- sh -c "cat /media/title; stat -c %g /dev/net/tun"'), 'film\n44')
+  await assertConfig(
+    110,
+    /^#--force \{keys\}%3A 100%25 caf%C3%A9$/m,
+    /^nameserver: 192.0.2.1 192.0.2.2$/m,
+    /^mp0: .*ro=1/m,
+  )
+})
+
+test('a bind mount is added at once, beside a hand-made device', async () => {
+  await sh('pct set 110 --dev1 /dev/fuse')
+  const before = await initPid()
+  const bindMounts = { '/media': { source: '/srv/media', readOnly: true }, '/music': { source: '/srv/music' } }
+  changeContainer({ bindMounts })
+  await user.deploy()
+  assert.is(await sh('pct exec 110 -- cat /music/title'), 'song')
+  assert.is(await initPid(), before)
+})
+
+test('a bind mount whose folder is missing is rolled back', async () => {
+  const before = await config(110)
+  changeContainer({ bindMounts: { '/media': { source: '/srv/missing' } }, devices: undefined })
+  await user.quorate('deploy --apply', 3)
+  assert.is(await config(110), before)
+  assert.is(await sh('pct exec 110 -- cat /media/title'), 'film')
+})
+
+test('changing a bind mount and removing devices restarts the container', async () => {
+  changeContainer({ bindMounts: { '/media': { source: '/srv/music' } } })
+  await user.deploy('--at HEAD')
+  assert.is(await sh('pct exec 110 -- cat /media/title'), 'song')
+  assert.equal((await config(110)).match(/^(?:dev|mp|\[).*/gm), ['dev1: /dev/fuse', 'mp0: /srv/music,mp=/media'])
 })
 
 test.run()

@@ -108,6 +108,8 @@ run_guest_command() {
   # Creating or growing a file system must not be interrupted.
   guest_limit=30
   case "$guest_api $*" in resize* | *' --mp'* | *' --scsi'* | *' --virtio'* | *' --sata'* | *' --ide'* | *' --tpmstate'*) guest_limit=900 ;; esac
+  # Proxmox VE decodes its arguments according to the locale.
+  case $* in *' --description='*) set -- env LC_ALL=C.UTF-8 "$@" ;; esac
   run_pve "$guest_limit" "$@" >/dev/null 2>"$T/err" </dev/null
 }
 

@@ -45,6 +45,12 @@ export const guestHardware: ContractSection = {
       doubles: shippedDoubles,
     },
     {
+      title: 'pct set keeps a description with other characters than ASCII in a UTF-8 locale',
+      call: 'LC_ALL=C.UTF-8 pct set 140 --description=café',
+      effect: ['conf 140', /^#caf%C3%A9$/m],
+      doubles: shippedDoubles,
+    },
+    {
       title: 'pct set removes a bind mount, a device and the description',
       call: 'pct set 140 --delete mp0,dev0,description',
       effect: ['conf 140', /^(?![^]*(?:#|dev0|mp0|unused))[^]*rootfs/],
