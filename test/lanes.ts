@@ -50,6 +50,7 @@ const longFiles: readonly string[] = [
   'deployment/faults/accidents',
   'deployment/faults/every-message',
   'deployment/proxmox-cluster/forming-kills',
+  'deployment/proxmox-guests/guest-groups',
   'deployment/proxmox-cluster/quorum-device',
   'deployment/proxmox-cluster/replace-kills',
   'deployment/proxmox-guests/guest-hardware',

@@ -10,6 +10,7 @@ import {
   type Lab,
   type PerHost,
 } from '../renderer.ts'
+import { findUplinkNetwork } from '../shared/network/guest-networks.ts'
 import type { GroupsService } from './schema.ts'
 
 export type GuestGroupDefinition = GroupsService[string]
@@ -49,9 +50,11 @@ export function resolveGuestEndpoint(
   const families = home?.addresses[attachment.network]?.addresses.map(({ family }) => family) ?? [4]
   const { ip } = attachment.addresses.find(({ family }) => families.includes(family)) ?? attachment.addresses[0]!
   const others = runsProxmox(home) ? listNodes(lab).filter((node) => node !== home && runsProxmox(node)) : []
+  const uplink = home === undefined ? null : findUplinkNetwork(lab, home, attachment.network)
   const path = https ?? http
   return {
     network: attachment.network,
+    ...(uplink === null || uplink === attachment.network ? {} : { uplink }),
     address: ip,
     port,
     ...(path === undefined ? {} : { path }),

@@ -4,6 +4,11 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { importPveHaConfig } from '../../renderers/proxmox/read/read-ha.ts'
 import { analyzeFailureScenarios } from '../../scripts/lib/analysis/failure-impact.ts'
+import {
+  pveConfigFileNames,
+  type PveConfigFiles,
+} from '../../scripts/lib/deployment/proxmox-cluster/config/config-files.ts'
+import { findPveConfigConflicts } from '../../scripts/lib/deployment/proxmox-cluster/config/conflicts.ts'
 import { editEveryMember, renderGuestGroupLab, withFailover } from '../deployment/labs/guest-group-lab.ts'
 import type { LabValues } from '../keys/lab-files.ts'
 
@@ -44,6 +49,22 @@ test('the rule is written for the HA guests, and import reads it back but leaves
     entries.slice(1).map(({ into }) => into({ version: 9 })),
     [{ version: 9, antiAffinity: { talos: ['cp1', 'cp2'] } }, null],
   )
+})
+
+test('a rule made by hand is a conflict only if HA would ignore both rules', () => {
+  const countConflicts = (rule: string) => {
+    const empty = Object.fromEntries(pveConfigFileNames.map((name) => [name, ''])) as PveConfigFiles
+    const resources = '\tresources ct:101,ct:102\n'
+    const rules = `resource-affinity: talos\n\taffinity negative\n${resources}\n${rule}\n${resources}`
+    return findPveConfigConflicts({ ...empty, 'ha/rules.cfg': rules }, { 'ha/rules.cfg': ['talos'] }).length
+  }
+  const rules = [
+    'node-affinity: own\n\tnodes pve1:2,pve2',
+    'node-affinity: own\n\tnodes pve1,pve2',
+    'resource-affinity: own\n\taffinity positive',
+    'resource-affinity: own\n\taffinity negative',
+  ]
+  assert.equal(rules.map(countConflicts), [1, 0, 1, 0])
 })
 
 const vm = (create: LabValues[string]) => ({

@@ -60,6 +60,8 @@ export interface GroupMember {
 /** A TCP port or URL of a guest, which responds while the guest is up. */
 export type GuestEndpoint = {
   readonly network: string
+  /** The nodes' network that carries `network`, if they have no address in that one. */
+  readonly uplink?: string
   readonly address: string
   readonly port: number
   /** The path to request by HTTP. If absent, the port only has to accept a connection. */

@@ -7,7 +7,7 @@ import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 
 function isCutOffOnNode({ endpoint }: GroupMember, node: string, interrupts: readonly Id[]): boolean {
-  return endpoint !== undefined && interrupts.includes(networkAttachmentId(endpoint.network, node))
+  return endpoint !== undefined && interrupts.includes(networkAttachmentId(endpoint.uplink ?? endpoint.network, node))
 }
 
 /** Returns the groups that lose a member if that member is on a node whose network the step interrupts. */

@@ -16,6 +16,7 @@ type ManagedEntries = PveConfigChange['ours']
 export function findPveConfigConflicts(config: PveConfigFiles, ours: ManagedEntries): readonly PveConfigProblem[] {
   return [
     ...findRuleConflicts(config, ours),
+    ...findAntiAffinityConflicts(config, ours),
     ...findPoolConflicts(config, ours),
     ...findDefaultRealmConflicts(config, ours),
     ...findMissingGroups(config),
@@ -39,6 +40,28 @@ function findRuleConflicts(
         if (both.length === 0) return []
         const what = `${both.join(', ')} is already in the HA rule "${other.id}", and Proxmox VE would ignore both that rule and the lab's "${rule.id}"`
         return [{ what, fix: `remove ${both.join(', ')} from "${other.id}" (Datacenter, HA, Affinity Rules)` }]
+      }),
+    )
+}
+
+/** Source: pve-ha-manager 5.2.0, Rules.pm and Rules/ResourceAffinity.pm. */
+function findAntiAffinityConflicts(
+  config: PveConfigFiles,
+  { 'ha/rules.cfg': ours = [] }: ManagedEntries,
+): readonly PveConfigProblem[] {
+  const rules = [...parsePveSectionsById(config['ha/rules.cfg']).values()].filter(({ isSet }) => !isSet('disable'))
+  const others = rules.filter(({ id }) => !ours.includes(id))
+  return rules
+    .filter(({ id, get }) => ours.includes(id) && get('affinity') === 'negative')
+    .flatMap((rule) =>
+      others.flatMap(({ id, get, list }) => {
+        const both = rule.list('resources').filter((resource) => list('resources').includes(resource))
+        const priorities = new Set(list('nodes').map((node) => Number(node.split(':')[1] ?? 0)))
+        const isConflict = get('affinity') === 'positive' ? both.length > 1 : both.length > 0 && priorities.size > 1
+        if (!isConflict) return []
+        const reason = priorities.size > 1 ? 'has different node priorities for' : 'keeps together'
+        const what = `the HA rule "${id}" ${reason} ${both.join(', ')}, so Proxmox VE would ignore both that rule and the lab's "${rule.id}"`
+        return [{ what, fix: `remove ${both.join(', ')} from "${id}" (Datacenter, HA, Affinity Rules)` }]
       }),
     )
 }
