@@ -16,6 +16,7 @@ import { wallClock } from '../deployment/wall-clock.ts'
 import { mergeOldAndNewSshRoutes } from '../deployment/ssh/routes.ts'
 import { createSshConnector } from '../deployment/ssh/connector.ts'
 import { createRehearsalSoakTimeShortener } from './shorten-soaks.ts'
+import { declareUbuntuGuestsAsDebian } from './machines/omit-other-systems.ts'
 
 /** The deployer's input. It is passed on standard input, so that no key appears in process arguments or on disk. */
 export interface RehearsalDeploySubprocessInput {
@@ -97,7 +98,7 @@ export async function runRehearsalDeployFromStdin(
   const request = JSON.parse(await text(input)) as RehearsalDeploySubprocessInput
   const send = (message: RehearsalDeploySubprocessMessage) => print(`${JSON.stringify(message)}\n`)
   const previousRoutes = Object.fromEntries(Object.values(request.former.hosts).map(({ host, way }) => [host, way]))
-  const target = addEmptyBundlesForRemovedNodes(request.target, request.former.hosts)
+  const target = addEmptyBundlesForRemovedNodes(declareUbuntuGuestsAsDebian(request.target), request.former.hosts)
   const connect = createSshConnector({
     routes: mergeOldAndNewSshRoutes(target, previousRoutes),
     knownHosts: parseKnownHosts(request.knownHosts),

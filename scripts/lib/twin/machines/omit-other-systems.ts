@@ -16,3 +16,12 @@ export function omitWhatNeedsOtherSystems(rendering: LabRendering): LabRendering
   })
   return { ...rendering, hosts: Object.fromEntries(hosts) }
 }
+
+/** Keeps the deployment from warning that the rehearsal hosts of Ubuntu guests run Debian. */
+export function declareUbuntuGuestsAsDebian(rendering: LabRendering): LabRendering {
+  const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => {
+    const { os, ...asDebian } = bundle
+    return [host, os === 'ubuntu' ? asDebian : bundle] as const
+  })
+  return { ...rendering, hosts: Object.fromEntries(hosts) }
+}
