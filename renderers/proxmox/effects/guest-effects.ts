@@ -6,7 +6,7 @@ import type { VmOrContainerHost } from '../guests/select-guests.ts'
 import { bootDiskSlot } from '../guests/hardware-options.ts'
 import type { GuestBeforeAndAfter } from './guest-pairs.ts'
 import { describeNewGuestSource, listIgnoredSourceEdits } from './source-effects.ts'
-import { describeHardwareChanges } from './hardware-effects.ts'
+import { describeHardwareChanges, describeNewHardware } from './hardware-effects.ts'
 
 const created = defineEffect('guest-created', 'info', 'Creates', 'guest', false)
 const listed = defineEffect('guest-listed', 'info', 'Adds', 'guest')
@@ -64,7 +64,7 @@ function describeNew(lab: Lab, host: GuestWithCreateOptions): LabEffect {
   const size = `${disks} on ${storage}`
   return created(
     host.name,
-    `${host.name} is created as ${type === 'vm' ? 'VM' : 'container'} ${vmid} on ${node}, with ${size}.${describeNewGuestSource(lab, host)}`,
+    `${host.name} is created as ${type === 'vm' ? 'VM' : 'container'} ${vmid} on ${node}, with ${size}.${describeNewGuestSource(lab, host)}${describeNewHardware(host.guest.create)}`,
   )
 }
 

@@ -15,6 +15,17 @@ const grown = defineEffect('disk-grown', 'info', 'Adds disk space to', 'guest', 
 const excluded = defineEffect('disk-not-backed-up', 'notice', 'Stops backing up a disk of', 'guest')
 const ignored = defineEffect('edit-ignored', 'notice', 'Ignores a change to', 'guest')
 
+/** Returns sentences to append to the description of a new guest, or an empty string. */
+export function describeNewHardware(create: GuestCreateOptions): string {
+  const parts = [
+    ...(create.firmware === 'uefi' ? [create.secureBoot === true ? 'UEFI with Secure Boot' : 'UEFI'] : []),
+    ...listAddedDisks({}, create),
+    ...listChanges({}, create),
+  ]
+  const privileged = create.privileged === true ? ' It is privileged, so its root user is root on the node.' : ''
+  return `${parts.length === 0 ? '' : ` It gets ${parts.join(', ')}.`}${privileged}`
+}
+
 /** `storage` is the storage of the first disk. */
 export function describeHardwareChanges(
   old: GuestCreateOptions,
@@ -23,22 +34,27 @@ export function describeHardwareChanges(
 ): readonly LabEffect[] {
   const { name, guest } = host
   const next = guest.create
+  const changes = listChanges(old, next)
+  const devices = new Map(listDeviceEntries(next))
+  const removed = listDeviceEntries(old).flatMap(([key]) => (devices.has(key) ? [] : [describeHardwareKey(key)]))
+  return [
+    ...(changes.length === 0 ? [] : [reconfigured(name, `${name} gets ${changes.join(', ')}.`)]),
+    ...(removed.length === 0 ? [] : [detached(name, `${name} loses ${removed.join(', ')}. No data is deleted.`)]),
+    ...describeDisks(name, old, next),
+    ...[...listCreationEdits(old, host, storage), ...listKeptSettings(old, host)].map((text) => ignored(name, text)),
+  ]
+}
+
+function listChanges(old: GuestCreateOptions, next: GuestCreateOptions): readonly string[] {
   const [oldDevices, devices] = [new Map(listDeviceEntries(old)), new Map(listDeviceEntries(next))]
   const oldSettings = new Map(listSettings(old))
-  const changes = [
+  return [
     ...listSettings(next).flatMap(([key, value]) =>
       oldSettings.get(key) === value ? [] : [key === 'description' ? 'a new description' : `${key}: ${value}`],
     ),
     ...[...devices].flatMap(([key, value]) =>
       oldDevices.get(key) === value ? [] : [`${describeHardwareKey(key)}${describeProperties(key, value)}`],
     ),
-  ]
-  const removed = [...oldDevices.keys()].filter((key) => !devices.has(key)).map(describeHardwareKey)
-  return [
-    ...(changes.length === 0 ? [] : [reconfigured(name, `${name} gets ${changes.join(', ')}.`)]),
-    ...(removed.length === 0 ? [] : [detached(name, `${name} loses ${removed.join(', ')}. No data is deleted.`)]),
-    ...describeDisks(name, old, next),
-    ...[...listCreationEdits(old, host, storage), ...listKeptSettings(old, host)].map((text) => ignored(name, text)),
   ]
 }
 
@@ -54,14 +70,18 @@ function describeProperties(key: string, value: string): string {
   return properties.length === 0 ? '' : ` (${properties.join(' ')})`
 }
 
-function describeDisks(name: string, old: GuestCreateOptions, next: GuestCreateOptions): readonly LabEffect[] {
-  const disks = Object.entries(next.disks ?? {})
-  const added = [
-    ...disks.flatMap(([slot, { diskGiB }]) =>
+function listAddedDisks(old: GuestCreateOptions, next: GuestCreateOptions): readonly string[] {
+  return [
+    ...Object.entries(next.disks ?? {}).flatMap(([slot, { diskGiB }]) =>
       diskGiB > (old.disks?.[slot]?.diskGiB ?? 0) ? [`${diskGiB} GiB in ${slot}`] : [],
     ),
     ...(next.tpm === true && old.tpm !== true ? ['a TPM'] : []),
   ]
+}
+
+function describeDisks(name: string, old: GuestCreateOptions, next: GuestCreateOptions): readonly LabEffect[] {
+  const disks = Object.entries(next.disks ?? {})
+  const added = listAddedDisks(old, next)
   const backups = disks.flatMap(([slot, { backup = true }]) => {
     const previous = old.disks?.[slot]
     if (previous === undefined || (previous.backup ?? true) === backup) return []

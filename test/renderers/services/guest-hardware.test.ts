@@ -104,6 +104,12 @@ for (const [guest, from, to, expected] of changes)
     assert.ok(expected.test(described), described)
   })
 
+test('the plan lists the hardware of a new guest', () => {
+  const { effects } = planEdit(applyMergePatch(base, { 'guests/desk.yaml': null, 'guests/films.yaml': null }), base)
+  assert.match(JSON.stringify(effects), /Secure Boot, 4 GiB in scsi1, a TPM, cpu: host.*the PCI device 0000:01:00/)
+  assert.match(JSON.stringify(effects), /the bind mount at \/media \(\/tank\/media.*It is privileged/)
+})
+
 test("a rehearsal on the real Proxmox VE omits bind mounts and devices, which its nodes don't have", () => {
   const rendering = renderHardwareLab({ wiki: { ...bind('/tank'), devices: { '/dev/kfd': {} }, options: { tty: 1 } } })
   const { guests = {}, hosts } = adaptGuestsForRealPveRehearsal(rendering, [])
