@@ -35,6 +35,8 @@ guests/desk.yaml:
     disks: { scsi1: { disk: 6GiB, storage: local-lvm } }
     pci: [{ address: '0000:02:00', pcie: true, primaryGpu: true, romBar: false, mdev: nvidia-2 }, { mapping: nic }]
     usb: [{ id: '1a86:7523', usb3: true }, { port: 1-3 }, { mapping: radio }]
+networks.yaml: { iot: { vlan: 30, gateway: 10.20.0.254 } }
+guests/sensor.yaml: { addresses: { iot: { mac: 'BC:24:11:00:00:07' } } }
 guests/wiki.yaml:
   create:
     storage: fast

@@ -1,6 +1,8 @@
 # Servers of Proxmox VE, with guests that deployments make: by file.
 lab.yaml: { name: guests, platform: proxmox, debian: 13, management: { network: lan } }
-networks.yaml: { lan: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0 } }
+networks.yaml:
+  lan: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0 }
+  iot: { carrier: physical, subnets: [10.20.0.0/24], bridge: vmbr0, vlan: 20, gateway: 10.20.0.1 }
 nodes/n1.yaml: { id: 1, addresses: { lan: { port: eno1, address: 192.0.2.11, gateway: 192.0.2.1 } } }
 nodes/n2.yaml: { id: 2, addresses: { lan: { port: eno1, address: 192.0.2.12, gateway: 192.0.2.1 } } }
 guests/cloud1.yaml:
@@ -82,6 +84,13 @@ guests/desk.yaml:
     disks: { scsi1: { disk: 4GiB, storage: tank, backup: false } }
     pci: [{ address: '0000:01:00', pcie: true, primaryGpu: true, romBar: false, mdev: nvidia-1 }, { mapping: gpu }]
     usb: [{ id: '10c4:ea60', usb3: true }, { port: 1-2 }, { mapping: stick }]
+guests/camera.yaml: { type: lxc, vmid: 140, node: n1, addresses: { iot: 10.20.0.5 }, create: { storage: local-lvm } }
+guests/sensor.yaml:
+  type: lxc
+  vmid: 141
+  node: n1
+  addresses: { iot: { dhcp: true, address: 10.20.0.6, mac: 'BC:24:11:00:00:06' } }
+  create: { storage: local-lvm }
 guests/wiki.yaml:
   type: lxc
   vmid: 110

@@ -27,6 +27,12 @@ export const containerCreation: ContractSection = {
       doubles: shippedDoubles,
     },
     {
+      title: 'pct set gives a stopped container a VLAN tag, a MAC address and DHCP',
+      call: 'pct set 101 --net1 name=eth1,bridge=vmbr0,tag=20,hwaddr=BC:24:11:00:00:05,ip=dhcp',
+      effect: ['conf 101', /^net1: name=eth1,bridge=vmbr0,hwaddr=BC:24:11:00:00:05,ip=dhcp,tag=20,type=veth$/m],
+      doubles: shippedDoubles,
+    },
+    {
       title: 'pct create refuses a VMID that is taken',
       call: `pct create 101 "$template" ${small}`,
       exit: 'nonzero',

@@ -50,6 +50,12 @@ export const vmCreation: ContractSection = {
       doubles: shippedDoubles,
     },
     {
+      title: 'qm set takes a VLAN tag, a MAC address after the model, and DHCP',
+      call: 'qm set 201 --net1 virtio=BC:24:11:00:00:06,bridge=vmbr0,tag=20 --ipconfig1 ip=dhcp',
+      effect: ['conf 201', /^ipconfig1: ip=dhcp\n[^]*^net1: virtio=BC:24:11:00:00:06,bridge=vmbr0,tag=20$/m],
+      doubles: shippedDoubles,
+    },
+    {
       title: 'qm set refuses a stale digest, in other words than pct',
       call: `qm set 201 --cores 1 --digest ${'0'.repeat(40)}`,
       exit: 'nonzero',
