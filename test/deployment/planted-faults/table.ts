@@ -608,6 +608,7 @@ export const table: GuardTable = {
     ['preflightChecks: refuseUnreachableNewSshEndpoints', 'deployment/refusals/step', 'a new management address does not answer'],
     ['preflightChecks: refuseOutageOfMovedGuests', 'deployment/proxmox-guests/guest-groups', 'two members are on one node'],
     ['preflightChecks: refuseUnsafePassthrough', 'deployment/proxmox-guests/passthrough', 'a deployment is refused before'],
+    ['preflightChecks: refuseMissingGuestBridges', 'deployment/proxmox-guests/guest-networks', 'a missing bridge is reported'],
     ['preflightChecks: refuseGuestStorageMismatch', 'deployment/proxmox-guests/relocation', 'a new default storage does not end'],
     ['preflightChecks: refusePartialClusterJoinOrLeave', 'deployment/refusals/run', '--only is refused if it leaves out nodes'],
     ['preflightChecks: refuseOverrideOnUnselectedHost', 'deployment/state/manual-edits', '--override of what nobody edited, or of'],
@@ -644,6 +645,10 @@ export const table: GuardTable = {
   ],
   'run/refusals/refuse-storage-mismatch.ts': [
     ['refuseGuestStorageMismatch', 'deployment/proxmox-guests/relocation', 'a new default storage does not end'],
+  ],
+  'ssh/guest-tunnel.ts': [
+    ['createGuestDialer', 'deployment/proxmox-guests/guest-tunnel', 'a guest on another node fails'],
+    ['forwardToAny', 'deployment/proxmox-guests/guest-tunnel', 'a VM is dialled at the address'],
   ],
   'run/refusals/refuse-missing-bridges.ts': [
     ['refuseMissingGuestBridges: removing the address', 'deployment/proxmox-guests/guest-networks', 'a node keeps a bridge'],

@@ -95,6 +95,7 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
  */
 export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'cli/commands/hosts.ts': ['pve-firewall @HOST'],
+  'refusals/refuse-missing-bridges.ts': ['pvesh set /cluster/sdn'],
   'proxmox-cluster/form-cluster.ts': ['pvecm reported', 'pvecm status'],
   'proxmox-cluster/join-cluster.ts': ['pvecm reported'],
   'corosync/qdevice-change.ts': ['pvecm qdevice remove', 'pvecm qdevice setup'],

@@ -213,7 +213,8 @@ capture_host_keys() {
     awk '/BEGIN SSH HOST KEY KEYS/ { on = 1; next } /END SSH HOST KEY KEYS/ { exit } on && /^(ssh|ecdsa)-/ { print $1, $2 }' >"$S/making/$1.heard"
   # A VM that uses DHCP is reached at these addresses until it has a guest agent. A row is "ci-info: | eth0 | True | IP | MASK | global | MAC |".
   awk -F ' *[|] *' '/ci-info: / && $3 == "True" && $6 == "global" { print $4, $7 }' "$console_log" >"$S/making/$1.addresses"
-  ! grep -qs 'ip=dhcp' "$R/etc/pve/local/qemu-server/$1.conf" || timeout -k 2 30 cp "$S/making/$1.addresses" "${host_keys_file%.keys}.addresses" </dev/null
+  find_guest_by_vmid "$1"
+  ! grep -qs 'ip=dhcp' "$guest_at" || timeout -k 2 30 cp "$S/making/$1.addresses" "${host_keys_file%.keys}.addresses" </dev/null
   rm -f "$console_log"
   [ ! -s "$S/making/$1.heard" ] || timeout -k 2 30 cp "$S/making/$1.heard" "$host_keys_file" </dev/null
 }

@@ -57,7 +57,7 @@ locate_vm() {
 # Turns the agent's JSON into lines "IP MAC".
 # shellcheck disable=SC2016 # Perl's own variables
 list_agent_addresses() {
-  perl -MJSON -0777 -ne 'for my $nic (@{ decode_json($_) }) { print "$_->{q(ip-address)} $nic->{q(hardware-address)}\n" for @{ $nic->{q(ip-addresses)} } }' 2>/dev/null
+  perl -MJSON::PP -0777 -ne 'for my $nic (@{ decode_json($_) }) { print "$_->{q(ip-address)} $nic->{q(hardware-address)}\n" for @{ $nic->{q(ip-addresses)} } }' 2>/dev/null
 }
 
 select_by_mac() {

@@ -147,6 +147,12 @@ export const containerPower: ContractSection = {
       stdout: /^$/,
       doubles: shippedAndGuests,
     },
+    {
+      title: 'lxc-info prints only the PID of a running container',
+      call: 'lxc-info --name 110 --pid --no-humanize',
+      stdout: /^\d+\n?$/,
+      doubles: [],
+    },
     { title: 'pct exec passes on an exit code', call: 'pct exec 110 -- false', exit: 1, doubles: shippedAndGuests },
     {
       title: 'pct exec passes on the output: a new container has host keys',
