@@ -73,6 +73,9 @@ test('a bridge that the lab does not manage must exist, and the container is rea
 })
 
 test('the container gets an address by DHCP, and is reached although the lab does not know it', async () => {
+  // Unlike Proxmox's templates, the test bed's has no DHCP client.
+  await sh(`for file in /usr/sbin/dhclient /usr/sbin/dhclient-script; do pct push 110 $file $file --perms 755; done
+pct exec 110 -- mkdir -p /var/lib/dhcp`)
   const addresses = "tenant: { dhcp: true, mac: 'bc:24:11:00:00:05' }"
   user.commit({ 'guests/camera.yaml': camera(addresses), ...resolver(54) })
   await user.deploy()

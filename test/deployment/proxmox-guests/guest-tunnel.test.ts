@@ -37,8 +37,10 @@ const container = { through: 'namespace', vmid: 110 } as const
 const vm = { through: 'agent', vmid: 110 } as const
 
 test('a container is dialled in its namespace, at the loopback address if its own is unknown', async () => {
-  assert.equal(await dial(container, 'local\n', 'fd00::5'), { calls: ["connect_in_container 110 '[fd00::5]' 22"] })
-  assert.equal(await dial(container, 'local\n', '240.0.0.110'), { calls: ["connect_in_container 110 '127.0.0.1' 22"] })
+  assert.equal(await dial(container, 'local\n', 'fd00::5'), { calls: ["connect_in_container 110 'TCP6:[fd00::5]' 22"] })
+  assert.equal(await dial(container, 'local\n', '240.0.0.110'), {
+    calls: ["connect_in_container 110 'TCP4:127.0.0.1' 22"],
+  })
 })
 
 test('a guest on another node fails for this node, so that the next one is tried', async () => {

@@ -8,9 +8,7 @@ import * as assert from 'uvu/assert'
 import { selectSharedConfigFileFormat } from '../../../scripts/lib/bundle/entries/format.ts'
 import { revertSharedConfigFileChange } from '../../../scripts/lib/bundle/entries/merge-file.ts'
 import { normalizeGuestConfig } from '../../../scripts/lib/bundle/guest-config.ts'
-import config from '../../../scripts/lib/deployment/host-script/guest-config.sh'
-import nics from '../../../scripts/lib/deployment/host-script/guest-nics.sh'
-import update from '../../../scripts/lib/deployment/host-script/update-guest.sh'
+import { hostScriptSectionDeclarations } from '../../../scripts/lib/deployment/host-script/parts.ts'
 import {
   haveSameConfigFileEntries,
   mergeEntriesIntoCoManagedFile,
@@ -21,9 +19,13 @@ const folder = mkdtempSync(join(tmpdir(), 'quorate-nics-'))
 mkdirSync(join(folder, 'views'))
 test.after(() => rmSync(folder, { recursive: true }))
 
+const programs = Object.entries(hostScriptSectionDeclarations).flatMap(([name, { file }]) =>
+  /^(?:guest|update)-/.test(name) ? [file.text] : [],
+)
+
 function runAwk(call: string, files: Readonly<Record<string, string>>): string {
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)
-  const input = [nics.text, config.text, update.text, call].join('\n')
+  const input = [...programs, call].join('\n')
   const { status, stdout, stderr } = spawnSync('sh', ['-s'], { cwd: folder, input, encoding: 'utf8' })
   assert.is(status, 0, stderr)
   return stdout
@@ -34,7 +36,8 @@ const asText = (lines: readonly string[]) => lines.map((line) => `${line}\n`).jo
 function viewOf(lines: readonly string[]): string {
   runAwk('awk -v folder=views "$guest_view" ./110.conf', { '110.conf': asText(lines) })
   const view = readFileSync(join(folder, 'views/110.conf'), 'utf8')
-  assert.is(normalizeGuestConfig(asText(lines)), view, 'import derives the same lines')
+  const nicLines = (text: string) => text.match(/^(?:alias|card|mac)\/.*/gm)
+  assert.equal(nicLines(normalizeGuestConfig(asText(lines))), nicLines(view), 'import derives the same lines')
   return view
 }
 

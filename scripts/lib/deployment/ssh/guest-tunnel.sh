@@ -28,7 +28,7 @@ locate_container() {
   if [ -n "$R" ] || ! command -v lxc-info >/dev/null; then echo routed; elif find_local_guest lxc "$1"; then echo local; fi
 }
 
-# $1 VMID, $2 the address in the form that socat expects, $3 port. Connects stdin and stdout to that port from inside the container's network namespace. No
+# $1 VMID, $2 TCP4:ADDRESS or TCP6:[ADDRESS], $3 port. Connects stdin and stdout to that port from inside the container's network namespace. No
 # program of the container is run, and the node gets no address in its network. Proxmox VE depends on socat.
 connect_in_container() {
   pid=$(lxc-info --name "$1" --pid --no-humanize 2>/dev/null </dev/null)
@@ -37,7 +37,7 @@ connect_in_container() {
     exit 1
     ;;
   esac
-  exec nsenter --target "$pid" --net socat -t 0 STDIO "TCP:$2:$3,nodelay,connect-timeout=10"
+  exec nsenter --target "$pid" --net socat -t 0 STDIO "$2:$3,nodelay,connect-timeout=10"
 }
 
 # $1 VMID. Prints "address IP" for each IPv4 address that the VM's NICs may have, from the most reliable source that knows one: its guest agent, the node's

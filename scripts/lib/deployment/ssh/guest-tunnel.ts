@@ -35,7 +35,8 @@ export async function createGuestDialer(
   return (address, port) => {
     if (addresses !== undefined && !addresses.includes(address)) return forward(address, port)
     const target = isPlaceholderAddress(address) ? '127.0.0.1' : address
-    const socatAddress = isIPv4(target) ? target : `[${target.replaceAll(/[^\da-f:.]/gi, '')}]`
+    // With plain TCP, socat 1.8 rejects even 127.0.0.1 until the container has another IPv4 address.
+    const socatAddress = isIPv4(target) ? `TCP4:${target}` : `TCP6:[${target.replaceAll(/[^\da-f:.]/gi, '')}]`
     return connection.openSshStream(...run(`connect_in_container ${vmid} '${socatAddress}' ${port}`))
   }
 }
