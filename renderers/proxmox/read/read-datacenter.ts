@@ -1,7 +1,7 @@
 /** Imports the datacenter options from datacenter.cfg. */
 import type { Lab } from '../../renderer.ts'
 import type { PveDatacenterOptions } from '../definition-types.ts'
-import { parsePvePropertyString } from './read-create-options.ts'
+import { parsePvePropertyString } from './property-string.ts'
 import type { PveConfigFile } from './read-sections-and-realms.ts'
 import type { ImportablePveConfigEntry } from './read.ts'
 

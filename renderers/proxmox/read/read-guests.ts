@@ -1,6 +1,10 @@
 /** Imports guests from their configuration files on the Proxmox VE nodes. */
 import type { ImportFact, GuestImportFact, RunningHost } from '../../renderer.ts'
-import { importContainerCreateOptions, parsePvePropertyString } from './read-create-options.ts'
+import { parseGuestConfig, type ParsedGuestConfig } from '../../shared/formats/parse-guest-config.ts'
+import { isPveTrue, parsePvePropertyString } from './property-string.ts'
+import { importGuestSettings } from './read-create-options.ts'
+
+type GuestType = GuestImportFact['type']
 
 /** Reports each guest once, although all nodes have the same files. */
 export function importGuestsFromPveConfigs(hosts: readonly RunningHost[]): readonly ImportFact[] {
@@ -12,46 +16,46 @@ export function importGuestsFromPveConfigs(hosts: readonly RunningHost[]): reado
       if (vmid === '' || seenVmids.has(vmid)) return []
       seenVmids.add(vmid)
       const at = { host, path, line: 0 }
-      return [{ at, ...parseGuestConfig(text, folder === 'lxc' ? 'lxc' : 'vm', Number(vmid), node) }]
+      return [{ at, ...importGuest(parseGuestConfig(text), folder === 'lxc' ? 'lxc' : 'vm', Number(vmid), node) }]
     }),
   )
 }
 
-/** Parses the "key: value" lines up to the first snapshot, which starts with "[" (pct.conf(5), qm.conf(5)). */
-function parseGuestConfig(text: string, type: 'lxc' | 'vm', vmid: number, node: string): GuestImportFact {
-  const lines = (text.split(/^\[/m)[0] ?? '').split('\n')
-  const pairs = lines.flatMap((line) => {
-    const [, key, value] = /^([a-z]+\d*):(.*)$/.exec(line) ?? []
-    return key === undefined || value === undefined ? [] : [[key, value.trim()] as const]
-  })
-  const values = new Map(pairs)
+function importGuest(config: ParsedGuestConfig, type: GuestType, vmid: number, node: string): GuestImportFact {
+  const { values } = config
   const name = (values.get(type === 'lxc' ? 'hostname' : 'name') ?? `guest-${vmid}`).split('.')[0]?.toLowerCase() ?? ''
-  const feet = pairs.flatMap(([key, value]) => {
-    const [, number] = /^net(\d+)$/.exec(key) ?? []
-    if (number === undefined) return []
-    const nic = parsePvePropertyString(value)
-    const ipConfig = type === 'lxc' ? nic : parsePvePropertyString(values.get(`ipconfig${number}`) ?? '')
-    const ipValues = (...keys: readonly string[]) => keys.flatMap((ipKey) => ipConfig.get(ipKey) ?? [])
-    return [
-      {
-        bridge: nic.get('bridge') ?? '',
-        ...(nic.has('tag') ? { tag: nic.get('tag') ?? '' } : {}),
-        addresses: ipValues('ip', 'ip6').filter((address) => address.includes('/')),
-        gateways: ipValues('gw', 'gw6'),
-      },
-    ]
-  })
-  const memory = /^\d+$/.exec(values.get('memory') ?? '')?.[0]
-  const create = type === 'lxc' ? importContainerCreateOptions(values) : undefined
+  // A container's ostype names its distribution. A VM's only names a kernel, such as "l26".
+  const ostype = type === 'lxc' ? values.get('ostype') : undefined
   return {
     kind: 'guest',
     name,
     type,
     vmid,
     node,
-    feet,
-    ...(values.get('template') === '1' ? { isTemplate: true } : {}),
-    ...(typeof create === 'string' ? { whyNoCreate: create } : {}),
-    ...(typeof create === 'object' ? { create, ...(memory === undefined ? {} : { memoryMiB: Number(memory) }) } : {}),
+    feet: importNics(type, values),
+    ...(ostype === 'debian' ? {} : { os: ostype === 'ubuntu' ? 'ubuntu' : 'other' }),
+    ...(isPveTrue(values.get('template')) ? { isTemplate: true } : {}),
+    ...importGuestSettings(type, config),
   }
+}
+
+/** Sorted by number, because a deployment manages the first NIC in each network. */
+function importNics(type: GuestType, values: ParsedGuestConfig['values']): GuestImportFact['feet'] {
+  const numbers = [...values.keys()].flatMap((key) => /^net(\d+)$/.exec(key)?.[1] ?? []).map(Number)
+  return numbers
+    .toSorted((a, b) => a - b)
+    .map((number) => {
+      const nic = parsePvePropertyString(values.get(`net${number}`) ?? '')
+      const ipConfig = type === 'lxc' ? nic : parsePvePropertyString(values.get(`ipconfig${number}`) ?? '')
+      const ipValues = (...keys: readonly string[]) => keys.flatMap((ipKey) => ipConfig.get(ipKey) ?? [])
+      // Proxmox VE does not know the address of a VM that configures its own network. Most installers default to DHCP.
+      const byDhcp = ipConfig.get('ip') === 'dhcp' || (type === 'vm' && ipValues('ip', 'ip6').length === 0)
+      return {
+        bridge: nic.get('bridge') ?? '',
+        ...(nic.has('tag') ? { tag: nic.get('tag') ?? '' } : {}),
+        addresses: ipValues('ip', 'ip6').filter((address) => address.includes('/')),
+        gateways: ipValues('gw', 'gw6'),
+        ...(byDhcp ? { byDhcp } : {}),
+      }
+    })
 }

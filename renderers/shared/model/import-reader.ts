@@ -42,6 +42,8 @@ export interface RunningHost {
   readonly platform: 'proxmox' | 'debian'
   /** The content of /etc/debian_version, such as "12.9". Empty if the file is missing. */
   readonly debian: string
+  /** The ID in /etc/os-release, such as "ubuntu". Absent if unknown. */
+  readonly distribution?: string
   /** The text files that a reader requested, keyed by path. */
   readonly files: Readonly<Record<string, RunningHostFile>>
   /** The units that are enabled at boot, sorted. */
@@ -130,12 +132,18 @@ export interface GuestImportFact {
     readonly tag?: string
     readonly addresses: readonly string[]
     readonly gateways: readonly string[]
+    /** Set if the NIC has no static IPv4 address and uses DHCP. */
+    readonly byDhcp?: true
   }[]
+  /** The operating system, as far as the node knows it. Absent for Debian. */
+  readonly os?: 'ubuntu' | 'other'
   readonly memoryMiB?: number
   /** The guest's `create` settings. Absent if the lab cannot express them. */
   readonly create?: GuestCreateOptions
   /** The reason why a container has no `create`. */
   readonly whyNoCreate?: string
+  /** The settings that stay on the guest because the lab cannot hold them, without their values. */
+  readonly unmanaged?: readonly string[]
   readonly isTemplate?: true
 }
 

@@ -1,5 +1,6 @@
 /** Compares the files that an imported lab renders with the files on the hosts. */
 import type { ImportedSecret, EntryOwnership, RunningHost, FileContent } from '../../../renderers/renderer.ts'
+import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-config.ts'
 import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../bundle/entries/format.ts'
 import { mergeIntoSharedConfigFile } from '../bundle/entries/merge-file.ts'
 import { fillSecretAndSerialPlaceholders } from '../bundle/fill-placeholders.ts'
@@ -49,7 +50,7 @@ export function compareRenderedWithHostFiles(
         const found =
           existing === undefined || wildcardNodeInGuestConfigPath(path) === path
             ? existing
-            : { ...existing, text: normalizeGuestConfig(existing.text) }
+            : { ...existing, text: normalizeGuestConfig(applyPendingChanges(existing.text)) }
         const identity = { host: host.name, path, service }
         if (found === undefined) return { ...identity, same: 'absent', notes: [], changes: null }
         const text = contentAfterDeploy(
@@ -66,6 +67,12 @@ export function compareRenderedWithHostFiles(
         return { ...identity, same, notes, changes: redactedImportDiff(found.text, text, values) }
       })
   })
+}
+
+/** A deployment compares the settings that a guest has from its next start. */
+function applyPendingChanges(text: string): string {
+  const { values, pendingKeys } = parseGuestConfig(text)
+  return pendingKeys.length === 0 ? text : [...values].map(([key, value]) => `${key}: ${value}\n`).join('')
 }
 
 /** The content after a deployment. A file that other programs also write keeps all their entries. */

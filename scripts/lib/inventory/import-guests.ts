@@ -1,18 +1,27 @@
 /** Converts the guests found on the nodes into hosts of the lab. */
-import type { Attachment, Host, Lab, ImportRemark } from '../../../renderers/renderer.ts'
+import type { Attachment, Guest, Host, Lab, ImportRemark, Network, RunningHost } from '../../../renderers/renderer.ts'
+import { isIpInSubnet } from '../definition/ip-address.ts'
 import type { ImportFactOfKind } from './filter-facts.ts'
+import { findNetworkOfNic } from './networks/guest-networks.ts'
 import { parseCidrAddress } from './networks/parse-cidr-address.ts'
+import { mayContainSecret } from './secrets/detect-secrets.ts'
 
-/** Every guest and every address is either imported or reported in `remarks`. `nodes` are the lab's nodes. */
+type GuestFact = ImportFactOfKind<'guest'>
+
+/**
+ * Every guest and every address is either imported or reported in `remarks`. `nodes` are the lab's nodes, and `scanned`
+ * all hosts that the import logged in to.
+ */
 export function importGuests(
-  facts: readonly ImportFactOfKind<'guest'>[],
+  facts: readonly GuestFact[],
   nodes: readonly string[],
+  scanned: readonly RunningHost[],
   networks: Lab['networks'],
   remarks: ImportRemark[],
 ): readonly Host[] {
   const guests = new Map<string, Host>()
   for (const fact of facts.toSorted((a, b) => a.vmid - b.vmid)) {
-    const { at, name, type, vmid, node, create, memoryMiB, whyNoCreate } = fact
+    const { at, name, type, vmid, node, memoryMiB, whyNoCreate } = fact
     const remark = (message: string) => remarks.push({ at, message })
     // The name is used as a file name.
     if (!/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)) {
@@ -20,7 +29,8 @@ export function importGuests(
       continue
     }
     const guest = `the guest "${name}" (${vmid})`
-    const { addresses, skipped } = guestAttachments(fact, networks)
+    const inside = scanned.find((host) => host.name === name)
+    const { addresses, skipped } = guestAttachments(fact, inside, networks)
     const guestSkipReason = skipReason(fact, nodes, guests.get(name), Object.keys(addresses).length)
     if (guestSkipReason !== null) {
       remark(`${guest} was not imported, because ${guestSkipReason}`)
@@ -28,7 +38,10 @@ export function importGuests(
     }
     for (const [nic, reason] of skipped) remark(`${nic} of ${guest} was not imported, because ${reason}`)
     if (whyNoCreate !== undefined) remark(`${guest} was imported without "create", because ${whyNoCreate}`)
-    const keys = { type, vmid, node, ...(create === undefined ? {} : { create }) }
+    const { create, unmanaged } = withoutSecretOptions(fact)
+    if (unmanaged.length > 0) remark(`these stay on ${guest}, and are not in the lab: ${unmanaged.join(', ')}`)
+    const os = inside === undefined ? fact.os : detectOs(inside)
+    const keys = { type, vmid, node, ...(os === undefined ? {} : { os }), ...(create === undefined ? {} : { create }) }
     const memory = memoryMiB === undefined ? {} : { memoryMiB }
     const host = { name, kind: 'guest', title: name, platform: 'debian', id: null, tags: [] } as const
     guests.set(name, { ...host, ...memory, addresses, guest: keys })
@@ -36,8 +49,25 @@ export function importGuests(
   return [...guests.values()]
 }
 
+/** For a guest that the import logged in to. Other derivatives of Debian count as Debian. */
+function detectOs({ distribution, debian }: RunningHost): Guest['os'] {
+  if (distribution === 'ubuntu') return 'ubuntu'
+  return debian === '' ? 'other' : undefined
+}
+
+function withoutSecretOptions({ create, unmanaged = [] }: GuestFact) {
+  const { options = {}, ...rest } = create ?? {}
+  const secretKeys = Object.keys(options).filter((key) => mayContainSecret(`${key}: ${options[key]}`))
+  if (secretKeys.length === 0) return { create, unmanaged }
+  const safe = Object.entries(options).filter(([key]) => !secretKeys.includes(key))
+  return {
+    create: safe.length === 0 ? rest : { ...rest, options: Object.fromEntries(safe) },
+    unmanaged: [...unmanaged, ...secretKeys.map((key) => `${key} (it may contain a secret)`)],
+  }
+}
+
 function skipReason(
-  { name, node, isTemplate }: ImportFactOfKind<'guest'>,
+  { name, node, isTemplate, feet: nics }: GuestFact,
   nodes: readonly string[],
   sameName: Host | undefined,
   attachments: number,
@@ -46,7 +76,8 @@ function skipReason(
   if (!nodes.includes(node)) return `it is on "${node}", which is not among the imported hosts`
   if (nodes.includes(name)) return 'a node has the same name'
   if (sameName !== undefined) return `the guest ${sameName.guest?.vmid} has the same name`
-  return attachments === 0 ? 'it has no static address in any network of the lab' : null
+  if (nics.length === 0) return 'it has no NIC'
+  return attachments === 0 ? 'none of its NICs is on a bridge and has an address' : null
 }
 
 interface GuestAttachments {
@@ -54,19 +85,45 @@ interface GuestAttachments {
   readonly skipped: readonly (readonly [nic: string, why: string])[]
 }
 
-/** Imports the guest's first untagged NIC in each network, which is the one that a deployment manages. */
-function guestAttachments({ feet: nics }: ImportFactOfKind<'guest'>, networks: Lab['networks']): GuestAttachments {
+/** Imports the guest's first NIC in each network, which is the one that a deployment manages. */
+function guestAttachments(
+  { feet: nics }: GuestFact,
+  inside: RunningHost | undefined,
+  networks: Lab['networks'],
+): GuestAttachments {
   const addresses: Record<string, Attachment> = {}
   const skipped: [string, string][] = []
-  for (const { bridge, tag, addresses: written, gateways } of nics) {
-    const network = Object.values(networks).find((candidate) => candidate.bridge === bridge)?.name
+  const seen = new Set<Network>()
+  for (const nic of nics) {
+    const { bridge, tag, addresses: written, gateways, byDhcp } = nic
+    const network = findNetworkOfNic(networks, nic)
     const parsed = written.flatMap(parseCidrAddress)
-    const nic = written.length === 0 ? `the NIC on ${bridge}` : `the address ${written.join(', ')} on ${bridge}`
-    if (tag !== undefined) skipped.push([nic, `it is in VLAN ${tag}`])
-    else if (network === undefined) skipped.push([nic, 'no network of the lab uses this bridge'])
-    else if (parsed.length === 0) skipped.push([nic, 'it has no static address'])
-    else if (Object.hasOwn(addresses, network)) skipped.push([nic, `the guest already has a NIC in "${network}"`])
-    else addresses[network] = { network, addresses: parsed, gateways, port: null, line: null }
+    const place = `${bridge === '' ? '' : ` on ${bridge}`}${tag === undefined ? '' : ` in VLAN ${tag}`}`
+    const label = written.length === 0 ? `the NIC${place}` : `the address ${written.join(', ')}${place}`
+    if (network === undefined) skipped.push([label, 'it is not on a bridge'])
+    else if (seen.has(network)) skipped.push([label, `the guest already has a NIC in "${network.name}"`])
+    else if (parsed.length === 0 && byDhcp !== true) skipped.push([label, 'it has no address'])
+    else {
+      const attachment = { network: network.name, addresses: parsed, gateways, port: null, line: null }
+      addresses[network.name] =
+        byDhcp === true
+          ? {
+              ...attachment,
+              addresses: [...currentIpv4Address(inside, network), ...parsed],
+              gateways: gateways.filter((gateway) => gateway.includes(':')),
+              byDhcp,
+            }
+          : attachment
+    }
+    if (network !== undefined) seen.add(network)
   }
   return { addresses, skipped }
+}
+
+/** The address that the guest's kernel reports. Naming a guest by its address says that the address does not change. */
+function currentIpv4Address(inside: RunningHost | undefined, { subnets }: Network): Attachment['addresses'] {
+  return (inside?.standing ?? [])
+    .flatMap(({ address }) => parseCidrAddress(address))
+    .filter(({ ip, family }) => family === 4 && subnets.some((subnet) => isIpInSubnet(ip, subnet)))
+    .slice(0, 1)
 }

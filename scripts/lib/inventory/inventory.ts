@@ -12,7 +12,6 @@ import type {
   Renderer,
 } from '../../../renderers/renderer.ts'
 import { parseImportedFilePermissions } from '../bundle/as-found-permissions.ts'
-import { wildcardNodeInGuestConfigPath } from '../bundle/guest-config.ts'
 import { emptyLabDesiredState, renderLab } from '../bundle/render.ts'
 import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
 import { parseAndValidateLab, type LabDefinitionWithProblems } from '../definition/definition.ts'
@@ -22,7 +21,7 @@ import { collectFilesToImportVerbatim } from './as-found-files.ts'
 import { findHostFileLineForImportError } from './locate-error-source.ts'
 import { compareRenderedWithHostFiles, type ImportFileComparison } from './compare-files.ts'
 import { pruneImportedLabUntilValid, type ImportedLabDraft } from './prune-until-valid.ts'
-import { removeCreateSettingFromGuest } from './prune-lab.ts'
+import { removeSettingsThatChangeGuests } from './reconcile-guests.ts'
 import { listUnmanagedFiles, keepUnmanagedImportableFiles, type UnmanagedHostFile } from './unmanaged-files.ts'
 import { mergeFactsIntoLab } from './merge-host-facts.ts'
 import type { ServiceImportReader } from './readers.ts'
@@ -95,7 +94,11 @@ export function buildLabFromScannedHosts(
     ...rest,
   ])
   const hidden = read.flatMap(({ secrets = [] }) => secrets)
-  const kept = dropConflictingCreateKeys(complete, loadDraft(complete, renderers, location).rendering, hosts, remarks)
+  const compare = (lab: Lab) => {
+    const trial = loadDraft({ ...complete, lab }, renderers, location)
+    return trial.definition.lab === null ? null : compareRenderedWithHostFiles(trial.rendering, hosts, [])
+  }
+  const kept = { ...complete, lab: removeSettingsThatChangeGuests(complete.lab, compare, remarks) }
   const loaded = loadDraft(kept, renderers, location)
   const secrets = Object.keys(loaded.rendering.secrets).flatMap((id) => hidden.find((secret) => secret.id === id) ?? [])
   const compared = compareRenderedWithHostFiles(loaded.rendering, hosts, secrets)
@@ -135,28 +138,6 @@ export function buildLabFromScannedHosts(
     secrets,
     hidden,
   }
-}
-
-/** Removes `create` from each guest whose configuration a deployment would otherwise change. */
-function dropConflictingCreateKeys(
-  draft: ImportedLabDraft,
-  rendering: LabRendering,
-  hosts: readonly ScannedHost[],
-  remarks: ImportRemark[],
-): ImportedLabDraft {
-  const differing = compareRenderedWithHostFiles(rendering, hosts, []).filter(
-    ({ path, same }) => wildcardNodeInGuestConfigPath(path) !== path && same === 'other',
-  )
-  let { lab } = draft
-  for (const { name, guest } of Object.values(draft.lab.hosts)) {
-    const file = differing.find(({ path }) => guest !== null && path.endsWith(`/${guest.vmid}.conf`))
-    if (file === undefined || guest?.create === undefined) continue
-    lab = removeCreateSettingFromGuest(lab, name)
-    const changes = file.changes?.join(' ').replaceAll('card/', 'NIC on ') ?? ''
-    const message = `the guest "${name}" (${guest.vmid}) was imported without "create", because a deployment would otherwise change the guest (${changes})`
-    remarks.push({ at: { host: file.host, path: file.path, line: 0 }, message })
-  }
-  return { ...draft, lab }
 }
 
 interface ServiceReadResult {

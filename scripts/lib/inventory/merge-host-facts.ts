@@ -17,8 +17,10 @@ import type { ImportedNetworkAttachment } from './networks/attachment.ts'
 import { importGuests } from './import-guests.ts'
 import { importVirtualIps } from './networks/virtual-ips.ts'
 import { assignNetworkNames } from './networks/assign-network-names.ts'
+import { addGuestNetworks } from './networks/guest-networks.ts'
 import { importNetworks } from './networks/import-networks.ts'
 import { parseCidrAddress } from './networks/parse-cidr-address.ts'
+import { removeUnusedNetworks } from './prune-lab.ts'
 
 export interface LabMergedFromHostFacts {
   readonly lab: Lab
@@ -57,7 +59,9 @@ export function mergeFactsIntoLab(
   )
   const attachments = [...physical, ...carried]
   const bridges = new Set(guests.flatMap((guest) => guest.feet.map(({ bridge }) => bridge)))
-  const networks = importNetworks(attachments, bridges, disagreements)
+  const nodeNetworks = importNetworks(attachments, bridges, disagreements)
+  const nics = guests.flatMap((guest) => (guest.isTemplate === true ? [] : guest.feet))
+  const networks = addGuestNetworks(nodeNetworks, attachments, nics)
   const ids = assignNodeIds(nodes, attachments, filterImportFactsByKind(facts, 'node'), disagreements, remarks)
   const all = [
     ...nodes.map((node) =>
@@ -66,6 +70,7 @@ export function mergeFactsIntoLab(
     ...importGuests(
       guests,
       nodes.map(({ name }) => name),
+      hosts,
       networks,
       remarks,
     ),
@@ -97,7 +102,7 @@ export function mergeFactsIntoLab(
     services: {},
     files: {},
   }
-  return { lab, disagreements, remarks }
+  return { lab: removeUnusedNetworks(lab), disagreements, remarks }
 }
 
 /**

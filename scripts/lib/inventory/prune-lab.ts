@@ -1,5 +1,6 @@
 /** Removes from an imported lab the host, network or value that a validation error refers to. */
 import { labFile, networksFile, type Finding, type Host, type Lab, type Network } from '../../../renderers/renderer.ts'
+import { listCreateSettings, removeCreateSetting } from './guest-create-settings.ts'
 
 interface PrunedLab {
   readonly lab: Lab
@@ -11,14 +12,8 @@ interface PrunedLab {
 export function removeInvalidItemFromLab(lab: Lab, { at: { file, path } }: Finding): PrunedLab | null {
   const [first, second, third] = path.map(String)
   const [, kind, name = ''] = /^(node|guest)s\/(.+)\.yaml$/.exec(file) ?? []
-  const guest = lab.hosts[name]?.guest
-  if (kind === 'guest' && first === 'create' && guest?.create !== undefined)
-    return { lab: removeCreateSettingFromGuest(lab, name), what: `the "create" section of "${name}"` }
-  if (kind === 'guest') {
-    const { [name]: _, ...hosts } = lab.hosts
-    return Object.hasOwn(lab.hosts, name) ? { lab: { ...lab, hosts }, what: `the guest "${name}"` } : null
-  }
   const host = lab.hosts[name]
+  if (kind === 'guest') return host === undefined ? null : pruneGuest(lab, host, path.map(String))
   if (host !== undefined) return pruneAttachment(lab, host, second, third)
   if (file === networksFile && first !== undefined) return pruneNetworkSetting(lab, lab.networks[first], second, third)
   if (file === labFile && first === 'domain' && lab.domain !== null)
@@ -26,6 +21,21 @@ export function removeInvalidItemFromLab(lab: Lab, { at: { file, path } }: Findi
   return file === labFile && first === 'name' && lab.name !== 'lab'
     ? { lab: { ...lab, name: 'lab' }, what: "the lab's name" }
     : null
+}
+
+/** Removes as little as possible: one setting, then `create` or one address, and only then the guest. */
+function pruneGuest(lab: Lab, host: Host, [first, ...rest]: readonly string[]): PrunedLab {
+  const { name } = host
+  if (first === 'create' && host.guest?.create !== undefined) {
+    const setting = listCreateSettings(host).find((path) => path.every((step, index) => step === rest[index]))
+    if (setting === undefined)
+      return { lab: removeCreateSettingFromGuest(lab, name), what: `the "create" section of "${name}"` }
+    const hosts = { ...lab.hosts, [name]: removeCreateSetting(host, setting) }
+    return { lab: { ...lab, hosts }, what: `create.${setting.join('.')} of "${name}"` }
+  }
+  const withoutAddress = first === 'addresses' ? pruneAttachment(lab, host, rest[0], rest[1]) : null
+  const { [name]: _, ...hosts } = lab.hosts
+  return withoutAddress ?? { lab: removeUnusedNetworks({ ...lab, hosts }), what: `the guest "${name}"` }
 }
 
 /** Removing `create` loses nothing, because the guest already exists. */
@@ -43,7 +53,8 @@ function pruneAttachment(lab: Lab, host: Host, network = '', key = ''): PrunedLa
   if (attachment === undefined) return null
   const { [network]: _, ...others } = host.addresses
   const isGateway = key === 'gateway' && attachment.gateways.length > 0
-  if (!isGateway && (network === lab.management.network || Object.keys(others).length === 0)) return null
+  const isNeeded = (host.kind === 'node' && network === lab.management.network) || Object.keys(others).length === 0
+  if (!isGateway && isNeeded) return null
   const addresses = isGateway ? { ...others, [network]: { ...attachment, gateways: [] } } : others
   const hosts = { ...lab.hosts, [host.name]: { ...host, addresses } }
   const what = isGateway ? `the gateway of ${host.name}` : `the address of ${host.name} in "${network}"`
@@ -76,7 +87,7 @@ function removeNetwork(lab: Lab, name: string): Lab {
   return { ...lab, networks, hosts: Object.fromEntries(attached.map((host) => [host.name, host])) }
 }
 
-function removeUnusedNetworks(lab: Lab): Lab {
+export function removeUnusedNetworks(lab: Lab): Lab {
   const used = new Set(Object.values(lab.hosts).flatMap(({ addresses }) => Object.keys(addresses)))
   return { ...lab, networks: Object.fromEntries(Object.entries(lab.networks).filter(([name]) => used.has(name))) }
 }

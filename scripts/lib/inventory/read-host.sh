@@ -80,6 +80,8 @@ main() {
   debian=
   [ ! -r "$R/etc/debian_version" ] || IFS= read -r debian <"$R/etc/debian_version"
   record debian "${debian:--}"
+  distribution=$(sed -n 's/^ID="\{0,1\}\([a-z0-9._-]*\).*/\1/p' "$R/etc/os-release" 2>/dev/null | head -n 1)
+  [ -z "$distribution" ] || record distribution "$distribution"
   # Lists package conffiles, because unmodified ones are not user configuration.
   status=$R/var/lib/dpkg/status
   [ ! -r "$status" ] || awk '/^Conffiles:/ { on = 1; next } /^[^ ]/ { on = 0 } on && $1 ~ /^\/etc\// { print "packaged\t" $1 "\t" $2 }' "$status"

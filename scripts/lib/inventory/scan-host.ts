@@ -59,10 +59,12 @@ function parseRecords(name: string, records: readonly (readonly string[])[]): Sc
     if (content === null) unread.push({ path, why: 'it is not a text file' })
     else files[path] = { mode: mode.padStart(4, '0'), owner, text: content }
   }
+  const distribution = recordsOfKind('distribution')[0]?.[1]
   return {
     name,
     platform: recordsOfKind('proxmox').length > 0 ? 'proxmox' : 'debian',
     debian: /^[\w./-]+$/.exec(recordsOfKind('debian')[0]?.[1] ?? '')?.[0].replace(/^-$/, '') ?? '',
+    ...(distribution === undefined ? {} : { distribution }),
     files,
     standing: recordsOfKind('address').map(([, link = '', address = '']) => ({ interface: link, address })),
     missing: recordsOfKind('missing').map(([, path = '']) => path),

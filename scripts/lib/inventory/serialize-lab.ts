@@ -41,7 +41,7 @@ function serializeGeneralSettings({ name, domain, management }: Lab, defaults: H
 }
 
 function serializeNetwork(network: Network): Json {
-  const { name, carrier, subnets, bridge, mtu, router, virtual } = network
+  const { name, carrier, subnets, bridge, vlan, gateway, mtu, router, virtual } = network
   return {
     carrier,
     ...(subnets.length === 0 ? {} : { subnets }),
@@ -49,6 +49,8 @@ function serializeNetwork(network: Network): Json {
       ? {}
       : { interface: network.interface }),
     ...(bridge === null ? {} : { bridge }),
+    ...(vlan === undefined ? {} : { vlan }),
+    ...(gateway === undefined ? {} : { gateway: scalarOrList(gateway) }),
     ...(mtu === null ? {} : { mtu }),
     ...(router.length === 0 ? {} : { router: scalarOrList(router) }),
     ...(Object.keys(virtual ?? {}).length === 0 ? {} : { virtual: mapValues(virtual ?? {}, scalarOrList) }),
@@ -61,10 +63,10 @@ function serializeHost(lab: Lab, host: Host, defaults: HostDefaults): Json {
     serializeAttachment(lab.networks[attachment.network], attachment),
   )
   if (guest !== null) {
-    const { type, vmid, node, create } = guest
+    const { type, vmid, node, os, create } = guest
     const memory = host.memoryMiB === undefined ? {} : { memory: formatMebibytes(host.memoryMiB) }
     const createEntry = create === undefined ? {} : { create: serializeGuestCreateOptions(create) }
-    return { type, vmid, node, ...memory, addresses: attachments, ...createEntry }
+    return { type, vmid, node, ...(os === undefined ? {} : { os }), ...memory, addresses: attachments, ...createEntry }
   }
   const overrides = {
     ...(kind === 'node' && platform !== defaults.platform ? { platform } : {}),
@@ -84,10 +86,13 @@ function serializeAttachment(network: Network | undefined, { addresses, gateways
     network?.subnets.includes(subnetOfInterfaceAddress({ ip, prefix })) === true ? ip : `${ip}/${prefix}`,
   )
   const address = scalarOrList(texts)
-  if (port === null && gateways.length === 0) return address
+  if (port === null && gateways.length === 0) {
+    if (byDhcp === undefined) return address
+    if (texts.length === 0) return 'dhcp'
+  }
   return {
     ...(port === null ? {} : { port }),
-    address,
+    ...(texts.length === 0 ? {} : { address }),
     ...(gateways.length === 0 ? {} : { gateway: scalarOrList(gateways) }),
     ...(byDhcp === undefined ? {} : { dhcp: byDhcp }),
   }

@@ -2,7 +2,7 @@
  * Boots fresh Proxmox VE nodes with the real programs, in the state of a new installation on ZFS. A test file can boot
  * nodes only once.
  */
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
@@ -44,8 +44,7 @@ export async function createScratchFolder(name: string): Promise<string> {
   const { folder } = readTestBedSettings()
   if (!isMounted) await mountRehearsalTmpfsFolders(folder)
   isMounted = true
-  mkdirSync(join(folder, `.${name}`))
-  return join(folder, `.${name}`)
+  return mkdtempSync(join(folder, `.${name}-`))
 }
 
 /** Boots the nodes of the lab in `labFolder`, with only their physical NICs. The lab's guests are not created. */

@@ -102,12 +102,12 @@ function sharesSubnet(one: PhysicalNetworkAttachment, other: PhysicalNetworkAtta
   return ranges(one).some((a) => ranges(other).some((b) => doIpRangesOverlap(a, b)))
 }
 
-function sanitizeNetworkName(text: string): string {
+export function sanitizeNetworkName(text: string): string {
   const name = text.toLowerCase().replaceAll(/[^a-z0-9_-]/g, '-')
   return (/^[a-z]/.test(name) ? name : `net-${name}`).slice(0, 28)
 }
 
-function uniqueName(wanted: string, taken: ReadonlySet<string>): string {
+export function uniqueName(wanted: string, taken: ReadonlySet<string>): string {
   let name = wanted
   for (let number = 2; taken.has(name); number++) name = `${wanted}-${number}`
   return name

@@ -80,12 +80,12 @@ function commonSubnets(attachments: readonly ImportedNetworkAttachment[]): reado
 }
 
 /** Whether the subnet is a single address, or so large that it stands for the internet. */
-function isDegenerateSubnet(subnet: string): boolean {
+export function isDegenerateSubnet(subnet: string): boolean {
   const bits = Number(subnet.split('/')[1])
   return bits < 8 || bits === (subnet.includes(':') ? 128 : 32)
 }
 
-function subnetsOverlap(one: string, other: string): boolean {
+export function subnetsOverlap(one: string, other: string): boolean {
   return doIpRangesOverlap(subnetToIpRange(one), subnetToIpRange(other))
 }
 

@@ -1,0 +1,77 @@
+/** Hands out each key of a guest's configuration once, and collects what the lab cannot hold. */
+import { isPveTrue, parsePvePropertyString } from './property-string.ts'
+
+export interface GuestConfigReader {
+  /** Returns the value, and marks the key as handled. */
+  take(key: string): string | undefined
+  /** Takes all matching keys, in natural order. */
+  takeAll(pattern: RegExp): readonly (readonly [key: string, value: string])[]
+  /** Records a setting that stays on the guest. `what` must not contain a value that could be a secret. */
+  leave(what: string): void
+  readonly left: readonly string[]
+}
+
+export function createGuestConfigReader(values: ReadonlyMap<string, string>): GuestConfigReader {
+  const unread = new Map(values)
+  const left: string[] = []
+  const take = (key: string) => {
+    const value = unread.get(key)
+    unread.delete(key)
+    return value
+  }
+  const sortKey = (key: string) => key.replace(/\d+$/, (number) => number.padStart(4, '0'))
+  return {
+    take,
+    takeAll: (pattern) =>
+      [...unread.keys()]
+        .filter((key) => pattern.test(key))
+        .toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
+        .map((key) => [key, take(key) ?? '']),
+    leave: (what) => void left.push(what),
+    left,
+  }
+}
+
+export function parseWholeNumber(text: string | undefined): number | undefined {
+  return /^\d{1,10}$/.test(text ?? '') ? Number(text) : undefined
+}
+
+/** Omits the keys whose value is undefined, or an empty list or map. */
+export function omitEmptyValues<T extends object>(values: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
+  const isEmpty = (value: unknown) =>
+    value === undefined || (typeof value === 'object' && Object.keys(value ?? {}).length === 0)
+  return Object.fromEntries(Object.entries(values).filter(([, value]) => !isEmpty(value))) as never
+}
+
+/** True, or undefined for a property that is off or absent, so that the lab omits it. */
+export function trueIfSet(value: string | undefined): true | undefined {
+  return isPveTrue(value) ? true : undefined
+}
+
+export interface GuestVolume {
+  /** A volume ID such as "local-lvm:vm-100-disk-0", or a path on the node. */
+  readonly source: string
+  /** Undefined for a path. */
+  readonly storage: string | undefined
+  /** Undefined unless the size is a whole number of GiB. */
+  readonly diskGiB: number | undefined
+  readonly properties: ReadonlyMap<string, string>
+}
+
+/** Parses the value of a disk or mount point. */
+export function parseGuestVolume(value: string): GuestVolume {
+  const properties = parsePvePropertyString(value, 'volume')
+  const source = properties.get('volume') ?? properties.get('file') ?? ''
+  const [, amount, unit] = /^([1-9]\d*)([GT])$/.exec(properties.get('size') ?? '') ?? []
+  return {
+    source,
+    storage: /^([A-Za-z][A-Za-z0-9._-]*):/.exec(source)?.[1],
+    diskGiB: amount === undefined ? undefined : Number(amount) * (unit === 'T' ? 1024 : 1),
+    properties,
+  }
+}
+
+/** Names a disk without `storage` or `diskGiB` in the report. */
+export function describeUnsupportedVolume(key: string, { storage }: GuestVolume): string {
+  return storage === undefined ? `${key} (not on a storage)` : `${key} (its size is not a whole number of GiB)`
+}

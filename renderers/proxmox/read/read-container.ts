@@ -1,0 +1,69 @@
+/** Derives the `create` keys that only containers have. */
+import type { GuestCreateOptions } from '../../renderer.ts'
+import type { BindMount, ContainerDevice, VmDisk } from '../../shared/model/guest-create-options.ts'
+import {
+  describeUnsupportedVolume,
+  omitEmptyValues,
+  parseGuestVolume,
+  parseWholeNumber,
+  trueIfSet,
+  type GuestConfigReader,
+} from './guest-config-reader.ts'
+import { isPveTrue, parsePvePropertyString } from './property-string.ts'
+
+const supportedFeatures: readonly string[] = ['fuse', 'keyctl', 'nesting']
+
+export function importContainerKeys(config: GuestConfigReader): GuestCreateOptions {
+  const rootfs = parseGuestVolume(config.take('rootfs') ?? '')
+  const isRootSupported = rootfs.storage !== undefined && rootfs.diskGiB !== undefined
+  if (!isRootSupported && rootfs.source !== '') config.leave(describeUnsupportedVolume('rootfs', rootfs))
+  const swapMiB = parseWholeNumber(config.take('swap'))
+  const features = [...parsePvePropertyString(config.take('features') ?? '')]
+    .filter(([name, value]) => isPveTrue(value) && supportedFeatures.includes(name))
+    .map(([name]) => name)
+  // Proxmox VE detects both from the template.
+  const [ostype] = [config.take('ostype'), config.take('arch')]
+  return omitEmptyValues({
+    // If the container were lost, the default template or disk size would create a different one.
+    existing: ostype === 'debian' && isRootSupported ? undefined : (true as const),
+    storage: rootfs.storage,
+    diskGiB: rootfs.storage === undefined ? undefined : rootfs.diskGiB,
+    swapMiB: swapMiB === 0 ? undefined : swapMiB,
+    privileged: isPveTrue(config.take('unprivileged')) ? undefined : true,
+    features: features.toSorted(),
+    ...importMountPoints(config),
+    devices: importDevices(config),
+  })
+}
+
+function importMountPoints(config: GuestConfigReader): Pick<GuestCreateOptions, 'mounts' | 'bindMounts'> {
+  const mounts: Record<string, VmDisk> = {}
+  const bindMounts: Record<string, BindMount> = {}
+  for (const [key, value] of config.takeAll(/^mp\d+$/)) {
+    const volume = parseGuestVolume(value)
+    const { source, storage, diskGiB, properties } = volume
+    const folder = properties.get('mp') ?? ''
+    if (!folder.startsWith('/')) config.leave(`${key} (its mount point is not an absolute path)`)
+    else if (source.startsWith('/dev/')) config.leave(`${key} (a block device of the node)`)
+    else if (source.startsWith('/')) {
+      const flags = { readOnly: trueIfSet(properties.get('ro')), shared: trueIfSet(properties.get('shared')) }
+      bindMounts[folder] = { source, ...omitEmptyValues(flags) }
+    } else if (storage === undefined || diskGiB === undefined) config.leave(describeUnsupportedVolume(key, volume))
+    else mounts[folder] = { diskGiB, backup: isPveTrue(properties.get('backup')) }
+  }
+  return { mounts, bindMounts }
+}
+
+function importDevices(config: GuestConfigReader): Readonly<Record<string, ContainerDevice>> {
+  const devices = config.takeAll(/^dev\d+$/).map(([, value]) => {
+    const properties = parsePvePropertyString(value, 'path')
+    const access = omitEmptyValues({
+      uid: parseWholeNumber(properties.get('uid')),
+      gid: parseWholeNumber(properties.get('gid')),
+      mode: properties.get('mode'),
+      readOnly: trueIfSet(properties.get('deny-write')),
+    })
+    return [properties.get('path') ?? '', access] as const
+  })
+  return Object.fromEntries(devices)
+}

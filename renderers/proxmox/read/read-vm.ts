@@ -1,0 +1,100 @@
+/** Derives the `create` keys that only VMs have. */
+import type { GuestCreateOptions } from '../../renderer.ts'
+import type { PciDevice, UsbDevice } from '../../shared/model/guest-create-options.ts'
+import {
+  describeUnsupportedVolume,
+  omitEmptyValues,
+  parseGuestVolume,
+  trueIfSet,
+  type GuestConfigReader,
+} from './guest-config-reader.ts'
+import { isPveTrue, parsePvePropertyString } from './property-string.ts'
+
+/** `bootOrder` is the value of "boot", which is also imported as an option. */
+export function importVmKeys(config: GuestConfigReader, bootOrder: string): GuestCreateOptions {
+  const isUefi = config.take('bios') === 'ovmf'
+  const efiDisk = parseGuestVolume(config.take('efidisk0') ?? '')
+  return omitEmptyValues({
+    // The image or installer that the VM came from is unknown.
+    existing: true as const,
+    ...importDisks(config, bootOrder),
+    cpu: config.take('cpu')?.replace(/^cputype=/, ''),
+    machine: config.take('machine')?.replace(/^type=/, ''),
+    firmware: isUefi ? ('uefi' as const) : undefined,
+    secureBoot: isUefi ? trueIfSet(efiDisk.properties.get('pre-enrolled-keys')) : undefined,
+    tpm: importTpm(config),
+    pci: importPciDevices(config),
+    usb: importUsbDevices(config),
+  })
+}
+
+function importDisks(config: GuestConfigReader, bootOrder: string): GuestCreateOptions {
+  const drives = ['scsi', 'virtio', 'sata', 'ide'].flatMap((bus) => config.takeAll(new RegExp(`^${bus}\\d+$`)))
+  const disks = drives.flatMap(([slot, value]) => {
+    const volume = parseGuestVolume(value)
+    if (/[:/]vm-\d+-cloudinit(?:\.\w+)?$/.test(volume.source)) return []
+    const isCdDrive = volume.properties.get('media') === 'cdrom'
+    if (isCdDrive) config.leave(`${slot} (a CD drive)`)
+    else if (volume.storage === undefined || volume.diskGiB === undefined)
+      config.leave(describeUnsupportedVolume(slot, volume))
+    return isCdDrive || volume.storage === undefined ? [] : [{ slot, ...volume }]
+  })
+  const order = [...(/order=([^,]*)/.exec(bootOrder)?.[1]?.split(';') ?? []), config.take('bootdisk')]
+  const first = order.flatMap((name) => disks.find(({ slot }) => slot === name) ?? [])[0] ?? disks[0]
+  if (first === undefined) return {}
+  const others = disks.flatMap(({ slot, storage, diskGiB, properties }) => {
+    if (slot === first.slot || diskGiB === undefined) return []
+    const backup = isPveTrue(properties.get('backup') ?? '1') ? undefined : false
+    const own = omitEmptyValues({ storage: storage === first.storage ? undefined : storage, backup })
+    return [[slot, { diskGiB, ...own }] as const]
+  })
+  return omitEmptyValues({
+    storage: first.storage,
+    diskGiB: first.diskGiB,
+    bootDisk: first.slot === 'scsi0' ? undefined : first.slot,
+    disks: Object.fromEntries(others),
+  })
+}
+
+function importTpm(config: GuestConfigReader): true | undefined {
+  const state = config.take('tpmstate0')
+  if (state === undefined) return undefined
+  if (parseGuestVolume(state).properties.get('version') === 'v2.0') return true
+  config.leave('tpmstate0 (a TPM 1.2)')
+  return undefined
+}
+
+function importPciDevices(config: GuestConfigReader): readonly PciDevice[] {
+  return config.takeAll(/^hostpci\d+$/).flatMap(([key, value]) => {
+    const properties = parsePvePropertyString(value, 'host')
+    const address = properties.get('host')
+    if (address?.includes(';') === true) {
+      config.leave(`${key} (a list of PCI functions)`)
+      return []
+    }
+    return omitEmptyValues({
+      address,
+      mapping: properties.get('mapping'),
+      pcie: trueIfSet(properties.get('pcie')),
+      primaryGpu: trueIfSet(properties.get('x-vga')),
+      romBar: isPveTrue(properties.get('rombar') ?? '1') ? undefined : false,
+      mdev: properties.get('mdev'),
+    })
+  })
+}
+
+function importUsbDevices(config: GuestConfigReader): readonly UsbDevice[] {
+  return config.takeAll(/^usb\d+$/).flatMap(([key, value]) => {
+    const properties = parsePvePropertyString(value, 'host')
+    const host = properties.get('host')
+    if (host?.toLowerCase() === 'spice') {
+      config.leave(`${key} (a SPICE port)`)
+      return []
+    }
+    return omitEmptyValues({
+      ...(host?.includes(':') === true ? { id: host } : { port: host }),
+      mapping: properties.get('mapping'),
+      usb3: trueIfSet(properties.get('usb3')),
+    })
+  })
+}

@@ -1,0 +1,61 @@
+/** Adds the networks that only guests' NICs reveal: VLANs, and bridges on which no node has an address. */
+import type { GuestImportFact, Lab, Network } from '../../../../renderers/renderer.ts'
+import { subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
+import { sanitizeNetworkName, uniqueName } from './assign-network-names.ts'
+import type { ImportedNetworkAttachment } from './attachment.ts'
+import { isDegenerateSubnet, subnetsOverlap } from './import-networks.ts'
+import { parseCidrAddress } from './parse-cidr-address.ts'
+
+export type ImportedGuestNic = GuestImportFact['feet'][number]
+
+export function findNetworkOfNic(networks: Lab['networks'], { bridge, tag }: ImportedGuestNic): Network | undefined {
+  return Object.values(networks).find((network) => network.bridge === bridge && network.vlan?.toString() === tag)
+}
+
+/** `attachments` are those of the nodes. The result is sorted by name. */
+export function addGuestNetworks(
+  nodeNetworks: Lab['networks'],
+  attachments: readonly ImportedNetworkAttachment[],
+  nics: readonly ImportedGuestNic[],
+): Lab['networks'] {
+  const networks = { ...nodeNetworks }
+  const nodeSubnets = subnetsOf(attachments)
+  for (const nic of nics) {
+    const { bridge, tag } = nic
+    if (bridge === '' || findNetworkOfNic(networks, nic) !== undefined) continue
+    const vlan = tag === undefined ? {} : { vlan: Number(tag) }
+    const ofNodes = tag === undefined ? undefined : findVlanInterfaceNetwork(networks, attachments, `${bridge}.${tag}`)
+    if (ofNodes !== undefined) {
+      networks[ofNodes.name] = { ...ofNodes, bridge, ...vlan }
+      continue
+    }
+    const name = uniqueName(sanitizeNetworkName(tag === undefined ? bridge : `vlan${tag}`), new Set(Object.keys(networks)))
+    const own = subnetsOf(nics.filter((other) => other.bridge === bridge && other.tag === tag))
+    const taken = [...nodeSubnets, ...Object.values(networks).flatMap(({ subnets }) => subnets)]
+    // Without subnets, each address states its own prefix length.
+    const isUsable = (subnet: string) =>
+      !isDegenerateSubnet(subnet) &&
+      ![...taken, ...own.filter((other) => other !== subnet)].some((other) => subnetsOverlap(other, subnet))
+    const subnets = own.every(isUsable) ? own : []
+    const plain = { carrier: 'physical', interface: null, mtu: null, router: [] }
+    networks[name] = { name, title: name, ...plain, subnets, bridge, ...vlan }
+  }
+  return Object.fromEntries(Object.entries(networks).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+}
+
+/** The network in which all attached nodes use this VLAN interface of a bridge, such as "vmbr0.20". */
+function findVlanInterfaceNetwork(
+  networks: Lab['networks'],
+  attachments: readonly ImportedNetworkAttachment[],
+  port: string,
+): Network | undefined {
+  return Object.values(networks).find(
+    ({ name, bridge }) =>
+      bridge === null && attachments.every((attachment) => attachment.network !== name || attachment.port === port),
+  )
+}
+
+function subnetsOf(holders: readonly { readonly addresses: readonly string[] }[]): readonly string[] {
+  const addresses = holders.flatMap((holder) => holder.addresses).flatMap(parseCidrAddress)
+  return [...new Set(addresses.map(subnetOfInterfaceAddress))].toSorted()
+}

@@ -1,0 +1,63 @@
+/** Removes from the imported guests each setting with which the first deployment would change the guest. */
+import type { Host, ImportRemark, Lab } from '../../../renderers/renderer.ts'
+import { wildcardNodeInGuestConfigPath } from '../bundle/guest-config.ts'
+import type { ImportFileComparison } from './compare-files.ts'
+import { listCreateSettings, removeCreateSetting, type CreateSettingPath } from './guest-create-settings.ts'
+import { removeCreateSettingFromGuest } from './prune-lab.ts'
+
+/** Renders a lab and compares it with the hosts. Null if the lab has an error. */
+type LabComparer = (lab: Lab) => readonly ImportFileComparison[] | null
+
+/**
+ * Starts each differing guest with no settings, and adds back those that change nothing. All guests are tried in the
+ * same rendering, so the number of renderings does not grow with the number of guests.
+ */
+export function removeSettingsThatChangeGuests(found: Lab, compare: LabComparer, remarks: ImportRemark[]): Lab {
+  const differing = findDifferingGuests(found, compare(found) ?? [])
+  if (differing.size === 0) return found
+  const settings = new Map([...differing.keys()].map((name) => [name, listCreateSettings(found.hosts[name]!)]))
+  const omitted = new Map(settings)
+  const rounds = Math.max(...[...settings.values()].map(({ length }) => length))
+  for (let round = 0; round < rounds; round++) {
+    const trial = new Map(
+      [...omitted].map(([name, paths]) => [name, paths.filter((path) => path !== settings.get(name)?.[round])]),
+    )
+    const files = compare(withoutSettings(found, trial))
+    const stillDiffering = files === null ? differing : findDifferingGuests(found, files)
+    for (const [name, paths] of trial) if (!stillDiffering.has(name)) omitted.set(name, paths)
+  }
+  let lab = withoutSettings(found, omitted)
+  const files = compare(lab)
+  const hopeless = files === null ? differing : findDifferingGuests(lab, files)
+  for (const [name, file] of differing) {
+    const guest = `the guest "${name}" (${found.hosts[name]?.guest?.vmid})`
+    const changes = (hopeless.get(name) ?? file).changes?.join(' ').replaceAll('card/', 'NIC on ') ?? ''
+    const keys = omitted.get(name)?.map((path) => path.join('.')) ?? []
+    const what = hopeless.has(name) ? '"create"' : keys.join(', ')
+    if (hopeless.has(name)) lab = removeCreateSettingFromGuest(lab, name)
+    const message = `${guest} was imported without ${what}, because a deployment would otherwise change the guest (${changes})`
+    remarks.push({ at: { host: file.host, path: file.path, line: 0 }, message })
+  }
+  return lab
+}
+
+function findDifferingGuests(
+  lab: Lab,
+  files: readonly ImportFileComparison[],
+): ReadonlyMap<string, ImportFileComparison> {
+  const differing = files.filter(({ path, same }) => wildcardNodeInGuestConfigPath(path) !== path && same === 'other')
+  return new Map(
+    Object.values(lab.hosts).flatMap(({ name, guest }) => {
+      const file = differing.find(({ path }) => path.endsWith(`/${guest?.vmid}.conf`))
+      return file === undefined || guest?.create === undefined ? [] : [[name, file] as const]
+    }),
+  )
+}
+
+function withoutSettings(lab: Lab, settings: ReadonlyMap<string, readonly CreateSettingPath[]>): Lab {
+  const hosts = Object.values(lab.hosts).map((host): readonly [string, Host] => {
+    // From the end, so that removing a list item does not shift those that are yet to be removed.
+    return [host.name, (settings.get(host.name) ?? []).reduceRight(removeCreateSetting, host)]
+  })
+  return { ...lab, hosts: Object.fromEntries(hosts) }
+}
