@@ -52,7 +52,7 @@ function guestConfigFiles(lab: Lab, node: string): Record<string, RunningHostFil
     })
     return [
       `/etc/pve/nodes/${node}/lxc/${guest?.vmid}.conf`,
-      rootOwnedFile(`hostname: ${name}\n${nets.join('')}`),
+      rootOwnedFile(`hostname: ${name}\n${nets.join('')}ostype: debian\n`),
     ] as const
   })
   return Object.fromEntries(files)
@@ -60,7 +60,7 @@ function guestConfigFiles(lab: Lab, node: string): Record<string, RunningHostFil
 
 /**
  * Runs the import on these files. `reached` has the addresses that the user gave, `missing` the paths that no host has,
- * and `standing` the state that each host's kernel reports.
+ * and `standing` the state that each host's kernel reports. `overrides` replaces other facts of a host.
  */
 export function importFromFiles(
   files: FilesByHost,
@@ -68,11 +68,12 @@ export function importFromFiles(
   reached: Readonly<Record<string, string>> = {},
   missing: readonly string[] = [],
   standing: Readonly<Record<string, ScannedHost['standing']>> = {},
+  overrides: Readonly<Record<string, Partial<ScannedHost>>> = {},
 ): LabImportResult {
   const hosts = Object.entries(files).map(([name, all]): ScannedHost => {
     const matching = Object.entries(all).filter(([path]) => patterns.some((pattern) => matchesPathGlob(pattern, path)))
     const readFiles = Object.fromEntries(matching)
-    const kernel = { standing: standing[name] ?? [] }
+    const kernel = { standing: standing[name] ?? [], ...overrides[name] }
     return { name, platform, files: readFiles, debian: '12.9', missing, enabled: [], unread: [], ...kernel }
   })
   const hostAddresses = (host: string) => [reached[host] ?? []].flat()

@@ -41,7 +41,7 @@ test('every kind of storage is in the lab, and deploying it changes nothing', ()
   assert.is(said.at(-1), 'the storage "san" is left unmanaged; quorate does not support all of its settings')
 })
 
-test('a namesake, a second NIC and a template are named, and so is the reason for a missing "create"', () => {
+test('a namesake, a second NIC and a template are named', () => {
   const nic = (number: number, last: number) =>
     `net${number}: name=eth${number},bridge=vmbr0,ip=10.0.1.${last}/24,gw=10.0.1.1\n`
   const guest = (name: string, rest: string) => `hostname: ${name}\nrootfs: tank:subvol,size=8G\n${rest}`
@@ -55,12 +55,12 @@ test('a namesake, a second NIC and a template are named, and so is the reason fo
   })
   assert.equal(Object.keys(lab.hosts), ['db', 'pve1', 'web'])
   assert.is(lab.hosts['web']?.guest?.create?.order, 2)
+  assert.equal(lab.hosts['db']?.guest?.create?.bindMounts, { '/srv': { source: '/srv' } })
   assert.equal(
     said.map((message) => message.replace(/in "\w+"$/, 'there')),
     [
       'the guest "web" (102) was not imported, because the guest 101 has the same name',
       'the address 10.0.1.34/24 on vmbr0 of the guest "db" (103) was not imported, because the guest already has a NIC there',
-      'the guest "db" (103) was imported without "create", because /srv is a bind mount or a device',
       'the guest "golden" (104) was not imported, because it is a template',
       'the guest "pve1" (105) was not imported, because a node has the same name',
     ],

@@ -23,7 +23,7 @@ const ignoredKeys = /^(?:hostname|name|net\d+|ipconfig\d+|tags|description|diges
 export function importGuestSettings(
   type: GuestType,
   { values, pendingKeys, snapshots }: ParsedGuestConfig,
-): Pick<GuestImportFact, 'create' | 'memoryMiB' | 'unmanaged'> {
+): Pick<GuestImportFact, 'create' | 'memoryMiB' | 'unmanaged' | 'pendingKeys'> {
   const config = createGuestConfigReader(values)
   config.takeAll(ignoredKeys)
   const memoryMiB = parseWholeNumber(parsePvePropertyString(config.take('memory') ?? '', 'current').get('current'))
@@ -35,12 +35,8 @@ export function importGuestSettings(
     order: parseWholeNumber(parsePvePropertyString(config.take('startup') ?? '', 'order').get('order')),
     options: importOptions(type, config),
   })
-  const unmanaged = [
-    ...config.left,
-    ...snapshots.map((name) => `the snapshot "${name}"`),
-    ...pendingKeys.map((key) => `a pending change of ${key}`),
-  ]
-  return { create, ...omitEmptyValues({ memoryMiB, unmanaged }) }
+  const unmanaged = [...config.left, ...snapshots.map((name) => `the snapshot "${name}"`)]
+  return { create, ...omitEmptyValues({ memoryMiB, unmanaged, pendingKeys }) }
 }
 
 /** Takes all remaining keys, so it runs last. */

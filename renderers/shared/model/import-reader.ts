@@ -144,6 +144,8 @@ export interface GuestImportFact {
   readonly whyNoCreate?: string
   /** The settings that stay on the guest because the lab cannot hold them, without their values. */
   readonly unmanaged?: readonly string[]
+  /** The keys that change at the guest's next start. The other fields have the new values. */
+  readonly pendingKeys?: readonly string[]
   readonly isTemplate?: true
 }
 

@@ -21,7 +21,7 @@ export function importGuests(
 ): readonly Host[] {
   const guests = new Map<string, Host>()
   for (const fact of facts.toSorted((a, b) => a.vmid - b.vmid)) {
-    const { at, name, type, vmid, node, memoryMiB, whyNoCreate } = fact
+    const { at, name, type, vmid, node, memoryMiB, whyNoCreate, pendingKeys } = fact
     const remark = (message: string) => remarks.push({ at, message })
     // The name is used as a file name.
     if (!/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)) {
@@ -40,6 +40,8 @@ export function importGuests(
     if (whyNoCreate !== undefined) remark(`${guest} was imported without "create", because ${whyNoCreate}`)
     const { create, unmanaged } = withoutSecretOptions(fact)
     if (unmanaged.length > 0) remark(`these stay on ${guest}, and are not in the lab: ${unmanaged.join(', ')}`)
+    if (pendingKeys !== undefined)
+      remark(`${guest} has pending changes of ${pendingKeys.join(', ')}, which apply at its next start; the lab has the new values`)
     const os = inside === undefined ? fact.os : detectOs(inside)
     const keys = { type, vmid, node, ...(os === undefined ? {} : { os }), ...(create === undefined ? {} : { create }) }
     const memory = memoryMiB === undefined ? {} : { memoryMiB }
