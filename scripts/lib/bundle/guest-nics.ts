@@ -22,7 +22,8 @@ export function deriveNicLines(key: string, values: GuestConfigValues): readonly
     .toSorted((one, other) => Number(one.name.slice('net'.length)) - Number(other.name.slice('net'.length)))
   const tag = optionValue(value, 'tag')
   if (bridge === undefined || onBridge.find((nic) => nic.tag === tag)?.name !== key) return []
-  const addresses = values.get(key.replace('net', 'ipconfig')) ?? value
+  const isContainerNic = optionValue(value, 'name') !== undefined
+  const addresses = values.get(key.replace('net', 'ipconfig')) ?? (isContainerNic ? value : 'ip=dhcp')
   const settings = [
     ...addressOptions.map((name) => [name, optionValue(addresses, name)] as const),
     ['mtu', optionValue(value, 'mtu')] as const,

@@ -32,6 +32,8 @@ function derive_nic(key,  text, id, bridge, addresses, names, i, said, mac) {
   bridge = property(text, "bridge")
   if (bridge == "" || key != "net" nic[id]) return
   addresses = ("ipconfig" substr(key, 4)) in value ? value["ipconfig" substr(key, 4)] : text
+  # A VM without ipconfigN configures its own network, which a lab writes as dhcp. Only the NIC of a container has a name.
+  if (addresses == text && property(text, "name") == "") addresses = "ip=dhcp"
   split("gw gw6 ip ip6", names, " ")
   for (i = 1; i <= 4; i++) said = with_property(said, names[i], property(addresses, names[i]))
   said = with_property(said, "mtu", property(text, "mtu"))
