@@ -15,12 +15,14 @@ async function renderExample(given: Partial<InitCommandOptionValues>, servers?: 
   const files = generateNewLabYamlFiles(answers, renderers)
   const sources = Object.entries(files).map(([path, text]) => ({
     path,
-    text: text.replace(/^# title[^]*^# create.*/m, (settings) => settings.replaceAll(/^# /gm, '')),
+    text: text.replace(/^# (?:title|type)[^]*^# create.*(?:\n#   .*)*/m, (settings) =>
+      settings.replaceAll(/^# /gm, ''),
+    ),
   }))
   const { lab, problems, secrets } = parseAndValidateLab(sources, 'lab', renderers)
   assert.equal(problems, [], JSON.stringify(given))
-  const guest = renderLab(lab!, renderers, secrets.fingerprints).rendering.guests?.['wiki']
-  return { files, guest, command: guest?.commands.flat().join(' ') ?? '' }
+  const { wiki: guest, docker: vm } = renderLab(lab!, renderers, secrets.fingerprints).rendering.guests ?? {}
+  return { files, guest, vm, command: guest?.commands.flat().join(' ') ?? '' }
 }
 
 test('its address is in the subnet, and belongs to no node, gateway or quorum device', async () => {
@@ -90,6 +92,22 @@ test('the facts of the servers decide its VMID, bridge, gateway and storage, and
   assert.match(command, 'bridge=vmbr2,gw=192.168.1.254,ip=192.168.1.21/24')
   assert.match(files['nodes/b.yaml'] ?? '', /memory: 15872MiB[^]*port: nic0/)
   assert.match(files['services/proxmox.yaml'] ?? '', /local-zfs:[^]*nodes: \[a\][^]*local-lvm:[^]*nodes: \[b\]/)
+})
+
+test('the example VM has its own VMID and address, and is valid with the download that its comment suggests', async () => {
+  const { files, vm } = await renderExample({}, [{ ...server, usedVmids: [110, 112] }])
+  assert.is(vm?.vmid, 113)
+  assert.match(vm?.commands.flat().join(' ') ?? '', /import-from=local:import\/debian-13-.*ip=192\.168\.1\.22\/24/)
+  const commented = files['guests/docker.yaml'] ?? ''
+  const download = /image: \{.*\}/.exec(commented)?.[0].replace('URL', 'https://images.example.com/a.qcow2') ?? ''
+  const text = commented
+    .slice(commented.indexOf('# type:'))
+    .replaceAll(/^# /gm, '')
+    .replace(/image: .*/, download.replace('CHECKSUM', 'a'.repeat(128)))
+  const sources = Object.entries({ ...files, 'guests/docker.yaml': text }).map(([path, own]) => ({ path, text: own }))
+  const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
+  assert.equal(problems, [])
+  assert.is(lab?.hosts['docker']?.guest?.create?.imageDownload?.sha512, 'a'.repeat(128))
 })
 
 test('servers with different bridges are refused', () => {

@@ -16,21 +16,26 @@ export interface ExampleGuestAddress {
   readonly gateway: string | null
 }
 
-/** Null if the lab has no network for guests, or if that network is full. */
-export function chooseExampleGuestAddress(answers: InitWizardAnswers): ExampleGuestAddress | null {
+/** Null if the lab has no network for guests, or if that network is full. `besides` is another example's address. */
+export function chooseExampleGuestAddress(answers: InitWizardAnswers, besides = ''): ExampleGuestAddress | null {
   const { nodes, guests, witness, shape, installed } = answers
   if (guests === null) return null
   const { family, first, last } = usableIpRangeOfSubnet(guests)
   if (shape !== 'lan') {
     // The router and the nodes have the first addresses.
-    const free = [first + 19n, first + BigInt(nodes.length) + 1n].find(
-      (ip) => ip > first + BigInt(nodes.length) && ip <= last,
-    )
+    const free = [19, 20, nodes.length + 1, nodes.length + 2]
+      .map((offset) => first + BigInt(offset))
+      .find((ip) => ip > first + BigInt(nodes.length) && ip <= last && ipFromBigInt(family, ip) !== besides)
     return free === undefined ? null : { address: ipFromBigInt(family, free), gateway: null }
   }
   const isInLan = (ip: string) => parseIpAddress(ip) !== null && isIpInSubnet(ip, guests)
   const nodeIps = nodes.flatMap(({ addresses }) => addresses.map((address) => address.split('/')[0]!))
-  const others = [...nodes.flatMap(({ gateways }) => gateways), ...(installed?.dnsServers ?? []), witness ?? '']
+  const others = [
+    ...nodes.flatMap(({ gateways }) => gateways),
+    ...(installed?.dnsServers ?? []),
+    witness ?? '',
+    besides,
+  ]
   const toNumber = (ip: string) => subnetToIpRange(ip).first
   const taken = new Set([...nodeIps, ...others].filter(isInLan).map(toNumber))
   // Addresses near a node are most likely outside the router's DHCP range. The gap leaves room for more nodes.
@@ -46,20 +51,28 @@ export function chooseExampleGuestAddress(answers: InitWizardAnswers): ExampleGu
   return { address: ipFromBigInt(family, free), gateway: nodes[0]?.gateways.find(isInLan) ?? null }
 }
 
+export function findFreeExampleVmid({ installed }: InitWizardAnswers, from = 110): number {
+  let vmid = from
+  while (installed?.usedVmids.includes(vmid) === true) vmid += 1
+  return vmid
+}
+
+export function formatExampleAttachment({ address, gateway }: ExampleGuestAddress): string {
+  return gateway === null ? address : `{ address: ${address}, gateway: ${gateway} }`
+}
+
 /** `schema` is the relative path to lab.schema.json. */
 export function formatExampleGuest(
-  { nodes: [node], shape, installed }: InitWizardAnswers,
-  { address, gateway }: ExampleGuestAddress,
+  answers: InitWizardAnswers,
+  address: ExampleGuestAddress,
   network: string,
   schema: string,
 ): string {
-  let vmid = 110
-  while (installed?.usedVmids.includes(vmid) === true) vmid += 1
+  const { nodes, shape } = answers
   const where =
     shape === 'lan'
       ? "on your LAN. The file name is the guest's name.\n# Make sure that no other device has its address, and that your router's DHCP range does not include it."
       : "with a NIC on vmbr1. The file name is the guest's name."
-  const attachment = gateway === null ? address : `{ address: ${address}, gateway: ${gateway} }`
   const next = `#
 # Next: lab/services/haproxy.yaml forwards traffic to guests, and lab/services/dnsmasq.yaml provides DNS and DHCP.
 # For examples, run "npx --no-install quorate explain haproxy" and "npx --no-install quorate explain dnsmasq".
@@ -70,10 +83,10 @@ export function formatExampleGuest(
 #
 # title: The wiki
 # type: lxc
-# vmid: ${vmid}
-# node: ${node?.name}
+# vmid: ${findFreeExampleVmid(answers)}
+# node: ${nodes[0]?.name}
 # addresses:
-#   ${network}: ${attachment}
+#   ${network}: ${formatExampleAttachment(address)}
 # create: {}
 ${shape === 'lan' ? '' : next}`
 }

@@ -17,6 +17,7 @@ import type { Problem } from '../definition/problem.ts'
 import { formatYamlWithSchemaHeader } from '../definition/yaml/format-yaml.ts'
 import { listNodeSubnets, type InitWizardAnswers, type InitWizardNode } from './answers.ts'
 import { chooseExampleGuestAddress, exampleGuestPath, formatExampleGuest } from './guest-example.ts'
+import { exampleVmPath, formatExampleVm } from './vm-example.ts'
 
 /** Keyed by path relative to the lab's folder. */
 type Files<Content> = Readonly<Record<string, Content>>
@@ -203,7 +204,12 @@ function exampleGuestFile(answers: InitWizardAnswers): Files<string> {
   const address = chooseExampleGuestAddress(answers)
   if (address === null) return {}
   const network = answers.shape === 'lan' ? managementNetwork(answers) : guestNetwork
-  return { [exampleGuestPath]: formatExampleGuest(answers, address, network, relativeSchemaPath(exampleGuestPath)) }
+  const schema = relativeSchemaPath(exampleGuestPath)
+  const second = chooseExampleGuestAddress(answers, address.address)
+  return {
+    [exampleGuestPath]: formatExampleGuest(answers, address, network, schema),
+    ...(second === null ? {} : { [exampleVmPath]: formatExampleVm(answers, second, network, schema) }),
+  }
 }
 
 /**
