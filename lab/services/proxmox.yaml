@@ -4,7 +4,7 @@ datacenter:
   console: html5
   migration: { network: services }
 storage:
-  local: { dir: /var/lib/vz, content: [iso, vztmpl, backup] }
+  local: { dir: /var/lib/vz, content: [iso, vztmpl, backup, import, snippets] }
 realms:
   people:
     servers: [10.0.1.55, 10.0.1.56]
