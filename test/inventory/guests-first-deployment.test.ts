@@ -14,7 +14,11 @@ for (const seed of isExhaustiveRun ? [55, 56, 57, 58, 59] : [55])
     const configs = sampleGuestConfigs(seed, 40)
     const { definition, rendering, remarks } = importNodeWithGuests(configs)
     assert.equal(definition.errors, [])
-    if (process.env['SHOW']) console.log(remarks.map(r => r.message).filter(m => !m.startsWith('these')), definition.problems.map(p => p.message))
+    if (process.env['SHOW'])
+      console.log(
+        remarks.map((r) => r.message).filter((m) => !m.startsWith('these')),
+        definition.problems.map((p) => p.message),
+      )
     const managed = Object.values(definition.lab?.hosts ?? {}).filter(({ guest }) => guest?.create !== undefined)
     assert.is(managed.length, Object.keys(configs).length, remarks.map(({ message }) => message).join('\n'))
     const options = { configured: true, proxmox: 'clustered' } as const

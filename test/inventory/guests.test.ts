@@ -30,7 +30,9 @@ const container = (vmid: number, name: string, ...lines: readonly string[]) => (
 })
 
 const vm = (vmid: number, name: string, ...lines: readonly string[]) => ({
-  [guestConfigPath('vm', vmid)]: [`name: ${name}`, 'net0: virtio=BC:24:11:00:00:01,bridge=vmbr0', ...lines, ''].join('\n'),
+  [guestConfigPath('vm', vmid)]: [`name: ${name}`, 'net0: virtio=BC:24:11:00:00:01,bridge=vmbr0', ...lines, ''].join(
+    '\n',
+  ),
 })
 
 test('a VM gets its hardware, and what the lab cannot hold is named without its value', () => {

@@ -41,7 +41,9 @@ export function importGuests(
     const { create, unmanaged } = withoutSecretOptions(fact)
     if (unmanaged.length > 0) remark(`these stay on ${guest}, and are not in the lab: ${unmanaged.join(', ')}`)
     if (pendingKeys !== undefined)
-      remark(`${guest} has pending changes of ${pendingKeys.join(', ')}, which apply at its next start; the lab has the new values`)
+      remark(
+        `${guest} has pending changes of ${pendingKeys.join(', ')}, which apply at its next start; the lab has the new values`,
+      )
     const os = inside === undefined ? fact.os : detectOs(inside)
     const keys = { type, vmid, node, ...(os === undefined ? {} : { os }), ...(create === undefined ? {} : { create }) }
     const memory = memoryMiB === undefined ? {} : { memoryMiB }

@@ -45,7 +45,9 @@ export async function assertReimportChangesNothing(
     assert.equal(await onAllNodes(printGuestState), before)
     return imported
   } finally {
-    await onAllNodes(`[ ! -d ${quorateState}.saved ] || { rm -rf ${quorateState}; mv ${quorateState}.saved ${quorateState}; }`)
+    await onAllNodes(
+      `[ ! -d ${quorateState}.saved ] || { rm -rf ${quorateState}; mv ${quorateState}.saved ${quorateState}; }`,
+    )
   }
 }
 

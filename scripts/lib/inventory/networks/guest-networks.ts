@@ -29,7 +29,10 @@ export function addGuestNetworks(
       networks[ofNodes.name] = { ...ofNodes, bridge, ...vlan }
       continue
     }
-    const name = uniqueName(sanitizeNetworkName(tag === undefined ? bridge : `vlan${tag}`), new Set(Object.keys(networks)))
+    const name = uniqueName(
+      sanitizeNetworkName(tag === undefined ? bridge : `vlan${tag}`),
+      new Set(Object.keys(networks)),
+    )
     const own = subnetsOf(nics.filter((other) => other.bridge === bridge && other.tag === tag))
     const taken = [...nodeSubnets, ...Object.values(networks).flatMap(({ subnets }) => subnets)]
     // Without subnets, each address states its own prefix length.
