@@ -7,12 +7,12 @@ import { renderers } from '../../renderers/index.ts'
 import { startTestBench } from '../deployment/bench.ts'
 import { isExhaustiveRun } from '../tools/cases.ts'
 import { useAndClose } from '../tools/closing.ts'
-import { importNodeWithGuests, sampleGuestConfigs } from './guest-configs.ts'
+import { importNodeWithGuests, nodeInterfaces, sampleGuestConfigs } from './guest-configs.ts'
 
 for (const seed of isExhaustiveRun ? [55, 56, 57, 58, 59] : [55])
   test(`every guest is imported with "create", and a deployment has nothing to do (seed ${seed})`, async () => {
     const configs = sampleGuestConfigs(seed, 40)
-    const { definition, rendering, remarks } = importNodeWithGuests(configs)
+    const { definition, rendering, remarks } = importNodeWithGuests({ ...configs, '/etc/network/interfaces': `${nodeInterfaces}\tmtu 1400\n` })
     assert.equal(definition.errors, [])
     if (process.env['SHOW'])
       console.log(

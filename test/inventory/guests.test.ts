@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
-import { guestConfigPath, importNodeWithGuests } from './guest-configs.ts'
+import { guestConfigPath, importNodeWithGuests, nodeInterfaces } from './guest-configs.ts'
 
 function importGuests(...args: Parameters<typeof importNodeWithGuests>) {
   const { definition, sources, remarks, files } = importNodeWithGuests(...args)
@@ -175,6 +175,18 @@ test('each VLAN and each bridge without a node address is a network', () => {
   assert.equal(guest('both')['addresses'], { public: '10.0.1.102', vlan20: 'dhcp', vnet1: 'dhcp' })
   assert.equal(guest('admin')['addresses'], { 'vmbr0-30': '10.30.0.5' })
   assert.equal(messages, ['the guest "golden" (900) was not imported, because it is a template'])
+})
+
+test("a NIC without its network's MTU keeps its own, and the guest keeps its other keys", () => {
+  const { guest, messages } = importGuests({
+    '/etc/network/interfaces': nodeInterfaces.replace('\tbridge-fd 0\n', '$&\tmtu 9000\n'),
+    ...vm(101, 'plain', 'cpu: host'),
+    ...container(102, 'jumbo', 'net0: name=eth0,bridge=vmbr0,ip=10.0.1.102/24,mtu=9000'),
+  })
+  assert.equal(guest('plain')['addresses'], { public: { dhcp: true, inherit: false } })
+  assert.equal(guest('plain')['create'], { existing: true, cpu: 'host' })
+  assert.equal(guest('jumbo')['addresses'], { public: '10.0.1.102' })
+  assert.equal(messages, [])
 })
 
 test.run()

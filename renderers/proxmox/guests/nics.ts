@@ -17,7 +17,7 @@ export interface GuestNic {
 
 export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly GuestNic[] {
   const defaultRoutes = { 4: findGateway(lab, host, 4), 6: findGateway(lab, host, 6) }
-  return Object.values(host.addresses).map(({ network, addresses, byDhcp, mac }) => {
+  return Object.values(host.addresses).map(({ network, addresses, byDhcp, mac, inherit }) => {
     const { bridge, vlan, mtu } = lab.networks[network]!
     const ip = ([4, 6] as const).flatMap((family) => {
       if (family === 4 && byDhcp === true) return ['ip=dhcp']
@@ -31,7 +31,7 @@ export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly Gues
         ...(route?.network === network ? [`gw${suffix}=${route.address}`] : []),
       ]
     })
-    const at = [...ip, ...(mtu === null ? [] : [`mtu=${mtu}`])].toSorted()
+    const at = [...ip, ...(mtu === null || inherit === false ? [] : [`mtu=${mtu}`])].toSorted()
     return {
       network,
       bridge: bridge ?? '',
@@ -105,7 +105,8 @@ function findGateway(lab: Lab, { addresses }: VmOrContainerHost, family: 4 | 6) 
     gateways.filter(isInFamily).map((address) => ({ network, address })),
   )
   if (family === 4 && attachments.some(({ byDhcp }) => byDhcp === true)) return explicit[0] ?? null
-  const routers = attachments.flatMap(({ network, addresses: own }) => {
+  const routers = attachments.flatMap(({ network, addresses: own, inherit }) => {
+    if (inherit === false) return []
     const { router, gateway = [], subnets } = lab.networks[network]!
     const external = own.some((address) => address.family === family) ? gateway : []
     return [...external, ...router.filter((address) => findContainingSubnet(address, subnets) !== null)]

@@ -176,6 +176,8 @@ export interface Attachment {
   readonly byDhcp?: true
   /** The MAC address of a guest's NIC, in upper case. Absent if Proxmox VE chooses it. */
   readonly mac?: string
+  /** Set if a guest's NIC gets neither the MTU nor the gateway of its network. */
+  readonly inherit?: false
   /**
    * The quality of the link behind the port, or null if not specified. Used for rehearsals, and never configured on a
    * host.

@@ -8,11 +8,31 @@ import { removeCreateSettingFromGuest } from './prune-lab.ts'
 /** Renders a lab and compares it with the hosts. Null if the lab has an error. */
 type LabComparer = (lab: Lab) => readonly ImportFileComparison[] | null
 
+export function removeSettingsThatChangeGuests(found: Lab, compare: LabComparer, remarks: ImportRemark[]): Lab {
+  const differing = findDifferingGuests(found, compare(found) ?? [])
+  if (differing.size === 0) return found
+  const hosts = Object.values(found.hosts).map((host) => {
+    return [host.name, withoutInheritedNicSettings(found, host, differing.get(host.name)?.changes ?? [])] as const
+  })
+  return removeCreateSettings({ ...found, hosts: Object.fromEntries(hosts) }, compare, remarks)
+}
+
+/** A NIC that differs has another MTU than its network, or lacks the network's gateway. */
+function withoutInheritedNicSettings({ networks }: Lab, host: Host, changes: readonly string[]): Host {
+  const addresses = Object.values(host.addresses).map((attachment) => {
+    const { bridge, vlan } = networks[attachment.network]!
+    const key = `+card/${bridge}${vlan === undefined ? '' : `/${vlan}`}:`
+    const differs = changes.some((line) => line.startsWith(key))
+    return [attachment.network, differs ? { ...attachment, inherit: false as const } : attachment] as const
+  })
+  return { ...host, addresses: Object.fromEntries(addresses) }
+}
+
 /**
  * Starts each differing guest with no settings, and adds back those that change nothing. All guests are tried in the
  * same rendering, so the number of renderings does not grow with the number of guests.
  */
-export function removeSettingsThatChangeGuests(found: Lab, compare: LabComparer, remarks: ImportRemark[]): Lab {
+function removeCreateSettings(found: Lab, compare: LabComparer, remarks: ImportRemark[]): Lab {
   const differing = findDifferingGuests(found, compare(found) ?? [])
   if (differing.size === 0) return found
   const settings = new Map([...differing.keys()].map((name) => [name, listCreateSettings(found.hosts[name]!)]))

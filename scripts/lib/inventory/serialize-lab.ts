@@ -81,12 +81,12 @@ function debianRelease(host: Host | undefined): Pick<Host, 'debian'> {
 }
 
 /** Omits the prefix length if the network's subnet implies it. */
-function serializeAttachment(network: Network | undefined, { addresses, gateways, port, byDhcp }: Attachment): Json {
+function serializeAttachment(network: Network | undefined, { addresses, gateways, port, byDhcp, inherit }: Attachment): Json {
   const texts = addresses.map(({ ip, prefix }) =>
     network?.subnets.includes(subnetOfInterfaceAddress({ ip, prefix })) === true ? ip : `${ip}/${prefix}`,
   )
   const address = scalarOrList(texts)
-  if (port === null && gateways.length === 0) {
+  if (port === null && gateways.length === 0 && inherit === undefined) {
     if (byDhcp === undefined) return address
     if (texts.length === 0) return 'dhcp'
   }
@@ -95,6 +95,7 @@ function serializeAttachment(network: Network | undefined, { addresses, gateways
     ...(texts.length === 0 ? {} : { address }),
     ...(gateways.length === 0 ? {} : { gateway: scalarOrList(gateways) }),
     ...(byDhcp === undefined ? {} : { dhcp: byDhcp }),
+    ...(inherit === undefined ? {} : { inherit }),
   }
 }
 

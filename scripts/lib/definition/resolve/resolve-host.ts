@@ -56,6 +56,7 @@ type RawAttachment =
       readonly gateway?: string | readonly string[]
       readonly dhcp?: true
       readonly mac?: string
+      readonly inherit?: false
       readonly line?: { readonly latency?: number; readonly loss?: number }
     }
 
@@ -199,6 +200,7 @@ function resolveAttachment(
     ...(longForm?.bond === undefined ? {} : { bond: { mode: 'active-backup', ...longForm.bond } }),
     ...(longForm?.dhcp === undefined ? {} : { byDhcp: true as const }),
     ...(longForm?.mac === undefined ? {} : { mac: longForm.mac.toUpperCase() }),
+    ...(longForm?.inherit === undefined ? {} : { inherit: false as const }),
     line:
       longForm?.line === undefined
         ? null
