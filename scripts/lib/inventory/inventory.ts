@@ -76,7 +76,7 @@ export function buildLabFromScannedHosts(
     pruneImportedLabUntilValid(
       { lab, services: serviceDefinitions(all) },
       (draft) => loadDraft(draft, renderers, location).definition.errors,
-      (service, error, what) => remarks.push(removalRemark(service, error, what, hosts, readers)),
+      (service, error, what) => remarks.push(removalRemark(service, error, what, hosts, readers, facts)),
     )
   const first = readers
     .filter((entry) => !isLast(entry))
@@ -166,14 +166,16 @@ function loadDraft(
 /** A remark on an item that failed validation, pointing at the line on the host that it came from. */
 function removalRemark(
   service: string | null,
-  { message }: Finding,
+  { message, at }: Finding,
   what: string,
   hosts: readonly ScannedHost[],
   readers: readonly ServiceImportReader[],
+  facts: readonly ImportFact[],
 ): ImportRemark {
+  const guest = facts.find((fact) => fact.kind === 'guest' && at.file === `guests/${fact.name}.yaml`)
   const paths = readers.filter(({ of }) => service === null || of === service).flatMap(({ reader }) => reader.paths)
   return {
-    at: findHostFileLineForImportError(message, hosts, { paths }),
+    at: (service === null ? guest?.at : undefined) ?? findHostFileLineForImportError(message, hosts, { paths }),
     message: `${what} was not imported: ${message}`,
   }
 }
