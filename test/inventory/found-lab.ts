@@ -5,7 +5,6 @@
 import { renderers } from '../../renderers/index.ts'
 import type { Lab, RunningHostFile } from '../../renderers/renderer.ts'
 import { fillSecretAndSerialPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
-import { normalizeGuestConfig, wildcardNodeInGuestConfigPath } from '../../scripts/lib/bundle/guest-config.ts'
 import { isEquivalentConfig } from '../../scripts/lib/bundle/meaning/equivalent-config.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { cachedFakeSecrets } from '../quick-secrets.ts'
@@ -100,10 +99,7 @@ export function firstDeploymentChanges(
         const existing = files[host]?.[path]
         if (existing === undefined) return [`${host}${path} is new`]
         const text = fillSecretAndSerialPlaceholders(rendering.contents[content] ?? [], values, { corosync: 5 })
-        // The lab has only some lines of a guest's configuration, whose mode is fixed by pmxcfs.
-        const isGuestConfig = wildcardNodeInGuestConfigPath(path) !== path
-        const guestLines = normalizeGuestConfig(existing.text).split('\n')
-        const isUnchanged = isGuestConfig ? text.split('\n').every((line) => guestLines.includes(line)) :
+        const isUnchanged =
           existing.mode === mode && existing.owner === owner && isEquivalentConfig(syntax, existing.text, text)
         return isUnchanged ? [] : [`${host}${path} changes`]
       }),

@@ -11,14 +11,12 @@ import { importNodeWithGuests, nodeInterfaces, sampleGuestConfigs } from './gues
 
 for (const seed of isExhaustiveRun ? [55, 56, 57, 58, 59] : [55])
   test(`every guest is imported with "create", and a deployment has nothing to do (seed ${seed})`, async () => {
-    const configs = sampleGuestConfigs(seed, 40)
-    const { definition, rendering, remarks } = importNodeWithGuests({ ...configs, '/etc/network/interfaces': `${nodeInterfaces}\tmtu 1400\n` })
+    const configs = sampleGuestConfigs(seed, isExhaustiveRun ? 40 : 16)
+    const { definition, rendering, remarks } = importNodeWithGuests({
+      ...configs,
+      '/etc/network/interfaces': `${nodeInterfaces}\tmtu 1400\n`,
+    })
     assert.equal(definition.errors, [])
-    if (process.env['SHOW'])
-      console.log(
-        remarks.map((r) => r.message).filter((m) => !m.startsWith('these')),
-        definition.problems.map((p) => p.message),
-      )
     const managed = Object.values(definition.lab?.hosts ?? {}).filter(({ guest }) => guest?.create !== undefined)
     assert.is(managed.length, Object.keys(configs).length, remarks.map(({ message }) => message).join('\n'))
     const options = { configured: true, proxmox: 'clustered' } as const

@@ -124,7 +124,7 @@ test('nodes that are no cluster yet are shown as they differ', () => {
 
 test('HA with a guest that the lab does not know stays as it is', () => {
   const { service, remarks } = withFiles({ 'ha/resources.cfg': 'vm: 999\n\tstate started\n' })
-  assert.match(service, /^#.*\nversion: 8\n$/)
+  assert.is(service, '')
   assert.equal(remarks, ['/etc/pve/ha/resources.cfg:1 the HA configuration is left unmanaged'])
 })
 

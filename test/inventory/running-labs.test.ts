@@ -155,10 +155,11 @@ const cases: readonly Case[] = [
         ),
       },
     },
+    remarks: [/"web" \(101\) .*without "create".* root disk/],
     says: {
       'networks.yaml': ['bridge: vmbr9'],
       'nodes/a1.yaml': ['port: vmbr9'],
-      'guests/web.yaml': ['address: 10.9.0.7', 'existing: true'],
+      'guests/web.yaml': ['address: 10.9.0.7'],
       'services/interfaces.yaml': [/^(?![^]*options)/],
     },
   },

@@ -11,15 +11,16 @@ let imported: ReimportedLab
 /** No guest is started, so the devices and VLANs need not exist. */
 const byHand = `
 mkdir -p /srv/media
+pvesm add dir files --path /srv/files --content images
 pct create 110 ${templateVolume} --hostname media --rootfs local-zfs:1 --unprivileged 0 --timezone Europe/Madrid \
   --net0 name=eth0,bridge=vmbr0,tag=20,ip=10.20.0.5/24,gw=10.20.0.1 --net1 name=eth1,bridge=vmbr0,ip=dhcp,ip6=auto \
   --mp0 /srv/media,mp=/media,ro=1 --dev0 /dev/null,gid=44,mode=0666 --description 'My notes: none'
 echo 'lxc.cap.drop: sys_time' >>/etc/pve/lxc/110.conf
 qm create 120 --name Desk --ostype win11 --memory 128 --balloon 0 --cpu 'host,flags=+aes' --machine q35 --bios ovmf \
-  --efidisk0 local-zfs:1,efitype=4m,pre-enrolled-keys=1 --tpmstate0 local-zfs:1,version=v2.0 --sata0 local-zfs:1 \
-  --scsi1 local-zfs:2,backup=0 --ide2 none,media=cdrom --boot 'order=ide2;sata0' --net0 e1000,bridge=vmbr0,firewall=1 \
+  --efidisk0 files:1,efitype=4m,pre-enrolled-keys=1 --tpmstate0 files:1,version=v2.0 --sata0 files:1 \
+  --scsi1 files:2,backup=0 --ide2 none,media=cdrom --boot 'order=ide2;sata0' --net0 e1000,bridge=vmbr0,firewall=1 \
   --hostpci1 0000:01:00,pcie=1,x-vga=1 --usb0 host=046d:c52b --usb1 spice --vga qxl --args '-no-reboot'
-qm create 121 --name cloud --memory 128 --scsi0 local-zfs:0.5 --ide2 local-zfs:cloudinit --agent enabled=1 \
+qm create 121 --name cloud --memory 128 --scsi0 files:0.5 --ide2 files:cloudinit --agent enabled=1 \
   --net0 virtio,bridge=vnet1 --ipconfig0 ip=10.40.0.5/24 --cipassword not-a-real-one --serial0 socket --cpulimit 0.5
 qm create 900 --name golden --memory 64 --net0 virtio,bridge=vmbr0 --template 1
 `

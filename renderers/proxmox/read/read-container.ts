@@ -16,7 +16,7 @@ const supportedFeatures: readonly string[] = ['fuse', 'keyctl', 'nesting']
 export function importContainerKeys(config: GuestConfigReader): GuestCreateOptions {
   const rootfs = parseGuestVolume(config.take('rootfs') ?? '')
   const isRootSupported = rootfs.storage !== undefined && rootfs.diskGiB !== undefined
-  if (!isRootSupported && rootfs.source !== '') config.leave(describeUnsupportedVolume('rootfs', rootfs))
+  if (!isRootSupported) config.leave(describeUnsupportedVolume('rootfs', rootfs))
   const swapMiB = parseWholeNumber(config.take('swap'))
   const features = [...parsePvePropertyString(config.take('features') ?? '')]
     .filter(([name, value]) => isPveTrue(value) && supportedFeatures.includes(name))

@@ -23,7 +23,8 @@ const ignoredKeys = /^(?:hostname|name|net\d+|ipconfig\d+|tags|description|diges
 export function importGuestSettings(
   type: GuestType,
   { values, pendingKeys, snapshots }: ParsedGuestConfig,
-): Pick<GuestImportFact, 'create' | 'memoryMiB' | 'unmanaged' | 'pendingKeys'> {
+): Pick<GuestImportFact, 'create' | 'memoryMiB' | 'unmanaged' | 'pendingKeys' | 'whyNoCreate'> {
+  if (type === 'lxc' && !values.has('rootfs')) return { whyNoCreate: 'its root disk is not on a storage' }
   const config = createGuestConfigReader(values)
   config.takeAll(ignoredKeys)
   const memoryMiB = parseWholeNumber(parsePvePropertyString(config.take('memory') ?? '', 'current').get('current'))

@@ -81,7 +81,10 @@ function debianRelease(host: Host | undefined): Pick<Host, 'debian'> {
 }
 
 /** Omits the prefix length if the network's subnet implies it. */
-function serializeAttachment(network: Network | undefined, { addresses, gateways, port, byDhcp, inherit }: Attachment): Json {
+function serializeAttachment(
+  network: Network | undefined,
+  { addresses, gateways, port, byDhcp, inherit }: Attachment,
+): Json {
   const texts = addresses.map(({ ip, prefix }) =>
     network?.subnets.includes(subnetOfInterfaceAddress({ ip, prefix })) === true ? ip : `${ip}/${prefix}`,
   )
