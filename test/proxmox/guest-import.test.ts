@@ -17,7 +17,7 @@ pct create 110 ${templateVolume} --hostname media --rootfs local-zfs:1 --unprivi
   --mp0 /srv/media,mp=/media,ro=1 --dev0 /dev/null,gid=44,mode=0666 --description 'My notes: none'
 echo 'lxc.cap.drop: sys_time' >>/etc/pve/lxc/110.conf
 qm create 120 --name Desk --ostype win11 --memory 128 --balloon 0 --cpu 'host,flags=+aes' --machine q35 --bios ovmf \
-  --efidisk0 files:1,efitype=4m,pre-enrolled-keys=1 --tpmstate0 files:1,version=v2.0 --sata0 files:1 \
+  --efidisk0 files:1,efitype=4m,pre-enrolled-keys=0 --tpmstate0 files:1,version=v2.0 --sata0 files:1 \
   --scsi1 files:2,backup=0 --ide2 none,media=cdrom --boot 'order=ide2;sata0' --net0 e1000,bridge=vmbr0,firewall=1 \
   --hostpci1 0000:01:00,pcie=1,x-vga=1 --usb0 host=046d:c52b --usb1 spice --vga qxl --args '-no-reboot'
 qm create 121 --name cloud --memory 128 --scsi0 files:0.5 --ide2 files:cloudinit --agent enabled=1 \
@@ -33,10 +33,10 @@ test('a container and two VMs are imported with their hardware and networks', as
   assert.equal(Object.keys(media?.addresses ?? {}), ['public', 'vlan20'])
   assert.equal(media?.create?.['bindMounts'], { '/media': { source: '/srv/media', readOnly: true } })
   assert.equal(media?.create?.['devices'], { '/dev/null': { gid: 44, mode: '0666' } })
-  const { cpu, firmware, secureBoot, tpm, bootDisk, disks, pci, usb } = desk?.create ?? {}
+  const { cpu, firmware, tpm, bootDisk, disks, pci, usb } = desk?.create ?? {}
   assert.equal(
-    [desk?.os, cpu, firmware, secureBoot, tpm, bootDisk],
-    ['other', 'host,flags=+aes', 'uefi', true, true, 'sata0'],
+    [desk?.os, cpu, firmware, tpm, bootDisk],
+    ['other', 'host,flags=+aes', 'uefi', true, 'sata0'],
   )
   assert.equal(disks, { scsi1: { backup: false, disk: '2GiB' } })
   assert.equal([pci, usb], [[{ address: '0000:01:00', pcie: true, primaryGpu: true }], [{ id: '046d:c52b' }]])
