@@ -4,6 +4,7 @@
  */
 import * as assert from 'uvu/assert'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { assertReimportChangesNothing } from './harness/reimport.ts'
 import { sequentialSuite } from './harness/story.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
 
@@ -132,6 +133,13 @@ test('changing a bind mount and removing devices restarts the container', async 
   await user.deploy('--at HEAD')
   assert.is(await sh('pct exec 110 -- cat /media/title'), 'song')
   assert.equal((await config(110)).match(/^(?:dev|mp|\[).*/gm), ['dev1: /dev/fuse', 'mp0: /srv/music,mp=/media'])
+})
+
+test('both guests are imported into a fresh lab, which has nothing to do', async () => {
+  const { guests } = await assertReimportChangesNothing(nodes, ['desk', 'media'])
+  assert.equal([guests['desk']?.create?.['firmware'], guests['desk']?.create?.['tpm']], ['uefi', true])
+  assert.equal(guests['media']?.create?.['bindMounts'], { '/media': { source: '/srv/music' } })
+  assert.equal(guests['media']?.create?.['devices'], { '/dev/fuse': {} })
 })
 
 test.run()

@@ -54,4 +54,5 @@ test('a later change to an imported VM changes only that setting', async () => {
   assert.is(await config(), before.replace('memory: 128', 'memory: 256'))
 })
 
+test.after(() => nodes.twin.close())
 test.run()

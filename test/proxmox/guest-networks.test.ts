@@ -4,6 +4,7 @@
  */
 import * as assert from 'uvu/assert'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { assertReimportChangesNothing } from './harness/reimport.ts'
 import { sequentialSuite } from './harness/story.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
 
@@ -59,6 +60,11 @@ test('another VLAN keeps the NIC and its MAC address', async () => {
   await user.deploy()
   assert.is(await nic(), before.replace('tag=20', 'tag=30'))
   assert.match(await sh('ip link show veth110i0'), 'master vmbr0v30')
+})
+
+test('the tagged container is imported into a fresh lab, which has nothing to do', async () => {
+  const { guests } = await assertReimportChangesNothing(nodes, ['camera'])
+  assert.equal(guests['camera']?.addresses, { vlan30: { address: '10.20.0.5', gateway: '10.20.0.1' } })
 })
 
 test('a bridge that the lab does not manage must exist, and the container is reached on it', async () => {

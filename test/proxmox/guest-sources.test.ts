@@ -1,6 +1,7 @@
 /** Guests from a URL, a template and an ISO, on one real node. Only the last VM boots a system. */
 import * as assert from 'uvu/assert'
 import { bootLab, lanLab, templateVolume, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { assertReimportChangesNothing } from './harness/reimport.ts'
 import { sequentialSuite } from './harness/story.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
 
@@ -73,6 +74,11 @@ test('each of them is changed, and a new image recreates nothing', async () => {
   assert.is(await listDownloads(), files)
   assert.is(await sh('grep -c :qmcreate:120: /var/log/pve/tasks/index'), '1')
   await sh('for id in 120 121 122; do qm stop $id; done')
+})
+
+test('they are imported into a fresh lab without their template, and it has nothing to do', async () => {
+  const { guests } = await assertReimportChangesNothing(nodes, ['copy', 'talos', 'windows'])
+  assert.equal(Object.keys(guests).toSorted(), ['copy', 'talos', 'windows'])
 })
 
 test('a cloned container gets its own address and host keys, and quorate logs in', async () => {
