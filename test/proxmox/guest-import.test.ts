@@ -34,10 +34,7 @@ test('a container and two VMs are imported with their hardware and networks', as
   assert.equal(media?.create?.['bindMounts'], { '/media': { source: '/srv/media', readOnly: true } })
   assert.equal(media?.create?.['devices'], { '/dev/null': { gid: 44, mode: '0666' } })
   const { cpu, firmware, tpm, bootDisk, disks, pci, usb } = desk?.create ?? {}
-  assert.equal(
-    [desk?.os, cpu, firmware, tpm, bootDisk],
-    ['other', 'host,flags=+aes', 'uefi', true, 'sata0'],
-  )
+  assert.equal([desk?.os, cpu, firmware, tpm, bootDisk], ['other', 'host,flags=+aes', 'uefi', true, 'sata0'])
   assert.equal(disks, { scsi1: { backup: false, disk: '2GiB' } })
   assert.equal([pci, usb], [[{ address: '0000:01:00', pcie: true, primaryGpu: true }], [{ id: '046d:c52b' }]])
   assert.equal(cloud?.addresses, { vnet1: '10.40.0.5' })

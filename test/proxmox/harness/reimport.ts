@@ -41,7 +41,8 @@ export async function assertReimportChangesNothing(
     const imported = await importNodes(nodes)
     for (const name of names) assert.ok(imported.guests[name]?.create, `${name} has no "create":\n${imported.report}`)
     imported.user.commit()
-    assert.match((await imported.user.quorate('deploy --apply')).output, 'nothing to do')
+    assert.match((await imported.user.quorate('deploy')).output, 'nothing to do')
+    assert.match((await imported.user.deploy()).output, ' 0 steps confirmed')
     assert.equal(await onAllNodes(printGuestState), before)
     return imported
   } finally {
