@@ -83,18 +83,8 @@ test('disks are added and grown at once, and the CPU type waits for the restart'
   await sh('qm stop 120; qm start 120')
   assert.not.match(await config(120), '[PENDING]')
   assert.equal(await volumes(), before)
-})
-
-test('PCI and USB devices are set and removed, and a removed disk stays', async () => {
-  // The node has no such devices, so the VM could not start with them.
+  // The firmware would keep a core busy.
   await sh('qm stop 120')
-  changeVm({ pci: [{ address: '01:00', pcie: true, primaryGpu: true }], usb: [{ id: '10c4:ea60' }] })
-  await user.deploy()
-  await assertConfig(120, /^hostpci0: 0000:01:00,pcie=1,x-vga=1$/m, /^usb0: host=10c4:ea60$/m)
-  changeVm({ pci: undefined, usb: undefined, disks: { scsi1: { disk: '2GiB', backup: false } } })
-  await user.deploy()
-  assert.not.match(await config(120), /^(?:hostpci|usb|unused)/m)
-  await assertConfig(120, /^sata1: /m)
 })
 
 test('a container is created with a bind mount, a device and other options', async () => {

@@ -2,8 +2,8 @@
  * Changes the hardware of a container and a VM on simulated hosts. No change destroys, detaches or replaces a guest, a
  * disk or anything that was added by hand.
  */
-import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import * as fc from 'fast-check'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -28,6 +28,21 @@ const plannedSteps = () => bench.events.flatMap((event) => (event.kind === 'plan
 const handMade = {
   wiki: ['dev1: /dev/by-hand,gid=5', 'mp1: /by/hand,mp=/hand'],
   shop: ['hostpci1: 09:00.0,x-vga=on', 'sata1: /dev/disk/by-id/by-hand,size=9G', 'usb2: host=0x1A2B:0x0001'],
+}
+
+/** Gives the node the devices and mappings that the VM asks for. */
+function addNodeDevices(): void {
+  const write = (path: string, text: string) => {
+    mkdirSync(dirname(onNode(path)), { recursive: true })
+    writeFileSync(onNode(path), text)
+  }
+  for (const group of [1, 2, 3]) {
+    const device = `sys/bus/pci/devices/0000:0${group}:00.1`
+    write(`${device}/class`, '0x030000\n')
+    symlinkSync(`../iommu_groups/${group}`, onNode(`${device}/iommu_group`))
+  }
+  write('etc/pve/mapping/pci.cfg', 'gpu\n\tmap node=pve1,path=0000:03:00.1\n')
+  write('etc/pve/mapping/usb.cfg', 'stick\n\tmap node=pve1,id=1234:0001\n')
 }
 
 /** Each volume's random content, and the slot that it is attached to. */
@@ -86,6 +101,7 @@ test.after(() => bench.close())
 test('new guests have their hardware, and option values stay text', async () => {
   const target = renderHardwareLab({ spicePorts: 1, ...first })
   bench = await startTestBench(target, 20, renderers, { proxmox: 'clustered', unmade: [...names] })
+  addNodeDevices()
   const { exit, failure } = await bench.deploy(target)
   assert.is(exit, 0, JSON.stringify(failure))
   for (const name of names) appendFileSync(onNode(hardwareConfigPaths[name]), `${handMade[name].join('\n')}\n`)
