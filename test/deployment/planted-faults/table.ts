@@ -609,6 +609,7 @@ export const table: GuardTable = {
     ['preflightChecks: refuseOutageOfMovedGuests', 'deployment/proxmox-guests/guest-groups', 'two members are on one node'],
     ['preflightChecks: refuseUnsafePassthrough', 'deployment/proxmox-guests/passthrough', 'a deployment is refused before'],
     ['preflightChecks: refuseMissingGuestBridges', 'deployment/proxmox-guests/guest-networks', 'a missing bridge is reported'],
+    ['preflightChecks: refuseGuestHardwareConflict', 'deployment/proxmox-guests/hardware-conflicts', 'a deployment is refused before'],
     ['preflightChecks: refuseGuestStorageMismatch', 'deployment/proxmox-guests/relocation', 'a new default storage does not end'],
     ['preflightChecks: refusePartialClusterJoinOrLeave', 'deployment/refusals/run', '--only is refused if it leaves out nodes'],
     ['preflightChecks: refuseOverrideOnUnselectedHost', 'deployment/state/manual-edits', '--override of what nobody edited, or of'],

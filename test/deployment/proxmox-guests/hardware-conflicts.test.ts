@@ -1,10 +1,12 @@
 /** Hardware whose slot or mount point is in use is refused before the first step. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
 import { normalizeGuestConfig } from '../../../scripts/lib/bundle/guest-config.ts'
 import { refuseGuestHardwareConflict } from '../../../scripts/lib/deployment/run/refusals/refuse-hardware-conflict.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
+import { startTestBench } from '../bench.ts'
 import { hardwareConfigPaths, renderHardwareLab, type HardwareLab } from '../labs/hardware-lab.ts'
 
 const configs = {
@@ -50,6 +52,16 @@ test('a disk is adopted at its size, and can grow from then on', () => {
   assert.is(findRefusal(disk('scsi1', 50, { storage: 'disks', backup: false })), '')
   assert.is(findRefusal(disk('scsi1', 100), disk('scsi1', 50)), '')
   assert.is(findRefusal(disk('scsi3', 100, { storage: 'tank' })), '')
+})
+
+test('a deployment is refused before its first step', async () => {
+  const bench = await startTestBench(renderHardwareLab({}), 20, renderers, { proxmox: 'clustered' })
+  try {
+    const { exit, failure } = await bench.deploy(renderHardwareLab(disk('ide2', 1)))
+    assert.equal([exit, failure?.code], [4, 'hardware-conflict'], JSON.stringify(failure))
+  } finally {
+    await bench.close()
+  }
 })
 
 test.run()
