@@ -91,6 +91,12 @@ guests/sensor.yaml:
   node: n1
   addresses: { iot: { dhcp: true, address: 10.20.0.6, mac: 'BC:24:11:00:00:06' } }
   create: { storage: local-lvm }
+guests/unrouted.yaml:
+  type: lxc
+  vmid: 149
+  node: n1
+  addresses: { iot: { address: 10.20.0.9, inherit: false } }
+  create: { storage: local-lvm }
 guests/wiki.yaml:
   type: lxc
   vmid: 110

@@ -206,7 +206,7 @@ test('a repository that it makes for a new lab installs what made it, at the des
   assert.equal(contentsOf(join(made, 'node_modules/quorate')), Object.fromEntries(published))
   const check = quorateIn(made, 'check')
   assert.is(check.status, 0, check.stderr)
-  assert.match(check.stdout, '3 nodes, 0 guests, 7 services in 14 files; no problems')
+  assert.match(check.stdout, '3 nodes, 0 guests, 7 services in 15 files; no problems')
   assert.is(quorateIn(made, 'render', '--out', 'out').status, 0)
   assert.ok(existsSync(join(made, 'out/pve3/etc/tinc/cluster/tinc.conf')))
   const plan = quorateIn(made, 'plan')

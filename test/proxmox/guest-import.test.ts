@@ -30,7 +30,7 @@ test('a container and two VMs are imported with their hardware and networks', as
   await nodes.sh('pve1', byHand)
   imported = await assertReimportChangesNothing(nodes, ['media', 'desk', 'cloud'])
   const { media, desk, cloud, golden } = imported.guests
-  assert.equal(Object.keys(media?.addresses ?? {}), ['public', 'vlan20'])
+  assert.equal(Object.keys(media?.addresses ?? {}).toSorted(), ['public', 'vlan20'])
   assert.equal(media?.create?.['bindMounts'], { '/media': { source: '/srv/media', readOnly: true } })
   assert.equal(media?.create?.['devices'], { '/dev/null': { gid: 44, mode: '0666' } })
   const { cpu, firmware, tpm, bootDisk, disks, pci, usb } = desk?.create ?? {}
