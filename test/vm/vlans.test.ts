@@ -39,7 +39,11 @@ addresses:
   lan: { port: trunk, address: ${lanAddress} }
   iot: 10.20.0.2
 `
-  await workstation.commit(`Use ${lanAddress}`, { 'networks.yaml': networks, [`nodes/${serverName}.yaml`]: node })
+  await workstation.commit(`Use ${lanAddress}`, {
+    'networks.yaml': networks,
+    'services/interfaces.yaml': 'hosts: [nodes]\n',
+    [`nodes/${serverName}.yaml`]: node,
+  })
   assertSuccess(await workstation.quorate('deploy', '--apply', '--adopt', '--identity', server.identity))
 }
 
