@@ -28,7 +28,7 @@ export const guestHardware: ContractSection = {
       title: 'qm set takes a value after "=" as text',
       call: 'qm set 240 --tablet=--skiplock',
       exit: 'nonzero',
-      stderr: /tablet: type check \('boolean'\) failed - got '--skiplock'/,
+      stderr: /400 unable to parse boolean option/,
       doubles: shippedDoubles,
     },
     {

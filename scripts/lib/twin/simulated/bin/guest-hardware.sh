@@ -6,7 +6,7 @@
 check_hardware() {
   case $program:$1 in
   qm:acpi | qm:allow-ksm | qm:autostart | qm:ciupgrade | qm:freeze | qm:keephugepages | qm:kvm | qm:localtime | qm:numa | qm:reboot | qm:tablet | qm:tdf | pct:console | pct:debug | *:protection)
-    case $2 in 0 | 1) ;; *) refuse_hardware "$1" "type check ('boolean') failed - got '$2'" ;; esac
+    case $2 in 0 | 1) ;; *) echo '400 unable to parse boolean option' >&2 && exit 255 ;; esac
     ;;
   qm:balloon | qm:migrate_speed | qm:shares | qm:sockets | qm:vcpus | pct:tty | *:cpuunits)
     case $2 in *[!0-9]*) refuse_hardware "$1" "type check ('integer') failed - got '$2'" ;; esac
