@@ -189,4 +189,10 @@ test("a NIC without its network's MTU keeps its own, and the guest keeps its oth
   assert.equal(messages, [])
 })
 
+test('a setting with which a deployment would change the guest is left out, and the others stay', () => {
+  const { guest, messages } = importGuests(container(101, 'wiki', 'cores: 2', 'features: fuse=1,nesting=0'))
+  assert.equal(guest('wiki')['create'], { storage: 'tank', disk: '8GiB', cores: 2 })
+  assert.match(messages.join(), '"wiki" (101) was imported without features, because a deployment would')
+})
+
 test.run()

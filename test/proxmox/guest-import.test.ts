@@ -11,6 +11,7 @@ let imported: ReimportedLab
 /** No guest is started, so the devices and VLANs need not exist. */
 const byHand = `
 mkdir -p /srv/media
+ip link add vnet1 type bridge
 pvesm add dir files --path /srv/files --content images
 pct create 110 ${templateVolume} --hostname media --rootfs local-zfs:1 --unprivileged 0 --timezone Europe/Madrid \
   --net0 name=eth0,bridge=vmbr0,tag=20,ip=10.20.0.5/24,gw=10.20.0.1 --net1 name=eth1,bridge=vmbr0,ip=dhcp,ip6=auto \
@@ -43,9 +44,9 @@ test('a container and two VMs are imported with their hardware and networks', as
 })
 
 test('a later change to an imported VM changes only that setting', async () => {
-  const config = () => nodes.sh('pve1', 'cat /etc/pve/qemu-server/120.conf')
+  const config = () => nodes.sh('pve1', 'cat /etc/pve/qemu-server/121.conf')
   const before = await config()
-  imported.user.shell("sed -i 's/^memory: .*/memory: 256MiB/' lab/guests/desk.yaml")
+  imported.user.shell("sed -i 's/^memory: .*/memory: 256MiB/' lab/guests/cloud.yaml")
   imported.user.commit()
   await imported.user.deploy()
   assert.is(await config(), before.replace('memory: 128', 'memory: 256'))
