@@ -132,4 +132,5 @@ test('both guests are imported into a fresh lab, which has nothing to do', async
   assert.equal(guests['media']?.create?.['devices'], { '/dev/fuse': {} })
 })
 
+test.after(() => nodes.twin.close())
 test.run()
