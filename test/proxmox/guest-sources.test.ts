@@ -32,10 +32,15 @@ test('a wrong checksum stops the run, and leaves no file and no VM', async () =>
   writeLab(user.lab, { ...lanLab(1), 'services/proxmox.yaml': 'version: 9\n' })
   nodes = await bootLab(user.lab)
   await user.trust(nodes)
+  // A bridge without a fixed MAC address may take that of a new VM's port, which interrupts the deployer's connection.
+  await sh('ip link set vmbr0 address "$(cat /sys/class/net/vmbr0/address)"')
+  // The boot sector halts the processor, because the firmware would otherwise keep a core busy.
   await sh(`pvesm add dir disks --path /var/lib/disks --content images,rootdir
     mkdir /srv/files; cd /srv/files
-    qemu-img create -q -f qcow2 tiny.img 16M; qemu-io -c 'write -P 0x51 1M 64k' tiny.img; xz -k tiny.img
-    genisoimage -quiet -o installer.iso /etc/hostname
+    { printf '\\372\\364'; head -c 508 /dev/zero; printf '\\125\\252'; } >halt; truncate -s 2K halt
+    qemu-img convert -f raw -O qcow2 halt tiny.img; qemu-img resize -q tiny.img 16M
+    qemu-io -c 'write -P 0x51 1M 64k' tiny.img; xz -k tiny.img
+    genisoimage -quiet -o installer.iso -b halt -no-emul-boot halt
     systemd-run -q --unit files python3 -m http.server --bind 127.0.0.1 --directory /srv/files 8099`)
   await nodes.until('pve1', 'curl -fsI http://127.0.0.1:8099/tiny.img', 30)
   commitOtherVm('talos', 120, { disk: '1GiB', image: { ...(await served('tiny.img.xz')), sha256: 'a'.repeat(64) } })
