@@ -120,7 +120,8 @@ test('a service that names an other guest as its host is an error at that place 
 
 test('a Debian release in the file of a guest with another system is an error', () => {
   const withRelease = (os: string) => errors({ 'guests/web.yaml': guest(110, `os: ${os}\ndebian: 13\n`) })
-  assert.equal(['debian', 'ubuntu', 'other'].map(withRelease), [[], ...Array(2).fill(['debian-with-other-os debian'])])
+  const refused = ['debian-with-other-os debian']
+  assert.equal(['debian', 'ubuntu', 'other'].map(withRelease), [[], refused, refused])
 })
 
 test('"os: debian" renders the same as no "os"', () => {

@@ -3,7 +3,8 @@ import type { LabRendering } from '../bundle/rendering.ts'
 import { isProbedGuestGroup } from '../rollout/probed-guest-groups.ts'
 
 /** The groups and their minimums stay, and their members count as up. */
-export function omitGuestProbesAndDeviceChecks({ passthrough: _, ...rendering }: LabRendering): LabRendering {
+export function omitGuestProbesAndDeviceChecks(original: LabRendering): LabRendering {
+  const { passthrough: _passthrough, ...rendering } = original
   const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => {
     const groups = bundle.groups.map((group) =>
       isProbedGuestGroup(group)

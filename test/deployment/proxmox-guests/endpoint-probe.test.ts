@@ -10,8 +10,8 @@ import type { GuestEndpoint } from '../../../renderers/renderer.ts'
 import { buildGuestEndpointProbe } from '../../../scripts/lib/deployment/groups/endpoint-probe.ts'
 
 const missing = ['python3', 'openssl'].filter((program) => spawnSync(program, ['--help']).error !== undefined)
-const testWithPrograms = missing.length === 0 ? test : test.skip
-if (missing.length > 0) console.log(`skipped, because ${missing.join(' and ')} is not installed`)
+const testWithPrograms = (name: string, body: () => Promise<void>) =>
+  missing.length === 0 ? test(name, body) : test.skip(`${name} (no ${missing.join(' and ')} here)`, body)
 
 /** Returns the error output, or "up". */
 function probe(port: number, more: Partial<GuestEndpoint> = {}): Promise<string> {

@@ -68,7 +68,7 @@ test('cloud-init data with a secret is refused', () => {
     { users: [{ name: 'anna', plain_text_passwd: 'hunter2' }] },
     { users: [{ name: 'anna', hashed_passwd: '$6$salt$hash' }] },
     { chpasswd: { expire: false, list: 'root:hunter2' } },
-    { ssh_keys: { ed25519_private: `-----BEGIN OPENSSH ${'PRIVATE'} KEY-----` } },
+    { ssh_keys: { ed25519_private: ['-----BEGIN OPENSSH', 'PRIVATE KEY-----'].join(' ') } },
     { write_files: [{ content: { secret: 'wiki' } }] },
     { runcmd: ['echo {{ secrets.wiki }}'] },
     { runcmd: ['K3S_TOKEN="abc" sh install.sh'] },

@@ -115,6 +115,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'proxmox-firewall/check-pve-firewall.ts': ['pve-firewall compile'],
   'proxmox-firewall/dropped-flow-findings.ts': ['pve-firewall @*'],
   'proxmox-restore-test/find-backup.ts': ['pvesm status'],
+  'repository/questions.ts': ['pvesm status'],
   'step/quorum-gate.ts': ['pvecm status'],
   'text/replacement-text.ts': ['ha-manager set', 'qmrestore'],
   'twin/limitations.ts': ['pvecm on'],
