@@ -10,6 +10,7 @@ import type { Session } from '../host/session.ts'
 import { disableHostKeyRegeneration } from './vm-host-keys.ts'
 import { refuseUnsuitableStorage } from './file-storage.ts'
 import { installGuestAgent } from './guest-agent.ts'
+import { disableSshSocket } from './ssh-socket.ts'
 import { writeNewVendorFile } from './vendor-files.ts'
 import { formatGuestLabel } from './missing-guests.ts'
 import { queryImageSizeBytes, listVmidVolumes } from './volumes.ts'
@@ -65,7 +66,7 @@ export async function createAndStartGuest(
   if (guest.installer !== undefined) throw notInstalledError(host, guest)
   session.reconnect(host)
   await waitForSsh(tools, host, guest)
-  if (guest.tool === 'qm') await prepareNewVm(tools, host)
+  await (guest.tool === 'qm' ? prepareNewVm(tools, host) : disableSshSocket(session, host))
   report({ kind: 'guest', host, detail: `reachable after ${Math.round((tools.clock.now() - startedAt) / 1000)} s` })
 }
 
