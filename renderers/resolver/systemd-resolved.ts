@@ -28,7 +28,8 @@ export function systemdResolvedPart(host: string, { kind, domain, servers }: Res
       },
     ],
     onRemove: restart,
-    needs: { packages: { 'systemd-resolved': '/usr/bin/resolvectl' }, directories: [] },
+    // Every Ubuntu has it, and in 22.04 it is not a package of its own.
+    needs: { packages: {}, directories: [] },
     check: [],
     probe: [systemdUnitActiveProbe(unit, 10)],
   }

@@ -175,6 +175,8 @@ test('Ubuntu gets its resolver through systemd-resolved and its SSH ports throug
     omitWhatNeedsOtherSystems(ubuntu.rendering).hosts['web']?.parts.map(({ id }) => id),
     ['sshd'],
   )
+  // A new guest that needs a package is refused without "packages: install".
+  assert.equal(ubuntu.rendering.hosts['web']?.parts.find(({ id }) => id === 'resolver.resolved')?.needs.packages, {})
   const usesSocket = ({ rendering }: typeof debian) =>
     JSON.stringify(rendering.hosts['web']).includes('restart ssh.socket')
   assert.equal([debian, ubuntu].map(usesSocket), [false, true])
