@@ -1,6 +1,7 @@
 /** Describes guests that are created, changed, moved, renamed or no longer managed, and edits that have no effect. */
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
+import { listGuestNodeTies } from '../../shared/model/node-ties.ts'
 import { resolveGuestHardwareSpec, type GuestWithCreateOptions, type GuestHardwareSpec } from '../guests/guest-spec.ts'
 import type { VmOrContainerHost } from '../guests/select-guests.ts'
 import { bootDiskSlot } from '../guests/hardware-options.ts'
@@ -16,6 +17,7 @@ const grown = defineEffect('disk-grown', 'info', 'Adds disk space to', 'guest', 
 const readdressed = defineEffect('guest-readdressed', 'info', 'Changes the network of', 'guest')
 const moved = defineEffect('guest-moved', 'info', 'Moves', 'guest', false)
 const movedOffline = defineEffect('guest-moved', 'outage', 'Moves and restarts', 'guest', false)
+const moveBlocked = defineEffect('guest-moved', 'notice', 'Cannot move', 'guest', false)
 const renamed = defineEffect('guest-renamed', 'info', 'Renames', 'guest', false)
 const reused = defineEffect('guest-renamed', 'notice', 'Reuses the VMID of', 'guest', false)
 const rebooted = defineEffect('guest-rebooted', 'outage', 'Reboots', 'guest')
@@ -104,7 +106,13 @@ function describeMove(old: GuestWithCreateOptions, next: GuestWithCreateOptions)
   const { name, guest } = next
   if (old.guest.node === guest.node) return []
   const route = `from ${old.guest.node} to ${guest.node} before the first step`
-  if (guest.type === 'vm') return [moved(name, `${name} is live-migrated ${route}.`)]
+  const [tie] = listGuestNodeTies(old)
+  if (tie !== undefined) {
+    const remedy = tie.isMapped ? 'Shut it down first.' : 'Remove that in an earlier commit.'
+    return [moveBlocked(name, `${name} cannot migrate to ${guest.node} while it uses ${tie.what}. ${remedy}`)]
+  }
+  const condition = old.guest.create.cpu === 'host' ? ' With "cpu: host", that needs equal processors.' : ''
+  if (guest.type === 'vm') return [moved(name, `${name} is live-migrated ${route}.${condition}`)]
   if (guest.create.restart === false)
     return [ignored(name, `${name} has "restart: false", so it is not moved. Run: ${migrateCommand(next)}`)]
   return [movedOffline(name, `${name} migrates ${route}. It is down while its disks are copied.`, restartSeconds)]
