@@ -1,4 +1,6 @@
 /** The demo's simulated hosts, and a deployer that connects to them. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Renderer } from '../../renderers/renderer.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { stripChecksDemoCannotSimulate } from './unsimulated-services.ts'
@@ -11,7 +13,8 @@ import { listServicePartRisks } from '../lib/bundle/risks.ts'
 import { defaultDeployOptions } from '../lib/deployment/request.ts'
 import { pregenerateFakeSecrets } from '../lib/deployment/secrets/sources.ts'
 import { listJumpHosts } from '../lib/rollout/planner-options.ts'
-import { startSimulatedLab } from '../lib/twin/simulated/lab.ts'
+import { simulatedHostStateFolder } from '../lib/twin/simulated/install-debian.ts'
+import { startSimulatedLab, type SimulatedLab } from '../lib/twin/simulated/lab.ts'
 import { substituteGuestSources } from '../lib/twin/substitute-guest-sources.ts'
 import { createSshConnector } from '../lib/deployment/ssh/connector.ts'
 
@@ -59,8 +62,9 @@ export async function startDemoCluster(
   let runs = 0
   return {
     clock: lab.clock,
-    deploy: (target, report) =>
-      runDeployment({
+    deploy: (target, report) => {
+      provideGuestStorages(lab, rendering, target)
+      return runDeployment({
         target: stripChecksDemoCannotSimulate(substituteGuestSources(target)),
         renderers,
         secrets,
@@ -75,7 +79,19 @@ export async function startDemoCluster(
         owner: 'demo',
         run: 'demo',
         token: `demo-${(runs += 1)}`,
-      }),
+      })
+    },
     close: () => lab.close(),
   }
+}
+
+/** A lab may use storages that it does not create, such as the installer's local-zfs. The simulated nodes get them. */
+function provideGuestStorages(lab: SimulatedLab, { hosts }: LabRendering, { guests = {} }: LabRendering): void {
+  const storages = Object.values(guests).flatMap(({ storage, settings = [] }) => [
+    storage ?? '',
+    ...settings.flatMap((line) => /^storage\/\w+: (.+)/.exec(line)?.[1] ?? []),
+  ])
+  if (storages.length === 0) return
+  for (const { host } of Object.values(hosts).filter(({ kind }) => kind === 'node'))
+    writeFileSync(join(lab.folder(host), simulatedHostStateFolder, 'storages'), `${storages.join('\n')}\n`)
 }

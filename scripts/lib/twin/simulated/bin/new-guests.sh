@@ -56,7 +56,7 @@ allocate() {
   storage=${1%%:*} rest=${1#*:}
   case $storage in
   local-lvm) ;;
-  *) grep -qs "^[a-z]*: $storage\$" "$R/etc/pve/storage.cfg" || die "storage '$storage' does not exist" ;;
+  *) grep -qs "^[a-z]*: $storage\$" "$R/etc/pve/storage.cfg" || grep -qsxF "$storage" "$SIM/storages" || die "storage '$storage' does not exist" ;;
   esac
   size=${rest%%,*} more=
   case $rest in *,*) more=,${rest#*,} ;; esac
