@@ -1,5 +1,14 @@
+import { isOnUnmanagedBridge } from '../shared/network/guest-networks.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
-import { isAsFound, serviceDefinition, type Host, type Lab, type Network, type PerHost } from '../renderer.ts'
+import {
+  isAsFound,
+  isManagedHost,
+  serviceDefinition,
+  type Host,
+  type Lab,
+  type Network,
+  type PerHost,
+} from '../renderer.ts'
 import { ipToBigInt, subnetToNetmask, findContainingSubnet } from '../shared/network/subnet.ts'
 import type { DnsmasqService } from './schema.ts'
 
@@ -57,6 +66,7 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
   const subnets = network?.subnets ?? []
   const reservations = sortedReservations(lab, service)
   const dhcpServers = Object.values(service.servers).filter(({ ranges = [] }) => ranges.length > 0)
+  const isByHand = isAsFound(lab, host.name, dnsmasqConfPath) || service.additions === false
   return {
     kind: host.kind,
     network: service.network,
@@ -84,14 +94,29 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
       .filter(isIpv4),
     hosts: [
       ...Object.values(lab.hosts)
-        .map(({ name }) => ({ name, ips: hostIpsInNetwork(lab.hosts[name], service.network) }))
+        .map(({ name }) => ({ name, ips: listNamedIps(lab, lab.hosts[name]!, service.network, isByHand) }))
         .filter(({ ips }) => ips.length > 0),
       ...reservations.filter(({ name }) => lab.hosts[name] === undefined).map(({ name, ip }) => ({ name, ips: [ip] })),
     ].toSorted((a, b) => (a.name < b.name ? -1 : 1)),
     reservations,
-    ...(isAsFound(lab, host.name, dnsmasqConfPath) || service.additions === false ? { byHand: true } : {}),
+    ...(isByHand ? { byHand: true } : {}),
     ...(service.additions === false ? { own: true } : {}),
   }
+}
+
+/**
+ * A guest outside the service's network is named if it has `os: other`, or is in a VLAN or on an unmanaged bridge. A
+ * configuration that was written by hand gets no such names, because it may have them already.
+ */
+function listNamedIps(lab: Lab, host: Host, network: string, isByHand: boolean): readonly string[] {
+  const own = hostIpsInNetwork(host, network)
+  if (own.length > 0 || host.guest === null || isByHand) return own
+  const other = Object.values(host.addresses).find(({ network: name, addresses }) => {
+    const settings = lab.networks[name]
+    if (settings === undefined || addresses.length === 0) return false
+    return !isManagedHost(host) || settings.vlan !== undefined || isOnUnmanagedBridge(lab, settings)
+  })
+  return other?.addresses.map(({ ip }) => ip) ?? []
 }
 
 function lateInterfaceSetting(host: Host, network: Network | undefined): Pick<DnsmasqSettings, 'lateInterface'> {

@@ -3,6 +3,7 @@ import {
   builtinHostGroups,
   warningFinding,
   selectHosts,
+  selectServiceHosts,
   isHostSelected,
   isManagedHost,
   errorFinding,
@@ -19,7 +20,7 @@ import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import { parsePortOrRange, type FirewallFlowDefinition } from './definition.ts'
 import { resolveFirewallFlowSource } from './sources.ts'
 import type { FirewallService } from './schema.ts'
-import { hasUnknownAddress } from '../shared/network/guest-networks.ts'
+import { chooseGuestAccess, hasUnknownAddress } from '../shared/network/guest-networks.ts'
 
 /** Finds unknown or ambiguous names, flows that allow nothing, and SSH access that works only through a VPN. */
 export function validateFirewallService(lab: Lab): readonly Finding[] {
@@ -29,6 +30,7 @@ export function validateFirewallService(lab: Lab): readonly Finding[] {
     ...errorsForUnknownHostsInList(lab, service.hosts, serviceLabPath('firewall', 'hosts')),
     ...checkSources(lab, service.management ?? [], serviceLabPath('firewall', 'management')),
     ...checkSshLockout(lab, service),
+    ...checkLinkLocalAccess(lab, service),
     ...Object.entries(service.flows ?? {}).flatMap(([name, flow]) => checkFlow(lab, service, name, flow)),
   ]
 }
@@ -130,6 +132,18 @@ function checkSshLockout(lab: Lab, { management }: FirewallService): readonly Fi
   const message = `SSH would be allowed only from ${management.join(', ')}, so a VPN failure on the nodes would lock you out`
   const help = 'add an address or network from which quorate can connect without a VPN'
   return [errorFinding('management-carried', serviceLabPath('firewall', 'management'), message, help)]
+}
+
+/** Allowing link-local sources would open SSH to every machine in the VM's network, which `management` excludes. */
+function checkLinkLocalAccess(lab: Lab, { hosts, management }: FirewallService): readonly Finding[] {
+  if (management?.some((entry) => resolveFirewallFlowSource(lab, entry)?.from === null) ?? true) return []
+  return selectServiceHosts(lab, hosts).flatMap((host) => {
+    const { kind, networks } = chooseGuestAccess(lab, host)
+    if (kind !== 'link') return []
+    const message = `${host.name} has no gateway, so quorate connects to it from a link-local address, which "management" would block`
+    const help = `set "gateway" for "${networks[0]}" in networks.yaml, or remove ${host.name} from "hosts"`
+    return [errorFinding('no-way-to-host', serviceLabPath('firewall', 'management'), message, help)]
+  })
 }
 
 /**

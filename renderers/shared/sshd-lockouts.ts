@@ -60,19 +60,23 @@ function addressLockouts(lab: Lab, host: Host, lines: readonly SshdDirective[]):
   const listens = directives.map(({ words: [argument = ''] }) => parseSshdListenAddress(argument).address)
   if (first === undefined || reachable.length === 0) return []
   const isReachable = (address: string) =>
-    reachable.includes(address) || address === '0.0.0.0' || address === '::' || address === '*'
+    reachable.includes(address) ||
+    (address === '0.0.0.0' && reachable[0] !== '::') ||
+    address === '::' ||
+    address === '*'
   if (listens.some(isReachable)) return []
   const what = `listens only on ${listens.join(', ')}, but quorate connects to ${reachable.join(', ')}`
   return [lockout('sshd-address', first, what, `add "ListenAddress ${reachable[0]}", or remove the line`)]
 }
 
 /**
- * Returns the addresses that the deployer connects to. For a guest whose DHCP address is unknown, sshd has to listen on
- * all addresses.
+ * Returns the addresses that the deployer connects to. For a guest that is reached at an unknown DHCP address or a
+ * link-local one, sshd has to listen on all addresses.
  */
 function managementAddresses(lab: Lab, host: Host): readonly string[] {
   const { kind, networks } =
     host.guest === null ? { kind: 'direct', networks: [lab.management.network] } : chooseGuestAccess(lab, host)
+  if (kind === 'link') return ['::']
   if (networks.length === 0 && kind !== 'direct') return ['0.0.0.0']
   return networks.flatMap((network) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])
 }

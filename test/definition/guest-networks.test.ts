@@ -4,7 +4,9 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { listHaGuests } from '../../renderers/proxmox/ha/replication-jobs-and-ha-guests.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
+import { formatSshEndpoints, listSshRouteEndpoints } from '../../scripts/lib/bundle/ssh-endpoint.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { hostUnreachableError, sshEndpointUnreachableError } from '../../scripts/lib/deployment/ssh/connect-errors.ts'
 import { mergeOldAndNewSshRoutes } from '../../scripts/lib/deployment/ssh/routes.ts'
 import { buildRehearsalNetworkTopology } from '../../scripts/lib/twin/machines/topology.ts'
 
@@ -91,6 +93,46 @@ test('a VM is reached through the router, or at the address that its node finds'
   assert.equal(way.indirect, { through: 'agent', vmid: 110 })
 })
 
+test('a VM without a gateway is reached on its link, also while it gets one', () => {
+  const { way } = render(camera('iot: 10.20.0.5', vm))
+  assert.equal([way.addresses, way.indirect], [['10.20.0.5'], { through: 'link', vmid: 110 }])
+  const merged = mergeOldAndNewSshRoutes(render(withGateway, camera('iot: 10.20.0.5', vm)).rendering, { camera: way })
+  assert.equal(merged['camera']?.indirect, { through: 'link', vmid: 110, addresses: ['10.20.0.5'] })
+})
+
+test('an unmanaged bridge is also needed on the nodes to which its guest fails over', () => {
+  const cluster = {
+    ...node(3),
+    'services/corosync.yaml': 'cluster: home\nlinks: [lan]\n',
+    'services/proxmox.yaml': 'version: 9\nstorage: { local-zfs: { existing: zfspool, content: [images, rootdir] } }\n',
+  }
+  const bridges = (kind: string) =>
+    render(cluster, camera('tenant: 10.40.0.5', kind)).rendering.guestBridges?.map(
+      ({ node: name, isForFailover }) => `${name}${isForFailover === true ? ' after a failover' : ''}`,
+    )
+  assert.equal(bridges(container), ['pve1'])
+  assert.equal(bridges(`${container}\nsurvives: { node: 15m }`), [
+    'pve1',
+    'pve2 after a failover',
+    'pve3 after a failover',
+  ])
+})
+
+test('dnsmasq names a guest that is only in a VLAN', () => {
+  const { text } = render({ 'services/dnsmasq.yaml': 'network: lan\nupstream: [192.0.2.1]\nservers: { pve1: {} }\n' })
+  assert.match(text('pve1', 'dnsmasq'), /camera.*10\.20\.0\.5|10\.20\.0\.5.*camera/)
+})
+
+test('messages do not show the placeholder for an unknown DHCP address', () => {
+  const { way } = render(camera('iot: dhcp'))
+  const texts = [
+    formatSshEndpoints(listSshRouteEndpoints(way)),
+    hostUnreachableError('camera', way, 'timeout').failure.where,
+    sshEndpointUnreachableError('camera', way.addresses[0]!, 'timeout').failure.what,
+  ]
+  for (const text of texts) assert.match(text, 'its DHCP address')
+})
+
 test("a container that joins its node's network is reached in its namespace until it has the new address", () => {
   const { camera: route } = mergeOldAndNewSshRoutes(render(camera('lan: 192.0.2.110')).rendering, {
     camera: render().way,
@@ -145,7 +187,8 @@ const mistakes: readonly (readonly [title: string, rule: string | RegExp, ...fil
   ['eno1.20 beside a VLAN-aware bridge', 'vlan-port', vlanAware, node(1, 'iot: 10.20.0.2')],
   ['vmbr0.20 on another bridge', 'vlan-port', node(1, 'iot: { port: vmbr0.20, address: 10.20.0.2 }')],
   ['a bridge that only other nodes have', 'guest-network', node(2, 'tenant: { port: eno2, address: 10.40.0.2 }'), camera('tenant: 10.40.0.5')],
-  ['a VM without a route to its node', 'no-way-to-host', camera('iot: 10.20.0.5', vm)],
+  ['a firewall that blocks the link-local connection to a VM', 'no-way-to-host', camera('iot: 10.20.0.5', vm), { 'services/firewall.yaml': 'hosts: [all]\nmanagement: [lan]\n' }],
+  ['an sshd that does not listen on the link-local address of a VM', 'sshd-address', camera('iot: 10.20.0.5', vm), { 'services/sshd.yaml': 'hosts: [camera]\nlisten: [iot]\n' }],
   ['neither an address nor DHCP', 'address-missing', camera('iot: { gateway: 10.20.0.1 }')],
   ['DHCP with a gateway', 'dhcp-gateway', camera('iot: { dhcp: true, gateway: 10.20.0.1 }')],
   ['DHCP with two addresses', 'dhcp-address', camera('iot: { dhcp: true, address: [10.20.0.5, 10.20.0.6] }')],

@@ -49,13 +49,15 @@ export interface GuestAccess {
    * - namespace: the node connects from inside the container's network namespace.
    * - routed: the connection goes through a router.
    * - agent: the VM's guest agent reports its address.
+   * - link: the VM has no gateway, so the node connects to its IPv6 link-local address from a temporary port on its bridge.
    */
-  readonly kind: 'direct' | 'namespace' | 'routed' | 'agent'
+  readonly kind: 'direct' | 'namespace' | 'routed' | 'agent' | 'link'
   /** The guest's networks that are used, sorted. Empty if the lab knows none of its addresses. */
   readonly networks: readonly string[]
 }
 
-export function chooseGuestAccess(lab: Lab, { guest, addresses }: Host): GuestAccess {
+export function chooseGuestAccess(lab: Lab, host: Host): GuestAccess {
+  const { guest, addresses } = host
   const node = guest !== null && Object.hasOwn(lab.hosts, guest.node) ? lab.hosts[guest.node] : undefined
   if (node === undefined) return { kind: 'direct', networks: [] }
   const known = Object.keys(addresses)
@@ -66,5 +68,15 @@ export function chooseGuestAccess(lab: Lab, { guest, addresses }: Host): GuestAc
   if (!runsProxmox(node)) return { kind: 'routed', networks: known }
   if (guest?.type === 'lxc') return { kind: 'namespace', networks: known }
   const usesDhcp = Object.values(addresses).some(hasUnknownAddress)
-  return usesDhcp ? { kind: 'agent', networks: [] } : { kind: 'routed', networks: known }
+  if (usesDhcp) return { kind: 'agent', networks: [] }
+  return { kind: isCreatedWithoutGateway(lab, host) ? 'link' : 'routed', networks: known }
+}
+
+/** False for a guest that quorate does not create, because the lab does not know its routes. */
+function isCreatedWithoutGateway(lab: Lab, { guest, addresses }: Host): boolean {
+  if (guest?.create === undefined || guest.create.existing === true) return false
+  return Object.values(addresses).every(({ network, gateways, byDhcp }) => {
+    const { gateway = [], router = [] } = lab.networks[network] ?? {}
+    return byDhcp !== true && gateways.length + gateway.length + router.length === 0
+  })
 }

@@ -1,5 +1,5 @@
 /** Lists the bridges that guests need on their node, although the node has no address on them. */
-import type { Lab } from '../../../renderers/renderer.ts'
+import type { Host, Lab, Renderer } from '../../../renderers/renderer.ts'
 import { isOnUnmanagedBridge } from '../../../renderers/shared/network/guest-networks.ts'
 
 export interface GuestBridge {
@@ -10,21 +10,36 @@ export interface GuestBridge {
   readonly guest: string
   /** Set for the bridge of a VLAN, which Proxmox VE creates if it is missing when a guest starts. */
   readonly isCreatedOnDemand?: true
+  /** Set if the node needs it only for guests that may fail over to it. */
+  readonly isForFailover?: true
 }
 
-export function listGuestBridges(lab: Lab): readonly GuestBridge[] {
-  const all = Object.values(lab.hosts).flatMap(({ name: guest, guest: settings, addresses }) =>
-    Object.keys(addresses).flatMap((name): readonly GuestBridge[] => {
-      const [node, network] = [lab.hosts[settings?.node ?? ''], lab.networks[name]]
-      if (node === undefined || network === undefined || network.bridge === null) return []
-      if (Object.hasOwn(node.addresses, name)) return []
-      const { bridge, vlan } = network
-      const user = { node: node.name, network: name, guest }
-      return [
-        ...(isOnUnmanagedBridge(lab, network) ? [{ ...user, name: bridge }] : []),
-        ...(vlan === undefined ? [] : [{ ...user, name: `${bridge}v${vlan}`, isCreatedOnDemand: true as const }]),
-      ]
-    }),
-  )
-  return [...new Map(all.map((bridge) => [`${bridge.name}@${bridge.node}`, bridge])).values()]
+export function listGuestBridges(lab: Lab, renderers: readonly Pick<Renderer, 'failover'>[]): readonly GuestBridge[] {
+  const atHome = Object.values(lab.hosts).flatMap((host) => listBridgesOnNode(lab, host, host.guest?.node ?? ''))
+  if (atHome.length === 0) return []
+  const elsewhere = renderers
+    .flatMap((renderer) => renderer.failover?.(lab)?.guests ?? [])
+    .flatMap(({ guest, ranks, disks }) =>
+      ranks
+        .flat()
+        .filter((node) => disks?.includes(node) ?? true)
+        .flatMap((node) => listBridgesOnNode(lab, lab.hosts[guest], node)),
+    )
+    .flatMap((bridge) => (bridge.isCreatedOnDemand === true ? [] : [{ ...bridge, isForFailover: true as const }]))
+  return [...new Map([...elsewhere, ...atHome].map((bridge) => [`${bridge.name}@${bridge.node}`, bridge])).values()]
+}
+
+function listBridgesOnNode(lab: Lab, guest: Host | undefined, nodeName: string): readonly GuestBridge[] {
+  const node = lab.hosts[nodeName]
+  if (guest === undefined || node === undefined) return []
+  return Object.keys(guest.addresses).flatMap((name): readonly GuestBridge[] => {
+    const network = lab.networks[name]
+    if (network === undefined || network.bridge === null || Object.hasOwn(node.addresses, name)) return []
+    const { bridge, vlan } = network
+    const user = { node: node.name, network: name, guest: guest.name }
+    return [
+      ...(isOnUnmanagedBridge(lab, network) ? [{ ...user, name: bridge }] : []),
+      ...(vlan === undefined ? [] : [{ ...user, name: `${bridge}v${vlan}`, isCreatedOnDemand: true as const }]),
+    ]
+  })
 }

@@ -77,7 +77,10 @@ export function renderLab(
     sorted,
     rendered.map(({ renderer }) => renderer),
   )
-  const guestBridges = listGuestBridges(sorted)
+  const guestBridges = listGuestBridges(
+    sorted,
+    rendered.map(({ renderer }) => renderer),
+  )
   return {
     rendering: {
       format: 1,

@@ -99,8 +99,8 @@ export interface SshRoute {
   readonly guest?: { readonly tool: 'pct' | 'qm'; readonly vmid: number }
   /** Set for a guest that its node cannot simply connect to. Only the node that has the guest can then reach it. */
   readonly indirect?: {
-    /** From inside a container's network namespace, or at the address that a VM's guest agent reports. */
-    readonly through: 'namespace' | 'agent'
+    /** See `GuestAccess`. */
+    readonly through: 'namespace' | 'agent' | 'link'
     readonly vmid: number
     /** While the route changes: the old addresses, which alone are reached this way. */
     readonly addresses?: readonly string[]

@@ -1,5 +1,6 @@
 /** The SSH endpoints at which quorate can log in to a host. */
 import type { SshRoute } from './rendering.ts'
+import { describeSshAddress } from './ssh-route.ts'
 
 /** An address, port and user for an SSH login. */
 export interface SshEndpoint {
@@ -41,7 +42,7 @@ export function formatSshEndpoints(endpoints: readonly SshEndpoint[]): string {
   const addressesByPort = new Map<string, string[]>()
   for (const { address, port, user } of endpoints) {
     const portText = `port ${port}${user === 'root' ? '' : ` as ${user}`}`
-    addressesByPort.set(portText, [...(addressesByPort.get(portText) ?? []), address])
+    addressesByPort.set(portText, [...(addressesByPort.get(portText) ?? []), describeSshAddress(address)])
   }
   return [...addressesByPort].map(([portText, addresses]) => `${addresses.join(', ')} ${portText}`).join(' and ')
 }

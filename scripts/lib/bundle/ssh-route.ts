@@ -13,7 +13,7 @@ export function buildSshRoute(lab: Lab, host: Host): SshRoute {
   const { kind, networks } =
     host.guest === null ? { kind: 'direct' as const, networks: [network] } : chooseGuestAccess(lab, host)
   const indirect =
-    host.guest !== null && (kind === 'namespace' || kind === 'agent') ? { through: kind, vmid: host.guest.vmid } : null
+    host.guest !== null && kind !== 'direct' && kind !== 'routed' ? { through: kind, vmid: host.guest.vmid } : null
   const addresses = networks.flatMap((name) => getOwn(host.addresses, name)?.addresses.map(({ ip }) => ip) ?? [])
   if (indirect !== null && addresses.length === 0) addresses.push(placeholderAddress(indirect.vmid))
   return {
@@ -41,6 +41,11 @@ function placeholderAddress(vmid: number): string {
 
 export function isPlaceholderAddress(address: string): boolean {
   return address.startsWith('240.')
+}
+
+/** Returns a route's address as messages show it. A placeholder would mean nothing to the reader. */
+export function describeSshAddress(address: string): string {
+  return isPlaceholderAddress(address) ? 'its DHCP address' : address
 }
 
 /**

@@ -65,4 +65,12 @@ test("only the IPv4 addresses of the VM's own NICs are taken from its agent", ()
   assert.is(stdout, 'address 192.0.2.77\n')
 })
 
+test('a VM without a gateway is dialled on its link, at the address that follows from its MAC address', async () => {
+  assert.equal(await dial({ through: 'link', vmid: 110 }, 'local\n', '10.20.0.5'), {
+    calls: ["connect_on_link 110 '10.20.0.5' 22"],
+  })
+  const input = `${script.text}\nprint_link_local_address BC:24:11:0A:00:05\n`
+  assert.is(spawnSync('sh', ['-s'], { input, encoding: 'utf8' }).stdout, 'fe80::be24:11ff:fe0A:0005\n')
+})
+
 test.run()

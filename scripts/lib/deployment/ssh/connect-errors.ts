@@ -1,5 +1,6 @@
 /** SSH connection errors, each with a hint on how to fix it. */
 import type { SshRoute } from '../../bundle/rendering.ts'
+import { describeSshAddress, isPlaceholderAddress } from '../../bundle/ssh-route.ts'
 import { HostRespondedButUnusableError } from './reachable-host-error.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
@@ -18,8 +19,8 @@ class UnreachableError extends FailureError {
   constructor(code: FailureCode, host: string, address: string, reason: string, cause?: unknown) {
     const failure = {
       code,
-      what: `${host} (${address}) cannot be reached: ${reason}`,
-      where: `${host} (${address})`,
+      what: `${host} (${describeSshAddress(address)}) cannot be reached: ${reason}`,
+      where: `${host} (${describeSshAddress(address)})`,
       now: 'the current state of the host is unknown',
       next: `check that ${host} is up and its sshd is responding`,
     }
@@ -46,8 +47,8 @@ export function createSshLoginError(host: string, address: string, user: string,
         code: 'ssh-login-refused',
         what:
           level === 'agent'
-            ? `the ssh-agent did not sign the login to ${host} (${address}): ${text}`
-            : `${host} (${address}) refuses the key for ${user}`,
+            ? `the ssh-agent did not sign the login to ${host} (${describeSshAddress(address)}): ${text}`
+            : `${host} (${describeSshAddress(address)}) refuses the key for ${user}`,
         where: host,
         now: 'nothing was changed on this host',
         next: `${level === 'agent' ? 'unlock the agent and confirm its request' : `add the public key to ~${user}/.ssh/authorized_keys on ${host}`}, or specify another key with --identity`,
@@ -60,7 +61,7 @@ export function createSshLoginError(host: string, address: string, user: string,
     return new HostRespondedButUnusableError(
       {
         code: 'ssh-too-many-keys',
-        what: `${host} (${address}) rejected the first keys offered for ${user} and allows no more attempts (MaxAuthTries in its sshd_config)`,
+        what: `${host} (${describeSshAddress(address)}) rejected the first keys offered for ${user} and allows no more attempts (MaxAuthTries in its sshd_config)`,
         where: host,
         now: 'nothing was changed on this host',
         next: 'specify the right key with --identity FILE or with IdentityFile in ~/.ssh/config, or remove other keys from the ssh-agent: ssh-add -d FILE',
@@ -86,7 +87,7 @@ export function createUntrustedHostKeyError(
   key: Buffer | null,
   judgement: 'known' | 'changed' | 'unknown' | 'revoked' = 'unknown',
 ): UntrustedSshHostKeyError {
-  const endpoint = formatKnownHostsEndpoint(address, port)
+  const endpoint = isPlaceholderAddress(address) ? describeSshAddress(address) : formatKnownHostsEndpoint(address, port)
   const presented = key === null ? '' : ` (it presents ${sshKeyFingerprint(key)})`
   const what = {
     known: `the host key of ${host} (${endpoint}) was not accepted`,
@@ -135,7 +136,7 @@ export function hostUnreachableError(
   causes: readonly FailureError[] = [],
 ): FailureError {
   const what = `${host} cannot be reached: ${reason}`
-  const where = `${host} (${route.addresses.join(', ')})`
+  const where = `${host} (${route.addresses.map(describeSshAddress).join(', ')})`
   const code = causes.find((cause) => cause instanceof UntrustedSshHostKeyError)?.failure.code
   if (code !== undefined)
     return new UntrustedSshHostKeyError(

@@ -40,9 +40,48 @@ connect_in_container() {
   exec nsenter --target "$pid" --net socat -t 0 STDIO "$2:$3,nodelay,connect-timeout=10"
 }
 
+# $1 VMID. Like locate_container.
+locate_vm() {
+  if [ -n "$R" ] || ! command -v qemu-system-x86_64 >/dev/null; then echo routed; elif find_local_guest qemu-server "$1"; then echo local; fi
+}
+
+# $1 VMID, $2 an address of the VM, $3 port. Connects stdin and stdout to that port at the IPv6 link-local address of the NIC that has the address. The
+# connection starts in a temporary network namespace that is plugged in like a guest, so the node itself stays out of the VM's network.
+connect_on_link() {
+  find_local_guest qemu-server "$1" >&2 || exit 1
+  number=$(sed -n "/^\\[/q; s|^ipconfig\\([0-9]*\\):.*ip6\\{0,1\\}=$2/.*|\\1|p" "$config" | head -n 1)
+  nic=$(sed -n "/^\\[/q; s/^net${number:-0}: *//p" "$config" | tr , '\n')
+  bridge=$(echo "$nic" | sed -n 's/^bridge=//p') tag=$(echo "$nic" | sed -n 's/^tag=//p')
+  target=$(print_link_local_address "$(echo "$nic" | sed -n 's/.*=\(..:..:..:..:..:..\)$/\1/p')") && mtu=$(cat "/sys/class/net/$bridge/mtu") || exit 1
+  exec unshare --net sh -ec "$link_script" sh "quorate$$" "$bridge" "$tag" "$mtu" "TCP6:[$target%eth0]:$3" 3</proc/self/ns/net
+}
+
+# $1 MAC address. Prints the address that Debian and Ubuntu derive from it (RFC 4291, appendix A).
+print_link_local_address() {
+  IFS=: read -r a b c d e f <<END
+$1
+END
+  [ -n "$f" ] && printf 'fe80::%x%s:%sff:fe%s:%s%s\n' "$((0x$a ^ 2))" "$b" "$c" "$d" "$e" "$f"
+}
+
+# $1 the name of the port, $2 bridge, $3 tag, $4 MTU, $5 socat's address. File descriptor 3 is the node's namespace. The port disappears with the new
+# namespace, but Open vSwitch would keep its name. It has the highest MAC address, because a bridge may take the lowest one of its ports.
+# shellcheck disable=SC2016 # the inner shell expands the variables
+link_script='on_node() { nsenter --net=/proc/self/fd/3 "$@" </dev/null >&2; }
+echo 0 >/proc/sys/net/ipv6/conf/default/disable_ipv6
+echo 0 >/proc/sys/net/ipv6/conf/default/accept_ra
+echo 0 >/proc/sys/net/ipv6/conf/default/accept_dad
+ip link add eth0 mtu "$4" type veth peer name "$1" mtu "$4" address fe:ff:ff:ff:ff:ff netns /proc/self/fd/3
+on_node perl -MPVE::Network -e "PVE::Network::disable_ipv6(\$ARGV[0]); PVE::Network::tap_plug(@ARGV[0, 1], \$ARGV[2] || undef)" "$1" "$2" "$3"
+on_node ip link set "$1" up
+ip link set lo up
+ip link set eth0 up
+socat -t 0 STDIO "$5,nodelay,connect-timeout=3,retry=2,interval=1" || :
+! command -v ovs-vsctl >/dev/null || on_node ovs-vsctl --timeout 5 --if-exists del-port "$1"'
+
 # $1 VMID. Prints "address IP" for each IPv4 address that the VM's NICs may have, from the most reliable source that knows one: its guest agent, the node's
 # neighbour table, or what cloud-init printed at the first boot, before the agent was installed.
-locate_vm() {
+locate_dhcp_vm() {
   if [ -n "$R" ] || ! command -v qemu-system-x86_64 >/dev/null; then echo routed && return; fi
   find_local_guest qemu-server "$1" || return 0
   macs=$(sed -n '/^\[/q; s/^net[0-9]*: [a-z0-9_-]*=\(..:..:..:..:..:..\).*/\1/p' "$config" | tr 'A-F\n' 'a-f ')

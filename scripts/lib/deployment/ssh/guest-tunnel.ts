@@ -11,6 +11,8 @@ import script from './guest-tunnel.sh'
 /** qm gets 40 s, because it needs more than 20 s on a busy node. */
 const locateTimeoutMs = 55_000
 
+const locateFunctions = { namespace: 'locate_container', agent: 'locate_dhcp_vm', link: 'locate_vm' } as const
+
 /** Throws a FailureError for the node if another node has the guest, so that the caller tries the next one. */
 export async function createGuestDialer(
   host: string,
@@ -22,7 +24,7 @@ export async function createGuestDialer(
   if (indirect === undefined) return forward
   const { through, vmid, addresses } = indirect
   const run = (call: string) => [rootShellCommand(connection.entry), `${script.text}\n${call}\n`] as const
-  const locate = `${through === 'namespace' ? 'locate_container' : 'locate_vm'} ${vmid}`
+  const locate = `${locateFunctions[through]} ${vmid}`
   const { stdout } = await connection.exec(...run(locate), locateTimeoutMs)
   const [place = '', owner = ''] = stdout.split(/\s+/)
   if (place === 'elsewhere') throw guestIsElsewhereError(host, node, owner)
@@ -34,9 +36,11 @@ export async function createGuestDialer(
   }
   return (address, port) => {
     if (addresses !== undefined && !addresses.includes(address)) return forward(address, port)
-    const target = isPlaceholderAddress(address) ? '127.0.0.1' : address
+    const ip = address.replaceAll(/[^\da-f:.]/gi, '')
+    if (through === 'link') return connection.openSshStream(...run(`connect_on_link ${vmid} '${ip}' ${port}`))
+    const target = isPlaceholderAddress(address) ? '127.0.0.1' : ip
     // With plain TCP, socat 1.8 rejects even 127.0.0.1 until the container has another IPv4 address.
-    const socatAddress = isIPv4(target) ? `TCP4:${target}` : `TCP6:[${target.replaceAll(/[^\da-f:.]/gi, '')}]`
+    const socatAddress = isIPv4(target) ? `TCP4:${target}` : `TCP6:[${target}]`
     return connection.openSshStream(...run(`connect_in_container ${vmid} '${socatAddress}' ${port}`))
   }
 }

@@ -20,6 +20,7 @@ import {
   errorMessageOrCode,
 } from './connect-errors.ts'
 import { listSshRouteEndpoints, type SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import { describeSshAddress } from '../../bundle/ssh-route.ts'
 import { formatKnownHostsEndpoint } from './known-hosts.ts'
 import { listenForSshdRefusal } from './refusal-banner.ts'
 import { withTimeout, remoteHostFromSshClient } from './connection.ts'
@@ -65,7 +66,7 @@ export async function connectToAnyEndpoint(
       if (!(error instanceof FailureError) || error.host === host) throw error
       if (error instanceof UntrustedSshHostKeyError && entries.length === 1) throw error
       causes.push(error)
-      const label = isOnePort ? address : `${address} port ${port}`
+      const label = `${describeSshAddress(address)}${isOnePort ? '' : ` port ${port}`}`
       tried.push(`${label}: ${describeSshConnectionFailure(error, host, address)}`)
     }
   }

@@ -1,4 +1,5 @@
 /** Formats SSH host keys as JSON, and as text for a user who has to verify them. */
+import { describeSshAddress } from '../../bundle/ssh-route.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import {
   findOutdatedHostKeyPins,
@@ -76,13 +77,13 @@ function hostLines(host: string, { standing, places, keys, outdated: old }: Host
     return `  ${type.padEnd(width)}  ${fingerprint}${only}${isRevoked ? '  REVOKED' : isPinned ? '  pinned' : ''}`
   })
   return [
-    `${host} (${places.map(({ place }) => place).join(', ')})  ${statusLabels[standing]}`,
+    `${host} (${places.map(({ place }) => describeSshAddress(place)).join(', ')})  ${statusLabels[standing]}`,
     ...keyLines,
     ...old.map(
       ({ type, fingerprint, place }) =>
-        `  ${type.padEnd(width)}  ${fingerprint}  pinned for ${place}, but not offered by the host`,
+        `  ${type.padEnd(width)}  ${fingerprint}  pinned for ${describeSshAddress(place)}, but not offered by the host`,
     ),
-    ...places.flatMap(({ place, why }) => (why === null ? [] : [`  ${place}: ${why}`])),
+    ...places.flatMap(({ place, why }) => (why === null ? [] : [`  ${describeSshAddress(place)}: ${why}`])),
   ]
 }
 

@@ -30,10 +30,10 @@ export async function refuseMissingGuestBridges(
   )
   const missing = required.find((_, index) => results[index]?.[0]?.exit !== 0)
   if (missing === undefined) return
-  const { node, network, name, guest } = missing
+  const { node, network, name, guest, isForFailover } = missing
   throw createRunRefusedError(
     'bridge-missing',
-    `${node} has no bridge ${name}, which ${guest} needs for the network "${network}"`,
+    `${node} has no bridge ${name}, which ${guest} needs for the network "${network}"${isForFailover === true ? ' after a failover' : ''}`,
     node,
     `create the bridge on ${node} (for an SDN VNet, apply the configuration: pvesh set /cluster/sdn), correct "bridge" in networks.yaml, or give ${node} an address in "${network}" so that quorate creates it`,
   )
