@@ -103,6 +103,7 @@ run_unit_actions() {
       timeout -k 1 "$left" "$@" </dev/null >"$T/out" 2>"$T/err"
     fi
     action_exit=$?
+    [ "$action_exit" -eq 0 ] || ! is_unit_already_gone "$@" || action_exit=0
     [ "$is_guest_off" = no ] || record off "$3"
     output=
     [ ! -s "$T/err" ] || output=$(head -c 4096 "$T/err" | base64 -w0)
@@ -112,6 +113,13 @@ run_unit_actions() {
     append_journal "$action_kind $number done" || refuse state 'cannot write the journal'
     number=$((number + 1))
   done
+}
+
+# $1 … an action that failed. Steps that were merged are rolled back one by one, and the first turns off the units of all. systemd then no longer knows a unit
+# whose file a later one removes.
+is_unit_already_gone() {
+  case "$1 ${2-}" in 'systemctl stop' | 'systemctl disable') ;; *) return 1 ;; esac
+  grep -q "^undoes$TAB" "$G/plan" && grep -q -e ' not loaded' -e ' does not exist' "$T/err"
 }
 
 # $1 what failed. The action may have changed the running state before it failed.
