@@ -31,15 +31,10 @@ export function refuseUnsafeQdeviceChange(
     ...(old.device === null ? [] : [removalInstructions(isProxmox)]),
     ...(next.device === null ? [] : [setupInstructions(next, isProxmox)]),
   ]
-  const isAutomatic = old.device === null && isDeepStrictEqual(names(old), names(next))
-  const automatic = isAutomatic
-    ? 'quorate deploy --apply adds it before the first step. You can also add it yourself. '
-    : ''
-  return {
-    why,
-    manual: `${automatic}With all nodes up: ${steps.join('; then ')}. Then run quorate deploy, which detects the change and continues.`,
-    byHand: isAutomatic ? 'goes-on' : 'waits',
-  }
+  const manual = `With all nodes up: ${steps.join('; then ')}. Then run quorate deploy, which detects the change and continues.`
+  if (old.device !== null || !isDeepStrictEqual(names(old), names(next))) return { why, manual, byHand: 'waits' }
+  const intro = 'quorate deploy --apply adds it, if the run includes all nodes. You can also add it yourself.'
+  return { why, manual: `${intro} ${manual}`, byHand: 'goes-on', automatic: true }
 }
 
 function removalInstructions(isProxmox: boolean): string {

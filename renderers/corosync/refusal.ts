@@ -7,4 +7,6 @@ export interface CorosyncChangeRefusal {
    * rest of the rollout either proceeds ("goes-on") or is blocked ("waits").
    */
   readonly byHand?: 'goes-on' | 'waits'
+  /** Set if a deployment does the manual step itself. */
+  readonly automatic?: true
 }

@@ -39,7 +39,10 @@ export function corosyncRolloutStrategy(
       refuseUnsafeNodeJoinOrLeave(previous.cluster, next.cluster, isProxmox) ?? [],
     ].flat(),
   )
-  const [refusal] = refusals.toSorted((a, b) => Number(a.byHand !== undefined) - Number(b.byHand !== undefined))
+  // The refusal that needs the most from the administrator comes first.
+  const ease = ({ byHand, automatic }: CorosyncChangeRefusal) =>
+    Number(byHand !== undefined) + Number(automatic === true)
+  const [refusal] = refusals.toSorted((a, b) => ease(a) - ease(b))
   if (refusal === undefined) {
     const membershipChange = isProxmox ? describeNodeJoinsAndLeaves(old.cluster, next.cluster) : null
     return {
@@ -47,11 +50,12 @@ export function corosyncRolloutStrategy(
       ...(membershipChange === null ? {} : { first: `${membershipChange} just before corosync is changed (pvecm)` }),
     }
   }
-  const { why, byHand: rest } = refusal
+  const { why, byHand: rest, automatic } = refusal
   if (rest === undefined) return refuse(refusal)
   const isDeviceGone = old.cluster.device !== null && next.cluster.device === null
   const manual = isDeviceGone && replaced.length > 0 ? qdeviceRemovalInstructions(replaced) : refusal.manual
-  return { kind: 'by-hand', why, manual, done: corosyncRuntimeConfigProbe(next.cluster, replaced), rest }
+  const done = corosyncRuntimeConfigProbe(next.cluster, replaced)
+  return { kind: 'by-hand', why, manual, done, rest, ...(automatic && { automatic }) }
 }
 
 /**

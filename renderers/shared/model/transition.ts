@@ -31,6 +31,8 @@ export type RolloutTransition =
       readonly manual: string
       readonly done: Probe
       readonly rest: 'goes-on' | 'waits'
+      /** Set if a deployment does the work itself before the first step, as it does for a new quorum device. */
+      readonly automatic?: true
     }
   /** There is no safe transition. `why` gives the reason, and `manual` what the administrator can do. */
   | { readonly kind: 'refuse'; readonly why: string; readonly manual: string }

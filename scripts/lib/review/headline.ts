@@ -21,16 +21,22 @@ export function hasNotableLabChangeEffects(effects: readonly LabEffect[]): boole
   return effects.some(({ severity }) => severity !== 'info')
 }
 
+export function hasManualTask({ byHand = [] }: Rollout): boolean {
+  return byHand.some(({ automatic }) => automatic !== true)
+}
+
 /** `effects` must be sorted worst first. */
 export function formatLabChangeHeadline(effects: readonly LabEffect[], rollout: Rollout): string {
   const groups = [...groupByKey(effects, ({ action }) => action).values()]
   const more = groups.slice(maxSentences).flat().length
   const steps = rollout.waves.flat()
   const margins = steps.flatMap((step) => step.groups)
+  const setups = (rollout.byHand ?? []).filter(({ automatic }) => automatic === true)
   const sentences = [
+    ...setups.map(({ service }) => `Reconfigures ${isSafeText(service) ? service : 'a service'} first.`),
     ...groups.slice(0, maxSentences).map(describeGroup),
     ...(more === 0 ? [] : [`Has ${pluralize(more, 'more effect')}.`]),
-    ...(effects.length === 0 ? [describeFiles(rollout)] : []),
+    ...(effects.length === 0 && (steps.length > 0 || setups.length === 0) ? [describeFiles(rollout)] : []),
   ]
   if (margins.some(({ margin }) => margin < 0)) return ['NOT safe (outage accepted).', ...sentences].join(' ')
   return [...sentences, ...(margins.some(({ kind }) => kind === 'quorum') ? ['Quorum is maintained.'] : [])].join(' ')

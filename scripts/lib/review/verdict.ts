@@ -3,7 +3,7 @@ import { isKnownHostsOrSopsConfig } from '../bundle/revisions/code-changes.ts'
 import type { Problem } from '../definition/problem.ts'
 import type { RolloutPlan, Rollout } from '../rollout/rollout.ts'
 import { summarizeFileChangeCounts } from './changes-summary.ts'
-import { formatLabChangeHeadline, hasNotableLabChangeEffects } from './headline.ts'
+import { formatLabChangeHeadline, hasManualTask, hasNotableLabChangeEffects } from './headline.ts'
 import type { PullRequestReviewCommentData } from './markdown/review-comment.ts'
 import { pluralize } from '../plural.ts'
 
@@ -32,12 +32,13 @@ function rolloutVerdict(
     problems.length > 0 && `Has ${pluralize(problems.length, 'warning')}.`,
     !code.every(isKnownHostsOrSopsConfig) && 'Also changes code.',
     code.some(isKnownHostsOrSopsConfig) && 'Also changes trusted keys.',
-    rollout.byHand !== undefined && 'Needs a manual step.',
+    hasManualTask(rollout) && 'Needs a manual step.',
   ].filter((remark) => remark !== false)
   const headline = formatLabChangeHeadline(effects, rollout)
   const isRehearsed = rehearsal !== null && rollout.waves.length > 0
   if (isRehearsed && !rehearsal.well) return ['❌ The rehearsal found a problem.', headline, ...remarks].join(' ')
-  const icon = remarks.length > 0 || hasNotableLabChangeEffects(effects) ? '⚠️' : '✅'
+  const isNotable = remarks.length > 0 || rollout.byHand !== undefined || hasNotableLabChangeEffects(effects)
+  const icon = isNotable ? '⚠️' : '✅'
   return [isSafe(rollout) ? icon : '❌', headline, ...(isRehearsed ? ['Rehearsed.'] : []), ...remarks].join(' ')
 }
 

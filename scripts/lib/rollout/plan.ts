@@ -104,7 +104,8 @@ function pendingManualTasks(
 ): readonly RolloutManualTask[] {
   return [...transitions].flatMap(([service, transition]) => {
     if (transition.kind !== 'by-hand' || transition.rest === 'waits' || settled.includes(service)) return []
-    return [{ service, why: transition.why, manual: transition.manual }]
+    const { why, manual, automatic } = transition
+    return [{ service, why, manual, ...(automatic && { automatic }) }]
   })
 }
 

@@ -61,6 +61,8 @@ export interface RolloutManualTask {
   readonly why: string
   /** The commands to run, in order. */
   readonly manual: string
+  /** Set if a deployment does the task itself, before the first step. */
+  readonly automatic?: true
 }
 
 export interface Step {

@@ -36,8 +36,8 @@ function rolloutContent(lab: Lab, rollout: Rollout, effects: readonly LabEffect[
       ${rollout.waves.map((_, index) => html`<li>${rows.filter(({ wave }) => wave === index + 1).map((row) => rowSection(lab, row))}</li>`)}
     </ol>
     ${(rollout.byHand ?? []).map(
-      ({ service, why, manual }) =>
-        html`<h2>Manual step afterwards: ${service}</h2>
+      ({ service, why, manual, automatic }) =>
+        html`<h2>${automatic === true ? 'Before the first step' : 'Manual step afterwards'}: ${service}</h2>
           <p>${why}</p>
           <pre tabindex="0">${manual}</pre>`,
     )}`

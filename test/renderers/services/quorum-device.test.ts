@@ -9,9 +9,12 @@ import { renderers } from '../../../renderers/index.ts'
 import type { BaseRevisionComparison } from '../../../scripts/lib/bundle/revisions/compare-with-base.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
+import { formatManualTasksAfterRollout } from '../../../scripts/lib/review/text/rollout-text.ts'
+import { formatReviewVerdict } from '../../../scripts/lib/review/verdict.ts'
 import { buildRehearsalRequest } from '../../../scripts/lib/twin/build-request.ts'
 import { omitQuorumDevice } from '../../../scripts/lib/twin/machines/omit-quorum-device.ts'
 import { assertContract } from '../../contracts/contract.ts'
+import { expectRollout } from '../../rollout/lab.ts'
 import { withLabValue } from '../changed.ts'
 import { loadTestLab } from '../lab-folder.ts'
 
@@ -143,6 +146,24 @@ test('a device comes, goes and changes by hand, and nodes do not come and go bes
   )
   const { right: _, ...left } = duo.hosts
   assert.match(change({ ...duo, hosts: left }, duo), 'a node is added or removed while the cluster has a quorum device')
+})
+
+test('the plan and the comment do not ask for a manual step if the deployment adds the device', () => {
+  const [before, after] = [withLabValue(duo, device, undefined), duo].map(
+    (lab) => renderLab(lab, renderers, {}).rendering,
+  )
+  const rollout = expectRollout(before!, after!, {}, renderers)
+  const plan = { kind: 'rollout', rollout } as const
+  assertContract('rollout', { format: 1, ...plan })
+  assert.match(formatManualTasksAfterRollout(rollout), /^before the first step, for corosync: the quorum device/)
+  const verdict = formatReviewVerdict({
+    problems: [],
+    changes: { diffs: [] } as never,
+    plan,
+    rehearsal: null,
+    code: [],
+  })
+  assert.is(verdict, '⚠️ Reconfigures corosync first.')
 })
 
 test('what a running corosync has loaded is held against the definition, node by node', () => {

@@ -10,6 +10,7 @@ import {
   formatTruncationNote,
 } from './size-limits.ts'
 import { formatTrustedTextAsMarkdown, truncatedMarkdownCodeSpan, markdownTable } from './markdown.ts'
+import { hasManualTask } from '../headline.ts'
 import { formatRolloutRefusals } from '../text/refusal-text.ts'
 import { rolloutMermaidDiagram } from './rollout-mermaid.ts'
 import { type ChangedLineCountLookup, nonBreakingSpace } from '../rollout-rows.ts'
@@ -45,7 +46,8 @@ export function formatRolloutAsMarkdown(
     return `#### No safe rollout\n\n${truncatedBulletList(formatRolloutRefusals(plan.refusals), maxChars - 50, artifactHint)}`
   const { rollout } = plan
   const manualList = truncatedBulletList(formatManualTasksAfterRollout(rollout), maxNotesChars, artifactHint)
-  if (rollout.waves.length === 0) return manualList === '' ? '' : `#### Manual steps\n\n${manualList}`
+  if (rollout.waves.length === 0)
+    return manualList === '' ? '' : `#### ${hasManualTask(rollout) ? 'Manual steps' : 'Steps'}\n\n${manualList}`
   const head = `#### Steps\n\n${rolloutStepSummaryMarkdown(rollout)}${manualList === '' ? '' : `\n${manualList}`}`
   const reasons = truncatedBulletList(formatRolloutNotes({ ...rollout, byHand: [] }), maxNotesChars / 2, artifactHint)
   const below = `${reasons}\n\n${diagramSection(rollout, artifactHint)}`

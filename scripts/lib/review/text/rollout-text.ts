@@ -88,12 +88,12 @@ function formatNewGuests({ makes: all = [], waves }: Rollout, paint: Paint): str
   return `${lines.join('')}${more > 0 ? `… and ${pluralize(more, 'more guest')} (see --json)\n` : ''}`
 }
 
-/** Lists what the operator has to do after the rollout. */
+/** Lists what the operator has to do after the rollout, and what the deployment does for the operator before it. */
 export function formatManualTasksAfterRollout({ byHand: all = [] }: Rollout, paint: Paint = noPaint): string {
   return all
     .map(
-      ({ service, why, manual }) =>
-        `${paint('yellow', `manual step afterwards, for ${service}`)}: ${sanitizeForDisplay(why)}\n  ${sanitizeForDisplay(manual)}\n`,
+      ({ service, why, manual, automatic }) =>
+        `${paint('yellow', `${automatic === true ? 'before the first step' : 'manual step afterwards'}, for ${service}`)}: ${sanitizeForDisplay(why)}\n  ${sanitizeForDisplay(manual)}\n`,
     )
     .join('')
 }
