@@ -95,7 +95,7 @@ export async function runDeployCommand(
   const result = await rollOut({
     ...options,
     ...hosts,
-    ...hostsToDeployLast(hosts.target),
+    ...(await hostsToDeployLast(hosts.target, transport)),
     ...createGitHistoryCallbacks(refs, { isForAllHosts }),
     ...createLockHolderIdentity(),
     renderers: target.renderers,
@@ -128,7 +128,7 @@ function describeHold(hold: UnfinishedDeploymentVerdict): string {
 }
 
 /** The jump hosts of guests, plus the hosts that this process runs on or is routed through. */
-function hostsToDeployLast(rendering: LabRendering) {
-  const own = findHostsThisProcessDependsOn(rendering)
+async function hostsToDeployLast(rendering: LabRendering, transport: HostConnectorAndClock) {
+  const own = await findHostsThisProcessDependsOn(rendering, transport)
   return { last: [...new Set([...listJumpHosts(rendering), ...own])].toSorted(), own }
 }

@@ -66,7 +66,7 @@ export async function runHostUpdatesCommand(
     target,
     programs,
     reportProgress,
-    own: findHostsThisProcessDependsOn(target),
+    own: await findHostsThisProcessDependsOn(target, transport),
   }
   const outcome = await onHosts((context, session) =>
     runRollingHostUpdate({ ...request, ...context, checkGroupHealth: createGroupHealthCheck(session, context.clock) }),

@@ -4,7 +4,9 @@ import { hostname, networkInterfaces, userInfo } from 'node:os'
 import type { PerHost } from '../../renderers/renderer.ts'
 import type { LabRendering, SshRoute } from '../lib/bundle/rendering.ts'
 import type { Clock } from '../lib/deployment/clock.ts'
+import { findLabJumpHosts } from '../lib/deployment/ssh/lab-jump-hosts.ts'
 import type { SshHostConnector } from '../lib/deployment/ssh/remote.ts'
+import { openUserSshConfig } from '../lib/deployment/ssh/user-config.ts'
 import { createSshConnectorFromCliOptions, type SshAccessOptions } from '../lib/deployment/trust/access.ts'
 import { wallClock } from '../lib/deployment/wall-clock.ts'
 import { findHostsRunningThisProcess } from '../lib/rollout/planner-options.ts'
@@ -12,11 +14,19 @@ import { findHostsRunningThisProcess } from '../lib/rollout/planner-options.ts'
 /** The connection factory and the clock that a command uses for its hosts. */
 export interface HostConnectorAndClock {
   connect(routes: PerHost<SshRoute>, options: SshAccessOptions): Promise<SshHostConnector>
+  /** The hosts that the user's SSH configuration names as ProxyJump. Absent if `connect` does not read that file. */
+  findJumpHosts?(routes: PerHost<SshRoute>): Promise<readonly string[]>
   readonly clock: Clock
 }
 
 export const sshConnectorAndClock: HostConnectorAndClock = {
   connect: (routes, options) => createSshConnectorFromCliOptions(routes, options, process.env['SSH_AUTH_SOCK']),
+  // The connector prints the warnings about the file.
+  findJumpHosts: (routes) =>
+    findLabJumpHosts(
+      routes,
+      openUserSshConfig(process.env, () => {}),
+    ),
   clock: wallClock,
 }
 
@@ -28,7 +38,12 @@ export function createLockHolderIdentity() {
 }
 
 /** The hosts that this process runs on or is routed through. */
-export function findHostsThisProcessDependsOn(rendering: LabRendering): readonly string[] {
+export async function findHostsThisProcessDependsOn(
+  rendering: LabRendering,
+  transport: HostConnectorAndClock,
+): Promise<readonly string[]> {
   const addresses = Object.values(networkInterfaces()).flatMap((all) => all?.map(({ address }) => address) ?? [])
-  return findHostsRunningThisProcess(rendering, { hostname: hostname(), addresses })
+  const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
+  const jumpHosts = (await transport.findJumpHosts?.(routes)) ?? []
+  return [...new Set([...findHostsRunningThisProcess(rendering, { hostname: hostname(), addresses }), ...jumpHosts])]
 }

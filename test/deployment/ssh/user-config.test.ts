@@ -9,6 +9,7 @@ import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connecto
 import { createHostAccess } from '../../../scripts/lib/deployment/ssh/host-access.ts'
 import { createSshHostKeyScanner } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
+import { findLabJumpHosts } from '../../../scripts/lib/deployment/ssh/lab-jump-hosts.ts'
 import { dialTcp } from '../../../scripts/lib/deployment/ssh/login.ts'
 import type { SshConnectOptions } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { openUserSshConfig } from '../../../scripts/lib/deployment/ssh/user-config.ts'
@@ -186,6 +187,23 @@ real('a host that was reached through a jump host is never tested directly', asy
   await gate.stop()
   await assertRefused(logIn(), 'ssh-jump-failed', ['gate'])
   assert.not.ok(dialled.includes(node.port))
+})
+
+real('a node of the lab is a jump host with its address and pinned key from the lab', async () => {
+  const first = await box.sshd(key('lab'))
+  const routes = { n0: routeTo(first.port), n1: routeTo(node.port) }
+  const more = { routes, knownHosts: parseKnownHosts(first.pin + node.pin) }
+  for (const jumps of [
+    'Host n1\nProxyJump n0',
+    'Host * !n0\nProxyJump n0',
+    `${jumpBlock('gate', first)}Host n1\nProxyJump gate`,
+  ]) {
+    const { logIn, dialled, options } = setUp(`IdentityFile ${key('lab')}\n${jumps}`, { isHidden: true, more })
+    await logIn()
+    assert.equal(dialled, [first.port], jumps)
+    assert.equal(await findLabJumpHosts(routes, options.userConfig ?? null), ['n0'], jumps)
+  }
+  assert.equal(await findLabJumpHosts(routes, setUp(throughJump()).options.userConfig ?? null), [])
 })
 
 real('jump hosts that form a loop are refused', async () => {

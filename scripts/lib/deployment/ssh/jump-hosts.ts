@@ -21,14 +21,14 @@ const maxJumpHosts = 8
 export async function resolveJumpHosts(
   jumps: readonly string[],
   config: UserSshConfig,
-  options: SshConnectOptions,
+  options: Pick<SshConnectOptions, 'routes' | 'knownHosts'>,
   later: readonly JumpHost[] = [],
 ): Promise<readonly JumpHost[] | string> {
   if (jumps.length + later.length > maxJumpHosts) return `the ProxyJump settings form a loop (${jumps.join(',')})`
   const hosts: JumpHost[] = []
   for (const jump of jumps) {
     const destination = parseJumpDestination(jump)
-    const settings = await config.forJumpHost(destination)
+    const settings = await config.forAlias(destination)
     if (settings === null) return `"ssh -G ${destination.name}" failed`
     hosts.push(await describeJumpHost(destination, settings, options))
   }
@@ -49,7 +49,7 @@ function parseJumpDestination(text: string): SshDestination {
 async function describeJumpHost(
   { name, user, port }: SshDestination,
   settings: SshSettings,
-  { routes, knownHosts }: SshConnectOptions,
+  { routes, knownHosts }: Pick<SshConnectOptions, 'routes' | 'knownHosts'>,
 ): Promise<JumpHost> {
   const route = Object.hasOwn(routes, name) ? routes[name] : undefined
   const [labAddress] = route?.addresses ?? []

@@ -22,8 +22,8 @@ export interface UserSshConfig {
    * `isExact`, hosts that match the same patterns share one lookup even if "Match exec" could tell them apart.
    */
   forHost(names: readonly SshDestination[], isExact: boolean): Promise<SshSettings>
-  /** Null if ssh fails. */
-  forJumpHost(destination: SshDestination): Promise<SshSettings | null>
+  /** The settings of a jump host, or of any other name outside the lab. Null if ssh fails. */
+  forAlias(destination: SshDestination): Promise<SshSettings | null>
   /** Prints a warning, once per text. */
   warn(text: string): void
 }
@@ -87,7 +87,7 @@ export function openUserSshConfig(
       })
       return mergeSshSettings(await Promise.all(dumps), found.general, { home, env })
     },
-    async forJumpHost(destination) {
+    async forAlias(destination) {
       const dump = await lookUp(JSON.stringify(destination), destination)
       return dump === null ? null : parseSshSettings({ name: destination.name, output: dump.output }, { home, env })
     },

@@ -195,7 +195,8 @@ export function rebootPostponedReason(
   if (request.postponeRestarts) return postponed('--postpone-restarts')
   if (unattended && lab.upkeep?.restart !== 'unattended') return postponed('lab.yaml does not allow unattended reboots')
   if (unattended && !(skewSeconds <= 60)) return postponed(`the host's clock is off by ${Math.round(skewSeconds)} s`)
-  if (own.includes(host)) return postponed('quorate is running on this host; run it from another machine')
+  if (own.includes(host))
+    return postponed('quorate is running on this host or connected through it; run it from another machine')
   if (obstacles.length > 0) return postponed(obstacles.join('; '))
   if (newKernel === null || trialBootMethod !== null || request.powerSwitchTried || lab.hosts[host]?.kind === 'guest')
     return null
