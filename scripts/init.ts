@@ -23,6 +23,7 @@ import { requireEmptyRepoFolder, writeNewLabRepository, type GitInitResult } fro
 import { quoratePackageRoot } from './lib/roots.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import { pluralize } from './lib/plural.ts'
+import { quoteShellWord } from './lib/quote-shell-word.ts'
 
 export interface InitCommandOptions extends InitCommandOptionValues {
   /** Positional argument: the folder. */
@@ -93,12 +94,11 @@ async function readNamedServers(
 
 /**
  * Returns commands that can be pasted as they are. They change into the folder first, because quorate is installed
- * there and "npx quorate" elsewhere would query the npm registry.
+ * only there.
  */
 function nextSteps(folder: string): string {
-  const quotedFolder = /^[\w./@:+-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", String.raw`'\''`)}'`
   return `next, install quorate, check the lab, and try it on simulated hosts:
-  ${resolve(folder) === process.cwd() ? '' : `cd ${quotedFolder} && `}npm install
+  ${resolve(folder) === process.cwd() ? '' : `cd ${quoteShellWord(folder)} && `}npm install
   npx --no-install quorate check
   npx --no-install quorate demo --lab lab
 Then follow ${join(folder, 'README.md')} for the first deployment.

@@ -45,8 +45,10 @@ export const proxmox: Renderer<ProxmoxSettings> = {
   advice: suggestGuestBackupImprovements,
   missed: guestFileProblems,
   // New labs use Debian 13, and therefore Proxmox VE 9.
-  hosting: (platform, repository) =>
-    platform === 'proxmox' ? { version: 9, ...(repository === undefined ? {} : { repository }) } : null,
+  hosting: (platform, repository, debian) =>
+    platform === 'proxmox'
+      ? { version: debian === 12 ? 8 : 9, ...(repository === undefined ? {} : { repository }) }
+      : null,
   making: planGuestCreation,
   repositories,
   settings: proxmoxSettingsByHost,

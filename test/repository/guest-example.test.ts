@@ -61,7 +61,7 @@ const server: VerifiedServer = {
   name: 'a',
   platform: 'proxmox',
   dnsServers: ['192.168.1.20'],
-  searchDomain: null,
+  debian: 13,
   memoryMiB: 15_872,
   nic: 'enp2s0',
   bridge: 'vmbr2',

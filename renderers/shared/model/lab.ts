@@ -26,7 +26,7 @@ export interface LabPath {
 
 export type Platform = 'proxmox' | 'debian'
 
-const debianReleases = [12, 13] as const
+export const debianReleases = [12, 13] as const
 
 /** A major Debian version. Proxmox VE 8 is based on 12, and Proxmox VE 9 on 13. */
 export type DebianRelease = (typeof debianReleases)[number]

@@ -5,7 +5,7 @@
 import type { Flow, FlowSnippet, PacketFilter, SuggestedFlow } from './flow.ts'
 import type { PciDevice, UsbDevice } from './guest-create-options.ts'
 import type { GuestSourcePlan } from './guest-source-plan.ts'
-import type { Json, Lab, Id, PerHost, LabPath, Platform } from './lab.ts'
+import type { DebianRelease, Json, Lab, Id, PerHost, LabPath, Platform } from './lab.ts'
 import type { Finding } from '../../renderer.ts'
 
 /** The renderer methods that most renderers omit. */
@@ -41,7 +41,7 @@ export interface OptionalRendererHooks<S extends Json> {
    * Returns the service's definition for a new lab with guests, which enables guest creation. Null if the service does
    * not support the platform.
    */
-  hosting?(platform: Platform, repository?: string): Json | null
+  hosting?(platform: Platform, repository?: string, debian?: DebianRelease): Json | null
   /**
    * Returns the Proxmox package repository that a deployment enables on each node: "enterprise" or "no-subscription".
    */

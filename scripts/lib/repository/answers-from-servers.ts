@@ -28,13 +28,14 @@ export function deriveAnswersFromServers(servers: readonly VerifiedServer[]): An
 }
 
 function toNode(server: VerifiedServer): InitWizardNode {
-  const { name, addresses, gateways, nic, memoryMiB } = server
+  const { name, addresses, gateways, nic, memoryMiB, debian } = server
   return {
     name,
     addresses,
     gateways: gateways.map(({ address }) => address),
     port: nic,
     memory: `${memoryMiB}MiB`,
+    debian,
     storages: listGuestStorages(server),
   }
 }

@@ -1,4 +1,5 @@
 /** The user's answers to `quorate init`, which describe a new lab. */
+import { newestDebianRelease, type DebianRelease } from '../../../renderers/shared/model/lab.ts'
 import { doSubnetsOverlap, parseIpAddress, subnetOfInterfaceAddress } from '../definition/ip-address.ts'
 
 export interface InitWizardAnswers {
@@ -44,6 +45,7 @@ export interface InitWizardNode {
   /** This and the following keys are read from the server. */
   readonly port?: string
   readonly memory?: string
+  readonly debian?: DebianRelease
   /** The first is for the guests' disks. */
   readonly storages?: readonly InitWizardStorage[]
 }
@@ -69,6 +71,11 @@ export interface InitWizardStorage {
 
 export function isProxmoxPlatform(platform: string): boolean {
   return platform !== 'debian'
+}
+
+/** The oldest release among the nodes, because a mixed cluster has only the features of its oldest Proxmox VE. */
+export function chooseLabDebianRelease({ nodes }: InitWizardAnswers): DebianRelease {
+  return nodes.flatMap(({ debian }) => debian ?? []).toSorted((a, b) => a - b)[0] ?? newestDebianRelease
 }
 
 export function listNodeSubnets(nodes: readonly InitWizardNode[]): readonly string[] {

@@ -13,6 +13,7 @@ export function describeNewLab(answers: InitWizardAnswers): string {
     ...(nodes.some(({ isGatewayGuessed }) => isGatewayGuessed === true)
       ? ['Compare the guessed gateways with "ip route" on the servers, and correct them in lab/.']
       : []),
+    ...(answers.installed === undefined ? [describeGuessedRelease(answers)] : []),
     ...(nodes.length === 2 && witness === null
       ? ['The two nodes are not clustered, because they have no quorum device (--witness).']
       : []),
@@ -27,6 +28,12 @@ export function describeNewLab(answers: InitWizardAnswers): string {
 function describeNode({ name, addresses, gateways, isGatewayGuessed, port }: InitWizardNode, labPort: string): string {
   const gateway = gateways.length === 0 ? 'no gateway' : `gateway ${gateways.join(' and ')}`
   return `${name}: ${addresses.join(' and ')} on ${port ?? labPort}, ${gateway}${isGatewayGuessed === true ? ' (guessed)' : ''}`
+}
+
+function describeGuessedRelease({ platform }: InitWizardAnswers): string {
+  return isProxmoxPlatform(platform)
+    ? 'The lab assumes Proxmox VE 9. For 8, set "debian: 12" in lab/lab.yaml and "version: 8" in lab/services/proxmox.yaml.'
+    : 'The lab assumes Debian 13. For 12, set "debian: 12" in lab/lab.yaml.'
 }
 
 function describeGuests(answers: InitWizardAnswers): readonly string[] {

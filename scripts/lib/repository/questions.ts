@@ -242,7 +242,7 @@ function parseRecipient(text: string): string {
   throw invalidInitAnswerError(
     `${shown} is not a public age key`,
     'recipients',
-    'use the public key that age-keygen prints, which starts with "age1"',
+    'use the public key that "quorate secrets keygen" prints, which starts with "age1", or "none" to add it later',
   )
 }
 

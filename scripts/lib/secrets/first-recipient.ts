@@ -5,6 +5,7 @@ import { dirname, join, relative, sep } from 'node:path'
 import { setYamlValues } from '../definition/yaml/edit-yaml.ts'
 import { formatYaml } from '../definition/yaml/format-yaml.ts'
 import { FailureError } from '../failure.ts'
+import { quoteShellWord } from '../quote-shell-word.ts'
 import { findSopsCreationRuleIndex, type SopsCreationRule } from './creation-rule.ts'
 
 /** The location of a lab's secrets, which need not exist yet, and the rule that applies to them. */
@@ -28,8 +29,7 @@ export function formatKeygenCommandLine(labFolder: string): string {
 /** Returns " --lab FOLDER", quoted for a shell, or nothing for the default folder. */
 export function formatLabOption(labFolder: string): string {
   const lab = relative('', labFolder) || '.'
-  if (lab === 'lab') return ''
-  return ` --lab ${/^[\w./@:+-]+$/.test(lab) ? lab : `'${lab.replaceAll("'", String.raw`'\''`)}'`}`
+  return lab === 'lab' ? '' : ` --lab ${quoteShellWord(lab)}`
 }
 
 /** Throws a FailureError (exit 4) if .sops.yaml does not say for whom a new secrets file is encrypted. */

@@ -41,6 +41,12 @@ test('reads the gateway instead of assuming the first address of the subnet', ()
   assert.is(memoryMiB, 15_921)
 })
 
+test('reads the Debian release, and refuses one that a lab cannot name', async () => {
+  assert.equal([parse({}).debian, parse({ 'os-release': 'ID=debian\nVERSION_ID="12"' }).debian], [13, 12])
+  for (const text of ['ID=debian\nVERSION_ID="11"', 'ID=debian'])
+    await assertRefused(async () => parse({ 'os-release': text }), 'host-unsupported')
+})
+
 test('reads a Debian server with a point-to-point address and systemd-resolved, behind a DNS name', () => {
   const facts = parse(
     {
@@ -54,8 +60,8 @@ test('reads a Debian server with a point-to-point address and systemd-resolved, 
     'server.example.net',
   )
   assert.equal(
-    [facts.platform, facts.nic, facts.bridge, facts.addresses, facts.gateways, facts.dnsServers, facts.searchDomain],
-    ['debian', 'eno1', null, ['192.0.2.11/32'], [{ address: '192.0.2.1', onLink: true }], ['2001:db8::53'], null],
+    [facts.platform, facts.nic, facts.bridge, facts.addresses, facts.gateways, facts.dnsServers],
+    ['debian', 'eno1', null, ['192.0.2.11/32'], [{ address: '192.0.2.1', onLink: true }], ['2001:db8::53']],
   )
 })
 

@@ -13,7 +13,7 @@ const stage = String.raw`set -e
 mount -t tmpfs tmpfs /mnt
 mount -t tmpfs tmpfs /run
 mkdir -p /run/sshd /mnt/root/etc/pve
-echo ID=debian >/mnt/root/etc/os-release
+printf 'ID=debian\nVERSION_ID="12"\n' >/mnt/root/etc/os-release
 printf 'search example.net\nnameserver 192.0.2.53\n' >/mnt/root/etc/resolv.conf
 printf 'dir: local\n\tcontent iso,vztmpl\n\nlvmthin: local-lvm\n\tcontent rootdir,images\n' >/mnt/root/etc/pve/storage.cfg
 echo '{"version": 1, "ids": {"100": {"node": "pve1", "type": "lxc"}}}' >/mnt/root/etc/pve/.vmlist
@@ -31,7 +31,7 @@ echo "[198.51.100.11]:2222 $(cat /mnt/host.pub)" >/mnt/known
 ssh-keygen -q -H -f /mnt/known >/dev/null 2>&1
 echo "[198.51.100.11]:2222 $(cat /mnt/client.pub)" >/mnt/changed
 echo "@revoked * $(cat /mnt/host.pub)" >/mnt/revoked
-printf '%s\n' 'Port 2222' 'HostKey /mnt/host' 'AuthorizedKeysFile /mnt/client.pub' 'StrictModes no' 'PidFile none' \
+printf '%s\n' 'Port 2222' 'HostKey /mnt/host' 'AuthorizedKeysFile /mnt/client.pub' 'StrictModes no' 'PidFile none' 'LogLevel DEBUG1' \
   'SetEnv SHLVL=1 QUORATE_ROOT=/mnt/root PATH=/usr/sbin:/usr/bin' >/mnt/sshd_config
 if sshd -T -f /mnt/sshd_config | grep -q '^persourcepenalties'; then echo 'PerSourcePenalties no' >>/mnt/sshd_config; fi
 : >/mnt/log
@@ -61,6 +61,7 @@ it('reads the facts of a server, and returns its host key for each address', () 
   assert.equal(facts, {
     name: 'pve1',
     platform: 'proxmox',
+    debian: 12,
     nic: 'enp5s0',
     bridge: 'vmbr0',
     mtu: 1500,
@@ -71,7 +72,6 @@ it('reads the facts of a server, and returns its host key for each address', () 
     ],
     warnings: [],
     dnsServers: ['192.0.2.53'],
-    searchDomain: 'example.net',
     storages: [
       { id: 'local', type: 'dir', content: ['iso', 'vztmpl'] },
       { id: 'local-lvm', type: 'lvmthin', content: ['images', 'rootdir'] },
@@ -105,6 +105,13 @@ it('does not log in to a server whose key is not verified', () => {
     assertFailure(attempts[name]?.failure, code)
     assert.is(attempts[name]?.logins, 0, name)
   }
+})
+
+it('init and status follow an SSH configuration with an alias, a key file and jump hosts', () => {
+  const { init, status, labFile } = readRealServer().commands
+  assert.equal([init.exit, init.forwarded], [0, ['198.51.100.11']], init.output)
+  assert.match(labFile, /port: 2222/)
+  assert.equal([status.exit, status.forwarded], [0, ['198.51.100.12']], status.output)
 })
 
 it('refuses a server that is listed twice, and an address with a lease', () => {

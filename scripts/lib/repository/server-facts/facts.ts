@@ -1,13 +1,14 @@
 /** What `quorate init` knows about a server after it has logged in. Every string has been validated. */
+import type { DebianRelease } from '../../../../renderers/shared/model/lab.ts'
 
 export interface ServerFacts extends ServerNetworkFacts, ServerProxmoxFacts {
   /** The host name without a domain. It is a valid node name. */
   readonly name: string
   readonly platform: 'proxmox' | 'debian'
+  /** It also determines the version of Proxmox VE. */
+  readonly debian: DebianRelease
   /** Without loopback addresses, which guests and other nodes cannot use. */
   readonly dnsServers: readonly string[]
-  /** The first search domain of the resolver. */
-  readonly searchDomain: string | null
   /** The memory that the kernel can use, which is a little less than what is installed. */
   readonly memoryMiB: number
 }

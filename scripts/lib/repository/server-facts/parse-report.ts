@@ -1,4 +1,5 @@
 /** Turns the output of report-facts.sh into facts. The output is untrusted, so only validated values are returned. */
+import { debianReleases, parseDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
 import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import { formatUntrustedValueForMessage as quote } from '../../definition/display-value.ts'
 import { parseIpAddress } from '../../definition/ip-address.ts'
@@ -19,11 +20,7 @@ export function parseServerReport(output: string, login: SshEndpoint): ServerFac
       Buffer.from(base64, 'base64').toString(),
     ]),
   )
-  const system = /^ID="?([^"\n]*)/m.exec(report.get('os-release') ?? '')?.[1] ?? 'unknown'
-  if (system !== 'debian' && system !== 'raspbian') {
-    const what = `the operating system of ${login.address} is ${quote(system)}`
-    throw serverError('host-unsupported', login, what, 'install Proxmox VE or Debian on it')
-  }
+  const debian = parseRelease(report.get('os-release') ?? '', login)
   if (report.has('cluster')) throw needsImportError(login, 'it is already in a cluster')
   const [name = ''] = (report.get('hostname') ?? '').split('.')
   if (!new RegExp(base.$defs['base.hostName'].pattern, 'u').test(name))
@@ -33,22 +30,28 @@ export function parseServerReport(output: string, login: SshEndpoint): ServerFac
   return {
     name,
     platform: report.has('proxmox') ? 'proxmox' : 'debian',
+    debian,
     memoryMiB: Math.floor(Number(memoryKiB) / 1024),
     ...parseServerNetwork(report, login),
-    ...parseResolver(report),
+    dnsServers: parseDnsServers(report),
     ...(report.has('proxmox') ? parseServerProxmox(report, name, login) : noProxmox),
   }
 }
 
+function parseRelease(osRelease: string, login: SshEndpoint): DebianRelease {
+  const read = (key: string) => new RegExp(`^${key}="?([^"\n]*)`, 'm').exec(osRelease)?.[1] ?? 'unknown'
+  const [system, version] = [read('ID'), read('VERSION_ID')]
+  const release = ['debian', 'raspbian'].includes(system) ? parseDebianRelease(version) : undefined
+  if (release !== undefined) return release
+  const what = `the operating system of ${login.address} is ${quote(system)}, version ${quote(version)}`
+  const next = `install Debian ${debianReleases.join(' or ')} on it, or a Proxmox VE that is based on one of them`
+  throw serverError('host-unsupported', login, what, next)
+}
+
 /** With systemd-resolved, /etc/resolv.conf names only the local stub, and another file has the real servers. */
-function parseResolver(report: ReadonlyMap<string, string>): Pick<ServerFacts, 'dnsServers' | 'searchDomain'> {
-  const text = report.get('resolv.conf') ?? ''
-  const servers = parseNameservers(text)
-  const domain = /^(?:search|domain)[ \t]+(\S+)/m.exec(text)?.[1]?.toLowerCase().replace(/\.$/, '') ?? ''
-  return {
-    dnsServers: servers.length > 0 ? servers : parseNameservers(report.get('resolved.conf') ?? ''),
-    searchDomain: /^[a-z0-9][a-z0-9-]*(?:\.[a-z0-9][a-z0-9-]*)*$/.test(domain) ? domain : null,
-  }
+function parseDnsServers(report: ReadonlyMap<string, string>): readonly string[] {
+  const servers = parseNameservers(report.get('resolv.conf') ?? '')
+  return servers.length > 0 ? servers : parseNameservers(report.get('resolved.conf') ?? '')
 }
 
 function parseNameservers(text: string): readonly string[] {

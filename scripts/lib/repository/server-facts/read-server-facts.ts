@@ -1,16 +1,6 @@
 /**
  * Reads the facts for a new lab from running servers, so that `quorate init` does not have to guess them. It verifies
  * every host key before the first login, and changes nothing on the servers.
- *
- * The options of `quorate init` map to `ServerFactsRequest`:
- *
- *   --server <[user@]address[:port][=SHA256:…]...>   servers; replaces --node, --port and --platform
- *   --identity <file>                                identity
- *   --known-hosts <file>                             knownHosts
- *
- * From each result, init takes the node (see facts.ts), prints `warnings`, and appends `pins` to the lab's known_hosts.
- * `login.user` and `login.port` belong into the lab's SSH settings if they are not root and 22. Servers may differ in
- * their NIC, bridge, platform and storage.
  */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { homedir, tmpdir } from 'node:os'
@@ -22,9 +12,11 @@ import {
   parseKnownHosts,
   sshKeyFingerprint,
   sshKeyType,
+  type KnownHosts,
 } from '../../deployment/ssh/known-hosts.ts'
 import type { SshHostConnector } from '../../deployment/ssh/remote.ts'
 import { rootShellCommand } from '../../deployment/ssh/root-shell.ts'
+import { openUserSshConfig } from '../../deployment/ssh/user-config.ts'
 import {
   createKeyScannerFromCliOptions,
   createSshConnectorFromCliOptions,
@@ -34,7 +26,7 @@ import { createCliUsageError } from '../../failure.ts'
 import type { ServerFacts } from './facts.ts'
 import { parseServerReport } from './parse-report.ts'
 import script from './report-facts.sh'
-import { parseServerArgument, type ServerArgument } from './server-argument.ts'
+import { parseServerArgument, resolveServerAlias, type ServerArgument } from './server-argument.ts'
 import { serverError } from './server-failures.ts'
 import { verifyServerHostKey, type HostKeyVerifiers } from './verify-host-key.ts'
 
@@ -68,19 +60,26 @@ interface ServerWithHostKey extends ServerArgument {
  * described. Its code is "server-needs-import" for a bond, a VLAN, a DHCP address or a member of a cluster.
  */
 export async function readServerFacts(request: ServerFactsRequest): Promise<readonly VerifiedServer[]> {
-  const servers = request.servers.map(parseServerArgument)
-  const routes = Object.fromEntries(servers.map(({ label, login }) => [label, directRoute(login)]))
+  // The connector prints the warnings about the file.
+  const config = openUserSshConfig(process.env, () => {})
+  const servers = await Promise.all(
+    request.servers.map((text) => resolveServerAlias(parseServerArgument(text), config)),
+  )
+  const routes = Object.fromEntries(servers.map(({ host, login }) => [host, directRoute(login)]))
   const verifiers = { ...(await readUserKnownHosts(request.knownHosts)), ask: request.ask }
   // There is no lab yet, so a temporary folder holds the known_hosts that the connector reads.
   const access = { lab: await mkdtemp(join(tmpdir(), 'quorate-init-')), identity: request.identity }
   try {
-    const scan = await createKeyScannerFromCliOptions(routes, parseKnownHosts(''), access, request.agent)
     const verified: ServerWithHostKey[] = []
+    const pins = () => verified.map((server) => formatPins(server, [])).join('')
+    // A server that is already verified can be the jump host of the next one.
+    const known: KnownHosts = { keysFor: (address, port) => parseKnownHosts(pins()).keysFor(address, port) }
+    const scan = await createKeyScannerFromCliOptions(routes, known, access, request.agent)
     for (const server of servers) {
-      const presented = (await scan(server.label, directRoute(server.login))).flatMap(({ keys }) => keys)
+      const presented = (await scan(server.host, directRoute(server.login))).flatMap(({ keys }) => keys)
       verified.push({ ...server, key: await verifyServerHostKey(server, presented, verifiers) })
     }
-    await writeFile(join(access.lab, 'known_hosts'), verified.map((server) => formatPins(server, [])).join(''))
+    await writeFile(join(access.lab, 'known_hosts'), pins())
     const connect = await createSshConnectorFromCliOptions(routes, access, request.agent)
     const results: VerifiedServer[] = []
     for (const server of verified) results.push(await readServer(server, connect))
@@ -106,8 +105,8 @@ async function readUserKnownHosts(given: string | undefined): Promise<Omit<HostK
 }
 
 async function readServer(server: ServerWithHostKey, connect: SshHostConnector): Promise<VerifiedServer> {
-  const { label, login, key } = server
-  const remote = await connect(label, directRoute(login))
+  const { host, login, key } = server
+  const remote = await connect(host, directRoute(login))
   try {
     const { stdout } = await remote.exec(rootShellCommand(login), script.text, 60_000)
     const facts = parseServerReport(stdout, login)
