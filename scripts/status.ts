@@ -8,7 +8,6 @@ import { openGitRepository, unshallowAdvice, type GitRepository } from './lib/bu
 import { renderLabOrThrow } from './lib/bundle/load-lab.ts'
 import { commitsSinceDeployment, type CommitsSinceDeployment } from './lib/bundle/revisions/since-deployed.ts'
 import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
-import { createSshConnectorFromCliOptions } from './lib/deployment/trust/access.ts'
 import { queryLabDriftStatus, type LabDriftStatus } from './lib/deployment/drift.ts'
 import {
   findHostsAheadOfCheckout,
@@ -21,6 +20,7 @@ import { formatLabStatus } from './lib/review/text/lab-state-text.ts'
 import { formatDeployedCommit, formatUnfinishedDeployment } from './lib/review/text/deployed-commit-text.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import { openGitHistory } from './cli/git-history.ts'
+import { sshConnectorAndClock } from './cli/host-transport.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import type { HostCommandOptions } from './cli/options.ts'
 
@@ -30,8 +30,12 @@ export interface StatusCommandOptions extends HostCommandOptions {
 }
 
 /** Returns 0 if every host responded, otherwise 4. */
-export async function runStatusCommand(options: StatusCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
-  const state = await queryHostsDeploymentStatus(options, terminal, options.host.length === 0)
+export async function runStatusCommand(
+  options: StatusCommandOptions,
+  terminal: TerminalOutput,
+  transport = sshConnectorAndClock,
+): Promise<ExitCode> {
+  const state = await queryHostsDeploymentStatus(options, terminal, options.host.length === 0, transport)
   const git = await openGitRepository(findRepoRoot(options.lab))
   const head = (await git?.head()) ?? null
   const since = await commitsSinceDeployment(options.lab, head)
@@ -72,6 +76,7 @@ export async function queryHostsDeploymentStatus(
   options: StatusCommandOptions,
   terminal: TerminalOutput,
   probesGroups = false,
+  transport = sshConnectorAndClock,
 ): Promise<LabDriftStatus> {
   const lab = resolve(options.lab)
   const repoRoot = findRepoRoot(lab)
@@ -82,10 +87,6 @@ export async function queryHostsDeploymentStatus(
     renderLabOrThrow(lab, repoRoot, renderers, report),
   ])
   refuseUnknownHostNames(rendering, options.host, '--host')
-  const connect = await createSshConnectorFromCliOptions(
-    mergeOldAndNewSshRoutes(rendering, {}),
-    { ...options, lab },
-    process.env['SSH_AUTH_SOCK'],
-  )
+  const connect = await transport.connect(mergeOldAndNewSshRoutes(rendering, {}), { ...options, lab })
   return queryLabDriftStatus(rendering, options.host, connect, history, probesGroups)
 }

@@ -102,6 +102,13 @@ test('outside a lab, the documented form fails, while a plain npx runs the unrel
   assert.match((await shell(root, 'npx quorate check')).said, 'unrelated')
 })
 
+test('npx runs a package that it downloaded earlier, until the folder that the manual names is deleted', async () => {
+  const [, cache = ''] = /`(~\/\.npm\/\w+)`/.exec(readPage('docs/commands.md')) ?? []
+  assert.is(cache, '~/.npm/_npx')
+  const { said } = await shell(root, `npx quorate >/dev/null; ${documentedForm}; rm -r ${cache}; ${documentedForm}`)
+  assert.equal([said.match(/^unrelated$/gm)?.length, said.includes('npx canceled')], [1, true], said)
+})
+
 test('a plain npx fails in a new lab, in its subfolders, and with the settings of a checkout', async () => {
   const lab = join(root, 'not-installed')
   await writeNewLabRepository(lab, labFiles)

@@ -45,10 +45,13 @@ for (const shell of ['bash', 'fish', 'tcsh', 'zsh']) {
 }
 
 /** Deploys to three hosts. The shell of n2 prints text without a final newline, also before SFTP if `breaksSftp`. */
-function deployWithGreeting(breaksSftp: boolean) {
+function deployWithGreeting(breaksSftp: boolean, lacksPackage = false) {
   const addresses = { n1: '192.0.2.11', n2: '192.0.2.12', n3: '192.0.2.13' }
   return useAndClose(startBenchmarkSshServers(addresses, ['etc/web', 'usr/sbin']), async (lab) => {
-    for (const host of Object.keys(addresses)) writeFileSync(join(lab.root(host), 'usr/sbin/web'), '')
+    for (const host of lacksPackage ? ['n2', 'n3'] : Object.keys(addresses))
+      writeFileSync(join(lab.root(host), 'usr/sbin/web'), '')
+    // With this test double, an installation ends the run with another error.
+    writeFileSync(`${lab.root('n1')}.bin/apt-get`, '#!/bin/sh\nexit 100\n', { mode: 0o755 })
     const shell = `export QUORATE_ROOT=${lab.root('n2')} PATH=${lab.root('n2')}.bin:/usr/bin:/bin`
     const greeting = breaksSftp
       ? 'printf Welcome'
@@ -61,7 +64,7 @@ function deployWithGreeting(breaksSftp: boolean) {
     let now = 0
     const outcome = await runDeployment({
       ...defaultDeployOptions,
-      target,
+      target: { ...target, packages: 'install' },
       renderers: [webRenderer],
       secrets: cachedFakeSecrets(),
       commit: null,
@@ -86,11 +89,14 @@ function deployWithGreeting(breaksSftp: boolean) {
 
 const real = testUnlessSkipped(openSshSkipReason, test)
 
-real('a login shell whose text breaks SFTP is named before the first step', async () => {
-  const { outcome, written, calls } = await deployWithGreeting(true)
-  assertFailure(outcome.failure, 'ssh-shell-output', ['n2', 'Welcome'])
-  assert.equal([outcome.exit, written, calls], [4, [], []])
-})
+real(
+  'a login shell whose text breaks SFTP is named before the first step, and before any package is installed',
+  async () => {
+    const { outcome, written, calls } = await deployWithGreeting(true, true)
+    assertFailure(outcome.failure, 'ssh-shell-output', ['n2', 'Welcome'])
+    assert.equal([outcome.exit, written, calls], [4, [], []])
+  },
+)
 
 real('text that does not reach SFTP does no harm', async () => {
   const { outcome, written } = await deployWithGreeting(false)

@@ -8,8 +8,12 @@ import { createGitAncestryCheck, openGitHistory } from '../../../scripts/cli/git
 import { openGitRepository } from '../../../scripts/lib/bundle/revisions/git.ts'
 import { refuseStaleGitCheckout } from '../../../scripts/lib/deployment/run/refusals/refuse-stale-checkout.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
+import { runStatusCommand } from '../../../scripts/status.ts'
+import { useAndClose } from '../../tools/closing.ts'
 import { expectFailure } from '../../tools/failure-of.ts'
 import { withTempFolder } from '../../tools/folders.ts'
+import { recordingTerminal } from '../../tools/paper.ts'
+import { buildGitLabFiles, startGitLab } from '../labs/git-lab.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 
 const identity = ['-c', 'user.name=test', '-c', 'user.email=test@example.org']
@@ -54,5 +58,24 @@ test('a shallow clone is told to fetch the history, and the command works', () =
     assert.is(await git.mergeBase(), old)
     await deploy()
   }))
+
+test('deploy and status print the advice', () => {
+  const item = 'motd: { title: A file, hosts: [nodes], layer: monitoring, files: [/etc/motd.d/a] }\n'
+  const files = (text: string) => buildGitLabFiles(['n1'], item, { 'nodes/etc/motd.d/a': text })
+  return useAndClose(startGitLab(files('a\n')), async (lab) => {
+    await lab.commit(files('a\n'))
+    assert.is((await lab.deploy()).exit, 0)
+    await lab.commit(files('b\n'))
+    const clone = join(lab.repository.folder, 'node_modules/clone')
+    lab.repository.git('clone', '--quiet', '--depth=1', `file://${lab.repository.folder}`, clone)
+    const { exit, out, note } = await lab.deploy({ lab: join(clone, 'lab') })
+    assert.is(exit, 4)
+    assert.match(note, /may miss what earlier commits deployed.*git fetch --unshallow/)
+    assert.match((out + note).replaceAll(/\s+/g, ' '), /git fetch --unshallow[^;]* and try again/)
+    const { printed, terminal } = recordingTerminal()
+    await runStatusCommand({ lab: join(clone, 'lab'), json: false, host: [] }, terminal, lab.reach)
+    assert.match(printed.out, 'git fetch --unshallow')
+  })
+})
 
 test.run()
