@@ -110,6 +110,17 @@ test('the example VM has its own VMID and address, and is valid with the downloa
   assert.is(lab?.hosts['docker']?.guest?.create?.imageDownload?.sha512, 'a'.repeat(128))
 })
 
+test('the lab and its examples get the oldest release of the servers, and a newer node keeps its own', async () => {
+  const { files, guest } = await renderExample({}, [server, { ...other, debian: 12 }])
+  const releases = ['lab.yaml', 'nodes/a.yaml', 'nodes/b.yaml'].map(
+    (path) => /^debian: (.*)/m.exec(files[path] ?? '')?.[1],
+  )
+  assert.equal(releases, ['12', '13', undefined])
+  assert.match(files['services/proxmox.yaml'] ?? '', /^version: 8$/m)
+  assert.match(JSON.stringify(guest?.template), 'debian-12')
+  assert.match(files['guests/docker.yaml'] ?? '', 'debian-12-genericcloud')
+})
+
 test('servers with different bridges are refused', () => {
   assert.throws(
     () => deriveAnswersFromServers([server, { ...other, bridge: null }]),

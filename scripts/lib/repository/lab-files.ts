@@ -2,20 +2,14 @@
  * Generates the definition of a new lab: its nodes, their management network and cluster, and optionally a VPN between
  * them and a guest network that they route. On a LAN, the nodes keep the network configuration of their installer.
  */
-import {
-  networksFile,
-  labFile,
-  newestDebianRelease,
-  type Platform,
-  type Renderer,
-} from '../../../renderers/renderer.ts'
+import { networksFile, labFile, type Platform, type Renderer } from '../../../renderers/renderer.ts'
 import { doSubnetsOverlap, nextFreeIpInSubnet, parseIpAddress } from '../definition/ip-address.ts'
 import { parseAndValidateLab } from '../definition/definition.ts'
 import { classifyLabFile } from '../definition/file-kind.ts'
 import { currentLabFormatVersion } from '../definition/format-migrations.ts'
 import type { Problem } from '../definition/problem.ts'
 import { formatYamlWithSchemaHeader } from '../definition/yaml/format-yaml.ts'
-import { listNodeSubnets, type InitWizardAnswers, type InitWizardNode } from './answers.ts'
+import { chooseLabDebianRelease, listNodeSubnets, type InitWizardAnswers, type InitWizardNode } from './answers.ts'
 import { chooseExampleGuestAddress, exampleGuestPath, formatExampleGuest } from './guest-example.ts'
 import { exampleVmPath, formatExampleVm } from './vm-example.ts'
 
@@ -90,7 +84,7 @@ function baseFiles(answers: InitWizardAnswers): Files<object> {
       name,
       domain,
       platform,
-      debian: newestDebianRelease,
+      debian: chooseLabDebianRelease(answers),
       packages: 'install',
       management: { network: management, ...(user !== 'root' && { user }), ...(port !== 22 && { port }) },
       format: currentLabFormatVersion,
@@ -109,7 +103,8 @@ function nodeFiles(answers: InitWizardAnswers): Files<object> {
     taken.add(address)
     return { [network]: address }
   }
-  const entries = nodes.map(({ name, addresses, gateways, memory, port = answers.port }, index) => {
+  const labRelease = chooseLabDebianRelease(answers)
+  const entries = nodes.map(({ name, addresses, gateways, memory, debian, port = answers.port }, index) => {
     const gateway = gateways.length === 0 ? {} : { gateway: scalarOrList(gateways) }
     const attachment = { port, address: scalarOrList(addresses), ...gateway }
     const attachments = {
@@ -117,7 +112,11 @@ function nodeFiles(answers: InitWizardAnswers): Files<object> {
       ...allocateAddress(clusterNetwork, vpn),
       ...allocateAddress(guestNetwork, guests),
     }
-    return [`nodes/${name}.yaml`, { id: index + 1, ...(memory && { memory }), addresses: attachments }] as const
+    const release = debian !== undefined && debian !== labRelease && { debian }
+    return [
+      `nodes/${name}.yaml`,
+      { id: index + 1, ...release, ...(memory && { memory }), addresses: attachments },
+    ] as const
   })
   return Object.fromEntries(entries)
 }
@@ -176,7 +175,7 @@ function platformFiles(answers: InitWizardAnswers, renderers: readonly Renderer[
   const { platform, repository, guests, storage } = answers
   if (guests === null && repository === undefined && storage === undefined) return {}
   const files = renderers.flatMap(({ service, hosting }) => {
-    const content = hosting?.(platform as Platform, repository) ?? null
+    const content = hosting?.(platform as Platform, repository, chooseLabDebianRelease(answers)) ?? null
     return content === null
       ? []
       : [[`services/${service}.yaml`, { ...(content as object), ...storageDefinitions(answers) }] as const]

@@ -1,6 +1,5 @@
 /** The example VM of a new lab. Like the example container, it is commented out. */
-import { newestDebianRelease } from '../../../renderers/shared/model/lab.ts'
-import type { InitWizardAnswers } from './answers.ts'
+import { chooseLabDebianRelease, type InitWizardAnswers } from './answers.ts'
 import { findFreeExampleVmid, formatExampleAttachment, type ExampleGuestAddress } from './guest-example.ts'
 
 export const exampleVmPath = 'guests/docker.yaml'
@@ -15,7 +14,7 @@ export function formatExampleVm(
   const { nodes, storage, shape } = answers
   const storages = [...(storage === undefined ? [] : [storage]), ...(nodes[0]?.storages ?? [])]
   const files = storages.find(({ content }) => content.includes('vztmpl'))?.id ?? 'local'
-  const image = `debian-${newestDebianRelease}-genericcloud-amd64.qcow2`
+  const image = `debian-${chooseLabDebianRelease(answers)}-genericcloud-amd64.qcow2`
   const lanNote =
     "# Make sure that no other device has its address, and that your router's DHCP range does not include it.\n"
   return `# yaml-language-server: $schema=${schema}#/$defs/guest

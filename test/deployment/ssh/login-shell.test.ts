@@ -50,8 +50,9 @@ function deployWithGreeting(breaksSftp: boolean, lacksPackage = false) {
   return useAndClose(startBenchmarkSshServers(addresses, ['etc/web', 'usr/sbin']), async (lab) => {
     for (const host of lacksPackage ? ['n2', 'n3'] : Object.keys(addresses))
       writeFileSync(join(lab.root(host), 'usr/sbin/web'), '')
-    // With this test double, an installation ends the run with another error.
-    writeFileSync(`${lab.root('n1')}.bin/apt-get`, '#!/bin/sh\nexit 100\n', { mode: 0o755 })
+    // With these test doubles, an installation ends the run with another error.
+    for (const program of lacksPackage ? ['apt-get', 'systemd-run'] : [])
+      writeFileSync(`${lab.root('n1')}.bin/${program}`, '#!/bin/sh\nexit 100\n', { mode: 0o755 })
     const shell = `export QUORATE_ROOT=${lab.root('n2')} PATH=${lab.root('n2')}.bin:/usr/bin:/bin`
     const greeting = breaksSftp
       ? 'printf Welcome'
