@@ -157,6 +157,8 @@ test('the plan and the comment do not ask for a manual step if the deployment ad
   assertContract('rollout', { format: 1, ...plan })
   assert.match(formatManualTasksAfterRollout(rollout), /^before the first step, for corosync: the quorum device/)
   const verdict = formatReviewVerdict({
+    lab: 'duo',
+    requirements: [],
     problems: [],
     changes: { diffs: [] } as never,
     plan,
