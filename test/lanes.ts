@@ -90,6 +90,8 @@ const longestFirst = [
   ),
   'deployment/faults',
   'others',
+  'renderers',
+  'review',
   ...['step', 'proxmox-cluster'].map((folder) => `deployment/${folder}`),
   'twin',
   'package',

@@ -4,7 +4,7 @@ import { planRolloutAndListChangeEffects } from '../../scripts/lib/analysis/plan
 import { diffAllowedTraffic } from '../../scripts/lib/analysis/reachability.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { buildLineDiffsForFileChanges } from '../../scripts/lib/bundle/diff.ts'
-import { findGuestRenames, renameGuestsInRendering } from '../../scripts/lib/bundle/guest-renames.ts'
+import { findGuestRenames, renameGuestsInRendering } from '../../scripts/lib/bundle/guests/guest-renames.ts'
 import type { PullRequestReviewCommentData } from '../../scripts/lib/review/markdown/review-comment.ts'
 import type { LabValues } from '../keys/lab-files.ts'
 import { requireValidLabState } from '../keys/state.ts'

@@ -117,9 +117,9 @@ const container = 'etc/pve/nodes/pve1/lxc/110.conf'
 const lanNic = /^net0: .*bridge=vmbr0,gw=192\.168\.1\.1,.*ip=192\.168\.1\.20\/24/m
 const threeNodes = /name: pve1[^]*name: pve2[^]*name: pve3/
 
-const hasPerl = spawnSync('/bin/sh', ['-c', 'command -v perl']).status === 0
+const missing = ['perl', 'openssl'].filter((name) => spawnSync('/bin/sh', ['-c', `command -v ${name}`]).status !== 0)
 const firstDay = (name: string, body: () => Promise<void>) =>
-  hasPerl ? test(name, body) : test.skip(`${name} (no perl here: apt-get install perl-base)`, body)
+  missing.length === 0 ? test(name, body) : test.skip(`${name} (no ${missing.join(' and ')} here)`, body)
 
 firstDay('one node gets a container, and keeps it while the lab grows to three nodes', () =>
   typeFirstDay('One node', growthSteps, (read) => {

@@ -351,7 +351,7 @@ export function serviceDefinition<T>(lab: Lab, service: string): T | null {
 }
 
 /** Whether the host is a Proxmox VE node, even if the lab has no proxmox service. */
-export function runsProxmox(host: Host | undefined): boolean {
+export function runsProxmox(host: Pick<Host, 'kind' | 'platform'> | undefined): boolean {
   return host?.kind === 'node' && host.platform === 'proxmox'
 }
 

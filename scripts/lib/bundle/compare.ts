@@ -1,7 +1,7 @@
 /** Compares two renderings file by file. */
 import { compareStringsByCodeUnit } from './canonical.ts'
 import type { FileChange } from './file-change.ts'
-import { wildcardNodeInGuestConfigPath } from './guest-config.ts'
+import { wildcardNodeInGuestConfigPath } from './guests/guest-config.ts'
 import { indexHostBundleFilesByPath, type HostBundleFileEntry } from './file-index.ts'
 import type { HostConfigBundle, LabRendering } from './rendering.ts'
 

@@ -17,14 +17,14 @@ import { cachedServiceAvailabilityGroups, cachedServiceSettings } from '../defin
 import { createImportedFilesOverlay } from './as-found.ts'
 import { compareStringsByCodeUnit, sortKeysDeep } from './canonical.ts'
 import { findConflictingFilePaths, validateRenderedFile } from './file-rules.ts'
-import { buildGuestNetworkDependencyGroups } from './guest-groups.ts'
+import { buildGuestNetworkDependencyGroups } from './guests/guest-groups.ts'
 import { createRenderedFileContentStore } from './content-store.ts'
 import { collectAddressesAndNetworkFlows } from './lab-traffic.ts'
 import type { HostConfigBundle, ServicePartManifest, LabRendering } from './rendering.ts'
 import type { ServicePart } from './service-part.ts'
 import { createRenderedServicePartCache, type ServiceInstanceOnHost, type LabWithRendering } from './reuse-parts.ts'
 import { buildSshRoute } from './ssh-route.ts'
-import { listGuestBridges } from './guest-bridges.ts'
+import { listGuestBridges } from './guests/guest-bridges.ts'
 
 interface ServiceSettings {
   readonly renderer: Renderer

@@ -18,7 +18,7 @@ import type {
   FileContent,
 } from '../../../renderers/renderer.ts'
 import type { LabAddressesAndNetworkFlows } from './lab-traffic.ts'
-import type { GuestBridge } from './guest-bridges.ts'
+import type { GuestBridge } from './guests/guest-bridges.ts'
 
 export type Sha256 = string
 

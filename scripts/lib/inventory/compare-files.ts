@@ -4,7 +4,7 @@ import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-
 import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../bundle/entries/format.ts'
 import { mergeIntoSharedConfigFile } from '../bundle/entries/merge-file.ts'
 import { fillSecretAndSerialPlaceholders } from '../bundle/fill-placeholders.ts'
-import { wildcardNodeInGuestConfigPath, normalizeGuestConfig } from '../bundle/guest-config.ts'
+import { wildcardNodeInGuestConfigPath, normalizeGuestConfig } from '../bundle/guests/guest-config.ts'
 import { isEquivalentConfig } from '../bundle/meaning/equivalent-config.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { formatTextWithPlaceholderNames } from '../bundle/text.ts'

@@ -1,6 +1,6 @@
 /** Removes from the imported guests each setting with which the first deployment would change the guest. */
 import type { Host, ImportRemark, Lab } from '../../../renderers/renderer.ts'
-import { wildcardNodeInGuestConfigPath } from '../bundle/guest-config.ts'
+import { wildcardNodeInGuestConfigPath } from '../bundle/guests/guest-config.ts'
 import type { ImportFileComparison } from './compare-files.ts'
 import { listCreateSettings, removeCreateSetting, type CreateSettingPath } from './guest-create-settings.ts'
 import { removeCreateSettingFromGuest } from './prune-lab.ts'

@@ -1,5 +1,5 @@
 import type { PerHost, Renderer } from '../../../renderers/renderer.ts'
-import type { GuestRenames } from '../bundle/guest-renames.ts'
+import type { GuestRenames } from '../bundle/guests/guest-renames.ts'
 import type { HostConfigBundle } from '../bundle/rendering.ts'
 import { buildUnsafeServiceChangeRefusal } from './refusals.ts'
 import type { RolloutPlanRefusal } from './rollout.ts'

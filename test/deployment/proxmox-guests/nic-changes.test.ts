@@ -7,7 +7,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { selectSharedConfigFileFormat } from '../../../scripts/lib/bundle/entries/format.ts'
 import { revertSharedConfigFileChange } from '../../../scripts/lib/bundle/entries/merge-file.ts'
-import { normalizeGuestConfig } from '../../../scripts/lib/bundle/guest-config.ts'
+import { normalizeGuestConfig } from '../../../scripts/lib/bundle/guests/guest-config.ts'
 import { hostScriptSectionDeclarations } from '../../../scripts/lib/deployment/host-script/parts.ts'
 import {
   haveSameConfigFileEntries,

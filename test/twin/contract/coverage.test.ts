@@ -26,7 +26,7 @@ const rows = contractTable.flatMap((section) => section.rows)
 const callRows = rows
   .filter(({ file }) => file === undefined)
   .map(({ title, call }) => ({
-    ...createCallSite(title, shellWords(call)),
+    ...createCallSite(title, shellWords(call.replace(/^LC_ALL=\S+ /, ''))),
     options: call.match(/--[\w-]+/g) ?? ([] as string[]),
   }))
 

@@ -5,7 +5,7 @@ import {
   type SharedConfigFileFormat,
   type SharedConfigFileTextSpan,
 } from './format.ts'
-import { resolveNicAliases, restoreNicAliases } from '../guest-nics.ts'
+import { resolveNicAliases, restoreNicAliases } from '../guests/guest-nics.ts'
 import { threeWayMergeConfigEntry } from './merge-entry.ts'
 
 /**

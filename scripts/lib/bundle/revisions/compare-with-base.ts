@@ -12,7 +12,7 @@ import {
   renameGuestsInRendering,
   renameGuestsInPerHostMap,
   type GuestRenames,
-} from '../guest-renames.ts'
+} from '../guests/guest-renames.ts'
 import { renderLab } from '../render.ts'
 import type { LabRendering } from '../rendering.ts'
 import { emptyLab, readLabAtRevision } from './base-lab.ts'

@@ -1,5 +1,5 @@
 /** Reads the state of guests with `os: other` from Proxmox VE, because the guests themselves are never contacted. */
-import type { PerHost } from '../../../../renderers/renderer.ts'
+import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
@@ -20,7 +20,7 @@ export async function queryOtherGuestStatus(
 ): Promise<PerHost<OtherGuestStatus>> {
   const replies = new Map<string, Promise<readonly PveClusterGuestSummary[] | null>>()
   const ask = (node: string) => {
-    if (hosts[node]?.platform !== 'proxmox') return Promise.resolve(null)
+    if (!runsProxmox(hosts[node])) return Promise.resolve(null)
     const reply = replies.get(node) ?? listClusterGuests(commands, node).catch(nullForFailure)
     replies.set(node, reply)
     return reply

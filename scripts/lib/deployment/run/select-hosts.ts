@@ -1,4 +1,4 @@
-import { findGuestRenames, renameGuestsInAllBundles } from '../../bundle/guest-renames.ts'
+import { findGuestRenames, renameGuestsInAllBundles } from '../../bundle/guests/guest-renames.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { loadHostsFromEarlierRevisions } from '../../bundle/revisions/previous-hosts.ts'
 import type { DeployRequest } from '../request.ts'

@@ -1,6 +1,6 @@
 /** The state of a host, as an inspection finds it. */
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
-import type { GuestRenames } from '../../bundle/guest-renames.ts'
+import type { GuestRenames } from '../../bundle/guests/guest-renames.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { HostStatusReply } from '../host/client/inspection.ts'
 import type { GuestCreationStatus } from './guest-facts.ts'

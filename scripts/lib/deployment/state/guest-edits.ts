@@ -3,7 +3,7 @@
  * manifests.
  */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { renameGuestsInBundle, type GuestRenames } from '../../bundle/guest-renames.ts'
+import { renameGuestsInBundle, type GuestRenames } from '../../bundle/guests/guest-renames.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { HostFacts } from './facts.ts'
 

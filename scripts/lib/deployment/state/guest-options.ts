@@ -2,7 +2,7 @@
  * Guest options that are set with qm(1) and pct(1): how long setting them takes, and which ones wait for the next
  * start.
  */
-import { wildcardNodeInGuestConfigPath } from '../../bundle/guest-config.ts'
+import { wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
 import type { GuestChangeAwaitingRestart } from '../host/client/generation.ts'
 
 /** A file as a step writes it, with the names of the entries that the step sets or removes. */

@@ -1,6 +1,6 @@
 /** Adapts guests with "create" for a rehearsal whose nodes run the real Proxmox VE. Pure. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { wildcardNodeInGuestConfigPath } from '../../bundle/guest-config.ts'
+import { wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { rehearsalSharedStoragePath } from './node-files.ts'
 

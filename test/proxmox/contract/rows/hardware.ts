@@ -7,10 +7,10 @@ export const guestHardware: ContractSection = {
   rows: [
     {
       title: 'qm create allocates an EFI disk',
-      call: 'qm create 240 --name uefi --memory 64 --scsihw virtio-scsi-single --machine q35 --bios ovmf --efidisk0 disks:1,efitype=4m,pre-enrolled-keys=0',
+      call: 'qm create 240 --name uefi --memory 64 --scsihw virtio-scsi-single --machine q35 --bios ovmf --efidisk0 disks:1,efitype=4m,pre-enrolled-keys=0 --scsi30 disks:cloudinit --balloon 0',
       effect: [
         'conf 240',
-        /^bios: ovmf\n[^]*^efidisk0: disks:\S*vm-240-disk-0\S*,efitype=4m,pre-enrolled-keys=0,size=/m,
+        /^balloon: 0\nbios: ovmf\n[^]*^efidisk0: disks:\S*vm-240-disk-0\S*,efitype=4m,pre-enrolled-keys=0,size=[^]*^scsi30: disks:\S*vm-240-cloudinit/m,
       ],
       doubles: shippedDoubles,
     },

@@ -1,6 +1,6 @@
 /** Checks the bridges that guests need, but in whose network their node has no address. */
 import type { PerHost } from '../../../../../renderers/renderer.ts'
-import type { GuestBridge } from '../../../bundle/guest-bridges.ts'
+import type { GuestBridge } from '../../../bundle/guests/guest-bridges.ts'
 import type { HostConfigBundle } from '../../../bundle/rendering.ts'
 import { createRunRefusedError } from '../../../failure.ts'
 import { runBatchedHostCommands } from '../../host/probe.ts'

@@ -1,6 +1,6 @@
 /** Lists the bridges that guests need on their node, although the node has no address on them. */
-import type { Host, Lab, Renderer } from '../../../renderers/renderer.ts'
-import { isOnUnmanagedBridge } from '../../../renderers/shared/network/guest-networks.ts'
+import type { Host, Lab, Renderer } from '../../../../renderers/renderer.ts'
+import { isOnUnmanagedBridge } from '../../../../renderers/shared/network/guest-networks.ts'
 
 export interface GuestBridge {
   readonly node: string

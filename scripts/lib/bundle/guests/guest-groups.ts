@@ -2,8 +2,14 @@
  * Models the dependency of guests on their nodes as groups. The planner can then see which guests lose a network if a
  * node or its VPN goes down.
  */
-import { networkAttachmentId, type Group, type Host, type Lab, type GroupMember } from '../../../renderers/renderer.ts'
-import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
+import {
+  networkAttachmentId,
+  type Group,
+  type Host,
+  type Lab,
+  type GroupMember,
+} from '../../../../renderers/renderer.ts'
+import { findUplinkNetwork } from '../../../../renderers/shared/network/guest-networks.ts'
 
 /**
  * One group per guest, with a member for each of the guest's networks. These groups never block a

@@ -1,7 +1,7 @@
 /** Detects renamed guests by their VMID and applies the new names. Pure. */
-import type { PerHost } from '../../../renderers/renderer.ts'
+import type { PerHost } from '../../../../renderers/renderer.ts'
 import { wildcardNodeInGuestConfigPath } from './guest-config.ts'
-import type { HostConfigBundle, LabRendering } from './rendering.ts'
+import type { HostConfigBundle, LabRendering } from '../rendering.ts'
 
 /** Maps each old name to the new name. */
 export type GuestRenames = ReadonlyMap<string, string>
