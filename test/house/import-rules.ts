@@ -62,10 +62,12 @@ const externalImporters: Readonly<Record<string, readonly RegExp[]>> = {
 const rendererApiFiles = [
   'renderers/renderer.ts',
   'renderers/shared/model/lab.ts',
+  'renderers/shared/model/guest-create-options.ts',
   'renderers/shared/templates/template.ts',
   'renderers/shared/model/findings.ts',
   'renderers/shared/did-you-mean.ts',
   'renderers/shared/network/subnet.ts',
+  'renderers/shared/network/guest-networks.ts',
   'renderers/shared/formats/normalize-interfaces.ts',
   'renderers/shared/formats/normalizers.ts',
 ]
