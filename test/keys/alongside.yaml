@@ -19,6 +19,7 @@ networks.NAME.subnets:
     networks.yaml: { backup: { subnets: null } }
     nodes/n1.yaml: { addresses: { backup: 10.0.2.11/24 } }
     nodes/n2.yaml: { addresses: { backup: 10.0.2.12/24 } }
+networks.NAME.vlan: { out: { networks.yaml: { iot: { vlan: null, bridge: vnet1 } } } }
 networks.NAME.router:
   out:
     networks.yaml: { services: { router: null } }

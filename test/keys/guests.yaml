@@ -85,6 +85,8 @@ guests/desk.yaml:
     pci: [{ address: '0000:01:00', pcie: true, primaryGpu: true, romBar: false, mdev: nvidia-1 }, { mapping: gpu }]
     usb: [{ id: '10c4:ea60', usb3: true }, { port: 1-2 }, { mapping: stick }]
 guests/camera.yaml: { type: lxc, vmid: 140, node: n1, addresses: { iot: 10.20.0.5 }, create: { storage: local-lvm } }
+guests/hub1.yaml: { type: vm, os: other, vmid: 181, node: n1, addresses: { lan: 192.0.2.181, iot: 10.20.0.181 } }
+guests/hub2.yaml: { type: vm, os: other, vmid: 182, node: n2, addresses: { lan: 192.0.2.182, iot: 10.20.0.182 } }
 guests/sensor.yaml:
   type: lxc
   vmid: 141
@@ -123,8 +125,9 @@ guests/shop.yaml:
   backup: daily
 guests/media.yaml: { type: vm, vmid: 119, node: n2, os: ubuntu, addresses: { lan: 192.0.2.119 } }
 services/groups.yaml:
-  web: { guests: [wiki, media], minimum: 1, probe: { network: lan, port: 80, http: /, status: 200 } }
+  web: { guests: [wiki, media], minimum: 1, probe: { port: 80, http: /, status: 200 } }
   api: { guests: [shop, media], minimum: 1, probe: { port: 443, https: / } }
+  hubs: { guests: [hub1, hub2], minimum: 1, probe: { network: iot, port: 1883 } }
 services/interfaces.yaml: { hosts: [nodes] }
 services/proxmox.yaml:
   version: 9

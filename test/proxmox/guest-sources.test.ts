@@ -32,8 +32,6 @@ test('a wrong checksum stops the run, and leaves no file and no VM', async () =>
   writeLab(user.lab, { ...lanLab(1), 'services/proxmox.yaml': 'version: 9\n' })
   nodes = await bootLab(user.lab)
   await user.trust(nodes)
-  // A bridge without a fixed MAC address may take that of a new VM's port, which interrupts the deployer's connection.
-  await sh('ip link set vmbr0 address "$(cat /sys/class/net/vmbr0/address)"')
   // The boot sector halts the processor, because the firmware would otherwise keep a core busy.
   await sh(`pvesm add dir disks --path /var/lib/disks --content images,rootdir
     mkdir /srv/files; cd /srv/files

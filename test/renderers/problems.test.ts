@@ -469,6 +469,28 @@ const planted: readonly Planted[] = [
     /pve2.*no address in "public"/,
   ],
   ['network-not-carried', 'tinc', example, nets('services'), undefined, /"services" is tinc, but/],
+  [
+    'vlan-port',
+    'interfaces',
+    withLabValue(example, ['networks', 'iot'], { ...example.networks['public']!, name: 'iot', vlan: 20 } as Json),
+    ['hosts', 'pve1', 'addresses', 'iot'],
+    {
+      network: 'iot',
+      addresses: [{ ip: '10.20.0.2', prefix: 24, family: 4 }],
+      gateways: [],
+      port: 'vmbr0.20',
+      line: null,
+    },
+    /vmbr0 is not VLAN-aware on pve1/,
+  ],
+  [
+    'reservation-without-mac',
+    'dnsmasq',
+    example,
+    ['hosts', 'ldap1', 'addresses', 'services', 'byDhcp'],
+    true,
+    /cannot reserve \S+ for ldap1/,
+  ],
   ['unknown-host', 'interfaces', example, services('interfaces', 'hosts', 0), 'ndoes', /no host and no group "ndoes"/],
   ['interfaces-of-a-guest', 'interfaces', example, services('interfaces', 'hosts'), ['all'], /dns1.* is a guest/],
   [

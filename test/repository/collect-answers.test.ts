@@ -63,7 +63,7 @@ test('nodes in one private subnet are a LAN, unless an option asks for a network
     [{ node: home, shape: 'lan' }, 'lan null 192.168.1.0/24'],
     [{ node: home, witness: '192.168.1.53' }, 'lan null 192.168.1.0/24'],
     [{ node: home.slice(1) }, 'lan null 192.168.1.0/24'],
-    [{ node: home, guests: 'none' }, 'lan null null'],
+    [{ node: home, shape: 'lan', guests: 'none' }, 'lan null null'],
     [{ node: home, shape: 'rented' }, 'rented 10.0.0.0/24 10.1.0.0/24'],
     [{ node: home, vpn: '10.7.0.0/24' }, 'rented 10.7.0.0/24 10.0.0.0/24'],
     [{ node: home, carrier: 'wireguard' }, 'rented 10.0.0.0/24 10.1.0.0/24'],

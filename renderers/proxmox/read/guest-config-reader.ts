@@ -48,7 +48,7 @@ export function trueIfSet(value: string | undefined): true | undefined {
   return isPveTrue(value) ? true : undefined
 }
 
-export interface GuestVolume {
+export interface ConfiguredVolume {
   /** A volume ID such as "local-lvm:vm-100-disk-0", or a path on the node. */
   readonly source: string
   /** Undefined for a path. */
@@ -59,7 +59,7 @@ export interface GuestVolume {
 }
 
 /** Parses the value of a disk or mount point. */
-export function parseGuestVolume(value: string): GuestVolume {
+export function parseGuestVolume(value: string): ConfiguredVolume {
   const properties = parsePvePropertyString(value, 'volume')
   const source = properties.get('volume') ?? properties.get('file') ?? ''
   const [, amount, unit] = /^([1-9]\d*)([GT])$/.exec(properties.get('size') ?? '') ?? []
@@ -72,6 +72,6 @@ export function parseGuestVolume(value: string): GuestVolume {
 }
 
 /** Names a disk without `storage` or `diskGiB` in the report. */
-export function describeUnsupportedVolume(key: string, { storage }: GuestVolume): string {
+export function describeUnsupportedVolume(key: string, { storage }: ConfiguredVolume): string {
   return storage === undefined ? `${key} (not on a storage)` : `${key} (its size is not a whole number of GiB)`
 }

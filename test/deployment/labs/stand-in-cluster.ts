@@ -6,7 +6,6 @@ import { test } from 'uvu'
 import type { Clock } from '../../../scripts/lib/deployment/clock.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
 import { daemonSkipReason } from '../../renderers/daemons/namespace.ts'
-import { systemPath } from '../../tools/system-path.ts'
 
 export const fakeProxmoxPrograms = ['pvesh', 'pct', 'qm', 'pvesm', 'pvesr', 'ha-manager', 'vzdump']
 export type FakeProxmoxCluster = ReturnType<typeof createFakeCluster>
@@ -34,7 +33,8 @@ function createFakeCluster(root: string) {
   for (const name of fakeProxmoxPrograms)
     symlinkSync(join(import.meta.dirname, '../../twin/machines/inside/pve-guests.py'), join(root, 'bin', name))
   const on = (node: string, [program = '', ...args]: readonly string[]) => {
-    const env = { PATH: `${root}/bin:${systemPath}`, QUORATE_ROOT: root, NODE: node }
+    // Without /usr/sbin, where the health check would find this machine's zpool and smartctl.
+    const env = { PATH: `${root}/bin:/usr/bin:/bin`, QUORATE_ROOT: root, NODE: node }
     const inside = args.map((arg) => (arg.startsWith('/etc/') ? root + arg : arg))
     const { status, stdout, stderr } = spawnSync(program, inside, { env, encoding: 'utf8' })
     return { exit: status ?? 127, stdout, stderr }
