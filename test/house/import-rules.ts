@@ -63,6 +63,7 @@ const rendererApiFiles = [
   'renderers/renderer.ts',
   'renderers/shared/model/lab.ts',
   'renderers/shared/model/guest-create-options.ts',
+  'renderers/shared/model/guest-source-plan.ts',
   'renderers/shared/templates/template.ts',
   'renderers/shared/model/findings.ts',
   'renderers/shared/did-you-mean.ts',
@@ -70,6 +71,7 @@ const rendererApiFiles = [
   'renderers/shared/network/guest-networks.ts',
   'renderers/shared/formats/normalize-interfaces.ts',
   'renderers/shared/formats/normalizers.ts',
+  'renderers/shared/formats/parse-guest-config.ts',
 ]
 
 /** Returns one message for each import that breaks the rules. */

@@ -85,8 +85,8 @@ guests/desk.yaml:
     pci: [{ address: '0000:01:00', pcie: true, primaryGpu: true, romBar: false, mdev: nvidia-1 }, { mapping: gpu }]
     usb: [{ id: '10c4:ea60', usb3: true }, { port: 1-2 }, { mapping: stick }]
 guests/camera.yaml: { type: lxc, vmid: 140, node: n1, addresses: { iot: 10.20.0.5 }, create: { storage: local-lvm } }
-guests/hub1.yaml: { type: vm, os: other, vmid: 181, node: n1, addresses: { lan: 192.0.2.181, iot: 10.20.0.181 } }
-guests/hub2.yaml: { type: vm, os: other, vmid: 182, node: n2, addresses: { lan: 192.0.2.182, iot: 10.20.0.182 } }
+guests/hub1.yaml: { type: vm, os: other, vmid: 201, node: n1, addresses: { lan: 192.0.2.201, iot: 10.20.0.201 } }
+guests/hub2.yaml: { type: vm, os: other, vmid: 202, node: n2, addresses: { lan: 192.0.2.202, iot: 10.20.0.202 } }
 guests/sensor.yaml:
   type: lxc
   vmid: 141

@@ -472,7 +472,7 @@ const planted: readonly Planted[] = [
   [
     'vlan-port',
     'interfaces',
-    withLabValue(example, ['networks', 'iot'], { ...example.networks['public']!, name: 'iot', vlan: 20 } as Json),
+    withLabValue(example, ['networks', 'iot'], { ...example.networks['public']!, name: 'iot', vlan: 20 }),
     ['hosts', 'pve1', 'addresses', 'iot'],
     {
       network: 'iot',
@@ -487,9 +487,33 @@ const planted: readonly Planted[] = [
     'reservation-without-mac',
     'dnsmasq',
     example,
-    ['hosts', 'ldap1', 'addresses', 'services', 'byDhcp'],
+    ['hosts', 'dns2', 'addresses', 'services', 'byDhcp'],
     true,
-    /cannot reserve \S+ for ldap1/,
+    /cannot reserve \S+ for dns2/,
+  ],
+  [
+    'no-way-to-host',
+    'firewall',
+    withLabValue(
+      withLabValue(example, ['networks', 'iot'], { ...example.networks['public']!, name: 'iot', vlan: 20 }),
+      ['hosts', 'dns2'],
+      {
+        ...example.hosts['dns2']!,
+        guest: { type: 'vm', vmid: 102, node: 'pve2' },
+        addresses: {
+          iot: {
+            network: 'iot',
+            addresses: [{ ip: '10.20.0.5', prefix: 24, family: 4 }],
+            gateways: [],
+            port: null,
+            line: null,
+          },
+        },
+      },
+    ),
+    services('firewall'),
+    { hosts: ['all'], management: ['198.51.100.0/24'] },
+    /dns2 has no gateway/,
   ],
   ['unknown-host', 'interfaces', example, services('interfaces', 'hosts', 0), 'ndoes', /no host and no group "ndoes"/],
   ['interfaces-of-a-guest', 'interfaces', example, services('interfaces', 'hosts'), ['all'], /dns1.* is a guest/],

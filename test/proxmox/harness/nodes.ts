@@ -76,8 +76,7 @@ export async function bootLab(labFolder: string): Promise<ProxmoxNodes> {
       await sleep(3000)
     }
   }
-  // Proxmox's ifupdown2 gives a bridge its port's MAC address. With Debian's, the bridge may take that of a new VM's port,
-  // which interrupts the deployer's connection.
+  // A bridge without a fixed MAC address may take that of a new VM's port, which interrupts the deployer's connection.
   for (const name of names) await run(name, 'ip link set vmbr0 address "$(cat /sys/class/net/vmbr0/address)"')
   return { twin, names, run, until, sh: (node, script) => until(node, script, 0) }
 }
