@@ -499,7 +499,7 @@ const planted: readonly Planted[] = [
       ['hosts', 'dns2'],
       {
         ...example.hosts['dns2']!,
-        guest: { type: 'vm', vmid: 102, node: 'pve2' },
+        guest: { type: 'vm', vmid: 102, node: 'pve2', create: {} },
         addresses: {
           iot: {
             network: 'iot',
