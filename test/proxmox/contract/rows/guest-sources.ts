@@ -60,7 +60,7 @@ export const guestSources: ContractSection = {
       given: `printf '%b\\n' 'dir: isos\\n\\tpath /var/lib/isos\\n\\tcontent iso' | append "$pve/storage.cfg"
         echo installer | write "$R/var/lib/isos/template/iso/a.iso"`,
       call: `qm create 236 --scsi0 disks:1 --boot 'order=scsi0;ide2' --ide2 isos:iso/a.iso,media=cdrom \
-        --ide0 disks:cloudinit --cicustom vendor=local:snippets/vendor.yaml`,
+        --ide0 disks:cloudinit --ipconfig0 ip=dhcp --cicustom vendor=local:snippets/vendor.yaml`,
       effect: ['conf 236', /^boot: order=scsi0;ide2\n[^]*^ide2: isos:iso\/a\.iso,media=cdrom[^]*^scsi0: .*,size=1G$/m],
       doubles: shippedDoubles,
     },

@@ -102,7 +102,7 @@ take() {
     ;;
   qm:cicustom) case $2 in *=*:snippets/*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
   qm:net[0-9]) value=virtio=BC:24:11:00:0${1#net}:$(printf %02X $((vmid % 256)))${2#virtio} ;;
-  qm:ipconfig[0-9]) case ,$2 in *,ip=*/* | *,ip6=*/*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
+  qm:ipconfig[0-9]) case ,$2 in *,ip=dhcp* | *,ip=*/* | *,ip6=*/*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
   qm:archive) not_implemented create --archive ;;
   qm:ostype | qm:cpu | qm:scsihw | qm:boot | qm:serial0 | qm:vga | qm:ciuser) ;;
   *) check_hardware "$1" "$2" || die "Unknown option: $1${NL}400 unable to parse option" ;;
