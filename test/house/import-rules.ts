@@ -31,6 +31,7 @@ const deploymentFolders = [
   'state',
   'packages',
   'groups',
+  'ceph',
   'trust',
   'proxmox-cluster',
   'proxmox-guests',

@@ -36,6 +36,7 @@ verb_inspect() {
   show_held_units
   show_cluster
   show_firewall_switch
+  show_ceph
   show_files all
   show_local_pending_changes
   show_health
@@ -48,6 +49,38 @@ show_firewall_switch() {
   [ -e "$R/etc/pve/firewall/cluster.fw" ] || return 0
   grep -qiE '^[[:space:]]*enable:[[:space:]]*0*1' "$R/etc/pve/firewall/cluster.fw" 2>/dev/null
   [ $? -eq 1 ] || record pve-firewall
+}
+
+# Reports the Ceph daemons that have data on this host, and the networks in ceph.conf. Starts no process on a host without Ceph.
+show_ceph() {
+  ceph_conf=$R/etc/pve/ceph.conf ceph_found=
+  if [ -e "$ceph_conf" ]; then ceph_found=yes; else ceph_conf=$R/etc/ceph/ceph.conf; fi
+  set +f
+  # The link to /etc/pve/ceph.conf has no target while pve-cluster is down. A removed daemon may leave an empty folder.
+  if [ -e "$ceph_conf" ] || [ -L "$ceph_conf" ]; then
+    for ceph_kind in mon osd mgr mds; do
+      for ceph_data in "$R/var/lib/ceph/$ceph_kind"/*-*; do
+        set -- "$ceph_data"/*
+        ceph_data=${ceph_data##*/}
+        [ ! -e "$1" ] || show_ceph_daemon "$ceph_kind.${ceph_data#*-}"
+      done
+    done
+  fi
+  # cephadm keeps its daemons in a folder named after the cluster.
+  for ceph_data in "$R"/var/lib/ceph/*-*/*.*/unit.run; do
+    ceph_data=${ceph_data%/*}
+    case ${ceph_data##*/} in mon.* | osd.* | mgr.* | mds.*) show_ceph_daemon "${ceph_data##*/}" ;; esac
+  done
+  set -f
+  [ -n "$ceph_found" ] || return 0
+  ceph_networks=$(sed -nE 's/^[[:space:]]*(public|cluster)[ _]network[[:space:]]*=//p' "$ceph_conf" 2>/dev/null | base64 -w0)
+  record ceph "${ceph_networks:--}"
+}
+
+show_ceph_daemon() {
+  case $1 in *[!A-Za-z0-9._-]*) return 0 ;; esac
+  ceph_found=yes
+  record ceph-daemon "$1"
 }
 
 # Standard input is a short JSON text. It needs no base64, because its newlines can be replaced by spaces.

@@ -40,6 +40,8 @@ export interface HostFacts {
   readonly pve: PveNodeClusterFacts | null
   /** Proxmox VE's own firewall may be enabled. Absent if it is off. */
   readonly hasPveFirewall?: true
+  /** Absent unless the host has Ceph daemons or /etc/pve/ceph.conf. The `ceph` program alone does not count. */
+  readonly ceph?: LocalCephFacts
   readonly managed: readonly ManagedFileStatus[]
   /** The configuration changes that take effect when the node's running guests are next started, one sentence each. */
   readonly waiting?: readonly string[]
@@ -77,6 +79,13 @@ export interface HostFacts {
    * it.
    */
   readonly unmade?: true
+}
+
+export interface LocalCephFacts {
+  /** The daemons that have data on the host, such as "mon.pve1" and "osd.3". Empty on a client. */
+  readonly daemons: readonly string[]
+  /** The public and cluster subnets in ceph.conf. */
+  readonly subnets: readonly string[]
 }
 
 /** A key pair that was generated on the host that uses it. */

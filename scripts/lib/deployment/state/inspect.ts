@@ -87,6 +87,12 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     ...(rearm !== undefined && { rearm }),
     ...(status['no-systemd'] !== undefined && { withoutSystemd: true }),
     ...(status['pve-firewall'] !== undefined && { hasPveFirewall: true }),
+    ...(status.ceph !== undefined && {
+      ceph: {
+        daemons: status['ceph-daemon'].map(({ name }) => name),
+        subnets: status.ceph.networks.match(/[\da-f.:]+\/\d+/gi) ?? [],
+      },
+    }),
     ...(status['upkeep-open'] !== undefined && { isUpkeepOpen: true }),
     ...(status['half-installed'] !== undefined && { halfInstalled: true }),
     ...(repositoryFiles.length > 0 && { repositoryFiles: repositoryFiles.map(({ path }) => path) }),

@@ -50,9 +50,14 @@ export async function runConfigCheckersOnStagedFiles(
   return { results: splitOutput(host, reply, commands.length), atRealPaths: reply.checked.on === 'real' }
 }
 
-/** Runs one read-only command for up to five minutes. */
-export async function runReadOnlyHostCommand(session: Session, host: string, command: Argv): Promise<CommandResult> {
-  const options = { args: [querySeconds], input: [runLine(command)], timeoutMs: (querySeconds + 15) * 1000 }
+/** Runs one read-only command, by default for up to five minutes. */
+export async function runReadOnlyHostCommand(
+  session: Session,
+  host: string,
+  command: Argv,
+  seconds = querySeconds,
+): Promise<CommandResult> {
+  const options = { args: [seconds], input: [runLine(command)], timeoutMs: (seconds + 15) * 1000 }
   return (await callHostScriptVerb(session, host, 'ask', options)).ended
 }
 

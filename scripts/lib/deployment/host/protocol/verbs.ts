@@ -158,6 +158,8 @@ const hostStatus = {
   }),
   replaced: repeatedRecord({ path: nonEmptyField }),
   'pve-firewall': flag,
+  ceph: optionalRecord({ networks: base64TextField }),
+  'ceph-daemon': repeatedRecord({ name: nonEmptyField }),
   waits: pendingChanges,
   'task-running': flag,
   'upkeep-open': flag,
