@@ -1,4 +1,5 @@
 /** The registry of all renderers, sorted by service name. A service is listed nowhere else. */
+import { ceph } from './ceph/index.ts'
 import { corosync } from './corosync/index.ts'
 import { custom } from './custom/index.ts'
 import { dnsmasq } from './dnsmasq/index.ts'
@@ -23,6 +24,7 @@ import { wireguard } from './wireguard/index.ts'
 import { zerotier } from './zerotier/index.ts'
 
 export const renderers: readonly Renderer[] = [
+  ceph,
   corosync,
   custom,
   dnsmasq,

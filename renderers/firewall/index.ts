@@ -1,6 +1,7 @@
 /** Renderer for the firewall, which writes nftables rules on every host that it covers. */
 import { createHash } from 'node:crypto'
 import {
+  filteredFlowId,
   hostLabPath,
   noEffect,
   serviceLabPath,
@@ -8,9 +9,11 @@ import {
   type ManagedFile,
   type PacketFilter,
   type Part,
+  type PerHost,
   type LabPath,
   type Probe,
   type Renderer,
+  type RolloutTransition,
   type FileContent,
 } from '../renderer.ts'
 import flushed from '../shared/network/flushed.njk'
@@ -43,7 +46,7 @@ export const firewall: Renderer<FirewallSettings> = {
   settings: firewallSettingsByHost,
   parts,
   groups: () => [],
-  transition: () => ({ kind: 'rolling' }),
+  transition,
   rollback: () => ({ state: ['nftables'] }),
 }
 
@@ -62,7 +65,8 @@ const shutPattern = '/etc/quorate/firewall.shut.nf[t]'
  * - The second file is deployed at the end, replaces the old rules and blocks all other traffic.
  * In between, every host accepts both the old and the new traffic.
  */
-function parts(host: string, { kind, accepts }: FirewallSettings): readonly Part[] {
+function parts(host: string, { kind, accepts, neededFlows = {} }: FirewallSettings): readonly Part[] {
+  const interrupts = [...new Set(Object.values(neededFlows))].map((service) => filteredFlowId(service, host))
   const from = [serviceLabPath('firewall'), hostLabPath({ name: host, kind }, 'addresses')]
   const fingerprint = createHash('sha256').update(accepts.join('\n')).digest('hex').slice(0, 16)
   const common = { reach: 'host', needs: { packages: { nftables: '/usr/sbin/nft' }, directories: [] } } as const
@@ -89,13 +93,35 @@ function parts(host: string, { kind, accepts }: FirewallSettings): readonly Part
       ...common,
       id: closingPart,
       layer: 9,
-      files: [configFile(shutPath, template(shut, { accepts, fingerprint, openPath }), from)],
+      files: [
+        {
+          ...configFile(shutPath, template(shut, { accepts, fingerprint, openPath }), from),
+          onChange: { ...reloadRules, interrupts },
+        },
+      ],
       // No action is needed, because the part "firewall.open" is removed first, which deletes the nftables table.
       onRemove: noEffect,
       check: [syntaxCheck],
       probe: [loadedTableProbe(`shuts out ${fingerprint}`)],
     },
   ]
+}
+
+/** A service is not interrupted if only the rules for its own flows change, because those follow its definition. */
+function transition(before: PerHost<FirewallSettings>, after: PerHost<FirewallSettings>): RolloutTransition {
+  const harmless = Object.entries(after).filter(([host, next]) => {
+    const old = before[host]
+    if (old === undefined || next.neededFlows === undefined) return false
+    const titles = Object.keys({ ...old.neededFlows, ...next.neededFlows })
+    const [oldRules, newRules] = [new Set(old.accepts), new Set(next.accepts)]
+    const changed = [...old.accepts, ...next.accepts].filter((rule) => oldRules.has(rule) !== newRules.has(rule))
+    return changed.length > 0 && changed.every((rule) => titles.some((title) => rule.endsWith(`comment "${title}"`)))
+  })
+  if (harmless.length === 0) return { kind: 'rolling' }
+  return {
+    kind: 'rolling',
+    effects: Object.fromEntries(harmless.map(([host]) => [host, { [closingPart]: reloadRules }])),
+  }
 }
 
 function packetFilter({ accepts }: FirewallSettings): PacketFilter {

@@ -20,6 +20,8 @@ export type FirewallSettings = {
   readonly kind: 'node' | 'guest'
   /** The nftables accept statements, with SSH first. */
   readonly accepts: readonly string[]
+  /** The titles of the flows that have `neededBy`, mapped to that service. Absent if there are none. */
+  readonly neededFlows?: Readonly<Record<string, string>>
 }
 
 /** Returns the settings of each host that has a firewall. */
@@ -65,7 +67,9 @@ function hostSettings(lab: Lab, host: Host, flows: readonly Flow[]): FirewallSet
     const first = flow.network === null ? null : nodeInterfaceNameForNetwork(lab, host, flow.network)
     return [first, ...(extraInterfaces.get(flow.network) ?? [])].flatMap((name) => nftAcceptStatements(flow, name))
   })
-  return { kind: host.kind, accepts: [...new Set(statements)] }
+  const needed = flows.flatMap(({ title, neededBy }) => (neededBy === undefined ? [] : [[title, neededBy] as const]))
+  const neededFlows = needed.length === 0 ? {} : { neededFlows: Object.fromEntries(needed) }
+  return { kind: host.kind, accepts: [...new Set(statements)], ...neededFlows }
 }
 
 /**

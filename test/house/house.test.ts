@@ -33,8 +33,8 @@ test("a renderer's folder holds its schema and its goldens", () => {
       .filter((name) => !existsSync(join(repositoryRoot, 'renderers', folder, name)))
       .map((name) => `renderers/${folder}/${name}`),
   )
-  // The groups service renders no files.
-  assert.equal(missing, ['renderers/groups/golden'])
+  // These services render no files.
+  assert.equal(missing, ['renderers/ceph/golden', 'renderers/groups/golden'])
 })
 
 test('templates are short and compute nothing', () => {

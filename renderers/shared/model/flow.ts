@@ -23,6 +23,11 @@ export type Flow = {
    * give up the addresses.
    */
   readonly moving?: { readonly addresses: readonly string[]; readonly unit: string }
+  /**
+   * The service whose members count as interrupted while the firewall of their host changes, because they open new
+   * connections all the time. They depend on `filteredFlowId`.
+   */
+  readonly neededBy?: string
 }
 
 export type Traffic =

@@ -95,6 +95,12 @@ export interface Group {
   readonly waysOut?: readonly string[]
   /** The services that the group provides to clients. A rehearsal tests them from the clients' network. */
   readonly offers?: readonly ClientFacingService[]
+  /**
+   * Set if the group's servers are installed outside quorate and no file defines them. The new lab's definition then
+   * applies from the first step. Plans show the group's count under `title`, and `--accept-outage SERVICE` accepts all
+   * such groups of the service.
+   */
+  readonly external?: { readonly service: string; readonly title: string }
 }
 
 /**
@@ -141,6 +147,11 @@ export function networkAttachmentId(network: string, host: string): Id {
  */
 export function clusterFilesystemId(host: string): Id {
   return `fs:pve@${host}`
+}
+
+/** Returns the dependency ID of the flows that a service needs (`Flow.neededBy`) in a host's firewall. */
+export function filteredFlowId(service: string, host: string): Id {
+  return `flow:${service}@${host}`
 }
 
 /** Returns the dependency ID of the service that listens on a TCP port of a host. */

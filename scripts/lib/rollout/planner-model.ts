@@ -6,7 +6,7 @@ import type { Group, Id, GroupMember } from '../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit, canonicalJson } from '../bundle/canonical.ts'
 import type { ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from './groups.ts'
-import { applyProbedGuestGroups } from './probed-guest-groups.ts'
+import { applyGroupsWithoutFiles } from './probed-guest-groups.ts'
 import {
   indexIdsLostWithEachHost,
   type OutagePropagationModel,
@@ -57,7 +57,7 @@ export function buildRolloutPlannerModel(
 ): RolloutPlannerModel {
   const memberParts = indexMemberParts(before, after)
   const [old, next] = [buildSide(before), buildSide(after)]
-  const pair = [{ ...old, groups: applyProbedGuestGroups(old.groups, next.groups, newGuests) }, next] as const
+  const pair = [{ ...old, groups: applyGroupsWithoutFiles(old.groups, next.groups, newGuests) }, next] as const
   const groups = pair.flatMap((side) => [...side.groups.values()])
   const members = uniqueMembers(groups)
   const isIncomplete = (member: GroupMember) => isUnfinished(before, after, member, memberParts)

@@ -67,7 +67,7 @@ async function assertRolledBack(bench: TestBench, target: LabRendering, observe:
   return failure?.now ?? ''
 }
 
-const withoutFiles = ['groups']
+const withoutFiles = ['ceph', 'groups']
 
 test('the twin compares every service that is not compared here', () => {
   const compared = [...Object.keys(rollbackCases), 'k3s', 'proxmox', 'zerotier', ...withoutFiles]

@@ -2,7 +2,7 @@
 import type { AgreementCheck, Group, Id, GroupMember, GuestEndpoint, PerHost } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
-import { isProbedGuestGroup, omitNewGuestsFromGroup } from '../../rollout/probed-guest-groups.ts'
+import { isGroupWithoutFiles, omitNewGuestsFromGroup } from '../../rollout/probed-guest-groups.ts'
 import { probeGuestEndpoints } from './endpoint-probe.ts'
 import { updatePeerAddressProbes } from './peer-address-probes.ts'
 import { buildMidRolloutGroupMember } from '../state/intermediate-member.ts'
@@ -78,7 +78,7 @@ export function buildGroupHealthCheckSpec(id: Id, position: RolloutProgressLooku
   const old = findGroup(position.before, id)
   const group = next ?? old
   if (group === null) return null
-  if (isProbedGuestGroup(group))
+  if (isGroupWithoutFiles(group))
     return buildProbedGuestGroupSpec(omitNewGuestsFromGroup(group, position.newGuests ?? []), old)
   const previousMember = ({ id: member, host }: GroupMember) => findMember(position.before[host], id, member)
   if (next !== null && position.isCompleted(id))

@@ -1,0 +1,20 @@
+/** Describes a Ceph cluster that pveceph manages, with its groups and its flows. Renders no files. */
+import type { Renderer } from '../renderer.ts'
+import { cephNetworkFlows } from './flows.ts'
+import { cephAvailabilityGroups } from './groups.ts'
+import { validateCephService } from './problems.ts'
+import schema from './schema.json' with { type: 'json' }
+import { cephSettingsByNode, type CephSettings } from './settings.ts'
+
+export const ceph: Renderer<CephSettings> = {
+  service: 'ceph',
+  version: 1,
+  schema,
+  problems: validateCephService,
+  flows: cephNetworkFlows,
+  settings: cephSettingsByNode,
+  parts: () => [],
+  groups: cephAvailabilityGroups,
+  transition: () => ({ kind: 'rolling' }),
+  rollback: () => ({ state: [], irreversible: [] }),
+}
