@@ -57,6 +57,26 @@ export type ProxmoxService = {
       readonly default?: boolean
     }
   }
+  readonly users?: {
+    readonly [name: string]: {
+      readonly existing?: boolean
+      readonly enabled?: boolean
+      readonly expires?: string
+      readonly firstName?: string
+      readonly lastName?: string
+      readonly email?: string
+      readonly comment?: string
+      readonly tokens?: {
+        readonly [name: string]: {
+          readonly existing?: boolean
+          readonly secret?: string
+          readonly privilegeSeparation?: boolean
+          readonly expires?: string
+          readonly comment?: string
+        }
+      }
+    }
+  }
   readonly groups?: { readonly [name: string]: { readonly comment?: string; readonly members?: readonly string[] } }
   readonly roles?: { readonly [name: string]: readonly string[] }
   readonly pools?: {
@@ -70,6 +90,7 @@ export type ProxmoxService = {
     readonly path: string
     readonly groups?: readonly string[]
     readonly users?: readonly string[]
+    readonly tokens?: readonly string[]
     readonly roles: readonly string[]
     readonly propagate?: boolean
   }[]

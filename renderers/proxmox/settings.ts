@@ -1,8 +1,9 @@
 import { serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
 import { renderVzdumpJobs } from './ha/backup-jobs.ts'
-import type { PveAclEntry, PveDatacenterOptions, PveRealmDefinition, PveStorageDefinition } from './definition-types.ts'
+import type { PveDatacenterOptions, PveRealmDefinition, PveStorageDefinition } from './definition-types.ts'
 import { buildManagedPveGuestConfigs, type ManagedPveGuestConfig } from './guests/guest-settings.ts'
-import { selectGuestsByNameOrTag } from './guests/select-guests.ts'
+import { listExistingAccounts, listTokenSecrets, type PveTokenSecret } from './users/accounts.ts'
+import { renderUserCfgLines } from './users/user-cfg.ts'
 import { buildPveHaConfigSections, type PveHaConfigSections } from './ha/ha-settings.ts'
 import { proxmoxNodes } from './nodes.ts'
 import { booleanToPveFlag, createPveConfigSection, type PveConfigSection } from './config-section.ts'
@@ -22,8 +23,12 @@ export type ProxmoxSettings = {
   /** The Proxmox Backup Server storages, which need a password. */
   readonly locked: readonly string[]
   readonly backups: readonly PveConfigSection[]
-  /** The colon-separated lines of user.cfg: groups, pools, roles and ACLs. */
+  /** The colon-separated lines of user.cfg: users, tokens, groups, pools, roles and ACLs. */
   readonly users: readonly string[]
+  /** The API tokens whose values are secrets of the lab. Absent if there are none. */
+  readonly tokens?: readonly PveTokenSecret[]
+  /** The entries of user.cfg for users and tokens that were created outside the lab. Absent if there are none. */
+  readonly existingAccounts?: readonly string[]
   readonly ha: PveHaConfigSections | null
   readonly guests: readonly ManagedPveGuestConfig[]
   /** Storages with encrypted backups. Absent if there are none. */
@@ -49,6 +54,7 @@ export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
   const encrypted = storageIds(({ pbs }) => pbs?.encrypted === true)
   const credentials = storageIds(({ cifs }) => cifs?.username !== undefined)
   const existing = storageIds((storage) => storage.existing !== undefined)
+  const [tokens, existingAccounts] = [listTokenSecrets(service), listExistingAccounts(service)]
   const shared: ProxmoxSettings = {
     datacenter: service.datacenter === undefined ? [] : datacenterLines(lab, service.datacenter),
     storage: storages.flatMap(([id, storage]) => renderStorageCfgSection(lab, id, storage) ?? []),
@@ -56,9 +62,11 @@ export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
     passwords: realms.filter(([, { bindDn }]) => bindDn !== undefined).map(([name]) => name),
     locked: storageIds(({ pbs }) => pbs !== undefined),
     backups: renderVzdumpJobs(lab, service),
-    users: userLines(lab, service),
+    users: renderUserCfgLines(lab, service),
     ha: ha === undefined ? null : buildPveHaConfigSections(lab, ha, service.version),
     guests: buildManagedPveGuestConfigs(lab, service),
+    ...(tokens.length === 0 ? {} : { tokens }),
+    ...(existingAccounts.length === 0 ? {} : { existingAccounts }),
     ...(encrypted.length === 0 ? {} : { encrypted }),
     ...(credentials.length === 0 ? {} : { credentials }),
     ...(existing.length === 0 ? {} : { existing }),
@@ -101,27 +109,4 @@ function realmSection(name: string, realm: PveRealmDefinition): PveConfigSection
     server2: servers[1] ?? null,
     verify: booleanToPveFlag(verify),
   })
-}
-
-/**
- * Returns the lines in the order that pve-access-control needs (AccessControl.pm), with each record before those that
- * refer to it.
- */
-function userLines(lab: Lab, { groups = {}, pools = {}, roles = {}, access = [] }: ProxmoxService): readonly string[] {
-  return [
-    ...Object.entries(groups).map(
-      ([name, { members = [], comment = '' }]) => `group:${name}:${members.join(',')}:${comment}:`,
-    ),
-    ...Object.entries(pools).map(([name, { comment = '', guests = [], storage = [] }]) => {
-      const storageIds = selectGuestsByNameOrTag(lab, guests).map(({ guest }) => guest.vmid)
-      return `pool:${name}:${comment}:${storageIds.join(',')}:${storage.join(',')}:`
-    }),
-    ...Object.entries(roles).map(([name, privileges]) => `role:${name}:${privileges.toSorted().join(',')}:`),
-    ...access.map(accessLine),
-  ]
-}
-
-function accessLine({ path, groups = [], users = [], roles, propagate = true }: PveAclEntry): string {
-  const principals = [...groups.map((name) => `@${name}`), ...users]
-  return `acl:${propagate ? 1 : 0}:${path}:${principals.join(',')}:${roles.join(',')}:`
 }

@@ -1,0 +1,89 @@
+/** The users and API tokens of the lab, and the permissions that follow from them. */
+import type { PveAclEntry } from '../definition-types.ts'
+import type { ProxmoxService } from '../schema.ts'
+
+export type PveUserDefinition = NonNullable<ProxmoxService['users']>[string]
+export type PveTokenDefinition = NonNullable<PveUserDefinition['tokens']>[string]
+
+export interface PveToken {
+  /** Such as "tofu@pve!ci". */
+  readonly id: string
+  readonly user: string
+  /** The part of `id` after the "!". */
+  readonly name: string
+  readonly definition: PveTokenDefinition
+}
+
+export interface PveTokenSecret {
+  readonly id: string
+  readonly secret: string
+}
+
+type Accounts = Pick<ProxmoxService, 'users' | 'groups' | 'access'>
+
+export const pveRootUser = 'root@pam'
+
+export function isExistingPveUser(id: string, { existing }: PveUserDefinition): boolean {
+  return existing === true || id === pveRootUser
+}
+
+export function listPveTokens({ users = {} }: Accounts): readonly PveToken[] {
+  return Object.entries(users).flatMap(([user, { tokens = {} }]) =>
+    Object.entries(tokens).map(([name, definition]) => ({ id: `${user}!${name}`, user, name, definition })),
+  )
+}
+
+export function tokenSecretId({ id, definition }: PveToken): string {
+  return definition.secret ?? `proxmox.tokens.${id.replaceAll(/[^\w-]/g, '-')}`
+}
+
+export function listTokenSecrets(service: Accounts): readonly PveTokenSecret[] {
+  return listPveTokens(service)
+    .filter(({ definition }) => definition.existing !== true)
+    .map((token) => ({ id: token.id, secret: tokenSecretId(token) }))
+}
+
+/** Returns entry names of user.cfg, such as "user anna@pve" and "token anna@pve!ci". */
+export function listExistingAccounts(service: Accounts): readonly string[] {
+  return [
+    ...Object.entries(service.users ?? {}).flatMap(([id, user]) => (isExistingPveUser(id, user) ? [`user ${id}`] : [])),
+    ...listPveTokens(service).flatMap(({ id, definition }) => (definition.existing === true ? [`token ${id}`] : [])),
+  ]
+}
+
+/** Whether `access` grants anything to the user, directly or through a group. */
+export function hasOwnPermissions({ access = [], groups = {} }: Accounts, user: string): boolean {
+  return access.some(
+    ({ users = [], groups: named = [] }) =>
+      users.includes(user) || named.some((group) => groups[group]?.members?.includes(user) === true),
+  )
+}
+
+/**
+ * Returns `access` with the entries that it implies. A token never has more privileges than its user (pve-access-control
+ * 9.1.1, RPCEnvironment.pm). So a user that the lab creates only to hold tokens gets the roles of those tokens.
+ */
+export function listEffectiveAccess(service: Accounts): readonly PveAclEntry[] {
+  const { access = [], users = {} } = service
+  const implied = new Map<string, PveAclEntry>()
+  for (const { path, tokens = [], roles, propagate = true } of access) {
+    for (const user of tokens.map((token) => token.slice(0, token.indexOf('!')))) {
+      const definition = users[user]
+      if (definition === undefined || isExistingPveUser(user, definition) || hasOwnPermissions(service, user)) continue
+      // NoAccess would also restrict the user's other tokens.
+      for (const role of roles.filter((name) => name !== 'NoAccess')) {
+        const key = `${path} ${user} ${role}`
+        if (propagate || !implied.has(key)) implied.set(key, { path, users: [user], roles: [role], propagate })
+      }
+    }
+  }
+  // Roles on a path replace those inherited from above, which another token of the same user may need there.
+  const inherited = [...implied.values()].flatMap((below) =>
+    [...implied.values()]
+      .filter((above) => above.propagate === true && above.users?.[0] === below.users?.[0])
+      .filter((above) => above.path !== below.path && below.path.startsWith(above.path.replace(/\/?$/, '/')))
+      .map((above) => ({ ...above, path: below.path })),
+  )
+  for (const entry of inherited) implied.set(`${entry.path} ${entry.users?.[0]} ${entry.roles[0]}`, entry)
+  return [...access, ...implied.values()]
+}
