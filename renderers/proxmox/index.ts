@@ -19,6 +19,7 @@ import {
 } from './ha/backup-problems.ts'
 import { antiAffinityVmids } from './ha/anti-affinity.ts'
 import { listGuestPassthrough } from './ha/passthrough.ts'
+import { listCephGroupsByGuest } from './ha/ceph-disks.ts'
 import { haFailoverPolicy } from './ha/failover.ts'
 import { renderPveGuestConfigFile, renderPveHaConfigFiles, renderClusterWidePveFiles } from './etc-pve-files.ts'
 import { guestHomeNode, guestConfigServicePartId } from './guests/guest-part.ts'
@@ -76,6 +77,7 @@ export const proxmox: Renderer<ProxmoxSettings> = {
   effects: describeProxmoxChangeImpact,
   secretProblems: validateBackupEncryptionKeys,
   failover: haFailoverPolicy,
+  diskGroups: listCephGroupsByGuest,
   antiAffinity: antiAffinityVmids,
   passthrough: listGuestPassthrough,
   checks: { users: externalUserDirectoryRequirement },

@@ -89,6 +89,8 @@ export interface OptionalRendererHooks<S extends Json> {
   withoutQuorumDevice?(settings: S): S | null
   /** Returns the guests that this service restarts on another node if their node fails. Used for failure analysis. */
   failover?(lab: Lab): FailoverPolicy | null
+  /** Returns the groups that store each guest's disks, such as Ceph's. Used for failure analysis. */
+  diskGroups?(lab: Lab): PerHost<readonly Id[]>
   /** Returns the VMIDs of the guests that must run on different nodes, keyed by rule name. */
   antiAffinity?(lab: Lab): Readonly<Record<string, readonly number[]>>
   /** Returns the guests that get PCI or USB devices of their node. */

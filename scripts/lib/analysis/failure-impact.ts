@@ -35,6 +35,7 @@ import {
   singlePointOfFailureWarning,
 } from './single-point-of-failure.ts'
 import { indexGroupsByProvidedDependency, simulateFencing, type ProviderGroupsByDependencyId } from './fencing.ts'
+import { createStalledGuestFinder, type StalledGuestFinder } from './stalled-guests.ts'
 import { selectNodePairsForFailureAnalysis } from './node-pairs.ts'
 
 export interface FailureImpact extends FailureScenario {
@@ -80,7 +81,9 @@ export function analyzeFailureScenarios(
   const members = [...new Set([...groups, ...essential].flatMap((group) => group.members))]
   const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
   const failover = running.flatMap((renderer) => renderer.failover?.(lab) ?? [])[0] ?? null
+  const diskGroups = running.flatMap((renderer) => Object.entries(renderer.diskGroups?.(lab) ?? {}))
   const context = {
+    stalled: createStalledGuestFinder(lab, groups, Object.fromEntries(diskGroups)),
     lab,
     members,
     failover,
@@ -117,6 +120,7 @@ interface AnalysisContext {
   readonly members: readonly GroupMember[]
   readonly failover: FailoverPolicy | null
   readonly cascade: CascadingFailureResolver
+  readonly stalled: StalledGuestFinder
   readonly findProviders: ProviderGroupsByDependencyId
   /** Covers the groups that users rely on. */
   readonly capacities: RemainingGroupCapacityCalculator
@@ -150,8 +154,16 @@ function failureImpact(
   const { away, later, resets, restarts: restarted } = simulateFailure(context, failure, failed)
   const affected = context.capacities(away, later)
   const groups = affected.map(({ capacity }) => capacity)
+  // The fix for a guest without storage is that of the storage's group.
+  const withoutStorage = new Set(context.stalled.withoutStorage(away))
   const failedGroups =
-    failure.kind === 'two-nodes' ? [] : affected.filter(({ capacity }) => staysDown(capacity)).map(({ group }) => group)
+    failure.kind === 'two-nodes'
+      ? []
+      : affected
+          .filter(
+            ({ group, capacity }) => staysDown(capacity) && !group.members.some(({ host }) => withoutStorage.has(host)),
+          )
+          .map(({ group }) => group)
   const isOnlyNode = failure.kind === 'node' && listNodes(lab).length === 1
   return {
     ...failure,
@@ -173,25 +185,36 @@ function failureImpact(
 
 /** Works out what is down immediately (`away`) and what is still down after failover (`later`). */
 function simulateFailure(
-  { lab, members, failover, cascade, findProviders }: AnalysisContext,
+  { lab, members, failover, cascade, findProviders, stalled }: AnalysisContext,
   { hosts, kind }: FailureScenario,
   failed: readonly Id[],
 ) {
   const failedHosts = failed.length === 0 && kind !== 'line' ? hosts : []
+  const resolve = (resolver: CascadingFailureResolver, down: readonly string[], moved: readonly string[] = []) => {
+    const ids = resolver(down, failed)
+    const guests = [...stalled.withoutStorage(ids), ...stalled.cutOff(ids).filter((guest) => !moved.includes(guest))]
+    return guests.length === 0 ? ids : resolver([...down, ...guests], failed)
+  }
   // A guest that fails on its own is not started on another node.
   if (failover === null || kind === 'guest') {
-    const away = cascade(failedHosts, failed)
+    const away = resolve(cascade, failedHosts)
     return { away, later: away, resets: [], restarts: [] }
   }
   const { nodes, resets, away } = simulateFencing(lab, failover, findProviders, failedHosts, (more) =>
-    cascade([...failedHosts, ...more], failed),
+    resolve(cascade, [...failedHosts, ...more]),
   )
   const downHosts = [...failedHosts, ...resets]
-  const restarted = predictGuestFailovers(lab, failover, new Set(downHosts), { nodes, away })
+  const withoutStorage = new Set(stalled.withoutStorage(away))
+  const restarted = predictGuestFailovers(lab, failover, new Set(downHosts), { nodes, away }).map(
+    (restart): GuestFailover => (withoutStorage.has(restart.guest) ? { ...restart, runs: 'no' } : restart),
+  )
   const recovered = new Map(
     restarted.flatMap(({ guest, to, runs }) => (runs === 'yes' && to !== null ? [[guest, to]] : [])),
   )
-  const later = recovered.size === 0 ? away : createCascadingFailureResolver(lab, members, recovered)(downHosts, failed)
+  const later =
+    recovered.size === 0
+      ? away
+      : resolve(createCascadingFailureResolver(lab, members, recovered), downHosts, [...recovered.keys()])
   return { away, later, resets, restarts: restarted }
 }
 

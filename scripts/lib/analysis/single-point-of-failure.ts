@@ -45,6 +45,10 @@ export function singlePointOfFailureWarning(lab: Lab, failure: FailureScenario, 
       help,
     )
   }
+  if (group.external !== undefined && group.waysOut !== undefined) {
+    const message = `${group.id} falls below its minimum if ${failureScenarioDisplayName(failure)} fails`
+    return warningFinding(rule, service, message, group.waysOut.join('; '))
+  }
   if (hosts.length === 1 && first !== undefined) {
     const message = `only ${first.name} provides ${group.id}`
     return warningFinding(rule, service, message, 'run the service on another node as well')

@@ -2,6 +2,7 @@
  * A rollout is the ordered waves of steps that take the hosts from one set of bundles to another. It is plain, sorted
  * data with a digest.
  */
+import type { ExternalGroupLabel } from './external-groups.ts'
 import type {
   HostAction,
   GuestAddressChange,
@@ -174,6 +175,8 @@ export interface GroupFailureMargin {
    * means that it falls below anyway, and that the outage was accepted.
    */
   readonly margin: number
+  /** Absent unless the group's servers are installed outside quorate. */
+  readonly external?: ExternalGroupLabel
 }
 
 /** The reason why no safe rollout exists. */

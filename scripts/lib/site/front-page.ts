@@ -101,9 +101,9 @@ function describeOutages(single: DocsSiteInputData['failures'], outageCount: num
 
 /** Returns the first network other than the management network that a quorum of nodes depends on, or null. */
 function findQuorumNetwork({ lab, rendering }: DocsSiteInputData): QuorumVotingNetwork | null {
-  for (const { id, kind, members } of collectAvailabilityGroups(rendering).values()) {
+  for (const { id, kind, members, external } of collectAvailabilityGroups(rendering).values()) {
     const dependencies =
-      kind === 'quorum'
+      kind === 'quorum' && external === undefined
         ? members.flatMap(({ host, needs }) => (lab.hosts[host]?.kind === 'node' ? needs.flat() : []))
         : []
     const names = dependencies.flatMap((dependency) => /^net:([^@]+)@/.exec(dependency)?.[1] ?? [])

@@ -1,4 +1,5 @@
 /** The page that shows a rollout wave by wave, or the reasons for refusing it. */
+import { formatExternalGroupCounts } from '../review/external-group-counts.ts'
 import type { Lab, LabEffect } from '../../../renderers/renderer.ts'
 import { describeLabChangeEffect, formatLabChangeHeadline } from '../review/headline.ts'
 import {
@@ -78,12 +79,15 @@ function rowSection({ hosts }: Lab, row: RolloutTableRow): Markup {
   // A host that is being removed from the lab has no page.
   const names = row.hosts.map((host) => (Object.hasOwn(hosts, host) ? htmlLinkToDetailPage('host', host) : host))
   const losses = row.steps.flatMap(({ groups }) =>
-    groups.filter(({ kind, before, during }) => kind === 'quorum' && during < before),
+    groups.filter(
+      ({ kind, before, during, external }) => kind === 'quorum' && during < before && external === undefined,
+    ),
   )
   const voteWarnings = losses.map(({ group, before, during, needs }) => {
     const last = during === needs ? '; one more failure during this step would break quorum' : ''
     return `${group}: ${before} → ${during} votes, needs ${needs}${last}`
   })
+  voteWarnings.push(...row.steps.flatMap(({ groups }) => formatExternalGroupCounts(groups)))
   const interrupts = row.interrupts.map((text) => text.replaceAll(nonBreakingSpace, ' '))
   return html`<h2>${row.part} on ${joinHtmlWithCommas(names)}</h2>
     <p>${row.acts.length === 0 ? 'nothing is restarted' : row.acts.join(', ')}</p>

@@ -77,10 +77,13 @@ export function isQuorumAtRisk(step: TimedStep): boolean {
 
 /**
  * A step in layer 8 (cluster membership) always puts its quorums at risk. A correct change loses no vote, but a wrong
- * one loses all votes on all hosts at once.
+ * one loses all votes on all hosts at once. Ceph's monitors do not count, because no watchdog depends on them.
  */
 function quorumsAtRisk({ groups, layer }: TimedStep): Step['groups'] {
-  return groups.filter(({ kind, before, during }) => kind === 'quorum' && (during < before || layer === 8))
+  return groups.filter(
+    ({ kind, before, during, external }) =>
+      kind === 'quorum' && external === undefined && (during < before || layer === 8),
+  )
 }
 
 function awaitedProbes(step: TimedStep, views: readonly GroupHealthCheckSpec[]): readonly Probe[] {

@@ -2,6 +2,7 @@
  * Plans a rolling update: which hosts are updated in which order, what each update interrupts, and which hosts must
  * wait. Pure.
  */
+import { isGroupOutageAccepted } from '../../rollout/external-groups.ts'
 import { listGuestNodeTies, type PerHost } from '../../../../renderers/renderer.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import {
@@ -175,7 +176,9 @@ export function describeUnacceptedGroupOutages(
   { groups }: HostDowntimeImpact,
 ): readonly string[] {
   return groups
-    .filter(({ group, during, needs }) => during < needs && !acceptOutage.includes(group))
+    .filter(
+      ({ group, during, needs, external }) => during < needs && !isGroupOutageAccepted(acceptOutage, group, external),
+    )
     .map(
       ({ group, during, needs }) =>
         `${group} would drop to ${during}, below its minimum of ${needs}; use --accept-outage ${group} to allow this`,

@@ -2,6 +2,7 @@
  * The always visible part of a pull request comment: the change's effects and the rollout steps, as short lists that
  * fit on a phone.
  */
+import { formatExternalGroupCounts } from '../external-group-counts.ts'
 import type { LabEffect } from '../../../../renderers/renderer.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
@@ -43,13 +44,15 @@ function describeSteps(rows: readonly RolloutTableRow[]): string {
   const isRolling = hosts.length > 1 && new Set(rows.map(({ wave }) => wave)).size === hosts.length
   const lost = steps
     .flatMap(({ groups }) => groups)
-    .find(({ kind, before, during }) => kind === 'quorum' && during < before)
+    .find(({ kind, before, during, external }) => kind === 'quorum' && during < before && external === undefined)
+  const externalCounts = new Set(steps.flatMap(({ groups }) => formatExternalGroupCounts(groups)))
   const texts = [
     formatTrustedTextAsMarkdown(`${part} on ${formatHostList(hosts)}${isRolling ? ', one at a time' : ''}`, 120),
     ...acts.slice(0, 2).map((act) => truncatedMarkdownCodeSpan(act, 80)),
     ...(lost === undefined
       ? []
       : [formatTrustedTextAsMarkdown(`${lost.group} ${lost.before} → ${lost.during} votes, needs ${lost.needs}`, 80)]),
+    ...[...externalCounts].slice(0, 4).map((text) => formatTrustedTextAsMarkdown(text, 60)),
   ]
   const numbers = formatStepNumberRanges(steps.map(({ id }) => id))
   return `- **${numbers.length > 20 ? `${steps.length} steps` : numbers}** ${texts.join(' · ')}`

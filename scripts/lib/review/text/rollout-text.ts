@@ -1,4 +1,5 @@
 /** Formats a plan for a terminal: the steps and their safety notes, or the reasons for refusing it. */
+import { formatExternalGroupCounts } from '../external-group-counts.ts'
 import type { Id, LabEffect } from '../../../../renderers/renderer.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { estimateRolloutSeconds } from '../../rollout/duration.ts'
@@ -119,10 +120,13 @@ export function formatRolloutSizeSummary({ waves }: Rollout): string {
   ].join(', ')
 }
 
-/** The table has six fixed columns, plus one for each affected quorum. Each cell is a list of lines. */
+/** The table has six fixed columns, plus one for each affected quorum and one for all external groups. Each cell is a list of lines. */
 export function buildRolloutStepTable(rollout: Rollout, lines: ChangedLineCountLookup): RolloutStepTextTable {
   const rows = condenseRolloutTableRows(buildRolloutTableRows(rollout, lines))
   const quorums = quorumTotals(rollout)
+  const services = new Set(
+    rollout.waves.flat().flatMap(({ groups }) => groups.flatMap(({ external }) => external?.service ?? [])),
+  )
   const heads = [
     'step',
     'host',
@@ -134,6 +138,7 @@ export function buildRolloutStepTable(rollout: Rollout, lines: ChangedLineCountL
       ([id, { total, needs }]) =>
         `${id}, of ${total} (needs ${[...new Set([Math.min(...needs), Math.max(...needs)])].join(' to ')})`,
     ),
+    ...(services.size === 0 ? [] : [sanitizeForDisplay([...services].join(', '))]),
   ]
   return {
     heads,
@@ -146,8 +151,14 @@ export function buildRolloutStepTable(rollout: Rollout, lines: ChangedLineCountL
       row.interrupts.length === 0 ? ['–'] : row.interrupts,
       [formatRoundedSeconds(Math.max(...row.steps.map(({ seconds = 0 }) => seconds)))],
       ...[...quorums].map(([id, { total, needs }]) => [formatVotes(row, id, total, needs.size > 1)]),
+      ...(services.size === 0 ? [] : [formatExternalGroups(row)]),
     ]),
   }
+}
+
+function formatExternalGroups({ steps }: RolloutTableRow): readonly string[] {
+  const counts = formatExternalGroupCounts(steps[0]?.groups ?? [])
+  return counts.length === 0 ? ['–'] : counts
 }
 
 function truncateChanges(changes: readonly string[]): readonly string[] {
@@ -161,12 +172,16 @@ function quorumTotals(
   rollout: Rollout,
 ): ReadonlyMap<Id, { readonly total: number; readonly needs: ReadonlySet<number> }> {
   const totals = new Map<Id, { total: number; needs: Set<number> }>()
-  const margins = rollout.waves.flat().flatMap((step) => step.groups.filter((margin) => margin.kind === 'quorum'))
+  const margins = rollout.waves.flat().flatMap((step) => step.groups.filter(isClusterQuorum))
   for (const { group, before, needs } of margins) {
     const current = totals.get(group) ?? { total: 0, needs: new Set<number>() }
     totals.set(group, { total: Math.max(current.total, before), needs: current.needs.add(needs) })
   }
   return new Map([...totals].toSorted(([a], [b]) => (a < b ? -1 : 1)))
+}
+
+function isClusterQuorum({ kind, external }: GroupFailureMargin): boolean {
+  return kind === 'quorum' && external === undefined
 }
 
 /** `varies` is true if the quorum's minimum differs between steps. */
@@ -214,8 +229,10 @@ function listOrderReasons(steps: readonly Step[]): readonly string[] {
 /** Warns about steps during which one more failure would take a group below its minimum. */
 function formatZeroMarginWarning(margins: readonly (GroupFailureMargin & { readonly id: number })[]): string {
   const zeroMargin = margins.filter((margin) => margin.margin === 0)
-  const quorum = zeroMargin.filter((margin) => margin.kind === 'quorum').map((margin) => margin.id)
-  const pools = zeroMargin.filter((margin) => margin.kind === 'pool' && !isRollingPool(margin))
+  const quorum = zeroMargin.filter(isClusterQuorum).map((margin) => margin.id)
+  const pools = zeroMargin.filter(
+    (margin) => margin.external !== undefined || (margin.kind === 'pool' && !isRollingPool(margin)),
+  )
   const names = [...new Set(pools.map((margin) => margin.group))].toSorted()
   return [
     ...(quorum.length > 0

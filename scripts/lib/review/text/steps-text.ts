@@ -1,4 +1,5 @@
 /** Lays out the steps of a rollout for a terminal: as a table if that fits without wrapping, and otherwise as a list. */
+import { formatExternalGroupCounts } from '../external-group-counts.ts'
 import type { GroupFailureMargin } from '../../rollout/rollout.ts'
 import { formatHostList, nonBreakingSpace, type RolloutTableRow } from '../rollout-rows.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
@@ -57,7 +58,10 @@ function formatListItem(
     })
   const numbers = `${steps.length === 1 ? 'step' : 'steps'} ${formatStepNumberRanges(steps.map(({ id }) => id))}`
   const time = cells[timeColumn]?.join('').replace(' ', nonBreakingSpace)
-  const votes = (steps[0]?.groups ?? []).filter(({ kind, before, during }) => kind === 'quorum' && during < before)
+  const groups = steps[0]?.groups ?? []
+  const votes = groups.filter(
+    ({ kind, before, during, external }) => kind === 'quorum' && during < before && external === undefined,
+  )
   const lines = [
     wrapLine(`${paint('bold', `${numbers}: ${part} on ${formatHostList(hosts)}`)} (${time})`, columns, labelWidth),
     ...field('changes', cells[changesColumn] ?? []),
@@ -65,7 +69,9 @@ function formatListItem(
     ...field('interrupts', interrupts),
     ...field(
       'votes',
-      votes.map(formatLostVotes).map((text) => paint(votesStyle(text), text)),
+      [...votes.map(formatLostVotes), ...formatExternalGroupCounts(groups)].map((text) =>
+        paint(votesStyle(text), text),
+      ),
     ),
   ]
   return `${lines.join('\n').replaceAll(nonBreakingSpace, ' ')}\n`

@@ -1,4 +1,5 @@
 /** Formats the hosts' pending updates, or the result of applying them, for a terminal. */
+import { formatExternalGroupCounts } from '../external-group-counts.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { PackageUpdate } from '../../deployment/upkeep/pending-updates.ts'
 import type { HostUpdatePlan } from '../../deployment/upkeep/plan-updates.ts'
@@ -66,9 +67,11 @@ export function formatHostUpdateNotes({
   failedKernel,
 }: HostUpdatePlan): readonly string[] {
   const reducedGroups = state === 'pending' ? groups.filter(({ before, during }) => during < before) : []
-  const interruptions = reducedGroups.map(({ group, before, during, needs }) =>
-    needs === 0 ? group : `${group} ${before} → ${during}, needs ${needs}`,
-  )
+  const interruptions = reducedGroups.flatMap((count) => {
+    const { group, before, during, needs, external } = count
+    if (external !== undefined) return formatExternalGroupCounts([count])
+    return needs === 0 ? group : `${group} ${before} → ${during}, needs ${needs}`
+  })
   return [
     ...(restart.length === 0 ? [] : [`needs a reboot: ${restart.join('; ')}`]),
     ...(interruptions.length === 0 ? [] : [`interrupts ${interruptions.join(' · ')}`]),

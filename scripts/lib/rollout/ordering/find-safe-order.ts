@@ -1,4 +1,5 @@
 /** Searches for another order of steps if the default order is unsafe, by postponing steps that cannot run yet. */
+import { isGroupOutageAccepted } from '../external-groups.ts'
 import type { Group, Id } from '../../../../renderers/renderer.ts'
 import { groupsAffectedByStep } from '../safety/claims.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
@@ -123,7 +124,9 @@ function createSafetyCheck(
   { acceptOutage = [] }: RolloutPlannerOptions,
 ): SafetyCheck {
   const protectedGroups = allAvailabilityGroupIds(model).filter(
-    (group) => wasGroupWorkingBeforeRollout(model, group) && !acceptOutage.includes(group),
+    (group) =>
+      wasGroupWorkingBeforeRollout(model, group) &&
+      !isGroupOutageAccepted(acceptOutage, group, model.before.groups.get(group)?.external),
   )
   const touched = new Map(
     drafts.map((draft) => [

@@ -3,6 +3,7 @@
  * dependency model as rollout steps.
  */
 import { type Group, type Id, type GroupMember, type PerHost } from '../../../../renderers/renderer.ts'
+import { labelExternalGroup, type ExternalGroupLabel } from '../external-groups.ts'
 import { indexIdsLostWithEachHost, createOutagePropagationModel } from './interruption.ts'
 
 export interface HostDowntimeImpact {
@@ -17,6 +18,7 @@ export interface HostDowntimeImpact {
     readonly before: number
     readonly during: number
     readonly needs: number
+    readonly external?: ExternalGroupLabel
   }[]
 }
 
@@ -49,6 +51,7 @@ export function createHostDowntimeModel(
           before: remainingWeight(group, alreadyDown),
           during: remainingWeight(group, down),
           needs: group.minimum,
+          ...labelExternalGroup(group),
         })),
     }
   }

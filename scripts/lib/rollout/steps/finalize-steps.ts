@@ -7,6 +7,7 @@ import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
 import { findCanarySteps, explainCanaryStep } from '../ordering/canary.ts'
 import { stepAffectedHosts, groupsAffectedByStep } from '../safety/claims.ts'
 import type { DraftRolloutStep } from './draft.ts'
+import { isGroupOutageAccepted, labelExternalGroup } from '../external-groups.ts'
 import { groupByKey } from '../group-by-key.ts'
 import { estimateRolloutStepSeconds } from '../duration.ts'
 import { findSshLockoutRefusals, findSshAccessChanges } from '../safety/ssh-access.ts'
@@ -104,9 +105,10 @@ function groupMargins(
   )
   return touched.map((group) => {
     const kind = model.before.groups.get(group)?.kind ?? 'pool'
+    const label = labelExternalGroup(model.before.groups.get(group))
     const results = state.demands(group, draft).map(({ available, needs, total }): MarginWithTotal => {
       const before = [...available.values()].reduce((sum, value) => sum + value, 0)
-      return { margin: { group, kind, before, needs, ...margin(available, needs) }, total }
+      return { margin: { group, kind, before, needs, ...margin(available, needs), ...label }, total }
     })
     // If two demands apply, report the stricter one.
     return results.toSorted(
@@ -123,10 +125,13 @@ function outageRefusals(
   model: RolloutPlannerModel,
   draft: DraftRolloutStep,
   results: readonly MarginWithTotal[],
-  options: RolloutPlannerOptions,
+  { acceptOutage = [] }: RolloutPlannerOptions,
 ): readonly RolloutPlanRefusal[] {
   return results
-    .filter(({ margin }) => margin.during < margin.needs && !options.acceptOutage?.includes(margin.group))
+    .filter(
+      ({ margin }) =>
+        margin.during < margin.needs && !isGroupOutageAccepted(acceptOutage, margin.group, margin.external),
+    )
     .map(({ margin, total }) => {
       const dangling = model.dangling.get(margin.group)
       if (dangling !== undefined) return buildIpStillReferencedRefusal(draft, margin.group, dangling)
