@@ -10,6 +10,7 @@ import { createSshConnectorFromCliOptions } from './lib/deployment/trust/access.
 import { filterKnownHostsByEndpoints } from './lib/deployment/ssh/known-hosts.ts'
 import type { ExitCode } from './lib/failure.ts'
 import { parseImportHostArguments } from './lib/inventory/host-arguments.ts'
+import { readCephForImport } from './lib/inventory/import-ceph.ts'
 import { scanHostsForImport } from './lib/inventory/scan-hosts.ts'
 import { buildLabFromScannedHosts } from './lib/inventory/inventory.ts'
 import { encryptImportedSecrets } from './lib/inventory/secrets/encrypt-secrets.ts'
@@ -50,6 +51,7 @@ export async function runImportCommand(options: ImportCommandOptions, terminal: 
     readers,
     routes,
     resolveLabFolderAndSchemaPaths(lab, repoRoot),
+    await readCephForImport(hosts, routes, connect),
   )
   const redacted = createRedactingTerminal(terminal)
   redacted.hide(inventory.hidden)

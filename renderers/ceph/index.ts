@@ -1,5 +1,6 @@
 /** Describes a Ceph cluster that pveceph manages, with its groups and its flows. Renders no files. */
 import type { Renderer } from '../renderer.ts'
+import { describeCephChange } from './effects.ts'
 import { cephNetworkFlows } from './flows.ts'
 import { cephAvailabilityGroups } from './groups.ts'
 import { validateCephService } from './problems.ts'
@@ -15,6 +16,7 @@ export const ceph: Renderer<CephSettings> = {
   settings: cephSettingsByNode,
   parts: () => [],
   groups: cephAvailabilityGroups,
+  effects: describeCephChange,
   transition: () => ({ kind: 'rolling' }),
   rollback: () => ({ state: [], irreversible: [] }),
 }

@@ -79,6 +79,13 @@ const group = (...path: readonly string[]) => ['services', 'groups', 'apps', ...
 const grouped = withLabValue(threeNodes, ['services', 'groups'], {
   apps: { guests: ['wiki', 'docker'], minimum: 1, probe: { port: 80 } },
 })
+const ceph = (key: string) => ['services', 'ceph', key]
+const withCeph = withLabValue(threeNodes, ['services', 'ceph'], {
+  network: 'lan',
+  monitors: ['nodes'],
+  osds: ['nodes'],
+})
+const withCephClient = withLabValue(withCeph, ceph('clients'), ['docker'])
 const makingVm = withLabValue(office, madeOf('desk1'), { image: 'local:import/debian.qcow2' })
 const lossOf = (guest: string) => ['hosts', guest, 'guest', 'lossMinutes']
 /** Labs with HA guests, which fail over when their node fails. */
@@ -1358,6 +1365,17 @@ const planted: readonly Planted[] = [
     { pbs: { encrypted: true }, content: ['backup'] },
     /too short/,
   ],
+  ['unknown-network', 'ceph', withCeph, ceph('clusterNetwork'), 'lam', /no network "lam"/],
+  ['unknown-host', 'ceph', withCeph, ceph('managers'), ['pve9'], /no group "pve9"/],
+  ['ceph-daemon-on-guest', 'ceph', withCeph, ceph('osds'), ['all'], /docker is a guest/],
+  ['member-without-address', 'ceph', withCeph, ['hosts', 'pve2', 'addresses'], {}, /pve2 runs Ceph/],
+  ['ceph-min-size-above-size', 'ceph', withCeph, ceph('size'), 1, /minSize \(2\) is larger/],
+  ['unknown-client', 'ceph', withCeph, ceph('clients'), ['dokcer'], /"dokcer" is not a host/],
+  ['client-without-address', 'ceph', withCephClient, ['hosts', 'docker', 'addresses'], {}, /docker has no known/],
+  ['ceph-needs-every-node', 'ceph', withCeph, ceph('monitors'), ['pve1', 'pve2'], /pve1 or pve2 fails.*both monitors/],
+  ['ceph-needs-every-node', 'ceph', withCeph, ceph('osds'), ['pve1', 'pve2'], /need 2 replicas/],
+  ['ceph-needs-every-node', 'ceph', withCeph, ceph('size'), 2, /size and minSize are both 2/],
+  ['ceph-shares-corosync-link', 'ceph', withCeph, ceph('network'), 'lan', /shares the network "lan"/],
 ]
 
 for (const [rule, service, lab, path, value, message] of planted) {

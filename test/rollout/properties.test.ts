@@ -15,6 +15,7 @@ import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { plannerMutations } from './planted-faults.ts'
 import { replaceByShape } from './same-shape.ts'
+import { randomCephCase } from './simulator/ceph-labs.ts'
 import { planAndSimulate } from './simulator/judged.ts'
 import { randomPlannerCase } from './simulator/random-lab.ts'
 import type { PlannerCase } from './simulator/lab-case.ts'
@@ -24,8 +25,8 @@ import { type PartSketch, sketchRendering } from './sketch.ts'
 const tried = 1000
 
 test('the order in which hosts and changes are listed makes no difference', () => {
-  for (let seed = 0; seed < 100; seed += 1) {
-    const lab = randomPlannerCase(seed)
+  for (let seed = 0; seed < 110; seed += 1) {
+    const lab = seed < 100 ? randomPlannerCase(seed) : randomCephCase(seed)
     const changes = listRenderedFileChanges(lab.before, lab.after)
     const turned = planRollout(
       shuffled(lab.before, seed),

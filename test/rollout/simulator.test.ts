@@ -10,6 +10,7 @@ import { env } from 'node:process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
+import { randomCephCase } from './simulator/ceph-labs.ts'
 import { planAndSimulate } from './simulator/judged.ts'
 import { type PlannerCase, formatPlannerCase } from './simulator/lab-case.ts'
 import { randomPlannerCase } from './simulator/random-lab.ts'
@@ -39,6 +40,17 @@ test('no lab that is drawn by chance breaks a rollout, and nothing is refused fo
   // The test would prove little if the planner refused all labs, or none.
   if (only === undefined) assert.ok(inTurn > cases / 20, `${inTurn} with hosts that change in turn`)
   if (only === undefined) assert.ok(Math.min(seen.rollout, seen.refused) > cases / 5, JSON.stringify(seen))
+})
+
+test('no rollout takes a group of Ceph below its minimum, and none is refused without need', () => {
+  const seen = { rollout: 0, refused: 0 }
+  for (let seed = 0; seed < cases / 25; seed += 1) {
+    const lab = randomCephCase(seed)
+    const { result, faults } = planAndSimulate(planRollout, lab)
+    seen[result.kind] += 1
+    if (faults.length > 0) throw new Error(report(`Ceph lab ${seed}`, lab, faults))
+  }
+  assert.ok(Math.min(seen.rollout, seen.refused) > cases / 200, JSON.stringify(seen))
 })
 
 for (const nodes of [1, 2, 3, 4]) {

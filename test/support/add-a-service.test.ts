@@ -128,6 +128,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   quorumDevice: 'no',
   withoutQuorumDevice: 'no',
   failover: 'no',
+  diskGroups: 'no',
   antiAffinity: 'no',
   passthrough: 'no',
   making: 'no',

@@ -18,6 +18,8 @@ import { parseAndValidateLab, type LabDefinitionWithProblems } from '../definiti
 import { getSchemaValidator } from '../definition/schema/schema-validator.ts'
 import type { LabSourceFile } from '../definition/read-sources.ts'
 import { collectFilesToImportVerbatim } from './as-found-files.ts'
+import type { CephReading } from '../deployment/ceph/read-cluster.ts'
+import { importCephService } from './import-ceph.ts'
 import { findHostFileLineForImportError } from './locate-error-source.ts'
 import { compareRenderedWithHostFiles, type ImportFileComparison } from './compare-files.ts'
 import { pruneImportedLabUntilValid, type ImportedLabDraft } from './prune-until-valid.ts'
@@ -66,6 +68,7 @@ export function buildLabFromScannedHosts(
   readers: readonly ServiceImportReader[],
   routes: PerHost<SshRoute>,
   location: LabFolderAndSchemaPaths,
+  ceph: CephReading = { kind: 'none' },
 ): LabImportResult {
   const facts = readers.flatMap(({ reader }) => reader.facts?.(hosts) ?? [])
   const merged = mergeFactsIntoLab(hosts, facts, routes)
@@ -81,6 +84,7 @@ export function buildLabFromScannedHosts(
   const first = readers
     .filter((entry) => !isLast(entry))
     .map(({ of, reader }) => ({ of, read: reader.service(hosts, merged.lab, validatorFor(of), mayContainSecret) }))
+    .concat({ of: 'ceph', read: importCephService(ceph, hosts, merged.lab) })
   const known = prune(merged.lab, first)
   const { rendering } = loadDraft(known, renderers, location)
   const rest = readers.filter(isLast).map(({ of, reader }) => {

@@ -2,6 +2,7 @@ import pLimit from 'p-limit'
 import type { PerHost } from '../../../renderers/renderer.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
 import type { SshHostConnector } from '../deployment/ssh/remote.ts'
+import { cephConfigPaths } from './import-ceph.ts'
 import type { ServiceImportReader } from './readers.ts'
 import { scanHostFiles, type ScannedHost } from './scan-host.ts'
 
@@ -17,7 +18,7 @@ export async function scanHostsForImport(
   readers: readonly ServiceImportReader[],
 ): Promise<readonly ScannedHost[]> {
   const patterns = readers.flatMap(({ reader }) => reader.paths)
-  const needs = readers.flatMap(({ reader }) => reader.needs ?? [])
+  const needs = [...readers.flatMap(({ reader }) => reader.needs ?? []), ...cephConfigPaths]
   const limit = pLimit(maxConcurrentHosts)
   const names = Object.keys(routes).toSorted()
   return await Promise.all(

@@ -1,0 +1,15 @@
+import { isDeepStrictEqual } from 'node:util'
+import { defineEffect, serviceDefinition, type Lab, type LabEffect } from '../renderer.ts'
+import type { CephService } from './schema.ts'
+
+const described = defineEffect('ceph-described', 'info', 'Describes', 'service')
+const unlisted = defineEffect('ceph-unmanaged', 'notice', 'Stops planning for', 'service')
+
+/** No file changes on a host, so the review would otherwise report that the edit does nothing. */
+export function describeCephChange(before: Lab, after: Lab): readonly LabEffect[] {
+  const [old, next] = [before, after].map((lab) => serviceDefinition<CephService>(lab, 'ceph'))
+  if (isDeepStrictEqual(old, next)) return []
+  if (next === null)
+    return [unlisted('ceph', 'Ceph is not stopped, but plans no longer count it and no firewall opens its ports.')]
+  return [described('ceph', "Plans and updates use the new description of Ceph. Ceph's own settings do not change.")]
+}
