@@ -10,12 +10,13 @@ import lines from './lines.njk'
 import type { PveConfigSection } from './config-section.ts'
 import sections from './sections.njk'
 import type { ProxmoxSettings } from './settings.ts'
+import { renderPveTokenFiles } from './users/token-files.ts'
 
 /**
  * The record types of user.cfg (pve-access-control, AccessControl.pm), ordered so that a record refers only to earlier
  * types.
  */
-const userRecords: EntryOwnership = {
+const userRecords: Extract<EntryOwnership, { by: 'records' }> = {
   by: 'records',
   kinds: {
     user: { name: 1, lists: [] },
@@ -29,7 +30,7 @@ const userRecords: EntryOwnership = {
 
 /** Renders the datacenter options, realms, backup jobs, storage, permissions and the secrets that they need. */
 export function renderClusterWidePveFiles(settings: ProxmoxSettings): readonly ManagedFile[] {
-  const { datacenter, storage, realms, passwords, locked, encrypted = [], credentials = [], backups, users } = settings
+  const { datacenter, storage, realms, passwords, locked, encrypted = [], credentials = [], backups } = settings
   return [
     ...lineFile('datacenter.cfg', { by: 'keys' }, datacenter, ['datacenter']),
     ...sectionFile('domains.cfg', realms, ['realms']),
@@ -43,8 +44,15 @@ export function renderClusterWidePveFiles(settings: ProxmoxSettings): readonly M
     ...locked.map((id) => secretFile(`storage/${id}.pw`, `storage.${id}.password`, ['storage', id])),
     ...credentials.map((id) => secretFile(`storage/${id}.pw`, `storage.${id}.password`, ['storage', id], 'password=')),
     ...sectionFile('storage.cfg', storage, ['storage']),
-    ...lineFile('user.cfg', userRecords, users, ['access', 'groups', 'pools', 'roles']),
+    ...renderPveTokenFiles(settings.tokens ?? []),
+    ...userFile(settings),
   ]
+}
+
+function userFile({ users, existingAccounts: keeps }: ProxmoxSettings): readonly ManagedFile[] {
+  const hasAccounts = users.some((line) => /^(?:user|token):/.test(line))
+  const from = [...(hasAccounts ? ['users'] : []), 'access', 'groups', 'pools', 'roles']
+  return lineFile('user.cfg', keeps === undefined ? userRecords : { ...userRecords, keeps }, users, from)
 }
 
 export function renderPveHaConfigFiles({ ha }: ProxmoxSettings): readonly ManagedFile[] {

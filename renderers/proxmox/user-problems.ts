@@ -11,6 +11,7 @@ import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { selectGuestsByNameOrTag } from './guests/select-guests.ts'
 import { pvePrivilegesByVersion } from './privileges.ts'
 import type { ProxmoxService } from './schema.ts'
+import { validatePveAccounts } from './users/account-problems.ts'
 
 /**
  * Proxmox VE generates its built-in roles and does not read them from the file (pve-access-control 9.1,
@@ -31,6 +32,8 @@ const builtinRealms = ['pve', 'pam']
 export function validatePveAccessControl(lab: Lab, service: ProxmoxService): readonly Finding[] {
   return [
     ...realmProblems(service),
+    ...userRealmProblems(service),
+    ...validatePveAccounts(service),
     ...roleProblems(service),
     ...groupProblems(service),
     ...poolNameProblems(service),
@@ -99,6 +102,12 @@ function roleProblems({ roles: all = {}, version }: ProxmoxService): readonly Fi
 function suggestPrivilege(privilege: string, known: readonly string[]): string {
   if (privilege !== 'VM.Monitor') return formatDidYouMeanHelp(privilege, known, 'privilege')
   return 'remove it; for the guest agent, use VM.GuestAgent.Audit, .FileRead, .FileWrite, .FileSystemMgmt or .Unrestricted'
+}
+
+/** An existing user may belong to a realm that was also created outside the lab. */
+function userRealmProblems({ users = {}, realms = {} }: ProxmoxService): readonly Finding[] {
+  const ids = Object.keys(users).filter((id) => users[id]?.existing !== true || !id.includes('@'))
+  return unknownRealmProblems(ids, realms, (index) => serviceLabPath('proxmox', 'users', ids[index] ?? ''))
 }
 
 function groupProblems({ groups: all = {}, realms: labRealms = {} }: ProxmoxService): readonly Finding[] {
@@ -184,16 +193,16 @@ function aclProblems({
   // Groups that are synchronized from a realm end in "-REALM".
   const isKnown = (group: string) =>
     Object.hasOwn(labGroups, group) || Object.keys(labRealms).some((realm) => group.endsWith(`-${realm}`))
-  return all.flatMap(({ groups: entryGroups = [], users = [], roles: entryRoles }, index) => {
+  return all.flatMap(({ groups: entryGroups = [], users = [], tokens = [], roles: entryRoles }, index) => {
     const at = (...path: readonly (string | number)[]) => serviceLabPath('proxmox', 'access', index, ...path)
     const emptyEntryError = errorFinding(
       'access-of-nobody',
       at(),
       'this entry does not assign its roles to any user or group',
-      'add "groups" or "users"',
+      'add "groups", "users" or "tokens"',
     )
     return [
-      ...(entryGroups.length + users.length === 0 ? [emptyEntryError] : []),
+      ...(entryGroups.length + users.length + tokens.length === 0 ? [emptyEntryError] : []),
       ...entryRoles.flatMap((role, position) =>
         known.includes(role)
           ? []

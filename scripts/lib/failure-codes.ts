@@ -114,6 +114,7 @@ export const failureCodeDescriptions = {
   'rollout-not-reviewed': 'The rollout differs from the reviewed one.',
   'risk-not-accepted': 'A new risk is neither ruled out by its probe nor accepted.',
   'traffic-blocked': 'A change would block traffic that is in use.',
+  'account-conflict': 'A user or API token of the lab conflicts with what Proxmox VE has.',
   'cluster-config-unsafe': 'A change of the Proxmox VE configuration is invalid or would lose something.',
   'validation-failed': "A service's own check rejects the new files.",
   'group-unhealthy': 'A group is not healthy, or did not become healthy in time.',

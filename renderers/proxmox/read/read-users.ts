@@ -1,6 +1,8 @@
-/** Imports groups, roles, pools and ACLs from user.cfg. Users and their API tokens are left alone. */
+/** Imports users, API tokens, groups, roles, pools and ACLs from user.cfg. Token values are never read. */
 import type { Lab } from '../../renderer.ts'
 import type { PveAclEntry } from '../definition-types.ts'
+import { decodePveText } from '../users/field-encoding.ts'
+import { importPveAccounts } from './read-accounts.ts'
 import { splitCommaList } from './compare-entries.ts'
 import type { PveConfigFile } from './read-sections-and-realms.ts'
 import type { ImportablePveConfigEntry } from './read.ts'
@@ -11,7 +13,7 @@ type AddToService = (service: ProxmoxService) => ProxmoxService | null
 export function importPveUserCfg({ path, text }: PveConfigFile, lab: Lab): readonly ImportablePveConfigEntry[] {
   const lines = text.split('\n').map((raw, index) => ({ raw, line: index + 1, kind: raw.split(':')[0]?.trim() ?? '' }))
   // Follows the order of `recordReaders`, so that each record comes before those that refer to it.
-  return Object.entries(recordReaders).flatMap(([name, read]) =>
+  const records = Object.entries(recordReaders).flatMap(([name, read]) =>
     lines.flatMap(({ raw, line, kind }): readonly ImportablePveConfigEntry[] => {
       if (kind !== name) return []
       const fields = raw.split(':').map((field) => field.trim())
@@ -19,13 +21,14 @@ export function importPveUserCfg({ path, text }: PveConfigFile, lab: Lab): reado
       return [{ path, line, what, record: raw, into: add }]
     }),
   )
+  return [...importPveAccounts({ path, text }), ...records]
 }
 
 const recordReaders = { group: readGroup, role: readRole, pool: readPool, acl: readAcl } as const
 
 function readGroup([name = '', members = '', comment = '']: readonly string[]): { what: string; add: AddToService } {
   const value = {
-    ...(comment === '' ? {} : { comment }),
+    ...(comment === '' ? {} : { comment: decodePveText(comment) }),
     ...(members === '' ? {} : { members: splitCommaList(members) }),
   }
   return {
@@ -45,7 +48,7 @@ function readPool(fields: readonly string[], lab: Lab): { what: string; add: Add
   const [name = '', comment = '', ids = '', storage = ''] = fields
   const guests = splitCommaList(ids).map((id) => findGuestNameByVmid(lab, id))
   const value = {
-    ...(comment === '' ? {} : { comment }),
+    ...(comment === '' ? {} : { comment: decodePveText(comment) }),
     ...(ids === '' ? {} : { guests: guests.flatMap((guest) => guest ?? []) }),
     ...(storage === '' ? {} : { storage: splitCommaList(storage) }),
   }
@@ -61,11 +64,13 @@ function readAcl([propagate = '', path = '', principals = '', roles = '']: reado
 } {
   const names = splitCommaList(principals)
   const groups = names.filter((name) => name.startsWith('@')).map((name) => name.slice(1))
-  const users = names.filter((name) => !name.startsWith('@'))
+  const users = names.filter((name) => !name.startsWith('@') && !name.includes('!'))
+  const tokens = names.filter((name) => name.includes('!'))
   const access: PveAclEntry = {
     path,
     ...(groups.length === 0 ? {} : { groups }),
     ...(users.length === 0 ? {} : { users }),
+    ...(tokens.length === 0 ? {} : { tokens }),
     roles: splitCommaList(roles),
     ...(propagate === '0' ? { propagate: false } : {}),
   }

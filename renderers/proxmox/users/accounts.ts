@@ -14,7 +14,7 @@ export interface PveToken {
   readonly definition: PveTokenDefinition
 }
 
-export interface PveTokenSecret {
+export type PveTokenSecret = {
   readonly id: string
   readonly secret: string
 }

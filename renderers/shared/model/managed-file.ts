@@ -19,6 +19,8 @@ export interface SecretPlaceholder {
   readonly madeOn?: string
   /** ASCII characters that the value must not contain, because they have a special meaning at this position. */
   readonly without?: string
+  /** The form that a text must have. `quorate secrets generate` creates such a value. */
+  readonly format?: 'uuid'
 }
 
 /**
@@ -124,8 +126,18 @@ export type EntryOwnership =
   /**
    * `kinds`: the record types, keyed by first field. They are in the order that the file needs, with each type before
    * those that refer to it.
+   * `keeps`: the names of entries that were created by others. They stay in the file when they leave the lab.
    */
-  | { readonly by: 'records'; readonly kinds: Readonly<Record<string, RecordLayout>> }
+  | {
+      readonly by: 'records'
+      readonly kinds: Readonly<Record<string, RecordLayout>>
+      readonly keeps?: readonly string[]
+    }
+  /**
+   * "NAME VALUE" lines, whose values are secrets. `deployedCopy` is the path of a managed file with the same text, which
+   * is compared with the entries to detect drift.
+   */
+  | { readonly by: 'tokens'; readonly deployedCopy: string }
 
 /** The field positions in a record. Field 0 is the record type. */
 export interface RecordLayout {

@@ -27,6 +27,16 @@ export function registerSecretsCliCommands(add: RegisterCliCommand): void {
     add('secrets set', 'set a secret from a hidden prompt or standard input', setExample, loadSet),
   ).argument('<name>', 'the name of the secret, as listed by "secrets check"')
 
+  const loadGenerate = async () => (await import('../../secrets/generate.ts')).runSecretsGenerateCommand
+  addLabFolderCliOption(
+    add('secrets generate', 'generate the values of API tokens that have none', 'secrets generate', loadGenerate),
+  ).argument('[name...]', 'the secrets to generate; default: all API tokens without a value')
+
+  const loadGet = async () => (await import('../../secrets/get.ts')).runSecretsGetCommand
+  addLabFolderCliOption(
+    add('secrets get', "print a secret's value", 'secrets get proxmox.tokens.tofu-pve-ci', loadGet),
+  ).argument('<name>', 'the name of the secret, as listed by "secrets check"')
+
   const loadEdit = async () => (await import('../../secrets/edit.ts')).runSecretsEditCommand
   addLabFolderCliOption(add('secrets edit', 'open the secrets in an editor', 'secrets edit', loadEdit))
 

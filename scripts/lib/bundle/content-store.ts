@@ -44,6 +44,7 @@ export function createRenderedFileContentStore(
     if (before === undefined) secrets.set(id, secret)
     else if (before.kind !== secret.kind)
       findings.push(conflictingKindsError(part, file, id, [before.kind, secret.kind]))
+    else if (secret.format !== undefined) secrets.set(id, secret)
   }
   const addFile = (part: ServicePart, file: RenderedServiceFile): ManagedFileMetadata => {
     const analyzed = analyze(file.text)
@@ -111,10 +112,10 @@ function createTextAnalyzer(fingerprint: (id: string) => string): (text: FileCon
 }
 
 function describeSecret(
-  { secret, kind, madeOn }: SecretPlaceholder,
+  { secret, kind, madeOn, format }: SecretPlaceholder,
   fingerprint: (id: string) => string,
 ): RenderedSecretMetadata {
-  if (madeOn === undefined) return { kind, fingerprint: fingerprint(secret) }
+  if (madeOn === undefined) return { kind, fingerprint: fingerprint(secret), ...(format !== undefined && { format }) }
   return { kind, fingerprint: hostGeneratedKeyDummyFingerprint, madeOn }
 }
 

@@ -6,6 +6,7 @@ import {
   type EntryOwnership,
   type FileContent,
 } from '../../../renderers/renderer.ts'
+import { isSecretFieldValue } from './entries/entry-secrets.ts'
 import { selectSharedConfigFileFormat } from './entries/format.ts'
 import type { RenderedServiceFile, ServicePart } from './service-part.ts'
 import { endsWithNewline, maxBytesWithPlaceholdersFilled, formatTextWithPlaceholderNames } from './text.ts'
@@ -160,7 +161,7 @@ function findViolations(file: RenderedServiceFile): readonly Violation[] {
  * Returns why our entries in a shared file could not be distinguished from those of other writers, or null if they can.
  */
 function sharedFileProblem(own: EntryOwnership, text: FileContent): string | null {
-  if (text.some((segment) => typeof segment !== 'string'))
+  if (text.some((segment) => typeof segment !== 'string' && !('secret' in segment && segment.kind === 'text')))
     return 'contains a secret or a serial number that only the hosts know'
   const whole = formatTextWithPlaceholderNames(text)
   if (/[^\n\t\x20-\x7e]/.test(whole)) return 'contains a non-ASCII character'
@@ -168,6 +169,9 @@ function sharedFileProblem(own: EntryOwnership, text: FileContent): string | nul
   const pieces = format.split(whole)
   const stray = pieces.find(({ raw, entries }) => entries.length === 0 && raw.trim() !== '')
   if (stray !== undefined) return `contains ${JSON.stringify(stray.raw.trim())}, which is not an entry`
+  const values = pieces.flatMap(({ entries }) => entries.flatMap(([, entry]) => [...format.fields(entry).values()]))
+  if (values.filter(isSecretFieldValue).length < text.filter((segment) => typeof segment !== 'string').length)
+    return 'contains a secret that is not the whole value of a setting'
   const names = pieces.flatMap(({ entries }) => entries.map(([name]) => name))
   const duplicate = names.find((name, index) => names.indexOf(name) !== index)
   return duplicate === undefined ? null : `contains the entry ${JSON.stringify(duplicate)} twice`

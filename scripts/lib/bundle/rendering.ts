@@ -56,6 +56,7 @@ export interface RenderedSecretMetadata {
   readonly fingerprint: string
   /** The host that generates this key pair. Only set for pairs that are not stored in the lab. */
   readonly madeOn?: string
+  readonly format?: 'uuid'
 }
 
 /** The desired state of one host. It is stored on the host as manifest.json. */

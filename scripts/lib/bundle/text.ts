@@ -63,9 +63,9 @@ function normalizePlaceholder(
   placeholder: SecretPlaceholder | SerialPlaceholder,
 ): SecretPlaceholder | SerialPlaceholder {
   if ('serial' in placeholder) return { serial: placeholder.serial }
-  const { secret, kind, half, madeOn, without } = placeholder
+  const { secret, kind, half, madeOn, without, format } = placeholder
   const normalized = madeOn === undefined ? { secret, kind, half } : { secret, kind, half, madeOn }
-  return without === undefined ? normalized : { ...normalized, without }
+  return { ...normalized, ...(without !== undefined && { without }), ...(format !== undefined && { format }) }
 }
 
 /** Whether values of this kind are PEM, which has several lines and ends with a newline. */

@@ -16,7 +16,9 @@ import type { SopsCreationRule } from './creation-rule.ts'
  * The kind of each secret that the lab needs. `madeOn` is the host that generates a secret that is not stored in the
  * lab.
  */
-export type DeclaredSecrets = Readonly<Record<Id, { readonly kind: SecretKind; readonly madeOn?: string }>>
+export type DeclaredSecrets = Readonly<
+  Record<Id, { readonly kind: SecretKind; readonly madeOn?: string; readonly format?: 'uuid' }>
+>
 
 export interface SecretsAuditInput {
   /** Null if there is no secrets.yaml. */
@@ -29,10 +31,10 @@ export interface SecretsAuditInput {
 export function auditSecrets({ text, held, rule }: SecretsAuditInput, declared: DeclaredSecrets): readonly Finding[] {
   const isHostGenerated = (id: Id) => Object.hasOwn(declared, id) && declared[id]?.madeOn !== undefined
   const unset = Object.keys(declared).filter((id) => !Object.hasOwn(held.fingerprints, id) && !isHostGenerated(id))
-  if (text === null) return unset.length === 0 ? [] : [missingFileError(unset)]
+  if (text === null) return unset.length === 0 ? [] : [missingFileError(unset, declared)]
   const unused = Object.keys(held.fingerprints).filter((id) => !Object.hasOwn(declared, id))
   return [
-    ...unset.map(unsetSecretError),
+    ...unset.map((id) => unsetSecretError(id, declared)),
     ...unused.map(unusedSecretWarning),
     ...Object.keys(held.fingerprints)
       .filter(isHostGenerated)
@@ -50,28 +52,28 @@ export function findUnsetSecrets(held: SecretsAuditInput['held'], declared: Decl
     (id) => !Object.hasOwn(held.fingerprints, id) && declared[id]?.madeOn === undefined,
   )
   if (unset.length === 0 || held.wrappedKeys.length + Object.keys(held.fingerprints).length > 0)
-    return unset.map((id) => ({ ...unsetSecretError(id), severity: 'warning' }))
+    return unset.map((id) => ({ ...unsetSecretError(id, declared), severity: 'warning' }))
   const message = `${secretsFileName} is empty, but the lab needs ${unset.length === 1 ? 'a secret' : `${unset.length} secrets`}`
   return [errorFinding('secrets-emptied', { file: secretsFileName, path: [] }, message, restoreSecretsFileHelpText)]
 }
 
-function missingFileError(unset: readonly Id[]): Finding {
+function missingFileError(unset: readonly Id[], declared: DeclaredSecrets): Finding {
   const message = `${secretsFileName} is missing, but the lab needs ${unset.map((id) => `"${id}"`).join(', ')}`
   return errorFinding(
     'secrets-missing',
     { file: secretsFileName, path: [] },
     message,
-    `set each secret: ${formatSetSecretCommandLine('NAME')}`,
+    formatGenerateSecretsHelp(unset, declared) ?? `set each secret: ${formatSetSecretCommandLine('NAME')}`,
   )
 }
 
-function unsetSecretError(id: Id): Finding {
+function unsetSecretError(id: Id, declared: DeclaredSecrets): Finding {
   const at = { file: secretsFileName, path: id.split('.') }
   return keyErrorFinding(
     'secret-unset',
     at,
     `the secret "${id}" has no value`,
-    `set it: ${formatSetSecretCommandLine(id)}`,
+    formatGenerateSecretsHelp([id], declared) ?? `set it: ${formatSetSecretCommandLine(id)}`,
   )
 }
 
@@ -91,6 +93,18 @@ function hostGeneratedWarning(id: Id, host: string): Finding {
 /** Returns the command line that sets a secret. */
 export function formatSetSecretCommandLine(id: Id): string {
   return `npx --no-install quorate secrets set ${id}`
+}
+
+/** Says how to give the unset secrets a value. Returns null if none of them can be generated. */
+export function formatGenerateSecretsHelp(unset: readonly Id[], declared: DeclaredSecrets): string | null {
+  const generated = unset.filter((id) => declared[id]?.format !== undefined)
+  if (generated.length === 0) return null
+  const command = 'npx --no-install quorate secrets generate'
+  const help =
+    generated.length === 1
+      ? `generate the API token's value: ${command} ${generated[0]}`
+      : `generate the API tokens' values: ${command}`
+  return generated.length === unset.length ? help : `${help}; set the others: ${formatSetSecretCommandLine('NAME')}`
 }
 
 const metadataPath = { file: secretsFileName, path: ['sops'] }

@@ -4,6 +4,7 @@ import { pveKeyValueConfigFormat } from './key-value-format.ts'
 import type { ConfigFieldValueFormat } from './field-layout.ts'
 import { createPveUserCfgFormat } from './record-format.ts'
 import { pveSectionConfigFormat } from './section-format.ts'
+import { pveTokenCfgFormat } from './token-format.ts'
 
 /** An entry's name, and its text as written in the file. */
 export type SharedConfigFileEntry = readonly [name: string, text: string]
@@ -33,6 +34,7 @@ export interface SharedConfigFileFormat {
 
 export function selectSharedConfigFileFormat(own: EntryOwnership): SharedConfigFileFormat {
   if (own.by === 'records') return createPveUserCfgFormat(own.kinds)
+  if (own.by === 'tokens') return pveTokenCfgFormat
   return own.by === 'sections' ? pveSectionConfigFormat : pveKeyValueConfigFormat
 }
 

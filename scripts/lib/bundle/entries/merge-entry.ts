@@ -1,4 +1,5 @@
 /** Three-way merge of one entry, from its current text, the version deployed before and the version to deploy now. */
+import { isSecretFieldValue } from './entry-secrets.ts'
 import type { SharedConfigFileFormat } from './format.ts'
 import {
   normalizeScalarConfigValue,
@@ -47,7 +48,10 @@ export function threeWayMergeConfigEntry(
   return changes.size === 0 ? current : format.withFields(current, changes)
 }
 
-/** Whether two versions of an entry are equal in every setting that appears in one of `ours`. */
+/**
+ * Whether two versions of an entry are equal in every setting that appears in one of `ours`. A secret's placeholder
+ * equals any value.
+ */
 export function haveSameManagedFields(
   format: SharedConfigFileFormat,
   one: string,
@@ -58,6 +62,7 @@ export function haveSameManagedFields(
   return ours.every((text) =>
     [...format.fields(text)].every(([key, value]) => {
       const layout = format.layout(key)
+      if (isSecretFieldValue(a.get(key)) || isSecretFieldValue(b.get(key))) return a.has(key) && b.has(key)
       if (layout.kind === 'scalar')
         return normalizeScalarConfigValue(layout, a.get(key)) === normalizeScalarConfigValue(layout, b.get(key))
       const [itemsA, itemsB] = [
@@ -83,6 +88,8 @@ function mergeValue(
     const ours = previous.length === 0 && layout.implied !== undefined ? [layout.implied] : previous
     return mergeList(layout, current, ours, wanted ?? '') ?? wanted
   }
+  if (isSecretFieldValue(wanted)) return current ?? wanted
+  if (wanted === undefined && previous.some(isSecretFieldValue)) return undefined
   const normalized = normalizeScalarConfigValue(layout, current)
   if (wanted !== undefined) return normalized === normalizeScalarConfigValue(layout, wanted) ? current : wanted
   const isOurs =

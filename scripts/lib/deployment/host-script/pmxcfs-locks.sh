@@ -17,6 +17,9 @@ find_cfs_lock_name() {
     ;;
   # Proxmox VE changes a realm's password together with the realm.
   priv/realm/*) lock_name=file-domains_cfg ;;
+  priv/token.cfg) lock_name=file-priv_token_cfg ;;
+  priv/shadow.cfg) lock_name=file-priv_shadow_cfg ;;
+  priv/tfa.cfg) lock_name=file-priv_tfa_cfg ;;
   nodes/* | priv/*) lock_name= ;;
   *)
     lock_name=file-$lock_name

@@ -14,6 +14,7 @@ import { refuseLoginsThatSshdWouldReject } from '../step/sshd-prerequisites.ts'
 import { refuseUnreachableNewSshEndpoints, refuseEndpointsWithoutPinnedKeys } from '../step/verify-ssh-access.ts'
 import type { TargetVsHostsComparison } from './compare-with-hosts.ts'
 import type { RolloutPlannerInput } from './plan-or-refuse.ts'
+import { refusePveAccountConflicts } from './refusals/refuse-account-conflicts.ts'
 import { refuseFirewallBlockingLabTraffic } from './refusals/refuse-blocked-traffic.ts'
 import { refuseDestructivePveConfigChange } from './refusals/refuse-cluster-damage.ts'
 import { refuseOutageOfMovedGuests } from './refusals/refuse-outage-of-moved-guests.ts'
@@ -91,6 +92,9 @@ const preflightChecks: PreflightChecks = {
   },
 
   files: {
+    async proxmoxKeepsHandMadeAccounts({ run, comparison }) {
+      await refusePveAccountConflicts(run, comparison)
+    },
     async noEditedOrUnmanagedFileIsOverwritten({ run, comparison: { facts, target, assessment, formation } }) {
       await refuseOverwritingUnmanagedFiles(run, { facts, target, found: assessment, isForming: formation !== null })
     },

@@ -12,6 +12,7 @@ import { requireSopsRecipients } from '../../secrets/first-recipient.ts'
 import type { LabSecretsReport } from '../../secrets/lab-secrets.ts'
 import { parseSopsFile } from '../../secrets/sops-file.ts'
 import { createSecretSource } from './sources.ts'
+import { requireSecretFormat } from '../../secrets/secret-format.ts'
 import { setSecretWithoutSops } from './set-without-sops.ts'
 import { isSopsInstalled, runSops, sopsExitHelp } from './sops-program.ts'
 
@@ -43,6 +44,7 @@ export async function setSecretInSopsFile(lab: LabSecretsReport, id: Id, value: 
   const kind = lab.declared[id]?.kind
   const stored = createSecretSource(() => value)
   // Rejects values that a deployment would reject.
+  requireSecretFormat(id, value, lab.declared)
   if (kind !== undefined)
     fillSecretAndSerialPlaceholders(
       [{ secret: id, kind, half: kind === 'rsa-key-pair' ? 'private' : 'whole' }],

@@ -12,7 +12,8 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { secretsFileName } from '../../definition/secrets-file.ts'
 import { isX25519Key } from '../../bundle/text.ts'
 import { FailureError } from '../../failure.ts'
-import { formatSetSecretCommandLine } from '../../secrets/audit.ts'
+import { requireSecretFormat } from '../../secrets/secret-format.ts'
+import { formatGenerateSecretsHelp, formatSetSecretCommandLine } from '../../secrets/audit.ts'
 import type { SecretValueToMask } from './mask.ts'
 import { decryptSecretsFile } from './decrypt.ts'
 import { generateFakeCertificate } from './fake-certificate.ts'
@@ -58,10 +59,11 @@ export async function loadSopsSecrets(
   const file = join(labFolder, secretsFileName)
   const values = ids.length > 0 && existsSync(file) ? await decryptSecretsFile(file) : new Map<Id, string>()
   const unset = ids.filter((id) => !values.has(id))
-  if (unset.length > 0) throw unsetSecretsError(unset, file)
+  if (unset.length > 0) throw unsetSecretsError(unset, file, declared)
+  for (const id of ids) requireSecretFormat(id, values.get(id) ?? '', declared)
   const stored = createSecretSource((id) => {
     const value = values.get(id)
-    if (value === undefined) throw unsetSecretsError([id], file)
+    if (value === undefined) throw unsetSecretsError([id], file, declared)
     return value
   })
   return {
@@ -146,9 +148,11 @@ function publicX25519(value: string): string {
   return publicKey.export({ format: 'der', type: 'spki' }).subarray(-32).toString('base64')
 }
 
-function unsetSecretsError(ids: readonly Id[], file: string): FailureError {
+function unsetSecretsError(ids: readonly Id[], file: string, declared: LabRendering['secrets']): FailureError {
   const names = ids.map((id) => `"${id}"`).join(', ')
   const what = ids.length === 1 ? `the secret ${names} has no value` : `${ids.length} secrets have no value: ${names}`
-  const next = `set ${ids.length === 1 ? 'it' : 'each'}: ${formatSetSecretCommandLine(ids.length === 1 ? ids[0]! : 'NAME')}`
+  const next =
+    formatGenerateSecretsHelp(ids, declared) ??
+    `set ${ids.length === 1 ? 'it' : 'each'}: ${formatSetSecretCommandLine(ids.length === 1 ? ids[0]! : 'NAME')}`
   return new FailureError({ code: 'secret-missing', what, where: file, now: 'no host was changed', next }, 1)
 }

@@ -1,5 +1,7 @@
 /** Builds the desired content of a bundle's files by filling their placeholders, in memory only. */
 import type { Id, SerialPlaceholder, FileContent } from '../../../../renderers/renderer.ts'
+import { fillEntrySecrets } from '../../bundle/entries/entry-secrets.ts'
+import { selectSharedConfigFileFormat } from '../../bundle/entries/format.ts'
 import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { findHostGeneratedKeyPairId } from '../../bundle/host-generated-keys.ts'
 import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
@@ -43,16 +45,25 @@ export function buildDesiredFile(
   live: CoManagedFileOnHost,
 ): DesiredFile {
   if (isCoManagedFile(file)) {
-    const merged = mergeEntriesIntoCoManagedFile(file, live)
+    const entries =
+      Object.keys(file.secrets).length === 0
+        ? undefined
+        : fillEntrySecrets(selectSharedConfigFileFormat(file.own), requireContent(rendering, file), secrets)
+    const merged = mergeEntriesIntoCoManagedFile(file, live, null, entries)
     return { file, source: merged, hash: sha256Hex(merged), serial: null }
   }
-  const content = rendering.contents[file.content]
-  if (content === undefined) throw new Error(`the rendering has no content for ${file.path}`)
+  const content = requireContent(rendering, file)
   const key = findHostGeneratedKeyPairId(content)
   if (key !== null && secrets.hashOnHost !== undefined)
     return { file, source: `keys/${key}.pem`, hash: secrets.hashOnHost(key), serial: null }
   const bytes = Buffer.from(fillSecretAndSerialPlaceholders(content, secrets, serials))
   return { file, source: bytes, hash: sha256Hex(bytes), serial: findFileSerialNumber(content) }
+}
+
+function requireContent({ contents }: Pick<LabRendering, 'contents'>, file: ManagedFileMetadata): FileContent {
+  const content = contents[file.content]
+  if (content === undefined) throw new Error(`the rendering has no content for ${file.path}`)
+  return content
 }
 
 /** Returns null if the content has no serial number. */

@@ -4,6 +4,8 @@
  */
 import { createHash } from 'node:crypto'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
+import { removeReferencesToRemovedAccounts } from '../../bundle/entries/accounts.ts'
+import { isSecretFieldValue } from '../../bundle/entries/entry-secrets.ts'
 import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../../bundle/entries/format.ts'
 import { isSamePathIgnoringGuestNode } from '../../bundle/guests/guest-config.ts'
 import { removeManagedNicAliases } from '../../bundle/guests/guest-nics.ts'
@@ -24,6 +26,8 @@ export interface CoManagedFileOnHost {
   readonly names: ReadonlySet<string>
   /** The text of each entry that was deployed to this file earlier. */
   readonly previous?: DeployedConfigEntryVersions
+  /** The deployed entries that others created, and that quorate must not remove. */
+  readonly kept?: ReadonlySet<string>
 }
 
 export type CoManagedFileManifest = ManagedFileMetadata & { readonly own: EntryOwnership }
@@ -39,21 +43,25 @@ export function isFileCreatedByOtherProgram(file: ManagedFileMetadata | null): b
 
 /**
  * Returns the desired content of the whole file. If `leaves` is true, quorate's entries are removed instead of merged
- * in.
+ * in. `entries` has their secrets filled in. Without it, the result keeps the secret values that the file has.
  */
 export function mergeEntriesIntoCoManagedFile(
   file: CoManagedFileManifest,
   live: CoManagedFileOnHost,
   leaves: 'leaves' | null = null,
+  entries = fileEntries(file),
 ): Buffer {
-  const ours = leaves === null ? fileEntries(file) : new Map<string, string>()
+  const ours = leaves === null ? entries : new Map<string, string>()
   const names = new Set([
     ...live.names,
     ...(leaves === null ? managedAndReplacedEntryNames(file) : fileEntries(file).keys()),
   ])
+  for (const name of [...(live.kept ?? []), ...listKeptEntryNames(file)]) names.delete(name)
   const previous = leaves === null ? live.previous : deployedAndDesiredEntryTexts(file, live)
   const text = file.own.by === 'keys' ? removeManagedNicAliases(live.text, names) : live.text
-  const merged = mergeIntoSharedConfigFile(selectSharedConfigFileFormat(file.own), text, names, ours, previous)
+  const format = selectSharedConfigFileFormat(file.own)
+  const withOurs = mergeIntoSharedConfigFile(format, text, names, ours, previous)
+  const merged = file.own.by === 'records' ? removeReferencesToRemovedAccounts(format, text, withOurs, ours) : withOurs
   return Buffer.from(merged === text ? live.text : merged, 'latin1')
 }
 
@@ -73,7 +81,12 @@ export function currentCoManagedFileOnHost(
     fileEntries(file).has(name) ||
     goes.some((prefix) => name.startsWith(prefix))
   const previous = entryVersions(files, isManagedEntry)
-  return { text: facts.get(host)?.texts[path] ?? '', names: new Set(previous.keys()), previous }
+  const kept = new Set(files.flatMap(listKeptEntryNames))
+  return { text: facts.get(host)?.texts[path] ?? '', names: new Set(previous.keys()), previous, kept }
+}
+
+export function listKeptEntryNames({ own }: ManagedFileMetadata): readonly string[] {
+  return own?.by === 'records' ? (own.keeps ?? []) : []
 }
 
 function removedKeyPrefixes({ own }: ManagedFileMetadata): readonly string[] | undefined {
@@ -118,9 +131,10 @@ export function findConflictingUnmanagedEntries(
   const [ours, existing] = [fileEntries(file), parseSharedConfigFileEntries(format, text)]
   const conflicting = [...ours].flatMap(([name, wanted]) => {
     const actual = existing.get(name)
-    return actual === undefined || names.has(name) || haveSameManagedFields(format, actual, wanted, [wanted])
-      ? []
-      : [name]
+    if (actual === undefined || names.has(name)) return []
+    // Without its value, a secret must be assumed to differ.
+    const hasSecret = [...format.fields(wanted).values()].some(isSecretFieldValue)
+    return !hasSecret && haveSameManagedFields(format, actual, wanted, [wanted]) ? [] : [name]
   })
   const wouldLoseItems = Object.entries(replacedSections(file.own)).filter(([name, property]) => {
     const covered = new Set([...ours.values()].flatMap((section) => propertyItems(section, property)))
@@ -184,6 +198,8 @@ export function formatRedactedConfigEntries(own: EntryOwnership, text: string, n
   const shown = [...parseSharedConfigFileEntries(format, text)]
     .filter(([name]) => names.has(name))
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
+  // The last field of a user may hold the key of a second factor.
+  if (own.by === 'records') return format.print(shown).replaceAll(/^(user(?::[^:\n]*){7}:)[^:\n]+/gm, '$1<not shown>')
   return format.print(shown).replaceAll(/^(\s*\S*(?:password|secret|token)\S*?:?[ \t]+)\S.*$/gim, '$1<not shown>')
 }
 
@@ -206,7 +222,13 @@ export async function recheckDriftInCoManagedFiles(session: Session, facts: Host
   }
   const managed = facts.managed.filter((item) => !isObsolete(item))
   const edited = managed.filter((item) => item.intact === 'edited' && sharedFile(item) !== undefined)
-  const missing = edited.map(({ path }) => path).filter((path) => facts.texts[path] === undefined)
+  const deployedCopy = (item: ManagedFileStatus) => {
+    const own = sharedFile(item)?.own
+    return own?.by === 'tokens' ? [own.deployedCopy] : []
+  }
+  const missing = edited
+    .flatMap((item) => [item.path, ...deployedCopy(item)])
+    .filter((path) => facts.texts[path] === undefined)
   const texts =
     missing.length === 0
       ? facts.texts
@@ -217,7 +239,9 @@ export async function recheckDriftInCoManagedFiles(session: Session, facts: Host
     return haveSameConfigFileEntries(
       file.own,
       texts[item.path] ?? '',
-      formatManagedConfigEntries(file),
+      deployedCopy(item)
+        .map((path) => texts[path])
+        .find(Boolean) ?? formatManagedConfigEntries(file),
       fileEntries(file).keys(),
       entryVersions([file]),
     )

@@ -39,6 +39,7 @@ import {
   currentRolloutPosition,
 } from './rollout-state.ts'
 import { buildHostFileStagingRequest, manifestOfChangedFile } from './files/staged-files.ts'
+import { listPreviousLoginTexts } from './files/user-logins.ts'
 import { findBundleServicePartById } from '../state/bundle-lookup.ts'
 
 /** A step with everything it needs, so that nothing has to be looked up while it runs. */
@@ -212,7 +213,8 @@ function listSharedFileWrites(
       [...live.names, ...managedAndReplacedEntryNames(file)],
       deployedAndDesiredEntryTexts(file, live),
     ]
-    return [{ host, path: file.path, own: file.own, names, ours, before: staged.before ?? '', text }]
+    const logins = listPreviousLoginTexts(files)
+    return [{ host, path: file.path, own: file.own, names, ours, before: staged.before ?? '', text, logins }]
   })
 }
 

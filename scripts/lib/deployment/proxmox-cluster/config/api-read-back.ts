@@ -26,7 +26,7 @@ const apiCallSeconds = 15
 
 export function estimatePveApiReadBackSeconds(checks: readonly PveConfigReadBackCheck[]): number {
   return checks.reduce((sum, { file, names, newStorages }) => {
-    const lists = names.length === 0 ? 0 : file === 'user.cfg' ? 3 : 1
+    const lists = names.length === 0 ? 0 : file === 'user.cfg' ? 3 + Number(hasUsers(names)) : 1
     return sum + apiCallSeconds * (lists + 2 * newStorages.length)
   }, 0)
 }
@@ -39,7 +39,8 @@ export async function verifyConfigThroughPveApi(
   now: number,
 ) {
   const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
-  const failures = names.length === 0 ? [] : findIgnoredEntries(file, names, await listEntries(commands, node, file))
+  const failures =
+    names.length === 0 ? [] : findIgnoredEntries(file, names, await listEntries(commands, node, file, names))
   for (const { storage, nodes, changes } of newStorages) {
     const backups = await listUnprotectedBackups(session, nodes, storage)
     if (typeof backups === 'string') continue
@@ -55,7 +56,7 @@ function findIgnoredEntries(
   listed: ReadonlyMap<string, PveApiRow>,
 ): string[] {
   // Group members and permissions are not verified, because the users that they refer to may be created later.
-  const expected = file === 'user.cfg' ? names.filter((name) => /^(?:group|role|pool) \S+$/.test(name)) : names
+  const expected = file === 'user.cfg' ? names.filter((name) => /^(?:user|group|role|pool) \S+$/.test(name)) : names
   return expected.flatMap((name) => {
     const row = listed.get(name)
     if (row === undefined) return [`Proxmox VE does not list "${name}" from /etc/pve/${file}`]
@@ -64,11 +65,16 @@ function findIgnoredEntries(
   })
 }
 
+function hasUsers(names: readonly string[]): boolean {
+  return names.some((name) => name.startsWith('user '))
+}
+
 /** Returns the API's entries, keyed by the names that they have in the file. */
 async function listEntries(
   commands: HostCommandRunner,
   node: string,
   file: PveConfigFileName,
+  names: readonly string[],
 ): Promise<ReadonlyMap<string, PveApiRow>> {
   const list = async (path: string, key: string, prefix = '') =>
     (await queryPveApi(commands, node, path)).map(
@@ -86,6 +92,7 @@ async function listEntries(
     'jobs.cfg': () => list('/cluster/backup', 'id'),
     'storage.cfg': () => list('/storage', 'storage'),
     'user.cfg': async () => [
+      ...(hasUsers(names) ? await list('/access/users', 'userid', 'user ') : []),
       ...(await list('/access/groups', 'groupid', 'group ')),
       ...(await list('/access/roles', 'roleid', 'role ')),
       ...(await list('/pools', 'poolid', 'pool ')),

@@ -21,6 +21,8 @@ export interface CoManagedFileWrite {
   readonly before: string
   /** The whole file as the step writes it. */
   readonly text: string
+  /** By path, the earlier text of each file from which the step removes a user's password or second factors. */
+  readonly logins?: Readonly<Record<string, string>>
 }
 
 /** Slightly longer than any process can hold the lock on such a file (pve-cluster 9.1.6, memdb.c). */

@@ -31,6 +31,7 @@ import { findBundleFileByPath, findBundleServicePartById } from '../../state/bun
 import { isPmxcfsPath } from '../../proxmox-cluster/predict-joined-facts.ts'
 import { FailureError } from '../../../failure.ts'
 import { addFirstStartUnitActions } from '../first-start.ts'
+import { stageUserLoginFiles } from './user-logins.ts'
 
 export async function buildHostFileStagingRequest(
   session: Session,
@@ -62,7 +63,7 @@ export async function buildHostFileStagingRequest(
   return {
     host,
     generation,
-    files: [...files, ...kept.map(stageUnchangedFile)],
+    files: [...files, ...(await stageUserLoginFiles(session, state, host, files)), ...kept.map(stageUnchangedFile)],
     acts: state.rollbackSources === null ? addFirstStartUnitActions(acts, state.facts.get(host)?.heldBack ?? []) : acts,
     made: step.parts.flatMap(
       (part) =>
@@ -163,7 +164,11 @@ function buildStagedSharedFile(
   if (!isLeftInPlace && !haveSameConfigFileEntries(file.own, planned, text, ours.keys(), ours))
     throw concurrentChangeError(host, path)
   const unmerged = isLeftInPlace ? text : undoSharedWrites(state, host, file, text)
-  const bytes = unmerged === null ? mergeEntriesIntoCoManagedFile(file, live, leaves) : Buffer.from(unmerged, 'latin1')
+  const merge = () =>
+    leaves === null && state.rollbackSources === null
+      ? Buffer.from(buildDesiredFile(state.target, file, state.secrets, {}, live).source)
+      : mergeEntriesIntoCoManagedFile(file, live, leaves)
+  const bytes = unmerged === null ? merge() : Buffer.from(unmerged, 'latin1')
   const currentKind = fresh.paths[path]?.kind ?? 'absent'
   const expect = currentKind === 'file' ? sha256Hex(Buffer.from(text, 'latin1')) : currentKind
   const base = {

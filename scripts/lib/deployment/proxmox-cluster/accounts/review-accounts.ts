@@ -1,0 +1,117 @@
+/** Compares the lab's users, API tokens and permissions with those that a cluster has. Pure. */
+import {
+  findReferencedAccount,
+  isAccountEntryName,
+  listAccountIds,
+  listRemovedAccountIds,
+} from '../../../bundle/entries/accounts.ts'
+import type { PveConfigProblem } from '../config/config-files.ts'
+
+/** Entries are named as in the manifest, such as "user anna@pve". */
+export interface PveAccountChange {
+  /** user.cfg before and after the run. */
+  readonly before: string
+  readonly after: string
+  /** The lab's entries, with their texts. */
+  readonly ours: ReadonlyMap<string, string>
+  /** The entries that the lab marks as existing. */
+  readonly existing: ReadonlySet<string>
+  /** The entries that an earlier deployment created. */
+  readonly created: ReadonlySet<string>
+  /** The entries that an earlier deployment marked as existing. */
+  readonly kept: readonly string[]
+}
+
+const rootUser = 'root@pam'
+const idOf = (name: string) => name.slice(name.indexOf(' ') + 1)
+const userOf = (id: string) => id.split('!')[0] ?? ''
+const removeTokenCommand = (id: string) => `pveum user token remove ${id.replace('!', ' ')}`
+
+export function findPveAccountProblems(change: PveAccountChange): readonly PveConfigProblem[] {
+  return [...findOwnershipProblems(change), ...findOrphanedTokens(change), ...findUnknownTokens(change)]
+}
+
+function findOwnershipProblems({ before, ours, existing, created }: PveAccountChange): readonly PveConfigProblem[] {
+  const present = listAccountIds(before)
+  return [...ours.keys()].filter(isAccountEntryName).flatMap((name) => {
+    const [id, isToken] = [idOf(name), name.startsWith('token ')]
+    if (!existing.has(name)) {
+      if (!present.has(id) || created.has(name)) return []
+      const what = `the ${name} already exists in Proxmox VE, and the lab did not create it`
+      const otherwise = isToken ? ", or give the lab's token another ID" : ''
+      return [{ what, fix: `add "existing: true" to ${id} in services/proxmox.yaml${otherwise}` }]
+    }
+    if (!isToken || (present.has(id) && !created.has(name))) return []
+    const reason = created.has(name)
+      ? 'the lab created it, and its value would be deleted'
+      : 'Proxmox VE does not have it'
+    const fix = `remove "existing" from ${id}, or remove the token from services/proxmox.yaml`
+    return [{ what: `the ${name} is marked as existing, but ${reason}`, fix }]
+  })
+}
+
+/** Proxmox VE drops the tokens of a user that no longer exists. */
+function findOrphanedTokens({ before, after }: PveAccountChange): readonly PveConfigProblem[] {
+  const removed = listRemovedAccountIds(before, after)
+  return [...listAccountIds(after)]
+    .filter((id) => removed.includes(userOf(id)))
+    .map((id) => ({
+      what: `removing the user ${userOf(id)} would also remove the token ${id}, which the lab did not create`,
+      fix: `run "${removeTokenCommand(id)}" on a node, or keep ${userOf(id)} in the lab with "enabled: false"`,
+    }))
+}
+
+/** Proxmox VE drops a permission for an unknown token when it next writes the file. */
+function findUnknownTokens(change: PveAccountChange): readonly PveConfigProblem[] {
+  return listUnknownAccounts(change)
+    .filter((id) => id.includes('!'))
+    .map((id) => ({
+      what: `"access" names the token ${id}, which is neither in the lab nor in Proxmox VE`,
+      fix: `add ${id} under "users" in services/proxmox.yaml, or remove it from "access"`,
+    }))
+}
+
+function listUnknownAccounts({ after, ours }: PveAccountChange): readonly string[] {
+  const known = listAccountIds(after)
+  const referenced = new Set([...ours.keys()].flatMap((name) => findReferencedAccount(name) ?? []))
+  return [...referenced].filter((id) => id !== rootUser && !known.has(id))
+}
+
+export function listPveAccountWarnings(change: PveAccountChange): readonly string[] {
+  const unknown = listUnknownAccounts(change)
+    .filter((id) => !id.includes('!'))
+    .map((id) => {
+      const otherwise = /@(?:pve|pam)$/.test(id) ? `run "pveum user add ${id}" on a node` : 'synchronise its realm'
+      return `the lab gives permissions or a group to ${id}, but this user is neither in the lab nor in Proxmox VE; add it under "users" in services/proxmox.yaml, or ${otherwise}`
+    })
+  const present = listAccountIds(change.after)
+  const released = change.kept
+    .filter((name) => !change.ours.has(name) && present.has(idOf(name)) && idOf(name) !== rootUser)
+    .map((name) => {
+      const command = name.startsWith('token ') ? removeTokenCommand(idOf(name)) : `pveum user delete ${idOf(name)}`
+      return `the ${name} stays in Proxmox VE, because the lab did not create it; to remove it, run on a node: ${command}`
+    })
+  return [...unknown, ...released, ...listFirstPasswordHints(change)]
+}
+
+function listFirstPasswordHints({ before, ours }: PveAccountChange): readonly string[] {
+  const present = listAccountIds(before)
+  const tokenOwners = new Set(
+    [...ours.keys()]
+      .filter((name) => name.startsWith('token '))
+      .map(idOf)
+      .map(userOf),
+  )
+  return [...ours].flatMap(([name, line]) => {
+    const id = idOf(name)
+    if (!name.startsWith('user ') || present.has(id) || id === rootUser) return []
+    // A user with tokens, but without a name or an email address, is for a program.
+    if (tokenOwners.has(id) && line.split(':').slice(4, 7).join('') === '') return []
+    if (id.endsWith('@pve'))
+      return [`the new user ${id} has no password; after the deployment, set one on a node: pveum passwd ${id}`]
+    if (!id.endsWith('@pam')) return []
+    return [
+      `the new user ${id} logs in with a Linux account; if a node has none, run there: adduser ${id.slice(0, -4)}`,
+    ]
+  })
+}
