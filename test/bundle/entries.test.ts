@@ -73,6 +73,7 @@ const ours = {
   sections: 'dir: mine\n\tpath /mine\n\tcontent iso\n\n',
   keys: 'mine: 1\n',
   records: 'group:mine:a@pam:x:\nrole:Mine:A:\nacl:1:/mine:@mine:Mine:\n',
+  tokens: 'mine@pve!ci 1\n',
 } as const
 
 test('every entry and every line of others survives, in its order, while ours come, change and go', () => {

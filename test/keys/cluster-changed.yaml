@@ -40,10 +40,18 @@ services/proxmox.yaml:
       filter: (memberOf=cn=other,dc=example,dc=com)
       groupDn: ou=other,dc=example,dc=com
       comment: All
+  users:
+    eva@pve:
+      expires: 2099-06-01
+      firstName: Evi
+      lastName: Meier
+      email: evi@example.com
+      comment: Workshop
+      tokens: { ci: { secret: tokens.second, expires: 2098-06-01, comment: Tests } }
   groups: { admins: { comment: They look after it, members: [cleo@people] } }
   roles: { Desk: [VM.Console] }
   pools: { desks: { comment: For everybody, guests: [files1], storage: [tank] } }
-  access: [{ path: /vms/101, groups: [others], users: [dora@pve], roles: [PVEVMUser], propagate: true }]
+  access: [{ path: /vms/101, groups: [others], users: [dora@pve], tokens: [eva@pve!cd], roles: [PVEVMUser], propagate: true }]
   ha:
     resources: { files1: { storage: fast } }
     placement: { disks: { guests: [desk1], nodes: { pve2: 1 } } }

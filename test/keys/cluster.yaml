@@ -77,10 +77,20 @@ services/proxmox.yaml:
       groupDn: ou=groups,dc=example,dc=com
       comment: Everybody
       default: true
+  users:
+    eva@pve:
+      existing: false
+      enabled: false
+      expires: 2099-01-01
+      firstName: Eva
+      lastName: Müller
+      email: eva@example.com
+      comment: 'Office: 100%'
+      tokens: { ci: { existing: false, secret: tokens.first, privilegeSeparation: true, expires: 2098-01-01, comment: Builds }, cd: {} }
   groups: { admins: { comment: They mend it, members: [anna@people] } }
   roles: { Desk: [VM.Console, VM.Audit] }
   pools: { desks: { comment: For the office, guests: [desk1], storage: [fast] } }
-  access: [{ path: /pool/desks, groups: [admins], users: [ben@pve], roles: [Desk], propagate: false }]
+  access: [{ path: /pool/desks, groups: [admins], users: [ben@pve], tokens: [eva@pve!ci], roles: [Desk], propagate: false }]
   ha:
     resources: { desk1: {}, files1: { state: stopped, storage: shared, restarts: 2, relocations: 2 } }
     placement: { disks: { guests: [files1], nodes: { pve3: 2, pve1: 1 }, only: true } }

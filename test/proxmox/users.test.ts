@@ -137,4 +137,5 @@ test('hand-made users and tokens are unchanged, and no value has leaked', async 
   assert.is(await sh(`{ journalctl; cat /var/log/pveproxy/*; } | grep -c ${patterns} || true`), '0')
 })
 
+test.after(() => nodes.twin.close())
 test.run()

@@ -105,6 +105,11 @@ const store = (...path: readonly (string | number)[]) => services('etcd', ...pat
 const kube = (...path: readonly (string | number)[]) => services('k3s', ...path)
 const moving = (...path: readonly (string | number)[]) => services('keepalived', 'routers', ...path)
 const pve = (...path: readonly (string | number)[]) => services('proxmox', ...path)
+const withToken = (user: object, token = 'a@pve!ci') => ({
+  version: 9,
+  users: { 'a@pve': { tokens: { ci: {} }, ...user } },
+  access: [{ path: '/vms', tokens: [token], roles: ['PVEAuditor'] }],
+})
 const nets = (...path: readonly (string | number)[]) => services('tinc', 'networks', ...path)
 
 const wall = (...path: readonly (string | number)[]) => services('firewall', ...path)
@@ -1067,6 +1072,13 @@ const planted: readonly Planted[] = [
     /desk1 is already in the pool "desktops"/,
   ],
   ['user-without-realm', 'proxmox', office, pve('access', 0, 'users'), ['anna'], /"anna" has no realm/],
+  ['root-disabled', 'proxmox', office, pve('users'), { 'root@pam': { enabled: false } }, /cannot be disabled/],
+  ['invalid-expiry', 'proxmox', office, pve('users'), { 'a@pve': { expires: '2030-02-30' } }, /not a valid date/],
+  ['existing-token-secret', 'proxmox', office, pve('users'), { 'a@pve': { tokens: { ci: { existing: true, secret: 'a.b' } } } }, /never sets its value/],
+  ['token-secret-shared', 'proxmox', office, pve('users'), { 'a@pve': { tokens: { 'c.i': {}, 'c-i': {} } } }, /both use the secret "proxmox.tokens.a-pve-c-i"/],
+  ['unknown-token', 'proxmox', office, pve(), withToken({}, 'a@pve!cd'), /no token "a@pve!cd"/],
+  ['token-permission-ignored', 'proxmox', office, pve(), withToken({ tokens: { ci: { privilegeSeparation: false } } }), /ignores its own/],
+  ['token-exceeds-user', 'proxmox', office, pve(), withToken({ existing: true }), /gives a@pve none on \/vms/],
   ['access-of-nobody', 'proxmox', office, pve('access', 0, 'groups'), undefined, /roles to any user or group/],
   ['unknown-role', 'proxmox', office, pve('access', 0, 'roles'), ['Admin'], /no role "Admin"/],
   ['unknown-group', 'proxmox', office, pve('access', 0, 'groups'), ['admin'], /no group "admin"/],

@@ -634,6 +634,9 @@ export const table: GuardTable = {
   'run/refusals/refuse-stale-checkout.ts': [
     ['refuseStaleGitCheckout', 'deployment/refusals/run', 'a deployment is refused if a newer'],
   ],
+  'run/refusals/refuse-account-conflicts.ts': [
+    ['refusePveAccountConflicts', 'deployment/proxmox-cluster/accounts', 'a hand-made user or token is not taken over'],
+  ],
   'run/refusals/refuse-cluster-damage.ts': [
     ['refuseDestructivePveConfigChange', 'deployment/proxmox-cluster/existing-data', 'backups that no job created'],
   ],

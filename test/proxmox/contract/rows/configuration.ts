@@ -25,6 +25,12 @@ export const configuration: ContractSection = {
       doubles: [],
     },
     {
+      title: 'users are listed by name',
+      call: `pvesh get /access/users ${json}`,
+      json: { userid: 'root@pam' },
+      doubles: [],
+    },
+    {
       title: 'roles are listed by name',
       call: `pvesh get /access/roles ${json}`,
       json: { roleid: 'Watcher' },
