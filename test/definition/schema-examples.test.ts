@@ -46,10 +46,13 @@ async function checked(topic: string, file: string, text: string) {
   return { exit, problems: problems.map(({ severity, message }) => `${severity}: ${message}`) }
 }
 
+/** The example lab's nodes have only one NIC. */
+const sharedNicWarning = `warning: Ceph's network "services" shares eno1 on pve1 with corosync's link "cluster", so Ceph's recovery traffic can delay corosync until nodes lose quorum`
+
 for (const { key, file, example } of topics) {
   test(`${key} has an example that is valid in the example lab`, async () => {
     assert.ok(example)
-    assert.equal(await checked(key, file, example), { exit: 0, problems: [] })
+    assert.equal(await checked(key, file, example), { exit: 0, problems: key === 'ceph' ? [sharedNicWarning] : [] })
   })
 }
 

@@ -238,6 +238,18 @@ test('nodes with ceph.conf need all ports of Ceph in its networks, whether or no
   assert.is(verdict(await check({ addresses, records, after: firewallServiceFile(entry) })), 'nothing')
 })
 
+test('services/ceph.yaml opens the ports, and removing it cannot close them while a daemon listens', async () => {
+  const records = [commandOutputRecord('ceph', '\tpublic_network = 192.0.2.11/24\n')]
+  const ceph = { ...firewallServiceFile(), 'services/ceph.yaml': 'network: lan\nmonitors: [pve1]\nosds: [pve1]\n' }
+  const sockets = { pve1: ['tcp LISTEN 192.0.2.11:3300 *:*'] }
+  const starting = { records, before: firewallServiceFile(), isStopped: true, after: ceph }
+  assert.is(verdict(await check({ ...starting, sockets })), 'nothing')
+  assert.is(verdict(await check({ ...starting, sockets: { pve2: ['tcp LISTEN *:6800 *:*'] } })), 'stop')
+  const { blockers } = await check({ records, sockets, before: ceph })
+  assert.match(blockers[0]?.fix ?? '', 'services/ceph.yaml')
+  assert.is(verdict(await check({ records, before: ceph })), 'nothing')
+})
+
 test('a first firewall may close the port that a service gives up in the same run', async () => {
   const proxy = (port: number): TrafficLabFiles => ({
     'services/haproxy.yaml': `hosts: [pve1]\nfrontends: { web: { listen: [{ network: lan, port: ${port} }], backend: app } }\nbackends: { app: { network: lan, port: 80, servers: { app: {} } } }\n`,

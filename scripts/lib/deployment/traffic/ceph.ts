@@ -20,14 +20,20 @@ export function isCephConnection(
   return cephNetworks !== null && protocol === 'tcp' && portListContainsRange(cephPorts, port)
 }
 
+export function listCephListeners(listeners: HostSocketsAndAddresses['listeners']) {
+  return listeners.filter(({ protocol, local }) => protocol === 'tcp' && portListContainsRange(cephPorts, local.port))
+}
+
 /**
  * Returns the connections that the other nodes will open to a node that has /etc/pve/ceph.conf. `nodes` lists the
  * addresses of each other node, management address first. If no daemon listens yet, the first port of each range is
- * used.
+ * used. If the lab describes Ceph (`isDescribed`), only a node with a listening daemon expects connections, and only in
+ * its own networks.
  */
 export function expectedCephConnections(
   { cephNetworks, listeners, addresses }: HostSocketsAndAddresses,
   nodes: readonly (readonly string[])[],
+  isDescribed = false,
 ): readonly InboundConnection[] {
   if (cephNetworks === null) return []
   const peers = nodes.flatMap((ips) =>
@@ -35,14 +41,14 @@ export function expectedCephConnections(
       ? ips.slice(0, 1)
       : ips.filter((ip) => cephNetworks.some((net) => isWithinSubnet(ip, net))),
   )
-  const open = listeners.filter(
-    ({ protocol, local }) => protocol === 'tcp' && portListContainsRange(cephPorts, local.port),
-  )
+  const open = listCephListeners(listeners)
+  if (isDescribed && open.length === 0) return []
   const ports = open.length > 0 ? open.map(({ local }) => local.port) : cephPorts.map((range) => toPortRange(range)[0])
   return [...new Set(peers)]
     .filter((peer) => !addresses.some(({ ip }) => ip === peer))
     .flatMap((peer) => {
       const local = addresses.find(({ subnet }) => isWithinSubnet(peer, subnet))?.ip ?? ''
+      if (isDescribed && local === '') return []
       return [...new Set(ports)].map((port): InboundConnection => ({ protocol: 'tcp', peer, local, port }))
     })
 }

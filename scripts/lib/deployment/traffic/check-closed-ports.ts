@@ -72,6 +72,7 @@ async function findClosingHosts(
   const limit = pLimit(maxConcurrentHosts)
   const networkSteps = state.rollout.waves.flat().filter(({ layer }) => networkLayers.includes(layer))
   const moving = new Set(networkSteps.flatMap(({ writes }) => writes.map(({ host }) => host)))
+  const isCephDescribed = Object.values(state.target.hosts).some(({ services }) => Object.hasOwn(services, 'ceph'))
   const all = await mapConcurrently(changes, async (change): Promise<HostWithStricterPacketFilter> => {
     const { host, before } = change
     const canProbe = before !== null && state.facts.has(host)
@@ -80,7 +81,7 @@ async function findClosingHosts(
     const routes = [state.before[host]?.way, state.target.hosts[host]?.way].flatMap((way) => way ?? [])
     const sshPorts = routes.flatMap(({ port, otherPorts = [] }) => [port, ...otherPorts])
     const deployerHosts = [...(request.own ?? []), ...routes.flatMap(({ via }) => via)]
-    return { ...change, isEnforced, movesAddresses: moving.has(host), sshPorts, deployerHosts }
+    return { ...change, isEnforced, movesAddresses: moving.has(host), sshPorts, deployerHosts, isCephDescribed }
   })
   return all.filter(
     ({ isEnforced, before, after }) => !isEnforced || isPacketFilterStricter(before?.rules ?? [], after.rules),

@@ -1,7 +1,7 @@
 /** Finds the connections to a host that its new packet filter would no longer accept. Pure. */
 import type { AcceptRule } from '../../../../renderers/renderer.ts'
 import type { LabIpAddressIndex, LabHostMatchedByIp } from './address-book.ts'
-import { expectedCephConnections, isCephConnection } from './ceph.ts'
+import { expectedCephConnections, isCephConnection, listCephListeners } from './ceph.ts'
 import { inboundConnections, type InboundConnection } from './inbound-connections.ts'
 import type { PacketFilterChange } from './filter-changes.ts'
 import { matchingAcceptRules, type InboundTraffic } from './filter-rules.ts'
@@ -27,6 +27,8 @@ export interface HostWithStricterPacketFilter extends PacketFilterChange {
   readonly sshPorts: readonly number[]
   /** The hosts of the lab that the deployer's SSH connection may come from. */
   readonly deployerHosts: readonly string[]
+  /** Whether the lab has services/ceph.yaml. */
+  readonly isCephDescribed?: boolean
 }
 
 /** `networks` has the reports of all hosts, including the one that closes ports. */
@@ -42,7 +44,10 @@ export function findConnectionsBlockedByNewFilter(
     network,
     [...networks.values()].filter((other) => other !== network),
   )
-  const expected = network.cephNetworks === null ? [] : expectedCephConnections(network, book.otherNodes(host))
+  const expected =
+    network.cephNetworks === null
+      ? []
+      : expectedCephConnections(network, book.otherNodes(host), closing.isCephDescribed)
   return [...established, ...expected].flatMap((connection, index): readonly ConnectionBlockedByNewFilter[] => {
     const client = book.findPeer(connection.peer)
     const now = toInboundTraffic(connection, network)
@@ -54,9 +59,17 @@ export function findConnectionsBlockedByNewFilter(
       return []
     const accepting = matchingAcceptRules(before?.rules ?? [], now)
     if (closing.isEnforced && accepting.length === 0) return []
-    const isIntended =
-      accepting.length > 0 && accepting.every((rule) => wasRemovedFromLab(rule, after.rules, connection, book))
     const isCeph = isCephConnection(network, connection)
+    // Removing services/ceph.yaml or a node from it stops no daemon, so the other nodes still need these ports.
+    const isStillNeeded =
+      isCeph &&
+      listCephListeners(network.listeners).length > 0 &&
+      accepting.some(({ title }) => title.startsWith('Ceph')) &&
+      book.otherNodes(host).some((ips) => ips.includes(connection.peer))
+    const isIntended =
+      !isStillNeeded &&
+      accepting.length > 0 &&
+      accepting.every((rule) => wasRemovedFromLab(rule, after.rules, connection, book))
     return [{ ...connection, host, client, isIntended, isCeph, isEstablished: index < established.length }]
   })
 }

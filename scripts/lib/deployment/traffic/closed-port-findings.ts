@@ -37,7 +37,7 @@ export function findingsForBlockedConnections(
   const blocker: BlockingFirewallFinding = {
     hosts,
     what: `${describeConnections(blocking).join('; ')}; open connections would continue, but the next reconnect would fail`,
-    fix: `add to the lab's ${snippet.file}: ${oneLine}`,
+    fix: `${blocking.some(({ isCeph }) => isCeph) ? 'list the nodes and clients of Ceph in services/ceph.yaml, or ' : ''}add to the lab's ${snippet.file}: ${oneLine}`,
     ids: hosts.map(acceptOutageIdForClosedPorts),
   }
   return { blockers: [blocker], warnings, snippets: [snippet] }

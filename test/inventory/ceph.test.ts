@@ -1,0 +1,105 @@
+/** Imports and deploys services/ceph.yaml on simulated hosts, whose `ceph` is a test double. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../renderers/index.ts'
+import { deriveCephService, formatCephServiceFile } from '../../scripts/lib/deployment/ceph/lab-file.ts'
+import { readCephForImport } from '../../scripts/lib/inventory/import-ceph.ts'
+import { buildLabFromScannedHosts } from '../../scripts/lib/inventory/inventory.ts'
+import { loadImportReaders } from '../../scripts/lib/inventory/readers.ts'
+import { scanHostsForImport } from '../../scripts/lib/inventory/scan-hosts.ts'
+import { startTestBench, type TestBench } from '../deployment/bench.ts'
+import { installSimulatedCeph } from '../deployment/labs/simulated-ceph.ts'
+import type { LabValues } from '../keys/lab-files.ts'
+import { renderLabValues } from '../keys/state.ts'
+import { useAndClose } from '../tools/closing.ts'
+
+const nodes = ['n1', 'n2', 'n3']
+const lab: LabValues = {
+  'lab.yaml': { name: 'ceph', platform: 'debian', debian: 13, management: { network: 'lan' } },
+  'networks.yaml': {
+    lan: { carrier: 'physical', subnets: ['192.0.2.0/24'] },
+    storage: { carrier: 'physical', subnets: ['10.99.0.0/24'] },
+  },
+  ...Object.fromEntries(
+    [1, 2, 3].map((id) => {
+      const [lan, storage] = [
+        { port: 'eno1', address: `192.0.2.1${id}` },
+        { port: 'eno2', address: `10.99.0.${id}` },
+      ]
+      return [`nodes/n${id}.yaml`, { id, addresses: { lan, storage } }]
+    }),
+  ),
+  'services/interfaces.yaml': { hosts: ['nodes'] },
+}
+const rendering = renderLabValues(lab)
+const startBench = () => startTestBench(rendering, 50, renderers, { configured: true })
+
+async function importLab({ connect }: TestBench) {
+  const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
+  const readers = await loadImportReaders(renderers)
+  const hosts = await scanHostsForImport(routes, connect, readers)
+  const reading = await readCephForImport(hosts, routes, connect)
+  const location = { labPath: 'lab', schema: '../lab.schema.json' }
+  const { definition, remarks } = buildLabFromScannedHosts(hosts, renderers, readers, routes, location, reading)
+  return { reading, imported: definition.lab!, remarks: remarks.map(({ message }) => message).join('\n') }
+}
+
+test('import writes what the cluster reports, and says so if Ceph does not answer', async () => {
+  await useAndClose(startBench(), async (bench) => {
+    assert.is((await importLab(bench)).imported.services['ceph'], undefined)
+    const layout = { monitors: nodes, osds: ['n1', 'n2'], managers: ['n2'], metadataServers: ['n3'] }
+    const ceph = installSimulatedCeph((host) => bench.lab.folder(host), layout)
+    const { imported, reading } = await importLab(bench)
+    const { name } = Object.values(imported.networks).find(({ subnets }) => subnets.includes('10.99.0.0/24'))!
+    assert.equal(imported.services['ceph'], { network: name, ...layout })
+    if (reading.kind !== 'answered') throw new Error(reading.kind)
+    assert.equal(formatCephServiceFile(deriveCephService(reading.report, [{ ip: '10.99.0.2', network: 'storage' }])), [
+      'network: storage',
+      'monitors: [n1, n2, n3]',
+      'osds: [n1, n2]',
+      'managers: [n2]',
+      'metadataServers: [n3]',
+    ])
+    ceph.hang()
+    const silent = await importLab(bench)
+    assert.is(silent.imported.services['ceph'], undefined)
+    assert.match(silent.remarks, /ceph.yaml was not written.*Ceph does not answer/)
+  })
+})
+
+test('import writes no file for clients of a cluster elsewhere', async () => {
+  await useAndClose(startBench(), async (bench) => {
+    const folder = (host: string) => bench.lab.folder('n1').replace(/n1$/, host)
+    installSimulatedCeph(folder, { monitors: ['far'], osds: ['far'], clients: nodes })
+    const { imported, remarks } = await importLab(bench)
+    assert.is(imported.services['ceph'], undefined)
+    assert.not.match(remarks, 'Ceph')
+  })
+})
+
+test('the file is added together with a network change, then changed and removed', async () => {
+  await useAndClose(startBench(), async (bench) => {
+    installSimulatedCeph((host) => bench.lab.folder(host), { monitors: nodes, osds: nodes })
+    const jumbo = JSON.parse(
+      JSON.stringify(lab).replace('["10.99.0.0/24"]', '["10.99.0.0/24"],"mtu":9000'),
+    ) as LabValues
+    const ceph = { network: 'storage', monitors: nodes, osds: nodes }
+    const commits = [
+      lab,
+      { ...jumbo, 'services/ceph.yaml': ceph },
+      { ...jumbo, 'services/ceph.yaml': { ...ceph, managers: ['n1'] } },
+      jumbo,
+    ]
+    const interrupted: (readonly string[])[] = []
+    for (const files of commits) {
+      bench.events.length = 0
+      const outcome = await bench.deploy(renderLabValues(files))
+      assert.is(outcome.exit, 0, JSON.stringify(outcome))
+      const steps = bench.events.flatMap((event) => (event.kind === 'planned' ? event.rollout.waves.flat() : []))
+      interrupted.push(steps.flatMap(({ interrupts }) => interrupts.filter((id) => id.startsWith('ceph.monitors'))))
+    }
+    assert.equal(interrupted, [[], nodes.map((node) => `ceph.monitors@${node}`), [], []])
+  })
+})
+
+test.run()
