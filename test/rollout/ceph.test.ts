@@ -5,6 +5,7 @@ import { renderers } from '../../renderers/index.ts'
 import type { Json } from '../../renderers/renderer.ts'
 import { analyzeFailureScenarios } from '../../scripts/lib/analysis/failure-impact.ts'
 import { listRenderedAvailabilityGroups } from '../../scripts/lib/bundle/list-groups.ts'
+import { describeUnacceptedGroupOutages } from '../../scripts/lib/deployment/upkeep/plan-updates.ts'
 import { formatExternalGroupCounts } from '../../scripts/lib/review/external-group-counts.ts'
 import { formatRolloutAsMarkdown } from '../../scripts/lib/review/markdown/rollout-markdown.ts'
 import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
@@ -102,6 +103,14 @@ test('a reboot counts only the groups that the node is in', () => {
     'ceph data 5 → 4 of 5, needs 4',
     'ceph metadata servers 2 → 1 of 2, needs 1',
   ])
+})
+
+test('upkeep refuses a reboot that stops Ceph, unless "ceph" is accepted', () => {
+  const { rendering } = requireValidLabState(withCeph({ monitors: ['pve1', 'pve2'] }))
+  const impact = createHostDowntimeModel(listRenderedAvailabilityGroups(rendering), {}, [])('pve1')
+  const refusals = (...acceptOutage: string[]) => describeUnacceptedGroupOutages({ acceptOutage }, impact)
+  assert.match(refusals().join(), 'ceph.monitors would drop to 1')
+  assert.equal(refusals('ceph'), [])
 })
 
 test('the firewall opens the ports to the nodes in both networks, and to the listed clients', () => {

@@ -242,7 +242,8 @@ test('services/ceph.yaml opens the ports, and removing it cannot close them whil
   const records = [commandOutputRecord('ceph', '\tpublic_network = 192.0.2.11/24\n')]
   const ceph = { ...firewallServiceFile(), 'services/ceph.yaml': 'network: lan\nmonitors: [pve1]\nosds: [pve1]\n' }
   const sockets = { pve1: ['tcp LISTEN 192.0.2.11:3300 *:*'] }
-  const starting = { records, before: firewallServiceFile(), isStopped: true, after: ceph }
+  const after = { ...ceph, ...firewallServiceFile('db: { from: [pve1], to: [pve2], tcp: [5432] }') }
+  const starting = { records, before: firewallServiceFile(), isStopped: true, after }
   assert.is(verdict(await check({ ...starting, sockets })), 'nothing')
   assert.is(verdict(await check({ ...starting, sockets: { pve2: ['tcp LISTEN *:6800 *:*'] } })), 'stop')
   const { blockers } = await check({ records, sockets, before: ceph })

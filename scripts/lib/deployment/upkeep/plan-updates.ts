@@ -172,7 +172,7 @@ function describeTiedGuests(
 }
 
 export function describeUnacceptedGroupOutages(
-  { acceptOutage }: RollingUpdateRequest,
+  { acceptOutage }: Pick<RollingUpdateRequest, 'acceptOutage'>,
   { groups }: HostDowntimeImpact,
 ): readonly string[] {
   return groups
