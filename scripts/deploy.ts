@@ -29,6 +29,7 @@ import {
   checkUnfinishedDeploymentHold,
   createDeploymentGitRefUpdater,
   createGitHistoryCallbacks,
+  isRollbackToEarlierCommit,
   type UnfinishedDeploymentVerdict,
 } from './lib/deployment/run/git-refs.ts'
 import { printDeployOutcome, createDeployProgressPrinter } from './cli/deploy-output.ts'
@@ -46,6 +47,7 @@ export interface DeployCommandOptions extends HostCommandOptions, TimeLimitOptio
   readonly adopt: boolean
   readonly override: readonly string[]
   readonly acceptOutage: readonly string[]
+  readonly acceptCephCheck?: readonly string[]
   readonly acceptLoss?: readonly string[]
   readonly acceptKey: readonly string[]
   /** Do not reboot any guest in this run. If absent, guests reboot as planned. */
@@ -102,6 +104,7 @@ export async function runDeployCommand(
     commit: target.commit,
     reviewed: options.reviewed ?? null,
     relocatesGuests: true,
+    isRollback: await isRollbackToEarlierCommit(refs),
     secrets,
     connect,
     clock: transport.clock,

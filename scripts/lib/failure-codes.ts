@@ -120,6 +120,8 @@ export const failureCodeDescriptions = {
   'group-unhealthy': 'A group is not healthy, or did not become healthy in time.',
   'group-relapsed': 'A group was healthy, and failed during the soak.',
   'group-unstable': "The state that a group's members share kept changing during the soak.",
+  'ceph-not-ready': 'Ceph cannot spare a node, is unhealthy or does not answer.',
+  'ceph-not-recovered': 'Ceph did not recover after a change.',
   'group-below-minimum': 'A group would fall below its minimum.',
   'step-too-long': 'A step does not fit into the time that its rollback timer or the HA watchdog allows.',
   'time-limit-reached': 'The run reached its --time-limit, and started no further work.',

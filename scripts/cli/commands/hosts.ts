@@ -24,9 +24,10 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
     .option('--override <host:path...>', 'overwrite these files even though they were edited on the host', [])
     .option(
       '--accept-outage <group...>',
-      'allow these groups to fall below their minimum. To override other safety checks, pass way@HOST (change the SSH port or address without keeping the old one), ports@HOST (close ports that are in use), pve-firewall@HOST (add flows that the Proxmox VE firewall drops) and address@NODE (change its address in /etc/hosts)',
+      'allow these groups to fall below their minimum. To override other safety checks, pass ceph (interrupt Ceph although it is unhealthy or does not answer), way@HOST (change the SSH port or address without keeping the old one), ports@HOST (close ports that are in use), pve-firewall@HOST (add flows that the Proxmox VE firewall drops) and address@NODE (change its address in /etc/hosts)',
       [],
     )
+    .option('--accept-ceph-check <name...>', 'continue despite these Ceph health checks, such as OSD_NEARFULL', [])
     .option(
       '--accept-loss <what...>',
       'allow data loss: backups@VMID (the new retention prunes existing backups), storage@ID (remove or move a storage that is in use) or settings@NODE (a joining node loses its users and keys)',

@@ -25,6 +25,10 @@ export interface DeployRequest {
   /** Manually edited files that may be overwritten, as "host:path". */
   readonly override: readonly string[]
   readonly acceptOutage: readonly Id[]
+  /** The names of Ceph's health checks that do not stop this run. */
+  readonly acceptCephCheck?: readonly string[]
+  /** The user asked for a commit that precedes the one on the hosts. Ceph's gate then only warns. */
+  readonly isRollback?: boolean
   /**
    * The data losses that the user accepts, such as "backups@110", "storage@tank" or "settings@pve4". Rehearsals use
    * "all".

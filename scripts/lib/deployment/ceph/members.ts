@@ -2,17 +2,22 @@
 import type { HostFacts } from '../state/facts.ts'
 
 /** The lab's nodes. A node that was not inspected has only its name. */
-export type CephCandidate = Pick<HostFacts, 'host' | 'ceph'>
+export interface CephCandidate extends Pick<HostFacts, 'host' | 'ceph'> {
+  /** services/ceph.yaml lists the node, so its configuration is not a leftover. */
+  readonly isListed?: boolean
+}
 
 /** The hosts on which `ceph` is worth running, those with daemons first. Empty in a lab without Ceph. */
 export function listHostsWithCeph(nodes: readonly CephCandidate[]): readonly string[] {
   const clients = nodes.filter(({ ceph }) => ceph?.daemons.length === 0).map(({ host }) => host)
-  return [...listHostsWithCephDaemons(nodes), ...clients]
+  return [...new Set([...listHostsWithCephDaemons(nodes), ...clients])]
 }
 
-/** The members according to their own disks, which is all that is known while Ceph does not answer. */
+/** The members according to their disks and the lab, which is all that is known while Ceph does not answer. */
 export function listHostsWithCephDaemons(nodes: readonly CephCandidate[]): readonly string[] {
-  return nodes.filter(({ ceph }) => (ceph?.daemons.length ?? 0) > 0).map(({ host }) => host)
+  return nodes
+    .filter(({ ceph, isListed }) => ceph !== undefined && (ceph.daemons.length > 0 || isListed === true))
+    .map(({ host }) => host)
 }
 
 /**

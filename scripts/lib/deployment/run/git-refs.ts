@@ -151,3 +151,15 @@ async function moveDeployedRef(
   }
   return `${lastDeployedCommitGitRef} was not updated, because someone else moved it during this run; check "quorate status" and deploy again\n`
 }
+
+/** Whether --at names a commit that precedes the last deployment, finished or not. */
+export async function isRollbackToEarlierCommit({
+  target: { git, commit },
+  deployed,
+  unfinished,
+  isExplicit,
+}: DeploymentGitRefs): Promise<boolean> {
+  const latest = unfinished ?? deployed
+  if (!isExplicit || git === null || commit === null || latest === null || latest === commit) return false
+  return await git.isInHistory(commit, latest)
+}

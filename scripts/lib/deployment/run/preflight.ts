@@ -12,6 +12,7 @@ import { rebuildDeployedStateFromManifests } from '../state/deployed-rendering.t
 import type { RolloutState } from '../step/rollout-state.ts'
 import { refuseLoginsThatSshdWouldReject } from '../step/sshd-prerequisites.ts'
 import { refuseUnreachableNewSshEndpoints, refuseEndpointsWithoutPinnedKeys } from '../step/verify-ssh-access.ts'
+import { refuseStepsThatCephCannotSpare } from './ceph-gate.ts'
 import type { TargetVsHostsComparison } from './compare-with-hosts.ts'
 import type { RolloutPlannerInput } from './plan-or-refuse.ts'
 import { refusePveAccountConflicts } from './refusals/refuse-account-conflicts.ts'
@@ -138,6 +139,9 @@ const preflightChecks: PreflightChecks = {
     },
     async proxmoxLosesNoData(context) {
       return { ...context, state: await refuseDestructivePveConfigChange(context.run, context.state) }
+    },
+    async cephCanSpareTheNodes({ run, state }) {
+      await refuseStepsThatCephCannotSpare(run, state)
     },
     async firewallCutsNoConnection({ run, state }) {
       await refuseFirewallBlockingLabTraffic(run, state)

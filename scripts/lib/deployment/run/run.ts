@@ -1,6 +1,7 @@
 /** The state of a deployment run: its request, its SSH session and its progress. */
 import type { Rollout } from '../../rollout/rollout.ts'
 
+import type { CephReading } from '../ceph/read-cluster.ts'
 import { openMultiHostSshSession } from '../host/session.ts'
 import type { DeployOutcome } from '../outcome.ts'
 import type { PackageInstallResult } from '../packages/install-packages.ts'
@@ -36,7 +37,9 @@ export interface DeploymentRunProgress {
   adopted?: readonly AdoptedExistingFile[]
   /** Edited or unmanaged files that block the run, because quorate must not overwrite them. */
   edits?: readonly ManualFileEditDiff[]
-  /** The findings of the firewall checks. */
+  /** What Ceph reported before the first step. */
+  ceph?: CephReading
+  /** The findings of the firewall and Ceph checks. */
   notices?: Pick<DeployOutcome, 'warnings' | 'snippets'>
   /** How each guest was moved or renamed, or would be in a dry run. */
   relocated?: Readonly<Record<string, string>>

@@ -9,6 +9,8 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import { retryOnConcurrentWrite } from '../step/files/concurrent-writes.ts'
 import { createNextStepFileUploader, type NextStepFileUploader } from './stage-ahead.ts'
 import type { IndependentStepSequence } from '../../rollout/ordering/strands.ts'
+import type { CephStepGuard } from '../ceph/step-guard.ts'
+import { createCephStepScheduler } from './ceph-gate.ts'
 import { formClusterOnDemand } from './form-cluster-on-demand.ts'
 import type { GuestCreator } from './new-guests.ts'
 import { isQuorumAtRisk } from '../step/deadline.ts'
@@ -44,21 +46,28 @@ export async function executeRollout(
   const prestager = createNextStepFileUploader(run)
   let failed: RolloutFailure | null = null
   let hasThrown = false
-  const runStep = async (
-    step: MergedRolloutStep,
-    current: RolloutState,
-    { before, begun, soaks }: WaveSlot,
-  ): Promise<boolean> => {
+  const scheduleForCeph = createCephStepScheduler(run, state)
+  const runStep = async (step: MergedRolloutStep, current: RolloutState, slot: WaveSlot): Promise<boolean> => {
     // A step that adds a group's last new members needs the whole group to be healthy. The step waits only for earlier
     // steps, so it cannot deadlock.
-    if (step.completes.length > 0) await Promise.all(before)
+    if (step.completes.length > 0) await Promise.all(slot.before)
+    return scheduleForCeph(step, (ceph) => startStep(step, current, slot, ceph))
+  }
+  const startStep = async (
+    step: MergedRolloutStep,
+    current: RolloutState,
+    { begun, soaks }: WaveSlot,
+    ceph?: CephStepGuard,
+  ): Promise<boolean> => {
     if (failed !== null || hasThrown) return false
     const report = (event: DeployEvent) => {
       if (event.kind === 'phase' && event.phase === 'activated') begun()
       run.report(event)
     }
     const execute = () =>
-      runStepWithRetry({ ...run, report, soaks }, step, prestager, () => prepareState(step, current))
+      runStepWithRetry({ ...run, report, soaks, ...(ceph !== undefined && { ceph }) }, step, prestager, () =>
+        prepareState(step, current),
+      )
     const result = await (isQuorumAtRisk(step) ? quorumRiskLimit(execute) : execute()).catch((error: unknown) => {
       hasThrown = true
       throw error

@@ -1,5 +1,6 @@
 /** The dependencies that every phase of a step uses. */
 import type { Session } from '../host/session.ts'
+import type { CephStepGuard } from '../ceph/step-guard.ts'
 import type { Clock } from '../clock.ts'
 import type { DeployEventListener } from '../event.ts'
 
@@ -12,4 +13,6 @@ export interface RolloutStepContext {
    * remains.
    */
   readonly soaks?: () => void
+  /** Set for a step that touches a Ceph member's network or firewall. */
+  readonly ceph?: CephStepGuard
 }

@@ -40,6 +40,8 @@ export interface StepRollbackDeadlineOptions {
   readonly pace: number
   /** The time that Proxmox VE may need for the step's guests and to read its files back. */
   readonly guestSeconds?: number
+  /** The time that Ceph may need to return. */
+  readonly cephSeconds?: number
 }
 
 /**
@@ -49,12 +51,12 @@ export interface StepRollbackDeadlineOptions {
  */
 export function computeStepRollbackDeadline(
   step: TimedStep,
-  { views, fencing, pace, guestSeconds = 0 }: StepRollbackDeadlineOptions,
+  { views, fencing, pace, guestSeconds = 0, cephSeconds = 0 }: StepRollbackDeadlineOptions,
 ): StepRollbackDeadline {
   const soak = Math.max(0, ...views.map(({ group }) => group.soakSeconds))
   const probeSeconds = Math.max(0, ...awaitedProbes(step, views).map((probe) => probe.withinSeconds))
   const paceAllowance = (pace - 1) * 0.8
-  const needed = step.maxSeconds + probeSeconds + soak + paceAllowance + guestSeconds
+  const needed = step.maxSeconds + probeSeconds + soak + paceAllowance + guestSeconds + cephSeconds
   const atRisk = quorumsAtRisk(step)
   if (atRisk.length === 0 || fencing.length === 0)
     return { kind: 'armed', seconds: Math.ceil(needed + reserveSeconds), soak }

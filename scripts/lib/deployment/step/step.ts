@@ -121,6 +121,8 @@ async function runPhases(
       (await mapConcurrently(checks, (found) => found)).find((found) => found !== null) ??
       (await detectLockout(context, newAddresses, until))
     if (problem !== null) return rollBack(problem.code, problem.text, problem.faults)
+    const cephProblem = (await context.ceph?.waitUntilBack(until - secondsReservedForStepConfirm * 1000)) ?? null
+    if (cephProblem !== null) return rollBack('ceph-not-recovered', cephProblem, [cephProblem])
     const overwriteProblem = await detectOverwrittenConfigEntries(session, job.shared)
     if (overwriteProblem !== null) return rollBack('concurrent-change', overwriteProblem, [overwriteProblem], true)
     const rejections = (
@@ -218,17 +220,14 @@ async function prepareStep(
   // results must be fresh.
   const endpoints = await sshEndpointsRequiredAfterStep(session, job.step)
   await mapConcurrently(job.reconfiguredVms, (vm) => preserveVmSshHostKeys(session, vm))
+  // Ceph comes first, because its gate may wait for minutes.
+  const cephSummary = (await context.ceph?.assertMayStart()) ?? []
   await assertStepSafeToStart(context, job)
-  reportPhase(
-    context,
-    job,
-    'gated',
-    job.gateViews.length === 0
-      ? 'no group is affected'
-      : `${formatGroupNames(job.gateViews)} ${describeGateHealth(job)}`,
-  )
+  const groupSummary = job.gateViews.length === 0 ? [] : `${formatGroupNames(job.gateViews)} ${describeGateHealth(job)}`
+  reportPhase(context, job, 'gated', [groupSummary, cephSummary].flat().join('; ') || 'no group is affected')
   const time = await computeDeadlineDisarmingHaIfNeeded(context, job, ha)
   // Checks the gate again, because disarming HA may have taken a minute.
+  if (ha.isOpen()) await context.ceph?.assertMayStart()
   if (ha.isOpen()) await assertStepSafeToStart(context, job)
   ha.refuseLate()
   return { ...time, endpoints }

@@ -2,6 +2,7 @@
  * Disarms HA for a step that takes so long that the watchdog could reset a node first. Rearms HA whatever the step's
  * result.
  */
+import { cephReturnSeconds } from '../../ceph/step-guard.ts'
 import { FailureError, type Failure } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
 import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
@@ -70,7 +71,7 @@ export async function withHaDisarmWindow(
  * Returns the step's deadline and soak time. If the step is too long only because HA is armed, HA is disarmed for it.
  */
 export async function computeDeadlineDisarmingHaIfNeeded(
-  { session, clock }: RolloutStepContext,
+  { session, clock, ceph }: RolloutStepContext,
   job: PreparedRolloutStep,
   ha: HaDisarmWindow,
 ): Promise<StepDeadlineAndSoakSeconds> {
@@ -79,6 +80,7 @@ export async function computeDeadlineDisarmingHaIfNeeded(
     views: [...job.hostViews, ...job.verifyViews],
     pace: clock.pace ?? 1,
     guestSeconds: estimateGuestReconfigureSeconds(job.shared) + estimatePveApiReadBackSeconds(job.readBacks),
+    cephSeconds: ceph === undefined ? 0 : cephReturnSeconds,
   }
   const deadline = computeStepRollbackDeadline(job.step, { ...options, fencing: hostsWithActiveWatchdog(facts) })
   if (deadline.kind === 'armed') return deadline

@@ -1,0 +1,107 @@
+/** Asks Ceph before a step that touches some of its nodes, and checks afterwards that Ceph is back. */
+import { FailureError, type Failure } from '../../failure.ts'
+import type { Clock } from '../clock.ts'
+import type { DeployEventListener } from '../event.ts'
+import type { Session } from '../host/session.ts'
+import {
+  adviseOnCephObstacles,
+  findObstaclesToStoppingCephNodes,
+  type CephAcceptance,
+  type CephObstacle,
+} from './may-stop.ts'
+import { listHostsWithCeph, type CephCandidate } from './members.ts'
+import { testNewCephConnections } from './new-connections.ts'
+import { readCephCluster } from './read-cluster.ts'
+import { listCephRegressions, type CephSnapshot } from './regressions.ts'
+import { listCephMemberNodes, type CephReport } from './report.ts'
+
+export interface CephStepGuard {
+  /** Throws a FailureError if Ceph cannot spare the step's nodes. Returns a summary for the progress output. */
+  assertMayStart(): Promise<string>
+  /** Returns null once Ceph is back, or else what is still wrong at `until`. */
+  waitUntilBack(until: number): Promise<string | null>
+}
+
+export interface CephGateContext extends CephAcceptance {
+  readonly session: Session
+  readonly clock: Clock
+  readonly report: DeployEventListener
+  readonly nodes: readonly CephCandidate[]
+  readonly lost: readonly string[]
+  /** Called repeatedly while the gate waits. May throw a FailureError to end the wait. */
+  onPoll(): Promise<void>
+}
+
+/** Added to a step's rollback timer. Covers an election of the monitors, and OSDs that were marked down. */
+export const cephReturnSeconds = 45
+
+const gatePollMs = 5000
+const returnPollMs = 2000
+
+/** The gate waits up to `waitSeconds` for Ceph's consent. With null it only records the state before the step. */
+export function createCephStepGuard(
+  context: CephGateContext,
+  touched: readonly string[],
+  waitSeconds: number | null,
+): CephStepGuard {
+  const { session, clock, nodes, lost } = context
+  const untouched = listHostsWithCeph(nodes).find((host) => !touched.includes(host))
+  const read = () => readCephCluster(session, nodes, untouched)
+  const takeSnapshot = async (report: CephReport): Promise<CephSnapshot> => {
+    const peers = [...new Set([...listCephMemberNodes(report), ...listHostsWithCeph(nodes)])]
+    const sources = peers.filter((host) => !lost.includes(host))
+    return { report, connections: await testNewCephConnections(session, report, sources, touched) }
+  }
+  let before: CephSnapshot | null = null
+
+  return {
+    async assertMayStart() {
+      const deadline = clock.now() + (waitSeconds ?? 0) * 1000
+      let reported = ''
+      for (;;) {
+        const reading = await read()
+        const obstacles =
+          waitSeconds === null ? [] : await findObstaclesToStoppingCephNodes(session, reading, touched, context)
+        if (obstacles.length === 0) {
+          before = reading.kind === 'answered' ? await takeSnapshot(reading.report) : null
+          const isAccepted = context.acceptOutage.some((id) => /^ceph(\.|$)/.test(id))
+          return isAccepted ? 'a Ceph outage is accepted' : `Ceph can spare ${touched.join(', ')}`
+        }
+        if (clock.now() >= deadline)
+          throw new FailureError(cephRefusal(touched, obstacles, 'the step was not started'), 4)
+        const why = obstacles.map((obstacle) => obstacle.why).join('; ')
+        const secondsLeft = Math.ceil((deadline - clock.now()) / 1000)
+        if (why !== reported)
+          context.report({ kind: 'waiting', detail: `waiting up to ${secondsLeft} s for Ceph: ${why}` })
+        reported = why
+        await context.onPoll()
+        await clock.sleep(gatePollMs)
+      }
+    },
+
+    async waitUntilBack(until) {
+      if (before === null) return null
+      for (;;) {
+        const reading = await read()
+        const faults =
+          reading.kind === 'answered'
+            ? listCephRegressions(before, await takeSnapshot(reading.report), context.acceptedChecks)
+            : [reading.kind === 'no-answer' ? reading.why : 'Ceph does not answer']
+        if (faults.length === 0) return null
+        const more = faults.length > 4 ? `; and ${faults.length - 4} more` : ''
+        if (clock.now() + returnPollMs >= until) return `Ceph did not recover: ${faults.slice(0, 4).join('; ')}${more}`
+        await clock.sleep(returnPollMs)
+      }
+    },
+  }
+}
+
+export function cephRefusal(nodes: readonly string[], obstacles: readonly CephObstacle[], now: string): Failure {
+  return {
+    code: 'ceph-not-ready',
+    what: `it is not safe to interrupt Ceph on ${nodes.join(', ')}: ${obstacles.map(({ why }) => why).join('; ')}`,
+    where: nodes.join(', '),
+    now,
+    next: adviseOnCephObstacles(obstacles, 'deploy'),
+  }
+}
