@@ -47,6 +47,7 @@ const run = join(import.meta.dirname, 'run.ts')
 /** Too slow for every change. Run them after a change to what they cover, and before a release. */
 const longFiles: readonly string[] = [
   'bench/bench',
+  'deployment/ceph/deploy',
   'deployment/faults/accidents',
   'deployment/faults/every-message',
   'deployment/proxmox-cluster/forming-kills',

@@ -65,10 +65,8 @@ export function isCephOutageAccepted(outage: CephObstacle['outage'], acceptOutag
   )
 }
 
-/** The next step for a refusal. `command` is "deploy" or "upkeep". */
+/** `command` is "deploy" or "upkeep". Names the outage of all groups, because a later node may belong to other ones. */
 export function adviseOnCephObstacles(obstacles: readonly CephObstacle[], command: string): string {
-  const outages = [...new Set(obstacles.map(({ outage }) => outage))]
-  const ids = outages.includes(wholeCephOutageId) ? [wholeCephOutageId] : outages
   const checks = obstacles.flatMap(({ check }) => check ?? [])
   return [
     `check "ceph status" on a node, and run ${command} again when Ceph has recovered`,
@@ -77,7 +75,7 @@ export function adviseOnCephObstacles(obstacles: readonly CephObstacle[], comman
           `if these checks are harmless, add --accept-ceph-check ${checks.join(' ')} or list them under acceptedChecks in services/ceph.yaml`,
         ]
       : []),
-    `to continue although Ceph may stop, for example to repair it, add --accept-outage ${ids.join(' ')}`,
+    `to continue although Ceph may stop, for example to repair it, add --accept-outage ${wholeCephOutageId}`,
   ].join('; ')
 }
 

@@ -23,16 +23,17 @@ const firstStepSeconds = 45
  * spare the nodes of one of the steps.
  */
 export async function refuseStepsThatCephCannotSpare(run: DeploymentRun, state: RolloutState): Promise<void> {
-  const reading = await readCephCluster(run.session, listCephCandidates(run.target, state.facts))
+  const nodes = listCephCandidates(run.target, state.facts)
+  const reading = await readCephCluster(run.session, nodes)
   run.progress.ceph = reading
-  reportDifferencesFromLab(run, reading)
+  if (nodes.some(({ host }) => state.facts.has(host))) reportDifferencesFromLab(run, reading)
   if (reading.kind === 'none') return
   const touchedNodes = createTouchedNodeFinder(run, state, reading)
   const sets = state.rollout.waves.flatMap(mergeSameHostStepsInWave).map(touchedNodes)
-  for (const nodes of new Map(sets.filter(({ length }) => length > 0).map((set) => [set.join(), set])).values()) {
-    const obstacles = await findObstaclesToStoppingCephNodes(run.session, reading, nodes, acceptance(run))
+  for (const touched of new Map(sets.filter(({ length }) => length > 0).map((set) => [set.join(), set])).values()) {
+    const obstacles = await findObstaclesToStoppingCephNodes(run.session, reading, touched, acceptance(run))
     if (obstacles.length === 0) continue
-    const failure = cephRefusal(nodes, obstacles, nothingChangedMessage)
+    const failure = cephRefusal(touched, obstacles, nothingChangedMessage)
     if (run.isRollback !== true) throw new FailureError(failure, 4)
     reportDeploymentWarningsOnce(run, [`${failure.what}. The run continues because it is a rollback`])
   }

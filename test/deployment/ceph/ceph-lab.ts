@@ -1,0 +1,36 @@
+/** Three Debian nodes with the networks "lan" and "backup". The tests' Ceph uses "lan". */
+import { renderers } from '../../../renderers/index.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
+
+export const cephLabNodes = ['n1', 'n2', 'n3']
+
+export const cephLabLayout = {
+  monitors: cephLabNodes,
+  osds: cephLabNodes,
+  subnet: '192.0.2.0/24',
+  addresses: { n1: '192.0.2.11', n2: '192.0.2.12', n3: '192.0.2.13' },
+}
+
+export function firewallFile(port: number) {
+  return { 'services/firewall.yaml': `hosts: [all]\nflows: { web: { from: [anywhere], to: [all], tcp: [${port}] } }\n` }
+}
+
+export function renderCephLab(files: Readonly<Record<string, string>>): LabRendering {
+  const nodes = cephLabNodes.map((name, index) => {
+    const lan = `lan: { port: eno1, address: 192.0.2.1${index + 1}/24 }`
+    const backup = `backup: { port: eno2, address: 10.5.0.${index + 1}/24 }`
+    return [`nodes/${name}.yaml`, `id: ${index + 1}\naddresses: { ${lan}, ${backup} }\n`] as const
+  })
+  const sources = {
+    'lab.yaml': 'name: stored\nplatform: debian\nmanagement: { network: lan }\n',
+    'networks.yaml': 'lan: { carrier: physical }\nbackup: { carrier: physical, subnets: [10.5.0.0/24] }\n',
+    ...Object.fromEntries(nodes),
+    ...files,
+  }
+  const parsed = Object.entries(sources).map(([path, text]) => ({ path, text }))
+  const { lab, problems } = parseAndValidateLab(parsed, 'lab', renderers)
+  if (lab === null) throw new Error(JSON.stringify(problems))
+  return renderLab(lab, renderers, {}).rendering
+}
