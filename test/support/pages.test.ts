@@ -78,8 +78,7 @@ test('the manual has fewer than 15,000 words', () => {
     .filter((path) => !excluded.test(path))
     .map(readPage)
     .join(' ')
-  // The rules of tables and the markers of lists are not words.
-  const words = text.split(/\s+/).filter((token) => /\w/.test(token)).length
+  const words = text.trim().split(/\s+/).length
   assert.ok(words < 15_000, `${words} words`)
 })
 
