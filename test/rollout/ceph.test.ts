@@ -160,7 +160,7 @@ test('a guest with a disk on Ceph stops with the monitors or the data, although 
     failures.map((failed) => isGuestDown({ pool: 'vms' }, failed)),
     [true, true, true, false, false],
   )
-  assert.not(isGuestDown({ pool: 'vms', monhost: ['198.51.100.1'] }, 'pve4,pve5'))
+  assert.not(isGuestDown({ pool: 'vms', monitors: ['198.51.100.1'] }, 'pve4,pve5'))
 })
 
 test.run()

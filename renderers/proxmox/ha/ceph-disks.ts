@@ -18,7 +18,7 @@ export function listCephGroupsByGuest(lab: Lab): PerHost<readonly Id[]> {
   return Object.fromEntries(guests.map(({ name }) => [name, ['ceph.monitors', 'ceph.data']]))
 }
 
-/** A pool of a cluster elsewhere lists that cluster's monitors. */
-function isLocalCephPool({ rbd }: { readonly content?: unknown; readonly rbd?: object }): boolean {
-  return rbd !== undefined && !('monhost' in rbd) && !('monitors' in rbd)
+/** A pool of a cluster elsewhere lists that cluster's monitors. An `existing` pool is assumed to be local. */
+function isLocalCephPool({ rbd, existing }: { readonly existing?: string; readonly rbd?: object }): boolean {
+  return existing === 'rbd' || (rbd !== undefined && !('monitors' in rbd))
 }
