@@ -103,7 +103,7 @@ test("the step's rollback restores a removed user with its token, password and s
 
 test('they are also restored if a later step fails', async ({ bench }) => {
   const before = snapshot(bench)
-  const page = { hosts: ['pve2'], files: [{ path: '/etc/page' }], onChange: [{ run: ['false'] }] }
+  const page = { title: 'Page', layer: 'names', hosts: ['pve2'], files: [{ path: '/etc/page' }], onChange: [{ run: ['false'] }] }
   const files = { 'services/custom.yaml': JSON.stringify({ page }), 'files/pve2/etc/page': 'text\n' }
   const passwords = new Set<string>()
   const report = () => void passwords.add(read(bench, 'priv/shadow.cfg'))

@@ -1,5 +1,5 @@
 /** Checks that `import` describes the guests of running nodes so exactly that a deployment has nothing to do. */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
@@ -62,7 +62,7 @@ async function importNodes(nodes: ProxmoxNodes): Promise<ReimportedLab> {
   const hosts = nodes.names.map((node) => `${node}=${lanNodeAddress(node)}`).join(' ')
   const { output: report } = await user.quorate(`import ${hosts} --known-hosts ${pins}`)
   const folder = join(user.lab, 'guests')
-  const guests = readdirSync(folder).map((file) => {
+  const guests = (existsSync(folder) ? readdirSync(folder) : []).map((file) => {
     return [file.replace(/\.yaml$/, ''), parse(readFileSync(join(folder, file), 'utf8')) as ImportedGuestFile] as const
   })
   return { user, report, guests: Object.fromEntries(guests) }
