@@ -72,6 +72,7 @@ export async function startDemoCluster(
         apply: true,
         ...defaultDeployOptions,
         acceptOutage: listServicePartRisks(target).map(({ id }) => id),
+        acceptLoss: 'all',
         last: listJumpHosts(target),
         connect,
         clock: lab.clock,

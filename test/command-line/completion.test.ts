@@ -49,7 +49,7 @@ printf '%s\\n' "\${COMPREPLY[@]}"`
 
 test('bash offers verbs, those of a group, options, choices and the hosts of the lab', () => {
   assert.equal(offered('quorate dr'), ['drift'])
-  assert.equal(offered('quorate secrets '), ['check', 'keygen', 'set', 'edit', 'rotate'])
+  assert.equal(offered('quorate secrets '), ['check', 'keygen', 'set', 'generate', 'get', 'edit', 'rotate'])
   assert.equal(offered('quorate secrets set --l'), ['--lab'])
   assert.equal(offered('quorate check --da'), ['--daemons'])
   assert.equal(offered('quorate plan --format '), ['text', 'mermaid', 'json'])

@@ -18,7 +18,7 @@ const captures = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].
 const mainHelp = (await run('--help')).out
 const commands = [
   ...captures(mainHelp, /^ {2}([a-z][a-z-]+) /gm).filter((name) => name !== 'secrets' && name !== 'help'),
-  ...['check', 'keygen', 'set', 'edit', 'rotate'].map((name) => `secrets ${name}`),
+  ...['check', 'keygen', 'set', 'generate', 'get', 'edit', 'rotate'].map((name) => `secrets ${name}`),
 ]
 const helpOf = async (command: string) => (await run(...command.split(' '), '--help')).out
 

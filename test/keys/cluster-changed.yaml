@@ -51,7 +51,8 @@ services/proxmox.yaml:
   groups: { admins: { comment: They look after it, members: [cleo@people] } }
   roles: { Desk: [VM.Console] }
   pools: { desks: { comment: For everybody, guests: [files1], storage: [tank] } }
-  access: [{ path: /vms/101, groups: [others], users: [dora@pve], tokens: [eva@pve!cd], roles: [PVEVMUser], propagate: true }]
+  access:
+    [{ path: /vms/101, groups: [others], users: [dora@pve], tokens: [eva@pve!cd], roles: [PVEVMUser], propagate: true }]
   ha:
     resources: { files1: { storage: fast } }
     placement: { disks: { guests: [desk1], nodes: { pve2: 1 } } }

@@ -86,11 +86,16 @@ services/proxmox.yaml:
       lastName: Müller
       email: eva@example.com
       comment: 'Office: 100%'
-      tokens: { ci: { existing: false, secret: tokens.first, privilegeSeparation: true, expires: 2098-01-01, comment: Builds }, cd: {} }
+      tokens:
+        {
+          cd: { existing: false },
+          ci: { secret: tokens.first, privilegeSeparation: true, expires: 2098-01-01, comment: Builds },
+        }
   groups: { admins: { comment: They mend it, members: [anna@people] } }
   roles: { Desk: [VM.Console, VM.Audit] }
   pools: { desks: { comment: For the office, guests: [desk1], storage: [fast] } }
-  access: [{ path: /pool/desks, groups: [admins], users: [ben@pve], tokens: [eva@pve!ci], roles: [Desk], propagate: false }]
+  access:
+    [{ path: /pool/desks, groups: [admins], users: [ben@pve], tokens: [eva@pve!ci], roles: [Desk], propagate: false }]
   ha:
     resources: { desk1: {}, files1: { state: stopped, storage: shared, restarts: 2, relocations: 2 } }
     placement: { disks: { guests: [files1], nodes: { pve3: 2, pve1: 1 }, only: true } }

@@ -22,11 +22,13 @@ const api = 'https://127.0.0.1:8006/api2/json'
 const status = (token: string) => `curl -sk -o /dev/null -w '%{http_code}\\n' -H @/root/${token} ${api}/version`
 const login = (name: string) =>
   sh(`curl -sk -o /dev/null -w '%{http_code}' -d username=${name} -d password=first-password ${api}/access/ticket`)
-const printHandMade = "grep -hE 'ben|root@pam!mine' /etc/pve/user.cfg /etc/pve/priv/token.cfg /etc/pve/priv/shadow.cfg | sort"
+const printHandMade =
+  "grep -hE 'ben|root@pam!mine' /etc/pve/user.cfg /etc/pve/priv/token.cfg /etc/pve/priv/shadow.cfg | sort"
 
 const anna = { email: 'anna@example.com', firstName: 'Änna', comment: 'Büro: 100% 🙂', expires: '2099-01-01' }
 const grant = (path: string, token: string) => ({ path, tokens: [token], roles: ['PVEAuditor'] })
-const commitService = (keys: object) => user.commit({ 'services/proxmox.yaml': JSON.stringify({ version: 9, ...keys }) })
+const commitService = (keys: object) =>
+  user.commit({ 'services/proxmox.yaml': JSON.stringify({ version: 9, ...keys }) })
 
 async function quorate(line: string, exit = 0): Promise<string> {
   const { output } = await (line === 'deploy --apply' && exit === 0 ? user.deploy() : user.quorate(line, exit))
@@ -44,7 +46,9 @@ async function generate(file: string, id: string, secret: string) {
 }
 
 async function listGuests(token: string): Promise<readonly number[]> {
-  const { data } = JSON.parse(await sh(`curl -sk -H @/root/${token} ${api}/nodes/pve1/qemu`)) as { data: { vmid: number }[] }
+  const { data } = JSON.parse(await sh(`curl -sk -H @/root/${token} ${api}/nodes/pve1/qemu`)) as {
+    data: { vmid: number }[]
+  }
   return data.map(({ vmid }) => vmid).toSorted((a, b) => a - b)
 }
 
@@ -55,7 +59,7 @@ test("the manual's example works as written", async () => {
   nodes = await bootLab(user.lab)
   await user.trust(nodes)
   await sh(`qm create 110 --memory 64; qm create 111 --memory 64
-pveum user add ben@pve --comment 'Bén: ops' --expire 4102444801 --password first-password
+LC_ALL=C.UTF-8 pveum user add ben@pve --comment 'Bén: ops' --expire 4102444801 --password first-password
 pveum user token add ben@pve old --privsep 0 >/dev/null; pveum user token add root@pam mine >/dev/null
 pveum acl modify /vms/111 --tokens 'root@pam!mine' --roles PVEVMUser; systemctl start pvedaemon pveproxy`)
   handMade = await sh(printHandMade)
@@ -70,7 +74,9 @@ pveum acl modify /vms/111 --tokens 'root@pam!mine' --roles PVEVMUser; systemctl 
 
 test('a password and a hand-made token are not drift, but a regenerated token is', async () => {
   await sh('pvesh set /access/password --userid anna@pve --password first-password')
-  await sh('pveum user token add anna@pve laptop >/dev/null; pveum acl modify /storage --users anna@pve --roles PVEAuditor')
+  await sh(
+    'pveum user token add anna@pve laptop >/dev/null; pveum acl modify /storage --users anna@pve --roles PVEAuditor',
+  )
   assert.is(await login('anna@pve'), '200')
   await quorate('drift')
   await sh('pveum user token modify tofu@pve ci --regenerate 1 >/dev/null')
@@ -82,7 +88,9 @@ test('a password and a hand-made token are not drift, but a regenerated token is
 test('a token is rotated without a failed request, sees only its guest, and stops working when removed', async () => {
   const root = { tokens: { watch: {} } }
   const access = [grant('/vms/110', 'tofu@pve!next'), grant('/vms/111', 'root@pam!watch')]
-  await sh(`cp /root/ci /root/client; systemd-run --unit poll sh -c "while :; do ${status('client')} >>/root/polls; sleep 0.1; done"`)
+  await sh(
+    `cp /root/ci /root/client; systemd-run --unit poll sh -c "while :; do ${status('client')} >>/root/polls; sleep 0.1; done"`,
+  )
   commitService({
     users: { 'anna@pve': anna, 'tofu@pve': { tokens: { ci: {}, next: {} } }, 'root@pam': root },
     access: [grant('/vms', 'tofu@pve!ci'), ...access],
@@ -99,8 +107,14 @@ test('a token is rotated without a failed request, sees only its guest, and stop
   assert.ok(polls.length > 10)
   assert.equal([...new Set(polls)], ['200'])
   assert.is(await sh(status('ci')), '401')
-  const listed = JSON.parse(await sh('pvesh get /access/users/anna@pve --output-format json')) as Record<string, unknown>
-  assert.equal([listed['firstname'], listed['comment'], listed['expire']], [anna.firstName, anna.comment, 4_070_908_800])
+  const listed = JSON.parse(await sh('pvesh get /access/users/anna@pve --output-format json')) as Record<
+    string,
+    unknown
+  >
+  assert.equal(
+    [listed['firstname'], listed['comment'], listed['expire']],
+    [anna.firstName, anna.comment, 4_070_908_800],
+  )
 })
 
 test('import marks users and tokens as existing, and reads no value', async () => {

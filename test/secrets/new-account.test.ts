@@ -115,7 +115,11 @@ onNewAccount('a lab outside a repository gets its own .sops.yaml, and an import 
   await runKeygenFrom((await expectFailure(async () => await set('first', '../found'))).failure.next)
   assert.equal([existsSync('../.sops.yaml'), existsSync('../found/.sops.yaml')], [false, true])
   const secrets = { [password]: 'one', 'other.key': 'two\nlines\n', 'other.more': 'grüße' }
-  const found = Object.entries(secrets).map(([id, value]) => ({ id, value, at: { host: 'pve1', path: '/etc/x', line: 1 } }))
+  const found = Object.entries(secrets).map(([id, value]) => ({
+    id,
+    value,
+    at: { host: 'pve1', path: '/etc/x', line: 1 },
+  }))
   assert.equal((await encryptImportedSecrets(join(process.cwd(), '../found'), found)).unset, [])
   assert.equal(await stored('../found'), secrets)
 })
@@ -176,5 +180,26 @@ onNewAccount(
   },
   sopsSkipReason,
 )
+
+onNewAccount('a token gets a UUID once, and only "secrets get" prints it', async () => {
+  const id = 'proxmox.tokens.tofu-pve-ci'
+  writeFileSync('lab/lab.yaml', read('lab/lab.yaml').replace(/^platform: .*/m, 'platform: proxmox'))
+  writeFileSync('lab/services/proxmox.yaml', 'version: 9\nusers: { tofu@pve: { tokens: { ci: {}, cd: {} } } }\n')
+  assert.match((await quorate(['secrets', 'check'])).said, 'quorate secrets generate')
+  await quorate(['secrets', 'keygen'])
+  const { said } = await quorate(['secrets', 'generate'])
+  const values = await stored()
+  assert.equal(Object.keys(values).toSorted(), ['proxmox.tokens.tofu-pve-cd', id], said)
+  const value = values[id] ?? ''
+  assert.match(value, /^[\da-f-]{36}$/)
+  assert.not.match(said, value)
+  for (const name of [id, password]) assert.is((await quorate(['secrets', 'generate', name])).exit, 2)
+  const options = { lab: 'lab', json: false, words: [id] }
+  const setPassword = () => runSecretsSetCommand(options, recordingTerminal().terminal, PassThrough.from(['hunter2']))
+  assertFailure((await expectFailure(setPassword)).failure, 'secret-invalid')
+  assert.equal(await stored(), values)
+  assert.is((await quorate(['secrets', 'get', id])).said, `${value}\n`)
+  assertContract('secrets-get', JSON.parse((await quorate(['secrets', 'get', id, '--json'])).said))
+})
 
 test.run()

@@ -2,7 +2,9 @@
 
 /** Percent-encodes ":", "%" and everything except printable ASCII, as UTF-8. */
 export function encodePveText(text = ''): string {
-  return text.replaceAll(/\p{Surrogate}/gu, '\uFFFD').replaceAll(/[^ -$&-9;-~]/gu, (character) => encodeURIComponent(character))
+  return text
+    .replaceAll(/\p{Surrogate}/gu, '\uFFFD')
+    .replaceAll(/[^ -$&-9;-~]/gu, (character) => encodeURIComponent(character))
 }
 
 /** Returns the field unchanged if it is not valid percent-encoded UTF-8. */

@@ -11,9 +11,10 @@ const endSentinel = '\ue001'
 /** A template or value that contains a sentinel could forge a placeholder. */
 export const placeholderSentinelPattern = /[\ue000\ue001]/
 export function isTemplatePlaceholder(value: unknown): value is Placeholder {
-  return (
-    typeof value === 'object' && value !== null && (Object.hasOwn(value, 'secret') || Object.hasOwn(value, 'serial'))
-  )
+  if (typeof value !== 'object' || value === null) return false
+  // Templates also get the lab, in which "secret" and "serial" can be settings or names.
+  const { secret, half, serial } = value as Readonly<Record<string, unknown>>
+  return typeof serial === 'string' || (typeof secret === 'string' && typeof half === 'string')
 }
 
 /** Returns the text that represents a placeholder in template output. Equal placeholders give equal text. */
@@ -27,6 +28,7 @@ export function encodeTemplatePlaceholder(placeholder: Placeholder): string {
           half: placeholder.half,
           madeOn: placeholder.madeOn,
           without: placeholder.without,
+          format: placeholder.format,
         }
   return `${startSentinel}${JSON.stringify(fields)}${endSentinel}`
 }

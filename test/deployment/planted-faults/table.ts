@@ -601,6 +601,7 @@ export const table: GuardTable = {
     ['planSafeRolloutOrThrow', 'deployment/state/adopting', 'one that has failed already does not'],
   ],
   'run/preflight.ts': [
+    ['preflightChecks: refusePveAccountConflicts', 'deployment/proxmox-cluster/accounts', 'a hand-made user or token is not taken over'],
     ['preflightChecks: refuseStaleGitCheckout', 'deployment/upkeep/beside-deploy', 'are neither updated nor released'],
     ['preflightChecks: refuseReinstalledClusterNode', 'deployment/refusals/run', 'a plan is refused if a reinstalled'],
     ['preflightChecks: refuseLoginsThatSshdWouldReject', 'deployment/step/verify-ssh-access', 'a user whom a host does not'],

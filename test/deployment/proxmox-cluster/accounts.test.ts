@@ -103,12 +103,19 @@ test("the step's rollback restores a removed user with its token, password and s
 
 test('they are also restored if a later step fails', async ({ bench }) => {
   const before = snapshot(bench)
-  const page = { title: 'Page', layer: 'names', hosts: ['pve2'], files: [{ path: '/etc/page' }], onChange: [{ run: ['false'] }] }
+  const page = {
+    title: 'Page',
+    layer: 'access',
+    hosts: ['pve2'],
+    files: [{ path: '/etc/page' }],
+    probe: [{ title: 'Fails', run: ['false'], withinSeconds: 1 }],
+  }
   const files = { 'services/custom.yaml': JSON.stringify({ page }), 'files/pve2/etc/page': 'text\n' }
   const passwords = new Set<string>()
   const report = () => void passwords.add(read(bench, 'priv/shadow.cfg'))
-  assert.is.not((await bench.deploy(labOf(withoutAnna, files), { report })).exit, 0)
-  assert.ok(passwords.has('ben:$5$b:\n'))
+  const outcome = await bench.deploy(labOf(withoutAnna, files), { report })
+  assert.is.not(outcome.exit, 0)
+  assert.ok(passwords.has('ben:$5$b:\n'), JSON.stringify(outcome))
   assert.equal(snapshot(bench), before)
 })
 
@@ -121,6 +128,23 @@ test('a removed user leaves nothing behind, and existing accounts stay', async (
     JSON.stringify({ ...secondFactors, users: { 'ben@pve': { totp: [1] } } }),
   ])
   assert.match(warnings(bench), 'the user ben@pve stays in Proxmox VE')
+})
+
+test("a token's secret is also written into another file", async ({ bench }) => {
+  const client = {
+    title: 'Client',
+    layer: 'names',
+    hosts: ['pve1'],
+    files: [{ path: '/etc/client', mode: '0600', secrets: ['token'] }],
+  }
+  const files = {
+    'services/custom.yaml': JSON.stringify({ client }),
+    'files/pve1/etc/client.njk': '{{ secrets.token }}\n',
+  }
+  const lab = labOf({ users: { 'root@pam': { tokens: { ci: { secret: 'custom.client.token' } } } } }, files)
+  assert.is(lab.secrets['custom.client.token']?.format, 'uuid')
+  await expectSuccess(bench.deploy(lab))
+  assert.match(read(bench, 'priv/token.cfg'), `root@pam!ci ${read(bench, '../client')}`)
 })
 
 test.run()

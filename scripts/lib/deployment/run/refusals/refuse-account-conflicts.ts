@@ -39,7 +39,8 @@ export async function refusePveAccountConflicts(
   for (const node of new Map(ordered.map((fact) => [pmxcfsInstanceId(fact), fact.host])).values()) {
     const change = await planAccountChange(run, comparison, node)
     if (change === null) continue
-    const problems = findPveAccountProblems(change)
+    // The disposable hosts of a rehearsal accept every loss, and have none of the real cluster's hand-made accounts.
+    const problems = run.acceptLoss === 'all' ? [] : findPveAccountProblems(change)
     if (problems.length > 0) {
       const what = problems.map((problem) => problem.what).join('; ')
       const next = `${problems.map(({ fix }) => fix).join('; ')}; then deploy again`
