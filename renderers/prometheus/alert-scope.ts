@@ -1,5 +1,5 @@
 /** The inputs of the built-in alerts, which are identical on every server. */
-import { isHostSelected, type Lab } from '../renderer.ts'
+import { isHostSelected, serviceDefinition, type Lab } from '../renderer.ts'
 import { listHostSelfCheckMetrics, nodesAttachedToNetwork } from './facts.ts'
 import { hostsWithMonitoringAddress } from './service.ts'
 import type { PrometheusService } from './schema.ts'
@@ -16,6 +16,8 @@ export type BuiltinAlertParameters = {
   readonly owners: readonly { readonly network: string; readonly all: boolean }[]
   /** The VPNs in which reachability between peers is monitored, sorted. */
   readonly pairs: readonly string[]
+  /** Set if the lab has services/ceph.yaml. */
+  readonly ceph?: true
 }
 
 /**
@@ -36,5 +38,6 @@ export function deriveBuiltinAlertParameters(lab: Lab, service: PrometheusServic
       all: nodesAttachedToNetwork(lab, network).every((node) => exporterHosts.has(node)),
     })),
     pairs: networks('peer'),
+    ...(serviceDefinition(lab, 'ceph') === null ? {} : { ceph: true }),
   }
 }

@@ -53,6 +53,7 @@ export function builtinPrometheusAlerts({
     guestsAtRisk,
     healthStale,
     upkeepDue,
+    ...(watched.ceph === true ? cephAlerts : []),
   ]
 }
 
@@ -73,6 +74,9 @@ export const reservedAlertNames: readonly string[] = [
   'QuorateGuestsAtRisk',
   'QuorateHealthStale',
   'QuorateUpkeepDue',
+  'QuorateCephNotAnswering',
+  'QuorateCephError',
+  'QuorateCephWarning',
 ]
 
 const hostSelectorStart = (host: string) => `{host="${host}",instance="${host}:9100",job="node"`
@@ -335,4 +339,44 @@ const upkeepDue: AlertRuleWithTestCases = {
     [`quorate_days_since_updates${hostSelectorStart('a')}}`]: '45',
     [`quorate_restart_pending${hostSelectorStart('a')}}`]: '0',
   },
+}
+
+const cephAnswersSeries = `quorate_ceph_answers${hostSelectorStart('a')}}`
+
+const cephAlerts: readonly AlertRuleWithTestCases[] = [
+  {
+    name: 'QuorateCephNotAnswering',
+    expr: 'quorate_ceph_answers == 0',
+    for: '6m',
+    severity: 'critical',
+    summary: 'Ceph does not answer on {{ $labels.host }}: ceph status',
+    fires: {
+      series: { [cephAnswersSeries]: '0' },
+      labels: hostLabels('a'),
+      summary: 'Ceph does not answer on a: ceph status',
+    },
+    holds: { [cephAnswersSeries]: '1' },
+  },
+  cephCheckAlert({ name: 'QuorateCephError', for: '1m', severity: 'critical' }, 'HEALTH_ERR'),
+  cephCheckAlert({ name: 'QuorateCephWarning', for: '15m', severity: 'warning' }, 'HEALTH_WARN'),
+]
+
+/** Every node reports the same checks, so they are merged into one alert for each check. */
+function cephCheckAlert(
+  rule: Pick<AlertRuleWithTestCases, 'name' | 'for' | 'severity'>,
+  level: string,
+): AlertRuleWithTestCases {
+  const series = (host: string, value: string) =>
+    `quorate_ceph_check${hostSelectorStart(host)},check="OSD_DOWN",level="${value}"}`
+  return {
+    ...rule,
+    expr: `max by (check) (quorate_ceph_check{level="${level}"}) > 0`,
+    summary: 'Ceph reports {{ $labels.check }}: ceph health detail',
+    fires: {
+      series: { [series('a', level)]: '1', [series('b', level)]: '1' },
+      labels: { check: 'OSD_DOWN' },
+      summary: 'Ceph reports OSD_DOWN: ceph health detail',
+    },
+    holds: { [series('a', 'HEALTH_OK')]: '1' },
+  }
 }

@@ -43,6 +43,11 @@ export function renderClusterWidePveFiles(settings: ProxmoxSettings): readonly M
     })),
     ...locked.map((id) => secretFile(`storage/${id}.pw`, `storage.${id}.password`, ['storage', id])),
     ...credentials.map((id) => secretFile(`storage/${id}.pw`, `storage.${id}.password`, ['storage', id], 'password=')),
+    ...(settings.cephKeys ?? []).map(({ id, type, username }) =>
+      type === 'rbd'
+        ? secretFile(`ceph/${id}.keyring`, `storage.${id}.key`, ['storage', id], `[client.${username}]\n\tkey = `)
+        : secretFile(`ceph/${id}.secret`, `storage.${id}.key`, ['storage', id]),
+    ),
     ...sectionFile('storage.cfg', storage, ['storage']),
     ...renderPveTokenFiles(settings.tokens ?? []),
     ...userFile(settings),

@@ -2,10 +2,19 @@
  * Renders the units that run on a node between deployments. They monitor replication, backups and disks, and save
  * unreplicated data when a failed node returns.
  */
-import { noEffect, serviceLabPath, type HostAction, type ManagedFile, type Lab, type Part } from '../renderer.ts'
+import {
+  noEffect,
+  serviceDefinition,
+  serviceLabPath,
+  type HostAction,
+  type ManagedFile,
+  type Lab,
+  type Part,
+} from '../renderer.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { selectGuestsByNameOrTag } from './guests/select-guests.ts'
 import health from './health.py'
+import cephHealth from './health-ceph.py'
 import rescue from './rescue.sh'
 import type { ProxmoxService } from './schema.ts'
 import { formatGuestReplicationJobs, listHaGuests } from './ha/replication-jobs-and-ha-guests.ts'
@@ -22,6 +31,8 @@ export type BackupAndReplicationTargets = {
     readonly lossMinutes: number | null
     readonly backupHours: number | null
   }[]
+  /** Absent unless the lab has services/ceph.yaml. */
+  readonly ceph?: { readonly acceptedChecks: readonly string[] }
 }
 
 /** The backup interval, plus half a day for the backup itself and those queued before it. */
@@ -43,7 +54,10 @@ export function listBackupAndReplicationTargets(
       lossMinutes,
       backupHours: backup === undefined ? null : maxBackupAgeHours[backup],
     }))
-  return (watch ?? guests.length > 0) ? { backups: backups?.storage ?? null, guests } : null
+  const cephService = serviceDefinition<{ readonly acceptedChecks?: readonly string[] }>(lab, 'ceph')
+  const ceph = cephService === null ? {} : { ceph: { acceptedChecks: cephService.acceptedChecks ?? [] } }
+  const hasCephAlerts = cephService !== null && serviceDefinition(lab, 'prometheus') !== null
+  return (watch ?? (guests.length > 0 || hasCephAlerts)) ? { backups: backups?.storage ?? null, guests, ...ceph } : null
 }
 
 export function renderHealthCheckAndRescueUnits(node: string, targets: BackupAndReplicationTargets): readonly Part[] {
@@ -58,7 +72,7 @@ function healthPart(node: string, targets: BackupAndReplicationTargets): Part {
     { unit: timer, do: 'restart' },
   ]
   const files = [
-    plainFile('/etc/quorate/health.py', health.text),
+    plainFile('/etc/quorate/health.py', healthScript(targets)),
     plainFile('/etc/quorate/promises.json', `${JSON.stringify({ node, ...targets }, null, 2)}\n`),
     unitFile('quorate-health.service', healthService, []),
     unitFile(timer, healthTimer, acts),
@@ -68,6 +82,12 @@ function healthPart(node: string, targets: BackupAndReplicationTargets): Part {
     run: ['sh', '-c', 'rm -f "${QUORATE_ROOT-}/var/lib/prometheus/node-exporter/quorate-health.prom"'],
   }
   return hostPart('proxmox.health', files, [...stopAndDisableUnitActions(timer), removeMetrics])
+}
+
+/** Inserts the Ceph check before the results are written. Labs without Ceph get the script unchanged. */
+function healthScript({ ceph }: BackupAndReplicationTargets): string {
+  if (ceph === undefined) return health.text
+  return health.text.replace(/^for about in troubles:$/m, (line) => `\n\n${cephHealth.text}${line}`)
 }
 
 const healthService = `[Unit]

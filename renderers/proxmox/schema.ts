@@ -37,6 +37,21 @@ export type ProxmoxService = {
         readonly encrypted?: boolean
         readonly fingerprint?: string
       }
+      readonly rbd?: {
+        readonly pool: string
+        readonly dataPool?: string
+        readonly namespace?: string
+        readonly krbd?: boolean
+        readonly monitors?: readonly string[]
+        readonly username?: string
+      }
+      readonly cephfs?: {
+        readonly name?: string
+        readonly subdir?: string
+        readonly fuse?: boolean
+        readonly monitors?: readonly string[]
+        readonly username?: string
+      }
       readonly existing?: string
       readonly content: readonly ('images' | 'rootdir' | 'vztmpl' | 'iso' | 'backup' | 'snippets' | 'import')[]
       readonly nodes?: readonly string[]

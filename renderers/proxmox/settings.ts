@@ -7,7 +7,7 @@ import { renderUserCfgLines } from './users/user-cfg.ts'
 import { buildPveHaConfigSections, type PveHaConfigSections } from './ha/ha-settings.ts'
 import { proxmoxNodes } from './nodes.ts'
 import { booleanToPveFlag, createPveConfigSection, type PveConfigSection } from './config-section.ts'
-import { renderStorageCfgSection } from './storage.ts'
+import { pveStorageType, renderStorageCfgSection } from './storage.ts'
 import type { ProxmoxService } from './schema.ts'
 import { listHaGuests, addHaGuestsToPveDefinition } from './ha/replication-jobs-and-ha-guests.ts'
 import { listBackupAndReplicationTargets, type BackupAndReplicationTargets } from './health-and-rescue.ts'
@@ -35,6 +35,8 @@ export type ProxmoxSettings = {
   readonly encrypted?: readonly string[]
   /** CIFS shares that are mounted with a password. Absent if there are none. */
   readonly credentials?: readonly string[]
+  /** Storages in an external Ceph cluster whose key is a secret of the lab. Absent if there are none. */
+  readonly cephKeys?: readonly { readonly id: string; readonly type: string; readonly username: string }[]
   /** Storages that the lab refers to but does not write. Absent if there are none. */
   readonly existing?: readonly string[]
   /** Set if at least one guest enables HA with `survives` in its own file. */
@@ -55,6 +57,10 @@ export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
   const credentials = storageIds(({ cifs }) => cifs?.username !== undefined)
   const existing = storageIds((storage) => storage.existing !== undefined)
   const [tokens, existingAccounts] = [listTokenSecrets(service), listExistingAccounts(service)]
+  const cephKeys = storages.flatMap(([id, storage]) => {
+    const username = (storage.rbd ?? storage.cephfs)?.username
+    return username === undefined ? [] : [{ id, type: pveStorageType(storage), username }]
+  })
   const shared: ProxmoxSettings = {
     datacenter: service.datacenter === undefined ? [] : datacenterLines(lab, service.datacenter),
     storage: storages.flatMap(([id, storage]) => renderStorageCfgSection(lab, id, storage) ?? []),
@@ -69,6 +75,7 @@ export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
     ...(existingAccounts.length === 0 ? {} : { existingAccounts }),
     ...(encrypted.length === 0 ? {} : { encrypted }),
     ...(credentials.length === 0 ? {} : { credentials }),
+    ...(cephKeys.length === 0 ? {} : { cephKeys }),
     ...(existing.length === 0 ? {} : { existing }),
     ...(listHaGuests(lab).length === 0 ? {} : { survivors: true }),
     ...(promises === null ? {} : { promises }),

@@ -22,6 +22,7 @@ export function validatePveStorages(lab: Lab, { storage = {} }: ProxmoxService):
       ...nodeProblems(lab, id, definition),
       ...nfsNetworkProblems(lab, id, definition),
       ...serverProblems(lab, id, definition),
+      ...cephProblems(id, definition),
       ...localStorageProblems(id, definition),
     ]),
     ...duplicateStorageProblems(all),
@@ -56,9 +57,17 @@ function kindProblems(id: string, storage: PveStorageDefinition): readonly Findi
 /** Proxmox VE ignores content types that the storage type does not support (Plugin.pm decode_value). */
 function contentProblems(
   id: string,
-  { dir, btrfs, nfs, cifs, existing, pbs, content }: PveStorageDefinition,
+  { dir, btrfs, nfs, cifs, existing, pbs, cephfs, content }: PveStorageDefinition,
 ): readonly Finding[] {
   if ((dir ?? btrfs ?? nfs ?? cifs ?? existing) !== undefined) return []
+  if (cephfs !== undefined) {
+    return content.flatMap((contentType, index) => {
+      if (!diskContentTypes.includes(contentType)) return []
+      const at = serviceLabPath('proxmox', 'storage', id, 'content', index)
+      const message = `the storage "${id}" is a CephFS, which cannot store disks, so Proxmox VE would ignore "${contentType}"`
+      return [errorFinding('content-without-disks', at, message, `move "${contentType}" to a storage with  rbd:`)]
+    })
+  }
   if (pbs !== undefined) {
     const other = content.findIndex((contentType) => contentType !== 'backup')
     if (other === -1) return []
@@ -145,6 +154,33 @@ function serverProblems(lab: Lab, id: string, storage: PveStorageDefinition): re
   })
 }
 
+function cephProblems(id: string, { rbd, cephfs }: PveStorageDefinition): readonly Finding[] {
+  const { monitors, username } = rbd ?? cephfs ?? {}
+  const at = (...keys: readonly (string | number)[]) =>
+    serviceLabPath('proxmox', 'storage', id, rbd === undefined ? 'cephfs' : 'rbd', ...keys)
+  if (monitors === undefined && username !== undefined) {
+    const message = `"username" is for an external Ceph cluster, but the storage "${id}" has no "monitors"`
+    const help = 'add "monitors", or remove "username" to use the cluster on the nodes'
+    return [errorFinding('ceph-user-without-monitors', at('username'), message, help)]
+  }
+  return (monitors ?? []).flatMap((monitor, index) => {
+    const [, ipv6, host = '', port = '1'] = /^(?:\[(.+:.+)\]|([^:]+))(?::(\d+))?$/.exec(monitor) ?? []
+    const isHost = ipv6 === undefined ? dnsName.test(host) : isIpAddress(ipv6)
+    if (isIpAddress(monitor) || (isHost && Number(port) >= 1 && Number(port) <= 65535)) return []
+    const message = `"${monitor}" is neither an address nor a DNS name with an optional port`
+    const help = 'write one monitor per item, such as 10.0.3.1, 10.0.3.1:3300 or "[fd00::1]:3300"'
+    return [errorFinding('ceph-monitor-address', at('monitors', index), message, help)]
+  })
+}
+
+/** Null for other types of storage. */
+function cephLocation({ rbd, cephfs }: PveStorageDefinition): string | null {
+  const monitors = (rbd ?? cephfs)?.monitors
+  const cluster = monitors === undefined ? '' : ` at ${monitors.toSorted().join(', ')}`
+  if (rbd !== undefined) return `the Ceph pool ${[rbd.pool, rbd.namespace ?? []].flat().join('/')}${cluster}`
+  return cephfs === undefined ? null : `the CephFS folder ${cephfs.name ?? ''}${cephfs.subdir ?? '/'}${cluster}`
+}
+
 /**
  * Proxmox VE overrides any other definition of "local" when it reads the file (pve-storage, Plugin.pm parse_config).
  */
@@ -164,11 +200,12 @@ function localStorageProblems(id: string, { dir, existing, nodes }: PveStorageDe
 /** Two storages at the same location see each other's disks, and can delete them. */
 function duplicateStorageProblems(all: readonly (readonly [string, PveStorageDefinition])[]): readonly Finding[] {
   const idsByLocation = new Map<string, string>()
-  return all.flatMap(([id, { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, nodes = ['all nodes'] }]) => {
+  return all.flatMap(([id, storage]) => {
+    const { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, nodes = ['all nodes'] } = storage
     const share = nfs === undefined ? undefined : `${nfs.server}:${nfs.export}`
     const store = pbs === undefined ? undefined : `${pbs.server}:${pbs.datastore}/${pbs.namespace ?? ''}`
     const smb = cifs === undefined ? undefined : `//${cifs.server}/${cifs.share}${cifs.subdir ?? ''}`
-    const location = dir ?? btrfs ?? lvm ?? lvmthin ?? zfspool ?? share ?? smb ?? store ?? id
+    const location = dir ?? btrfs ?? lvm ?? lvmthin ?? zfspool ?? share ?? smb ?? store ?? cephLocation(storage) ?? id
     const other = nodes.map((node) => idsByLocation.get(`${node} ${location}`)).find((owner) => owner !== undefined)
     for (const node of nodes) idsByLocation.set(`${node} ${location}`, id)
     if (other === undefined) return []

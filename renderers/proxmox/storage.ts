@@ -13,6 +13,8 @@ export const pveStorageTypeKeys = [
   'nfs',
   'cifs',
   'pbs',
+  'rbd',
+  'cephfs',
   'existing',
 ] as const
 
@@ -30,11 +32,21 @@ export function isSharedStorage(storage: PveStorageDefinition): boolean {
 
 /** Null for a storage that the lab only refers to. The mount point of a share is written because Proxmox VE would add it (pve-storage, Plugin.pm). */
 export function renderStorageCfgSection(lab: Lab, id: string, storage: PveStorageDefinition): PveConfigSection | null {
-  const { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, existing, content, nodes } = storage
+  const { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, rbd, cephfs, existing, content, nodes } = storage
   const common = { content: content.join(','), nodes: nodes?.join(',') ?? null }
   const shared = booleanToPveFlag(storage.shared)
   const path = `/mnt/pve/${id}`
   if (existing !== undefined) return null
+  if (rbd !== undefined) {
+    const { pool, dataPool = null, namespace = null, krbd } = rbd
+    const options = { 'data-pool': dataPool, krbd: booleanToPveFlag(krbd), namespace }
+    return createPveConfigSection('rbd', id, { pool, ...common, ...options, ...externalCephProperties(rbd) })
+  }
+  if (cephfs !== undefined) {
+    const { name = null, subdir = null, fuse } = cephfs
+    const options = { 'fs-name': name, fuse: booleanToPveFlag(fuse), subdir }
+    return createPveConfigSection('cephfs', id, { path, ...common, ...options, ...externalCephProperties(cephfs) })
+  }
   if (nfs !== undefined) {
     const server = nfsServerAddresses(lab, nfs)[0] ?? nfs.server
     return createPveConfigSection('nfs', id, { export: nfs.export, path, server, ...common })
@@ -65,6 +77,12 @@ export function renderStorageCfgSection(lab: Lab, id: string, storage: PveStorag
   if (zfspool !== undefined)
     return createPveConfigSection('zfspool', id, { pool: zfspool, ...common, sparse: booleanToPveFlag(storage.sparse) })
   return createPveConfigSection('dir', id, { path: dir ?? '', ...common, shared })
+}
+
+type CephConnection = Pick<NonNullable<PveStorageDefinition['rbd']>, 'monitors' | 'username'>
+
+function externalCephProperties({ monitors, username }: CephConnection) {
+  return { monhost: monitors?.join(' ') ?? null, username: username ?? null }
 }
 
 /** Returns the addresses of an NFS server in the share's network. Empty unless the server is a lab host. */

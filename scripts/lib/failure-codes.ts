@@ -134,6 +134,8 @@ export const failureCodeDescriptions = {
 
   // Cluster membership
   'node-excluded': 'A node that the change needs was left out or cannot be asked.',
+  'node-has-ceph-daemons':
+    'A node that would leave or be replaced has a Ceph monitor or OSDs, or Ceph does not answer.',
   'node-has-guests': 'A node that would join or leave the cluster has guests.',
   'node-identity-mismatch': "A node's host name or cluster address differs from the lab's.",
   'node-needs-replace': 'A reinstalled node has to be replaced with "quorate replace".',

@@ -23,7 +23,7 @@ test('every kind of storage is in the lab, and deploying it changes nothing', ()
     'nfs: nas': 'export /vz|path /mnt/pve/nas|server nas.example.org|content backup|options vers=4',
     'cifs: smb': 'path /mnt/pve/smb|server nas.example.org|share pve|username pve|content iso',
     'pbs: safe': 'datastore vms|server backup.example.org|username lab@pbs|content backup',
-    'rbd: vms': 'pool vms|content images',
+    'rbd: vms': 'pool vms|content images|krbd 0|monhost 10.0.3.1 10.0.3.2|username lab',
     'cephfs: files': 'path /mnt/pve/files|content iso',
     'novel: plugin': 'content images',
     'iscsi: san': 'portal san.example.org|target iqn.a|content none',
@@ -32,10 +32,12 @@ test('every kind of storage is in the lab, and deploying it changes nothing', ()
   const { lab, files, said } = importOf({ '/etc/pve/storage.cfg': text.join('\n') })
   const { storage } = lab.services['proxmox'] as { storage: Record<string, Record<string, unknown>> }
   const kindOf = (id: string) =>
-    ['dir', 'zfspool', 'btrfs', 'lvm', 'nfs', 'cifs', 'existing'].find((kind) => kind in (storage[id] ?? {}))
+    ['dir', 'zfspool', 'btrfs', 'lvm', 'nfs', 'cifs', 'rbd', 'cephfs', 'existing'].find(
+      (kind) => kind in (storage[id] ?? {}),
+    )
   assert.equal(
     Object.keys(sections).map((head) => kindOf(head.split(' ')[1]!)),
-    ['dir', 'zfspool', 'btrfs', 'lvm', 'nfs', 'cifs', 'existing', 'existing', 'existing', 'existing', undefined],
+    ['dir', 'zfspool', 'btrfs', 'lvm', 'nfs', 'cifs', 'existing', 'rbd', 'cephfs', 'existing', undefined],
   )
   assert.is(files.find(({ path }) => path === '/etc/pve/storage.cfg')?.same, 'bytes')
   assert.is(said.at(-1), 'the storage "san" is left unmanaged; quorate does not support all of its settings')

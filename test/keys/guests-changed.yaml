@@ -56,6 +56,8 @@ services/proxmox.yaml:
     big: { lvm: vg1 }
     butter: { btrfs: /srv/btrfs }
     ceph: { existing: iscsi }
+    far: { rbd: { pool: disks, dataPool: wide, namespace: pve, krbd: false, monitors: [192.0.2.6], username: pve } }
+    farfs: { cephfs: { name: shared, subdir: /pve, fuse: false, monitors: [192.0.2.6], username: pve } }
     smb: { cifs: { server: 192.0.2.8, share: vms, subdir: /pve, username: lab, domain: OFFICE } }
     safe:
       pbs:

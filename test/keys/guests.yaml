@@ -146,6 +146,12 @@ services/proxmox.yaml:
     big: { lvm: vg0, content: [rootdir] }
     butter: { btrfs: /srv/butter, content: [iso, import] }
     ceph: { existing: rbd, content: [rootdir] }
+    far:
+      rbd: { pool: vms, dataPool: ec, namespace: lab, krbd: true, monitors: [192.0.2.7], username: lab }
+      content: [images]
+    farfs:
+      cephfs: { name: files, subdir: /lab, fuse: true, monitors: [192.0.2.7], username: lab }
+      content: [iso]
     smb:
       cifs: { server: nas.example.com, share: pve, subdir: /lab, username: pve, domain: HOME }
       content: [iso]

@@ -38,14 +38,17 @@ function commonKeys({ value }: ParsedPveSection): Pick<PveStorageDefinition, 'co
 }
 
 /**
- * Passwords are not imported. The user of a CIFS share is therefore omitted, and a Proxmox Backup Server cannot be
- * defined.
+ * Passwords and keys are not imported. The user of a CIFS share or Ceph storage is therefore omitted, and a Proxmox
+ * Backup Server cannot be defined.
  */
 function toStorageDefinition(section: ParsedPveSection, lab: Lab): PveStorageDefinition | null {
   const { type, value, isSet } = section
   const common = commonKeys(section)
   const shared = isSet('shared') ? { shared: true } : {}
   const server = value('server')
+  const optional = (key: string, property = key) => (value(property) === '' ? {} : { [key]: value(property) })
+  const flag = (key: string) => (isSet(key) ? { [key]: true } : {})
+  const monitors = value('monhost') === '' ? {} : { monitors: value('monhost').split(/[\s,;]+/) }
   switch (type) {
     case 'dir':
       return { dir: value('path'), ...shared, ...common }
@@ -63,6 +66,15 @@ function toStorageDefinition(section: ParsedPveSection, lab: Lab): PveStorageDef
       const subdir = value('subdir') === '' ? {} : { subdir: value('subdir') }
       return { cifs: { server, share: value('share'), ...subdir }, ...common }
     }
+    case 'rbd': {
+      const options = { ...optional('dataPool', 'data-pool'), ...optional('namespace'), ...flag('krbd') }
+      return { rbd: { pool: value('pool'), ...options, ...monitors }, ...common }
+    }
+    case 'cephfs':
+      return {
+        cephfs: { ...optional('name', 'fs-name'), ...optional('subdir'), ...flag('fuse'), ...monitors },
+        ...common,
+      }
     default:
       return null
   }

@@ -3,6 +3,7 @@
  * itself.
  */
 import type { LabRendering } from '../bundle/rendering.ts'
+import { queryCephStatus, type CephStatus } from './ceph/status.ts'
 import { queryGuestGroupStatus, type GuestGroupStatus } from './groups/guest-group-status.ts'
 import { findHostsOnOlderCommit, type DeployedCommitHistory } from './hosts-behind.ts'
 import { formatGuestLabel } from './proxmox-guests/missing-guests.ts'
@@ -60,6 +61,8 @@ export interface LabDriftStatus {
   readonly otherGuests?: Readonly<Record<string, OtherGuestStatus>>
   /** The groups of probed guests. Absent if there are none, or if they were not probed. */
   readonly groups?: Readonly<Record<string, GuestGroupStatus>>
+  /** Absent if no node is a member of a Ceph cluster, or if groups were not probed. */
+  readonly ceph?: CephStatus
 }
 
 /**
@@ -90,11 +93,15 @@ export async function queryLabDriftStatus(
     })
     const unreachable = new Set(inspected.unreachable.keys())
     const groups = probesGroups ? await queryGuestGroupStatus(session, rendering, unreachable) : {}
+    const nodes = hosts.filter((host) => rendering.hosts[host]?.kind === 'node')
+    const candidates = nodes.map((host) => inspected.facts.get(host) ?? { host })
+    const ceph = probesGroups ? await queryCephStatus(session, candidates) : null
     const status = {
       format: 1,
       lab: rendering.lab,
       hosts: Object.fromEntries(states),
       ...(Object.keys(groups).length === 0 ? {} : { groups }),
+      ...(ceph === null ? {} : { ceph }),
     } as const
     if (others.length === 0) return status
     const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())

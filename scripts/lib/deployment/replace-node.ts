@@ -1,4 +1,5 @@
 /** Removes a permanently failed node from its cluster, so that a new server can join under the same name. */
+import { refuseRemovingNodesWithCephDaemons } from './proxmox-cluster/ceph-daemons.ts'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { createRunRefusedError, FailureError, nothingChangedMessage } from '../failure.ts'
 import { inspectHost } from './state/inspect.ts'
@@ -151,6 +152,8 @@ async function inspectReplacement(
   })
   if (vacancy.place === 'taken')
     await refuseIfReplacedNodeStillRuns(session, vacancy, target.hosts[node]?.way.addresses ?? [])
+  if (vacancy.place !== 'joined')
+    await refuseRemovingNodesWithCephDaemons(session, [...facts.values()], [node], 'be replaced')
   return { vacancy, ...(await planDeadNodeGuestRescue(session, vacancy, replacedEntries)) }
 }
 

@@ -21,6 +21,10 @@ export const table: GuardTable = {
   'proxmox-cluster/recover-cluster-jobs.ts': [
     ['recoverNode', 'deployment/refusals/cluster', 'a join of an earlier run that'],
   ],
+  'proxmox-cluster/ceph-daemons.ts': [
+    ['refuseRemovingNodesWithCephDaemons: restore the quorum', 'deployment/proxmox-cluster/ceph', 'no node is removed while Ceph does not'],
+    ['refuseRemovingNodesWithCephDaemons: on another Ceph node', 'deployment/proxmox-cluster/ceph', 'a dead node with a monitor'],
+  ],
   'proxmox-cluster/form-cluster.ts': [
     ['createCluster', 'deployment/refusals/cluster', 'no node joins if pvecm exits with'],
     ['requireWritablePmxcfs', 'deployment/refusals/cluster', 'no node joins while /etc/pve is read-only'],

@@ -43,10 +43,14 @@ verb_activate() {
       ;;
     esac
     [ "$f_store" = disk ] || require_cfs_lock "$f_path"
+    [ "$f_op:$f_path" != put:/etc/pve/storage.cfg ] || create_ceph_keys "$G/new/$f_index" 2>"$T/err" ||
+      refuse failed "the key file of a Ceph storage cannot be written: $(print_excerpt "$T/err")"
     apply_file || {
       [ "$f_store:$has_concurrent_write" != pmxcfs:yes ] || refuse_changed "$f_live"
       refuse failed "$f_path cannot be written: $(print_excerpt "$T/err")"
     }
+    [ "$f_path" != /etc/pve/storage.cfg ] || remove_undone_ceph_keys 2>"$T/err" ||
+      refuse failed "the key file of a Ceph storage cannot be removed: $(print_excerpt "$T/err")"
     release_cfs_lock
     unlock_pmxcfs
     record wrote "$f_path"

@@ -2,6 +2,7 @@
 import activate from './activate.sh'
 import base from './base.sh'
 import bootGuard from './boot-guard.sh'
+import cephKeys from './ceph-keys.sh'
 import cloneGuest from './clone-guest.sh'
 import cluster from './cluster.sh'
 import clusterConfig from './cluster-config.sh'
@@ -114,14 +115,15 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'unit-state': { file: unitState, requires: ['plan'] },
   'state-snapshot': { file: stateSnapshot, requires: ['guest-config', 'plan', 'pmxcfs-locks'] },
   'swap-files': { file: swapFiles, requires: ['file-status'] },
+  'ceph-keys': { file: cephKeys, requires: ['pmxcfs-locks', 'write-files'] },
   'write-files': { file: writeFiles, requires: ['file-status', 'pmxcfs-locks', 'swap-files'] },
-  activate: { file: activate, verbs: ['begin', 'activate'], requires: ['file-status', 'generations', 'guest-config', 'plan', 'pmxcfs-locks', 'restart-guest', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
+  activate: { file: activate, verbs: ['begin', 'activate'], requires: ['ceph-keys', 'file-status', 'generations', 'guest-config', 'plan', 'pmxcfs-locks', 'restart-guest', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
   confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'plan', 'rollback-timer', 'write-files'] },
   lockstep: { file: lockstep, verbs: ['hold'], requires: ['generations', 'lease', 'plan', 'rollback-units'] },
   record: { file: record, verbs: ['record', 'failed'], requires: ['confirm', 'generations', 'lease', 'plan'] },
   // Parts that roll a step back.
   rollback: { file: rollback, verbs: ['revert', 'timer'], requires: ['generations', 'lease', 'lockstep', 'plan', 'rollback-at-boot', 'rollback-files', 'rollback-local-copies', 'rollback-timer', 'rollback-units', 'state-restore'] },
-  'rollback-files': { file: rollbackFiles, requires: ['file-status', 'guest-config', 'plan', 'pmxcfs-locks', 'serials', 'swap-files', 'update-guest', 'write-files'] },
+  'rollback-files': { file: rollbackFiles, requires: ['ceph-keys', 'file-status', 'guest-config', 'plan', 'pmxcfs-locks', 'serials', 'swap-files', 'update-guest', 'write-files'] },
   'rollback-units': { file: rollbackUnits, requires: ['plan', 'restart-guest', 'unit-state'] },
   'rollback-local-copies': { file: rollbackLocalCopies, requires: ['file-status', 'managed-files', 'plan', 'pmxcfs-locks', 'rollback-files', 'rollback-units', 'serials', 'write-files'] },
   'rollback-at-boot': { file: rollbackAtBoot, verbs: ['early', 'guard'], requires: ['generations', 'ha-status', 'lockstep', 'plan', 'rollback', 'rollback-files', 'rollback-timer', 'rollback-units'] },

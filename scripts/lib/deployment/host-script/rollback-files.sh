@@ -10,6 +10,7 @@ restore_files() {
     if [ "$f_store" != "$restore_store" ] || has_line "$f_index" "$restored"; then continue; fi
     restore_file "$restore_by" || stuck_files="$stuck_files $f_path"
   done
+  [ "$restore_store" = disk ] || [ "$restore_by" = guard ] || remove_created_ceph_keys "$G" || stuck_files="$stuck_files /etc/pve/priv/ceph"
   remove_created_folders "$restore_store"
 }
 

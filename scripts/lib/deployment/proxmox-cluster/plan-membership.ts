@@ -134,6 +134,21 @@ export function servicesWithClusterChangeDone(
   })
 }
 
+/** Returns the members that the lab has removed, including those that cannot be contacted. */
+export function listRemovedClusterMembers(
+  before: LabRendering,
+  target: LabRendering,
+  renderers: readonly Renderer[],
+  facts: ReadonlyMap<string, HostFacts>,
+): readonly string[] {
+  const listed = new Set([...facts.values()].flatMap(({ pve }) => pve?.nodes ?? []))
+  return renderers.flatMap((renderer) => {
+    const [old, next] = [renderedCluster(before, renderer), renderedCluster(target, renderer)]
+    if (old === null || next === null) return []
+    return memberNames(old).filter((host) => listed.has(host) && !memberNames(next).includes(host))
+  })
+}
+
 function memberNames({ nodes }: ProxmoxCluster): readonly string[] {
   return nodes.map(({ host }) => host)
 }

@@ -3,7 +3,12 @@
  * information that they need. `upkeep`, `restore-test`, `replace` and `release` run the ownership checks too.
  */
 import { mapConcurrently } from '../map-concurrently.ts'
-import { refusePartialClusterJoinOrLeave, type ClusterMembershipPlan } from '../proxmox-cluster/plan-membership.ts'
+import { refuseRemovingNodesWithCephDaemons } from '../proxmox-cluster/ceph-daemons.ts'
+import {
+  listRemovedClusterMembers,
+  refusePartialClusterJoinOrLeave,
+  type ClusterMembershipPlan,
+} from '../proxmox-cluster/plan-membership.ts'
 import { refuseReinstalledClusterNode } from '../proxmox-cluster/replacement-server.ts'
 import type { DeployRequest } from '../request.ts'
 import { refuseDisabledAdoptedUnits } from '../state/disabled-units.ts'
@@ -77,6 +82,13 @@ const preflightChecks: PreflightChecks = {
   membership: {
     noMemberWasReinstalled({ run, facts }) {
       refuseReinstalledClusterNode(facts, run)
+    },
+    async leavingNodesHaveNoCephDaemons({ run, facts }) {
+      const hosts = [...facts.values()]
+      if (hosts.every(({ ceph }) => ceph === undefined)) return
+      const deployed = rebuildDeployedStateFromManifests(run.target.lab, hosts)
+      const leaving = listRemovedClusterMembers(deployed, run.target, run.renderers, facts)
+      await refuseRemovingNodesWithCephDaemons(run.session, hosts, leaving, 'leave the cluster')
     },
   },
 

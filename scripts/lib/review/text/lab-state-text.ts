@@ -1,5 +1,6 @@
 /** Formats the hosts' deployed state and their drift for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import type { CephStatus } from '../../deployment/ceph/status.ts'
 import type { HostDriftStatus, LabDriftStatus } from '../../deployment/drift.ts'
 import type { OtherGuestStatus } from '../../deployment/proxmox-guests/other-guest-status.ts'
 import type { GuestGroupStatus } from '../../deployment/groups/guest-group-status.ts'
@@ -40,7 +41,7 @@ function driftSummary(states: readonly HostDriftStatus[]): string {
  * Shows one line per host with its commit, deployment time, drift, pending changes and lease holder. `now` is in
  * milliseconds since 1970.
  */
-export function formatLabStatus({ hosts, otherGuests = {}, groups = {} }: LabDriftStatus, now: number): string {
+export function formatLabStatus({ hosts, otherGuests = {}, groups = {}, ceph }: LabDriftStatus, now: number): string {
   const width = Math.max(0, ...Object.keys({ ...hosts, ...otherGuests }).map((host) => host.length))
   const lines = Object.entries(hosts).flatMap(([host, state]) => [
     `${host.padEnd(width)}  ${formatHostStatus(state, now)}`,
@@ -49,7 +50,13 @@ export function formatLabStatus({ hosts, otherGuests = {}, groups = {} }: LabDri
   const others = Object.entries(otherGuests).map(
     ([host, state]) => `${host.padEnd(width)}  ${formatOtherGuestStatus(state)} · no login (os: other)`,
   )
-  return [...lines, ...others, ...Object.entries(groups).flatMap(formatGroupStatus), ''].join('\n')
+  return [
+    ...lines,
+    ...others,
+    ...Object.entries(groups).flatMap(formatGroupStatus),
+    ...(ceph === undefined ? [] : formatCephStatus(ceph)),
+    '',
+  ].join('\n')
 }
 
 export function formatOtherGuestStatus({ node, state }: OtherGuestStatus): string {
@@ -64,6 +71,22 @@ function formatGroupStatus([id, { minimum, members }]: readonly [string, GuestGr
   return [
     `${id}  ${up} of ${all.length} up, ${up < minimum ? 'below its minimum of' : 'needs'} ${minimum}`,
     ...faults.map((text) => `  ! ${sanitizeForDisplay(text)}`),
+  ]
+}
+
+function formatCephStatus({ health, why, checks, monitors, osds }: CephStatus): readonly string[] {
+  if (health === null) return [`ceph  unknown: ${sanitizeForDisplay(why ?? '')}`]
+  const countUp = (daemons: CephStatus['monitors']) => `${daemons.filter(({ up }) => up).length} of ${daemons.length}`
+  const listDown = (type: string, daemons: CephStatus['monitors']) =>
+    daemons.flatMap(({ id, node, up }) => (up ? [] : [`${type}.${id}${node === null ? '' : ` on ${node}`} is down`]))
+  const problems = [
+    ...checks.map(({ name, message, muted }) => `${name}: ${message}${muted ? ' (muted)' : ''}`),
+    ...listDown('mon', monitors),
+    ...listDown('osd', osds),
+  ]
+  return [
+    `ceph  ${sanitizeForDisplay(health)} · ${countUp(monitors)} monitors in quorum · ${countUp(osds)} OSDs up, ${osds.filter((osd) => osd.in).length} in`,
+    ...problems.map((text) => `  ! ${sanitizeForDisplay(text)}`),
   ]
 }
 

@@ -4,7 +4,18 @@ import { parsePveSectionsById, type PveConfigFileSection } from './config-files.
 const sharedTypes = ['iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'iscsidirect', 'zfs', 'drbd', 'pbs']
 
 /** "server" is omitted, because a server with a new address still has the same data. */
-const locationKeys = ['pool', 'vgname', 'thinpool', 'export', 'share', 'subdir', 'datastore', 'namespace', 'target']
+const locationKeys = [
+  'pool',
+  'vgname',
+  'thinpool',
+  'export',
+  'share',
+  'subdir',
+  'datastore',
+  'namespace',
+  'target',
+  'fs-name',
+]
 
 /** Returns the storages by ID. Adds "local" if the file does not define it, as Proxmox VE does. */
 export function parsePveStorageCfg(text: string): ReadonlyMap<string, PveConfigFileSection> {
@@ -26,5 +37,6 @@ export function isStorageOnNode({ get, list }: PveConfigFileSection, node: strin
  */
 export function storageDataLocationKey({ type, get }: PveConfigFileSection): string {
   const keys = sharedTypes.includes(type) ? locationKeys : ['path', ...locationKeys]
-  return [type, ...keys.flatMap((key) => get(key) ?? [])].join(' ')
+  const cluster = get('monhost') === undefined ? [] : ['in an external cluster']
+  return [type, ...keys.flatMap((key) => get(key) ?? []), ...cluster].join(' ')
 }

@@ -14,6 +14,7 @@ import {
   type PveConfigChange,
   type PveConfigProblem,
 } from '../../proxmox-cluster/config/config-files.ts'
+import { checkNewCephStorages } from '../../proxmox-cluster/config/ceph-storages.ts'
 import { findPveConfigConflicts } from '../../proxmox-cluster/config/conflicts.ts'
 import { checkStoragePoolsExist, checkWithPveParsers } from '../../proxmox-cluster/config/parser-check.ts'
 import type { NewBackupStorage, PveConfigReadBackCheck } from '../../proxmox-cluster/config/api-read-back.ts'
@@ -77,7 +78,10 @@ async function checkChange(run: DeploymentRun, change: PlannedPveConfigChange): 
   // Proxmox VE's parsers are skipped if conflicts were found. They would report the same conflicts, but without naming
   // the conflicting entry.
   const parsed = conflicts.length > 0 ? null : await checkWithPveParsers(session, change, members)
-  const verdicts = parsed === null ? [] : [parsed, await checkStoragePoolsExist(session, change, nodes)]
+  const verdicts = [
+    ...(parsed === null ? [] : [parsed, await checkStoragePoolsExist(session, change, nodes)]),
+    await checkNewCephStorages(session, change, change.joined),
+  ]
   reportDeploymentWarningsOnce(
     run,
     verdicts.flatMap(({ warnings }) => warnings),

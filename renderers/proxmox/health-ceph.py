@@ -1,0 +1,30 @@
+def ceph_json(*words):
+    return json.loads(run("ceph", "--connect-timeout", "10", *words, "--format", "json"))
+
+
+def ceph():
+    """Only metrics, because every node sees the same cluster and `quorate status` asks Ceph itself."""
+    try:
+        checks = ceph_json("health")["checks"]
+        quorum = ceph_json("quorum_status")
+        osds = ceph_json("osd", "dump")["osds"]
+        failing = {name: check["severity"] for name, check in checks.items() if not check.get("muted")}
+        counts = {
+            "monitors": len(quorum["monmap"]["mons"]),
+            "monitors_in_quorum": len(quorum["quorum_names"]),
+            "osds": len(osds),
+            "osds_up": sum(osd["up"] for osd in osds),
+        }
+    except (OSError, ValueError, LookupError, TypeError, AttributeError, subprocess.SubprocessError):
+        sample("ceph_answers", 0)
+        return
+    sample("ceph_answers", 1)
+    for name, count in counts.items():
+        sample("ceph_" + name, count)
+    for name, severity in failing.items():
+        if name not in PROMISED["ceph"]["acceptedChecks"]:
+            sample("ceph_check", 1, check=name, level=severity)
+
+
+if os.path.lexists(ROOT + "/etc/ceph/ceph.conf") or os.path.exists(ROOT + "/etc/pve/ceph.conf"):
+    ceph()
