@@ -68,11 +68,11 @@ async function removalRefusal(node: string): Promise<string> {
 
 test('a missing pool, file system or key is reported before the first step', async () => {
   const what = await refusalOf({
-    a: rbd('typo'),
-    b: { cephfs: { name: 'other' }, content: ['iso'] },
-    c: rbd('vms', { monitors: ['192.0.2.99'] }),
+    aa: rbd('typo'),
+    bb: { cephfs: { name: 'other' }, content: ['iso'] },
+    cc: rbd('vms', { monitors: ['192.0.2.99'] }),
   })
-  assert.match(what, /"a" needs the Ceph pool typo, but Ceph has only vms, old.*file system other.*"c" has no key/)
+  assert.match(what, /"aa" needs the Ceph pool typo, but Ceph has only vms, old.*file system other.*"cc" has no key/)
 })
 
 const storages = { vms: rbd('vms'), old: rbd('old'), files: { cephfs: {}, content: ['iso'] } }

@@ -49,6 +49,31 @@ testWithFakeCluster(
   },
 )
 
+testWithFakeCluster("Ceph's checks become metrics unless they are muted or accepted", (cluster) => {
+  healthy(cluster)
+  const targets = { backups: null, guests: [], ceph: { acceptedChecks: ['ACCEPTED'] } }
+  for (const { path, text } of renderHealthCheckAndRescueUnits('pve1', targets).flatMap(({ files }) => files))
+    cluster.write(path, text[0] as string)
+  cluster.write('etc/pve/ceph.conf', '')
+  const metrics = (output: string) => {
+    cluster.write('bin/ceph', `#!/bin/sh\necho '${output}'\n`)
+    assert.equal(troubles(cluster), [])
+    return cluster.read('var/lib/prometheus/node-exporter/quorate-health.prom').match(/(?<=^quorate_ceph_).*/gm)
+  }
+  const warning = { severity: 'HEALTH_WARN' }
+  const checks = { OSD_DOWN: warning, ACCEPTED: warning, MUTED: { ...warning, muted: true } }
+  const answer = { checks, monmap: { mons: [{}, {}] }, quorum_names: ['a'], osds: [{ up: 1 }, { up: 0 }] }
+  assert.equal(metrics(JSON.stringify(answer)), [
+    'answers{} 1',
+    'check{check="OSD_DOWN",level="HEALTH_WARN"} 1',
+    'monitors_in_quorum{} 1',
+    'monitors{} 2',
+    'osds_up{} 1',
+    'osds{} 2',
+  ])
+  assert.equal(metrics('garbage'), ['answers{} 0'])
+})
+
 testWithFakeCluster('failing and full disks are found, also while the API answers garbage', (cluster) => {
   healthy(cluster)
   const says = (name: string, text: string) => cluster.write(`bin/${name}`, `#!/bin/sh\necho '${text}'\n`)
