@@ -43,7 +43,7 @@ test.before(async () => {
   const layout = { monitors: ['pve1'], osds: ['pve1'], metadataServers: ['pve1'], pools: ['vms', 'old'] }
   ceph = installSimulatedCeph((host) => bench.lab.folder(host), layout)
   put('priv/ceph.client.admin.keyring', keyring)
-  session = openMultiHostSshSession(bench.lab.connect, { pve1: labOf().hosts['pve1']!.way }, '-', bench.lab.clock)
+  session = openMultiHostSshSession(bench.connect, { pve1: labOf().hosts['pve1']!.way }, '-', bench.lab.clock)
 })
 test.after(async () => {
   session.close()
