@@ -12,6 +12,7 @@ export const callsNotCovered: Readonly<Record<string, string>> = {
 }
 
 export const filesNotCovered: Readonly<Record<string, string>> = {
+  'priv/tfa.cfg': 'the tested nodes lack the Rust library that reads and writes it',
   'ceph.conf': 'the nodes have no Ceph',
   'ha/groups.cfg': 'only Proxmox VE 8 writes it',
   'priv/known_hosts': 'only Proxmox VE before 8.2 writes it',

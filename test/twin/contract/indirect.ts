@@ -105,6 +105,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'effects/hardware-effects.ts': ['pct restore', 'qm disk move'],
   'refusals/refuse-hardware-conflict.ts': ['qm disk move'],
   'ha/backup-problems.ts': ['proxmox-backup-client key'],
+  'accounts/review-accounts.ts': ['pveum passwd', 'pveum user'],
   'proxmox-guests/create-guest.ts': ['pvesm free'],
   'proxmox-guests/file-storage.ts': ['pvesm set', 'pvesm status'],
   'proxmox-guests/missing-guests.ts': ['pvesm list', 'qmrestore', 'tool unlock'],

@@ -191,6 +191,22 @@ export const proxmoxConfigFiles: ContractSection = {
       doubles: [],
     },
     {
+      title: 'token.cfg has the ID and the value of each token',
+      given: 'pveum user token add ann@pve ci',
+      file: 'priv/token.cfg',
+      call: 'cat "$pve/priv/token.cfg"',
+      stdout: /^ann@pve!ci [\da-f-]{36}$/m,
+      doubles: [],
+    },
+    {
+      title: 'shadow.cfg lists the users of the realm pve without the realm',
+      given: 'pvesh set /access/password --userid ann@pve --password first-password',
+      file: 'priv/shadow.cfg',
+      call: 'cat "$pve/priv/shadow.cfg"',
+      stdout: /^ann:\$[^:]+:$/m,
+      doubles: [],
+    },
+    {
       title: 'domains.cfg has a section for each realm, and its password is in a file of its own',
       given: `pveum realm add people --type ldap --server1 127.0.0.1 --base_dn dc=example --user_attr uid --bind_dn cn=reader --password example`,
       file: 'domains.cfg',
