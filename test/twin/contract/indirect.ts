@@ -129,4 +129,4 @@ export const withoutApiCalls = 'renderers/proxmox/acl-path-problems.ts'
 
 /** Below /etc/pve: folders, patterns, files that only quorate writes, and files of which only the existence matters. */
 export const notProxmoxFiles =
-  /^(?:\*|\*\.cfg|ha\/\*\.cfg|priv|nodes(?:\/(?:\*+|NODE|lxc|qemu-server)){0,2}|nodes\/-\/.*|storage\.cfg\.new|notifications\.cfg|nodes\/\*\/pveproxy-ssl\.pem|(?:quorate|replaced)(?:\/.*)?)$/
+  /^priv\/quorate-|^(?:\*|\*\.cfg|ha\/\*\.cfg|priv|nodes(?:\/(?:\*+|NODE|lxc|qemu-server)){0,2}|nodes\/-\/.*|storage\.cfg\.new|notifications\.cfg|nodes\/\*\/pveproxy-ssl\.pem|(?:quorate|replaced)(?:\/.*)?)$/
