@@ -4,7 +4,7 @@
  */
 import type { FileContent } from '../../../../renderers/renderer.ts'
 import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../fill-placeholders.ts'
-import { parseSharedConfigFileEntries, type SharedConfigFileFormat } from './format.ts'
+import type { SharedConfigFileFormat } from './format.ts'
 
 export function isSecretFieldValue(value: string | undefined): boolean {
   return value !== undefined && /^<secret \S+>$/.test(value)
@@ -17,5 +17,5 @@ export function fillEntrySecrets(
   secrets: SecretValueProvider,
 ): ReadonlyMap<string, string> {
   const text = Buffer.from(fillSecretAndSerialPlaceholders(content, secrets, {})).toString('latin1')
-  return parseSharedConfigFileEntries(format, text)
+  return new Map(format.split(text).flatMap(({ entries }) => entries))
 }
