@@ -1,11 +1,15 @@
 /** `quorate upkeep`: shows pending updates and reboots, and performs them with --apply. */
 import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from './cli/maintenance-context.ts'
 import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
+import { sanitizeForDisplay } from './lib/definition/display-value.ts'
+import { compareCephWithLab } from './lib/deployment/ceph/compare-with-lab.ts'
+import { detectCephForUpdate } from './lib/deployment/upkeep/ceph-access.ts'
 import { createGroupHealthCheck } from './lib/deployment/upkeep/health-gates.ts'
 import type { RollingUpdateRequest } from './lib/deployment/upkeep/request.ts'
 import { runRollingHostUpdate, type RollingUpdateOutcome } from './lib/deployment/upkeep/rolling-update.ts'
 import { isInMaintenanceWindow } from './lib/deployment/upkeep/maintenance-window.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
+import { formatPasteableConfigSnippets } from './lib/review/text/snippets-text.ts'
 import { formatHostUpdateRunOutcome } from './lib/review/text/upkeep-text.ts'
 import { findHostsThisProcessDependsOn, sshConnectorAndClock } from './cli/host-transport.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
@@ -23,7 +27,7 @@ type UpkeepOptionNames =
   | 'retryKernel'
 export type HostUpdatesCommandOptions = HostMaintenanceCommandOptions &
   TimeLimitOptions &
-  Pick<RollingUpdateRequest, UpkeepOptionNames>
+  Pick<RollingUpdateRequest, UpkeepOptionNames> & { readonly acceptCephCheck?: readonly string[] }
 
 export async function runHostUpdatesCommand(
   options: HostUpdatesCommandOptions,
@@ -68,9 +72,16 @@ export async function runHostUpdatesCommand(
     reportProgress,
     own: await findHostsThisProcessDependsOn(target, transport),
   }
-  const outcome = await onHosts((context, session) =>
-    runRollingHostUpdate({ ...request, ...context, checkGroupHealth: createGroupHealthCheck(session, context.clock) }),
-  ).catch((error: unknown): RollingUpdateOutcome => {
+  const outcome = await onHosts(async (context, session, facts) => {
+    const detected = await detectCephForUpdate(session, target, facts, options.acceptCephCheck)
+    if (detected.ceph !== undefined) {
+      const { warnings, snippets } = compareCephWithLab(detected.ceph.firstReading, target)
+      const lines = warnings.map((warning) => `warning: ${sanitizeForDisplay(warning)}\n`)
+      terminal.note(`${lines.join('')}${formatPasteableConfigSnippets(snippets)}`)
+    }
+    const checkGroupHealth = createGroupHealthCheck(session, context.clock)
+    return await runRollingHostUpdate({ ...request, ...context, ...detected, checkGroupHealth })
+  }).catch((error: unknown): RollingUpdateOutcome => {
     // Return an outcome even if another run holds the lock, because the GitHub workflow needs the JSON output for its
     // report.
     if (!(error instanceof FailureError)) throw error

@@ -9,6 +9,7 @@ import type { DeployEvent } from '../lib/deployment/event.ts'
 import { createHostCommandRunner } from '../lib/deployment/host/command-runner.ts'
 import { openMultiHostSshSession, type Session } from '../lib/deployment/host/session.ts'
 import { withDeploymentLock, type DeploymentLockContext } from '../lib/deployment/run/lease/with-lock.ts'
+import type { HostFacts } from '../lib/deployment/state/facts.ts'
 import { hostsToInspect, inspectHostsConcurrently } from '../lib/deployment/state/survey.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/deployment/ssh/routes.ts'
 import type { SshAccessOptions } from '../lib/deployment/trust/access.ts'
@@ -40,7 +41,9 @@ export async function loadHostMaintenanceContext(
     terminal.note(
       `${new Date(clock.now()).toTimeString().slice(0, 8)}  ${host.padEnd(8)}  ${sanitizeForDisplay(detail)}\n`,
     )
-  const onHosts = async <T>(work: (context: DeploymentLockContext, session: Session) => Promise<T>): Promise<T> => {
+  const onHosts = async <T>(
+    work: (context: DeploymentLockContext, session: Session, facts: ReadonlyMap<string, HostFacts>) => Promise<T>,
+  ): Promise<T> => {
     const routes = mergeOldAndNewSshRoutes(target, {})
     const session = openMultiHostSshSession(
       await connect(routes, { ...options, lab: folder }),
@@ -66,8 +69,12 @@ export async function loadHostMaintenanceContext(
         pullAdvice: 'run "git pull" and try again',
       })
       if (options.apply)
-        return await withDeploymentLock({ session, clock, target, holder }, (context) => work(context, session))
-      return await work({ commands: createHostCommandRunner(session, clock, () => Promise.resolve()), clock }, session)
+        return await withDeploymentLock({ session, clock, target, holder }, (context) => work(context, session, facts))
+      return await work(
+        { commands: createHostCommandRunner(session, clock, () => Promise.resolve()), clock },
+        session,
+        facts,
+      )
     } finally {
       session.close()
     }

@@ -14,7 +14,7 @@ const simulated = readSourceTree('scripts/lib/twin/simulated/bin').filter(({ tex
 const ends = ['scripts', 'renderers', '.github', 'test'].flatMap((folder) => readSourceTree(folder, /\.sh$/))
 /** These files form one script and are checked together, because one part reads variables that another sets. */
 const isPart = ({ path }: { readonly path: string }) => path.startsWith('scripts/lib/deployment/host-script/')
-const upkeepParts = ends.filter(({ path }) => /\/upkeep\/(kernel-trial-boot|upkeep)\.sh$/.test(path))
+const upkeepParts = ends.filter(({ path }) => /\/upkeep\/(ceph-daemons|kernel-trial-boot|upkeep)\.sh$/.test(path))
 const scripts = [
   ...ends.filter((file) => !isPart(file) && !upkeepParts.includes(file)),
   ...simulated.filter(({ path }) => !path.endsWith('.sh')),

@@ -108,6 +108,7 @@ function addUpkeep(add: RegisterCliCommand): void {
     .option('--only <host...>', 'limit to these hosts; the others get the same package versions later', [])
     .option('--without <host...>', 'treat these hosts as down, and update the others if that is safe', [])
     .option('--accept-outage <group...>', 'allow these groups to fall below their minimum', [])
+    .option('--accept-ceph-check <name...>', 'continue despite these Ceph health checks, such as OSD_NEARFULL', [])
     .option('--fresh', 'download the latest packages instead of installing those from an earlier run', false)
     .option('--postpone-restarts', 'do not reboot any host', false)
     .option(

@@ -901,6 +901,13 @@ export const table: GuardTable = {
     ['pollUpdateConditionOrThrow', 'deployment/upkeep/rolling-update', 'a version that does not work stays'],
     ['requireHostCanGoDown', 'deployment/refusals/upkeep', 'a host is not rebooted if that'],
   ],
+  'upkeep/ceph-waits.ts': [
+    ['waitUntilCephCanSpareNode', 'deployment/upkeep/ceph', 'no node is updated while an OSD'],
+    ['requireCephDaemonsUp', 'deployment/upkeep/ceph', 'noout stays on an OSD that'],
+  ],
+  'upkeep/ceph-restarts.ts': [
+    ['restartDaemons', 'deployment/upkeep/ceph', 'a major release that was installed by hand'],
+  ],
   'upkeep/drain-node.ts': [
     ['listGuestsToDrain', 'deployment/upkeep/rolling-update', 'moves without a limit, another release, a'],
     ['waitUntilNoGuestMatches', 'deployment/refusals/upkeep', 'a guest that does not shut down'],

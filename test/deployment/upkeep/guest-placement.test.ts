@@ -13,13 +13,21 @@ interface ClusterSetup {
   /** The configuration of guest 101. */
   readonly config?: string
   readonly rules?: string
+  readonly hasCeph?: boolean
   readonly isHa?: boolean
   /** The processor flags of pve3. */
   readonly flags?: string
 }
 
 /** Guest 101 has a replica on pve2. A stopped guest responds again at the third health check after its start. */
-function createCluster({ edit = {}, config = '', rules = '', isHa = false, flags = 'sse avx' }: ClusterSetup = {}) {
+function createCluster({
+  edit = {},
+  config = '',
+  rules = '',
+  isHa = false,
+  hasCeph = false,
+  flags = 'sse avx',
+}: ClusterSetup = {}) {
   const fake = createFakeUpkeepHosts({ 'linux-image-2': '2' })
   const { lab, rendering } = renderGuestGroupLab(edit)
   const { guests, state } = fake
@@ -32,6 +40,8 @@ function createCluster({ edit = {}, config = '', rules = '', isHa = false, flags
   }))
   guests.splice(0, guests.length, ...members)
   state.jobs = [{ id: '101-0', guest: 101, target: 'pve2', last_sync: 1, fail_count: 0 }]
+  if (hasCeph) [state.jobs, fake.hosts['pve1']!.says] = [[], { look: 'ceph-storage rbd' }]
+  const storages = hasCeph ? 'rbd: vms\n\tpool vms\n\nzfspool: tank\n\tpool tank\n' : ''
   const booting = new Map<number, number>()
   const isUp = ({ vmid, status }: (typeof members)[number]) => status === 'running' && (booting.get(vmid) ?? 0) <= 0
   const seen = { fewestUp: 3, calls: [] as string[] }
@@ -40,7 +50,10 @@ function createCluster({ edit = {}, config = '', rules = '', isHa = false, flags
     const reply = (stdout: string) => ({ exit: 0, stdout, stderr: '' })
     if (args.includes('/proc/cpuinfo')) return reply(`model\t: 1\nflags\t: ${host === 'pve3' ? flags : 'sse avx'}\n`)
     if (args.includes('storage.cfg'))
-      return reply(`\n==> ha/rules.cfg\n${rules}\n==> nodes/${host}/qemu-server/101.conf\n${config}\n`)
+      return reply(
+        `\n==> storage.cfg\n${storages}\n==> ha/rules.cfg\n${rules}\n==> nodes/${host}/qemu-server/101.conf\n${config}\n`,
+      )
+    if (args[0] === 'ip') return { ...reply(''), exit: Number(args.at(-1) === 'vmbr9' && host === 'pve2') }
     const line = args.join(' ')
     if (/^(?:qm|ha-manager)|stopall.*101/.test(line)) seen.calls.push(line.replace(/ --(?:online|force).*/, ''))
     if (args[1] === 'set') members[0]!.hastate = args[4]!
@@ -95,6 +108,17 @@ test('a replicated guest is shut down instead of migrated if a device or a rule 
   const apart = { 'services/proxmox.yaml': { antiAffinity: { talos: ['cp1', 'cp2'] } } }
   for (const setup of [{ config: 'hostpci0: 01:00' }, { config: 'usb0: mapping=stick' }, { edit: apart }])
     assert.equal(await listCallsForFirstNode(setup), [shutDown], JSON.stringify(setup))
+})
+
+test('a guest on Ceph migrates live without a replica, to a node that has its storage and its bridge', async () => {
+  const calls = (config: string) =>
+    listCallsForFirstNode({ hasCeph: true, config: `scsi0: vms:vm-101-disk-0\n${config}` })
+  assert.equal(await calls('ide2: none,media=cdrom'), ['qm migrate 101 pve2', 'qm migrate 101 pve1'])
+  assert.equal(await calls('net0: virtio=02:00:00:00:00:01,bridge=vmbr9'), [
+    'qm migrate 101 pve3',
+    'qm migrate 101 pve1',
+  ])
+  for (const config of ['scsi1: tank:vm-101-disk-1', 'hostpci0: 01:00']) assert.equal(await calls(config), [shutDown])
 })
 
 test('an HA guest that cannot migrate safely is taken out of HA for the update, and handed back', async () => {

@@ -125,6 +125,7 @@ show_rollback_error() {
 show_health() {
   ! is_task_running || record task-running
   ! is_upkeep_open || record upkeep-open
+  [ ! -f "$S/upkeep/noout" ] || record upkeep-noout "$(base64 -w0 <"$S/upkeep/noout" | grep . || echo -)"
   [ ! -f "$S/upkeep/pinned" ] || show_kernel_pin
   [ -f "$R/etc/quorate/promises.json" ] || return 0
   if [ -n "$(find "$R/run/quorate-health" -mmin -20 2>/dev/null)" ]; then

@@ -4,9 +4,15 @@ import type { HostStatusReply } from '../host/client/inspection.ts'
 export function describeHostProblems(status: HostStatusReply): readonly string[] {
   const describe = (kind: keyof typeof sentences) => (status[kind] === undefined ? [] : [sentences[kind]])
   const pin = status['kernel-pin']
+  const nooutOsds = status['upkeep-noout']?.osds.match(/osd\.\d+/g)?.join(', ')
   return [
     ...describe('task-running'),
     ...describe('upkeep-open'),
+    ...(nooutOsds === undefined
+      ? []
+      : [
+          `upkeep has set noout on ${nooutOsds}, so Ceph does not rebuild their data while they are down; run "quorate upkeep --apply" to remove the flag once they are up`,
+        ]),
     ...(pin === undefined ? [] : [describeKernelPin(pin.pinned, pin.failed)]),
     ...(status.troubles?.lines.split('\n').filter((line) => line !== '') ?? []),
     ...describe('troubles-unknown'),

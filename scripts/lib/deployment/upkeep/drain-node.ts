@@ -12,6 +12,7 @@ import { requireCommandSuccess } from '../host/command-runner.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
 import { describeFailedGuestTasks, waitForKnownGuestStatus } from './guest-status.ts'
+import { findCephMigrationTarget } from './shared-storage-target.ts'
 import { createMigrationCheck, findUnmovableHaGuests } from './unmovable-guests.ts'
 import type { UnfinishedHostUpdate } from './upkeep-note.ts'
 import type { RollingUpdateRequest } from './request.ts'
@@ -115,13 +116,14 @@ export async function enterHaMaintenance(
 }
 
 /**
- * Runs before a reboot. Migrates each guest to a node that has its replica and enough memory. The other guests are shut
- * down in their configured order, never by force.
+ * Runs before a reboot. Migrates each guest to a node that has enough memory, and its replica or its Ceph storage. The
+ * other guests are shut down in their configured order, never by force.
  */
 export async function drainNode(
   request: RollingUpdateRequest,
   node: string,
   { guests, unmovable = [] }: UnfinishedHostUpdate,
+  hasCephStorage = false,
 ): Promise<void> {
   const isStillRunningHere = (guest: PveClusterGuestSummary) =>
     guest.node === node && guest.isRunning && guests.includes(guest.vmid)
@@ -129,7 +131,7 @@ export async function drainNode(
   await waitForKnownGuestStatus(request, node)
   for (const guest of (await listClusterGuests(request.commands, node)).filter(isStillRunningHere)) {
     const isUnmovable = unmovable.some((id) => id.endsWith(`:${guest.vmid}`))
-    const to = isUnmovable ? null : await findMigrationTarget(request, guest)
+    const to = isUnmovable ? null : await findMigrationTarget(request, guest, hasCephStorage)
     if (to === null) toShutDown.push(guest.vmid)
     else await migrate(request, guest, to)
   }
@@ -206,6 +208,7 @@ export async function returnGuestsToNode(
 async function findMigrationTarget(
   request: RollingUpdateRequest,
   guest: PveClusterGuestSummary,
+  hasCephStorage: boolean,
 ): Promise<string | null> {
   const { node, vmid, memoryBytes } = guest
   for (const job of await queryPveApi(request.commands, node, `/nodes/${node}/replication`)) {
@@ -220,7 +223,8 @@ async function findMigrationTarget(
     )
       return to
   }
-  return null
+  const others = Object.keys(request.lab.hosts).filter((host) => host !== node && isAvailableNode(request, host))
+  return hasCephStorage ? await findCephMigrationTarget(request, guest, others) : null
 }
 
 async function canMigrate(request: RollingUpdateRequest, guest: PveClusterGuestSummary, to: string): Promise<boolean> {

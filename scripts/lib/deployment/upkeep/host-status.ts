@@ -43,6 +43,13 @@ export interface HostUpdateAndKernelStatus {
   readonly refusals: readonly string[]
   readonly busy: readonly string[]
   readonly failed: readonly string[]
+  /** The Ceph daemons whose program was replaced after they started, such as "osd.3". */
+  readonly outdatedCephDaemons: readonly string[]
+  /** Empty unless a daemon is outdated. */
+  readonly installedCephVersion: string
+  /** The host's OSDs on which quorate has set noout. */
+  readonly nooutOsds: readonly string[]
+  readonly hasCephStorage: boolean
   /** The absolute difference between the host's clock and the local clock. */
   readonly skewSeconds: number
 }
@@ -95,6 +102,10 @@ export async function queryUpdateAndKernelStatus(
     refusals: valuesOfKind('refusal'),
     busy: valuesOfKind('busy'),
     failed: valuesOfKind('failed'),
+    outdatedCephDaemons: valuesOfKind('ceph-outdated').flatMap((line) => /^\w+\.[\w.-]+(?= )/.exec(line)?.[0] ?? []),
+    installedCephVersion: /ceph version (\S+)/.exec(valuesOfKind('ceph-outdated')[0] ?? '')?.[1] ?? '',
+    nooutOsds: valuesOfKind('ceph-noout')[0]?.match(/osd\.\d+/g) ?? [],
+    hasCephStorage: valuesOfKind('ceph-storage').length > 0,
     skewSeconds: Math.abs(Number(time) - clock.now() / 1000),
   }
 }
@@ -133,6 +144,9 @@ const actionTitles = {
   check_room: 'checking disk space',
   keep_kernel: 'making the new kernel the default',
   forget: 'removing downloaded packages',
+  set_noout: 'setting noout',
+  unset_noout: 'removing noout',
+  change_noout: 'changing noout',
   note: 'writing /var/lib/quorate/upkeep/note',
 }
 

@@ -1,4 +1,6 @@
 /** The weekly maintenance window in which unattended updates may run. Pure. */
+import type { RollingUpdateRequest } from './request.ts'
+
 const weekdays = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat']
 const minutesPerDay = 24 * 60
 
@@ -29,4 +31,12 @@ export function isInMaintenanceWindow(window: string | undefined, now: number): 
   const at = new Date(now)
   const since = at.getUTCDay() * minutesPerDay + at.getUTCHours() * 60 + at.getUTCMinutes() - start
   return (since + 14 * minutesPerDay) % (7 * minutesPerDay) < minutes
+}
+
+/** Whether the run has reached its time limit, or an unattended run the end of its window. */
+export function hasRunEnded(
+  { lab, unattended, stopAt = Infinity }: Pick<RollingUpdateRequest, 'lab' | 'unattended' | 'stopAt'>,
+  now: number,
+): boolean {
+  return now >= stopAt || (unattended && !isInMaintenanceWindow(lab.upkeep?.window, now))
 }

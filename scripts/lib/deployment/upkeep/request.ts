@@ -2,6 +2,7 @@
 import type { Group, Id, Lab, UpgradableProgram } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
+import type { CephUpdateAccess } from './ceph-access.ts'
 
 export interface RollingUpdateRequest extends DeploymentLockContext {
   readonly lab: Lab
@@ -24,6 +25,8 @@ export interface RollingUpdateRequest extends DeploymentLockContext {
   readonly stopAt?: number
   /** Gives a kernel that failed to boot another trial boot. */
   readonly retryKernel?: boolean
+  /** Absent if no node is a member of a Ceph cluster. */
+  readonly ceph?: CephUpdateAccess
   /** The hosts that this run itself is running on. */
   readonly own: readonly string[]
   /**

@@ -1,6 +1,11 @@
 /** Updates and reboots the hosts one at a time. The run stops at the first host that fails. */
 import { FailureError, type ExitCode, type Failure } from '../../failure.ts'
 import { hostsToInspect } from '../state/survey.ts'
+import { addCephFindingsToSurveys, addCephNotesToPlan } from './ceph-findings.ts'
+import { removeLeftoverNoout, removeNooutAfterFailure, removeNooutFromNode } from './ceph-noout.ts'
+import { listCephPackageUpdates } from './ceph-releases.ts'
+import { mustRebootWaitForCephRestarts, restartOutdatedCephDaemons } from './ceph-restarts.ts'
+import { isCephMember, listRunningCephDaemons, waitUntilCephCanSpareNode } from './ceph-waits.ts'
 import {
   queryUpdateAndKernelStatus,
   runUpdateScriptActionOnHost,
@@ -56,10 +61,12 @@ export async function runRollingHostUpdate(request: RollingUpdateRequest): Promi
   })
   try {
     await resumeUnfinishedUpdates(request, plans)
+    if (request.apply) await removeLeftoverNoout(request)
     await updateHosts(request, plans)
     return outcome(null, 0)
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
+    if (request.apply && error.exit !== 5) await removeNooutAfterFailure(request)
     const unfinishedHost = [...plans.values()].find(({ state }) => state === 'unfinished')?.host
     const now = `the update of ${unfinishedHost} is unfinished, and its guests may be on other nodes or shut down; no other host is updated until it finishes`
     const next = `${error.failure.next}; if a new version rejects a managed file, correct the lab and run "quorate deploy --apply --only ${unfinishedHost}" first`
@@ -91,10 +98,12 @@ async function resumeUnfinishedUpdates(request: RollingUpdateRequest, plans: Hos
 
 async function updateHosts(request: RollingUpdateRequest, plans: HostPlans): Promise<void> {
   const { clock } = request
-  const surveys = [...(await collectPendingUpdatesFromHosts(request, [...plans.keys()]))]
+  const collected = await collectPendingUpdatesFromHosts(request, [...plans.keys()])
+  const surveys = [...(await addCephFindingsToSurveys(request, collected))]
   const planned = planRollingUpdate(request, surveys, await queryCurrentNodeOfEachGuest(request), clock.now())
-  for (const plan of planned)
-    if (plan.state !== 'up-to-date' || plans.get(plan.host)?.state !== 'updated') plans.set(plan.host, plan)
+  for (const [index, plan] of planned.entries())
+    if (plan.state !== 'up-to-date' || plans.get(plan.host)?.state !== 'updated')
+      plans.set(plan.host, request.apply ? plan : addCephNotesToPlan(request, plan, surveys[index]!))
   refuseSourceErrors(surveys)
   throwIfRefused(planned)
   if (!request.apply) return
@@ -109,18 +118,78 @@ async function updateHosts(request: RollingUpdateRequest, plans: HostPlans): Pro
       })
     if (request.only.length === 0 || request.only.includes(host)) await adjustKernelPin(request, hostSurvey)
     if (planned[index]?.state === 'up-to-date') continue
-    // Plan again, because guests have migrated and time has passed since the first plan.
-    const plan = planHostUpdate(request, hostSurvey, surveys, await queryCurrentNodeOfEachGuest(request), clock.now())
+    const needsOnlyReboot = planned[index]?.packages.length === 0
+    if (!needsOnlyReboot || !mustRebootWaitForCephRestarts(request, host, hostSurvey))
+      await updateHostIfDue(request, plans, surveys, index)
+  }
+  await restartCephAndRebootNodes(request, plans, surveys)
+}
+
+/** Replaces the host's entry in `surveys` with its state after the update. */
+async function updateHostIfDue(
+  request: RollingUpdateRequest,
+  plans: HostPlans,
+  surveys: HostPendingUpdatesReport[],
+  index: number,
+): Promise<void> {
+  const hostSurvey = surveys[index]!
+  const { host } = hostSurvey
+  // Plan again, because guests have migrated and time has passed since the last plan.
+  const planAgain = async () => {
+    const guestNodes = await queryCurrentNodeOfEachGuest(request)
+    const plan = planHostUpdate(request, hostSurvey, surveys, guestNodes, request.clock.now())
     plans.set(host, plan)
     throwIfRefused([plan])
-    if (plan.state !== 'pending') continue
-    await beginHostUpdate(request, host)
-    surveys[index] = {
-      ...hostSurvey,
-      ...(await completeAndRecordUpdate(request, plans, plan)),
-      versions: await queryUnpackagedProgramVersions(request, host),
-    }
+    return plan
   }
+  const plan = await planAgain()
+  if (plan.state !== 'pending') return
+  const reading = await waitUntilCephCanSpareNode(request, host, { endsWithRun: true })
+  if (isCephMember(request, host) && (await planAgain()).state !== 'pending') return
+  await beginHostUpdate(request, host, listRunningCephDaemons(reading, host))
+  surveys[index] = {
+    ...hostSurvey,
+    ...(await completeAndRecordUpdate(request, plans, plan)),
+    versions: await queryUnpackagedProgramVersions(request, host),
+  }
+}
+
+/** Runs after all nodes have their packages. A node whose daemons were outdated has not been rebooted yet. */
+async function restartCephAndRebootNodes(
+  request: RollingUpdateRequest,
+  plans: HostPlans,
+  surveys: HostPendingUpdatesReport[],
+): Promise<void> {
+  if (request.ceph === undefined) return
+  const hasInstalled = ({ host, packages }: HostPendingUpdatesReport) =>
+    packages.length === 0 || plans.get(host)?.state === 'updated'
+  const notUpdated = surveys
+    .filter((survey) => !hasInstalled(survey) && listCephPackageUpdates(survey).length > 0)
+    .map(({ host }) => host)
+  const restarted = await restartOutdatedCephDaemons(request, notUpdated)
+  const rebootRequest = { ...request, ceph: { ...request.ceph, hasRestartedDaemons: true } } as const
+  for (const [index, survey] of surveys.entries()) {
+    const { host } = survey
+    if (!isCephMember(request, host)) continue
+    await removeNooutFromNode(request, host)
+    surveys[index] = { ...survey, ...(await queryUpdateAndKernelStatus(request, host)) }
+    const before = plans.get(host)!
+    if (hasInstalled(survey) && mustRebootWaitForCephRestarts(request, host, survey)) {
+      surveys[index] = { ...surveys[index], ...emptyPendingAptUpdates }
+      await updateHostIfDue(rebootRequest, plans, surveys, index).finally(() =>
+        plans.set(host, mergePlans(before, plans.get(host)!, restarted.has(host))),
+      )
+    }
+    plans.set(host, addCephNotesToPlan(request, plans.get(host)!, surveys[index]))
+  }
+}
+
+/** Combines the result of a node's update with that of its later reboot. */
+function mergePlans(update: HostUpdatePlan, reboot: HostUpdatePlan, hasRestartedDaemons: boolean): HostUpdatePlan {
+  const isUpdated =
+    (update.state === 'updated' || hasRestartedDaemons) && ['up-to-date', 'waiting'].includes(reboot.state)
+  const { packages, removed } = update
+  return { ...update, ...reboot, packages, removed, ...(isUpdated && { state: 'updated' }) }
 }
 
 /** Updates the boot loader's kernel pin if a kernel was installed or booted outside quorate. */

@@ -1,9 +1,14 @@
 /** Finds the running guests that cannot leave a node during its update, from their configuration on that node. */
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import { parsePveSectionsById } from '../proxmox-cluster/config/config-files.ts'
+import { isSharedStorageSection, isStorageOnNode, parsePveStorageCfg } from '../proxmox-cluster/config/storages.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox-cluster/pvesh-api.ts'
 import { findViolatedAntiAffinityRules, parseAntiAffinityRules } from '../proxmox-guests/mobility/anti-affinity.ts'
-import { findHardwareObstacles, parseGuestConfigSettings } from '../proxmox-guests/mobility/hardware-obstacles.ts'
+import {
+  findHardwareObstacles,
+  guestDiskKeyPattern,
+  parseGuestConfigSettings,
+} from '../proxmox-guests/mobility/hardware-obstacles.ts'
 import { queryProcessorDifference, usesHostProcessor } from '../proxmox-guests/mobility/processors.ts'
 import type { RollingUpdateRequest } from './request.ts'
 import { hostRunsProxmox } from './survey-updates.ts'
@@ -11,6 +16,9 @@ import { hostRunsProxmox } from './survey-updates.ts'
 export interface GuestMigrationCheck {
   /** Returns why the guest must not migrate to the node, or null if it may. */
   findObstacle(guest: PveClusterGuestSummary, to: string): Promise<string | null>
+  /** Whether the guest has a disk on Ceph, and none that a migration to the node would have to copy. */
+  hasCephDisksSharedWith(guest: PveClusterGuestSummary, to: string): boolean
+  listBridges(guest: PveClusterGuestSummary): readonly string[]
   /** Returns the other nodes that HA may choose for the guest. */
   listHaTargets(guest: PveClusterGuestSummary): Promise<readonly string[]>
 }
@@ -48,6 +56,26 @@ export async function createMigrationCheck(
       const difference = needsSameProcessor ? await queryProcessorDifference(commands, node, to) : null
       return difference === null ? null : `it has "cpu: host" and ${difference}`
     },
+    hasCephDisksSharedWith(guest, to) {
+      const storages = parsePveStorageCfg(read('storage.cfg'))
+      const disks = parseGuestConfigSettings(read(configPath(guest))).flatMap(({ key, value }) => {
+        const id = /^(?:(?:file|volume)=)?([\w.-]+):/.exec(value)?.[1]
+        // Proxmox VE generates a cloud-init drive again on the target.
+        const isGenerated = /-cloudinit\b/.test(value)
+        return guestDiskKeyPattern.test(key) && id !== undefined ? [{ storage: storages.get(id), isGenerated }] : []
+      })
+      return (
+        disks.some(({ storage }) => storage?.type === 'rbd') &&
+        disks.every(
+          ({ storage, isGenerated }) =>
+            storage !== undefined && isStorageOnNode(storage, to) && (isGenerated || isSharedStorageSection(storage)),
+        )
+      )
+    },
+    listBridges: (guest) =>
+      parseGuestConfigSettings(read(configPath(guest))).flatMap(({ key, value }) =>
+        /^net\d/.test(key) ? (/(?:^|,)bridge=([^,]+)/.exec(value)?.[1] ?? []) : [],
+      ),
     async listHaTargets(guest) {
       const group = parsePveSectionsById(read('ha/resources.cfg')).get(String(guest.vmid))?.get('group')
       const placement =

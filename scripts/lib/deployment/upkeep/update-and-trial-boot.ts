@@ -6,6 +6,10 @@
 import { FailureError, type Failure } from '../../failure.ts'
 import { backUpGuest } from '../proxmox-guests/back-up-guest.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
+import { removeNooutFromNode, setNooutOnNode } from './ceph-noout.ts'
+import { findCephPackageRisks } from './ceph-releases.ts'
+import { mustRebootWaitForCephRestarts } from './ceph-restarts.ts'
+import { requireCephDaemonsUp, waitForCephDaemons, waitUntilCephCanSpareNode } from './ceph-waits.ts'
 import {
   queryUpdateAndKernelStatus,
   runUpdateScriptActionOnHost,
@@ -45,7 +49,11 @@ const bootTimeoutSeconds = 900
  * Checks the preconditions and marks the update as started. Changes nothing on the host except its record of the
  * update's progress.
  */
-export async function beginHostUpdate(request: RollingUpdateRequest, host: string): Promise<void> {
+export async function beginHostUpdate(
+  request: RollingUpdateRequest,
+  host: string,
+  cephDaemons: readonly string[] = [],
+): Promise<void> {
   const guest = request.lab.hosts[host]?.guest
   if (request.backupFirst && guest?.backup !== undefined) {
     request.reportProgress(host, 'backing up')
@@ -59,7 +67,10 @@ export async function beginHostUpdate(request: RollingUpdateRequest, host: strin
   // Check the disk space before guests are migrated, and while a deployment can still free some.
   if (note.kept !== undefined) await runUpdateScriptActionOnHost(request, host, 'check_room')
   const programs = Object.fromEntries(request.programs.map(({ name, version }) => [name, version]))
-  await saveHostUpdateProgress(request, host, { ...note, turn: { boot, failed, programs, ...guests } })
+  await saveHostUpdateProgress(request, host, {
+    ...note,
+    turn: { boot, failed, programs, ...guests, ...(cephDaemons.length === 0 ? {} : { cephDaemons }) },
+  })
 }
 
 /**
@@ -79,7 +90,14 @@ export async function completeHostUpdate(
   if (!hasRestarted) await enterHaMaintenance(request, host, turn)
   await installUpdates(request, host, note, turn)
   if (!hasRestarted) await rebootWithTrialKernel(request, host, turn)
+  // Guests may need the node's OSDs, but a failed disk must not keep them shut down.
+  const lateDaemons = await waitForCephDaemons(request, host, turn.cephDaemons ?? [], 120)
+  await removeNooutFromNode(request, host)
   if (hostRunsProxmox(request, host)) await returnGuestsToNode(request, host, turn)
+  if (lateDaemons.length > 0) {
+    await requireCephDaemonsUp(request, host, lateDaemons)
+    await removeNooutFromNode(request, host)
+  }
   await requireHostAndGroupsHealthy(request, host, `health checks failed after the update of ${host}`)
   return await recordUpdateResult(request, host)
 }
@@ -93,13 +111,15 @@ async function installUpdates(
   const bundle = request.target.hosts[host]!
   if (kept !== undefined) {
     const pending = await queryPendingAptUpdates(request, host, 'kept')
-    const objections = findPackageUpgradeRisks(pending, bundle)
+    const objections = [...findPackageUpgradeRisks(pending, bundle), ...findCephPackageRisks(request, host, pending)]
     if (objections.length > 0) throw rollingUpdateAbortedError('package-plan-refused', objections.join('; '))
     // Pin NIC names and the kernel before installing, because the host could be rebooted at any time afterwards.
     if (updatesMayRenameNics(pending)) await pinNicNames(request, host)
     if (includesKernelUpdate(pending)) await runUpdateScriptActionOnHost(request, host, 'pin')
     // Check again, because HA may have needed an hour to migrate the guests.
     if (turn.managed.length > 0) await requireHostCanGoDown(request, host)
+    if (pending.packages.length > 0)
+      await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))
     for (const name of packagesToUpgradeFirst(pending, bundle)) {
       request.reportProgress(host, `updating ${name}`)
       await runUpdateScriptActionOnHost(request, host, 'install', name)
@@ -126,13 +146,17 @@ async function rebootWithTrialKernel(
   const status = await queryUpdateAndKernelStatus(request, host)
   const isLate = unattended && !isInMaintenanceWindow(lab.upkeep?.window, clock.now())
   if (status.restart.length === 0 || isLate || rebootPostponedReason(request, host, status) !== null) return
+  if (before.isCleared !== true && mustRebootWaitForCephRestarts(request, host, status))
+    return request.reportProgress(host, "the reboot follows after Ceph's daemons have been restarted in order")
+  await waitUntilCephCanSpareNode(request, host, { isRepair: true })
   if (status.newKernel !== null) await pinNicNames(request, host)
   const turn = { ...before, isCleared: true, boot: status.boot, kernel: status.newKernel ?? status.runningKernel }
   if (hostRunsProxmox(request, host)) {
     await saveHostUpdateProgress(request, host, { ...status.note, turn: { ...before, isCleared: true } })
-    await drainNode(request, host, turn)
+    await drainNode(request, host, turn, status.hasCephStorage)
   }
   await requireHostCanGoDown(request, host)
+  await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))
   await saveHostUpdateProgress(request, host, { ...status.note, turn })
   request.reportProgress(host, `rebooting: ${status.restart.join('; ')}`)
   await runUpdateScriptActionOnHost(request, host, 'restart', turn.kernel)

@@ -43,6 +43,8 @@ export interface UnfinishedHostUpdate {
   readonly unmovable?: readonly string[]
   /** By name, the planned versions of programs that are not installed from a package. */
   readonly programs?: Readonly<Record<string, string>>
+  /** The Ceph daemons that were up before the update, such as "osd.3". Absent if there were none. */
+  readonly cephDaemons?: readonly string[]
   /** True if the node's guests may have been shut down. */
   readonly isCleared?: boolean
   /** The kernel that the host was asked to reboot into. */
@@ -58,7 +60,9 @@ export function parseHostUpdateProgressRecord(host: string, text: string): HostU
       round,
       updated,
       restarted,
-      ...(turn === undefined ? [] : [...turn.guests, ...turn.managed, turn.failed.length]),
+      ...(turn === undefined
+        ? []
+        : [...turn.guests, ...turn.managed, turn.failed.length, turn.cephDaemons?.map(String).length ?? 0]),
     ]
     if (!numbers.every(Number.isFinite) || turn?.unmovable?.some((id) => !/^(?:vm|ct):\d+$/.test(id)) === true)
       throw new Error('not a number')

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Package updates and reboots on a host. $1 is one of the verbs at the end. upkeep-script.ts puts kernel-trial-boot.sh before this file, and the two share their
-# variables.
+# Package updates and reboots on a host. $1 is one of the verbs at the end. upkeep-script.ts puts kernel-trial-boot.sh and ceph-daemons.sh before this file, and
+# they share their variables.
 #
 # A rolling update has its own package lists and cache. All hosts download them at the same time and keep them until they are updated. So all get the same
 # versions however long the update takes, and no host has to trust packages from another host.
@@ -68,7 +68,7 @@ report_condition() {
   if [ -e "$R/etc/pve/.version" ] && has_program zpool && zpool list -H -o health | grep -qv ONLINE; then report busy 'a ZFS pool is not online (see zpool status)'; fi
   ! reboots_unattended ||
     report refusal 'unattended-upgrades may reboot the host at any time: turn Automatic-Reboot off in /etc/apt/apt.conf.d'
-  [ ! -e "$R/etc/pve/ceph.conf" ] || report refusal 'the host runs Ceph, whose health quorate cannot check: update the host manually'
+  report_ceph
   [ ! -e "$R/etc/network/interfaces.new" ] || report obstacle 'a reboot would activate /etc/network/interfaces.new: apply or remove that file'
   if systemctl is-active networking.service >/dev/null 2>&1 && [ "$(systemctl is-enabled networking.service)" = disabled ]; then
     report obstacle 'the host would boot without a network: run systemctl enable networking'
@@ -157,6 +157,9 @@ install) install_updates "$@" ;;
 restart) reboot_into_kernel "$@" ;;
 pin) pin_running_kernel ;;
 keep_kernel) unpin_kernel ;;
+set_noout) set_noout "$1" "${2-}" ;;
+unset_noout) unset_noout "$1" "${2-}" ;;
+change_noout) change_noout "$@" ;;
 check_room) check_disk_space ;;
 pending_kept)
   [ -d "$lists" ] || { echo 'the cached packages are missing: use --fresh to download them again' >&2 && exit 1; }

@@ -163,6 +163,7 @@ const hostStatus = {
   waits: pendingChanges,
   'task-running': flag,
   'upkeep-open': flag,
+  'upkeep-noout': optionalRecord({ osds: base64TextField }),
   'kernel-pin': optionalRecord({ pinned: nullableField(nonEmptyField), failed: nullableField(nonEmptyField) }),
   troubles: optionalRecord({ lines: base64TextField }),
   'troubles-unknown': flag,

@@ -1,0 +1,77 @@
+/**
+ * Sets and removes noout on the OSDs of one node. The node records which flags are quorate's in
+ * /var/lib/quorate/upkeep/noout, and no other flag is ever removed.
+ */
+import { FailureError } from '../../failure.ts'
+import type { CephReading } from '../ceph/read-cluster.ts'
+import { isCephMember, readCephFromMember, waitForCephDaemons } from './ceph-waits.ts'
+import { queryUpdateAndKernelStatus, runUpdateScriptActionOnHost } from './host-status.ts'
+import type { RollingUpdateRequest } from './request.ts'
+
+/** A killed run may have restarted the OSDs a moment ago. */
+const leftoverWaitSeconds = 120
+
+/** `reading` must be fresh. Skips the OSDs that are down, because Ceph should still replace those. */
+export async function setNooutOnNode(request: RollingUpdateRequest, host: string, reading: CephReading): Promise<void> {
+  if (reading.kind === 'no-answer') request.reportProgress(host, `continuing without noout: ${reading.why}`)
+  if (reading.kind !== 'answered') return
+  const { osds, askedOn } = reading.report
+  const names = osds
+    .filter(({ node, isUp, flags }) => node === host && isUp && !flags.includes('noout'))
+    .map(({ id }) => `osd.${id}`)
+  if (names.length === 0) return
+  const { nooutOsds } = await queryUpdateAndKernelStatus(request, host)
+  const record = [...new Set([...nooutOsds, ...names])].join(' ')
+  request.reportProgress(host, `setting noout on ${names.join(', ')}`)
+  await runUpdateScriptActionOnHost(request, host, 'set_noout', record, askedOn === host ? names.join(' ') : '')
+  if (askedOn !== host) await runUpdateScriptActionOnHost(request, askedOn, 'change_noout', 'set-group', ...names)
+}
+
+/** Removes quorate's flags from the node's OSDs, except from those that are down and still hold data. */
+export async function removeNooutFromNode(request: RollingUpdateRequest, host: string): Promise<void> {
+  if (!isCephMember(request, host)) return
+  const { nooutOsds } = await queryUpdateAndKernelStatus(request, host)
+  if (nooutOsds.length === 0) return
+  const reading = await readCephFromMember(request, host)
+  if (reading.kind !== 'answered')
+    return request.reportProgress(host, `noout stays on ${nooutOsds.join(', ')}, because Ceph does not answer`)
+  const { osds, askedOn } = reading.report
+  // A removed OSD's ID may have been given to a disk of another node.
+  const ours = osds.filter(({ id, node }) => node === host && nooutOsds.includes(`osd.${id}`))
+  const down = ours.filter(({ isUp, isIn }) => !isUp && isIn).map(({ id }) => `osd.${id}`)
+  const back = ours.map(({ id }) => `osd.${id}`).filter((name) => !down.includes(name))
+  if (down.length > 0) request.reportProgress(host, `noout stays on ${down.join(', ')} while down`)
+  if (down.length === nooutOsds.length) return
+  if (back.length > 0) request.reportProgress(host, `removing noout from ${back.join(', ')}`)
+  if (askedOn !== host) await runUpdateScriptActionOnHost(request, askedOn, 'change_noout', 'unset-group', ...back)
+  await runUpdateScriptActionOnHost(
+    request,
+    host,
+    'unset_noout',
+    down.join(' '),
+    askedOn === host ? back.join(' ') : '',
+  )
+}
+
+/** Removes the flags that a killed or failed run left on any node, including nodes that --only excludes. */
+export async function removeLeftoverNoout(request: RollingUpdateRequest): Promise<void> {
+  for (const host of listReachableCephMembers(request)) {
+    const { nooutOsds } = await queryUpdateAndKernelStatus(request, host)
+    if (nooutOsds.length === 0) continue
+    await waitForCephDaemons(request, host, nooutOsds, leftoverWaitSeconds)
+    await removeNooutFromNode(request, host)
+  }
+}
+
+/** Never hides the failure that ended the run. A flag that cannot be removed now stays recorded for the next run. */
+export async function removeNooutAfterFailure(request: RollingUpdateRequest): Promise<void> {
+  for (const host of listReachableCephMembers(request))
+    await removeNooutFromNode(request, host).catch((error: unknown) => {
+      if (!(error instanceof FailureError)) throw error
+      request.reportProgress(host, `the next run removes any noout that is still set: ${error.failure.what}`)
+    })
+}
+
+export function listReachableCephMembers({ ceph, without }: RollingUpdateRequest): readonly string[] {
+  return ceph?.members.filter((host) => !without.includes(host)) ?? []
+}
