@@ -84,7 +84,7 @@ async function deployAndVerify(
     outcome = await lab.deploy(to, options)
   }
   if (outcome.exit !== 0) return `exit ${outcome.exit}: ${JSON.stringify(outcome.failure)}`
-  const again = await lab.deploy(to)
+  const again = await lab.deploy(to, options.acceptLoss === 'all' ? { acceptLoss: 'all' } : {})
   if (again.exit === 0 && again.steps.length === 0) return null
   return `deployed again it ends with ${again.exit} after ${again.steps.length} steps: ${JSON.stringify(again.failure)}`
 }

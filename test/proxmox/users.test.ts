@@ -126,10 +126,18 @@ test('import marks users and tokens as existing, and reads no value', async () =
   assert.equal(users['ben@pve'], { existing: true, expires: '2100-01-01T00:00:01Z', comment: 'Bén: ops', tokens })
 })
 
-test('a removed user leaves nothing behind, and a disabled one takes its tokens along', async () => {
+test('a removed user returns with a rollback, and otherwise leaves nothing behind', async () => {
   commitService({ users: { 'tofu@pve': { enabled: false, tokens: { next: {} } } } })
   assert.match(await quorate('deploy --apply', 4), 'pveum user token remove anna@pve laptop')
   await sh('pveum user token remove anna@pve laptop')
+  const probe = [{ title: 'Fails', run: ['false'], withinSeconds: 1 }]
+  const page = { title: 'Page', layer: 'access', hosts: ['pve1'], files: [{ path: '/etc/page' }], probe }
+  user.commit({ 'services/custom.yaml': JSON.stringify({ page }), 'files/pve1/etc/page': 'text\n' })
+  const failed = await user.quorate('deploy --apply', null)
+  printed += failed.output
+  assert.match(failed.output, /files installed[^]*rolled back/)
+  assert.equal([await login('anna@pve'), await sh(status('next')), await sh(status('watch'))], ['200', '200', '200'])
+  user.commit({ 'services/custom.yaml': null, 'files/pve1/etc/page': null })
   await quorate('deploy --apply')
   assert.is(await sh('cat /etc/pve/user.cfg /etc/pve/priv/shadow.cfg | grep anna || true'), '')
   await sh('pveum user add anna@pve')
