@@ -70,7 +70,7 @@ test('no script is overlooked: the host side, the simulated programs and .ci/run
     parts.filter((part) => placeOf(part) < 0).map(({ path }) => path),
     [],
   )
-  assert.is(upkeepParts.length, 2)
+  assert.is(upkeepParts.length, 3)
   assert.ok(paths.includes('.ci/run'))
   assert.ok(simulated.length > 0)
 })

@@ -6,6 +6,7 @@ import { renderers } from '../../../renderers/index.ts'
 import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
 import { releaseHostsFromManagement } from '../../../scripts/lib/deployment/release.ts'
 import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/deployment/ssh/routes.ts'
+import { runStatusCommand } from '../../../scripts/status.ts'
 import { runHostUpdatesCommand, type HostUpdatesCommandOptions } from '../../../scripts/upkeep.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -13,6 +14,7 @@ import { recordingTerminal } from '../../tools/paper.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, startTestBench } from '../bench.ts'
 import { buildGitLabFiles, plainDeployOptions, startGitLab, type GitLab } from '../labs/git-lab.ts'
+import { installSimulatedCeph } from '../labs/simulated-ceph.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 
 const banner = 'banner: { title: A banner, hosts: [nodes], layer: monitoring, files: [/etc/motd.d/banner] }\n'
@@ -60,6 +62,22 @@ test('a corrected file reaches a host whose update has stopped with its daemon d
     writeFileSync(hostFilePath(bench, 'n2', 'run/sim/units/web.service'), 'ActiveState=failed\n')
     await expectSuccess(bench.deploy(renderSmallLab({ body: 'two' })))
     assert.match(readFileSync(hostFilePath(bench, 'n2', 'run/sim/units/web.service'), 'utf8'), /^ActiveState=active/)
+  }))
+
+test("status names the noout that a killed run left, and upkeep removes it and prints Ceph's file", () =>
+  useAndClose(startGitLab(saying('one')), async (lab) => {
+    await lab.commit(saying('one'))
+    const ceph = installSimulatedCeph((host) => lab.hosts.folder(host), { monitors: ['n1'], osds: ['n1'] })
+    for (const osd of ['osd.0', 'osd.1']) ceph.setNoout(osd)
+    mkdirSync(`${lab.hosts.folder('n1')}/var/lib/quorate/upkeep`, { recursive: true })
+    writeFileSync(`${lab.hosts.folder('n1')}/var/lib/quorate/upkeep/noout`, 'osd.1\n')
+    const { printed, terminal } = recordingTerminal()
+    const options = { ...plainDeployOptions, lab: lab.lab, host: ['n1'] } as never
+    await runStatusCommand(options, terminal, lab.reach)
+    assert.match(printed.out, 'upkeep has set noout on osd.1,')
+    assert.is(await update(lab, terminal), 0)
+    assert.equal([ceph.listNoout(), lab.read('n1', 'var/lib/quorate/upkeep/noout')], [['osd.0'], null])
+    assert.match(JSON.stringify(printed), /services\/ceph\.yaml.*monitors: \[n1\]/)
   }))
 
 test.run()

@@ -109,7 +109,12 @@ test('after a run that was killed at any command, the next run keeps the order a
   /** For each command of a complete run, whether a flag is set before it. */
   const isFlagged: boolean[] = []
   await withHosts(archive, async ({ run, state, ceph, interruptions }) => {
-    Object.defineProperty(state, 'writesLeft', { get: () => 1, set: () => isFlagged.push(ceph.listNoout().length > 0) })
+    Object.defineProperty(state, 'writesLeft', {
+      get: () => 1,
+      set() {
+        isFlagged.push(ceph.listNoout().length > 0)
+      },
+    })
     assert.equal([(await run()).failure, interruptions], [null, [...restarts, ...reboots]])
   })
   const all = [...isFlagged.keys()].toSorted((a, b) => Number(isFlagged[b]) - Number(isFlagged[a]))

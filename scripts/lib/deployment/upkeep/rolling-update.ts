@@ -119,10 +119,14 @@ async function updateHosts(request: RollingUpdateRequest, plans: HostPlans): Pro
     if (request.only.length === 0 || request.only.includes(host)) await adjustKernelPin(request, hostSurvey)
     if (planned[index]?.state === 'up-to-date') continue
     const needsOnlyReboot = planned[index]?.packages.length === 0
-    if (!needsOnlyReboot || !mustRebootWaitForCephRestarts(request, host, hostSurvey))
+    if (!needsOnlyReboot || !isCephMember(request, host) || !areCephRestartsDue(request, surveys))
       await updateHostIfDue(request, plans, surveys, index)
   }
   await restartCephAndRebootNodes(request, plans, surveys)
+}
+
+function areCephRestartsDue(request: RollingUpdateRequest, surveys: readonly HostPendingUpdatesReport[]): boolean {
+  return surveys.some((survey) => mustRebootWaitForCephRestarts(request, survey.host, survey))
 }
 
 /** Replaces the host's entry in `surveys` with its state after the update. */
@@ -166,6 +170,7 @@ async function restartCephAndRebootNodes(
   const notUpdated = surveys
     .filter((survey) => !hasInstalled(survey) && listCephPackageUpdates(survey).length > 0)
     .map(({ host }) => host)
+  const wereRestartsDue = areCephRestartsDue(request, surveys)
   const restarted = await restartOutdatedCephDaemons(request, notUpdated)
   const rebootRequest = { ...request, ceph: { ...request.ceph, hasRestartedDaemons: true } } as const
   for (const [index, survey] of surveys.entries()) {
@@ -174,7 +179,9 @@ async function restartCephAndRebootNodes(
     await removeNooutFromNode(request, host)
     surveys[index] = { ...survey, ...(await queryUpdateAndKernelStatus(request, host)) }
     const before = plans.get(host)!
-    if (hasInstalled(survey) && mustRebootWaitForCephRestarts(request, host, survey)) {
+    const hasWaited =
+      survey.packages.length === 0 ? wereRestartsDue : mustRebootWaitForCephRestarts(request, host, survey)
+    if (hasInstalled(survey) && hasWaited) {
       surveys[index] = { ...surveys[index], ...emptyPendingAptUpdates }
       await updateHostIfDue(rebootRequest, plans, surveys, index).finally(() =>
         plans.set(host, mergePlans(before, plans.get(host)!, restarted.has(host))),
