@@ -104,7 +104,7 @@ export async function runDeployCommand(
     commit: target.commit,
     reviewed: options.reviewed ?? null,
     relocatesGuests: true,
-    isRollback: await isRollbackToEarlierCommit(refs),
+    isRollback: (hostCommits) => isRollbackToEarlierCommit(refs, hostCommits),
     secrets,
     connect,
     clock: transport.clock,

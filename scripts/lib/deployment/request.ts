@@ -27,8 +27,8 @@ export interface DeployRequest {
   readonly acceptOutage: readonly Id[]
   /** The names of Ceph's health checks that do not stop this run. */
   readonly acceptCephCheck?: readonly string[]
-  /** The user asked for a commit that precedes the one on the hosts. Ceph's gate then only warns. */
-  readonly isRollback?: boolean
+  /** Whether the user asked for a commit that precedes those on the hosts. Ceph's gate then only warns. */
+  isRollback?(hostCommits: readonly string[]): Promise<boolean>
   /**
    * The data losses that the user accepts, such as "backups@110", "storage@tank" or "settings@pve4". Rehearsals use
    * "all".

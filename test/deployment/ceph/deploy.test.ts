@@ -7,6 +7,7 @@ import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { hostFilePath, readHostFile, startDeployedBench, type TestBench } from '../bench.ts'
+import { buildGitLabFiles, startGitLab } from '../labs/git-lab.ts'
 import { installSimulatedCeph } from '../labs/simulated-ceph.ts'
 import { cephLabLayout, cephLabNodes, firewallFile, renderCephLab } from './ceph-lab.ts'
 
@@ -121,12 +122,25 @@ test('a run is rolled back while Ceph does not answer', () =>
     assert.equal(listChangedNodes(bench), [])
   }))
 
-test('a rollback to an earlier commit only warns about a degraded Ceph', () =>
+test('--at rolls back despite a degraded Ceph, also in a clone without refs, but does not go forward', () => {
+  const files = (port: number) => ({ ...buildGitLabFiles(cephLabNodes, '{}\n', {}), ...firewallFile(port) })
+  return useAndClose(startGitLab(files(80)), async (lab) => {
+    const [earlier, later] = [await lab.commit(files(80)), await lab.commit(files(81))]
+    assert.is((await lab.deploy()).exit, 0)
+    installSimulatedCeph((host) => lab.hosts.folder(host), cephLabLayout).breakDaemon('osd.5')
+    lab.repository.git('update-ref', '-d', 'refs/quorate/deployed')
+    const back = await lab.deploy({ at: earlier })
+    assert.is(back.exit, 0, back.note)
+    assert.match(back.out + back.note, 'OSD_DOWN')
+    assert.match((await lab.deploy({ at: later })).note, 'it is not safe to interrupt Ceph')
+  })
+})
+
+test('the time limit ends the wait for Ceph', () =>
   withCeph(async (bench, ceph) => {
-    ceph.breakDaemon('osd.5')
-    const { exit, warnings = [] } = await bench.deploy(after, { isRollback: true })
-    assert.is(exit, 0)
-    assert.ok(warnings.some((warning) => warning.includes('OSD_DOWN')))
+    const breakOsd = onPhase(bench, 'n1', 'confirmed', () => ceph.breakDaemon('osd.5'))
+    const { failure } = await bench.deploy(after, { ...breakOsd, stopAt: bench.lab.clock.now() + 300_000 })
+    assert.is(failure?.code, 'time-limit-reached', JSON.stringify(failure))
   }))
 
 test('nodes with the program, a client configuration or empty daemon folders never run ceph', () =>

@@ -15,6 +15,22 @@ export const table: GuardTable = {
     ['rethrowDiskError', 'renderers/daemons/daemons', 'files cannot be laid out, that is said'],
     ['runHostChecks', 'needs a machine that allows namespaces and denies mounts in them'],
   ],
+  'ceph/report.ts': [
+    ['parseCephReport', 'deployment/ceph/gate', 'garbage in any part of the report'],
+    ['readMonitors', 'deployment/ceph/gate', 'no monitor is listed'],
+    ['readHealth', 'deployment/ceph/gate', 'the status is bad without a check'],
+    ['object', 'deployment/ceph/gate', 'the checks are a list'],
+    ['list', 'deployment/ceph/gate', 'garbage in any part of the report'],
+    ['text', 'deployment/ceph/gate', 'garbage in any part of the report'],
+    ['number', 'deployment/ceph/gate', 'the state of an OSD is missing'],
+  ],
+  'ceph/step-guard.ts': [
+    ['createCephStepGuard', 'deployment/ceph/deploy', 'a step is refused if Ceph has broken'],
+  ],
+  'run/ceph-gate.ts': [
+    ['refuseStepsThatCephCannotSpare', 'deployment/ceph/deploy', 'a degraded Ceph refuses the run'],
+    ['createCephStepScheduler', 'deployment/ceph/deploy', 'the time limit ends the wait'],
+  ],
   'proxmox-cluster/newest-backups.ts': [
     ['listRunningVmids', 'deployment/refusals/cluster', 'a list of guests that is cut off'],
   ],
@@ -605,6 +621,7 @@ export const table: GuardTable = {
     ['planSafeRolloutOrThrow', 'deployment/state/adopting', 'one that has failed already does not'],
   ],
   'run/preflight.ts': [
+    ['preflightChecks: refuseStepsThatCephCannotSpare', 'deployment/ceph/deploy', 'a degraded Ceph refuses the run'],
     ['preflightChecks: refusePveAccountConflicts', 'deployment/proxmox-cluster/accounts', 'a hand-made user or token is not taken over'],
     ['preflightChecks: refuseStaleGitCheckout', 'deployment/upkeep/beside-deploy', 'are neither updated nor released'],
     ['preflightChecks: refuseReinstalledClusterNode', 'deployment/refusals/run', 'a plan is refused if a reinstalled'],

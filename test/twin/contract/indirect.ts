@@ -36,6 +36,7 @@ const power: CallResolver = (code) =>
  * paths.
  */
 export const indirectCalls: Readonly<Record<string, Readonly<Record<string, CallResolver>>>> = {
+  'ceph/touched-nodes.ts': { 'pve-firewall': none, 'proxmox-firewall': none },
   'proxmox-cluster/newest-backups.ts': {
     'pvesh get /nodes/*/storage*': (code) =>
       [...code.matchAll(/queryStorage\(node(?=,)/g)].map(({ 0: start, index }) => {

@@ -28,13 +28,15 @@ export async function refuseStepsThatCephCannotSpare(run: DeploymentRun, state: 
   run.progress.ceph = reading
   if (nodes.some(({ host }) => state.facts.has(host))) reportDifferencesFromLab(run, reading)
   if (reading.kind === 'none') return
+  const hostCommits = [...state.facts.values()].flatMap(({ deployed }) => deployed?.commit ?? [])
+  run.progress.isRollback = (await run.isRollback?.(hostCommits)) ?? false
   const touchedNodes = createTouchedNodeFinder(run, state, reading)
   const sets = state.rollout.waves.flatMap(mergeSameHostStepsInWave).map(touchedNodes)
   for (const touched of new Map(sets.filter(({ length }) => length > 0).map((set) => [set.join(), set])).values()) {
     const obstacles = await findObstaclesToStoppingCephNodes(run.session, reading, touched, acceptance(run))
     if (obstacles.length === 0) continue
     const failure = cephRefusal(touched, obstacles, nothingChangedMessage)
-    if (run.isRollback !== true) throw new FailureError(failure, 4)
+    if (!run.progress.isRollback) throw new FailureError(failure, 4)
     reportDeploymentWarningsOnce(run, [`${failure.what}. The run continues because it is a rollback`])
   }
 }
@@ -53,7 +55,7 @@ export function createCephStepScheduler(run: LockedDeploymentRun, state: Rollout
   if (reading === undefined || reading.kind === 'none') return (_, execute) => execute()
   const touchedNodes = createTouchedNodeFinder(run, state, reading)
   const context = { ...run, ...acceptance(run), nodes: listCephCandidates(run.target, state.facts), lost: run.without }
-  const isRollback = state.rollbackSources !== null || run.isRollback === true
+  const isRollback = state.rollbackSources !== null || run.progress.isRollback === true
   const oneAtATime = pLimit(1)
   let isFirst = true
   return (step, execute) => {

@@ -152,14 +152,12 @@ async function moveDeployedRef(
   return `${lastDeployedCommitGitRef} was not updated, because someone else moved it during this run; check "quorate status" and deploy again\n`
 }
 
-/** Whether --at names a commit that precedes the last deployment, finished or not. */
-export async function isRollbackToEarlierCommit({
-  target: { git, commit },
-  deployed,
-  unfinished,
-  isExplicit,
-}: DeploymentGitRefs): Promise<boolean> {
-  const latest = unfinished ?? deployed
-  if (!isExplicit || git === null || commit === null || latest === null || latest === commit) return false
-  return await git.isInHistory(commit, latest)
+/** Whether --at names a commit that precedes the last deployment. A fresh clone has no refs, but the hosts know it too. */
+export async function isRollbackToEarlierCommit(
+  { target: { git, commit }, deployed, unfinished, isExplicit }: DeploymentGitRefs,
+  hostCommits: readonly string[],
+): Promise<boolean> {
+  if (!isExplicit || git === null || commit === null) return false
+  const others = [...new Set([unfinished ?? deployed ?? commit, ...hostCommits])].filter((other) => other !== commit)
+  return (await Promise.all(others.map((other) => git.isInHistory(commit, other)))).includes(true)
 }

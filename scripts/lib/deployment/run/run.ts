@@ -39,6 +39,8 @@ export interface DeploymentRunProgress {
   edits?: readonly ManualFileEditDiff[]
   /** What Ceph reported before the first step. */
   ceph?: CephReading
+  /** The run deploys an earlier commit. Determined only if nodes run Ceph. */
+  isRollback?: boolean
   /** The findings of the firewall and Ceph checks. */
   notices?: Pick<DeployOutcome, 'warnings' | 'snippets'>
   /** How each guest was moved or renamed, or would be in a dry run. */
