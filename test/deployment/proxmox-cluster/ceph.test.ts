@@ -1,5 +1,5 @@
 /** Ceph storage and its key files, Ceph in `status`, and the removal of Ceph nodes. Runs on simulated hosts. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -12,6 +12,8 @@ import { formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
+import { runReplacePreparation, startNodeReplacementLab } from '../labs/replaced-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
 import { installSimulatedCeph } from '../labs/simulated-ceph.ts'
 
 const labOf = (storage: object = {}) =>
@@ -116,5 +118,27 @@ test('no node is removed while Ceph does not answer', async () => {
   assert.match(await removalRefusal('pve9'), 'Ceph does not answer')
   assert.is((await queryCephStatus(session, nodes))?.health, null)
 })
+
+test('replace and deploy both ask Ceph before they remove a node', () =>
+  useAndClose(startNodeReplacementLab(20), async (lab) => {
+    const { bench: cluster, target } = lab
+    // The new server has no daemons, so pve2 is only known to Ceph.
+    installSimulatedCeph((host) => cluster.lab.folder(host), { monitors: ['pve1', 'pve2', 'pve3'], osds: ['pve2'] })
+    rmSync(join(cluster.lab.folder('pve2'), 'var/lib/ceph'), { recursive: true })
+    const error = await runReplacePreparation(lab).catch((thrown: unknown) => thrown)
+    assert.ok(error instanceof FailureError)
+    assert.match(error.failure.what, 'pve2 cannot be replaced, because Ceph still lists mon.pve2, osd.0, osd.1')
+    const { pve2: _removed, ...others } = target.hosts
+    const dropFromNodeLists = (_key: string, value: unknown) =>
+      Array.isArray(value)
+        ? value.filter(
+            (item) =>
+              !/"(?:name|host)":"pve2"/.test(JSON.stringify(item)) || !/"(?:node)?id":\d/i.test(JSON.stringify(item)),
+          )
+        : value
+    const hosts = JSON.parse(JSON.stringify(others), dropFromNodeLists) as typeof others
+    const { failure } = await cluster.deploy({ ...target, hosts }, { without: ['pve2'] })
+    assert.match(failure?.what ?? '', 'pve2 cannot leave the cluster, because Ceph still lists', failure?.what)
+  }))
 
 test.run()

@@ -14,6 +14,10 @@ export const callsNotCovered: Readonly<Record<string, string>> = {
 export const filesNotCovered: Readonly<Record<string, string>> = {
   'priv/tfa.cfg': 'the tested nodes lack the Rust library that reads and writes it',
   'ceph.conf': 'the nodes have no Ceph',
+  'priv/ceph.client.admin.keyring': 'ceph-storage.test.ts compares the key files with those of Proxmox VE',
+  'priv/ceph': 'ceph-storage.test.ts compares the key files with those of Proxmox VE',
+  'priv/ceph/*': 'ceph-storage.test.ts compares the key files with those of Proxmox VE',
+  'priv/ceph/*.*': 'ceph-storage.test.ts compares the key files with those of Proxmox VE',
   'ha/groups.cfg': 'only Proxmox VE 8 writes it',
   'priv/known_hosts': 'only Proxmox VE before 8.2 writes it',
   'sdn/fabrics.cfg': 'the nodes have no SDN',

@@ -44,7 +44,7 @@ verb_activate() {
     esac
     [ "$f_store" = disk ] || require_cfs_lock "$f_path"
     [ "$f_op:$f_path" != put:/etc/pve/storage.cfg ] || create_ceph_keys "$G/new/$f_index" 2>"$T/err" ||
-      refuse failed "the key file of a Ceph storage cannot be written: $(print_excerpt "$T/err")"
+      refuse failed "cannot create the key file of a Ceph storage: $(print_excerpt "$T/err")"
     apply_file || {
       [ "$f_store:$has_concurrent_write" != pmxcfs:yes ] || refuse_changed "$f_live"
       refuse failed "$f_path cannot be written: $(print_excerpt "$T/err")"

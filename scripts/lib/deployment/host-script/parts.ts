@@ -115,7 +115,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'unit-state': { file: unitState, requires: ['plan'] },
   'state-snapshot': { file: stateSnapshot, requires: ['guest-config', 'plan', 'pmxcfs-locks'] },
   'swap-files': { file: swapFiles, requires: ['file-status'] },
-  'ceph-keys': { file: cephKeys, requires: ['pmxcfs-locks', 'write-files'] },
+  'ceph-keys': { file: cephKeys, requires: ['write-files'] },
   'write-files': { file: writeFiles, requires: ['file-status', 'pmxcfs-locks', 'swap-files'] },
   activate: { file: activate, verbs: ['begin', 'activate'], requires: ['ceph-keys', 'file-status', 'generations', 'guest-config', 'plan', 'pmxcfs-locks', 'restart-guest', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
   confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'plan', 'rollback-timer', 'write-files'] },

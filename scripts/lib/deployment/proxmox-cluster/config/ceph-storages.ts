@@ -28,7 +28,7 @@ export async function checkNewCephStorages(
   )
   const warnings = external.map(
     ({ id }) =>
-      `the storage "${id}" is in an external Ceph cluster, which was not asked whether it exists; check it with "pvesm status" after the deployment`,
+      `the storage "${id}" is in an external Ceph cluster, which was not asked whether it exists; check its status in the web interface after the deployment`,
   )
   return { objections: objections.flat(), warnings }
 }
