@@ -15,5 +15,6 @@ realms:
     bindDn: cn=proxmox,dc=example,dc=lab
     filter: (memberOf=cn=lab,ou=groups,dc=example,dc=lab)
     groupDn: ou=groups,dc=example,dc=lab
+    sync: { schedule: hourly }
 guests:
   desktops: { display: spice, audio: true, usb: 2 }

@@ -5,6 +5,8 @@ export type PveConfigSection = {
   readonly id: string
   /** Lines such as "server 10.0.2.5", or a bare flag. */
   readonly properties: readonly string[]
+  /** The IDs of the secrets that are the values of further properties, by key. Absent if there are none. */
+  readonly secrets?: Readonly<Record<string, string>>
 }
 
 /** Omits properties whose value is null. */

@@ -8,6 +8,7 @@ import { guestConfigYamlLocations, type ManagedPveGuestConfig } from './guests/g
 import { deviceKeyPrefixes, isDeviceKey } from './guests/hardware-lines.ts'
 import lines from './lines.njk'
 import type { PveConfigSection } from './config-section.ts'
+import { addClientSecrets } from './realms/realm-files.ts'
 import sections from './sections.njk'
 import type { ProxmoxSettings } from './settings.ts'
 import { renderPveTokenFiles } from './users/token-files.ts'
@@ -30,11 +31,11 @@ const userRecords: Extract<EntryOwnership, { by: 'records' }> = {
 
 /** Renders the datacenter options, realms, backup jobs, storage, permissions and the secrets that they need. */
 export function renderClusterWidePveFiles(settings: ProxmoxSettings): readonly ManagedFile[] {
-  const { datacenter, storage, realms, passwords, locked, encrypted = [], credentials = [], backups } = settings
+  const { datacenter, storage, realms, passwords, locked, encrypted = [], credentials = [] } = settings
   return [
     ...lineFile('datacenter.cfg', { by: 'keys' }, datacenter, ['datacenter']),
-    ...sectionFile('domains.cfg', realms, ['realms']),
-    ...sectionFile('jobs.cfg', backups, ['backups']),
+    ...sectionFile('domains.cfg', realms, ['realms']).flatMap((file) => addClientSecrets(file, realms)),
+    ...jobsFile(settings),
     ...passwords.map((realm) => secretFile(`realm/${realm}.pw`, `${realm}.password`, ['realms', realm])),
     // Encrypted backups need their key for as long as they are kept.
     ...encrypted.map((id): ManagedFile => ({
@@ -52,6 +53,11 @@ export function renderClusterWidePveFiles(settings: ProxmoxSettings): readonly M
     ...renderPveTokenFiles(settings.tokens ?? []),
     ...userFile(settings),
   ]
+}
+
+function jobsFile({ backups, syncJobs = [] }: ProxmoxSettings): readonly ManagedFile[] {
+  const from = [...(backups.length === 0 ? [] : ['backups']), ...(syncJobs.length === 0 ? [] : ['realms'])]
+  return sectionFile('jobs.cfg', [...backups, ...syncJobs], from)
 }
 
 function userFile({ users, existingAccounts: keeps }: ProxmoxSettings): readonly ManagedFile[] {

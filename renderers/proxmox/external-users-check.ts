@@ -5,7 +5,8 @@ import type { ProxmoxService } from './schema.ts'
 export const externalUserDirectoryRequirement: RequirementCheck = {
   schema: {
     title: 'Users',
-    description: 'external: Proxmox VE authenticates users against an LDAP server (realms in services/proxmox.yaml).',
+    description:
+      'external: Proxmox VE authenticates users against an LDAP server or an OpenID Connect provider (realms in services/proxmox.yaml).',
     enum: ['external'],
   },
   verdict: checkExternalUsers,

@@ -29,6 +29,7 @@ import { planGuestCreation } from './guests/create-commands.ts'
 import { validateGuestCreateOptions } from './guests/creation-problems.ts'
 import { proxmoxNodes } from './nodes.ts'
 import { validateProxmoxService } from './problems.ts'
+import { refuseRenamingRealmUsers } from './realms/realm-transition.ts'
 import schema from './schema.json' with { type: 'json' }
 import type { ProxmoxService } from './schema.ts'
 import { proxmoxSettingsByHost, type ProxmoxSettings } from './settings.ts'
@@ -72,7 +73,9 @@ export const proxmox: Renderer<ProxmoxSettings> = {
   ],
   groups,
   transition: (before, after) =>
-    refuseUnsafePveStorageChange(before, after) ?? guestConfigRolloutStrategy(before, after),
+    refuseUnsafePveStorageChange(before, after) ??
+    refuseRenamingRealmUsers(before, after) ??
+    guestConfigRolloutStrategy(before, after),
   rollback: guestConfigRollbackScope,
   effects: describeProxmoxChangeImpact,
   secretProblems: validateBackupEncryptionKeys,

@@ -5,6 +5,7 @@ import { validateAntiAffinity } from './ha/anti-affinity-problems.ts'
 import { validatePveHaDefinition } from './ha/ha-problems.ts'
 import { validatePveAclPaths } from './acl-path-problems.ts'
 import { proxmoxNodes } from './nodes.ts'
+import { validatePveRealms } from './realms/realm-problems.ts'
 import { validatePveStorages } from './storage-problems.ts'
 import { validatePveAccessControl } from './user-problems.ts'
 import type { ProxmoxService } from './schema.ts'
@@ -21,6 +22,7 @@ export function validateProxmoxService(lab: Lab): readonly Finding[] {
     ...validatePveDatacenterOptions(lab, service),
     ...validatePveStorages(lab, service),
     ...validatePveAccessControl(lab, service),
+    ...validatePveRealms(service),
     ...validatePveAclPaths(lab, service),
     ...validatePveHaDefinition(lab, service),
     ...validateAntiAffinity(lab, service),

@@ -59,17 +59,40 @@ export type ProxmoxService = {
   }
   readonly realms?: {
     readonly [name: string]: {
-      readonly servers: readonly string[]
+      readonly servers?: readonly string[]
       readonly port?: number
       readonly mode?: 'ldap' | 'ldaps' | 'ldap+starttls'
       readonly verify?: boolean
-      readonly baseDn: string
-      readonly userAttribute: string
+      readonly baseDn?: string
+      readonly userAttribute?: string
       readonly bindDn?: string
       readonly filter?: string
       readonly groupDn?: string
       readonly comment?: string
       readonly default?: boolean
+      readonly sync?: {
+        readonly schedule?: string
+        readonly scope?: 'users' | 'groups' | 'both'
+        readonly enableNew?: boolean
+        readonly removeVanished?: readonly ('acl' | 'entry' | 'properties')[]
+        readonly enabled?: boolean
+        readonly job?: string
+      }
+      readonly openid?: {
+        readonly issuerUrl: string
+        readonly clientId: string
+        readonly clientSecret?: boolean
+        readonly usernameClaim?: string
+        readonly autocreate?: boolean
+        readonly scopes?: readonly string[]
+        readonly groupsClaim?: string
+        readonly groupsAutocreate?: boolean
+        readonly groupsOverwrite?: boolean
+        readonly queryUserinfo?: boolean
+        readonly prompt?: string
+        readonly acrValues?: readonly string[]
+        readonly audiences?: readonly string[]
+      }
     }
   }
   readonly users?: {

@@ -1,13 +1,14 @@
 import { serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
 import { renderVzdumpJobs } from './ha/backup-jobs.ts'
-import type { PveDatacenterOptions, PveRealmDefinition, PveStorageDefinition } from './definition-types.ts'
+import type { PveDatacenterOptions, PveStorageDefinition } from './definition-types.ts'
 import { buildManagedPveGuestConfigs, type ManagedPveGuestConfig } from './guests/guest-settings.ts'
 import { listExistingAccounts, listTokenSecrets, type PveTokenSecret } from './users/accounts.ts'
 import { renderUserCfgLines } from './users/user-cfg.ts'
 import { buildPveHaConfigSections, type PveHaConfigSections } from './ha/ha-settings.ts'
 import { proxmoxNodes } from './nodes.ts'
-import { booleanToPveFlag, createPveConfigSection, type PveConfigSection } from './config-section.ts'
 import { pveStorageType, renderStorageCfgSection } from './storage.ts'
+import type { PveConfigSection } from './config-section.ts'
+import { renderRealmSection, renderRealmSyncJobs } from './realms/realm-sections.ts'
 import type { ProxmoxService } from './schema.ts'
 import { listHaGuests, addHaGuestsToPveDefinition } from './ha/replication-jobs-and-ha-guests.ts'
 import { listBackupAndReplicationTargets, type BackupAndReplicationTargets } from './health-and-rescue.ts'
@@ -23,6 +24,8 @@ export type ProxmoxSettings = {
   /** The Proxmox Backup Server storages, which need a password. */
   readonly locked: readonly string[]
   readonly backups: readonly PveConfigSection[]
+  /** The jobs that synchronise realms. Absent if there are none. */
+  readonly syncJobs?: readonly PveConfigSection[]
   /** The colon-separated lines of user.cfg: users, tokens, groups, pools, roles and ACLs. */
   readonly users: readonly string[]
   /** The API tokens whose values are secrets of the lab. Absent if there are none. */
@@ -61,10 +64,11 @@ export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
     const username = (storage.rbd ?? storage.cephfs)?.username
     return username === undefined ? [] : [{ id, type: pveStorageType(storage), username }]
   })
+  const syncJobs = renderRealmSyncJobs(service)
   const shared: ProxmoxSettings = {
     datacenter: service.datacenter === undefined ? [] : datacenterLines(lab, service.datacenter),
     storage: storages.flatMap(([id, storage]) => renderStorageCfgSection(lab, id, storage) ?? []),
-    realms: realms.map(([name, realm]) => realmSection(name, realm)),
+    realms: realms.map(([name, realm]) => renderRealmSection(name, realm)),
     passwords: realms.filter(([, { bindDn }]) => bindDn !== undefined).map(([name]) => name),
     locked: storageIds(({ pbs }) => pbs !== undefined),
     backups: renderVzdumpJobs(lab, service),
@@ -73,6 +77,7 @@ export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
     guests: buildManagedPveGuestConfigs(lab, service),
     ...(tokens.length === 0 ? {} : { tokens }),
     ...(existingAccounts.length === 0 ? {} : { existingAccounts }),
+    ...(syncJobs.length === 0 ? {} : { syncJobs }),
     ...(encrypted.length === 0 ? {} : { encrypted }),
     ...(credentials.length === 0 ? {} : { credentials }),
     ...(cephKeys.length === 0 ? {} : { cephKeys }),
@@ -98,22 +103,4 @@ function datacenterLines(lab: Lab, { migration, ...all }: PveDatacenterOptions):
       subnet === undefined ? undefined : `${migration?.encrypted === false ? 'in' : ''}secure,network=${subnet}`,
   }
   return Object.entries(values).flatMap(([key, value]) => (value === undefined ? [] : [`${key}: ${value}`]))
-}
-
-function realmSection(name: string, realm: PveRealmDefinition): PveConfigSection {
-  const { servers, mode = 'ldaps', verify = true } = realm
-  return createPveConfigSection('ldap', name, {
-    comment: realm.comment ?? null,
-    base_dn: realm.baseDn,
-    server1: servers[0] ?? '',
-    user_attr: realm.userAttribute,
-    bind_dn: realm.bindDn ?? null,
-    default: booleanToPveFlag(realm.default),
-    filter: realm.filter ?? null,
-    group_dn: realm.groupDn ?? null,
-    mode,
-    port: realm.port ?? null,
-    server2: servers[1] ?? null,
-    verify: booleanToPveFlag(verify),
-  })
 }

@@ -40,6 +40,17 @@ services/proxmox.yaml:
       filter: (memberOf=cn=other,dc=example,dc=com)
       groupDn: ou=other,dc=example,dc=com
       comment: All
+      sync: { schedule: weekly, scope: groups, removeVanished: [entry], job: weekly }
+    sso:
+      openid:
+        issuerUrl: https://id.example.org
+        clientId: other
+        usernameClaim: preferred_username
+        scopes: [profile]
+        groupsClaim: teams
+        prompt: consent
+        acrValues: [gold]
+        audiences: [other]
   users:
     eva@pve:
       expires: 2099-06-01

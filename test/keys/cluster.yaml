@@ -77,6 +77,22 @@ services/proxmox.yaml:
       groupDn: ou=groups,dc=example,dc=com
       comment: Everybody
       default: true
+      sync: { schedule: daily, scope: users, enableNew: false, removeVanished: [acl], enabled: false, job: nightly }
+    sso:
+      openid:
+        issuerUrl: https://id.example.com
+        clientId: pve
+        clientSecret: false
+        usernameClaim: username
+        autocreate: true
+        scopes: [email]
+        groupsClaim: groups
+        groupsAutocreate: true
+        groupsOverwrite: true
+        queryUserinfo: false
+        prompt: login
+        acrValues: [silver]
+        audiences: [lab]
   users:
     eva@pve:
       existing: false

@@ -1,4 +1,4 @@
-/** Parses Proxmox VE section config files, and imports the realms from domains.cfg. */
+/** Parses Proxmox VE section config files, and imports the realms and their sync jobs. */
 import type { PveRealmDefinition } from '../definition-types.ts'
 import type { ImportablePveConfigEntry } from './read.ts'
 import type { PveConfigSection } from '../config-section.ts'
@@ -52,7 +52,9 @@ export function importPveRealms({ path, text }: PveConfigFile): readonly Importa
 }
 
 /** Passwords are not imported, so the bind DN is omitted and stays unchanged on the nodes. */
-function toRealmDefinition({ type, value, isSet }: ParsedPveSection): PveRealmDefinition | null {
+function toRealmDefinition(section: ParsedPveSection): PveRealmDefinition | null {
+  const { type, value, isSet } = section
+  if (type === 'openid') return toOpenidRealm(section)
   if (type !== 'ldap') return null
   const texts = { comment: value('comment'), filter: value('filter'), groupDn: value('group_dn') }
   return {
@@ -65,4 +67,72 @@ function toRealmDefinition({ type, value, isSet }: ParsedPveSection): PveRealmDe
     ...(value('port') === '' ? {} : { port: Number(value('port')) }),
     ...Object.fromEntries(Object.entries(texts).filter(([, text]) => text !== '')),
   }
+}
+
+/** The client secret is not imported, so it stays unchanged on the nodes. */
+function toOpenidRealm(section: ParsedPveSection): PveRealmDefinition {
+  const { value, isSet } = section
+  // A list with other separators is left unmanaged, because a deployment would rewrite it.
+  const list = (key: string, separator: string) => {
+    const items = value(key).split(separator)
+    return items.every((item) => /^[\w.:/@+=-]+$/.test(item)) ? items : ''
+  }
+  return {
+    openid: {
+      issuerUrl: value('issuer-url'),
+      clientId: value('client-id'),
+      clientSecret: false,
+      ...omitEmpty({
+        usernameClaim: value('username-claim'),
+        autocreate: readFlag(section, 'autocreate'),
+        scopes: list('scopes', ' '),
+        groupsClaim: value('groups-claim'),
+        groupsAutocreate: readFlag(section, 'groups-autocreate'),
+        groupsOverwrite: readFlag(section, 'groups-overwrite'),
+        queryUserinfo: readFlag(section, 'query-userinfo'),
+        prompt: value('prompt'),
+        acrValues: list('acr-values', ','),
+        audiences: list('audiences', ','),
+      }),
+    },
+    ...omitEmpty({ comment: /[^ -$&-9;-~]/.test(value('comment')) ? '' : value('comment') }),
+    ...(isSet('default') ? { default: true } : {}),
+  }
+}
+
+/** The lab has one job per realm, so further jobs of a realm stay unmanaged. */
+export function importPveRealmSyncJobs({ path, text }: PveConfigFile): readonly ImportablePveConfigEntry[] {
+  return parsePveSectionConfig(text)
+    .filter(({ type }) => type === 'realm-sync')
+    .map((section) => ({
+      path,
+      line: section.line,
+      what: `the sync job "${section.id}"`,
+      sections: [section],
+      into: (service) => {
+        const [name, vanished] = [section.value('realm'), section.value('remove-vanished')]
+        const realm = service.realms?.[name]
+        if (realm === undefined || realm.sync !== undefined) return null
+        const sync = {
+          job: section.id,
+          ...omitEmpty({
+            schedule: section.value('schedule'),
+            scope: section.value('scope'),
+            enableNew: readFlag(section, 'enable-new'),
+            enabled: readFlag(section, 'enabled'),
+            removeVanished: vanished === '' || vanished === 'none' ? '' : vanished.split(';'),
+          }),
+        }
+        return { ...service, realms: { ...service.realms, [name]: { ...realm, sync } } }
+      },
+    }))
+}
+
+/** Returns an empty string if the section does not have the flag. */
+function readFlag({ value, isSet }: ParsedPveSection, key: string): boolean | '' {
+  return isSet(key) || (value(key) === '' ? '' : false)
+}
+
+function omitEmpty(values: Readonly<Record<string, unknown>>): object {
+  return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== ''))
 }

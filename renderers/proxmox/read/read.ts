@@ -17,10 +17,11 @@ import { importPveHaConfig } from './read-ha.ts'
 import { datacenterLineHasAllOptions, pveSectionHasAllProperties, normalizePveConfigLine } from './compare-entries.ts'
 import { importPveDatacenterOptions } from './read-datacenter.ts'
 import { proxmoxAptRepoUsedByAllNodes, findProxmoxAptSources, aptSourcePaths } from './read-repository.ts'
-import { importPveRealms } from './read-sections-and-realms.ts'
+import { importPveRealms, importPveRealmSyncJobs } from './read-sections-and-realms.ts'
 import { importPveStorages } from './read-storage.ts'
 import { importPveUserCfg } from './read-users.ts'
 import type { PveConfigSection } from '../config-section.ts'
+import { findRealmMaintainingGroup } from '../realms/realm-sections.ts'
 import { proxmoxSettingsByHost } from '../settings.ts'
 import type { ProxmoxService } from '../schema.ts'
 
@@ -78,7 +79,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service:
     return true
   }
   for (const found of readEntries(node, lab)) {
-    if (add(found)) continue
+    if (isMaintainedByRealm(imported, found) || add(found)) continue
     const reason = add(found.otherwise)
       ? 'the lab lists it as "existing"'
       : 'quorate does not support all of its settings'
@@ -118,6 +119,12 @@ const sharedFileNames = [
   'ha/rules.cfg',
 ]
 
+/** Groups that a sync or logins fill are not imported, because each change of their members would be drift. */
+function isMaintainedByRealm(service: ProxmoxService, { record = '' }: ImportablePveConfigEntry): boolean {
+  const [kind, name = ''] = record.split(':')
+  return kind === 'group' && findRealmMaintainingGroup(service, name) !== undefined
+}
+
 /** Returns each entry before those that refer to it. */
 function readEntries({ files }: RunningHost, lab: Lab): readonly ImportablePveConfigEntry[] {
   const configFile = (name: string) => ({ path: `/etc/pve/${name}`, text: files[`/etc/pve/${name}`]?.text ?? '' })
@@ -125,6 +132,7 @@ function readEntries({ files }: RunningHost, lab: Lab): readonly ImportablePveCo
     ...importPveDatacenterOptions(configFile('datacenter.cfg'), lab),
     ...importPveStorages(configFile('storage.cfg'), lab),
     ...importPveRealms(configFile('domains.cfg')),
+    ...importPveRealmSyncJobs(configFile('jobs.cfg')),
     ...importPveUserCfg(configFile('user.cfg'), lab),
     ...importPveHaConfig(
       configFile('ha/resources.cfg'),
@@ -144,8 +152,8 @@ function reproducesEntry(
   if (validateProxmoxService(candidateLab).some(({ severity }) => severity === 'error')) return false
   const [rendered] = Object.values(proxmoxSettingsByHost(candidateLab))
   if (rendered === undefined) return false
-  const { datacenter, storage, realms, users, ha } = rendered
-  const written = [...storage, ...realms, ...(ha?.resources ?? []), ...(ha?.placement ?? [])]
+  const { datacenter, storage, realms, syncJobs = [], users, ha } = rendered
+  const written = [...storage, ...realms, ...syncJobs, ...(ha?.resources ?? []), ...(ha?.placement ?? [])]
   return (
     sections.every((found) => written.some((section) => pveSectionHasAllProperties(found, section))) &&
     (option === undefined || datacenter.some((line) => datacenterLineHasAllOptions(option, line))) &&

@@ -27,6 +27,8 @@ export interface LabEffect {
   readonly detail: string
   /** The approximate downtime of the subject. Absent if there is none. */
   readonly seconds?: number
+  /** The roles or privileges that the subject gains or loses. Absent for other effects. */
+  readonly permissions?: readonly { readonly path: string; readonly right: string; readonly propagate: boolean }[]
 }
 
 /** Returns a function that creates effects of one kind. */

@@ -113,8 +113,9 @@ export type EntryOwnership =
   /**
    * `replaces` lists unmanaged sections that quorate's own sections supersede. It maps a section ID to the name of a
    * list property. The section is removed only if quorate's sections cover every item in that list.
+   * `deployedCopy` is set if the sections contain secrets, and has the same meaning as for tokens.
    */
-  | { readonly by: 'sections'; readonly replaces?: Readonly<Record<string, string>> }
+  | { readonly by: 'sections'; readonly replaces?: Readonly<Record<string, string>>; readonly deployedCopy?: string }
   /**
    * `waits`: another program creates the file, and quorate adds its keys once the file exists.
    * With `goes`, quorate overwrites existing keys. A key that is removed from the lab is deleted only if it starts with

@@ -32,6 +32,7 @@ import { createGuestsOnDemand } from './run/new-guests.ts'
 import { wasRunRolledBack } from './run/after-failure/unfinished-deployment.ts'
 import { exitInfoForPendingManualSteps } from './run/exit-code.ts'
 import type { RolloutState } from './step/rollout-state.ts'
+import { syncChangedRealms } from './sync-realms.ts'
 import { refuseIfPreflightCheckFails } from './run/preflight.ts'
 
 /**
@@ -88,6 +89,7 @@ async function deployRun(
       await guests.createRemaining()
       await updateHostManifests(run, state)
       await reconcileNewlyInstalledUnits(run, state)
+      await syncChangedRealms(lockedRun, state)
       report({ kind: 'done', detail: `${progress.stepResults.size} steps confirmed in ${timing.text()}` })
       return buildDeploymentOutcome(run, exitInfoForPendingManualSteps(state.rollout))
     }

@@ -190,8 +190,8 @@ export function formatManagedConfigEntries(file: CoManagedFileManifest): string 
 }
 
 /**
- * Formats the named entries of `text`, and hides the value of any setting whose name contains "password", "secret" or
- * "token".
+ * Formats the named entries of `text`, and hides the value of any setting whose name contains "password", "secret",
+ * "token" or "client-key".
  */
 export function formatRedactedConfigEntries(own: EntryOwnership, text: string, names: ReadonlySet<string>): string {
   const format = selectSharedConfigFileFormat(own)
@@ -200,7 +200,9 @@ export function formatRedactedConfigEntries(own: EntryOwnership, text: string, n
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
   // The last field of a user may hold the key of a second factor.
   if (own.by === 'records') return format.print(shown).replaceAll(/^(user(?::[^:\n]*){7}:)[^:\n]+/gm, '$1<not shown>')
-  return format.print(shown).replaceAll(/^(\s*\S*(?:password|secret|token)\S*?:?[ \t]+)\S.*$/gim, '$1<not shown>')
+  return format
+    .print(shown)
+    .replaceAll(/^([\s#]*\S*(?:password|secret|token|client-key)\S*?:?[ \t]+)\S.*$/gim, '$1<not shown>')
 }
 
 export function sha256Hex(bytes: Buffer): string {
@@ -224,7 +226,7 @@ export async function recheckDriftInCoManagedFiles(session: Session, facts: Host
   const edited = managed.filter((item) => item.intact === 'edited' && sharedFile(item) !== undefined)
   const deployedCopy = (item: ManagedFileStatus) => {
     const own = sharedFile(item)?.own
-    return own?.by === 'tokens' ? [own.deployedCopy] : []
+    return own !== undefined && 'deployedCopy' in own && own.deployedCopy !== undefined ? [own.deployedCopy] : []
   }
   const missing = edited
     .flatMap((item) => [item.path, ...deployedCopy(item)])

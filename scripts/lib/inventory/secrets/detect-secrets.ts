@@ -2,7 +2,7 @@
 import type { RunningHostFile } from '../../../../renderers/renderer.ts'
 
 const keywords =
-  'pass(?:word|wd|phrase|code)?|pwd|psk|secret|token|bearer|authorization|credentials?|r[ow]community|(?:api|access|auth|private|preshared|wireless|wep)[_-]?key'
+  'pass(?:word|wd|phrase|code)?|pwd|psk|secret|token|bearer|authorization|credentials?|r[ow]community|client-key|(?:api|access|auth|private|preshared|wireless|wep)[_-]?key'
 /** A plain number is not treated as a secret, because corosync has a "token" of 3000. */
 const valuePattern = String.raw`(?!\d{1,6}\s*$)\S`
 

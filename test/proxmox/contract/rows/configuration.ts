@@ -8,13 +8,27 @@ export const configuration: ContractSection = {
   name: 'configuration',
   nodes: 'one',
   given: 'storages',
-  cleanUp: 'rm -f "$pve/ha/rules.cfg" "$pve/ha/resources.cfg" "$pve/user.cfg"',
+  cleanUp: 'rm -f "$pve/ha/rules.cfg" "$pve/ha/resources.cfg" "$pve/user.cfg" "$pve/jobs.cfg" "$pve/domains.cfg"',
   rows: [
     { title: 'storages are listed by ID', call: `pvesh get /storage ${json}`, json: { storage: 'disks' }, doubles: [] },
     {
       title: 'realms are listed by name',
       call: `pvesh get /access/domains ${json}`,
       json: { realm: 'pam' },
+      doubles: [],
+    },
+    {
+      title: 'realm sync jobs are listed by ID',
+      given: String.raw`printf 'realm-sync: nightly\n\tschedule daily\n\tenabled 0\n\trealm away\n\tscope both\n' | write "$pve/jobs.cfg"`,
+      call: `pvesh get /cluster/jobs/realm-sync ${json}`,
+      json: { id: 'nightly' },
+      doubles: [],
+    },
+    {
+      title: 'a realm sync that cannot reach its directory does not report success',
+      given: String.raw`printf 'ldap: away\n\tbase_dn dc=example\n\tserver1 127.0.0.1\n\tport 9\n\tuser_attr uid\n' | write "$pve/domains.cfg"`,
+      call: 'pvesh create /access/domains/away/sync --scope both --enable-new 1 --remove-vanished none',
+      stdout: /^(?![^]*successfully updated)[^]*starting sync for realm away/,
       doubles: [],
     },
     {

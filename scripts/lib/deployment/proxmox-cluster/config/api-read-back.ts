@@ -26,7 +26,12 @@ const apiCallSeconds = 15
 
 export function estimatePveApiReadBackSeconds(checks: readonly PveConfigReadBackCheck[]): number {
   return checks.reduce((sum, { file, names, newStorages }) => {
-    const lists = names.length === 0 ? 0 : file === 'user.cfg' ? 3 + Number(hasUsers(names)) : 1
+    const lists =
+      names.length === 0
+        ? 0
+        : file === 'user.cfg'
+          ? 3 + Number(hasUsers(names))
+          : 1 + Number(file === 'jobs.cfg' && names.some((name) => !/^quorate-(?:daily|weekly)$/.test(name)))
     return sum + apiCallSeconds * (lists + 2 * newStorages.length)
   }, 0)
 }
@@ -89,7 +94,11 @@ async function listEntries(
     'ha/groups.cfg': () => list('/cluster/ha/groups', 'group'),
     'ha/resources.cfg': () => list('/cluster/ha/resources', 'sid'),
     'ha/rules.cfg': () => list('/cluster/ha/rules', 'rule'),
-    'jobs.cfg': () => list('/cluster/backup', 'id'),
+    'jobs.cfg': async () => {
+      const backups = await list('/cluster/backup', 'id')
+      const isComplete = names.every((name) => backups.some(([id]) => id === name))
+      return isComplete ? backups : [...backups, ...(await list('/cluster/jobs/realm-sync', 'id'))]
+    },
     'storage.cfg': () => list('/storage', 'storage'),
     'user.cfg': async () => [
       ...(hasUsers(names) ? await list('/access/users', 'userid', 'user ') : []),

@@ -54,7 +54,9 @@ export function findBackupRetentionChanges(
 ): readonly BackupRetentionChange[] {
   const labJobs = new Set([...previousJobs, ...(ours['jobs.cfg'] ?? [])])
   const oldJobs = [...parsePveSectionsById(before['jobs.cfg']).values()].filter(({ type }) => type === 'vzdump')
-  const jobs = [...parsePveSectionsById(after['jobs.cfg']).values()].filter(({ id }) => ours['jobs.cfg']?.includes(id))
+  const jobs = [...parsePveSectionsById(after['jobs.cfg']).values()].filter(
+    ({ id, type }) => type === 'vzdump' && ours['jobs.cfg']?.includes(id),
+  )
   const storages = parsePveStorageCfg(before['storage.cfg'])
   return jobs.flatMap((job) => {
     const [storage, retention] = [jobStorage(job), parseBackupRetention(job.get('prune-backups'))]

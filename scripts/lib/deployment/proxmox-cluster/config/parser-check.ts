@@ -36,7 +36,11 @@ export async function checkWithPveParsers(
   const files = changed.map((name) => ({ name, before: before[name], after: after[name] }))
   const messages = await runPveConfigParsersOnNode(session, node, { nodes, files })
   if (messages === null) return null
-  const complaints = messages.map(({ file, message }) => ({ name: file, message: truncateOutput(message.trim(), 300) }))
+  // The parser quotes lines that it does not understand, and these may hold the client secret of any realm.
+  const complaints = messages.map(({ file, message }) => ({
+    name: file,
+    message: truncateOutput(message.trim().replace(/(client-key\s)[^]*/, '$1<not shown>'), 300),
+  }))
   const objections = complaints
     .filter(({ message }) => !harmlessMessage.test(message))
     .map(({ name, message }) => ({

@@ -18,6 +18,7 @@ import { checkNewCephStorages } from '../../proxmox-cluster/config/ceph-storages
 import { findPveConfigConflicts } from '../../proxmox-cluster/config/conflicts.ts'
 import { checkStoragePoolsExist, checkWithPveParsers } from '../../proxmox-cluster/config/parser-check.ts'
 import type { NewBackupStorage, PveConfigReadBackCheck } from '../../proxmox-cluster/config/api-read-back.ts'
+import { findRenamedRealmUsers } from '../../proxmox-cluster/config/realms.ts'
 import { findGuestsAndJobsLosingStorage, listGuestVolumes } from '../../proxmox-cluster/config/storage-loss.ts'
 import { parsePveStorageCfg } from '../../proxmox-cluster/config/storages.ts'
 import {
@@ -96,7 +97,13 @@ async function checkChange(run: DeploymentRun, change: PlannedPveConfigChange): 
     newStorages: file === 'jobs.cfg' ? newStorages : [],
   }))
   return {
-    objections: [...conflicts, ...verdicts.flatMap(({ objections }) => objections), ...cutOff, ...losses],
+    objections: [
+      ...conflicts,
+      ...findRenamedRealmUsers(change),
+      ...verdicts.flatMap(({ objections }) => objections),
+      ...cutOff,
+      ...losses,
+    ],
     readBacks,
   }
 }
