@@ -157,7 +157,13 @@ test('the username claim cannot be changed', async () => {
 })
 
 test('import reads the realms and the job, and its first deployment changes nothing', async () => {
-  await assertReimportChangesNothing(nodes, user)
+  const imported = await assertReimportChangesNothing(nodes, [])
+  const text = readFileSync(join(imported.user.lab, 'services/proxmox.yaml'), 'utf8')
+  for (const part of ['job: quorate-sync-people', 'usernameClaim: email', 'https://other.example.org', 'lab-people'])
+    assert.match(text, part)
+  assert.not.match(text, 'members')
+  for (const value of Object.values(secrets)) assert.not.match(imported.report, value)
+  imported.user.shell('if grep -rq value-of- .; then exit 1; fi')
 })
 
 test.after(async () => {
