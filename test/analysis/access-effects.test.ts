@@ -45,3 +45,5 @@ test('NoAccess counts as a loss, and the permissions are listed as data', () => 
     [['access-revoked', [{ path: '/vms/111', right: 'NoAccess', propagate: false }]]],
   )
 })
+
+test.run()
