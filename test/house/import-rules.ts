@@ -73,6 +73,7 @@ const rendererApiFiles = [
   'renderers/shared/formats/normalize-interfaces.ts',
   'renderers/shared/formats/normalizers.ts',
   'renderers/shared/formats/parse-guest-config.ts',
+  'renderers/shared/formats/realm-usernames.ts',
 ]
 
 /** Returns one message for each import that breaks the rules. */

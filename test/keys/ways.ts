@@ -31,6 +31,13 @@ const commitWorkarounds: readonly CommitWorkaround[] = [
     commits: (_from, to, network) => [withoutNetwork(to, network), to],
   },
   {
+    words: /"usernameClaim" of "([^"]+)" .* add a realm with another name/,
+    commits: (from, to, realm) => {
+      const { realms } = to['services/proxmox.yaml'] as { readonly realms: LabValues }
+      return [applyMergePatch(from, { 'services/proxmox.yaml': { realms: { [`${realm}2`]: realms[realm]! } } })]
+    },
+  },
+  {
     words: /In the same change, give the link a new number/,
     commits: (_from, to) => [
       applyMergePatch(to, { 'services/corosync.yaml': { links: ['inner', { network: 'storage', number: 1 }] } }),
