@@ -17,7 +17,7 @@ import { quoratePackageRoot } from '../roots.ts'
  */
 export async function loadServiceRenderers(repoRoot: string): Promise<readonly Renderer[]> {
   const registry = join(repoRoot, 'renderers', 'index.ts')
-  if (realpathSync(repoRoot) === realpathSync(quoratePackageRoot) || !existsSync(registry)) {
+  if (!existsSync(registry) || realpathSync(repoRoot) === realpathSync(quoratePackageRoot)) {
     return (await import('../../../renderers/index.ts')).renderers
   }
   const built = writeToCache(repoRoot, await bundleRegistry(repoRoot, registry))
