@@ -13,6 +13,7 @@ import { listServicePartRisks } from '../lib/bundle/risks.ts'
 import { defaultDeployOptions } from '../lib/deployment/request.ts'
 import { pregenerateFakeSecrets } from '../lib/deployment/secrets/sources.ts'
 import { listJumpHosts } from '../lib/rollout/planner-options.ts'
+import { omitCeph } from '../lib/twin/machines/omit-ceph.ts'
 import { simulatedHostStateFolder } from '../lib/twin/simulated/install-debian.ts'
 import { startSimulatedLab, type SimulatedLab } from '../lib/twin/simulated/lab.ts'
 import { substituteGuestSources } from '../lib/twin/substitute-guest-sources.ts'
@@ -65,7 +66,7 @@ export async function startDemoCluster(
     deploy: (target, report) => {
       provideGuestStorages(lab, rendering, target)
       return runDeployment({
-        target: stripChecksDemoCannotSimulate(substituteGuestSources(target)),
+        target: stripChecksDemoCannotSimulate(substituteGuestSources(omitCeph(target, renderers))),
         renderers,
         secrets,
         commit: null,

@@ -1,15 +1,17 @@
 /** Adapts a rendering so that it can be deployed to simulated hosts. */
 import type { HostConfigBundle, LabRendering } from '../lib/bundle/rendering.ts'
+import { usesCeph } from '../lib/twin/machines/omit-ceph.ts'
 import { omitGuestProbesAndDeviceChecks } from '../lib/twin/omit-guest-checks.ts'
 
 /** Daemons that have no test double. Their checks and health probes are skipped. */
 const unsimulatedServices = ['haproxy', 'prometheus', 'k3s']
 
 /** Returns the unsimulated services that the lab's hosts run. */
-export function findServicesDemoCannotSimulate({ hosts }: LabRendering): readonly string[] {
-  return unsimulatedServices.filter((service) =>
-    Object.values(hosts).some(({ services }) => services[service] !== undefined),
+export function findServicesDemoCannotSimulate(rendering: LabRendering): readonly string[] {
+  const found = unsimulatedServices.filter((service) =>
+    Object.values(rendering.hosts).some(({ services }) => services[service] !== undefined),
   )
+  return usesCeph(rendering) ? [...found, 'ceph'] : found
 }
 
 export function stripChecksDemoCannotSimulate(original: LabRendering): LabRendering {

@@ -8,6 +8,7 @@ import { listJumpHosts } from '../rollout/planner-options.ts'
 import { findRepoRoot } from '../roots.ts'
 import { omitGuestProbesAndDeviceChecks } from './omit-guest-checks.ts'
 import { manuallyInstalledServices, omitServicesFromRenderedLab } from './machines/manual-services.ts'
+import { omitCeph, usesCeph } from './machines/omit-ceph.ts'
 import { omitQuorumDevice } from './machines/omit-quorum-device.ts'
 import { parseFaultInjectionCliOption } from './faults/fault.ts'
 import { ensureRootfsImageForEachHost } from './machines/image.ts'
@@ -49,7 +50,9 @@ export async function buildRehearsalRequest(
     simplifyNetworkConfigForRehearsal(
       omitServicesFromRenderedLab(
         omitQuorumDevice(
-          omitWhatNeedsOtherSystems(substituteGuestSources(omitGuestProbesAndDeviceChecks(side))),
+          omitWhatNeedsOtherSystems(
+            substituteGuestSources(omitGuestProbesAndDeviceChecks(omitCeph(side, sides.renderers))),
+          ),
           sides.renderers,
         ),
         absent,
@@ -79,6 +82,7 @@ export async function buildRehearsalRequest(
     after: omitGuestBridges(machines.after),
     absent,
     ...(device === undefined ? {} : { omittedQuorumDevice: device.host }),
+    ...([sides.before, sides.after].some(usesCeph) ? { omitsCeph: true } : {}),
     bonded: hostsWithNetworkBonds(sides.after),
     base: base.commit,
     commit: (await git?.head()) ?? null,

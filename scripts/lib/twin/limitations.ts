@@ -71,6 +71,9 @@ export function listWhatRehearsalDidNotTest(
     ...(request.omittedQuorumDevice === undefined
       ? []
       : [`the quorum device ${request.omittedQuorumDevice}: the cluster runs without it, and two nodes use two_node`]),
+    ...(request.omitsCeph === true
+      ? ['Ceph: the rehearsal hosts do not run it, and use directories in place of rbd and cephfs storage']
+      : []),
     ...bondsNotRehearsed(request),
     ...(isBare ? ['interruptions for users: nothing was running before this rollout'] : []),
     ...clientServicesWithoutTestClient(groups, request.wiring).map(

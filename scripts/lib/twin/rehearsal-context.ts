@@ -26,7 +26,7 @@ export interface RehearsalContext {
   readonly sides: { readonly before: RehearsalRevisionWithSecrets; readonly after: RehearsalRevisionWithSecrets }
   readonly nodes: readonly string[]
   readonly guests: readonly string[]
-  /** The groups of the new revision, without duplicates. */
+  /** The groups of the new revision, without duplicates and without those whose servers no rehearsal has. */
   readonly groups: readonly Group[]
   /** Starts the deployer. `report` is called for each event. */
   deploy(
@@ -95,7 +95,7 @@ export async function createRehearsalContext(
     sides,
     nodes: wiring.nodes.map(({ name }) => name),
     guests,
-    groups: listRenderedAvailabilityGroups(after),
+    groups: listRenderedAvailabilityGroups(after).filter(({ external }) => external === undefined),
     deploy: (side, options, report) =>
       startRehearsalDeploySubprocess(
         [...request.quorate, 'rehearse-part', 'deployer', '--lab', request.lab],

@@ -17,6 +17,8 @@ export interface RehearsalRequest {
   readonly absent: readonly string[]
   /** The lab's quorum device, which the rehearsal runs without. */
   readonly omittedQuorumDevice?: string
+  /** Set if the lab has Ceph or Ceph storage, which the rehearsal runs without. */
+  readonly omitsCeph?: true
   /** Hosts whose bonds are replaced by plain ports. Absent if this was not checked. */
   readonly bonded?: readonly string[]
   readonly base: string | null
