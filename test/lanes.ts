@@ -62,6 +62,8 @@ const longFiles: readonly string[] = [
   'keys/every-deployed',
   'support/support',
   'twin/machines/broken-line',
+  'twin/machines/ceph',
+  'twin/machines/without-ceph',
   'twin/machines/corosync-change',
   'twin/machines/each-node',
   'twin/simulated/corosync-change',

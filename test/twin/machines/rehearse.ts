@@ -94,10 +94,11 @@ export async function runTwinProgram(
   program: string,
   baseEdits: readonly LabEdit[] = [],
   change: readonly LabEdit[] = [],
+  ensureImages = ensureRootfsImageForEachHost,
 ): Promise<string> {
   const edits = [debianReleaseEdit(lab), ...baseEdits]
   const { rendering } = await renderEdited(lab, [...edits, ...change])
-  const images = await ensureRootfsImageForEachHost([rendering], {
+  const images = await ensureImages([rendering], {
     folder: '/var/cache/quorate/images',
     making: () => {},
   })

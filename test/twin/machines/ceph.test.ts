@@ -1,0 +1,18 @@
+/** Tests against Debian 13's real Ceph on three twin nodes. Each test program makes its own assertions. */
+import * as assert from 'uvu/assert'
+import { ensureCephImages } from './ceph/image.ts'
+import { realCephLab } from './ceph/lab-edits.ts'
+import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
+
+function cephTest(title: string, program: string): void {
+  twinTest(title, async () => {
+    assert.is(await runTwinProgram(realCephLab, program, [], [], ensureCephImages), 'passed')
+    assert.equal(rehearsalLeftovers(), [])
+  })
+}
+
+cephTest('a Ceph client loses no write during a firewall change and network restarts', 'ceph-rollout.ts')
+cephTest('Ceph is imported, reported and gated without its file', 'ceph-faults.ts')
+cephTest('the ceph test double answers like the real program', 'ceph-double.ts')
+
+twinTest.run()

@@ -1,0 +1,2 @@
+cluster: pooled
+links: [lan]

@@ -1,0 +1,4 @@
+over: storage
+networks:
+  replication:
+    port: 655

@@ -1,0 +1,53 @@
+/**
+ * A program for `runTwinProgram`. A librados client writes and reads while a firewall is added and both of Ceph's
+ * networks are restarted. The stalls that it prints are the figures in docs/ceph.md.
+ */
+import * as assert from 'uvu/assert'
+import type { LabEdit } from '../../edited-lab.ts'
+import { realCephPool } from '../ceph/cluster.ts'
+import { realCephServiceEdit } from '../ceph/lab-edits.ts'
+import { startOperatedCeph } from '../ceph/operated-ceph.ts'
+
+/** Ceph marks a silent OSD down after about 25 s. A longer stall means that too few replicas were left. */
+const maxStallSeconds = 30
+
+const ceph = await startOperatedCeph()
+const { change, nodes, onAllNodes, sh } = ceph
+const client = await ceph.startClient()
+
+async function assertShortStall(title: string, action: () => Promise<unknown>) {
+  const seconds = await client.measureLongestStall(action)
+  process.stderr.write(`longest stall, ${title}: ${seconds.toFixed(1)} s\n`)
+  assert.ok(seconds < maxStallSeconds, `${title} stalled the client for ${seconds} s`)
+}
+
+async function deployNodeByNode(edit: LabEdit) {
+  const { exit, failure, events } = await change([edit])
+  assert.is(exit, 0, JSON.stringify(failure))
+  for (const node of nodes) assert.match(events, new RegExp(`Ceph can spare ${node}(?!, pve)`))
+}
+
+assert.is((await change([realCephServiceEdit])).exit, 0)
+await assertShortStall('firewall', () => deployNodeByNode(['services/firewall.yaml', null, 'hosts: [nodes]\n']))
+for (const rules of await onAllNodes('nft list ruleset')) assert.match(rules, '6800-7568')
+
+await assertShortStall('public network moved to a bridge', () =>
+  deployNodeByNode(['networks.yaml', '[10.9.0.0/24]\n', '[10.9.0.0/24]\n  bridge: vmbr1\n']),
+)
+for (const address of await onAllNodes('ip -br address show vmbr1')) assert.match(address, '10.9.0.1')
+
+const vpnProcesses = () => onAllNodes('pgrep -x tincd')
+const vpnBefore = await vpnProcesses()
+await assertShortStall('VPN of the cluster network restarted', () =>
+  deployNodeByNode(['networks.yaml', 'mtu: 1400', 'mtu: 1380']),
+)
+for (const [index, pid] of (await vpnProcesses()).entries()) assert.is.not(pid, vpnBefore[index])
+
+await ceph.waitUntilClean()
+
+// One object is removed on purpose, to show that the client notices a lost write.
+await sh('pve1', `rados -p ${realCephPool} rm object7`)
+const { written, lost } = await client.stop()
+process.stderr.write(`${written} objects written\n`)
+assert.equal(lost, [7])
+await ceph.pass()
