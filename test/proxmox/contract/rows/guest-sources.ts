@@ -49,7 +49,9 @@ export const guestSources: ContractSection = {
       doubles: ['simulated'],
     },
     {
-      title: 'qm set adds a cloud-init drive, and accepts a vendor file that does not exist',
+      // It generates the drive's image at once, and exits with 2 if the vendor file is missing.
+      title: 'qm set adds a cloud-init drive with a vendor file',
+      given: `echo '#cloud-config' | write "$R/var/lib/vz/snippets/vendor.yaml"`,
       call: `qm set 232 --scsi30 disks:cloudinit --agent 1 --serial0 socket --ciuser root --ciupgrade 0 --sshkeys "$keys" \
         --cicustom vendor=local:snippets/vendor.yaml`,
       effect: ['conf 232', /^cicustom: vendor=local:snippets\/vendor\.yaml\n[^]*^scsi30: disks:\S*vm-232-cloudinit/m],
