@@ -96,6 +96,8 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
  */
 export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'cli/commands/hosts.ts': ['pve-firewall @HOST'],
+  'ceph/groups.ts': ['pveceph mon', 'pveceph mgr', 'pveceph mds'],
+  'ceph/problems.ts': ['pveceph mon', 'pveceph pool'],
   'refusals/refuse-missing-bridges.ts': ['pvesh set /cluster/sdn'],
   'proxmox-cluster/form-cluster.ts': ['pvecm reported', 'pvecm status'],
   'proxmox-cluster/join-cluster.ts': ['pvecm reported'],
