@@ -52,7 +52,8 @@ const recordAdditions: typeof additions = [
   [/^(group:[^:]+::):/, '$1WORD:'],
   [/^(pool:[^:]+:):/, '$1WORD:'],
 ]
-const byFormat = { sections: additions, keys: keyAdditions, records: recordAdditions }
+// A line of token.cfg has only an ID and a value, so nothing can be added to it.
+const byFormat = { sections: additions, keys: keyAdditions, records: recordAdditions, tokens: [] }
 
 test('foreign keys, options and items are found again after every change of every entry', () => {
   const kinds = new Set<string>()

@@ -24,7 +24,8 @@ test('a lab may be as large as is said, and no larger', () => {
 
 test('the documentation says how large', () => {
   const page = readFileSync(join(quoratePackageRoot, 'docs', 'figures.md'), 'utf8')
-  for (const most of [maxLabHosts, maxLabFiles]) assert.match(page, new RegExp(`\\| ${most.toLocaleString('en')} +\\|`))
+  assert.match(page, ` ${maxLabHosts.toLocaleString('en')} nodes and guests`)
+  assert.match(page, ` ${maxLabFiles.toLocaleString('en')} files`)
 })
 
 test('of one that is larger nothing else is said, and no other file is looked into', () => {
