@@ -1,18 +1,20 @@
 /**
- * A program for `runTwinProgram`. A librados client writes and reads while a firewall is added and both of Ceph's
- * networks are restarted. The stalls that it prints are the figures in docs/ceph.md.
+ * A program for `runTwinProgram`. A librados client writes and reads while a firewall is added, both of Ceph's networks
+ * are restarted, and all nodes are updated and rebooted. The stalls that it prints are the figures in docs/ceph.md.
  */
 import * as assert from 'uvu/assert'
 import type { LabEdit } from '../../edited-lab.ts'
 import { realCephPool } from '../ceph/cluster.ts'
 import { realCephServiceEdit } from '../ceph/lab-edits.ts'
 import { startOperatedCeph } from '../ceph/operated-ceph.ts'
+import { publishCephUpdateScript } from '../ceph/package-update.ts'
+import { sampleArchiveScript } from './sample-package.ts'
 
 /** Ceph marks a silent OSD down after about 25 s. A longer stall means that too few replicas were left. */
 const maxStallSeconds = 30
 
 const ceph = await startOperatedCeph()
-const { change, nodes, onAllNodes, sh } = ceph
+const { change, nodes, onAllNodes, quorate, sh, twin } = ceph
 const client = await ceph.startClient()
 
 async function assertShortStall(title: string, action: () => Promise<unknown>) {
@@ -43,6 +45,24 @@ await assertShortStall('VPN of the cluster network restarted', () =>
 )
 for (const [index, pid] of (await vpnProcesses()).entries()) assert.is.not(pid, vpnBefore[index])
 
+ceph.playGuests()
+await onAllNodes(`${sampleArchiveScript()}; apt-get update; apt-get install -y quorate-sample`)
+await onAllNodes(sampleArchiveScript({ version: '2.0', after: 'touch /run/reboot-required' }))
+await onAllNodes(publishCephUpdateScript(['ceph-mon', 'ceph-mgr', 'ceph-osd', 'ceph-mds']))
+const flagsWhileOff: Record<string, readonly string[]> = {}
+const reboots = nodes.map(async (node) => {
+  await ceph.waitUntilOff(node)
+  const others = nodes.filter((other) => other !== node)
+  assert.ok(others.every((other) => twin.machine(other).on))
+  flagsWhileOff[node] = await ceph.listNoout(others[0])
+  await twin.powerOn(node)
+})
+await assertShortStall('update and reboot', async () => assert.is((await quorate('upkeep --apply')).exit, 0))
+for (const version of await onAllNodes("dpkg-query -W -f '${Version}' ceph-osd")) assert.match(version, /\+update$/)
+assert.equal(flagsWhileOff, { pve1: ['osd.0', 'osd.1'], pve2: ['osd.2', 'osd.3'], pve3: ['osd.4', 'osd.5'] })
+await Promise.all(reboots)
+assert.equal(await onAllNodes("dpkg-query -W -f '${Version}' quorate-sample"), ['2.0', '2.0', '2.0'])
+assert.equal(await ceph.listNoout(), [])
 await ceph.waitUntilClean()
 
 // One object is removed on purpose, to show that the client notices a lost write.
