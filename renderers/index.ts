@@ -1,4 +1,5 @@
 /** The registry of all renderers, sorted by service name. A service is listed nowhere else. */
+import { acme } from './acme/index.ts'
 import { ceph } from './ceph/index.ts'
 import { corosync } from './corosync/index.ts'
 import { custom } from './custom/index.ts'
@@ -24,6 +25,7 @@ import { wireguard } from './wireguard/index.ts'
 import { zerotier } from './zerotier/index.ts'
 
 export const renderers: readonly Renderer[] = [
+  acme,
   ceph,
   corosync,
   custom,

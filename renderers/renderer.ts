@@ -86,6 +86,12 @@ export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S
   effects?(before: Lab, after: Lab): readonly LabEffect[]
   /** Validates the service's secrets, given the size of each value in bytes. */
   secretProblems?(lab: Lab, sizes: Readonly<Record<Id, number>>): readonly Finding[]
+  /** Returns errors for secrets that must not exist, given the IDs in secrets.yaml. They block every command. */
+  secretConflicts?(lab: Lab, ids: readonly Id[]): readonly Finding[]
+  /**
+   * Set if the service's hosts never present its secrets to each other, so that a secret can change one host at a time.
+   */
+  readonly hasIndependentSecrets?: true
   /** Set if the service stores the names of its hosts, so that they cannot be renamed. */
   readonly hasNamedMembers?: true
   /**

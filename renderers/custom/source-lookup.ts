@@ -1,4 +1,5 @@
 import type { Host, Lab } from '../renderer.ts'
+import { acmeSourceFiles } from '../shared/certificates/acme-certificates.ts'
 
 /**
  * Finds the source of a host's file in lab/files/. The folders are searched in this order: the host's name, its tags,
@@ -45,8 +46,10 @@ function indexSources(files: Lab['files']): SourceIndex {
   return sources
 }
 
-/** Returns the paths in lab/files/, except those that a guest names as its cloud-init data. */
-export function listFilesForCustomService({ files, hosts }: Lab): readonly string[] {
+/** Returns the paths in lab/files/, except those that a guest names as its cloud-init data, or that ACME uses. */
+export function listFilesForCustomService(lab: Lab): readonly string[] {
+  const { files, hosts } = lab
   const cloudInit = new Set(Object.values(hosts).map(({ guest }) => guest?.create?.cloudInit))
-  return Object.keys(files).filter((path) => !cloudInit.has(path))
+  const acme = acmeSourceFiles(lab)
+  return Object.keys(files).filter((path) => !cloudInit.has(path) && !acme.includes(path))
 }

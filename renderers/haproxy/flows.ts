@@ -1,4 +1,5 @@
 import { hostSourceAddresses, virtualIps, serviceDefinition, type Flow, type Lab } from '../renderer.ts'
+import { frontendsWithChallengeListeners } from './acme-challenge.ts'
 import type { HaproxyListenDefinition, HaproxyServerDefinition } from './definition.ts'
 import { haproxySystemdUnit } from './groups.ts'
 import { haproxyHosts } from './settings.ts'
@@ -13,7 +14,7 @@ export function haproxyNetworkFlows(lab: Lab): readonly Flow[] {
   if (service === null) return []
   const instances = haproxyHosts(lab, service)
   const to = instances.map(({ name }) => name).toSorted()
-  const frontends = sortedEntries(service.frontends).map(([name, { listen }]): Flow => {
+  const frontends = sortedEntries(frontendsWithChallengeListeners(lab, service)).map(([name, { listen }]): Flow => {
     const ports = [...new Set(listen.map(({ port }) => port))].toSorted((a, b) => a - b)
     const flow = {
       title: `haproxy ${name}`,

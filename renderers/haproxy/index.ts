@@ -16,9 +16,11 @@ import {
   type Renderer,
   type FileContent,
 } from '../renderer.ts'
+import { acmeAccountKey } from '../shared/certificates/acme-certificates.ts'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { acmeCertificatePath, createPlaceholdersCheck, placeholderUnitFiles } from './acme-placeholders.ts'
 import { haproxyNetworkFlows } from './flows.ts'
 import {
   haproxyAvailabilityGroups,
@@ -33,7 +35,7 @@ import { haproxyPortsFreeProbe } from './port-check.ts'
 import { validateHaproxyService } from './problems.ts'
 import proxies from './proxies.njk'
 import schema from './schema.json' with { type: 'json' }
-import { haproxySettingsByHost, formatSocketAddress, type HaproxySettings } from './settings.ts'
+import { certificateNames, haproxySettingsByHost, formatSocketAddress, type HaproxySettings } from './settings.ts'
 import type { HaproxyService } from './schema.ts'
 
 export const haproxy: Renderer<HaproxySettings> = {
@@ -48,6 +50,7 @@ export const haproxy: Renderer<HaproxySettings> = {
   // Instances are independent of each other.
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
+  hasIndependentSecrets: true,
   pools,
   reader: createReportOnlyImportReader('/etc/haproxy/haproxy.cfg'),
 }
@@ -91,12 +94,11 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
   const maps = routes.map((frontend) =>
     configFile(mapPath(frontend.name), template(hosts, { routes: frontend.routes }), from),
   )
-  const certificateNames = new Set(
-    settings.frontends.flatMap((frontend) => frontend.sockets.flatMap(({ certificate }) => certificate ?? [])),
-  )
-  const certificates = [...certificateNames].toSorted().map((name) => {
+  const byAcme = settings.acme?.certificates ?? []
+  const fromSecrets = certificateNames(settings.frontends).filter((name) => !byAcme.includes(name))
+  const certificates = fromSecrets.map((name) => {
     const placeholder = { secret: `haproxy.certificates.${name}`, kind: 'certificate-and-key', half: 'whole' } as const
-    return { ...configFile(certificatePath(name), [placeholder, '\n'], from), mode: '0600' }
+    return { ...configFile(certificatePath(settings, name), [placeholder, '\n'], from), mode: '0600' }
   })
   const fingerprint = hashText([...renderConfig(settings, ''), ...maps.flatMap(({ text }) => text)])
   return [
@@ -104,14 +106,27 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
       id: 'haproxy',
       layer: 1,
       reach: 'host',
-      files: [configFile(configPath, renderConfig(settings, fingerprint), from), ...maps, ...certificates],
+      files: [
+        configFile(configPath, renderConfig(settings, fingerprint), from),
+        ...maps,
+        ...certificates,
+        ...(byAcme.length === 0 ? [] : placeholderUnitFiles(byAcme, from)),
+      ],
       onRemove: {
         acts: stopAndDisableUnitActions(haproxySystemdUnit),
         interrupts: [haproxyGroupMemberId(host)],
         maxSeconds: 5,
       },
-      needs: { packages: { haproxy: '/usr/sbin/haproxy', curl: '/usr/bin/curl' }, directories: ['/etc/haproxy'] },
+      needs: {
+        packages: {
+          haproxy: '/usr/sbin/haproxy',
+          curl: '/usr/bin/curl',
+          ...(byAcme.length > 0 && { openssl: '/usr/bin/openssl' }),
+        },
+        directories: ['/etc/haproxy'],
+      },
       check: [
+        ...(byAcme.length === 0 ? [] : [createPlaceholdersCheck(byAcme)]),
         { title: `${configPath} is there and not empty`, run: ['test', '-s', configPath], exit: [0], withinSeconds: 0 },
         {
           title: `haproxy accepts ${configPath}`,
@@ -142,11 +157,14 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
 function renderConfig(settings: HaproxySettings, fingerprint: string): FileContent {
   const { timeouts, backends } = settings
   const metrics = settings.metrics.map(formatSocketAddress)
+  const names = settings.acme?.challengeNames ?? []
+  const challenge = names.length === 0 ? null : { names, thumbprint: acmeAccountKey('thumbprint') }
   const frontends = settings.frontends.map((frontend) => ({
     ...frontend,
+    challenge: frontend.mode === 'http' ? challenge : null,
     binds: frontend.sockets.map((socket) => ({
       at: formatSocketAddress(socket),
-      certificate: socket.certificate === null ? null : certificatePath(socket.certificate),
+      certificate: socket.certificate === null ? null : certificatePath(settings, socket.certificate),
     })),
     map: frontend.routes.length > 0 ? mapPath(frontend.name) : null,
   }))
@@ -163,8 +181,8 @@ function renderConfig(settings: HaproxySettings, fingerprint: string): FileConte
   ]
 }
 
-function certificatePath(name: string): string {
-  return `/etc/haproxy/${name}.pem`
+function certificatePath({ acme }: HaproxySettings, name: string): string {
+  return acme?.certificates.includes(name) === true ? acmeCertificatePath(name) : `/etc/haproxy/${name}.pem`
 }
 
 /** The map file that assigns a frontend's routes to backends. */

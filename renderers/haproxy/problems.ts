@@ -1,6 +1,7 @@
 import { warningFinding, errorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
+import { validateChallengeListeners } from './acme-challenge.ts'
 import type { HaproxyFrontendDefinition } from './definition.ts'
 import { validateHaproxyListenAddresses } from './listen-problems.ts'
 import { validateHaproxyBackendServers } from './server-problems.ts'
@@ -17,6 +18,7 @@ export function validateHaproxyService(lab: Lab): readonly Finding[] {
   return [
     ...errorsForUnknownHostsInList(lab, service.hosts, serviceLabPath('haproxy', 'hosts')),
     ...validateHaproxyListenAddresses(lab, service),
+    ...validateChallengeListeners(lab, service),
     ...frontends.flatMap(([name, frontend]) => [
       ...checkHasBackend(name, frontend),
       ...checkHttpOnlyKeys(name, frontend),

@@ -1,4 +1,7 @@
-import { selectServiceHosts, virtualIps, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { selectServiceHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { acmeCertificate } from '../shared/certificates/acme-certificates.ts'
+import { haproxyListenIps } from '../shared/certificates/haproxy-listeners.ts'
+import { frontendsWithChallengeListeners, httpChallengeNames } from './acme-challenge.ts'
 import {
   haproxyMetricsPort,
   type HaproxyBackendDefinition,
@@ -23,6 +26,13 @@ export type HaproxySettings = {
   readonly backends: readonly HaproxyBackendSettings[]
   /** The sockets that serve metrics, in addition to the root-only status socket. */
   readonly metrics: readonly HaproxyListenSocket[]
+  /** Absent if every certificate is a secret. */
+  readonly acme?: {
+    /** The certificates that come from ACME, sorted. */
+    readonly certificates: readonly string[]
+    /** The DNS names whose HTTP challenges HAProxy answers. */
+    readonly challengeNames: readonly string[]
+  }
 }
 
 /** An address and port to listen on. */
@@ -85,7 +95,7 @@ export function haproxyHosts(lab: Lab, service: HaproxyService): readonly Host[]
 }
 
 function instanceSettings(lab: Lab, service: HaproxyService, host: Host, rank: number): HaproxySettings {
-  const frontends = sortedEntries(service.frontends).map(([name, definition]) =>
+  const frontends = sortedEntries(frontendsWithChallengeListeners(lab, service)).map(([name, definition]) =>
     frontendSettings(lab, host, name, definition),
   )
   const metrics = service.metrics
@@ -99,7 +109,23 @@ function instanceSettings(lab: Lab, service: HaproxyService, host: Host, rank: n
     frontends,
     backends: sortedEntries(service.backends).map(([name, definition]) => backendSettings(lab, name, definition)),
     metrics: metrics ? haproxyListenSockets(lab, host, { port: haproxyMetricsPort, ...metrics }) : [],
+    ...acmeSettings(lab, service, frontends),
   }
+}
+
+function acmeSettings(
+  lab: Lab,
+  service: HaproxyService,
+  frontends: readonly HaproxyFrontendSettings[],
+): Pick<HaproxySettings, 'acme'> {
+  const certificates = certificateNames(frontends).filter((name) => acmeCertificate(lab, name) !== null)
+  return certificates.length === 0 ? {} : { acme: { certificates, challengeNames: httpChallengeNames(lab, service) } }
+}
+
+/** Returns the certificates that the frontends use, sorted. */
+export function certificateNames(frontends: readonly HaproxyFrontendSettings[]): readonly string[] {
+  const names = frontends.flatMap(({ sockets }) => sockets.flatMap(({ certificate }) => certificate ?? []))
+  return [...new Set(names)].toSorted()
 }
 
 function frontendSettings(
@@ -141,8 +167,7 @@ export function haproxyListenSockets(
   host: Host,
   { network, address, port, certificate }: HaproxyListenDefinition,
 ): readonly HaproxyListenSocket[] {
-  const hostIps = host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
-  const ips = address === undefined || address === 'own' ? hostIps : virtualIps(lab.networks[network], address)
+  const ips = haproxyListenIps(lab, host, { network, address })
   return ips.map((ip) => ({ network, ip, port, certificate: certificate ?? null }))
 }
 

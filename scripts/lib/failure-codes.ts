@@ -128,6 +128,7 @@ export const failureCodeDescriptions = {
   'timer-skew': 'The rollback timers of a step were armed too far apart.',
   'rollback-stuck': 'A host could not roll a step back.',
   'manual-action-needed': 'The rest of the rollout has to be done by hand.',
+  'task-failed': 'All files are deployed, but work after the last step failed, such as ordering a certificate.',
   'ha-state-unknown': 'The state of HA cannot be read.',
   'ha-disarm-failed': 'HA could not be disarmed for a step.',
   'ha-left-disarmed': 'HA was disarmed and could not be armed again.',

@@ -1,6 +1,7 @@
-/** `quorate secrets generate`: gives API tokens a random value. It never prints or replaces a value. */
-import { randomUUID } from 'node:crypto'
+/** `quorate secrets generate`: creates API tokens' values and the ACME account's key. It never prints or replaces one. */
+import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { relative, resolve } from 'node:path'
+import type { SecretFormat } from '../../renderers/renderer.ts'
 import type { PromptInputStream } from '../cli/prompts.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { requireDeclaredSecret, setSecretInSopsFile } from '../lib/deployment/secrets/set-secret.ts'
@@ -26,7 +27,7 @@ export async function runSecretsGenerateCommand(
     // Each write changes the file, so it is read again for the next one.
     const lab =
       index === 0 ? await offerFirstAgeKey(found, terminal, keyboard) : await inspectLabSecrets(resolve(options.lab))
-    await setSecretInSopsFile(lab, id, randomUUID())
+    await setSecretInSopsFile(lab, id, generateValue(lab.declared[id]?.format))
     if (!options.json) terminal.out(`"${id}" is set in ${file}\n`)
   }
   if (options.json) terminal.out(`${JSON.stringify({ format: 1, file, changed: ids.length > 0 }, null, 2)}\n`)
@@ -35,18 +36,27 @@ export async function runSecretsGenerateCommand(
   return 0
 }
 
+/** The account key is RSA, because dehydrated supports no other type. */
+function generateValue(format: SecretFormat | undefined): string {
+  if (format !== 'acme-account-key') return randomUUID()
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 3072 })
+  return privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
+}
+
 function isSet(id: string, { held }: LabSecretsReport): boolean {
   return Object.hasOwn(held.fingerprints, id)
 }
 
 function requireGeneratable(id: string, lab: LabSecretsReport): void {
   requireDeclaredSecret(id, lab.declared)
-  const isToken = lab.declared[id]?.format !== undefined
-  if (isToken && !isSet(id, lab)) return
-  const what = isToken ? `"${id}" already has a value` : `"${id}" is not the value of an API token`
-  const set = formatSetSecretCommandLine(id)
-  const next = isToken
-    ? `to rotate the token without a gap, add a second token; to replace its value at once, run: node -p 'crypto.randomUUID()' | ${set}`
-    : `set it: ${set}`
+  const format = lab.declared[id]?.format
+  if (format !== undefined && !isSet(id, lab)) return
+  const what = format === undefined ? `"${id}" is not the value of an API token` : `"${id}" already has a value`
+  const next = `${format === undefined ? 'set it: ' : replaceAdvice[format]}${formatSetSecretCommandLine(id)}`
   throw new FailureError({ code: 'usage', what, where: 'secrets generate', now: 'nothing was changed', next }, 2)
+}
+
+const replaceAdvice: Readonly<Record<SecretFormat, string>> = {
+  uuid: "to rotate the token without a gap, add a second token; to replace its value at once, run: node -p 'crypto.randomUUID()' | ",
+  'acme-account-key': 'to change to a new account, run: openssl genrsa 3072 | ',
 }

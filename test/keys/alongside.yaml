@@ -118,3 +118,6 @@ wireguard.networks: { out: *tunnel }
 wireguard.networks.NAME.port: { out: *tunnel }
 
 guests.create.firmware: { changed: { guests/desk.yaml: { create: { secureBoot: false } } } }
+
+acme.agreeToTerms: { changed: null } # It must be true.
+acme.dns: { out: { services/acme.yaml: { certificates: { wiki: { dns: null } } } } }

@@ -19,7 +19,19 @@ import { isValidLab } from './state.ts'
  * Each lab has some of the settings. A key is tested in the lab whose "-changed" file has a value for it, or else in
  * the first lab that has the key.
  */
-const labs = ['servers', 'front', 'data', 'mail', 'cluster', 'pair', 'witness', 'guests', 'tunnel', 'ceph'] as const
+const labs = [
+  'servers',
+  'front',
+  'data',
+  'mail',
+  'cluster',
+  'pair',
+  'witness',
+  'guests',
+  'tunnel',
+  'ceph',
+  'certificates',
+] as const
 export type SettingsLabName = (typeof labs)[number]
 
 export interface SettingCase {

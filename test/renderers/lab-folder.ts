@@ -15,6 +15,7 @@ export const labFolders = {
   trinity: 'test/labs/trinity',
   basics: 'test/labs/basics',
   visited: 'test/labs/visited',
+  certified: 'test/labs/certified',
   tunnel: 'test/labs/tunnel',
 } as const
 

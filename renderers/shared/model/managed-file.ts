@@ -10,8 +10,11 @@ export type FileContent = readonly (string | SecretPlaceholder | SerialPlacehold
 export interface SecretPlaceholder {
   readonly secret: Id
   readonly kind: SecretKind
-  /** Which half of a key pair to insert. Use "whole" for other secrets. */
-  readonly half: 'whole' | 'private' | 'public'
+  /**
+   * Which half of a key pair to insert. Use "whole" for other secrets. "thumbprint" is the hash of an RSA public key by
+   * RFC 7638.
+   */
+  readonly half: 'whole' | 'private' | 'public' | 'thumbprint'
   /**
    * The host that generates this key pair, if the pair is not stored as a lab secret. The private key never leaves that
    * host, and must be the only content of any file that uses it. The part's `needs` must list openssl.
@@ -19,9 +22,11 @@ export interface SecretPlaceholder {
   readonly madeOn?: string
   /** ASCII characters that the value must not contain, because they have a special meaning at this position. */
   readonly without?: string
-  /** The form that a text must have. `quorate secrets generate` creates such a value. */
-  readonly format?: 'uuid'
+  /** The form that the value must have. `quorate secrets generate` creates such a value. */
+  readonly format?: SecretFormat
 }
+
+export type SecretFormat = 'uuid' | 'acme-account-key'
 
 /**
  * Replaced with the running cluster's serial number + 1 when a step is staged (for "corosync", the config_version).

@@ -30,6 +30,31 @@ export interface Part {
   readonly check: readonly Probe[]
   /** Health probes that run after the part's actions. */
   readonly probe: readonly Probe[]
+  readonly task?: PartTask
+}
+
+/**
+ * Work that needs the whole rollout to be finished and that no rollback may repeat, such as ordering a certificate. A
+ * deployment runs it after its last step, on one host at a time. If it fails, the deployment fails, but nothing is
+ * rolled back.
+ */
+export interface PartTask {
+  /** For progress messages, such as 'ordering the certificate "wiki"'. */
+  readonly title: string
+  /** A read-only command that exits with 0 if there is nothing to do. It prints one line if something is wrong. */
+  readonly status: readonly string[]
+  /**
+   * Does the work, and prints the result as its last line. Exit codes:
+   * - 0: done
+   * - 3: failed for a reason that applies to all hosts, so the others are not tried
+   * - 75: not attempted, because an earlier attempt has failed too recently
+   * - any other: failed on this host
+   */
+  readonly run: readonly string[]
+  /** Like `run`, but always makes an attempt. Used after exit code 75, once the work has succeeded on another host. */
+  readonly retry: readonly string[]
+  /** What to do after a failure. */
+  readonly help: string
 }
 
 /**

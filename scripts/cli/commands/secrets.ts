@@ -29,8 +29,13 @@ export function registerSecretsCliCommands(add: RegisterCliCommand): void {
 
   const loadGenerate = async () => (await import('../../secrets/generate.ts')).runSecretsGenerateCommand
   addLabFolderCliOption(
-    add('secrets generate', 'generate the values of API tokens that have none', 'secrets generate', loadGenerate),
-  ).argument('[name...]', 'the secrets to generate; default: all API tokens without a value')
+    add(
+      'secrets generate',
+      'generate missing API token values and the ACME account key',
+      'secrets generate',
+      loadGenerate,
+    ),
+  ).argument('[name...]', 'the secrets to generate; default: all that can be generated and have no value')
 
   const loadGet = async () => (await import('../../secrets/get.ts')).runSecretsGetCommand
   addLabFolderCliOption(

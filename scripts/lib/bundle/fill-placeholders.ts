@@ -2,7 +2,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { Id, SecretPlaceholder, SecretKind, FileContent } from '../../../renderers/renderer.ts'
 import { FailureError } from '../failure.ts'
-import { isPemSecretKind, isX25519Key, maxSecretBytes } from './text.ts'
+import { isPemPlaceholder, isX25519Key, maxSecretBytes } from './text.ts'
 
 /** Provides the values of secrets. */
 export interface SecretValueProvider {
@@ -55,7 +55,7 @@ function formatSerial(id: Id, serials: Readonly<Record<Id, number>>): string {
 
 /** A PEM value ends with exactly one newline, regardless of what follows it in the template. */
 function formatSecret(placeholder: SecretPlaceholder, value: string, after: FileContent[number] | undefined): string {
-  if (!isPemSecretKind(placeholder.kind)) return requireValidSecret(placeholder, value)
+  if (!isPemPlaceholder(placeholder)) return requireValidSecret(placeholder, value)
   const pem = requireValidSecret(placeholder, `${value.replaceAll('\r\n', '\n').trim()}\n`)
   return typeof after === 'string' && after.startsWith('\n') ? pem.slice(0, -1) : pem
 }
@@ -78,6 +78,7 @@ function requireValidSecret(placeholder: SecretPlaceholder, value: string): stri
 /** Describes why the value is invalid without revealing it. Returns null if it is valid. */
 function secretValueProblem(placeholder: SecretPlaceholder, value: string): string | null {
   if (value === '') return 'is empty'
+  if (placeholder.half === 'thumbprint') return /^[\w-]{43}$/.test(value) ? null : 'has no thumbprint'
   if (placeholder.kind === 'rsa-key-pair')
     return rsaPemPattern(placeholder.half).test(value)
       ? null

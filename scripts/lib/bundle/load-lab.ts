@@ -43,8 +43,10 @@ export async function renderLabFolder(
   const defined = parseAndValidateLab(sources, relative(repoRoot, labFolder).split(sep).join('/'), renderers)
   if (defined.lab === null) return { sources, definition: defined, rendering: null }
   const { rendering, findings } = renderLab(defined.lab, renderers, defined.secrets.fingerprints, before)
+  const { lab } = defined
   const definition = defined.withFindings([
     ...findings,
+    ...renderers.flatMap((renderer) => renderer.secretConflicts?.(lab, Object.keys(defined.secrets.sizes)) ?? []),
     ...vrrpPasswordLengthErrors(defined.secrets.sizes, rendering.secrets),
   ])
   return { sources, definition, rendering: definition.lab === null ? null : rendering }

@@ -14,6 +14,7 @@ import type {
   PerHost,
   QuorumDevice,
   DebianRelease,
+  SecretFormat,
   SecretKind,
   FileContent,
 } from '../../../renderers/renderer.ts'
@@ -56,7 +57,7 @@ export interface RenderedSecretMetadata {
   readonly fingerprint: string
   /** The host that generates this key pair. Only set for pairs that are not stored in the lab. */
   readonly madeOn?: string
-  readonly format?: 'uuid'
+  readonly format?: SecretFormat
 }
 
 /** The desired state of one host. It is stored on the host as manifest.json. */

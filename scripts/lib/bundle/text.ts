@@ -1,5 +1,5 @@
 /** Helpers for a file's text before its placeholders are filled. */
-import type { SecretPlaceholder, SecretKind, SerialPlaceholder, FileContent } from '../../../renderers/renderer.ts'
+import type { SecretPlaceholder, SerialPlaceholder, FileContent } from '../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit } from './canonical.ts'
 
 /**
@@ -42,7 +42,7 @@ export function formatTextWithPlaceholderNames(text: FileContent): string {
 export function endsWithNewline(text: FileContent): boolean {
   const last = text.at(-1)
   if (typeof last === 'string') return last.endsWith('\n')
-  return last !== undefined && 'secret' in last && isPemSecretKind(last.kind)
+  return last !== undefined && 'secret' in last && isPemPlaceholder(last)
 }
 
 /** The maximum size of the text once its placeholders are filled. */
@@ -68,9 +68,9 @@ function normalizePlaceholder(
   return { ...normalized, ...(without !== undefined && { without }), ...(format !== undefined && { format }) }
 }
 
-/** Whether values of this kind are PEM, which has several lines and ends with a newline. */
-export function isPemSecretKind(kind: SecretKind): boolean {
-  return kind === 'rsa-key-pair' || kind === 'certificate-and-key'
+/** Whether the placeholder's value is PEM, which has several lines and ends with a newline. */
+export function isPemPlaceholder({ kind, half }: SecretPlaceholder): boolean {
+  return (kind === 'rsa-key-pair' && half !== 'thumbprint') || kind === 'certificate-and-key'
 }
 
 /** Whether the value has the form of an X25519 public or private key. */

@@ -33,6 +33,7 @@ import { wasRunRolledBack } from './run/after-failure/unfinished-deployment.ts'
 import { exitInfoForPendingManualSteps } from './run/exit-code.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 import { syncChangedRealms } from './sync-realms.ts'
+import { needsLeaseForTasks, runPartTasks } from './run-tasks.ts'
 import { refuseIfPreflightCheckFails } from './run/preflight.ts'
 
 /**
@@ -57,7 +58,7 @@ async function deployRun(
     await refuseIfPreflightCheckFails('ownership', { request: run, facts: initialFacts })
     if (!apply) await reportPlannedQuorumDeviceSetup(run, initialFacts)
     const earlyPlan = await tryPlanWithoutDeployLease(run, initialFacts)
-    if (earlyPlan !== null) {
+    if (earlyPlan !== null && !(await needsLeaseForTasks(run, earlyPlan))) {
       reportPlan(run, earlyPlan)
       await refuseIfPreflightCheckFails('access', { run, state: earlyPlan })
       for (const relocation of apply ? [] : await planGuestMigrationsAndRenames(run, initialFacts))
@@ -90,8 +91,9 @@ async function deployRun(
       await updateHostManifests(run, state)
       await reconcileNewlyInstalledUnits(run, state)
       await syncChangedRealms(lockedRun, state)
+      const taskFailure = await runPartTasks(lockedRun, state)
       report({ kind: 'done', detail: `${progress.stepResults.size} steps confirmed in ${timing.text()}` })
-      return buildDeploymentOutcome(run, exitInfoForPendingManualSteps(state.rollout))
+      return buildDeploymentOutcome(run, exitInfoForPendingManualSteps(state.rollout) ?? taskFailure)
     }
     const ending = await rollBackConfirmedSteps(lockedRun, state, failed)
     await reconcileNewlyInstalledUnits(run, state)

@@ -19,6 +19,7 @@ import {
 import type { SshHostConnector } from './ssh/remote.ts'
 import { openMultiHostSshSession } from './host/session.ts'
 import { hostsToInspect, inspectHostsConcurrently, type HostInspectionResults } from './state/survey.ts'
+import { queryPartTasks } from './task-status.ts'
 import { wallClock } from './wall-clock.ts'
 import { createHostCommandRunner } from './host/command-runner.ts'
 import { queryOtherGuestStatus, type OtherGuestStatus } from './proxmox-guests/other-guest-status.ts'
@@ -87,8 +88,12 @@ export async function queryLabDriftStatus(
     const drifted = driftByHost(inspected)
     const behind =
       history === undefined ? null : await findHostsOnOlderCommit([...inspected.facts.values()], rendering, history)
+    const manifests = [...inspected.facts.values()].flatMap(({ manifest }) => manifest ?? [])
+    const tasks = await queryPartTasks(session, manifests)
     const states = hosts.map((host) => {
-      const [state, commit] = [toHostStatus(host, inspected, drifted.get(host) ?? [], rendering), behind?.get(host)]
+      const problems = tasks.flatMap((task) => (task.host === host ? (task.problem ?? []) : []))
+      const state = toHostStatus(host, inspected, drifted.get(host) ?? [], rendering, problems)
+      const commit = behind?.get(host)
       return [host, commit === undefined ? state : { ...state, behind: commit }] as const
     })
     const unreachable = new Set(inspected.unreachable.keys())
@@ -123,6 +128,7 @@ function toHostStatus(
   { facts, unreachable }: HostInspectionResults,
   drift: HostDriftStatus['drift'],
   rendering: LabRendering,
+  taskProblems: readonly string[],
 ): HostDriftStatus {
   const bundle = rendering.hosts[host]
   const fact = facts.get(host)
@@ -135,7 +141,7 @@ function toHostStatus(
     owner === rendering.lab
       ? []
       : [`this host belongs to the lab "${owner}" and was compared with what that lab deployed`]
-  const troubles = [...foreign, ...(fact.troubles ?? []), ...describeUbuntuMismatch(fact, bundle)]
+  const troubles = [...foreign, ...(fact.troubles ?? []), ...taskProblems, ...describeUbuntuMismatch(fact, bundle)]
   const other = findDebianReleaseMismatch(fact, bundle)
   return {
     reachable: true,

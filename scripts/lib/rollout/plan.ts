@@ -65,7 +65,7 @@ export function planRollout(
   const currentChanges = changes.filter(
     (change) => !postponed.includes(change.service) && !isNewGuestConfig(change, guests),
   )
-  const { refusals, steps } = draftAllSteps(model, currentChanges, transitions, options)
+  const { refusals, steps } = draftAllSteps(model, currentChanges, transitions, renderers, options)
   if (refusals.length > 0) return { kind: 'refused', refusals: sortRolloutRefusals(refusals) }
   const precedence = buildStepOrderingRules(model, steps, options.last)
   const defaultOrder = sortStepsByOrderingRules(precedence)
@@ -160,6 +160,7 @@ function draftAllSteps(
   model: RolloutPlannerModel,
   changes: readonly FileChange[],
   transitions: ReadonlyMap<string, PlannedServiceRolloutStrategy>,
+  renderers: readonly Renderer[],
   options: RolloutPlannerOptions,
 ) {
   const sorted = changes.toSorted(
@@ -181,7 +182,7 @@ function draftAllSteps(
     }
     const moves = transition.kind === 'lockstep' ? transition.moves : []
     const shared = findMultiHostSecretChangeRefusal(model.before.rendering, model.after.rendering, service, moves)
-    if (shared !== null) {
+    if (shared !== null && renderers.find((renderer) => renderer.service === service)?.hasIndependentSecrets !== true) {
       refusals.push(shared)
       continue
     }

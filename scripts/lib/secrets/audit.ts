@@ -1,7 +1,7 @@
 /** Audits a lab's encrypted secrets without a key: which secrets are missing, and who can decrypt them. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { warningFinding, errorFinding, keyErrorFinding } from '../../../renderers/shared/model/findings.ts'
-import type { Finding, SecretKind } from '../../../renderers/renderer.ts'
+import type { Finding, SecretFormat, SecretKind } from '../../../renderers/renderer.ts'
 import {
   vrrpPasswordLengthErrors,
   restoreSecretsFileHelpText,
@@ -17,7 +17,7 @@ import type { SopsCreationRule } from './creation-rule.ts'
  * lab.
  */
 export type DeclaredSecrets = Readonly<
-  Record<Id, { readonly kind: SecretKind; readonly madeOn?: string; readonly format?: 'uuid' }>
+  Record<Id, { readonly kind: SecretKind; readonly madeOn?: string; readonly format?: SecretFormat }>
 >
 
 export interface SecretsAuditInput {
@@ -100,10 +100,11 @@ export function formatGenerateSecretsHelp(unset: readonly Id[], declared: Declar
   const generated = unset.filter((id) => declared[id]?.format !== undefined)
   if (generated.length === 0) return null
   const command = 'npx --no-install quorate secrets generate'
+  const areTokens = generated.every((id) => declared[id]?.format === 'uuid')
   const help =
     generated.length === 1
-      ? `generate the API token's value: ${command} ${generated[0]}`
-      : `generate the API tokens' values: ${command}`
+      ? `generate ${areTokens ? "the API token's value" : "the ACME account's key"}: ${command} ${generated[0]}`
+      : `generate the API tokens' values${areTokens ? '' : " and the ACME account's key"}: ${command}`
   return generated.length === unset.length ? help : `${help}; set the others: ${formatSetSecretCommandLine('NAME')}`
 }
 

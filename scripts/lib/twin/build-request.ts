@@ -55,7 +55,8 @@ export async function buildRehearsalRequest(
           ),
           sides.renderers,
         ),
-        absent,
+        // Without its client, no rehearsal host can contact a certificate authority.
+        [...absent, 'acme'],
       ),
     )
   const [before, after] = [adaptForTwin(sides.before), adaptForTwin(sides.after)]
@@ -83,6 +84,7 @@ export async function buildRehearsalRequest(
     absent,
     ...(device === undefined ? {} : { omittedQuorumDevice: device.host }),
     ...([sides.before, sides.after].some(usesCeph) ? { omitsCeph: true } : {}),
+    ...(Object.values(sides.after.hosts).some(({ services }) => 'acme' in services) ? { omitsAcme: true } : {}),
     bonded: hostsWithNetworkBonds(sides.after),
     base: base.commit,
     commit: (await git?.head()) ?? null,

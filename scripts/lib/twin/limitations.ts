@@ -74,6 +74,9 @@ export function listWhatRehearsalDidNotTest(
     ...(request.omitsCeph === true
       ? ['Ceph: the rehearsal hosts do not run it, and use directories in place of rbd and cephfs storage']
       : []),
+    ...(request.omitsAcme === true
+      ? ['ordering certificates: a rehearsal contacts no authority, so HAProxy serves self-signed placeholders']
+      : []),
     ...bondsNotRehearsed(request),
     ...(isBare ? ['interruptions for users: nothing was running before this rollout'] : []),
     ...clientServicesWithoutTestClient(groups, request.wiring).map(

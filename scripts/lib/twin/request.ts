@@ -19,6 +19,8 @@ export interface RehearsalRequest {
   readonly omittedQuorumDevice?: string
   /** Set if the lab has Ceph or Ceph storage, which the rehearsal runs without. */
   readonly omitsCeph?: true
+  /** Set if hosts order certificates by ACME, which the rehearsal runs without. */
+  readonly omitsAcme?: true
   /** Hosts whose bonds are replaced by plain ports. Absent if this was not checked. */
   readonly bonded?: readonly string[]
   readonly base: string | null

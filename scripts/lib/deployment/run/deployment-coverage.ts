@@ -20,7 +20,9 @@ export function checkAllHostsReachedCommit(
   request: Pick<DeployRequest, 'apply' | 'only' | 'without'>,
   hosts: readonly string[],
 ): AllHostsDeployedStatus {
-  if (!request.apply || outcome.exit !== 0) return { kind: 'partial', why: null }
+  // A failed task leaves every file deployed, and must not hold back the commit that fixes it.
+  const areFilesDeployed = outcome.exit === 0 || outcome.failure?.code === 'task-failed'
+  if (!request.apply || !areFilesDeployed) return { kind: 'partial', why: null }
   const leftOut = hosts.filter((host) => request.without.includes(host) || !isHostSelectedByOnlyOption(request, host))
   const unknown = hosts.filter((host) => !leftOut.includes(host) && !isUpToDate(outcome, host))
   const reasons = [

@@ -2,7 +2,15 @@
  * The sources of values for secret placeholders: the lab's SOPS file, or fake values for simulated hosts and daemon
  * checks.
  */
-import { createPrivateKey, createPublicKey, generateKeyPair, generateKeyPairSync, randomBytes } from 'node:crypto'
+import {
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPair,
+  generateKeyPairSync,
+  randomBytes,
+  type KeyObject,
+} from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -126,6 +134,7 @@ function exportRsaKey(id: Id, pem: string, half: KeyHalf): string {
   try {
     const key = createPrivateKey(pem)
     if (key.asymmetricKeyType === 'rsa' && (key.asymmetricKeyDetails?.modulusLength ?? 0) >= 2048) {
+      if (half === 'thumbprint') return rsaThumbprint(key)
       const exported = half === 'public' ? createPublicKey(key) : key
       return exported.export({ type: 'pkcs1', format: 'pem' }).toString()
     }
@@ -138,6 +147,12 @@ function exportRsaKey(id: Id, pem: string, half: KeyHalf): string {
     { code: 'secret-invalid', what, where: `${secretsFileName}: ${id}`, now: 'no file was written with it', next },
     1,
   )
+}
+
+/** RFC 7638: the hash of the public key's members, in this order and without spaces. */
+function rsaThumbprint(key: KeyObject): string {
+  const { e, kty, n } = key.export({ format: 'jwk' })
+  return createHash('sha256').update(JSON.stringify({ e, kty, n })).digest('base64url')
 }
 
 /** Derives the public key (RFC 8410). An invalid key is rejected later, when its placeholder is filled. */

@@ -90,8 +90,8 @@ function fixCommitHint(failedFiles: readonly string[]): string {
   return `a commit that changes the files that failed (${abbreviateFileList(failedFiles)}) is deployed as usual; any other commit must be specified with --at`
 }
 
-function isLeftUnfinished({ exit, steps }: DeployOutcome): boolean {
-  return (exit === 3 || exit === 4) && hasStartedStep(steps)
+function isLeftUnfinished({ exit, steps, failure }: DeployOutcome): boolean {
+  return (exit === 3 || exit === 4) && failure?.code !== 'task-failed' && hasStartedStep(steps)
 }
 
 function hasStartedStep(steps: DeployOutcome['steps']): boolean {

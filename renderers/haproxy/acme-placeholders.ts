@@ -1,0 +1,37 @@
+/** Lets HAProxy pass its check and start before its ACME certificates have been issued. */
+import type { HostEffect, LabPath, ManagedFile, Probe } from '../renderer.ts'
+import { acmeStateFolder } from '../shared/certificates/acme-certificates.ts'
+import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import script from './acme-placeholders.sh'
+import { haproxySystemdUnit } from './groups.ts'
+
+const scriptPath = '/etc/haproxy/acme-placeholders.sh'
+
+export function acmeCertificatePath(name: string): string {
+  return `${acmeStateFolder(name)}/server.pem`
+}
+
+/** Must precede `haproxy -c`, which reads the certificates. The placeholders stay for the reload that follows. */
+export function createPlaceholdersCheck(certificates: readonly string[]): Probe {
+  return {
+    title: 'each ACME certificate exists or has a placeholder',
+    run: ['sh', '-c', script.text, 'sh', ...certificates.map(acmeCertificatePath)],
+    exit: [0],
+    withinSeconds: 0,
+  }
+}
+
+/** The unit creates the placeholders too, so that HAProxy still starts if the certificates were deleted. */
+export function placeholderUnitFiles(
+  certificates: readonly string[],
+  from: readonly LabPath[],
+): readonly ManagedFile[] {
+  const onChange: HostEffect = { acts: [systemdDaemonReloadAction], interrupts: [], maxSeconds: 0 }
+  const file = { mode: '0644', owner: 'root:root', store: 'disk', from, onChange } as const
+  const command = ['/bin/sh', scriptPath, ...certificates.map(acmeCertificatePath)].join(' ')
+  const dropIn = `# Written by quorate: edit the lab, not this file.\n[Service]\nExecStartPre=${command}\n`
+  return [
+    { ...file, path: scriptPath, text: [script.text] },
+    { ...file, path: `/etc/systemd/system/${haproxySystemdUnit}.d/quorate-acme.conf`, text: [dropIn] },
+  ]
+}

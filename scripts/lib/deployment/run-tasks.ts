@@ -1,0 +1,116 @@
+/** Runs the tasks of parts after the last step. See `PartTask`. */
+import type { Failure } from '../failure.ts'
+import { groupByKey } from '../rollout/group-by-key.ts'
+import { isHostSelectedByOnlyOption } from './host-selection.ts'
+import { createHostCommandRunner } from './host/command-runner.ts'
+import type { CommandResult } from './host/probe-failure.ts'
+import type { RunFailureWithExitCode } from './outcome.ts'
+import { reportDeploymentWarningsOnce } from './run/report-warnings.ts'
+import type { DeploymentRun, LockedDeploymentRun } from './run/run.ts'
+import { findBundleServicePartById } from './state/bundle-lookup.ts'
+import type { RolloutState } from './step/rollout-state.ts'
+import { describeTaskResult, queryPartTasks, toFailedResult, type PartTaskStatus } from './task-status.ts'
+
+const exitCodes = { done: 0, failsEverywhere: 3, postponed: 75 }
+
+type TaskAttempt = (status: PartTaskStatus, command: 'run' | 'retry') => Promise<CommandResult>
+
+/**
+ * For a run without steps. Returns whether it must take the lease for a task. Otherwise reports what the hosts say as
+ * warnings.
+ */
+export async function needsLeaseForTasks(run: DeploymentRun, state: RolloutState): Promise<boolean> {
+  if (state.rollout.waves.length > 0) return false
+  const statuses = await queryTasksOfRun(run, state)
+  if (run.apply && statuses.some(({ isDone }) => !isDone)) return true
+  reportTaskProblems(run, statuses)
+  return false
+}
+
+/** Returns null if every task is done. */
+export async function runPartTasks(
+  run: LockedDeploymentRun,
+  state: RolloutState,
+): Promise<RunFailureWithExitCode | null> {
+  const statuses = await queryTasksOfRun(run, state)
+  reportTaskProblems(
+    run,
+    statuses.filter(({ isDone }) => isDone),
+  )
+  const commands = createHostCommandRunner(run.session, run.clock, run.keepLease)
+  const attempt: TaskAttempt = async ({ host, task }, command) => {
+    run.report({ kind: 'waiting', detail: `${host}: ${task.title}` })
+    const result = await commands.run(host, task[command]).catch(toFailedResult)
+    if (result.stdout.trim() !== '') run.report({ kind: 'waiting', detail: `${host}: ${describeTaskResult(result)}` })
+    return result
+  }
+  const failures: Failure[] = []
+  const pending = statuses.filter(({ isDone }) => !isDone)
+  for (const [part, hosts] of groupByKey(pending, (status) => status.part)) {
+    const skipped = findSkippedHostsWithoutPart(run, part)
+    const failure = skipped.length > 0 ? deferralFailure(hosts, skipped) : await runTaskOnHosts(hosts, attempt)
+    if (failure !== null) failures.push(failure)
+  }
+  return combineFailures(failures)
+}
+
+function queryTasksOfRun(run: DeploymentRun, { lost }: RolloutState): Promise<readonly PartTaskStatus[]> {
+  const bundles = Object.values(run.target.hosts).filter(
+    ({ host, parts }) =>
+      parts.some(({ task }) => task !== undefined) &&
+      !lost.has(host) &&
+      !run.without.includes(host) &&
+      isHostSelectedByOnlyOption(run, host),
+  )
+  return queryPartTasks(run.session, bundles)
+}
+
+function reportTaskProblems(run: DeploymentRun, statuses: readonly PartTaskStatus[]): void {
+  const warnings = statuses.flatMap(({ host, problem }) => (problem === null ? [] : [`${host}: ${problem}`]))
+  reportDeploymentWarningsOnce(run, warnings)
+}
+
+/** A task may rely on all hosts of its part, and --only leaves some of them running without it. */
+function findSkippedHostsWithoutPart(run: DeploymentRun, part: string): readonly string[] {
+  return [...run.progress.facts.values()]
+    .filter(({ host }) => !isHostSelectedByOnlyOption(run, host))
+    .filter(({ host }) => findBundleServicePartById(run.target.hosts[host], part) !== undefined)
+    .filter(({ manifest }) => findBundleServicePartById(manifest ?? undefined, part) === undefined)
+    .map(({ host }) => host)
+}
+
+async function runTaskOnHosts(hosts: readonly PartTaskStatus[], attempt: TaskAttempt): Promise<Failure | null> {
+  const results = new Map<PartTaskStatus, CommandResult>()
+  const hasExit = (exit: number) => [...results.values()].some((result) => result.exit === exit)
+  for (const status of hosts) {
+    if (!hasExit(exitCodes.failsEverywhere)) results.set(status, await attempt(status, 'run'))
+  }
+  for (const [status, { exit }] of results) {
+    if (exit === exitCodes.postponed && hasExit(exitCodes.done) && !hasExit(exitCodes.failsEverywhere))
+      results.set(status, await attempt(status, 'retry'))
+  }
+  const failed = [...results].filter(([, { exit }]) => exit !== exitCodes.done)
+  const [first, result] = failed.find(([, { exit }]) => exit !== exitCodes.postponed) ?? failed[0] ?? []
+  if (first === undefined || result === undefined) return null
+  const unfinished = hosts.filter((status) => results.get(status)?.exit !== exitCodes.done)
+  const what = `${first.task.title} failed on ${first.host}: ${describeTaskResult(result)}`
+  return taskFailure(unfinished, what, first.task.help)
+}
+
+function deferralFailure(hosts: readonly PartTaskStatus[], skipped: readonly string[]): Failure {
+  const what = `${hosts[0]?.task.title} has to wait for ${skipped.join(', ')}, which --only skipped`
+  return taskFailure(hosts, what, 'deploy again without --only')
+}
+
+function taskFailure(unfinished: readonly PartTaskStatus[], what: string, next: string): Failure {
+  const where = unfinished.map(({ host, part }) => `${part} on ${host}`).join(', ')
+  const now = 'all files are deployed and nothing was rolled back; the services keep running with what they had'
+  return { code: 'task-failed', what, where, now, next }
+}
+
+function combineFailures(failures: readonly Failure[]): RunFailureWithExitCode | null {
+  const [first] = failures
+  if (first === undefined) return null
+  const join = (field: 'what' | 'where' | 'next') => [...new Set(failures.map((failure) => failure[field]))].join('; ')
+  return { failure: { ...first, what: join('what'), where: join('where'), next: join('next') }, exit: 4 }
+}
