@@ -111,6 +111,8 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   rollback: 'no',
   effects: 'no',
   secretProblems: 'no',
+  secretConflicts: 'no',
+  hasIndependentSecrets: 'no',
   hasNamedMembers: 'no',
   reader: 'no',
   pools: 'no',
