@@ -44,7 +44,7 @@ function createTestSecrets(): SecretValueProvider {
     usedValues: () => [],
     value(id, kind, half) {
       if (kind === 'vrrp-password') return 'abcd1234'
-      if (kind === 'x25519-key-pair') return fakeValues.value(id, kind, half)
+      if (kind === 'x25519-key-pair' || id === 'acme.account') return fakeValues.value(id, kind, half)
       if (kind === 'text') return 'a line'
       if (kind === 'certificate-and-key') return generateFakeCertificate()
       const pair = pairs.get(id) ?? generateRsaPair()
