@@ -144,7 +144,9 @@ function bindingTemplateValues(settings: DnsmasqSettings) {
   const { lateInterface, ranges, options = [] } = settings
   const binding = dnsmasqInterfaceBindMode(settings)
   const followsInterface = binding === 'bind-dynamic' && lateInterface === 'vpn' && ranges.length > 0
-  return { binding, followsInterface, options: options.filter((line) => line !== binding) }
+  // With bind-dynamic, dnsmasq ignores a query that arrives at an unlisted interface, whatever its destination.
+  const peerInterface = (binding === 'bind-dynamic' ? settings.peerInterface : undefined) ?? null
+  return { binding, followsInterface, peerInterface, options: options.filter((line) => line !== binding) }
 }
 
 function groups(byHost: PerHost<DnsmasqSettings>): readonly Group[] {

@@ -1,5 +1,6 @@
 import { isOnUnmanagedBridge } from '../shared/network/guest-networks.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+import { hasWireguardPeers, peerInterfaceName } from '../shared/network/peer-interface.ts'
 import {
   isAsFound,
   isManagedHost,
@@ -18,6 +19,8 @@ export type DnsmasqSettings = {
   readonly interface: string
   /** The type of the interface, if it may appear after dnsmasq has started. Absent for a NIC, and on guests. */
   readonly lateInterface?: 'bridge' | 'vpn'
+  /** The interface at which the queries of WireGuard peers arrive. Absent without peers, and on guests. */
+  readonly peerInterface?: string
   /** The host's addresses in the network. */
   readonly addresses: readonly string[]
   readonly domain: string | null
@@ -72,6 +75,7 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
     network: service.network,
     interface: server.interface ?? nodeInterfaceNameForNetwork(lab, host, service.network) ?? 'eth0',
     ...lateInterfaceSetting(host, network),
+    ...(host.kind === 'node' && hasWireguardPeers(lab) ? { peerInterface: peerInterfaceName } : {}),
     addresses: hostIpsInNetwork(host, service.network),
     domain: lab.domain,
     upstream: service.upstream ?? [],

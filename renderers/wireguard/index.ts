@@ -1,4 +1,4 @@
-/** Renderer for WireGuard, which provides routed networks between nodes. */
+/** Renderer for WireGuard, which provides routed networks between nodes and remote access for people. */
 import {
   listNodes,
   serviceDefinition,
@@ -6,11 +6,19 @@ import {
   type OverlayNetwork,
   type Flow,
   type Lab,
+  type PartActivation,
+  type PerHost,
   type Renderer,
+  type RollbackScope,
 } from '../renderer.ts'
 import { buildVpnPeerFirewallFlow, buildVpnAvailabilityGroups } from '../shared/network/vpn.ts'
 import { wireguardAddressProbes, renderWireguardServiceParts } from './parts.ts'
 import { wireguardRerouteInterfaceName } from './detour-interfaces.ts'
+import { describePeerChanges } from './peers/effects.ts'
+import { peerFlows } from './peers/flows.ts'
+import { isPeerFile, renderPeerPart } from './peers/part.ts'
+import { renderPeerProfiles } from './peers/profiles.ts'
+import { peerInterfaceSettingsByHost } from './peers/settings.ts'
 import { validateWireguardService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import type { WireguardService } from './schema.ts'
@@ -22,12 +30,17 @@ export const wireguard: Renderer<WireguardSettings> = {
   version: 1,
   schema,
   problems: validateWireguardService,
-  flows,
-  settings: wireguardSettingsByHost,
-  parts: (_host, { vpns }) => Object.values(vpns).flatMap(renderWireguardServiceParts),
+  flows: (lab) => [...vpnFlows(lab), ...peerFlows(lab)],
+  settings,
+  parts: (host, { vpns, remoteAccess }) => [
+    ...Object.values(vpns).flatMap(renderWireguardServiceParts),
+    ...(remoteAccess === undefined ? [] : [renderPeerPart(host, remoteAccess)]),
+  ],
   groups: (byHost) => buildVpnAvailabilityGroups('wireguard', byHost, (vpn) => wireguardAddressProbes(vpn)),
   transition: wireguardRolloutStrategy,
-  rollback: () => ({ state: ['network', 'wireguard'] }),
+  rollback,
+  effects: describePeerChanges,
+  clientProfiles: renderPeerProfiles,
   carried: reroutingSupport,
   carrying: (network, over, _more, detours = false) => ({
     over,
@@ -36,7 +49,20 @@ export const wireguard: Renderer<WireguardSettings> = {
   reader: async () => (await import('./read.ts')).wireguardImportReader,
 }
 
-function flows(lab: Lab): readonly Flow[] {
+function settings(lab: Lab): PerHost<WireguardSettings> {
+  const vpnSettings = wireguardSettingsByHost(lab)
+  const withPeers = Object.entries(peerInterfaceSettingsByHost(lab)).map(
+    ([host, remoteAccess]) => [host, { vpns: vpnSettings[host]?.vpns ?? {}, remoteAccess }] as const,
+  )
+  return { ...vpnSettings, ...Object.fromEntries(withPeers) }
+}
+
+function rollback({ files }: PartActivation): RollbackScope {
+  const changesPeers = files.some(({ path }) => isPeerFile(path))
+  return { state: changesPeers ? ['network', 'nftables', 'sysctl', 'wireguard'] : ['network', 'wireguard'] }
+}
+
+function vpnFlows(lab: Lab): readonly Flow[] {
   const { over = '', networks = {} } = serviceDefinition<WireguardService>(lab, 'wireguard') ?? {}
   return Object.entries(networks).flatMap(([network, { port, detours = false }]): readonly Flow[] => {
     const underlayFlow = buildVpnPeerFirewallFlow(lab, 'wireguard', network, over, [

@@ -61,7 +61,7 @@ function checkNameCollision(
   const main = lab.networks[network]?.interface ?? network
   const suffix = other.name.startsWith(`${main}-`) ? other.name.slice(main.length + 1) : ''
   if (!/^\d+$/.test(suffix)) return null
-  const { detours = false, keys } = service.networks[network] ?? {}
+  const { detours = false, keys } = service.networks?.[network] ?? {}
   const subject = `the interface ${other.name} of "${other.network}"`
   const help = `choose a name other than ${main}-NUMBER, for example ${main}${suffix}; if "${other.network}" is a VPN that is already deployed, remove it and deploy first`
   const peer = listNodes(lab, network).find(

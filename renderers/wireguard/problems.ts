@@ -14,6 +14,7 @@ import {
   validateVpnUnderlayNetwork,
 } from '../shared/network/vpn-problems.ts'
 import { findWireguardInterfaceNameClashes } from './name-problems.ts'
+import { validatePeers } from './peers/problems.ts'
 import type { WireguardService } from './schema.ts'
 import { wireguardPeerEndpointIp, maxNodeIdForWireguardRerouting, wireguardSettingsByHost } from './settings.ts'
 
@@ -23,10 +24,16 @@ const headerBytes = 60
 export function validateWireguardService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<WireguardService>(lab, 'wireguard')
   if (service === null) return findUnconfiguredVpnNetworks(lab, 'wireguard', [])
-  const names = Object.keys(service.networks)
+  return [...validateVpns(lab, service), ...validatePeers(lab, service)]
+}
+
+function validateVpns(lab: Lab, service: WireguardService): readonly Finding[] {
+  const { over, networks = {} } = service
+  if (over === undefined) return findUnconfiguredVpnNetworks(lab, 'wireguard', [])
+  const names = Object.keys(networks)
   const findings = [
-    ...validateVpnUnderlayNetwork(lab, 'wireguard', service.over, serviceLabPath('wireguard', 'over')),
-    ...names.flatMap((name) => validateVpnNetwork(lab, 'wireguard', name, service.over, headerBytes)),
+    ...validateVpnUnderlayNetwork(lab, 'wireguard', over, serviceLabPath('wireguard', 'over')),
+    ...names.flatMap((name) => validateVpnNetwork(lab, 'wireguard', name, over, headerBytes)),
     ...findUnconfiguredVpnNetworks(lab, 'wireguard', names),
   ]
   if (findings.some(({ severity }) => severity === 'error')) return findings
@@ -52,7 +59,7 @@ function checkRoutedOnly(lab: Lab, name: string): readonly Finding[] {
   ]
 }
 
-function checkPortConflict({ networks }: WireguardService, name: string): readonly Finding[] {
+function checkPortConflict({ networks = {} }: WireguardService, name: string): readonly Finding[] {
   const { port } = networks[name]!
   const other = Object.entries(networks).find(([otherName, otherVpn]) =>
     otherVpn.port === port
@@ -71,7 +78,7 @@ function checkPortConflict({ networks }: WireguardService, name: string): readon
   ]
 }
 
-function checkDetourRequirements(lab: Lab, { networks }: WireguardService, name: string): readonly Finding[] {
+function checkDetourRequirements(lab: Lab, { networks = {} }: WireguardService, name: string): readonly Finding[] {
   if (networks[name]?.detours !== true) return []
   const { interface: interfaceName, mtu, subnets } = lab.networks[name]!
   const first = Object.keys(networks).find((otherName) => networks[otherName]?.detours === true)

@@ -1,8 +1,13 @@
 import { listNodes, serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
 import { findHostsBehindNat, groupVpnsByHost, nodeVpnEndpointAddresses, type VpnPeer } from '../shared/network/vpn.ts'
+import type { PeerInterfaceSettings } from './peers/settings.ts'
 import type { WireguardService } from './schema.ts'
 
-export type WireguardSettings = { readonly vpns: Readonly<Record<string, WireguardVpnConfigForOneHost>> }
+export type WireguardSettings = {
+  readonly vpns: Readonly<Record<string, WireguardVpnConfigForOneHost>>
+  /** Absent if the lab has no "peers". */
+  readonly remoteAccess?: PeerInterfaceSettings
+}
 
 /** One VPN from the perspective of one host. */
 export type WireguardVpnConfigForOneHost = {

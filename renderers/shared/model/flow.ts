@@ -8,6 +8,8 @@ export type Flow = {
   readonly title: string
   /** The source addresses and subnets (CIDR), IPv4 and IPv6. Null allows any source. */
   readonly from: readonly string[] | null
+  /** The clients outside the lab whose traffic comes from those sources, such as "peer laptop". Reviews list them. */
+  readonly clients?: readonly string[]
   /** The network on which the traffic arrives. Null allows any network. */
   readonly network: string | null
   /**

@@ -6,6 +6,7 @@ import type { Flow, FlowSnippet, PacketFilter, SuggestedFlow } from './flow.ts'
 import type { PciDevice, UsbDevice } from './guest-create-options.ts'
 import type { GuestSourcePlan } from './guest-source-plan.ts'
 import type { DebianRelease, Json, Lab, Id, PerHost, LabPath, Platform } from './lab.ts'
+import type { FileContent, SecretPlaceholder } from './managed-file.ts'
 import type { Finding } from '../../renderer.ts'
 
 /** The renderer methods that most renderers omit. */
@@ -107,8 +108,22 @@ export interface OptionalRendererHooks<S extends Json> {
    * lab without errors.
    */
   program?(lab: Lab): UpgradableProgram | null
+  /** For a VPN service: returns the configuration files with which people's devices connect. */
+  clientProfiles?(lab: Lab): readonly ClientProfile[]
   /** Additional checks for requirements.yaml that only this service can evaluate, keyed by name. */
   readonly checks?: Readonly<Record<string, RequirementCheck>>
+}
+
+/** The configuration with which one device connects to one node. */
+export interface ClientProfile {
+  readonly client: string
+  /** The device's X25519 public key. */
+  readonly publicKey: string
+  readonly node: string
+  /** The node's public key, which is the only placeholder in `text`. */
+  readonly nodeKey: SecretPlaceholder
+  /** Contains YOUR_PRIVATE_KEY in place of the device's private key. */
+  readonly text: FileContent
 }
 
 /** A program that `quorate upkeep` updates on each host, after the host's packages. */

@@ -87,6 +87,7 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
   addReplace(add, onDeploy)
   addRestoreTest(add)
   addUpkeep(add)
+  addPeer(add)
 
   const loadKeep = async () => (await import('../../keep.ts')).runNodeBackupCommand
   const keepSummary = 'save encrypted node backups on a machine outside the lab'
@@ -120,6 +121,15 @@ function addUpkeep(add: RegisterCliCommand): void {
     .option('--backup-first', 'back up each guest that has "backup" in its file before updating it', false)
     .addOption(timeLimitOption('update no further host after this time'))
     .option('--unattended', 'follow the "upkeep" settings in lab.yaml, for scheduled runs', false)
+}
+
+function addPeer(add: RegisterCliCommand): void {
+  const load = async () => (await import('../../peer.ts')).runPeerProfilesCommand
+  addSshAccessCliOptions(add('peer', "print a device's WireGuard profiles, one per node", 'peer laptop', load))
+    .argument('<name>', 'a name under "peers" in services/wireguard.yaml')
+    .option('--host <node...>', 'limit to these nodes', [])
+    .option('--private-key <file>', "insert the device's private key from this file, which is outside the repository")
+    .option('--out <dir>', 'write the profiles to this folder, as NODE.conf; existing files are never overwritten')
 }
 
 function addRestoreTest(add: RegisterCliCommand): void {

@@ -10,7 +10,7 @@ import {
 
 /** Every source in `from` can reach every host in `to` on every port in `at`. */
 export interface AllowedTrafficRule {
-  /** Host names, subnets, addresses, or "anywhere". */
+  /** Host names, subnets, addresses, "anywhere", or clients such as "peer laptop". */
   readonly from: readonly string[]
   /** Host names. */
   readonly to: readonly string[]
@@ -72,7 +72,7 @@ function expandFlows(lab: Lab, flows: readonly Flow[], unfiltered: readonly stri
   const names = hostNamesByAddress(lab)
   const needed = flows.flatMap((flow) => {
     const sources = flowSources(lab, flow).flatMap((address) => names.get(address) ?? address)
-    const from = [...new Set(sources.filter((source) => source !== ignoredSource))]
+    const from = [...new Set([...sources.filter((source) => source !== ignoredSource), ...(flow.clients ?? [])])]
     const at = flow.traffic.flatMap(portLabels)
     return from.flatMap((source) => flow.to.flatMap((to) => at.map((port) => ({ from: source, to, at: port }))))
   })
@@ -139,10 +139,10 @@ function mergeOnField(
 /**
  * Ranks a rule by its most external source:
  * - 2: anywhere
- * - 1: an address that belongs to no host
+ * - 1: a client, or an address that belongs to no host
  * - 0: hosts of the lab
  */
 function exposureRank({ from }: AllowedTrafficRule): number {
   if (from.includes(anySourceLabel)) return 2
-  return from.some((source) => /[.:]/.test(source)) ? 1 : 0
+  return from.some((source) => /[.: ]/.test(source)) ? 1 : 0
 }

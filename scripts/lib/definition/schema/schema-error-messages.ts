@@ -121,6 +121,12 @@ const describersByKeyword: Readonly<Record<string, (found: ErrorContext) => Erro
 function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
   const key = String(params['additionalProperty'] ?? params['unevaluatedProperty'])
   const known = Object.keys(schema.properties ?? {})
+  if (known.includes('publicKey') && /^private[-_]?key$/i.test(key))
+    return {
+      rule: 'private-key',
+      message: `a private key must not be in the repository, but ${where} has one`,
+      help: 'remove it, and set "publicKey" to the output of  wg pubkey <FILE. If it was ever committed, generate a new key',
+    }
   const suggestion = closestNameByEditDistance(key, known)
   const help =
     suggestion === null ? `use one of these keys: ${known.toSorted().join(', ')}` : `did you mean "${suggestion}"?`

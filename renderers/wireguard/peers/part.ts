@@ -1,0 +1,106 @@
+/** Renders the peers' interface, its rules and its unit. They share nothing with the VPNs between the nodes. */
+import { createHash } from 'node:crypto'
+import {
+  serviceLabPath,
+  template,
+  type FileContent,
+  type HostEffect,
+  type ManagedFile,
+  type Part,
+  type Probe,
+} from '../../renderer.ts'
+import { interfaceAddressProbe } from '../../shared/network/address-probe.ts'
+import flushed from '../../shared/network/flushed.njk'
+import { peerInterfaceName as name } from '../../shared/network/peer-interface.ts'
+import { stopAndDisableUnitActions } from '../../shared/units/stop-and-disable.ts'
+import { systemdUnitActiveProbe } from '../../shared/units/unit-active-probe.ts'
+import { systemdDaemonReloadAction } from '../../shared/units/unit-drop-in.ts'
+import rulesFile from './rules.nft.njk'
+import type { PeerInterfaceSettings } from './settings.ts'
+import start from './start.sh'
+import stop from './stop.sh'
+import { nodeKeyPlaceholder } from './tunnel.ts'
+import unitFile from './unit.njk'
+import variables from './variables.njk'
+import conf from './wg.conf.njk'
+
+const peerFolder = `/etc/wireguard/${name}.d`
+const rulesPath = `${peerFolder}/rules.nft`
+const unit = 'quorate-peers.service'
+const stopCommand = '[ ! -e /run/quorate-peers/stop.sh ] || /bin/sh /run/quorate-peers/stop.sh'
+/** One bit of the packet mark, which the Proxmox VE firewall, Kubernetes and Tailscale do not use. */
+const mark = '0x01000000'
+
+const reload: HostEffect = {
+  acts: [systemdDaemonReloadAction, ...(['enable', 'start', 'reload'] as const).map((act) => ({ unit, do: act }))],
+  interrupts: [],
+  maxSeconds: 0,
+}
+
+export function renderPeerPart(host: string, settings: PeerInterfaceSettings): Part {
+  const fingerprint = createHash('sha256').update(settings.accepts.join('\n')).digest('hex').slice(0, 16)
+  return {
+    id: 'wireguard.peers',
+    // The deployer may itself be a peer, so each step is confirmed over a new connection.
+    layer: 5,
+    reach: 'host',
+    files: renderFiles(host, settings, fingerprint),
+    onRemove: { ...reload, acts: [...stopAndDisableUnitActions(unit), { run: ['sh', '-c', stopCommand] }] },
+    needs: {
+      packages: { nftables: '/usr/sbin/nft', openssl: '/usr/bin/openssl', 'wireguard-tools': '/usr/bin/wg' },
+      // For rehearsals on a kernel without WireGuard.
+      installed: { 'wireguard-go': '/usr/bin/wireguard-go' },
+      directories: [],
+    },
+    check: [
+      { title: `nftables accepts ${rulesPath}`, run: ['nft', '-c', '-f', rulesPath], exit: [0], withinSeconds: 0 },
+      subnetUnusedCheck(settings),
+    ],
+    probe: [
+      systemdUnitActiveProbe(unit, 10),
+      ...settings.addresses.map((address) => interfaceAddressProbe(address.replace(/\/.*/, ''), name, 10)),
+      {
+        title: "the peers' rules are loaded",
+        run: ['nft', 'list', 'table', 'inet', 'quorate_peers'],
+        exit: [0],
+        stdout: `comment "rules ${fingerprint}"`,
+        quote: 'comment "rules .*"',
+        withinSeconds: 0,
+      },
+    ],
+  }
+}
+
+export function isPeerFile(path: string): boolean {
+  return path.startsWith(`/etc/wireguard/${name}.`) || path.includes('/quorate-peers.')
+}
+
+function renderFiles(host: string, settings: PeerInterfaceSettings, fingerprint: string): readonly ManagedFile[] {
+  const subnets = settings.subnets.map((text) => ({ text, keyword: text.includes(':') ? 'ip6' : 'ip' }))
+  return [
+    file(`/etc/wireguard/${name}.conf`, template(conf, { ...settings, unit })),
+    file(`${peerFolder}/key`, [nodeKeyPlaceholder(host, settings.keys, 'private'), '\n']),
+    file(rulesPath, template(rulesFile, { ...settings, subnets, name, mark, fingerprint })),
+    file(`${peerFolder}/variables`, template(variables, { ...settings, mark })),
+    file(`${peerFolder}/start.sh`, [start.text]),
+    file(`${peerFolder}/stop.sh`, [stop.text]),
+    file(`/etc/systemd/system/${unit}`, template(unitFile, { start: `${peerFolder}/start.sh`, stop: stopCommand })),
+    file('/etc/systemd/system/nftables.service.d/quorate-peers.conf', template(flushed, { rules: rulesPath })),
+  ]
+}
+
+function file(path: string, text: FileContent): ManagedFile {
+  const mode = path.startsWith('/etc/wireguard/') ? '0600' : '0644'
+  const from = [serviceLabPath('wireguard', 'peers')]
+  return { path, mode, owner: 'root:root', store: 'disk', text, from, onChange: reload }
+}
+
+/** The lab does not know every network of a node, such as those of Docker or of another VPN. */
+function subnetUnusedCheck({ subnets: [subnet = ''] }: PeerInterfaceSettings): Probe {
+  return {
+    title: `no other interface has a route into ${subnet} (set remoteAccess.subnet in services/wireguard.yaml)`,
+    run: ['sh', '-c', 'ip route show root "$1" | grep -vF " dev $2 " >&2', 'sh', subnet, name],
+    exit: [1],
+    withinSeconds: 0,
+  }
+}

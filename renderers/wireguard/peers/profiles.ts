@@ -1,0 +1,34 @@
+/** Renders the wg-quick profiles with which the peers connect, one per peer and node. */
+import { listNodes, template, type ClientProfile, type Lab } from '../../renderer.ts'
+import { resolveRemoteAccess } from './access.ts'
+import { listSubnets, mergeSpans } from './address-set.ts'
+import { findNodeEndpoint, formatEndpoint } from './endpoints.ts'
+import profile from './profile.njk'
+import { findAddressesViaNode } from './rules.ts'
+import { toHostPrefix } from './settings.ts'
+import { nodeKeyPlaceholder } from './tunnel.ts'
+
+export function renderPeerProfiles(lab: Lab): readonly ClientProfile[] {
+  const access = resolveRemoteAccess(lab)
+  if (access === null) return []
+  const { tunnel, peers, dns } = access
+  const dnsEntries = dns.targets.length === 0 || lab.domain === null ? dns.targets : [...dns.targets, lab.domain]
+  return peers.flatMap(({ name, publicKey, addresses, grants }) =>
+    listNodes(lab).map((node): ClientProfile => {
+      const reached = [dns, ...grants].flatMap((grant) => findAddressesViaNode(tunnel, grant, node.name))
+      const nodeKey = nodeKeyPlaceholder(node.name, tunnel.keys, 'public')
+      const values = {
+        lab: lab.name,
+        name,
+        node: node.name,
+        addresses: addresses.map(toHostPrefix),
+        dns: dnsEntries,
+        mtu: tunnel.mtu,
+        nodeKey,
+        endpoint: formatEndpoint(findNodeEndpoint(lab, tunnel, node)),
+        allowed: listSubnets(mergeSpans(reached)),
+      }
+      return { client: name, publicKey, node: node.name, nodeKey, text: template(profile, values) }
+    }),
+  )
+}
