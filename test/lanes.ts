@@ -68,6 +68,7 @@ const longFiles: readonly string[] = [
   'twin/machines/each-node',
   'twin/simulated/corosync-change',
   'twin/machines/faults',
+  'twin/machines/peers',
   'twin/machines/fourth-node',
   'twin/machines/kept-base-and-wiki',
   'twin/machines/kills-everywhere',

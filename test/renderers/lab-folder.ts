@@ -17,6 +17,7 @@ export const labFolders = {
   visited: 'test/labs/visited',
   certified: 'test/labs/certified',
   tunnel: 'test/labs/tunnel',
+  remote: 'test/labs/remote',
 } as const
 
 /** Loads a lab from this repository. Throws with the lab's problems if it has an error. */

@@ -136,6 +136,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   making: 'no',
   carried: 'no',
   program: 'no',
+  clientProfiles: 'no',
   checks: 'no',
 }
 

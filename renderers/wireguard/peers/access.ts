@@ -52,6 +52,8 @@ export interface RemoteAccess {
   readonly dns: PeerGrant
 }
 
+type CorosyncLinks = { readonly links: readonly (string | { readonly network: string })[] }
+
 /** Returns null if the lab has no peers. The lab must have no errors. */
 export function resolveRemoteAccess(lab: Lab): RemoteAccess | null {
   const definitions = listPeerDefinitions(lab)
@@ -93,7 +95,8 @@ export function findExcludedAddresses(lab: Lab, tunnel: PeerTunnel): AddressSet 
 
 /** The VPNs that carry corosync and no guests. A peer's download must not delay corosync's packets. */
 export function listCorosyncVpns(lab: Lab): readonly string[] {
-  const { links = [] } = serviceDefinition<{ readonly links?: readonly string[] }>(lab, 'corosync') ?? {}
+  const corosync = serviceDefinition<CorosyncLinks>(lab, 'corosync')
+  const links = corosync?.links.map((link) => (typeof link === 'string' ? link : link.network)) ?? []
   return Object.values(lab.networks)
     .filter(({ name, carrier, bridge }) => links.includes(name) && carrier !== 'physical' && bridge === null)
     .map(({ name }) => name)

@@ -16,6 +16,7 @@ import { stopAndDisableUnitActions } from '../../shared/units/stop-and-disable.t
 import { systemdUnitActiveProbe } from '../../shared/units/unit-active-probe.ts'
 import { systemdDaemonReloadAction } from '../../shared/units/unit-drop-in.ts'
 import rulesFile from './rules.nft.njk'
+import { nodeOnlyPortMatches } from './rules.ts'
 import type { PeerInterfaceSettings } from './settings.ts'
 import start from './start.sh'
 import stop from './stop.sh'
@@ -80,7 +81,7 @@ function renderFiles(host: string, settings: PeerInterfaceSettings, fingerprint:
   return [
     file(`/etc/wireguard/${name}.conf`, template(conf, { ...settings, unit })),
     file(`${peerFolder}/key`, [nodeKeyPlaceholder(host, settings.keys, 'private'), '\n']),
-    file(rulesPath, template(rulesFile, { ...settings, subnets, name, mark, fingerprint })),
+    file(rulesPath, template(rulesFile, { ...settings, subnets, name, mark, fingerprint, nodeOnlyPortMatches })),
     file(`${peerFolder}/variables`, template(variables, { ...settings, mark })),
     file(`${peerFolder}/start.sh`, [start.text]),
     file(`${peerFolder}/stop.sh`, [stop.text]),

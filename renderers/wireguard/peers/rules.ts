@@ -1,6 +1,6 @@
 /** The nftables statements for the peers' traffic on one node (nft(8)). */
-import type { Host, PortOrRange } from '../../renderer.ts'
-import type { PeerGrant, RemoteAccess } from './access.ts'
+import type { Host } from '../../renderer.ts'
+import type { PeerGrant, PeerPorts, RemoteAccess } from './access.ts'
 import { createAddressSet, listSubnets, mergeSpans, type AddressSet } from './address-set.ts'
 import { nodeTunnelAddress, tunnelIpv6Subnet, type PeerTunnel } from './tunnel.ts'
 
@@ -15,17 +15,17 @@ const nodeOnlyPorts = {
   udp: [111, 2049, 4789, 8472, [5405, 5412], 9094],
 } as const
 
+export const nodeOnlyPortMatches = buildPortMatches(nodeOnlyPorts)
+
 /** The statements match the connection's first packet, so they apply to both directions and before any DNAT. */
 export function buildAcceptRules({ tunnel, peers, dns }: RemoteAccess, node: string): readonly string[] {
   const rules = [
-    ...buildGrantRules('DNS', [tunnel.subnet, tunnelIpv6Subnet], dns.addresses, portMatches(dns)),
+    ...buildGrantRules('DNS', [tunnel.subnet, tunnelIpv6Subnet], dns.addresses, buildPortVerdicts(dns)),
     ...peers.flatMap(({ name, addresses, grants }) =>
-      grants.flatMap((grant) =>
-        buildGrantRules(name, addresses, findAddressesViaNode(tunnel, grant, node), [
-          ...portMatches(grant),
-          'meta l4proto { 1, 58 }',
-        ]),
-      ),
+      grants.flatMap((grant) => {
+        const verdicts = [...buildPortVerdicts(grant), 'meta l4proto { 1, 58 } goto permit']
+        return buildGrantRules(name, addresses, findAddressesViaNode(tunnel, grant, node), verdicts)
+      }),
     ),
   ]
   return [...new Set(rules)]
@@ -40,27 +40,27 @@ function buildGrantRules(
   comment: string,
   sources: readonly string[],
   destinations: AddressSet,
-  matches: readonly string[],
+  verdicts: readonly string[],
 ): readonly string[] {
   return sources.flatMap((source) => {
     const [family, ip] = source.includes(':') ? [6, 'ip6'] : [4, 'ip']
     const subnets = listSubnets(destinations.filter((span) => span.family === family))
     if (subnets.length === 0) return []
     const addresses = `ct original ${ip} saddr ${source} ct original ${ip} daddr { ${subnets.join(', ')} }`
-    return matches.map((match) => `${addresses} ${match} goto permit comment "${comment}"`)
+    return verdicts.map((verdict) => `${addresses} ${verdict} comment "${comment}"`)
   })
 }
 
-function portMatches({ ports }: PeerGrant): readonly string[] {
-  return (['tcp', 'udp'] as const).flatMap((protocol) => {
-    const match = `meta l4proto ${protocol} ct original proto-dst`
-    if (ports === null) return [`${match} != ${formatPortSet(nodeOnlyPorts[protocol])}`]
-    return ports[protocol].length === 0 ? [] : [`${match} ${formatPortSet(ports[protocol])}`]
-  })
+function buildPortVerdicts({ ports }: PeerGrant): readonly string[] {
+  if (ports === null) return ['meta l4proto { tcp, udp } jump all_ports']
+  return buildPortMatches(ports).map((match) => `${match} goto permit`)
 }
 
-function formatPortSet(ports: readonly PortOrRange[]): string {
-  return `{ ${ports.map((port) => [port].flat().join('-')).join(', ')} }`
+/** One match per port, because nft 1.0.6 cannot read back what it lists for a set of these, as a rollback must. */
+function buildPortMatches(ports: PeerPorts): readonly string[] {
+  return (['tcp', 'udp'] as const).flatMap((protocol) =>
+    ports[protocol].map((port) => `meta l4proto ${protocol} ct original proto-dst ${[port].flat().join('-')}`),
+  )
 }
 
 /**

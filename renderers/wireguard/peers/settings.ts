@@ -29,8 +29,11 @@ export type PeerInterfaceSettings = {
   /** The interfaces at which replies to the peers arrive. */
   readonly replyInterfaces: readonly string[]
   /** The interfaces that must not start to route other traffic. Empty if the lab makes the node a router. */
-  readonly guardedInterfaces: readonly string[]
+  readonly guardedIpv4: readonly string[]
+  readonly guardedIpv6: readonly string[]
 }
+
+type SysctlForwarding = { readonly forwarding?: readonly string[]; readonly values?: Readonly<Record<string, object>> }
 
 export function peerInterfaceSettingsByHost(lab: Lab): PerHost<PeerInterfaceSettings> {
   const access = resolveRemoteAccess(lab)
@@ -46,6 +49,7 @@ function nodeSettings(lab: Lab, access: RemoteAccess, node: Host): PeerInterface
   const interfaceNames = (attachments: readonly Attachment[]) => [
     ...new Set(attachments.flatMap(({ network }) => nodeInterfaceNameForNetwork(lab, node, network) ?? [])),
   ]
+  const allInterfaces = interfaceNames(Object.values(node.addresses))
   return {
     port: tunnel.port,
     mtu: tunnel.mtu,
@@ -59,7 +63,8 @@ function nodeSettings(lab: Lab, access: RemoteAccess, node: Host): PeerInterface
     accepts: buildAcceptRules(access, node.name),
     sourceNat: buildSourceNatRules(node),
     replyInterfaces: interfaceNames(findUsedAttachments(node, reached)),
-    guardedInterfaces: isRouter(lab, node) ? [] : interfaceNames(Object.values(node.addresses)),
+    guardedIpv4: isRouter(lab, node, 4) ? [] : allInterfaces,
+    guardedIpv6: isRouter(lab, node, 6) ? [] : allInterfaces,
   }
 }
 
@@ -83,11 +88,13 @@ function findUsedAttachments(node: Host, reached: AddressSet): readonly Attachme
 }
 
 /** The host script notices forwarding that is already on. This covers forwarding that a later step turns on. */
-function isRouter(lab: Lab, node: Host): boolean {
-  const sysctl = serviceDefinition<{ readonly forwarding?: readonly string[]; readonly values?: object }>(lab, 'sysctl')
-  const texts = [JSON.stringify(sysctl?.values ?? {}), ...Object.values(lab.files)]
-  return (
-    isHostSelected(node, sysctl?.forwarding ?? []) ||
-    texts.some((text) => /(?:ip_forward|\.all\.forwarding)[ \t"=:]+1/.test(text))
-  )
+function isRouter(lab: Lab, node: Host, family: 4 | 6): boolean {
+  const { forwarding = [], values = {} } = serviceDefinition<SysctlForwarding>(lab, 'sysctl') ?? {}
+  const textsBySelector = [
+    ...Object.entries(values).map(([selector, variables]) => [selector, JSON.stringify(variables)] as const),
+    ...Object.entries(lab.files).map(([path, text]) => [path.split('/')[0] ?? '', text] as const),
+  ]
+  const pattern = family === 4 ? /(?:ip_forward|ipv4.conf.all.forwarding)[ "=:]+1/ : /ipv6.conf.all.forwarding[ "=:]+1/
+  const selectors = textsBySelector.filter(([, text]) => pattern.test(text)).map(([selector]) => selector)
+  return isHostSelected(node, [...forwarding, ...selectors])
 }

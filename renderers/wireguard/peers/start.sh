@@ -9,7 +9,7 @@ state=/run/quorate-peers
 # udev applies this file again when one of its interfaces is created anew.
 ipv4_record=/run/sysctl.d/90-quorate-peers.conf
 
-mark='' subnets='' reply_interfaces='' guarded_interfaces=''
+mark='' subnets='' reply_interfaces='' guarded_ipv4='' guarded_ipv6=''
 # shellcheck source=/dev/null
 . "$folder/variables"
 
@@ -79,18 +79,19 @@ find_ipv4_interfaces() {
 }
 
 # IPv6 forwards on all interfaces or on none.
-is_ipv6_switched() {
-  [ ! -e "$state/ipv6" ] || return 0
+lacks_ipv6_forwarding() {
   case $subnets in *:*) ! is_on ipv6/conf/all/forwarding ;; *) return 1 ;; esac
 }
 
-# Traffic that stays on its interface passes, because the guests' bridged traffic looks the same to nftables.
+# $1 family, $2 interface. Traffic that stays on the interface passes, because the guests' bridged traffic looks the same to nftables.
+print_drop_rule() { echo "meta nfproto $1 iifname \"$2\" oifname != \"$2\" drop"; }
+
 print_no_routing_rules() {
-  for interface in $guarded_interfaces; do
-    rule="iifname \"$interface\" oifname != \"$interface\" drop"
-    case "$ipv4_switched " in *" $interface "*) echo "meta nfproto ipv4 $rule" ;; esac
-    if is_ipv6_switched; then echo "meta nfproto ipv6 $rule"; fi
+  for interface in $guarded_ipv4; do
+    case "$ipv4_switched " in *" $interface "*) print_drop_rule ipv4 "$interface" ;; esac
   done
+  [ -e "$state/ipv6" ] || lacks_ipv6_forwarding || return 0
+  for interface in $guarded_ipv6; do print_drop_rule ipv6 "$interface"; done
 }
 
 forward_ipv4() {
@@ -106,9 +107,9 @@ forward_ipv4() {
 
 # With forwarding on, accept_ra=1 would make the node drop the default route that a router advertised.
 forward_ipv6() {
-  is_ipv6_switched && [ ! -e "$state/ipv6" ] || return 0
-  grep -rlx 1 --include=accept_ra /proc/sys/net/ipv6/conf >"$state/ipv6" || :
-  while read -r variable; do echo 2 >"$variable"; done <"$state/ipv6"
+  lacks_ipv6_forwarding || return 0
+  grep -rlx 1 --include=accept_ra /proc/sys/net/ipv6/conf >>"$state/ipv6" || :
+  while read -r variable; do [ ! -e "$variable" ] || echo 2 >"$variable"; done <"$state/ipv6"
   set_variable ipv6/conf/all/forwarding 1
 }
 

@@ -1,0 +1,154 @@
+/** Sends real packets through the peers' rendered files, with wireguard-go or the kernel's WireGuard, and nftables. */
+import { cpSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { wireguard } from '../../../renderers/wireguard/index.ts'
+import { withTempFolder } from '../../tools/folders.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import { renderEdited, type LabEdit } from '../../twin/edited-lab.ts'
+import { withFilledFiles } from '../filled-files.ts'
+import { generateDeviceKeys } from './device-keys.ts'
+import { daemonSkipReason, inNamespace } from '../daemons/namespace.ts'
+import peerNetwork from './peer-network.sh'
+import unitLines from '../daemons/unit-lines.sh'
+
+const it = testUnlessSkipped(daemonSkipReason('wg-quick', 'wireguard-go', 'nft', 'python3', 'ping', 'dnsmasq', 'dig'), test)
+const devices = { laptop: generateDeviceKeys(), phone: generateDeviceKeys() }
+const addresses = { laptop: '10.213.0.2', phone: '10.213.0.3' }
+
+/** What each peer may reach. */
+type Revision = Partial<Record<keyof typeof devices, string>>
+
+/** Returns the lines that the script prints. It can use the functions of peer-network.sh. */
+async function run(revisions: Readonly<Record<string, Revision>>, script: string, edits: readonly LabEdit[] = []) {
+  return await withTempFolder(async (folder) => {
+    for (const [name, revision] of Object.entries(revisions)) await writeRevision(join(folder, name), revision, edits)
+    const program = join(import.meta.dirname, 'peer-traffic.py')
+    const { status, stdout, stderr } = inNamespace(`${unitLines.text}\n${peerNetwork.text}\n${script}`, folder, program)
+    assert.is(status, 0, `${stdout}${stderr}`)
+    return stdout.trimEnd().split('\n').map((line) => line.trimEnd())
+  })
+}
+
+async function writeRevision(folder: string, revision: Revision, edits: readonly LabEdit[]): Promise<void> {
+  const peers = (Object.keys(revision) as (keyof Revision)[]).map(
+    (name) => `  ${name}: { publicKey: ${devices[name].publicKey}, address: ${addresses[name]}, reach: ${revision[name]} }\n`,
+  )
+  const file: LabEdit = ['services/wireguard.yaml', null, `peers:\n${peers.join('')}`]
+  const { lab } = await renderEdited('test/labs/walled', [file, ...edits])
+  await withFilledFiles(lab, (filled) => Promise.resolve(cpSync(filled, folder, { recursive: true })))
+  for (const { client, text } of wireguard.clientProfiles!(lab).filter(({ node }) => node === 'gate1')) {
+    const profile = text.map((piece) => (typeof piece === 'string' ? piece : 'NODE_KEY')).join('')
+    const { privateKey } = devices[client as keyof Revision]
+    writeFileSync(join(folder, `${client}.conf`), profile.replace('YOUR_PRIVATE_KEY', privateKey), { mode: 0o600 })
+  }
+}
+
+const everyTarget = [
+  ...['10.3.0.53', 'fd00:3::53', '10.3.0.99', 'fd00:3::99', '10.3.0.11', 'fd00:3::11'].flatMap((ip) =>
+    [22, 80, 2049, 2379].map((port) => `${ip}/${port}`),
+  ),
+  '10.213.0.1/22 10.213.0.2/80 198.51.100.80/80',
+].join(' ')
+
+it('peers reach what they may and nothing else, with and without the firewall, and stopping leaves nothing', async () => {
+  const peers = { laptop: '[names1]', phone: '[{ to: [gate1], tcp: [80] }, { to: [names1], tcp: [2049] }]' }
+  const script = `
+print_kernel_state >/run/before
+deploy first; connect first laptop; connect first phone
+traffic laptop try ${everyTarget.replace(' 10.213.0.2/80', '')} >/run/laptop.open & first=$!
+traffic phone try ${everyTarget} >/run/phone.open & second=$!
+traffic internet try 10.3.0.99/80 fd00:3::99/80 10.213.0.2/80 >/run/internet.open & third=$!
+traffic neighbour try 198.51.100.80/80 2001:db8:1::1/80 10.213.0.2/80 10.3.0.53/80 >/run/neighbour.open
+wait $first $second $third
+for place in laptop phone internet neighbour; do echo "$place: $(cat /run/$place.open)"; done
+traffic phone source 10.3.0.53/2049
+load_firewall - gate1 first; load_firewall names1 names1 first
+traffic laptop try 10.3.0.53/443 fd00:3::53/443
+traffic phone try 10.3.0.11/80 fd00:3::11/80 10.213.0.1/80 10.3.0.53/2049
+nft delete table inet quorate_filter
+rm -r /etc/wireguard/*; run_lines $unit ExecStopPost
+print_kernel_state | diff /run/before -`
+  assert.equal(await run({ first: peers }, script), [
+    'laptop: 10.3.0.53/22 10.3.0.53/80 fd00:3::53/22 fd00:3::53/80',
+    'phone: 10.3.0.53/2049 fd00:3::53/2049 10.3.0.11/80 fd00:3::11/80',
+    'internet:',
+    'neighbour: 10.3.0.53/80',
+    '10.3.0.11 unprivileged',
+    '10.3.0.53/443 fd00:3::53/443',
+    '10.3.0.11/80 fd00:3::11/80 10.213.0.1/80 10.3.0.53/2049',
+  ])
+})
+
+it('other peers lose no packet when one is added, narrowed and removed, and its connections end', async () => {
+  const laptop = '[names1]'
+  const revisions = {
+    alone: { laptop },
+    added: { laptop, phone: '[lan]' },
+    narrowed: { laptop, phone: '[{ to: [lan], tcp: [443] }]' },
+  }
+  const script = `
+deploy alone; connect alone laptop; hold_connection laptop 10.3.0.53/80
+ip netns exec laptop ping -n -i 0.02 10.3.0.53 >/run/pings & pings=$!
+deploy added; connect added phone
+hold_connection phone 10.3.0.99/80; deploy narrowed; echo "narrowed: $(release_connection phone)"
+hold_connection phone 10.3.0.99/443; deploy alone; echo "removed: $(release_connection phone)"
+echo "laptop: $(release_connection laptop)"
+wg show wg-peers peers
+kill $pings
+awk -F 'icmp_seq=' 'NF > 1 { count++; last = $2 + 0 } END { print (count > 50 && count >= last ? "no" : "some"), "pings lost" }' /run/pings`
+  assert.equal(await run(revisions, script), [
+    'narrowed: cut off',
+    'removed: cut off',
+    'laptop: works',
+    devices.laptop.publicKey,
+    'no pings lost',
+  ])
+})
+
+it('without its table the node accepts nothing from peers, and nftables.service and a rollback can load it again', async () => {
+  const script = `
+echo 1 >/proc/sys/net/ipv4/ip_forward; echo 1 >/proc/sys/net/ipv6/conf/all/forwarding
+deploy first; connect first laptop
+nft -s list ruleset >/run/snapshot; nft flush ruleset
+for ip in 10.3.0.11 fd00:3::11 10.3.0.99 fd00:3::99; do traffic laptop send $ip/7000; done
+echo "flushed: $(traffic laptop try 10.3.0.11/22 fd00:3::11/22 10.3.0.99/80)" $(cat /run/received.*)
+run_lines $revisions/first/gate1/etc/systemd/system/nftables.service.d/quorate-peers.conf ExecStopPost
+traffic laptop send 10.3.0.53/7000; eventually test -s /run/received.names1; cat /run/received.*
+nft flush ruleset; nft -f /run/snapshot; nft -s list ruleset | diff /run/snapshot - >&2 || exit 1
+traffic laptop try 10.3.0.53/80 10.3.0.53/2379
+echo "still a router: $(traffic neighbour try 198.51.100.80/80)"
+run_lines $unit ExecStopPost; cat /proc/sys/net/ipv4/conf/br-lan/forwarding /proc/sys/net/ipv6/conf/all/forwarding`
+  assert.equal(await run({ first: { laptop: '[names1]' } }, script), [
+    'flushed:',
+    '10.3.0.53/7000',
+    '10.3.0.53/80',
+    'still a router: 198.51.100.80/80',
+    '1',
+    '1',
+  ])
+})
+
+it("dnsmasq on the peer's own node answers it", async () => {
+  const script = `
+deploy first; connect first laptop; load_firewall - gate1 first
+sed "s|=/etc|=$revisions/first/gate1/etc|" $revisions/first/gate1/etc/dnsmasq.conf >/run/dnsmasq.conf
+dnsmasq --no-daemon --conf-file=/run/dnsmasq.conf --leasefile-ro >&2 &
+eventually dig +tries=1 +time=1 @10.3.0.11 names1
+for transport in +notcp +tcp; do at laptop dig +short $transport @10.3.0.11 names1.walled.example; done`
+  const onNode: LabEdit = ['services/dnsmasq.yaml', 'names1:', 'gate1:']
+  assert.equal(await run({ first: { laptop: '[names1]' } }, script, [onNode]), ['10.3.0.53', '10.3.0.53'])
+})
+
+it('an interface of the same name that quorate did not create is left alone', async () => {
+  const script = `
+ip link add wg-peers type bridge
+deploy first 2>&1 || run_lines $unit ExecStopPost
+ip -br link show wg-peers | cut -d ' ' -f 1`
+  const [message, name] = await run({ first: { laptop: '[names1]' } }, script)
+  assert.match(message ?? '', 'quorate did not create the interface wg-peers')
+  assert.is(name, 'wg-peers')
+})
+
+test.run()

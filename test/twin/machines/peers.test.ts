@@ -1,0 +1,15 @@
+/** Tests WireGuard peers on real machines, with the profiles that `quorate peer` prints. */
+import * as assert from 'uvu/assert'
+import { generateDeviceKeys } from '../../renderers/wireguard-peers/device-keys.ts'
+import type { LabEdit } from '../edited-lab.ts'
+import { runTwinProgram, twinTest } from './rehearse.ts'
+
+twinTest('a peer reaches what it may and nothing else, while peers change and with one node off', async () => {
+  const firewall: LabEdit = ['services/firewall.yaml', null, 'hosts: [all]\n']
+  // This change only puts the packages for peers into the image.
+  const peers = `peers: { laptop: { publicKey: ${generateDeviceKeys().publicKey}, reach: [dns1] } }\n`
+  const change: LabEdit = ['services/wireguard.yaml', null, peers]
+  assert.is(await runTwinProgram('scripts/demo/lab', 'peers.ts', [firewall], [change]), 'passed')
+})
+
+twinTest.run()
