@@ -114,8 +114,10 @@ wireguard.over:
     nodes/n1.yaml: { addresses: { fast: null } }
     nodes/n2.yaml: { addresses: { fast: null } }
     services/wireguard.yaml: null
-wireguard.remoteAccess: { out: { services/wireguard.yaml: { remoteAccess: null, peers: { laptop: { address: null } } } } }
-wireguard.remoteAccess.subnet: { out: { services/wireguard.yaml: { remoteAccess: { subnet: null }, peers: { laptop: { address: null } } } } }
+wireguard.remoteAccess:
+  { out: { services/wireguard.yaml: { remoteAccess: null, peers: { laptop: { address: null } } } } }
+wireguard.remoteAccess.subnet:
+  { out: { services/wireguard.yaml: { remoteAccess: { subnet: null }, peers: { laptop: { address: null } } } } }
 wireguard.networks: { out: *tunnel }
 wireguard.networks.NAME.port: { out: *tunnel }
 

@@ -13,7 +13,10 @@ import { daemonSkipReason, inNamespace } from '../daemons/namespace.ts'
 import peerNetwork from './peer-network.sh'
 import unitLines from '../daemons/unit-lines.sh'
 
-const it = testUnlessSkipped(daemonSkipReason('wg-quick', 'wireguard-go', 'nft', 'python3', 'ping', 'dnsmasq', 'dig'), test)
+const it = testUnlessSkipped(
+  daemonSkipReason('wg-quick', 'wireguard-go', 'nft', 'python3', 'ping', 'dnsmasq', 'dig'),
+  test,
+)
 const devices = { laptop: generateDeviceKeys(), phone: generateDeviceKeys() }
 const addresses = { laptop: '10.213.0.2', phone: '10.213.0.3' }
 
@@ -27,13 +30,17 @@ async function run(revisions: Readonly<Record<string, Revision>>, script: string
     const program = join(import.meta.dirname, 'peer-traffic.py')
     const { status, stdout, stderr } = inNamespace(`${unitLines.text}\n${peerNetwork.text}\n${script}`, folder, program)
     assert.is(status, 0, `${stdout}${stderr}`)
-    return stdout.trimEnd().split('\n').map((line) => line.trimEnd())
+    return stdout
+      .trimEnd()
+      .split('\n')
+      .map((line) => line.trimEnd())
   })
 }
 
 async function writeRevision(folder: string, revision: Revision, edits: readonly LabEdit[]): Promise<void> {
   const peers = (Object.keys(revision) as (keyof Revision)[]).map(
-    (name) => `  ${name}: { publicKey: ${devices[name].publicKey}, address: ${addresses[name]}, reach: ${revision[name]} }\n`,
+    (name) =>
+      `  ${name}: { publicKey: ${devices[name].publicKey}, address: ${addresses[name]}, reach: ${revision[name]} }\n`,
   )
   const file: LabEdit = ['services/wireguard.yaml', null, `peers:\n${peers.join('')}`]
   const { lab } = await renderEdited('test/labs/walled', [file, ...edits])
