@@ -129,6 +129,10 @@ const hidden = withLabValue(
 const forwarding = '/etc/sysctl.d/60-forwarding.conf'
 
 const tunnel = await loadTestLab('tunnel')
+const remote = await loadTestLab('remote')
+const peer = (...path: readonly string[]) => services('wireguard', 'peers', ...path)
+const remoteAccess = (...path: readonly string[]) => services('wireguard', 'remoteAccess', ...path)
+const laptop = { publicKey: `${'A'.repeat(42)}E=`, reach: ['nodes'] }
 
 const { lab: everyday } = requireValidLabState(everydayLab)
 const conflicted = withLabValue(everyday, ['files'], {
@@ -1381,13 +1385,48 @@ const planted: readonly Planted[] = [
   ['no-peers', 'wireguard', tunnel, services('wireguard', 'remoteAccess'), {}, /has no effect/],
   ['key-taken', 'wireguard', remote, peer('phone'), laptop, /same key as laptop/],
   ['outside-subnet', 'wireguard', remote, peer('laptop', 'address'), '10.9.0.2', /not available to peers/],
-  ['target-is-two', 'wireguard', withLabValue(remote, peer('laptop', 'reach'), ['lan']), ['hosts', 'wiki', 'tags'], ['lan'], /ambiguous/],
+  [
+    'target-is-two',
+    'wireguard',
+    withLabValue(remote, peer('laptop', 'reach'), ['lan']),
+    ['hosts', 'wiki', 'tags'],
+    ['lan'],
+    /ambiguous/,
+  ],
   ['unknown-target', 'wireguard', remote, peer('laptop', 'reach'), ['wikki'], /"wikki" is not/],
-  ['corosync-vpn', 'wireguard', withLabValue(example, services('wireguard'), { peers: { laptop } }), peer('laptop', 'reach'), ['cluster'], /corosync's VPN/],
-  ['target-without-address', 'wireguard', remote, peer('laptop', 'reach'), ['10.213.0.9'], /no address that peers can reach/],
+  [
+    'corosync-vpn',
+    'wireguard',
+    withLabValue(example, services('wireguard'), { peers: { laptop } }),
+    peer('laptop', 'reach'),
+    ['cluster'],
+    /corosync's VPN/,
+  ],
+  [
+    'target-without-address',
+    'wireguard',
+    remote,
+    peer('laptop', 'reach'),
+    ['10.213.0.9'],
+    /no address that peers can reach/,
+  ],
   ['subnets-overlap', 'wireguard', remote, remoteAccess('subnet'), '192.168.0.0/16', /overlaps 192.168.7.0\/24/],
-  ['not-an-endpoint', 'wireguard', remote, remoteAccess('endpoints', 'home'), 'vpn.example.com:70000', /not a valid endpoint/],
-  ['endpoint-taken', 'wireguard', withLabValue(tunnel, services('wireguard', 'peers'), { laptop }), remoteAccess(), { endpoints: { n1: 'a.example', n2: 'a.example' } }, /same endpoint as n1/],
+  [
+    'not-an-endpoint',
+    'wireguard',
+    remote,
+    remoteAccess('endpoints', 'home'),
+    'vpn.example.com:70000',
+    /not a valid endpoint/,
+  ],
+  [
+    'endpoint-taken',
+    'wireguard',
+    withLabValue(tunnel, services('wireguard', 'peers'), { laptop }),
+    remoteAccess(),
+    { endpoints: { n1: 'a.example', n2: 'a.example' } },
+    /same endpoint as n1/,
+  ],
   ['private-endpoint', 'wireguard', remote, remoteAccess('endpoints'), {}, /private address 192.168.7.11/],
   ['no-detours', 'wireguard', tunnel, ['hosts', 'n2', 'id'], 33, /32 or less/],
   ['survives-without-backup', 'proxmox', office, ['hosts', 'files1', 'guest', 'lossMinutes'], 15, /has no backup/],
