@@ -46,7 +46,13 @@ export function renderPeerPart(host: string, settings: PeerInterfaceSettings): P
     layer: 5,
     reach: 'host',
     files: renderFiles(host, settings, fingerprint),
-    onRemove: { ...reload, acts: [...stopAndDisableUnitActions(unit), { run: ['sh', '-c', `systemctl reset-failed ${unit}; ${stopCommand}`] }] },
+    onRemove: {
+      ...reload,
+      acts: [
+        ...stopAndDisableUnitActions(unit),
+        { run: ['sh', '-c', `systemctl reset-failed ${unit}; ${stopCommand}`] },
+      ],
+    },
     needs: {
       packages: { nftables: '/usr/sbin/nft', openssl: '/usr/bin/openssl', 'wireguard-tools': '/usr/bin/wg' },
       // For rehearsals on a kernel without WireGuard.
