@@ -75,7 +75,8 @@ const laptop = '[dns2]'
 // The last node cannot open the port, so the nodes before it are rolled back too.
 await sh('pve1', 'wireguard-go blocker >/dev/null 2>&1; ip link set blocker up; wg set blocker listen-port 51800')
 await deploy(withPeers({ laptop }), [], 3)
-await sh('pve1', 'ip link del blocker')
+// systemd remembers that the unit failed, even without its file.
+await sh('pve1', 'ip link del blocker; systemctl reset-failed quorate-peers')
 assert.equal(await traces(), tracesBefore)
 
 await deploy(withPeers({ laptop }))
