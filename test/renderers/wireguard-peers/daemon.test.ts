@@ -64,12 +64,14 @@ it('peers reach what they may and nothing else, with and without the firewall, a
   const script = `
 print_kernel_state >/run/before
 deploy first; connect first laptop; connect first phone
+traffic neighbour send 198.51.100.80/7000
 traffic laptop try ${everyTarget.replace(' 10.213.0.2/80', '')} >/run/laptop.open & first=$!
 traffic phone try ${everyTarget} >/run/phone.open & second=$!
 traffic internet try 10.3.0.99/80 fd00:3::99/80 10.213.0.2/80 >/run/internet.open & third=$!
 traffic neighbour try 198.51.100.80/80 2001:db8:1::1/80 10.213.0.2/80 10.3.0.53/80 >/run/neighbour.open
 wait $first $second $third
 for place in laptop phone internet neighbour; do echo "$place: $(cat /run/$place.open)"; done
+cat /run/received.internet
 traffic phone source 10.3.0.53/2049
 load_firewall - gate1 first; load_firewall names1 names1 first
 traffic laptop try 10.3.0.53/443 fd00:3::53/443

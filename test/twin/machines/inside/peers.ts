@@ -40,10 +40,14 @@ async function saveProfiles(device: Device): Promise<void> {
 /** Uses the profile without its DNS line, which needs resolvconf, and routes all of 10.0.0.0/8 into the tunnel. */
 async function connect(device: Device, node: string): Promise<void> {
   const file = `/run/${node}.conf`
-  const edit = `sed '/^DNS/d; s|^AllowedIPs.*|&, 10.0.0.0/8|' ${folder}/${device}/${node}.conf >${file}`
+  const edit = `sed '/^DNS/d; s|^AllowedIPs.*|&, 10.0.0.0/8|' ${folder}/${device}/${node}.conf`
   const disconnect = 'for name in pve1 pve2 pve3; do ip link del $name || :; done'
-  writeFileSync(join(folder, 'connect'), `mount -t tmpfs tmpfs /run; ${disconnect}; ${edit}; wg-quick up ${file}`)
-  await local(`ip netns exec ${device} sh -e ${folder}/connect >${folder}/connect.log 2>&1`)
+  // wireguard-go keeps its socket in /run, which this namespace shares with the machine.
+  const script = `profile=$(${edit}); mount -t tmpfs tmpfs /run; echo "$profile" >${file}; ${disconnect}; wg-quick up ${file}`
+  writeFileSync(join(folder, 'connect'), script)
+  await local(
+    `ip netns exec ${device} sh -e ${folder}/connect >${folder}/connect.log 2>&1 || { cat ${folder}/connect.log >&2; exit 1; }`,
+  )
 }
 
 const targets = ['10.0.1.53', '10.0.1.54', '10.0.1.11', '10.0.1.12', '10.0.1.1', '10.0.0.11', '10.0.0.12', '10.213.0.1']
