@@ -60,6 +60,7 @@ const longFiles: readonly string[] = [
   'deployment/run/three-hundred',
   'deployment/step/disarm',
   'keys/every-deployed',
+  'renderers/acme/client',
   'support/support',
   'twin/machines/broken-line',
   'twin/machines/ceph',

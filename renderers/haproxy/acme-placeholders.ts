@@ -1,5 +1,5 @@
 /** Lets HAProxy pass its check and start before its ACME certificates have been issued. */
-import type { HostEffect, LabPath, ManagedFile, Probe } from '../renderer.ts'
+import type { HostEffect, LabPath, ManagedFile } from '../renderer.ts'
 import { acmeStateFolder } from '../shared/certificates/acme-certificates.ts'
 import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 import script from './acme-placeholders.sh'
@@ -11,14 +11,13 @@ export function acmeCertificatePath(name: string): string {
   return `${acmeStateFolder(name)}/server.pem`
 }
 
-/** Must precede `haproxy -c`, which reads the certificates. The placeholders stay for the reload that follows. */
-export function createPlaceholdersCheck(certificates: readonly string[]): Probe {
-  return {
-    title: 'each ACME certificate exists or has a placeholder',
-    run: ['sh', '-c', script.text, 'sh', ...certificates.map(acmeCertificatePath)],
-    exit: [0],
-    withinSeconds: 0,
-  }
+/**
+ * Makes a command create the placeholders first. They cannot be a check of their own, because a part's checks run in
+ * parallel. The placeholders stay for the reload that follows.
+ */
+export function withPlaceholders(certificates: readonly string[], command: readonly string[]): readonly string[] {
+  if (certificates.length === 0) return command
+  return ['sh', '-c', script.text, 'sh', ...certificates.map(acmeCertificatePath), '--', ...command]
 }
 
 /** The unit creates the placeholders too, so that HAProxy still starts if the certificates were deleted. */

@@ -20,7 +20,7 @@ import { acmeAccountKey } from '../shared/certificates/acme-certificates.ts'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { acmeCertificatePath, createPlaceholdersCheck, placeholderUnitFiles } from './acme-placeholders.ts'
+import { acmeCertificatePath, placeholderUnitFiles, withPlaceholders } from './acme-placeholders.ts'
 import { haproxyNetworkFlows } from './flows.ts'
 import {
   haproxyAvailabilityGroups,
@@ -126,12 +126,11 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
         directories: ['/etc/haproxy'],
       },
       check: [
-        ...(byAcme.length === 0 ? [] : [createPlaceholdersCheck(byAcme)]),
         { title: `${configPath} is there and not empty`, run: ['test', '-s', configPath], exit: [0], withinSeconds: 0 },
         {
           title: `haproxy accepts ${configPath}`,
           // Uses the same options as Debian's unit does before a reload, except for -q, which suppresses warnings.
-          run: ['haproxy', '-Ws', '-f', configPath, '-c', '-S', '/run/haproxy-master.sock'],
+          run: withPlaceholders(byAcme, ['haproxy', '-Ws', '-f', configPath, '-c', '-S', '/run/haproxy-master.sock']),
           exit: [0],
           stderrNot: 'error|warn|alert|unknown|ignor|deprecat',
           withinSeconds: 0,

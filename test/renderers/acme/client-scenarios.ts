@@ -1,0 +1,134 @@
+/** What the ACME client must do, by the title of its test. Each scenario gets a new host and a new authority. */
+import { X509Certificate, createPrivateKey } from 'node:crypto'
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import * as assert from 'uvu/assert'
+import type { PebbleOptions } from '../../twin/machines/acme/pebble.ts'
+import { hostAddress, httpGet, type ClientHost } from './client-host.ts'
+
+interface ClientScenario {
+  readonly pebble?: Partial<PebbleOptions>
+  run(host: ClientHost): void | Promise<void>
+}
+
+/** An address of the namespace on which nothing listens. */
+const deadAddress = '127.0.0.9'
+
+export const clientScenarios: Readonly<Record<string, ClientScenario>> = {
+  'HAProxy answers challenges for its own names only, over IPv4 and IPv6': {
+    run() {
+      const path = '/.well-known/acme-challenge/to_ken-1'
+      for (const address of [hostAddress, '[2001:db8::11]'])
+        assert.match(httpGet('WIKI.example.com:80', path, address), /^to_ken-1\.[\w-]{43} 200$/)
+      assert.not.match(httpGet('other.example.com', path), 'to_ken')
+      assert.not.match(httpGet('wiki.example.com', `${path}<b>`), 'to_ken')
+    },
+  },
+
+  'an order replaces the placeholder although nonces are rejected, and is not repeated': {
+    pebble: { rejectedNonces: 3 },
+    run({ client, state, pebble, reloads }) {
+      assert.equal([client('status', 'wiki').exit, state('fullchain.pem')], [1, null])
+      assert.is(client('renew-due').exit, 0)
+      assert.is(pebble.counts().orders, 0, 'the timer leaves the first order to the deployment')
+      const { exit, out } = client('order', 'wiki')
+      assert.is(exit, 0, out)
+      const certificate = new X509Certificate(state('fullchain.pem') ?? '')
+      assert.is(certificate.subjectAltName, 'DNS:wiki.example.com, DNS:www.example.com')
+      assert.ok(certificate.checkPrivateKey(createPrivateKey(state('privkey.pem') ?? '')))
+      assert.is(state('server.pem'), `${state('fullchain.pem')}${state('privkey.pem')}`)
+      assert.is(statSync('/var/lib/quorate/acme/wiki/privkey.pem').mode & 0o777, 0o600)
+      const counts = pebble.counts()
+      for (const verb of ['status', 'order', 'retry', 'renew-due'])
+        assert.equal(client(verb, 'wiki'), { exit: 0, out: '' })
+      assert.equal([pebble.counts(), reloads()], [counts, 1])
+    },
+  },
+
+  'other names or another directory cause an order, and going back does not': {
+    run({ client, state, pebble, configure }) {
+      configure({ names: ['wiki.example.com'] })
+      client('order', 'wiki')
+      const first = state('server.pem')
+      configure({ names: [`${'a'.repeat(63)}.example.com`], directory: pebble.directory })
+      assert.match(client('order', 'wiki').out, 'the authority says')
+      configure({ names: ['www.example.com'] })
+      assert.is(client('order', 'wiki').exit, 0)
+      configure({ directory: `${pebble.directory}?other` })
+      assert.is(client('order', 'wiki').exit, 0)
+      assert.is.not(state('server.pem'), first)
+      configure({ names: ['wiki.example.com'], directory: pebble.directory })
+      assert.is(client('order', 'wiki').exit, 0)
+      assert.equal([state('server.pem'), pebble.counts().certificates], [first, 3])
+    },
+  },
+
+  "failed validations are reported in the authority's words, and stop at the host's share of the limit": {
+    pebble: { resolvesTo: deadAddress },
+    run({ client, state, pebble, configure }) {
+      configure({ names: ['wiki.example.com'], failuresPerHour: 2 })
+      const placeholder = state('server.pem')
+      const exits = [1, 2, 3].map(() => client('order', 'wiki').exit)
+      assert.equal([exits, pebble.counts().orders], [[3, 3, 75], 2])
+      assert.match(state('error') ?? '', /^the authority says: .*wiki\.example\.com.*connection refused\n$/)
+      assert.match(client('status', 'wiki').out, 'connection refused')
+      assert.is(state('server.pem'), placeholder)
+      pebble.resolve('wiki.example.com', hostAddress)
+      ageFailures(3600)
+      assert.is(client('order', 'wiki').exit, 0)
+      assert.is(state('error'), null)
+    },
+  },
+
+  'an authority that is unreachable or not trusted costs no failed validation': {
+    run({ client, pebble, configure }) {
+      configure({ failuresPerHour: 1, directory: `https://${deadAddress}:14000/dir` })
+      assert.match(client('order', 'wiki').out, /curl: \(7\)/)
+      configure({ directory: pebble.directory, hasPrivateRoots: false })
+      const { exit, out } = client('order', 'wiki')
+      assert.is(exit, 1)
+      assert.match(out, /curl: \(60\)/)
+      configure({ hasPrivateRoots: true })
+      assert.is(client('order', 'wiki').exit, 0)
+    },
+  },
+
+  'a failed reload is repeated without a new order': {
+    run({ client, pebble, reloads }) {
+      writeFileSync('/run/broken', '')
+      assert.is(client('order', 'wiki').exit, 1)
+      assert.match(client('status', 'wiki').out, /is issued, but not in use: systemctl .* failed: broken/)
+      rmSync('/run/broken')
+      assert.is(client('renew-due').exit, 0)
+      assert.equal([client('status', 'wiki'), pebble.counts().orders, reloads()], [{ exit: 0, out: '' }, 1, 2])
+    },
+  },
+
+  'the timer renews by the share of the lifetime that is left, and backs off after a failure': {
+    pebble: { lifetimeSeconds: 20 },
+    async run({ client, state, pebble, configure }) {
+      configure({ names: ['wiki.example.com'] })
+      client('order', 'wiki')
+      const first = state('fullchain.pem') ?? ''
+      const { validFrom, validTo } = new X509Certificate(first)
+      const due = Date.parse(validTo) - 0.36 * (Date.parse(validTo) - Date.parse(validFrom))
+      pebble.resolve('wiki.example.com', deadAddress)
+      while (client('renew-due').exit === 0) await sleep(500)
+      assert.ok(statSync('/var/lib/quorate/acme/wiki/error').mtimeMs >= due, 'no order was made before it was due')
+      assert.match(client('status', 'wiki').out, 'connection refused')
+      pebble.resolve('wiki.example.com', hostAddress)
+      client('renew-due')
+      assert.equal([state('fullchain.pem'), pebble.counts().orders], [first, 2])
+      ageFailures(3601)
+      assert.is(client('renew-due').exit, 0)
+      assert.is.not(state('fullchain.pem'), first)
+      assert.is(state('error'), null)
+    },
+  },
+}
+
+function ageFailures(seconds: number): void {
+  const file = '/var/lib/quorate/acme/_failures.json'
+  const failures = JSON.parse(readFileSync(file, 'utf8')) as readonly { readonly time: number }[]
+  writeFileSync(file, JSON.stringify(failures.map((failure) => ({ ...failure, time: failure.time - seconds }))))
+}
