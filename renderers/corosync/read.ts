@@ -53,7 +53,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   const pings = first === undefined ? {} : readKnetPingTimes(first)
   const remarks = clusters.flatMap(({ settings }) =>
     settings
-      .filter((setting) => isUnsupported(setting) && !isImportedKnetPingSetting(pings, setting))
+      .filter((setting) => isUnsupported(setting, settings) && !isImportedKnetPingSetting(pings, setting))
       .map(unsupportedRemark),
   )
   if (first === undefined) return { service: null, remarks }
@@ -191,7 +191,6 @@ const supportedSettings: Readonly<Record<string, RegExp | null>> = {
   'quorum.device.votes': null,
   'quorum.provider': /^corosync_votequorum$/,
   'quorum.two_node': null,
-  'quorum.wait_for_all': null,
   'totem.cluster_name': null,
   'totem.config_version': null,
   'totem.consensus': null,
@@ -211,7 +210,9 @@ const supportedSettings: Readonly<Record<string, RegExp | null>> = {
   'totem.version': /^2$/,
 }
 
-function isUnsupported({ key, value }: CorosyncConfEntry): boolean {
+function isUnsupported({ key, value }: CorosyncConfEntry, settings: readonly CorosyncConfEntry[]): boolean {
+  // A lab has wait_for_all exactly if it has two_node, which is also corosync's default (votequorum(5)).
+  if (key === 'quorum.wait_for_all') return value !== (findCorosyncConfEntry(settings, 'quorum.two_node')?.value ?? '0')
   if (/^nodelist\.node\.ring[0-7]_addr$/.test(key)) return false
   const expected = Object.hasOwn(supportedSettings, key) ? supportedSettings[key] : undefined
   return expected === undefined || (expected !== null && !expected.test(value))

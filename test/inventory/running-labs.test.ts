@@ -307,6 +307,22 @@ const cases: readonly Case[] = [
     },
     says: { 'services/corosync.yaml': ['tokenCoefficient: 125'] },
   },
+  ...['wait_for_all: 1', 'two_node: 1\n  wait_for_all: 0'].map((lines) => ({
+    title: `a quorum section that a lab cannot express is reported: ${JSON.stringify(lines)}`,
+    files: {
+      a1: {
+        [interfaces]: bridge('10.4.0.11'),
+        [corosync]: rootOwnedFile(
+          cluster(member('a1', 1, '10.4.0.11') + member('a2', 2, '10.4.0.12')).text.replace(
+            'provider:',
+            `${lines}\n  provider:`,
+          ),
+        ),
+      },
+      a2: { [interfaces]: bridge('10.4.0.12') },
+    },
+    remarks: [/corosync setting "quorum\.wait_for_all"/],
+  })),
   {
     title: 'a cluster that began with corosync 2 has rings for links',
     files: {
