@@ -98,6 +98,23 @@ test('--backup-first is refused for a guest that no backup job covers', () => {
   return assertRefused(backUpGuest(commands, 'pve1', 101), 'backup-job-missing', ['101'])
 })
 
+test('--backup-first uses the storage of the job that selects the guest by its pool', async () => {
+  const jobs = [
+    { pool: 'web', storage: 'other' },
+    { pool: 'dns', storage: 'safe' },
+  ]
+  const calls: string[] = []
+  const commands: HostCommandRunner = {
+    ...nodeWith({ '/cluster/resources': [{ ...dns1, pool: 'dns' }], '/cluster/backup': jobs }),
+    run(_host, words) {
+      calls.push(words.slice(0, 4).join(' '))
+      return Promise.resolve({ exit: 0, stdout: 'INFO: Finished Backup of VM 101 (00:00:01)', stderr: '' })
+    },
+  }
+  await backUpGuest(commands, 'pve1', 101)
+  assert.equal(calls, ['vzdump 101 --storage safe'])
+})
+
 async function whyNotRestored(answers: Readonly<Record<string, unknown>>) {
   const commands = nodeWith({ '/nodes/pve1/storage': [{ storage: 'local', content: 'backup' }], ...answers })
   const request = {

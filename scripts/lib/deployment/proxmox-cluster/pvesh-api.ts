@@ -15,6 +15,8 @@ export interface PveClusterGuestSummary {
   /** The guest's lock, for example "backup". Empty if the guest is not locked. */
   readonly lock: string
   readonly tags: readonly string[]
+  /** The resource pool. Absent if the guest is in none. */
+  readonly pool?: string
 }
 
 /** Runs "pvesh get" and returns the objects in the response. A single object becomes a list of one. */
@@ -53,7 +55,7 @@ export async function listClusterGuests(
   queriedNode: string,
 ): Promise<readonly PveClusterGuestSummary[]> {
   const rows = await queryPveApi(commands, queriedNode, '/cluster/resources', '--type', 'vm')
-  return rows.map(({ vmid, type, node, status, hastate, lock, tags, maxmem }) => {
+  return rows.map(({ vmid, type, node, status, hastate, lock, tags, maxmem, pool }) => {
     if (
       (type !== 'lxc' && type !== 'qemu') ||
       !/^\d+ \w[\w.-]*$/.test(`${pveApiValueToString(vmid)} ${pveApiValueToString(node)}`)
@@ -68,6 +70,7 @@ export async function listClusterGuests(
       ha: hastate === 'ignored' ? '' : pveApiValueToString(hastate),
       lock: pveApiValueToString(lock),
       tags: pveApiValueToString(tags).split(';'),
+      ...(typeof pool === 'string' ? { pool } : {}),
     }
   })
 }

@@ -7,6 +7,7 @@ import {
   listClusterGuests,
   pveApiValueToString,
   type PveApiRow,
+  type PveClusterGuestSummary,
 } from '../proxmox-cluster/pvesh-api.ts'
 
 /**
@@ -15,7 +16,8 @@ import {
  */
 export async function backUpGuest(commands: HostCommandRunner, node: string, vmid: number): Promise<void> {
   const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
-  const job = (await queryPveApi(commands, node, '/cluster/backup')).find((each) => coversGuest(each, String(vmid)))
+  const jobs = await queryPveApi(commands, node, '/cluster/backup')
+  const job = guest === undefined ? undefined : jobs.find((each) => coversGuest(each, guest))
   if (guest === undefined || job === undefined) {
     const what = `no backup job covers guest ${vmid}, so quorate does not know which storage to use`
     const next = "first deploy  backup: daily  in the guest's file, or omit --backup-first"
@@ -33,7 +35,8 @@ export async function backUpGuest(commands: HostCommandRunner, node: string, vmi
     })
 }
 
-function coversGuest({ vmid, all, exclude }: PveApiRow, id: string): boolean {
-  const isListed = (list: unknown) => pveApiValueToString(list).split(',').includes(id)
+function coversGuest({ vmid, all, exclude, pool }: PveApiRow, guest: PveClusterGuestSummary): boolean {
+  if (typeof pool === 'string') return pool === guest.pool
+  const isListed = (list: unknown) => pveApiValueToString(list).split(',').includes(String(guest.vmid))
   return Number(all) === 1 ? !isListed(exclude) : isListed(vmid)
 }
