@@ -12,6 +12,7 @@ import { hosts } from './hosts/index.ts'
 import { interfaces } from './interfaces/index.ts'
 import { k3s } from './k3s/index.ts'
 import { keepalived } from './keepalived/index.ts'
+import { notify } from './notify/index.ts'
 import { prometheus } from './prometheus/index.ts'
 import { proxmox } from './proxmox/index.ts'
 import type { Renderer } from './renderer.ts'
@@ -38,6 +39,7 @@ export const renderers: readonly Renderer[] = [
   interfaces,
   k3s,
   keepalived,
+  notify,
   prometheus,
   proxmox,
   resolver,

@@ -41,6 +41,8 @@ export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S
   readonly version: number
   /** JSON Schema (2020-12) of lab/services/<service>.yaml. */
   readonly schema: object
+  /** Set if the service is defined by the key of its name in lab.yaml, and has no file in lab/services/. */
+  readonly isDefinedInLabFile?: true
   /** Returns all errors and warnings that the schema cannot detect. Only called with a lab that passed the schema. */
   problems(lab: Lab): readonly Finding[]
   /**

@@ -1,4 +1,5 @@
 import type { Host, Lab } from '../renderer.ts'
+import { notifySourceFiles } from '../shared/model/notify-targets.ts'
 import { acmeSourceFiles } from '../shared/certificates/acme-certificates.ts'
 
 /**
@@ -46,10 +47,11 @@ function indexSources(files: Lab['files']): SourceIndex {
   return sources
 }
 
-/** Returns the paths in lab/files/, except those that a guest names as its cloud-init data, or that ACME uses. */
+/** Returns the paths in lab/files/, except those that a guest names as its cloud-init data, or that ACME or "notify" uses. */
 export function listFilesForCustomService(lab: Lab): readonly string[] {
   const { files, hosts } = lab
   const cloudInit = new Set(Object.values(hosts).map(({ guest }) => guest?.create?.cloudInit))
   const acme = acmeSourceFiles(lab)
-  return Object.keys(files).filter((path) => !cloudInit.has(path) && !acme.includes(path))
+  const notify = notifySourceFiles(lab)
+  return Object.keys(files).filter((path) => !cloudInit.has(path) && !acme.includes(path) && !notify.includes(path))
 }

@@ -17,7 +17,8 @@ import prometheusYml from './prometheus.yml.njk'
 import ruleTests from './rule-tests.njk'
 import rules from './rules.njk'
 import type { AlertRuleDefinition } from './service.ts'
-import type { AlertmanagerSettings, ScrapeJob, PrometheusServerSettings } from './settings.ts'
+import { implicitTlsMailPort } from '../shared/model/notify-targets.ts'
+import type { AlertReceiver, ScrapeJob, PrometheusServerSettings } from './settings.ts'
 
 /** Renders a world-readable file from a template. */
 export function renderWorldReadableFile(
@@ -98,7 +99,7 @@ export function renderPrometheusServerFiles(
 
 /** Readable only by root and the daemon's group, because it may contain a secret. */
 export function renderAlertmanagerConfig(
-  { receiver }: AlertmanagerSettings,
+  receiver: AlertReceiver,
   from: readonly LabPath[],
   reload: HostEffect,
 ): ManagedFile {
@@ -112,6 +113,7 @@ export function renderAlertmanagerConfig(
             to: receiver.to.map(quote),
             from: quote(receiver.from),
             server: quote(receiver.server),
+            isImplicitTls: receiver.server.endsWith(`:${implicitTlsMailPort}`),
             login:
               receiver.login === null
                 ? null

@@ -26,6 +26,7 @@ import {
 } from './files.ts'
 import { prometheusNetworkFlows } from './flows.ts'
 import { prometheusReadyProbe, prometheusAvailabilityGroups, prometheusGroupMemberId } from './groups.ts'
+import { renderLabTargetsFiles } from './lab-targets.ts'
 import * as paths from './paths.ts'
 import { validatePrometheusService } from './problems.ts'
 import { prometheusRollbackScope } from './rollback.ts'
@@ -45,6 +46,7 @@ export const prometheus: Renderer<PrometheusSettings> = {
   // Order does not matter, because servers and exporters reconnect at the next scrape.
   transition: () => ({ kind: 'rolling' }),
   rollback: prometheusRollbackScope,
+  hasIndependentSecrets: true,
   reader: createReportOnlyImportReader('/etc/prometheus/*.yml'),
 }
 
@@ -140,7 +142,9 @@ function alertmanagerPart(host: string, settings: PrometheusSettings, from: read
           from,
           restartEffect(unit, [prometheusGroupMemberId('alertmanager', host)], 20),
         ),
-        renderAlertmanagerConfig(alertmanager, from, reloadEffect(unit)),
+        ...(alertmanager.receiver.kind === 'notify'
+          ? renderLabTargetsFiles(alertmanager.receiver, from, reloadEffect(unit))
+          : [renderAlertmanagerConfig(alertmanager.receiver, from, reloadEffect(unit))]),
         waitForInterfaceDropIn(unit, settings, from),
       ],
       onRemove: {

@@ -16,7 +16,9 @@ import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unkn
 import { reservedAlertNames } from './alerts.ts'
 import { findPromqlError } from './promql-check.ts'
 import { hostIpInMonitoringNetwork, hostsWithMonitoringAddress, type ScrapeJobDefinition } from './service.ts'
-import { prometheusSettingsByHost } from './settings.ts'
+import { listNotifyTargets } from '../shared/model/notify-targets.ts'
+import { canUseTarget } from './lab-targets.ts'
+import { hasAlertmanager, prometheusSettingsByHost } from './settings.ts'
 import type { PrometheusService } from './schema.ts'
 import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 
@@ -35,7 +37,9 @@ export function validatePrometheusService(lab: Lab): readonly Finding[] {
     ...Object.entries(service.targets ?? {}).flatMap(([name, job]) => jobProblems(name, job)),
     ...checkDuplicateTargets(lab, service),
     ...checkRules(service),
-    ...checkReceiver(service),
+    ...(service.alertmanager === undefined && hasAlertmanager(lab, service)
+      ? checkLabTargets(lab, service)
+      : checkReceiver(service)),
   ]
 }
 
@@ -189,6 +193,18 @@ function checkRules(service: PrometheusService): readonly Finding[] {
     if (error !== null)
       findings.push(errorFinding('bad-expression', labPath('rules', name, 'expr'), error.message, error.help))
     return findings
+  })
+}
+
+function checkLabTargets(lab: Lab, service: PrometheusService): readonly Finding[] {
+  const servers = hostsWithMonitoringAddress(lab, service, service.servers)
+  return Object.entries(listNotifyTargets(lab)).flatMap(([name, target]) => {
+    const server = servers.find((host) => !canUseTarget(host, target))
+    if (server === undefined) return []
+    const message = `Alertmanager on ${server.name} does not send to "${name}", because Debian 12's version would reveal the secret URL`
+    return [
+      warningFinding('secret-url-unused', labPath('servers'), message, 'run it on Debian 13, or use url and token'),
+    ]
   })
 }
 

@@ -11,6 +11,7 @@ import {
   type WebhookReceiverDefinition,
 } from './service.ts'
 import { deriveBuiltinAlertParameters, type BuiltinAlertParameters } from './alert-scope.ts'
+import { buildLabTargetsReceiver, type LabTargetsReceiver } from './lab-targets.ts'
 import type { PrometheusService } from './schema.ts'
 
 export type PrometheusSettings = {
@@ -56,7 +57,7 @@ export type ScrapeTarget = {
 export type AlertmanagerSettings = {
   /** The other Alertmanagers (ADDRESS:PORT), with which this one coordinates notifications. */
   readonly peers: readonly string[]
-  readonly receiver: AlertReceiver
+  readonly receiver: AlertReceiver | LabTargetsReceiver
 }
 
 export type AlertReceiver =
@@ -102,9 +103,12 @@ export function formatHostAndPort(address: string, port: number): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 }
 
+export function hasAlertmanager(lab: Lab, service: PrometheusService): boolean {
+  return service.alertmanager !== undefined || serviceDefinition(lab, 'notify') !== null
+}
+
 function serverSettings(lab: Lab, service: PrometheusService): PrometheusServerSettings {
-  const alertmanagers =
-    service.alertmanager === undefined ? [] : hostTargets(lab, service, service.servers, 'alertmanager')
+  const alertmanagers = hasAlertmanager(lab, service) ? hostTargets(lab, service, service.servers, 'alertmanager') : []
   const builtinJobs: readonly (readonly [string, readonly ScrapeTarget[]])[] = [
     ['alertmanager', alertmanagers],
     ['node', hostTargets(lab, service, service.exporters, 'exporter')],
@@ -153,13 +157,14 @@ function alertmanagerSettings(
   servers: readonly Host[],
   host: Host,
 ): AlertmanagerSettings | null {
-  if (service.alertmanager === undefined) return null
+  if (!hasAlertmanager(lab, service)) return null
   const others = servers.filter(({ name }) => name !== host.name)
   return {
     peers: others.map((other) =>
       formatHostAndPort(hostIpInMonitoringNetwork(lab, service, other) ?? '', prometheusPorts.mesh),
     ),
-    receiver: buildReceiver(service.alertmanager),
+    receiver:
+      service.alertmanager === undefined ? buildLabTargetsReceiver(lab, host) : buildReceiver(service.alertmanager),
   }
 }
 

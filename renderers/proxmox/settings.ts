@@ -11,7 +11,8 @@ import type { PveConfigSection } from './config-section.ts'
 import { renderRealmSection, renderRealmSyncJobs } from './realms/realm-sections.ts'
 import type { ProxmoxService } from './schema.ts'
 import { listHaGuests, addHaGuestsToPveDefinition } from './ha/replication-jobs-and-ha-guests.ts'
-import { listBackupAndReplicationTargets, type BackupAndReplicationTargets } from './health-and-rescue.ts'
+import { listBackupAndReplicationTargets } from './health-and-rescue.ts'
+import type { BackupAndReplicationTargets } from '../shared/health/health-check.ts'
 
 /** The cluster-wide configuration, in the format of its files. Identical on every node. */
 export type ProxmoxSettings = {

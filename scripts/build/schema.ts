@@ -11,8 +11,9 @@ import { builtInSchema } from './built-in-schema.ts'
 
 await writeFormatted('lab.schema.json', JSON.stringify(builtInSchema, null, 2))
 writeFileSync(join(quoratePackageRoot, 'docs/services.md'), serviceReferenceMarkdown(buildSchemaDocs(builtInSchema)))
-for (const { service, schema } of renderers) {
-  await writeFormatted(`renderers/${service}/schema.ts`, generateSchemaTypeModule(service, schema))
+for (const { service, schema, isDefinedInLabFile } of renderers) {
+  const place = isDefinedInLabFile === true ? `"${service}" in lab/lab.yaml` : undefined
+  await writeFormatted(`renderers/${service}/schema.ts`, generateSchemaTypeModule(service, schema, place))
 }
 
 async function writeFormatted(path: string, text: string): Promise<void> {

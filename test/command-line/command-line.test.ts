@@ -25,6 +25,7 @@ const verbs = [
   'release',
   'replace',
   'restore-test',
+  'notify',
   'peer',
   'upkeep',
   'keep',

@@ -27,7 +27,8 @@ test('docs/services.md is what the schema makes of it (npm run schema)', () => {
 
 test('without a word everything is listed, and with one its example and its keys are shown', async () => {
   const list = await printed([])
-  for (const { service } of renderers) assert.match(list, new RegExp(`^ ${service} +services/${service}.yaml`, 'm'))
+  for (const { service } of renderers.filter(({ isDefinedInLabFile }) => isDefinedInLabFile !== true))
+    assert.match(list, new RegExp(`^ ${service} +services/${service}.yaml`, 'm'))
   const text = await printed(['haproxy'])
   assert.match(text, /^haproxy: HAProxy, in services\/haproxy.yaml\n\nA load balancer/)
   assert.match(text, /^Example:\n {2}hosts: \[front2, front1\]\n/m)

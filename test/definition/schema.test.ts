@@ -12,15 +12,20 @@ import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 
 const kinds = ['lab', 'networks', 'requirements', 'node', 'guest']
 
+const servicesWithFile = renderers.flatMap(({ service, isDefinedInLabFile }) =>
+  isDefinedInLabFile === true ? [] : [service],
+)
+
 test('lab.schema.json is what the base kinds and the services make of it (npm run schema)', () => {
   const kept = JSON.parse(readFileSync(join(quoratePackageRoot, 'lab.schema.json'), 'utf8')) as object
   assert.is(JSON.stringify(kept), JSON.stringify(assembleLabJsonSchema(renderers)))
 })
 
 test('each renderer reads what its schema lets through (npm run schema)', async () => {
-  for (const { service, schema } of renderers) {
+  for (const { service, schema, isDefinedInLabFile } of renderers) {
+    const place = isDefinedInLabFile === true ? `"${service}" in lab/lab.yaml` : undefined
     const file = join(quoratePackageRoot, 'renderers', service, 'schema.ts')
-    const text = generateSchemaTypeModule(service, schema)
+    const text = generateSchemaTypeModule(service, schema, place)
     assert.is(readFileSync(file, 'utf8'), await format(text, { ...(await resolveConfig(file)), filepath: file }))
   }
 })
@@ -40,12 +45,12 @@ test('it is a valid schema, and every part of it can be compiled strictly', () =
   const ajv = new Ajv2020({ strict: true, allowUnionTypes: true })
   assert.ok(ajv.validateSchema(assembleLabJsonSchema(renderers)), ajv.errorsText())
   const check = getSchemaValidator(renderers)
-  for (const def of [...kinds, ...renderers.map(({ service }) => service)]) check(def, 'file', {})
+  for (const def of [...kinds, ...servicesWithFile]) check(def, 'file', {})
 })
 
 test('every kind of file and every key of the base kinds says what it is', () => {
   const { $defs } = assembleLabJsonSchema(renderers) as { $defs: Record<string, unknown> }
-  for (const def of [...kinds, ...renderers.map(({ service }) => service)]) {
+  for (const def of [...kinds, ...servicesWithFile]) {
     const { title, description } = $defs[def] as { title?: string; description?: string }
     assert.ok(title && description, `${def} has no title or description`)
   }

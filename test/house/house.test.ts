@@ -19,7 +19,7 @@ test('a service has the same name in the registry, in the schema and as a folder
   const { $defs } = assembleLabJsonSchema(renderers) as { $defs: Record<string, unknown> }
   assert.equal(
     services.filter((service) => $defs[service] === undefined),
-    [],
+    renderers.flatMap(({ service, isDefinedInLabFile }) => (isDefinedInLabFile === true ? [service] : [])),
   )
 })
 

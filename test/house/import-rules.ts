@@ -67,6 +67,7 @@ const rendererApiFiles = [
   'renderers/shared/model/guest-source-plan.ts',
   'renderers/shared/templates/template.ts',
   'renderers/shared/model/findings.ts',
+  'renderers/shared/model/notify-targets.ts',
   'renderers/shared/did-you-mean.ts',
   'renderers/shared/network/subnet.ts',
   'renderers/shared/network/guest-networks.ts',

@@ -125,3 +125,8 @@ guests.create.firmware: { changed: { guests/desk.yaml: { create: { secureBoot: f
 
 acme.agreeToTerms: { changed: null } # It must be true.
 acme.dns: { out: { services/acme.yaml: { certificates: { wiki: { dns: null } } } } }
+
+lab.notify.NAME.ntfy.secretUrl: { changed: { lab.yaml: { notify: { phone: { ntfy: { url: null } } } } } }
+lab.notify.NAME.webhook.secretUrl: { changed: { lab.yaml: { notify: { chat: { webhook: { url: null } } } } } }
+lab.notify.NAME.ntfy.url: { out: { lab.yaml: { notify: { phone: { ntfy: { url: null, secretUrl: true } } } } } }
+lab.notify.NAME.webhook.url: { out: { lab.yaml: { notify: { chat: { webhook: { url: null, secretUrl: true } } } } } }

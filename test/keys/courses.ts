@@ -31,6 +31,7 @@ const labs = [
   'tunnel',
   'ceph',
   'certificates',
+  'alerts',
 ] as const
 export type SettingsLabName = (typeof labs)[number]
 

@@ -13,6 +13,7 @@ export const labFolders = {
   office: 'test/labs/office',
   walled: 'test/labs/walled',
   trinity: 'test/labs/trinity',
+  notified: 'test/labs/notified',
   basics: 'test/labs/basics',
   visited: 'test/labs/visited',
   certified: 'test/labs/certified',

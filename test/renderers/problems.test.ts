@@ -60,6 +60,12 @@ type Planted = readonly [
   message: RegExp,
 ]
 
+const notifyAt = ['services', 'notify']
+const mailTo = (more: object) => ({
+  a: { email: { to: ['a@example.com'], from: 'b@example.com', server: 'mx:25', ...more } },
+})
+const hookAt = (webhook: Json) => ({ a: { webhook } })
+const withoutReceiver = withLabValue(watched, ['services', 'prometheus', 'alertmanager'], undefined)
 const nfsAt = (server: string) => ({ nfs: { server, export: '/vz' }, content: ['iso'] })
 const madeOf = (guest: string, ...path: readonly string[]) => ['hosts', guest, 'guest', 'create', ...path]
 /** A lab with a container that the deployment creates. */
@@ -1516,6 +1522,13 @@ const planted: readonly Planted[] = [
   ['ceph-needs-every-node', 'ceph', withCeph, ceph('osds'), ['pve1', 'pve2'], /need 2 replicas/],
   ['ceph-needs-every-node', 'ceph', withCeph, ceph('size'), 2, /size and minSize are both 2/],
   ['ceph-shares-corosync-link', 'ceph', withCeph, ceph('network'), 'lan', /shares the network "lan"/],
+  ['notify-port', 'notify', example, notifyAt, mailTo({ server: 'mx:99999' }), /not a port/],
+  ['notify-plain-password', 'notify', example, notifyAt, mailTo({ user: 'a', starttls: false }), /unencrypted/],
+  ['notify-ca', 'notify', example, notifyAt, mailTo({ caFile: 'ca.pem' }), /does not exist/],
+  ['notify-inside-lab', 'notify', example, notifyAt, mailTo({ server: 'dns1:25' }), /is on dns1/],
+  ['notify-url', 'notify', example, notifyAt, hookAt({ token: true }), /has no URL/],
+  ['notify-plain-token', 'notify', example, notifyAt, hookAt({ url: 'http://a.example/', token: true }), /unencrypted/],
+  ['secret-url-unused', 'prometheus', withoutReceiver, notifyAt, hookAt({ secretUrl: true }), /secret URL/],
 ]
 
 for (const [rule, service, lab, path, value, message] of planted) {

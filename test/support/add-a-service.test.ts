@@ -113,6 +113,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   secretProblems: 'no',
   secretConflicts: 'no',
   hasIndependentSecrets: 'no',
+  isDefinedInLabFile: 'no',
   hasNamedMembers: 'no',
   reader: 'no',
   pools: 'no',

@@ -52,7 +52,10 @@ export interface Lab {
   readonly networks: Readonly<Record<string, Network>>
   /** Nodes and guests, keyed and sorted by name. */
   readonly hosts: Readonly<Record<string, Host>>
-  /** The content of each lab/services/<service>.yaml, already validated against the service's schema.json. */
+  /**
+   * The content of each lab/services/<service>.yaml, and of "notify" in lab.yaml, already validated against the
+   * service's schema.json.
+   */
   readonly services: Readonly<Record<string, Json>>
   /**
    * The user's text files in lab/files/, keyed by relative path with "/", such as "nodes/etc/sysctl.d/60-router.conf".

@@ -87,6 +87,7 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
   addReplace(add, onDeploy)
   addRestoreTest(add)
   addUpkeep(add)
+  addNotify(add)
   addPeer(add)
 
   const loadKeep = async () => (await import('../../keep.ts')).runNodeBackupCommand
@@ -130,6 +131,13 @@ function addPeer(add: RegisterCliCommand): void {
     .option('--host <node...>', 'limit to these nodes', [])
     .option('--private-key <file>', "insert the device's private key from this file, which is outside the repository")
     .option('--out <dir>', 'write the profiles to this folder, as NODE.conf; existing files are never overwritten')
+}
+
+function addNotify(add: RegisterCliCommand): void {
+  const load = async () => (await import('../../notify/send-test.ts')).runNotifyCommand
+  addSshAccessCliOptions(add('notify', 'send a test alert (a dry run without --apply)', 'notify --apply', load))
+    .option('--apply', 'send a test message from each node to each target', false)
+    .option('--host <name...>', 'limit to these nodes', [])
 }
 
 function addRestoreTest(add: RegisterCliCommand): void {

@@ -65,6 +65,7 @@ export function parseAndValidateLab(
     collectTextFiles(sources),
     renderers.map(({ service }) => service),
     renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service),
+    renderers.filter(({ isDefinedInLabFile }) => isDefinedInLabFile === true).map(({ service }) => service),
   )
   const valueAt = (location: LabPath) => valueAtPath(files.byPath.get(location.file)?.value, location.path)
   const secrets = readSecretsMetadata(files.byPath.get(secretsFileName)?.value)

@@ -71,7 +71,10 @@ function parseFile(
     return { path, file: wrapText(text), definition: null, findings: [unexpectedFileWarning(path, kind.meant)] }
   const { file, faults } = parseYamlFile(path, text)
   if (kind.kind === 'secrets') return { path, file, definition: null, findings: faults }
-  if (kind.of === 'service' && !renderers.some(({ service }) => service === kind.def)) {
+  if (
+    kind.of === 'service' &&
+    !renderers.some(({ service, isDefinedInLabFile }) => service === kind.def && isDefinedInLabFile !== true)
+  ) {
     const finding = unknownServiceFileError(path, hostOrServiceNameFromYamlPath(path), renderers)
     return {
       path,

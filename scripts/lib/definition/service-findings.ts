@@ -128,7 +128,11 @@ export function unservedRouterAddressWarnings({ networks, flows = [], files }: L
 
 /** The error for a file in services/ that matches no service. */
 export function unknownServiceFileError(path: string, service: string, renderers: readonly Renderer[]): Finding {
-  const known = renderers.map((renderer) => renderer.service)
+  if (renderers.some((renderer) => renderer.service === service)) {
+    const help = `move its content under "${service}:" in lab.yaml, and remove this file`
+    return errorFinding('unknown-service', { file: path, path: [] }, `"${service}" is a key of lab.yaml`, help)
+  }
+  const known = renderers.flatMap((renderer) => (renderer.isDefinedInLabFile === true ? [] : [renderer.service]))
   const suggestion = closestNameByEditDistance(service, known)
   const help = suggestion === null ? `choose one of ${known.join(', ')}` : `did you mean services/${suggestion}.yaml?`
   return errorFinding('unknown-service', { file: path, path: [] }, `there is no service "${service}"`, help)

@@ -9,6 +9,8 @@ export interface DocsSiteServiceOverview {
   readonly name: string
   /** The description from the service's schema. */
   readonly about: string
+  /** The lab file that defines the service. */
+  readonly definedIn: string
   /** Sorted. */
   readonly hosts: readonly string[]
   readonly groups: readonly Group[]
@@ -33,6 +35,7 @@ export function buildDocsSiteServiceOverviews(
       return {
         name,
         about: description,
+        definedIn: renderer?.isDefinedInLabFile === true ? 'lab.yaml' : `services/${name}.yaml`,
         hosts: bundles.filter(({ services }) => Object.hasOwn(services, name)).map(({ host }) => host),
         groups: groups.filter(({ id }) => id === name || id.startsWith(`${name}.`)),
         flows: renderer?.flows?.(lab) ?? [],

@@ -35,7 +35,7 @@ export function serviceListHtmlPage(
 }
 
 export function serviceDetailHtmlPage(site: DocsSiteInputData, service: DocsSiteServiceOverview): DocsSitePageContent {
-  const { name, about, hosts, groups, flows } = service
+  const { name, about, definedIn, hosts, groups, flows } = service
   const units = [...new Set(service.parts.flatMap(({ part }) => systemdUnitsOfServicePart(part)))].toSorted()
   const groupIds = new Set(groups.map(({ id }) => id))
   const relatedFailures = site.failures.filter(
@@ -46,7 +46,7 @@ export function serviceDetailHtmlPage(site: DocsSiteInputData, service: DocsSite
     ${htmlDefinitionList([
       ['Runs on', hosts.length === 0 ? 'no host' : htmlLinksToDetailPages('host', hosts)],
       ['Units', units.length === 0 ? null : htmlPlainList(units.map((unit) => html`<code>${unit}</code>`))],
-      ['Defined in', html`<code>services/${name}.yaml</code>`],
+      ['Defined in', html`<code>${definedIn}</code>`],
     ])}
     ${
       groups.length === 0

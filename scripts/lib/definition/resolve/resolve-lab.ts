@@ -16,7 +16,7 @@ import { sortKeysDeep } from '../sort-keys.ts'
 
 /**
  * `texts` are the lab's non-YAML files. `knownServices` lists all available services, and `capable` lists those that
- * can provide a network, such as VPNs. Anything that cannot be resolved is left out of the draft and listed in
+ * can provide a network, such as VPNs. `labFileServices` are defined by a key of lab.yaml. Anything that cannot be resolved is left out of the draft and listed in
  * `unresolved`.
  */
 export function resolveLabFilesToDraft(
@@ -24,6 +24,7 @@ export function resolveLabFilesToDraft(
   texts: Pick<Lab, 'files' | 'asFound'>,
   knownServices: readonly string[],
   capable: readonly string[],
+  labFileServices: readonly string[],
 ): { readonly draft: PartiallyResolvedLab; readonly findings: readonly Finding[] } {
   const services = files.filter(({ kind }) => kind.of === 'service')
   const enabled = services.map(({ path }) => hostOrServiceNameFromYamlPath(path))
@@ -32,7 +33,9 @@ export function resolveLabFilesToDraft(
     files.find(({ kind }) => kind.of === 'networks'),
     carriers,
   )
-  const general = resolveLabSettings(files.find(({ kind }) => kind.of === 'lab'))
+  const labFile = files.find(({ kind }) => kind.of === 'lab')
+  const general = resolveLabSettings(labFile)
+  const labEntries = labFile === undefined ? [] : errorFreeTopLevelYamlEntries(labFile)
   const hosts = resolveAllHostDefinitions(files, general, networks)
   const lab: Lab = {
     name: general.name,
@@ -42,7 +45,12 @@ export function resolveLabFilesToDraft(
     ...(general.packages === undefined ? {} : { packages: general.packages }),
     networks: networks.networks,
     hosts: Object.fromEntries(hosts.valid.map(({ host }) => [host.name, host])),
-    services: serviceValues(services.filter(isValidLabYamlFile)),
+    services: serviceValues([
+      ...services
+        .filter(isValidLabYamlFile)
+        .map(({ path, value }) => [hostOrServiceNameFromYamlPath(path), value] as const),
+      ...labEntries.filter(([key]) => labFileServices.includes(key)),
+    ]),
     ...texts,
   }
   const strings = files.flatMap(({ value }) => collectStrings(value))
@@ -119,10 +127,8 @@ function extractAddresses(text: string): readonly string[] {
   return text.split(/[\s,-]+/).flatMap((word) => parseIpAddress(word)?.ip ?? [])
 }
 
-function serviceValues(files: readonly ParsedLabYamlFile[]): Lab['services'] {
+function serviceValues(entries: readonly (readonly [string, unknown])[]): Lab['services'] {
   return Object.fromEntries(
-    sortEntriesByKey(
-      files.map(({ path, value }) => [hostOrServiceNameFromYamlPath(path), sortKeysDeep(value as Json)] as const),
-    ),
+    sortEntriesByKey(entries.map(([name, value]) => [name, sortKeysDeep(value as Json)] as const)),
   )
 }

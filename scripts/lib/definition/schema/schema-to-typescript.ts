@@ -16,9 +16,13 @@ export interface SchemaTypeKeywords {
  * Returns the unformatted text of `renderers/<service>/schema.ts`. Throws if the schema uses a construct that has no
  * supported type.
  */
-export function generateSchemaTypeModule(service: string, schema: SchemaTypeKeywords): string {
+export function generateSchemaTypeModule(
+  service: string,
+  schema: SchemaTypeKeywords,
+  place = `lab/services/${service}.yaml`,
+): string {
   const name = serviceTypeName(service)
-  return `/** What lab/services/${service}.yaml holds, by schema.json beside this file; written by npm run schema. */\nexport type ${name} = ${toTypeScript(schema)}\n`
+  return `/** What ${place} holds, by schema.json beside this file; written by npm run schema. */\nexport type ${name} = ${toTypeScript(schema)}\n`
 }
 
 /** "node-exporter" becomes NodeExporterService. An identifier cannot start with a digit, so "389-ds" becomes Service389Ds. */

@@ -9,19 +9,27 @@ export type LabJsonSchema = JsonObject & { readonly $defs: JsonObject }
 
 /**
  * Returns a JSON Schema 2020-12 document with one $defs entry per kind of file: "lab", "networks", "node", "guest" and
- * each service's name. A service's own $defs are renamed to "<service>.<name>" to avoid collisions. The services'
+ * the name of each service that has a file. A service's own $defs are renamed to "<service>.<name>" to avoid collisions. The services'
  * requirement checks are added to the built-in ones.
  */
 export function assembleLabJsonSchema(
-  renderers: readonly Pick<Renderer, 'service' | 'schema' | 'checks'>[],
+  renderers: readonly Pick<Renderer, 'service' | 'schema' | 'checks' | 'isDefinedInLabFile'>[],
 ): LabJsonSchema {
-  const defs: Record<string, unknown> = { ...base.$defs, 'base.check': requirementCheckSchema(renderers) }
-  for (const { service, schema } of renderers.toSorted((a, b) => (a.service < b.service ? -1 : 1))) {
+  const labKeys: Record<string, unknown> = { ...base.$defs.lab.properties }
+  const defs: Record<string, unknown> = {
+    ...base.$defs,
+    lab: { ...base.$defs.lab, properties: labKeys },
+    'base.check': requirementCheckSchema(renderers),
+  }
+  for (const { service, schema, isDefinedInLabFile } of renderers.toSorted((a, b) =>
+    a.service < b.service ? -1 : 1,
+  )) {
     if (Object.hasOwn(defs, service)) {
       throw new Error(`the name "${service}" is defined twice in lab.schema.json: rename the service`)
     }
     const { $defs, $schema: _dialect, $id: _id, ...body } = schema as JsonObject
-    defs[service] = rewriteRefs(body, service)
+    if (isDefinedInLabFile === true) labKeys[service] = rewriteRefs(body, service)
+    else defs[service] = rewriteRefs(body, service)
     for (const [name, def] of Object.entries(($defs as JsonObject | undefined) ?? {})) {
       defs[`${service}.${name}`] = rewriteRefs(def, service)
     }

@@ -128,10 +128,21 @@ show_health() {
   [ ! -f "$S/upkeep/noout" ] || record upkeep-noout "$(base64 -w0 <"$S/upkeep/noout" | grep . || echo -)"
   [ ! -f "$S/upkeep/pinned" ] || show_kernel_pin
   [ -f "$R/etc/quorate/promises.json" ] || return 0
-  if [ -n "$(find "$R/run/quorate-health" -mmin -20 2>/dev/null)" ]; then
-    record troubles "$(head -c 65536 "$R/run/quorate-health" | base64 -w0)"
+  troubles_file=$(find "$R/run/quorate-health" -mmin -20 2>/dev/null)
+  [ -n "$troubles_file" ] || record troubles-unknown
+  troubles=$({
+    [ ! -f "$R/run/quorate-notify/status" ] || show_notify_status
+    [ -z "$troubles_file" ] || head -c 65536 "$troubles_file"
+  } | base64 -w0)
+  [ -z "$troubles" ] || record troubles "$troubles"
+}
+
+# The sender rewrites its status after every run.
+show_notify_status() {
+  if [ -n "$(find "$R/run/quorate-notify/status" -mmin -10)" ]; then
+    head -c 16384 "$R/run/quorate-notify/status"
   else
-    record troubles-unknown
+    echo 'this node has stopped sending alerts; see "systemctl status quorate-notify.timer quorate-notify.service"'
   fi
 }
 

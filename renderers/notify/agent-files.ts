@@ -1,0 +1,30 @@
+/** The files of the program that sends alerts, by name. */
+import alerts from './agent/alerts.py'
+import certificates from './agent/certificates.py'
+import hostFacts from './agent/host-facts.sh'
+import hosts from './agent/hosts.py'
+import ledger from './agent/ledger.py'
+import main from './agent/main.py'
+import node from './agent/node.py'
+import outbox from './agent/outbox.py'
+import peers from './agent/peers.py'
+import report from './agent/report.py'
+import targets from './agent/targets.py'
+import troubles from './agent/troubles.py'
+import votes from './agent/votes.py'
+
+export const agentFiles: Readonly<Record<string, string>> = {
+  'alerts.py': alerts.text,
+  'certificates.py': certificates.text,
+  'host-facts.sh': hostFacts.text,
+  'hosts.py': hosts.text,
+  'ledger.py': ledger.text,
+  'main.py': main.text,
+  'node.py': node.text,
+  'outbox.py': outbox.text,
+  'peers.py': peers.text,
+  'report.py': report.text,
+  'targets.py': targets.text,
+  'troubles.py': troubles.text,
+  'votes.py': votes.text,
+}

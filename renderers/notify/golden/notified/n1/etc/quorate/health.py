@@ -1,0 +1,186 @@
+# Written by quorate: edit the lab, not this file.
+"""What would keep this node's guests from living on: for `quorate status` in /run/quorate-health, and for Prometheus."""
+import json
+import os
+import re
+import shutil
+import subprocess
+import time
+
+ROOT = os.environ.get("QUORATE_ROOT", "")
+with open(ROOT + "/etc/quorate/promises.json", encoding="utf-8") as source:
+    PROMISED = json.load(source)
+NODE = PROMISED["node"]
+troubles = {}
+samples = []
+
+
+def trouble(kind, subject, text):
+    troubles[kind, subject] = " ".join(text.split())
+
+
+def sample(name, value, **labels):
+    pairs = ",".join(f"{key}={json.dumps(re.sub('[^ -~]', '?', text))}" for key, text in labels.items())
+    samples.append(f"quorate_{name}{{{pairs}}} {value}")
+
+
+def run(*words, check=True):
+    return subprocess.run(words, capture_output=True, text=True, timeout=30, check=check).stdout
+
+
+def api(path, *words):
+    return json.loads(run("pvesh", "get", path, *words, "--output-format", "json"))
+
+
+def look(subject, check, *given):
+    """What cannot be looked at is not healthy, and keeps nothing else from being looked at."""
+    try:
+        check(*given)
+    except (OSError, ValueError, LookupError, TypeError, AttributeError, subprocess.SubprocessError) as error:
+        trouble("unknown", subject, f"{subject} could not be looked at: {error}")
+
+
+def guests():
+    found = {each["vmid"]: each for each in api("/cluster/resources", "--type", "vm") if each["node"] == NODE}
+    here = [{**found[each["vmid"]], **each} for each in PROMISED["guests"] if each["vmid"] in found]
+    for guest in here:
+        if guest.get("hastate") == "error":
+            tell = f"ha-manager set {guest['vmid']} --state"
+            file = f"{'lxc' if guest['type'] == 'lxc' else 'qemu-server'}/{guest['vmid']}.conf"
+            move = f"mv /etc/pve/nodes/{NODE}/{file} /etc/pve/nodes/NODE/{file}"
+            trouble("ha-error", guest["name"], f"HA has given {guest['name']} up: {tell} disabled; if its disks are on another node, {move}; {tell} started")
+    for subject, check, key in ("copies", copies, "copies"), ("guests' disks", ties, "lossMinutes"), ("backups", backups, "backupHours"):
+        meant = [guest for guest in here if guest[key]]
+        if meant:
+            look(subject, check, meant)
+
+
+def copies(meant):
+    jobs = {(int(job["guest"]), job["target"]): job for job in api(f"/nodes/{NODE}/replication")}
+    for guest in meant:
+        name = guest["name"]
+        for target in sorted(set(guest["copies"]) - {NODE}):
+            # last_sync is when the last good run began.
+            job = jobs.get((guest["vmid"], target), {})
+            if not job.get("last_sync"):
+                trouble("copy-old", f"{name} on {target}", f"{target} has no copy of {name} yet, and cannot start it: pvesr status")
+                continue
+            age = int(time.time() - job["last_sync"])
+            sample("copy_age_seconds", age, guest=name, target=target)
+            if age > guest["lossMinutes"] * 60:
+                text = f"the copy of {name} on {target} is {age // 60} min old, and {guest['lossMinutes']} are promised"
+                trouble("copy-old", f"{name} on {target}", f"{text}: see /var/log/pve/replicate/{job['id']}")
+
+
+def ties(meant):
+    stores = {each["storage"]: each for each in api(f"/nodes/{NODE}/storage")}
+    for guest in meant:
+        for key, value in api(f"/nodes/{NODE}/{guest['type']}/{guest['vmid']}/config").items():
+            why = tie(guest, key, str(value), stores)
+            if why:
+                trouble("tied-to-node", f"{guest['name']} {key}", f"{guest['name']} cannot start on another node, because {key} {why}")
+
+
+def tie(guest, key, value, stores):
+    tool, move = ("pct", "move-volume") if guest["type"] == "lxc" else ("qm", "disk move")
+    change = f"{tool} set {guest['vmid']}"
+    volume, *options = value.split(",")
+    if re.fullmatch(r"(hostpci|usb|dev)\d+", key) and not re.search("spice|mapping=", value):
+        return f"is a device of this one: {change} --delete {key}"
+    if not re.fullmatch(r"rootfs|(mp|scsi|sata|ide|virtio|efidisk|tpmstate)\d+", key):
+        return None
+    store = stores.get(volume.split(":")[0], {})
+    if volume == "none" or "cloudinit" in volume or store.get("shared") or "shared=1" in options:
+        return None
+    if "media=cdrom" in options:
+        return f"holds an ISO of this one: {change} --{key} none,media=cdrom"
+    if volume.startswith("/"):
+        return f"is a folder or disk of this one: {change} --delete {key}, or give it shared=1,replicate=0 if all nodes have it"
+    if store.get("type") != "zfspool":
+        return f"is not on ZFS: {tool} {move} {guest['vmid']} {key} STORAGE"
+    if "replicate=0" in options:
+        return f"is not copied: {change} --{key} {value.replace(',replicate=0', '')}"
+    return None
+
+
+def backups(meant):
+    found = api(f"/nodes/{NODE}/storage/{PROMISED['backups']}/content", "--content", "backup")
+    for guest in meant:
+        name = guest["name"]
+        own = [each for each in found if int(each.get("vmid", 0)) == guest["vmid"]]
+        times = [each["ctime"] for each in own if each.get("verification", {}).get("state") != "failed"]
+        age = int(time.time() - max(times, default=0))
+        if times:
+            sample("backup_age_seconds", age, guest=name)
+        if age > guest["backupHours"] * 3600:
+            text = f"the newest backup of {name} is {age // 3600} h old" if times else f"{name} has no backup"
+            trouble("backup-missing", name, f"{text}: vzdump {guest['vmid']} --storage {PROMISED['backups']}")
+
+
+def smart():
+    for device in json.loads(run("smartctl", "--scan", "--json")).get("devices", []):
+        name = device["name"]
+        # Its exit code is a mask of findings. A disk that sleeps is not woken.
+        said = json.loads(run("smartctl", "--json", "--health", "--nocheck=standby", name, check=False))
+        if said.get("smart_status", {}).get("passed") is False:
+            trouble("disk-failing", name, f"{name} says that it is failing: smartctl --all {name}, and have it replaced")
+
+
+def pools():
+    for line in run("zpool", "list", "-H", "-o", "name,health,capacity").splitlines():
+        name, health, used = line.split("\t")
+        if health != "ONLINE":
+            trouble("degraded", name, f"the pool {name} is {health}: zpool status {name}")
+        else:
+            filling(name, "data", used.rstrip("%"), f"zfs list -o space -r {name}")
+    for line in run("zfs", "list", "-H", "-o", "name,quorate:boot,userrefs", "-t", "snapshot").splitlines():
+        snapshot, booted, holds = line.split("\t")
+        disk = snapshot.split("@")[0]
+        if "/quorate-rescued-" in disk:
+            trouble("rescued", disk, f"{disk} is a guest's disk as it was when this node died: take what you need, then zfs destroy -r {disk}")
+        elif booted != "-" and holds != "0":
+            text = f"{disk} is held as it was at boot, and takes no copies until it is saved aside: journalctl -u quorate-rescue"
+            trouble("held", disk, f"{text}; to give it up, zfs release quorate {snapshot}")
+
+
+def thin_pools():
+    said = run("lvs", "--noheadings", "--separator", ":", "--select", "segtype=thin-pool", "-o", "lv_full_name,data_percent,metadata_percent")
+    for line in said.split():
+        name, data, metadata = line.split(":")
+        # One that is not active says nothing.
+        if data:
+            filling(name, "data", data, f"lvextend --size +10G {name}")
+            filling(name, "metadata", metadata, f"lvextend --poolmetadatasize +1G {name}")
+
+
+def filling(pool, part, percent, remedy):
+    sample("pool_used_percent", float(percent), pool=pool, part=part)
+    if float(percent) >= 80:
+        trouble("filling-up", f"{pool} {part}", f"the pool {pool} has used {float(percent):.0f} % of its room for {part}: {remedy}")
+
+
+def raids():
+    with open(ROOT + "/proc/mdstat", encoding="utf-8") as file:
+        for name in re.findall(r"^(md\S+) :.*\n.*\[U*_[U_]*\]", file.read(), re.M):
+            trouble("degraded", name, f"the RAID {name} lacks a disk: mdadm --detail /dev/{name}")
+
+
+def write(path, lines):
+    if os.path.isdir(os.path.dirname(ROOT + path)):
+        with open(ROOT + path + ".new", "w", encoding="utf-8") as file:
+            file.writelines(line + "\n" for line in lines)
+        os.replace(ROOT + path + ".new", ROOT + path)
+
+
+if PROMISED["guests"]:
+    look("guests", guests)
+for program, what, how in ("smartctl", "SMART", smart), ("zpool", "ZFS", pools), ("lvs", "LVM", thin_pools):
+    if shutil.which(program):
+        look(what, how)
+if os.path.exists(ROOT + "/proc/mdstat"):
+    look("RAID", raids)
+for about in troubles:
+    sample("trouble", 1, kind=about[0], subject=about[1])
+sample("health_time_seconds", int(time.time()))
+write("/run/quorate-health", troubles.values())
+write("/var/lib/prometheus/node-exporter/quorate-health.prom", sorted(samples))

@@ -1,0 +1,111 @@
+/** Alertmanager's configuration for the targets under "notify" in lab.yaml. */
+import {
+  defaultDebianRelease,
+  listNodes,
+  template,
+  type FileContent,
+  type Host,
+  type HostEffect,
+  type Lab,
+  type LabPath,
+  type ManagedFile,
+} from '../renderer.ts'
+import {
+  listNotifyTargets,
+  notifySecretPlaceholder,
+  type HttpTarget,
+  type MailTarget,
+  type NotifyTarget,
+} from '../shared/model/notify-targets.ts'
+import configTemplate from './lab-targets.yml.njk'
+import { alertmanagerConfigPath } from './paths.ts'
+
+export type LabTargetsReceiver = {
+  readonly kind: 'notify'
+  readonly targets: Readonly<Record<string, NotifyTarget>>
+  readonly nodes: readonly string[]
+}
+
+/** Makes ntfy show the alerts' summaries instead of Alertmanager's JSON. */
+const ntfyQuery = `?${new URLSearchParams({
+  tpl: 'yes',
+  t: '{{.status}}: {{.commonLabels.alertname}}',
+  m: '{{range .alerts}}{{.annotations.summary}}. {{end}}',
+}).toString()}`
+
+export function buildLabTargetsReceiver(lab: Lab, server: Host): LabTargetsReceiver {
+  const targets = Object.entries(listNotifyTargets(lab)).filter(([, target]) => canUseTarget(server, target))
+  return { kind: 'notify', targets: Object.fromEntries(targets), nodes: listNodes(lab).map(({ name }) => name) }
+}
+
+/** Alertmanager 0.25 cannot read a URL from a file, and shows the URLs of its configuration on its status page. */
+export function canUseTarget({ debian = defaultDebianRelease }: Host, { secrets }: NotifyTarget): boolean {
+  return debian > 12 || !secrets.includes('url')
+}
+
+export function renderLabTargetsFiles(
+  { targets, nodes }: LabTargetsReceiver,
+  from: readonly LabPath[],
+  onChange: HostEffect,
+): readonly ManagedFile[] {
+  const file = (path: string, text: FileContent): ManagedFile => {
+    return { path, mode: '0640', owner: 'root:prometheus', store: 'disk', text, from, onChange }
+  }
+  const entries = Object.entries(targets)
+  // JSON is valid YAML.
+  const values = {
+    emails: JSON.stringify(
+      entries.flatMap(([name, target]) => (target.kind === 'email' ? emailConfig(name, target) : [])),
+    ),
+    webhooks: JSON.stringify(
+      entries.flatMap(([name, target]) => (target.kind === 'email' ? [] : webhookConfig(name, target))),
+    ),
+    nodes: JSON.stringify(nodes.join('|')),
+  }
+  return [
+    file(alertmanagerConfigPath, template(configTemplate, values)),
+    ...entries.flatMap(([name, { kind, secrets, ca }]) => [
+      ...secrets.map((key) =>
+        file(targetFile(name, key), [
+          notifySecretPlaceholder(name, key),
+          ...(kind === 'ntfy' && key === 'url' ? [ntfyQuery] : []),
+        ]),
+      ),
+      ...(ca === null ? [] : [file(targetFile(name, 'ca'), [ca])]),
+    ]),
+  ]
+}
+
+function emailConfig(name: string, { to, from, host, port, tls, user, ca }: MailTarget): object {
+  return {
+    to: to.join(', '),
+    from,
+    smarthost: host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`,
+    // This means STARTTLS. On port 465, Alertmanager uses TLS regardless.
+    require_tls: tls === 'starttls',
+    send_resolved: true,
+    ...(user === null ? {} : { auth_username: user, auth_password_file: targetFile(name, 'password') }),
+    ...tlsConfig(name, ca),
+  }
+}
+
+function webhookConfig(name: string, { kind, url, secrets, ca }: HttpTarget): object {
+  const authorization = secrets.includes('token')
+    ? { authorization: { credentials_file: targetFile(name, 'token') } }
+    : {}
+  return {
+    ...(url === null ? { url_file: targetFile(name, 'url') } : { url: kind === 'ntfy' ? `${url}${ntfyQuery}` : url }),
+    // ntfy limits the size of a request.
+    ...(kind === 'ntfy' ? { max_alerts: 5 } : {}),
+    send_resolved: true,
+    http_config: { follow_redirects: false, ...authorization, ...tlsConfig(name, ca) },
+  }
+}
+
+function tlsConfig(name: string, ca: string | null): object {
+  return ca === null ? {} : { tls_config: { ca_file: targetFile(name, 'ca') } }
+}
+
+function targetFile(name: string, key: string): string {
+  return `/etc/prometheus/notify-${name}.${key}`
+}

@@ -1,0 +1,87 @@
+/** Renders the nodes' health check, which the proxmox service or else "notify" deploys. */
+import { serviceDefinition, type HostAction, type Lab, type LabPath, type Part } from '../../renderer.ts'
+import { hostPart, plainFile, unitFile } from '../units/script-part.ts'
+import { stopAndDisableUnitActions } from '../units/stop-and-disable.ts'
+import cephHealth from './health-ceph.py'
+import health from './health.py'
+
+/** The targets that health.py checks the node against. */
+export type BackupAndReplicationTargets = {
+  /** The storage that backups go to. */
+  readonly backups: string | null
+  readonly guests: readonly {
+    readonly name: string
+    readonly vmid: number
+    /** The nodes that have a replica of the guest's disks. */
+    readonly copies: readonly string[]
+    readonly lossMinutes: number | null
+    readonly backupHours: number | null
+  }[]
+  /** Absent unless the lab has services/ceph.yaml. */
+  readonly ceph?: { readonly acceptedChecks: readonly string[] }
+}
+
+/** Whether the proxmox service deploys the health check to its nodes. */
+export function isWatchedByProxmoxService(lab: Lab): boolean {
+  const service = serviceDefinition<{ readonly watch?: boolean }>(lab, 'proxmox')
+  if (service === null) return false
+  const hasCephAlerts = serviceDefinition(lab, 'ceph') !== null && serviceDefinition(lab, 'prometheus') !== null
+  return (
+    service.watch ??
+    (hasCephAlerts ||
+      Object.values(lab.hosts).some(({ guest }) => guest?.lossMinutes !== undefined || guest?.backup !== undefined))
+  )
+}
+
+export function renderHealthCheckPart(
+  id: string,
+  node: string,
+  targets: BackupAndReplicationTargets,
+  origin: LabPath,
+): Part {
+  const timer = 'quorate-health.timer'
+  const acts: readonly HostAction[] = [
+    { unit: timer, do: 'enable' },
+    { unit: timer, do: 'restart' },
+  ]
+  const files = [
+    plainFile(origin, '/etc/quorate/health.py', healthScript(targets)),
+    plainFile(origin, '/etc/quorate/promises.json', `${JSON.stringify({ node, ...targets }, null, 2)}\n`),
+    unitFile(origin, 'quorate-health.service', healthService, []),
+    unitFile(origin, timer, healthTimer, acts),
+  ]
+  // Deletes the metrics file, because Prometheus would otherwise keep reporting its last values forever.
+  const removeMetrics = {
+    run: ['sh', '-c', 'rm -f "${QUORATE_ROOT-}/var/lib/prometheus/node-exporter/quorate-health.prom"'],
+  }
+  return hostPart(id, files, [...stopAndDisableUnitActions(timer), removeMetrics])
+}
+
+/** Inserts the Ceph check before the results are written. Labs without Ceph get the script unchanged. */
+function healthScript({ ceph }: BackupAndReplicationTargets): string {
+  if (ceph === undefined) return health.text
+  return health.text.replace(/^for about in troubles:$/m, (line) => `\n\n${cephHealth.text}${line}`)
+}
+
+const healthService = `[Unit]
+Description=Look after copies, backups and disks of guests
+
+[Service]
+Type=oneshot
+Environment=LC_ALL=C
+ExecStart=/usr/bin/python3 /etc/quorate/health.py
+TimeoutStartSec=10min
+LogLevelMax=notice
+Nice=10
+`
+
+const healthTimer = `[Unit]
+Description=Look after copies, backups and disks of guests, every five minutes
+
+[Timer]
+OnActiveSec=1min
+OnUnitActiveSec=5min
+
+[Install]
+WantedBy=timers.target
+`
