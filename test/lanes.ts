@@ -62,6 +62,8 @@ const longFiles: readonly string[] = [
   'keys/every-deployed',
   'renderers/acme/client',
   'support/support',
+  'renderers/acme-dns/hooks',
+  'renderers/acme-dns/orders',
   'twin/machines/broken-line',
   'twin/machines/ceph',
   'twin/machines/without-ceph',

@@ -15,6 +15,7 @@ import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 import client from './client.py'
 import { dnsHook, type DnsHook } from './dns/index.ts'
+import httpResponder from './http_responder.py'
 import order from './order.py'
 import renewalService from './service.njk'
 import type { AcmeCertificateSettings, AcmeSettings } from './settings.ts'
@@ -57,6 +58,7 @@ function clientPart({ roots, minute }: AcmeSettings, hooks: readonly DnsHook[]):
     files: [
       plainFile(clientPath, [client.text]),
       plainFile(`${folder}/store.py`, [store.text]),
+      plainFile(`${folder}/http_responder.py`, [httpResponder.text]),
       plainFile(`${folder}/order.py`, [order.text], '0755'),
       plainFile(`${folder}/account.pem`, [acmeAccountKey('private'), '\n'], '0600'),
       ...(roots === null ? [] : [plainFile(`${folder}/roots.pem`, [roots])]),
@@ -74,11 +76,11 @@ function clientPart({ roots, minute }: AcmeSettings, hooks: readonly DnsHook[]):
 
 function certificatePart(
   { email, directory, roots, renewAtPercent }: AcmeSettings,
-  { name, names, install, failuresPerHour }: AcmeCertificateSettings,
+  { name, names, install, failuresPerHour, httpAddresses }: AcmeCertificateSettings,
   hook: DnsHook | null,
 ): Part {
   const authority = { directory, email, hasPrivateRoots: roots !== null }
-  const config = { names, ...authority, dnsHook: hook?.command ?? null, install, renewAtPercent, failuresPerHour }
+  const config = { names, ...authority, dnsHook: hook?.command ?? null, install, renewAtPercent, failuresPerHour, httpAddresses }
   const state = `"\${QUORATE_ROOT-}${acmeStateFolder(name)}"`
   return {
     id: `acme.${name}`,

@@ -12,7 +12,7 @@ import {
 import { acmeCertificateUses, type CertificateUse } from '../shared/certificates/certificate-uses.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { directoryUrl, letsEncryptDirectory, stagingDirectory } from './authority.ts'
-import { validateDnsProviders } from './dns/index.ts'
+import { validateDnsProviders } from './dns/problems.ts'
 import { checkWeeklyLimit } from './limit-problems.ts'
 import type { AcmeService } from './schema.ts'
 
@@ -24,7 +24,7 @@ export function validateAcmeService(lab: Lab): readonly Finding[] {
     ...checkTermsAccepted(service),
     ...checkCaFile(lab, service),
     ...Object.keys(service.certificates).flatMap((name) => [
-      ...checkChallenge(service, uses, name),
+      ...checkChallenge(service, name),
       ...checkPublicNames(service, name),
       ...checkCertificateUsed(uses, name),
     ]),
@@ -66,7 +66,7 @@ function checkCaFile({ files }: Lab, { caFile }: AcmeService): readonly Finding[
   return []
 }
 
-function checkChallenge(service: AcmeService, uses: readonly CertificateUse[], name: string): readonly Finding[] {
+function checkChallenge(service: AcmeService, name: string): readonly Finding[] {
   const { names = [], dns } = service.certificates[name] ?? {}
   const at = (...path: readonly (string | number)[]) => serviceLabPath('acme', 'certificates', name, ...path)
   if (dns !== undefined) {
@@ -81,10 +81,7 @@ function checkChallenge(service: AcmeService, uses: readonly CertificateUse[], n
     const message = `the wildcard ${names[wildcard]} can only be validated by the DNS challenge`
     return [errorFinding('wildcard-needs-dns', at('names', wildcard), message, help)]
   }
-  const services = uses.filter(({ certificate }) => certificate === name).map((use) => use.service)
-  if (services.length === 0 || services.includes('haproxy')) return []
-  const message = `nothing answers the HTTP challenge for "${name}", because HAProxy does not use this certificate`
-  return [keyErrorFinding('challenge-unanswered', at(), message, help)]
+  return []
 }
 
 /** Top-level domains that are not in the public DNS (RFC 6761, 6762 and 8375), or that are common in home networks. */

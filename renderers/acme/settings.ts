@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
 import { serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
 import { acmeCertificateUses, type CertificateUse } from '../shared/certificates/certificate-uses.ts'
+import { listPveproxyHttpCertificates } from '../shared/certificates/pveproxy-uses.ts'
 import { directoryUrl, maxFailedValidationsPerHour } from './authority.ts'
-import { dnsHookSettings, type DnsHookSettings } from './dns/index.ts'
+import { dnsHookSettings, type DnsHookSettings } from './dns/settings.ts'
 import type { AcmeService } from './schema.ts'
 
 export type AcmeSettings = {
@@ -29,6 +30,8 @@ export type AcmeCertificateSettings = {
   readonly install: readonly (readonly string[])[]
   /** This host's share of the failed validations that the authority allows. */
   readonly failuresPerHour: number
+  /** The addresses at which the client answers the HTTP challenge itself, unless HAProxy has the port. */
+  readonly httpAddresses?: readonly string[]
 }
 
 /** The first and the last host renew this far apart, which is five days for a certificate of 90 days. */
@@ -44,7 +47,7 @@ export function acmeSettingsByHost(lab: Lab): PerHost<AcmeSettings> {
   return Object.fromEntries(
     hosts.map((host, rank) => {
       const names = new Set(uses.filter((use) => use.host === host).map(({ certificate }) => certificate))
-      const certificates = [...names].toSorted().map((name) => certificateSettings(service, uses, host, name))
+      const certificates = [...names].toSorted().map((name) => ({ ...certificateSettings(service, uses, host, name), ...responderSettings(lab, host, name) }))
       const providers = providerSettings(lab, service, certificates)
       return [host, { ...common, ...renewalSchedule(lab, rank, hosts.length), certificates, providers }]
     }),
@@ -90,6 +93,12 @@ function certificateSettings(
   }
 }
 
+function responderSettings(lab: Lab, host: string, name: string): Pick<AcmeCertificateSettings, 'httpAddresses'> {
+  if (!listPveproxyHttpCertificates(lab).some((use) => use.host === host && use.certificate === name)) return {}
+  const attachments = Object.values(lab.hosts[host]?.addresses ?? {})
+  return { httpAddresses: attachments.flatMap(({ addresses }) => addresses.map(({ ip }) => ip)) }
+}
+
 /** A wildcard is validated through the name below it. */
 function validatedName(name: string): string {
   return name.replace(/^\*\./, '')
@@ -101,5 +110,5 @@ function providerSettings(
   certificates: readonly AcmeCertificateSettings[],
 ): AcmeSettings['providers'] {
   const used = Object.entries(dns).filter(([name]) => certificates.some(({ provider }) => provider === name))
-  return Object.fromEntries(used.map(([name, provider]) => [name, dnsHookSettings(lab, name, provider)]))
+  return Object.fromEntries(used.map(([name, provider]) => [name, dnsHookSettings(lab, provider)]))
 }

@@ -1,5 +1,6 @@
 import { selectServiceHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { acmeCertificate } from '../shared/certificates/acme-certificates.ts'
+import { listPveproxyHttpCertificates } from '../shared/certificates/pveproxy-uses.ts'
 import { haproxyListenIps } from '../shared/certificates/haproxy-listeners.ts'
 import { frontendsWithChallengeListeners, httpChallengeNames } from './acme-challenge.ts'
 import {
@@ -119,7 +120,9 @@ function acmeSettings(
   frontends: readonly HaproxyFrontendSettings[],
 ): Pick<HaproxySettings, 'acme'> {
   const certificates = certificateNames(frontends).filter((name) => acmeCertificate(lab, name) !== null)
-  return certificates.length === 0 ? {} : { acme: { certificates, challengeNames: httpChallengeNames(lab, service) } }
+  const forNodes = listPveproxyHttpCertificates(lab).flatMap((use) => acmeCertificate(lab, use.certificate)?.names ?? [])
+  const challengeNames = [...new Set([...httpChallengeNames(lab, service), ...forNodes])].toSorted()
+  return certificates.length + challengeNames.length === 0 ? {} : { acme: { certificates, challengeNames } }
 }
 
 /** Returns the certificates that the frontends use, sorted. */

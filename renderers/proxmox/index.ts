@@ -38,6 +38,8 @@ import { refuseUnsafePveStorageChange } from './storage-transition.ts'
 import { externalUserDirectoryRequirement } from './external-users-check.ts'
 import { renderHealthCheckAndRescueUnits } from './health-and-rescue.ts'
 import { haWatchdogRisk } from './ha/watchdog-risk.ts'
+import { httpChallengeFlows } from './web-certificate/flows.ts'
+import { renderWebCertificatePart } from './web-certificate/part.ts'
 
 export const proxmox: Renderer<ProxmoxSettings> = {
   service: 'proxmox',
@@ -53,6 +55,7 @@ export const proxmox: Renderer<ProxmoxSettings> = {
       : null,
   making: planGuestCreation,
   repositories,
+  flows: httpChallengeFlows,
   settings: proxmoxSettingsByHost,
   parts: (host, hostSettings) => [
     ...optionalPart('proxmox', 'cluster', renderClusterWidePveFiles(hostSettings)),
@@ -70,6 +73,9 @@ export const proxmox: Renderer<ProxmoxSettings> = {
       hostSettings.survivors === true ? { ...ha, risk: haWatchdogRisk } : ha,
     ),
     ...(hostSettings.promises === undefined ? [] : renderHealthCheckAndRescueUnits(host, hostSettings.promises)),
+    ...(hostSettings.certificates ?? [])
+      .filter((use) => use.host === host)
+      .map(({ certificate }) => renderWebCertificatePart(certificate)),
   ],
   groups,
   transition: (before, after) =>

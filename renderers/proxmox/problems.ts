@@ -8,6 +8,7 @@ import { proxmoxNodes } from './nodes.ts'
 import { validatePveRealms } from './realms/realm-problems.ts'
 import { validatePveStorages } from './storage-problems.ts'
 import { validatePveAccessControl } from './user-problems.ts'
+import { validateWebCertificate } from './web-certificate/problems.ts'
 import type { ProxmoxService } from './schema.ts'
 
 /** Reports settings that Proxmox VE would ignore with at most a log message. */
@@ -27,5 +28,6 @@ export function validateProxmoxService(lab: Lab): readonly Finding[] {
     ...validatePveHaDefinition(lab, service),
     ...validateAntiAffinity(lab, service),
     ...validatePveGuestOptions(lab, service),
+    ...validateWebCertificate(lab, service),
   ]
 }

@@ -132,6 +132,7 @@ export type ProxmoxService = {
     readonly roles: readonly string[]
     readonly propagate?: boolean
   }[]
+  readonly certificate?: string | { readonly [name: string]: string }
   readonly watch?: boolean
   readonly backups?: {
     readonly storage: string

@@ -1,4 +1,5 @@
 import { serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
+import { listPveproxyCertificates, type PveproxyCertificate } from '../shared/certificates/pveproxy-uses.ts'
 import { renderVzdumpJobs } from './ha/backup-jobs.ts'
 import type { PveDatacenterOptions, PveStorageDefinition } from './definition-types.ts'
 import { buildManagedPveGuestConfigs, type ManagedPveGuestConfig } from './guests/guest-settings.ts'
@@ -45,6 +46,8 @@ export type ProxmoxSettings = {
   readonly existing?: readonly string[]
   /** Set if at least one guest enables HA with `survives` in its own file. */
   readonly survivors?: true
+  /** The ACME certificates of the nodes' web interfaces. Absent if there are none. */
+  readonly certificates?: readonly PveproxyCertificate[]
   readonly promises?: BackupAndReplicationTargets
 }
 
@@ -76,6 +79,7 @@ export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
     users: renderUserCfgLines(lab, service),
     ha: ha === undefined ? null : buildPveHaConfigSections(lab, ha, service.version),
     guests: buildManagedPveGuestConfigs(lab, service),
+    ...(service.certificate === undefined ? {} : { certificates: listPveproxyCertificates(lab) }),
     ...(tokens.length === 0 ? {} : { tokens }),
     ...(existingAccounts.length === 0 ? {} : { existingAccounts }),
     ...(syncJobs.length === 0 ? {} : { syncJobs }),

@@ -1,26 +1,86 @@
-/** The hooks that create and delete the TXT records of a DNS challenge. */
-import type { Finding, Lab, ManagedFile } from '../../renderer.ts'
-import type { AcmeService } from '../schema.ts'
-
-export type DnsProvider = NonNullable<AcmeService['dns']>[string]
-
-export type DnsHookSettings = DnsProvider
+/** The DNS challenge: turns a provider of services/acme.yaml into a program that adds and removes TXT values. */
+import {
+  noEffect,
+  serviceLabPath,
+  type FileContent,
+  type Json,
+  type ManagedFile,
+  type SecretPlaceholder,
+} from '../../renderer.ts'
+import cloudflare from './cloudflare.py'
+import hook from './hook.py'
+import lookup from './lookup.py'
+import rfc2136 from './rfc2136.py'
+import script from './script.py'
+import type { DnsHookSettings } from './settings.ts'
 
 export interface DnsHook {
-  /** Called with the arguments "add" or "remove", the record's name, and its value. */
+  /** Called with "add" or "remove", the record's name and the value. */
   readonly command: readonly string[]
   readonly files: readonly ManagedFile[]
   readonly packages: Readonly<Record<string, string>>
 }
 
-export function dnsHookSettings(_lab: Lab, _name: string, provider: DnsProvider): DnsHookSettings {
-  return provider
+/** What one type of provider adds to the files and settings that all have. */
+interface ProviderFiles {
+  readonly settings: Readonly<Record<string, Json>>
+  readonly files: readonly ManagedFile[]
+  readonly hasSecret: boolean
+  readonly packages?: Readonly<Record<string, string>>
 }
 
-export function dnsHook(_name: string, _settings: DnsHookSettings): DnsHook {
-  return { command: ['false'], files: [], packages: {} }
+const folder = '/etc/quorate/acme/dns'
+const modules = { cloudflare, rfc2136, script }
+
+export function dnsHook(name: string, settings: DnsHookSettings): DnsHook {
+  const { type, waitSeconds, nameServers } = settings
+  const own = providerFiles(name, settings)
+  const secret = secretPlaceholder(name)
+  const secretFile = providerFile(name, 'secret', '0600', [secret, '\n'])
+  const secretSettings = own.hasSecret ? { secret: secret.secret, secretFile: secretFile.path } : {}
+  const json = JSON.stringify({ name, type, waitSeconds, nameServers, ...own.settings, ...secretSettings }, null, 2)
+  const settingsFile = providerFile(name, 'json', '0644', [`${json}\n`])
+  return {
+    // -B: Python would otherwise leave compiled modules in /etc.
+    command: ['/usr/bin/python3', '-B', `${folder}/hook.py`, settingsFile.path],
+    files: [
+      programFile('hook', hook.text),
+      programFile('lookup', lookup.text),
+      programFile(type, modules[type].text),
+      settingsFile,
+      ...(own.hasSecret ? [secretFile] : []),
+      ...own.files,
+    ],
+    packages: { 'bind9-dnsutils': '/usr/bin/dig', ...own.packages },
+  }
 }
 
-export function validateDnsProviders(_lab: Lab, _service: AcmeService): readonly Finding[] {
-  return []
+function providerFiles(name: string, settings: DnsHookSettings): ProviderFiles {
+  if (settings.type === 'cloudflare') return { settings: { api: settings.api }, files: [], hasSecret: true }
+  if (settings.type === 'script') {
+    const { file, text, hasSecret, packages } = settings
+    const program = providerFile(name, 'script', '0700', [text])
+    return { settings: { file, path: program.path }, files: [program], hasSecret, packages }
+  }
+  const { server, port, key, algorithm } = settings
+  const secret = { ...secretPlaceholder(name), without: '"\\' }
+  const keyText = [`key "${key}" { algorithm ${algorithm}; secret "`, secret, '"; };\n']
+  const keyFile = providerFile(name, 'key', '0600', keyText)
+  return { settings: { server, port, key, keyFile: keyFile.path }, files: [keyFile], hasSecret: true }
+}
+
+function secretPlaceholder(name: string): SecretPlaceholder {
+  return { secret: `acme.dns.${name}`, kind: 'text', half: 'whole' }
+}
+
+function programFile(name: string, text: string): ManagedFile {
+  const from = [serviceLabPath('acme', 'dns')]
+  const path = `${folder}/${name}.py`
+  return { path, mode: '0644', owner: 'root:root', store: 'disk', text: [text], from, onChange: noEffect }
+}
+
+function providerFile(name: string, extension: string, mode: string, text: FileContent): ManagedFile {
+  const from = [serviceLabPath('acme', 'dns', name)]
+  const path = `${folder}/${name}.${extension}`
+  return { path, mode, owner: 'root:root', store: 'disk', text, from, onChange: noEffect }
 }

@@ -8,7 +8,7 @@ export interface AcmeCertificate {
   readonly dns?: string
 }
 
-type AcmeDefinition = { readonly certificates: Readonly<Record<string, AcmeCertificate>>; readonly caFile?: string }
+type AcmeDefinition = { readonly certificates: Readonly<Record<string, AcmeCertificate>>; readonly caFile?: string; readonly dns?: Readonly<Record<string, { readonly script?: { readonly file: string } }>> }
 
 /** Returns null if services/acme.yaml has no such certificate. */
 export function acmeCertificate(lab: Lab, name: string): AcmeCertificate | null {
@@ -18,8 +18,8 @@ export function acmeCertificate(lab: Lab, name: string): AcmeCertificate | null 
 
 /** Returns the paths in lab/files/ that services/acme.yaml names. */
 export function acmeSourceFiles(lab: Lab): readonly string[] {
-  const caFile = serviceDefinition<AcmeDefinition>(lab, 'acme')?.caFile
-  return caFile === undefined ? [] : [caFile]
+  const { caFile, dns = {} } = serviceDefinition<AcmeDefinition>(lab, 'acme') ?? {}
+  return [caFile, ...Object.values(dns).map(({ script }) => script?.file)].flatMap((path) => path ?? [])
 }
 
 /**

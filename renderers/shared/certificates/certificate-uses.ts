@@ -2,6 +2,7 @@
 import type { Lab } from '../model/lab.ts'
 import { acmeCertificate } from './acme-certificates.ts'
 import { haproxyTlsListeners } from './haproxy-listeners.ts'
+import { listPveproxyCertificates, pveproxyInstallScript } from './pveproxy-uses.ts'
 
 export interface CertificateUse {
   readonly host: string
@@ -18,7 +19,11 @@ export interface CertificateUse {
 /** Lists each combination of host, certificate and service once. The lab may still have errors. */
 export function acmeCertificateUses(lab: Lab): readonly CertificateUse[] {
   if (!Object.hasOwn(lab.services, 'acme')) return []
-  return [...haproxyCertificateUses(lab)].filter(({ certificate }) => acmeCertificate(lab, certificate) !== null)
+  return [...haproxyCertificateUses(lab), ...pveproxyCertificateUses(lab)].filter(({ certificate }) => acmeCertificate(lab, certificate) !== null)
+}
+
+function pveproxyCertificateUses(lab: Lab): readonly CertificateUse[] {
+  return listPveproxyCertificates(lab).map((use) => ({ ...use, service: 'proxmox', install: ['sh', pveproxyInstallScript] }))
 }
 
 /** HAProxy reads server.pem itself. A stopped HAProxy stays stopped. */

@@ -17,6 +17,20 @@ export const nodeApi: ContractSection = {
       doubles: [],
     },
     {
+      title: 'cert set replaces the certificate of the web interface',
+      given: 'systemctl start pveproxy',
+      call: 'pvenode cert set "$pve/local/pve-ssl.pem" "$pve/local/pve-ssl.key" --force 1 --restart 1',
+      effect: ['cmp "$pve/local/pve-ssl.pem" "$pve/local/pveproxy-ssl.pem" && echo equal', /equal/],
+      doubles: [],
+    },
+    {
+      title: 'cert delete removes that certificate, and its argument reloads pveproxy',
+      call: 'pvenode cert delete 1',
+      stdout: /^Restarting pveproxy$/m,
+      effect: ['test -e "$pve/local/pveproxy-ssl.pem" || echo absent', /absent/],
+      doubles: [],
+    },
+    {
       title: 'the status of a node has its memory in bytes',
       call: `pvesh get /nodes/pve1/status ${json}`,
       json: { memory: { total: Number, used: Number } },
@@ -129,6 +143,15 @@ export const proxmoxConfigFiles: ContractSection = {
       call: 'readlink "$pve/local"',
       stdout: /^nodes\/pve1\n$/,
       doubles: ['rehearsal'],
+    },
+    {
+      title: 'the configuration of a node has a line for each ACME domain',
+      given: 'pvenode config set --acmedomain0 pve1.example.com',
+      file: 'local/config',
+      call: 'cat "$pve/local/config"',
+      stdout: /^acmedomain0: pve1.example.com$/m,
+      effect: ['pvenode config set --delete acmedomain0 && echo removed', /removed/],
+      doubles: [],
     },
     {
       title: 'the LRM of a node that never had an HA guest waits for its lock',
