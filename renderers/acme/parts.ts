@@ -80,7 +80,15 @@ function certificatePart(
   hook: DnsHook | null,
 ): Part {
   const authority = { directory, email, hasPrivateRoots: roots !== null }
-  const config = { names, ...authority, dnsHook: hook?.command ?? null, install, renewAtPercent, failuresPerHour, httpAddresses }
+  const config = {
+    names,
+    ...authority,
+    dnsHook: hook?.command ?? null,
+    install,
+    renewAtPercent,
+    failuresPerHour,
+    httpAddresses,
+  }
   const state = `"\${QUORATE_ROOT-}${acmeStateFolder(name)}"`
   return {
     id: `acme.${name}`,

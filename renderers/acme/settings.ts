@@ -47,7 +47,9 @@ export function acmeSettingsByHost(lab: Lab): PerHost<AcmeSettings> {
   return Object.fromEntries(
     hosts.map((host, rank) => {
       const names = new Set(uses.filter((use) => use.host === host).map(({ certificate }) => certificate))
-      const certificates = [...names].toSorted().map((name) => ({ ...certificateSettings(service, uses, host, name), ...responderSettings(lab, host, name) }))
+      const certificates = [...names]
+        .toSorted()
+        .map((name) => ({ ...certificateSettings(service, uses, host, name), ...responderSettings(lab, host, name) }))
       const providers = providerSettings(lab, service, certificates)
       return [host, { ...common, ...renewalSchedule(lab, rank, hosts.length), certificates, providers }]
     }),

@@ -120,7 +120,9 @@ function acmeSettings(
   frontends: readonly HaproxyFrontendSettings[],
 ): Pick<HaproxySettings, 'acme'> {
   const certificates = certificateNames(frontends).filter((name) => acmeCertificate(lab, name) !== null)
-  const forNodes = listPveproxyHttpCertificates(lab).flatMap((use) => acmeCertificate(lab, use.certificate)?.names ?? [])
+  const forNodes = listPveproxyHttpCertificates(lab).flatMap(
+    (use) => acmeCertificate(lab, use.certificate)?.names ?? [],
+  )
   const challengeNames = [...new Set([...httpChallengeNames(lab, service), ...forNodes])].toSorted()
   return certificates.length + challengeNames.length === 0 ? {} : { acme: { certificates, challengeNames } }
 }

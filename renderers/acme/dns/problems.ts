@@ -1,4 +1,11 @@
-import { errorFinding, keyErrorFinding, serviceLabPath, warningFinding, type Finding, type Lab } from '../../renderer.ts'
+import {
+  errorFinding,
+  keyErrorFinding,
+  serviceLabPath,
+  warningFinding,
+  type Finding,
+  type Lab,
+} from '../../renderer.ts'
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import { isIpAddress } from '../../shared/network/subnet.ts'
 import type { AcmeService } from '../schema.ts'

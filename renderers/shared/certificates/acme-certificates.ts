@@ -8,7 +8,11 @@ export interface AcmeCertificate {
   readonly dns?: string
 }
 
-type AcmeDefinition = { readonly certificates: Readonly<Record<string, AcmeCertificate>>; readonly caFile?: string; readonly dns?: Readonly<Record<string, { readonly script?: { readonly file: string } }>> }
+type AcmeDefinition = {
+  readonly certificates: Readonly<Record<string, AcmeCertificate>>
+  readonly caFile?: string
+  readonly dns?: Readonly<Record<string, { readonly script?: { readonly file: string } }>>
+}
 
 /** Returns null if services/acme.yaml has no such certificate. */
 export function acmeCertificate(lab: Lab, name: string): AcmeCertificate | null {

@@ -19,11 +19,17 @@ export interface CertificateUse {
 /** Lists each combination of host, certificate and service once. The lab may still have errors. */
 export function acmeCertificateUses(lab: Lab): readonly CertificateUse[] {
   if (!Object.hasOwn(lab.services, 'acme')) return []
-  return [...haproxyCertificateUses(lab), ...pveproxyCertificateUses(lab)].filter(({ certificate }) => acmeCertificate(lab, certificate) !== null)
+  return [...haproxyCertificateUses(lab), ...pveproxyCertificateUses(lab)].filter(
+    ({ certificate }) => acmeCertificate(lab, certificate) !== null,
+  )
 }
 
 function pveproxyCertificateUses(lab: Lab): readonly CertificateUse[] {
-  return listPveproxyCertificates(lab).map((use) => ({ ...use, service: 'proxmox', install: ['sh', pveproxyInstallScript] }))
+  return listPveproxyCertificates(lab).map((use) => ({
+    ...use,
+    service: 'proxmox',
+    install: ['sh', pveproxyInstallScript],
+  }))
 }
 
 /** HAProxy reads server.pem itself. A stopped HAProxy stays stopped. */

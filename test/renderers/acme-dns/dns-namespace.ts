@@ -50,7 +50,10 @@ read -r _`
 export async function startDnsNamespace(): Promise<DnsNamespace> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-test-'))
   mkdirSync(join(folder, 'etc/quorate'), { recursive: true })
-  const serverFiles = { ...nameServerFiles(folder), 'cloudflare.json': JSON.stringify(cloudflareDoubleSettings(folder)) }
+  const serverFiles = {
+    ...nameServerFiles(folder),
+    'cloudflare.json': JSON.stringify(cloudflareDoubleSettings(folder)),
+  }
   for (const [name, text] of Object.entries(serverFiles)) writeFileSync(join(folder, name), text)
   const args = ['-rnmp', '--fork', '--kill-child', 'sh', '-ec', start, 'sh', folder, cloudflareDoublePath]
   const holder = spawn('unshare', args, { env, stdio: ['pipe', 'pipe', 'inherit'] })

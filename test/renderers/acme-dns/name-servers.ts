@@ -49,7 +49,10 @@ const registryZones = {
       ['partial', provider, down],
       ['manual', manual],
     ].flatMap(([zone, ...addresses]) =>
-      addresses.flatMap((address, index) => [`${zone} NS ns${index + 1}.${zone}`, `ns${index + 1}.${zone} A ${address}`]),
+      addresses.flatMap((address, index) => [
+        `${zone} NS ns${index + 1}.${zone}`,
+        `ns${index + 1}.${zone} A ${address}`,
+      ]),
     ),
   ],
 }
@@ -72,7 +75,9 @@ export function nameServerFiles(folder: string): Readonly<Record<string, string>
 controls { };\n`
   const viewTexts = Object.entries(views).map(([address, zones]) => {
     const policy = address === provider ? 'update-policy { grant acme zonesub TXT; };' : ''
-    const lines = Object.keys(zones).map((zone) => `zone "${zone}" { type primary; file "${address}-${zone}"; ${policy} };`)
+    const lines = Object.keys(zones).map(
+      (zone) => `zone "${zone}" { type primary; file "${address}-${zone}"; ${policy} };`,
+    )
     const destinations = address === provider ? `${address}; ::1` : address
     return `view "${address}" { match-destinations { ${destinations}; };\n${lines.join('\n')}\n};\n`
   })

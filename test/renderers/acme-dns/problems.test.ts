@@ -18,7 +18,9 @@ const lab: LabValues = {
     certificates: { web: { names: ['pve.example.com'] } },
   },
 }
-const withProvider = (main: Json) => ({ 'services/acme.yaml': { certificates: { web: { dns: 'main' } }, dns: { main } } })
+const withProvider = (main: Json) => ({
+  'services/acme.yaml': { certificates: { web: { dns: 'main' } }, dns: { main } },
+})
 const withCertificate = (certificate: Json) => ({ 'services/proxmox.yaml': { certificate } })
 
 const mistakes: readonly (readonly [Json, string])[] = [
