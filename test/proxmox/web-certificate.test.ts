@@ -69,7 +69,7 @@ test('removing the key restores the certificate that was installed by hand', asy
   user.commit(proxmox())
   await user.quorate('deploy --apply')
   await verify('own.example.com', 'own')
-  assert.is(await sh('find /etc/quorate /etc/pve/priv /var/lib/quorate -maxdepth 1 -name "*pveproxy*"'), '')
+  assert.is(await sh('find /etc /var/lib/quorate -maxdepth 3 -name "*pveproxy-cert*" -o -name quorate-pveproxy'), '')
 })
 
 test('a wildcard is ordered by DNS', async () => {

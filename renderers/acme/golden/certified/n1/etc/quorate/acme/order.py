@@ -27,6 +27,9 @@ class OrderError(Exception):
 
 def order_certificate(config: dict) -> str:
     """Returns the certificate, its chain and a new key in PEM. Raises OrderError."""
+    # Imported here, because dehydrated's hook, which is this file, would otherwise leave a compiled module in /etc.
+    from http_responder import answer_challenges
+
     with tempfile.TemporaryDirectory(prefix="quorate-acme-") as name:
         work = Path(name)
         write_client_config(work, config)
@@ -35,7 +38,8 @@ def order_certificate(config: dict) -> str:
         run_dehydrated(work, "--register", "--accept-terms")
         update_contact(work)
         try:
-            output = run_dehydrated(work, "--signcsr", str(work / "request.pem"))
+            with answer_challenges(config.get("httpAddresses", []), work / "challenges"):
+                output = run_dehydrated(work, "--signcsr", str(work / "request.pem"))
         finally:
             remove_dns_records(work, config["dnsHook"])
         chain = re.findall(r"-----BEGIN CERTIFICATE-----\n.+?-----END CERTIFICATE-----\n", output, re.DOTALL)
@@ -52,9 +56,10 @@ def write_client_config(work: Path, config: dict) -> None:
         "CHALLENGETYPE": "http-01" if config["dnsHook"] is None else "dns-01",
         "HOOK": str(CONFIG / "order.py"),
         "CURL_OPTS": f"--show-error --globoff --connect-timeout 20 --max-time 120{roots}",
-        # Nothing serves this folder, because HAProxy computes the answer to an HTTP challenge itself.
-        "WELLKNOWN": str(work),
+        # HAProxy does not need this folder, because it computes the answer to an HTTP challenge itself.
+        "WELLKNOWN": str(work / "challenges"),
     }
+    (work / "challenges").mkdir()
     (work / "config").write_text("".join(f"{key}={shlex.quote(value)}\n" for key, value in values.items()))
     (work / "dns-hook.json").write_text(json.dumps(config["dnsHook"]))
     # dehydrated writes the account's details next to its key.
