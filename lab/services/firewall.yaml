@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/firewall
 hosts: [all]
+docker: true
 flows:
   # The Proxmox VE web interface is reachable from anywhere.
   web-interface:

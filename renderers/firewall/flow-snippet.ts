@@ -1,4 +1,5 @@
 import { serviceLabPath, type FlowSnippet, type SuggestedFlow } from '../renderer.ts'
+import { forwardTitlePrefix } from './forwards/flows.ts'
 
 /**
  * Returns the YAML that adds these flows to services/firewall.yaml, one line per flow. `listed` contains the flow names
@@ -11,10 +12,9 @@ export function formatFirewallFlowsAsYaml(flows: readonly SuggestedFlow[], liste
   })
   const { file } = serviceLabPath('firewall')
   const lines = entries.map((entry) => `  ${entry}`)
-  const snippet =
-    listed.length > 0
-      ? { file, position: 'under "flows:"', lines }
-      : { file, position: 'at the end', lines: ['flows:', ...lines] }
+  const snippet = listed.some((title) => !title.startsWith(forwardTitlePrefix))
+    ? { file, position: 'under "flows:"', lines }
+    : { file, position: 'at the end', lines: ['flows:', ...lines] }
   return { snippet, oneLine: `flows: { ${entries.join(', ')} }` }
 }
 

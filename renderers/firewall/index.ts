@@ -21,6 +21,10 @@ import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { parseNftAcceptRules } from './accept-rules.ts'
+import { publishedPortStatements } from './docker.ts'
+import { findPortForwardConflicts } from './forwards/conflicts.ts'
+import { portForwardFlows } from './forwards/flows.ts'
+import { forwardRulesPath, portForwardPart } from './forwards/part.ts'
 import open from './firewall.njk'
 import { formatFirewallFlowsAsYaml } from './flow-snippet.ts'
 import { validateFirewallService } from './problems.ts'
@@ -39,6 +43,8 @@ export const firewall: Renderer<FirewallSettings> = {
   version: 1,
   schema,
   problems: validateFirewallService,
+  flows: portForwardFlows,
+  flowProblems: findPortForwardConflicts,
   filtering: firewallHostsAndOwnFlows,
   listedFlows: userDefinedFirewallFlows,
   packetFilter,
@@ -47,17 +53,27 @@ export const firewall: Renderer<FirewallSettings> = {
   parts,
   groups: () => [],
   transition,
-  rollback: () => ({ state: ['nftables'] }),
+  rollback: ({ files }) => ({
+    state: files.some(({ path }) => path === forwardRulesPath) ? ['nftables', 'sysctl'] : ['nftables'],
+  }),
 }
 
 const unit = 'quorate-firewall.service'
 const closingPart = 'firewall.shut'
 const openPath = '/etc/quorate/firewall.nft'
+const dockerPath = '/etc/quorate/firewall.docker.nft'
 const shutPath = '/etc/quorate/firewall.shut.nft'
 /**
  * A glob, because nft accepts an include pattern that matches nothing but rejects a missing file (tested with 1.0.6).
  */
 const shutPattern = '/etc/quorate/firewall.shut.nf[t]'
+
+function parts(host: string, settings: FirewallSettings): readonly Part[] {
+  return [
+    ...(settings.isUnfiltered === true ? [] : filterParts(host, settings)),
+    ...(settings.forwards === undefined ? [] : [portForwardPart(host, settings.forwards)]),
+  ]
+}
 
 /**
  * Deploys the same accept rules in two files, and the chain includes both:
@@ -65,10 +81,17 @@ const shutPattern = '/etc/quorate/firewall.shut.nf[t]'
  * - The second file is deployed at the end, replaces the old rules and blocks all other traffic.
  * In between, every host accepts both the old and the new traffic.
  */
-function parts(host: string, { kind, accepts, neededFlows = {} }: FirewallSettings): readonly Part[] {
+function filterParts(host: string, { kind, accepts, docker, neededFlows = {} }: FirewallSettings): readonly Part[] {
   const interrupts = [...new Set(Object.values(neededFlows))].map((service) => filteredFlowId(service, host))
   const from = [serviceLabPath('firewall'), hostLabPath({ name: host, kind }, 'addresses')]
-  const fingerprint = createHash('sha256').update(accepts.join('\n')).digest('hex').slice(0, 16)
+  const published = docker === undefined ? [] : publishedPortStatements(accepts)
+  const lookalikes = docker?.lookalikes ?? []
+  const notFromLab = lookalikes.map((name) => `iifname != "${name}" `).join('')
+  const dockerValues = { docker: docker !== undefined, published, lookalikes, notFromLab }
+  const fingerprint = createHash('sha256')
+    .update([...accepts, ...published].join('\n'))
+    .digest('hex')
+    .slice(0, 16)
   const common = { reach: 'host', needs: { packages: { nftables: '/usr/sbin/nft' }, directories: [] } } as const
   return [
     {
@@ -76,7 +99,7 @@ function parts(host: string, { kind, accepts, neededFlows = {} }: FirewallSettin
       id: 'firewall.open',
       layer: 0,
       files: [
-        configFile(openPath, template(open, { accepts, fingerprint, shutPattern }), from),
+        configFile(openPath, template(open, { accepts, fingerprint, shutPattern, ...dockerValues }), from),
         configFile(`/etc/systemd/system/${unit}`, template(unitFile, { openPath }), from),
         configFile(
           '/etc/systemd/system/nftables.service.d/quorate-firewall.conf',
@@ -98,6 +121,9 @@ function parts(host: string, { kind, accepts, neededFlows = {} }: FirewallSettin
           ...configFile(shutPath, template(shut, { accepts, fingerprint, openPath }), from),
           onChange: { ...reloadRules, interrupts },
         },
+        ...(docker === undefined
+          ? []
+          : [configFile(dockerPath, template(shut, { accepts: published, fingerprint, openPath }), from)]),
       ],
       // No action is needed, because the part "firewall.open" is removed first, which deletes the nftables table.
       onRemove: noEffect,

@@ -18,6 +18,8 @@ import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { findContainingSubnet } from '../shared/network/subnet.ts'
 import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import { parsePortOrRange, type FirewallFlowDefinition } from './definition.ts'
+import { checkPortForward } from './forwards/problems.ts'
+import { listPortForwards, type PortForward } from './forwards/routes.ts'
 import { resolveFirewallFlowSource } from './sources.ts'
 import type { FirewallService } from './schema.ts'
 import { chooseGuestAccess, hasUnknownAddress } from '../shared/network/guest-networks.ts'
@@ -27,11 +29,35 @@ export function validateFirewallService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return []
   return [
-    ...errorsForUnknownHostsInList(lab, service.hosts, serviceLabPath('firewall', 'hosts')),
+    ...errorsForUnknownHostsInList(lab, service.hosts ?? [], serviceLabPath('firewall', 'hosts')),
     ...checkSources(lab, service.management ?? [], serviceLabPath('firewall', 'management')),
     ...checkSshLockout(lab, service),
     ...checkLinkLocalAccess(lab, service),
     ...Object.entries(service.flows ?? {}).flatMap(([name, flow]) => checkFlow(lab, service, name, flow)),
+    ...listPortForwards(lab).flatMap((forward) => checkForward(lab, forward)),
+    ...checkCoverage(service),
+  ]
+}
+
+function checkCoverage({ hosts, forwards, management, docker }: FirewallService): readonly Finding[] {
+  if (hosts === undefined) {
+    if (forwards !== undefined && management === undefined && docker !== true) return []
+    const message = '"hosts" is missing, so no host would run the firewall'
+    return [errorFinding('firewall-without-hosts', serviceLabPath('firewall'), message, 'add "hosts: [all]"')]
+  }
+  if (docker !== undefined) return []
+  const message = 'ports that Docker publishes on these hosts bypass the firewall'
+  const help = 'add "docker: true" and a flow for each published port, or "docker: false" to leave them open'
+  return [warningFinding('docker-unfiltered', serviceLabPath('firewall', 'hosts'), message, help)]
+}
+
+function checkForward(lab: Lab, forward: PortForward): readonly Finding[] {
+  const { name, definition } = forward
+  const at = (key: string) => serviceLabPath('firewall', 'forwards', name, key)
+  return [
+    ...checkPortForward(lab, forward),
+    ...checkSources(lab, definition.from ?? [], at('from')),
+    ...(['tcp', 'udp'] as const).flatMap((protocol) => checkPortRanges(definition[protocol] ?? [], at(protocol))),
   ]
 }
 
@@ -97,7 +123,7 @@ function checkSourceAddresses(lab: Lab, entry: string, at: LabPath): readonly Fi
 /** A flow to a host without a firewall has no effect, because that host accepts everything anyway. */
 function checkTargetsHaveFirewall(
   lab: Lab,
-  { hosts }: FirewallService,
+  { hosts = [] }: FirewallService,
   { to }: FirewallFlowDefinition,
   at: LabPath,
 ): readonly Finding[] {
@@ -135,7 +161,7 @@ function checkSshLockout(lab: Lab, { management }: FirewallService): readonly Fi
 }
 
 /** Allowing link-local sources would open SSH to every machine in the VM's network, which `management` excludes. */
-function checkLinkLocalAccess(lab: Lab, { hosts, management }: FirewallService): readonly Finding[] {
+function checkLinkLocalAccess(lab: Lab, { hosts = [], management }: FirewallService): readonly Finding[] {
   if (management?.some((entry) => resolveFirewallFlowSource(lab, entry)?.from === null) ?? true) return []
   return selectServiceHosts(lab, hosts).flatMap((host) => {
     const { kind, networks } = chooseGuestAccess(lab, host)

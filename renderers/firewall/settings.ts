@@ -12,6 +12,9 @@ import {
 } from '../renderer.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { parsePortOrRange, type FirewallFlowDefinition } from './definition.ts'
+import { listDockerLookalikes } from './docker.ts'
+import { listPortForwards } from './forwards/routes.ts'
+import { portForwardSettings, type PortForwardSettings } from './forwards/settings.ts'
 import { hostAddressesInAllNetworks, resolveFirewallFlowSource } from './sources.ts'
 import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
 import type { FirewallService } from './schema.ts'
@@ -22,9 +25,14 @@ export type FirewallSettings = {
   readonly accepts: readonly string[]
   /** The titles of the flows that have `neededBy`, mapped to that service. Absent if there are none. */
   readonly neededFlows?: Readonly<Record<string, string>>
+  /** Set if the accept statements also apply to the ports that Docker publishes. */
+  readonly docker?: { readonly lookalikes: readonly string[] }
+  readonly forwards?: PortForwardSettings
+  /** Set for a node that forwards ports but is not listed under "hosts". */
+  readonly isUnfiltered?: true
 }
 
-/** Returns the settings of each host that has a firewall. */
+/** Returns the settings of each host that has a firewall or forwards ports. */
 export function firewallSettingsByHost(lab: Lab): PerHost<FirewallSettings> {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return {}
@@ -35,11 +43,20 @@ export function firewallSettingsByHost(lab: Lab): PerHost<FirewallSettings> {
     ...proxmoxFlows(lab),
     ...sortByTitle([...lab.flows, ...userFlows(lab, service)]),
   ]
-  const byHost = new Map(selectServiceHosts(lab, service.hosts).map((host) => [host.name, [] as Flow[]]))
+  const byHost = new Map(selectServiceHosts(lab, service.hosts ?? []).map((host) => [host.name, [] as Flow[]]))
   for (const flow of flows) for (const host of new Set(flow.to)) byHost.get(host)?.push(flow)
-  return Object.fromEntries(
-    [...byHost].map(([name, hostFlows]) => [name, hostSettings(lab, lab.hosts[name] as Host, hostFlows)]),
-  )
+  const settings: Record<string, FirewallSettings> = {}
+  for (const [name, hostFlows] of byHost) {
+    const host = lab.hosts[name] as Host
+    const docker = service.docker === true ? { docker: { lookalikes: listDockerLookalikes(lab, host) } } : {}
+    settings[name] = { ...hostSettings(lab, host, hostFlows), ...docker }
+  }
+  const forwards = listPortForwards(lab)
+  for (const node of new Set(forwards.flatMap(({ nodes }) => nodes))) {
+    const filter = settings[node.name] ?? { kind: node.kind, accepts: [], isUnfiltered: true }
+    settings[node.name] = { ...filter, forwards: portForwardSettings(lab, node, forwards) }
+  }
+  return settings
 }
 
 /**
@@ -50,7 +67,7 @@ export function firewallHostsAndOwnFlows(lab: Lab) {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return null
   const flows = [...sshFlows(lab, service), ...proxmoxFlows(lab), ...userFlows(lab, service)]
-  return { hosts: selectServiceHosts(lab, service.hosts).map(({ name }) => name), flows }
+  return { hosts: selectServiceHosts(lab, service.hosts ?? []).map(({ name }) => name), flows }
 }
 
 /** Returns the flows defined under "flows:". */

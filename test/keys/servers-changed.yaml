@@ -44,6 +44,8 @@ services/sshd.yaml:
 services/firewall.yaml:
   hosts: [n1]
   management: [192.0.2.0/24, 198.51.100.0/24]
+  docker: false
+  forwards: { git: { hosts: [nodes], from: [203.0.113.9], tcp: [2201], udp: [2201], guest: g2, port: 23 } }
   flows: { web: { from: [rack], to: [n1], tcp: [8007], udp: [51821], protocols: [esp] } }
 services/keepalived.yaml:
   options: { g1: ['vrrp_track_process web {', 'process apache2', '}'] }

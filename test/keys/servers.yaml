@@ -80,6 +80,8 @@ services/sshd.yaml:
 services/firewall.yaml:
   hosts: [nodes]
   management: [192.0.2.0/24]
+  docker: true
+  forwards: { git: { hosts: [n1], from: [203.0.113.0/24], tcp: [2200], udp: [2200], guest: g1, port: 22 } }
   flows: { web: { from: [anywhere], to: [nodes], tcp: [8006], udp: [51820], protocols: [gre] } }
 services/keepalived.yaml:
   additions: true

@@ -124,6 +124,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   repositories: 'no',
   filtering: 'no',
   listedFlows: 'no',
+  flowProblems: 'no',
   packetFilter: 'no',
   flowSnippet: 'no',
   missed: 'no',

@@ -30,6 +30,11 @@ export type Flow = {
    * connections all the time. They depend on `filteredFlowId`.
    */
   readonly neededBy?: string
+  /**
+   * Set if the sources are nodes that forward the traffic of other clients. `from` has those clients, or is null for
+   * any. `via` says where they connect, such as "port 2222 of pve1".
+   */
+  readonly forwarded?: { readonly from: readonly string[] | null; readonly via: string }
 }
 
 export type Traffic =

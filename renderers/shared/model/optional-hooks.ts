@@ -53,6 +53,8 @@ export interface OptionalRendererHooks<S extends Json> {
   filtering?(lab: Lab): { readonly hosts: readonly string[]; readonly flows: readonly Flow[] } | null
   /** For a firewall service: returns the flows that the user has listed in its file. */
   listedFlows?(lab: Lab): readonly Flow[]
+  /** Returns the problems that depend on `lab.flows`. Only called with a lab without other errors. */
+  flowProblems?(lab: Lab): readonly Finding[]
   /**
    * For a firewall service: returns what a host accepts. Also called with settings that an older release stored on the
    * host.

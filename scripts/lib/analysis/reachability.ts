@@ -73,7 +73,8 @@ function expandFlows(lab: Lab, flows: readonly Flow[], unfiltered: readonly stri
   const needed = flows.flatMap((flow) => {
     const sources = flowSources(lab, flow).flatMap((address) => names.get(address) ?? address)
     const from = [...new Set([...sources.filter((source) => source !== ignoredSource), ...(flow.clients ?? [])])]
-    const at = flow.traffic.flatMap(portLabels)
+    const via = flow.forwarded === undefined ? '' : ` via ${flow.forwarded.via}`
+    const at = flow.traffic.flatMap(portLabels).map((label) => label + via)
     return from.flatMap((source) => flow.to.flatMap((to) => at.map((port) => ({ from: source, to, at: port }))))
   })
   const all = [...needed, ...unfiltered.map((to) => ({ from: anySourceLabel, to, at: allOtherPortsLabel }))]
@@ -81,7 +82,8 @@ function expandFlows(lab: Lab, flows: readonly Flow[], unfiltered: readonly stri
 }
 
 /** If a flow allows any source but only on one network, its sources are that network's subnets. */
-function flowSources(lab: Lab, { from, network }: Flow): readonly string[] {
+function flowSources(lab: Lab, { from, network, forwarded }: Flow): readonly string[] {
+  if (forwarded !== undefined) return forwarded.from ?? [anySourceLabel]
   if (from !== null) return from
   const subnets = network === null ? [] : (lab.networks[network]?.subnets ?? [])
   return subnets.length === 0 ? [anySourceLabel] : subnets

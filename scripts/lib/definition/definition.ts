@@ -86,6 +86,7 @@ export function parseAndValidateLab(
       : [
           ...networkCarrierMissingErrors(lab, renderers),
           ...unservedRouterAddressWarnings(lab),
+          ...renderers.flatMap((renderer) => renderer.flowProblems?.(lab) ?? []),
           ...findServicesOnOtherGuests(lab, renderers),
         ]
   const withFindings = (reported: readonly Finding[]): LabDefinitionWithProblems => ({

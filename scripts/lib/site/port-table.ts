@@ -13,7 +13,7 @@ export function openPortsHtmlTable(flows: readonly Flow[]): Markup {
     htmlPlainList(flow.traffic.map(trafficText)),
     flow.network === null ? 'any' : htmlLinkToDetailPage('network', flow.network),
     flow.to.length > maxNames ? `${flow.to.length} hosts` : htmlLinksToDetailPages('host', flow.to),
-    sourceText(flow),
+    flow.forwarded === undefined ? sourceText(flow) : `${sourceText(flow.forwarded)}, via ${flow.forwarded.via}`,
   ])
   return htmlTable({ label: 'Ports', kind: 'sortable' }, ['Purpose', 'Port', 'Network', 'Destination', 'Source'], rows)
 }
@@ -25,7 +25,7 @@ function trafficText(traffic: Traffic): string {
   return `${traffic.protocol} ${ports.join(', ')}`
 }
 
-function sourceText({ from }: Flow): string {
+function sourceText({ from }: Pick<Flow, 'from'>): string {
   if (from === null) return 'anywhere'
   return from.length > maxNames ? `${from.length} addresses` : from.join(', ')
 }

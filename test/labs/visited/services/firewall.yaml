@@ -1,2 +1,3 @@
 # yaml-language-server: $schema=../../../../lab.schema.json#/$defs/firewall
 hosts: [all]
+docker: false

@@ -16,3 +16,4 @@ flows:
     from: [names1, lan]
     to: [gate2]
     tcp: [873]
+docker: false

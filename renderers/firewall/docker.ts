@@ -1,0 +1,19 @@
+/** Applies a host's flows to the ports that Docker publishes, which pass the forward hook and not the input hook. */
+import type { Host, Lab } from '../renderer.ts'
+import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+
+/** Returns the lab's interfaces that are named like Docker's bridges. */
+export function listDockerLookalikes(lab: Lab, host: Host): readonly string[] {
+  const names = Object.values(lab.networks).flatMap(({ name, bridge }) =>
+    host.kind === 'node' ? [bridge, nodeInterfaceNameForNetwork(lab, host, name)] : [],
+  )
+  return [...new Set(names.flatMap((name) => (name !== null && /^(?:br-|docker)/.test(name) ? [name] : [])))]
+}
+
+/** Docker has already replaced the destination port, so the statements must match the original one. */
+export function publishedPortStatements(accepts: readonly string[]): readonly string[] {
+  const portMatch = /\b(tcp|udp) dport \{/
+  return accepts
+    .filter((statement) => portMatch.test(statement))
+    .map((statement) => statement.replace(portMatch, 'ct status dnat meta l4proto $1 ct original proto-dst {'))
+}

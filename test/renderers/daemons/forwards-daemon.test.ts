@@ -1,0 +1,102 @@
+/** Tests port forwards and Docker's published ports with real nftables. A DNAT rule is the test double for Docker. */
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { findPortForwardConflicts } from '../../../renderers/firewall/forwards/conflicts.ts'
+import { renderers } from '../../../renderers/index.ts'
+import type { Json, Lab } from '../../../renderers/renderer.ts'
+import { diffAllowedTraffic } from '../../../scripts/lib/analysis/reachability.ts'
+import { addServiceNetworkFlowsToLab } from '../../../scripts/lib/definition/flows.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import { withFilledFiles } from '../filled-files.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { daemonSkipReason, inNamespace } from './namespace.ts'
+
+const walled = await loadTestLab('walled')
+const git = { hosts: ['nodes'], tcp: [2200], udp: [2200], guest: 'names1', port: 7 }
+
+function withFirewall(firewall: Json): Lab {
+  return addServiceNetworkFlowsToLab({ ...walled, services: { ...walled.services, firewall } }, renderers)
+}
+
+/** The node gate1, a client, a guest whose router is absent, and a container. */
+const script = String.raw`set -e
+mount -t tmpfs tmpfs /run
+mkdir /run/upper /run/work
+mount -t overlay overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work /etc
+mkdir -p /etc/quorate
+cp "$1"/* /etc/quorate
+sysctl -qw net.ipv4.ip_forward=0
+at() { name=$1; shift; nsenter --net=/run/$name "$@"; }
+attach() {
+  : >/run/$1
+  unshare -n mount --bind /proc/self/ns/net /run/$1
+  ip link add $2 type veth peer name eth0 netns /run/$1
+  ip addr add $3/24 dev $2; ip link set $2 up
+  at $1 ip addr add $4/24 dev eth0; at $1 ip link set eth0 up
+  at $1 ip route add default via $5
+}
+attach client eno1 192.0.2.11 192.0.2.1 192.0.2.11
+attach guest br-lan 10.3.0.11 10.3.0.53 10.3.0.1
+attach container docker0 172.17.0.1 172.17.0.2 172.17.0.1
+at client ip addr add 192.0.2.2/24 dev eth0
+serve() {
+  at $1 socat $2-$3:7,fork SYSTEM:'read line; echo $SOCAT_PEERADDR' &
+  until at $1 ss -Hln --$2 | grep -q :7; do sleep 0.05; done
+}
+serve guest tcp listen; serve guest udp recvfrom; serve container tcp listen; serve client tcp listen
+ask() { echo "$1=$(echo x | at $2 socat -t 1 - $3,connect-timeout=1 2>/dev/null)"; }
+nft -f /etc/quorate/firewall.nft
+sh /etc/quorate/forwards.sh start /etc/quorate/forwards.nft
+nft 'table ip docker { chain nat { type nat hook prerouting priority -100; tcp dport { 8080, 8081 } dnat to 172.17.0.2:7; }; }'
+ask tcp client tcp:192.0.2.11:2200
+ask udp client udp:192.0.2.11:2200
+ask stranger client tcp:192.0.2.11:2200,bind=192.0.2.2
+ask 'other address' client tcp:10.3.0.11:2200
+ask published client tcp:192.0.2.11:8080
+ask 'without flow' client tcp:192.0.2.11:8081
+ask outgoing container tcp:192.0.2.1:7
+at guest ip route add 192.0.2.0/24 via 10.3.0.11
+ask routed client tcp:10.3.0.53:7
+sh /etc/quorate/forwards.sh stop
+ask removed client tcp:192.0.2.11:2200
+`
+
+const it = testUnlessSkipped(daemonSkipReason('nft', 'ip', 'nsenter', 'socat', 'sysctl'), test)
+
+it('only forwarded ports and published ports with a flow pass through a node', async () => {
+  const lab = withFirewall({
+    hosts: ['all'],
+    docker: true,
+    flows: { web: { from: ['anywhere'], to: ['nodes'], tcp: [8080, '9000-9010', 7] } },
+    forwards: {
+      git: { ...git, from: ['192.0.2.1', '2001:db8:7::/64'] },
+      range: { hosts: ['gate1'], udp: ['3000-3010'], guest: 'names1' },
+    },
+  })
+  await withFilledFiles(lab, (folder) => {
+    const { stdout, stderr, status } = inNamespace(script, join(folder, 'gate1/etc/quorate'))
+    assert.is(status, 0, stderr)
+    assert.equal(
+      stdout.split('\n').filter((line) => /=./.test(line)),
+      ['tcp=10.3.0.11', 'udp=10.3.0.11', 'published=192.0.2.1', 'outgoing=172.17.0.2'],
+    )
+    return Promise.resolve()
+  })
+})
+
+test('a port in use is refused, and a private port that a forward opens gets a warning', () => {
+  const rules = (forwards: Json) => findPortForwardConflicts(withFirewall({ forwards })).map(({ rule }) => rule)
+  assert.equal(rules({ git }), [])
+  assert.equal(rules({ git: { ...git, tcp: [2222] } }), ['forward-port-in-use'])
+  assert.equal(rules({ git, other: { ...git, udp: [2201] } }), ['forward-port-in-use'])
+  assert.equal(rules({ git: { ...git, port: 53 } }), ['forward-exposes-port', 'forward-exposes-port'])
+})
+
+test('a review shows the clients of a forward, not the nodes', () => {
+  const { opens } = diffAllowedTraffic(withFirewall({ forwards: {} }), withFirewall({ forwards: { git } }), renderers)
+  const at = ['tcp', 'udp'].map((protocol) => `${protocol} 7 via port 2200 of gate1, gate2`)
+  assert.equal(opens, [{ from: ['anywhere'], to: ['names1'], at }])
+})
+
+test.run()
