@@ -28,7 +28,16 @@ function findings(service: string, lab: Lab): readonly Finding[] {
   const renderer = renderers.find((one) => one.service === service)
   const missed = lab.services[service] === undefined ? renderer?.missed?.(lab) : undefined
   const ofSecrets = renderer?.secretProblems?.(lab, { 'proxmox.storage.safe.key': 32 }) ?? []
-  return [...(renderer?.problems(lab) ?? []), ...(renderer?.advice?.(lab) ?? []), ...(missed ?? []), ...ofSecrets]
+  const conflicts = renderer?.secretConflicts?.(lab, ['haproxy.certificates.old']) ?? []
+  const ofFlows = renderer?.flowProblems?.(lab) ?? []
+  return [
+    ...(renderer?.problems(lab) ?? []),
+    ...(renderer?.advice?.(lab) ?? []),
+    ...(missed ?? []),
+    ...ofSecrets,
+    ...conflicts,
+    ...ofFlows,
+  ]
 }
 
 for (const { service, problems } of renderers) {
@@ -135,6 +144,23 @@ const hidden = withLabValue(
 const forwarding = '/etc/sysctl.d/60-forwarding.conf'
 
 const tunnel = await loadTestLab('tunnel')
+const certified = await loadTestLab('certified')
+const acme = (...path: readonly string[]) => services('acme', ...path)
+const certificate = (...path: readonly string[]) => acme('certificates', ...path)
+const provider = acme('dns')
+const withCaFile = withLabValue(certified, acme('caFile'), 'ca.pem')
+const withScript = withLabValue(certified, provider, { zone: { script: { file: 'dns.sh' } } })
+const withLetsEncrypt = withLabValue(certified, acme('directory'), undefined)
+const proxmoxWithAcme = withLabValue(
+  withLabValue(example, services('proxmox'), { version: 9 }),
+  acme(),
+  certified.services['acme'] as Json,
+)
+const filtered = withLabValue(example, services('firewall'), { hosts: ['all'], management: ['203.0.113.0/24'] })
+const forwards = services('firewall', 'forwards')
+const forward = (changes: Readonly<Record<string, Json>>) => ({
+  git: { hosts: ['nodes'], tcp: [2222], guest: 'dns1', port: 22, ...changes },
+})
 const remote = await loadTestLab('remote')
 const peer = (...path: readonly string[]) => services('wireguard', 'peers', ...path)
 const remoteAccess = (...path: readonly string[]) => services('wireguard', 'remoteAccess', ...path)
@@ -1529,6 +1555,92 @@ const planted: readonly Planted[] = [
   ['notify-url', 'notify', example, notifyAt, hookAt({ token: true }), /has no URL/],
   ['notify-plain-token', 'notify', example, notifyAt, hookAt({ url: 'http://a.example/', token: true }), /unencrypted/],
   ['secret-url-unused', 'prometheus', withoutReceiver, notifyAt, hookAt({ secretUrl: true }), /secret URL/],
+  [
+    'certificate-duplicate',
+    'acme',
+    certified,
+    certificate('www'),
+    { names: ['www.example.com', 'wiki.example.com'] },
+    /same names as "wiki"/,
+  ],
+  [
+    'certificate-ambiguous',
+    'acme',
+    certified,
+    certificate('old'),
+    { names: ['old.example.com'] },
+    /both an ACME certificate and the secret/,
+  ],
+  ['certificate-unused', 'acme', certified, certificate('new'), { names: ['new.example.com'] }, /no service uses it/],
+  ['terms-not-accepted', 'acme', certified, acme('agreeToTerms'), false, /terms of service/],
+  ['ca-file-invalid', 'acme', withCaFile, ['files'], { 'ca.pem': 'text\n' }, /contains no certificate/],
+  ['unknown-dns-provider', 'acme', certified, certificate('wiki', 'dns'), 'zone', /no DNS provider "zone"/],
+  [
+    'wildcard-needs-dns',
+    'acme',
+    certified,
+    certificate('wiki', 'names'),
+    ['*.example.com'],
+    /only be validated by the DNS/,
+  ],
+  ['name-not-public', 'acme', withLetsEncrypt, certificate('wiki', 'names'), ['wiki.lan'], /will refuse wiki.lan/],
+  ['dns-provider-unused', 'acme', certified, provider, { zone: { cloudflare: {} } }, /no certificate uses/],
+  ['dns-provider-type', 'acme', certified, provider, { zone: {} }, /has no type/],
+  [
+    'bad-address',
+    'acme',
+    certified,
+    provider,
+    { zone: { cloudflare: {}, nameServers: ['192.0.2.300'] } },
+    /not an IP address/,
+  ],
+  [
+    'dns-api-unencrypted',
+    'acme',
+    certified,
+    provider,
+    { zone: { cloudflare: { api: 'http://api.example.com' } } },
+    /unencrypted/,
+  ],
+  ['dns-script-interpreter', 'acme', withScript, ['files'], { 'dns.sh': '#!/bin/sh\r\n' }, /no valid #! line/],
+  [
+    'challenge-port-taken',
+    'haproxy',
+    certified,
+    services('haproxy', 'frontends', 'web', 'listen'),
+    [{ network: 'lan', port: 80, certificate: 'wiki' }],
+    /needs port 80/,
+  ],
+  [
+    'unknown-certificate',
+    'proxmox',
+    proxmoxWithAcme,
+    services('proxmox', 'certificate'),
+    'wikki',
+    /no certificate "wikki"/,
+  ],
+  [
+    'challenge-unanswered',
+    'proxmox',
+    proxmoxWithAcme,
+    services('proxmox', 'certificate'),
+    'wiki',
+    /cannot all order "wiki"/,
+  ],
+  ['firewall-without-hosts', 'firewall', walled, services('firewall', 'hosts'), undefined, /"hosts" is missing/],
+  ['docker-unfiltered', 'firewall', walled, services('firewall', 'docker'), undefined, /bypass the firewall/],
+  ['forward-port-in-use', 'firewall', filtered, forwards, forward({ tcp: [22] }), /tcp 22 cannot be forwarded/],
+  ['forward-exposes-port', 'firewall', filtered, forwards, forward({}), /opens tcp 22 of dns1 to anywhere/],
+  ['forward-without-node', 'firewall', filtered, forwards, forward({ hosts: ['dns2'] }), /names no node/],
+  ['forward-range-to-port', 'firewall', filtered, forwards, forward({ tcp: ['3000-3010'] }), /single port 22/],
+  [
+    'forward-without-route',
+    'firewall',
+    filtered,
+    forwards,
+    forward({ from: ['2001:db8::/32'] }),
+    /only IPv6 addresses/,
+  ],
 ]
 
 for (const [rule, service, lab, path, value, message] of planted) {
