@@ -19,6 +19,7 @@ export const typedPages = [
   'getting-started',
   'import',
   'guests',
+  'publish',
   'networks',
   'high-availability',
   'pull-requests',

@@ -91,13 +91,15 @@ const name = 'every command of the documentation ends as it says'
 const hasAgent = spawnSync('/bin/sh', ['-c', 'command -v ssh-agent && command -v ssh-add']).status === 0
 const typed = async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-support-'))
-  const [here, socketBefore] = [process.cwd(), process.env['SSH_AUTH_SOCK']]
+  const here = process.cwd()
+  const variablesBefore = ['SSH_AUTH_SOCK', 'XDG_CONFIG_HOME'].map((key) => [key, process.env[key]] as const)
   const rendering = await wholeLab(folder)
   const lab = await startSimulatedLab({ rendering, folder: join(folder, 'hosts'), pace: 40 })
   const agent = await startAgent(folder, lab.privateKey)
   const leave = enter(lab, rendering)
   try {
     process.env['SSH_AUTH_SOCK'] = agent.socket
+    process.env['XDG_CONFIG_HOME'] = join(folder, 'config')
     mkdirSync(join(folder, 'quorate'))
     process.chdir(join(folder, 'quorate'))
     let task = ''
@@ -117,8 +119,9 @@ const typed = async () => {
   } finally {
     leave()
     process.chdir(here)
-    if (socketBefore === undefined) delete process.env['SSH_AUTH_SOCK']
-    else process.env['SSH_AUTH_SOCK'] = socketBefore
+    for (const [key, value] of variablesBefore)
+      if (value === undefined) delete process.env[key]
+      else process.env[key] = value
     agent.end()
     await lab.close()
     rmSync(folder, { recursive: true, force: true })
