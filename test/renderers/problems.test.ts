@@ -154,7 +154,7 @@ const withLetsEncrypt = withLabValue(certified, acme('directory'), undefined)
 const proxmoxWithAcme = withLabValue(
   withLabValue(example, services('proxmox'), { version: 9 }),
   acme(),
-  certified.services['acme'] as Json,
+  certified.services['acme'],
 )
 const filtered = withLabValue(example, services('firewall'), { hosts: ['all'], management: ['203.0.113.0/24'] })
 const forwards = services('firewall', 'forwards')
