@@ -123,7 +123,16 @@ wireguard.networks.NAME.port: { out: *tunnel }
 
 guests.create.firmware: { changed: { guests/desk.yaml: { create: { secureBoot: false } } } }
 
-acme.agreeToTerms: { changed: null } # It must be true.
+acme.agreeToTerms: { changed: null, out: { services/acme.yaml: null, services/proxmox.yaml: { certificate: null } } } # It must be true.
+# The web interface's certificate needs services/acme.yaml.
+acme.email: &withoutAcme { out: { services/acme.yaml: null, services/proxmox.yaml: { certificate: null } } }
+acme.certificates: *withoutAcme
+acme.dns.NAME.cloudflare: *withoutAcme
+acme.dns.NAME.rfc2136: *withoutAcme
+acme.dns.NAME.rfc2136.server: *withoutAcme
+acme.dns.NAME.rfc2136.key: *withoutAcme
+acme.dns.NAME.script: *withoutAcme
+acme.dns.NAME.script.file: *withoutAcme
 acme.dns: { out: { services/acme.yaml: { certificates: { wiki: { dns: null } } } } }
 
 lab.notify.NAME.ntfy.secretUrl: { changed: { lab.yaml: { notify: { phone: { ntfy: { url: null } } } } } }

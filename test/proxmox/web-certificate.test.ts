@@ -87,7 +87,8 @@ test('with HAProxy on port 80, HAProxy answers the HTTP challenge', async () => 
   const backends = { web: { network: 'lan', port: 8080, servers: { pve1: {} } } }
   const haproxy = JSON.stringify({ hosts: ['pve1'], frontends, backends })
   user.commit({ ...acme({ names: ['other.example.com'] }), 'files/dns.sh': null, 'services/haproxy.yaml': haproxy })
-  await user.quorate('deploy --apply')
+  // The image has Debian's haproxy.cfg.
+  await user.quorate('deploy --apply --adopt')
   await verify('other.example.com')
   await user.quorate('drift')
 })
