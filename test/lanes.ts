@@ -64,6 +64,7 @@ const longFiles: readonly string[] = [
   'support/support',
   'renderers/acme-dns/hooks',
   'renderers/acme-dns/orders',
+  'twin/machines/acme',
   'twin/machines/broken-line',
   'twin/machines/ceph',
   'twin/machines/without-ceph',

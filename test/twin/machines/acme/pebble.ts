@@ -36,7 +36,7 @@ export interface Pebble {
   stop(): void
 }
 
-function pebbleDirectoryUrl(address: string): string {
+export function pebbleDirectoryUrl(address: string): string {
   return `https://${address}:14000/dir`
 }
 
