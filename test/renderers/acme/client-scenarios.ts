@@ -1,7 +1,6 @@
 /** What the ACME client must do, by the title of its test. Each scenario gets a new host and a new authority. */
 import { X509Certificate, createPrivateKey } from 'node:crypto'
-import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { readFileSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import * as assert from 'uvu/assert'
 import type { PebbleOptions } from '../../twin/machines/acme/pebble.ts'
 import { hostAddress, httpGet, type ClientHost } from './client-host.ts'
@@ -105,16 +104,17 @@ export const clientScenarios: Readonly<Record<string, ClientScenario>> = {
   },
 
   'the timer renews by the share of the lifetime that is left, and backs off after a failure': {
-    pebble: { lifetimeSeconds: 20 },
-    async run({ client, state, pebble, configure }) {
+    run({ client, state, pebble, configure }) {
       configure({ names: ['wiki.example.com'] })
       client('order', 'wiki')
       const first = state('fullchain.pem') ?? ''
-      const { validFrom, validTo } = new X509Certificate(first)
-      const due = Date.parse(validTo) - 0.36 * (Date.parse(validTo) - Date.parse(validFrom))
+      ageIssuedFiles(2 * 86_400)
       pebble.resolve('wiki.example.com', deadAddress)
-      while (client('renew-due').exit === 0) await sleep(500)
-      assert.ok(statSync('/var/lib/quorate/acme/wiki/error').mtimeMs >= due, 'no order was made before it was due')
+      // Nearly the whole lifetime is left, so only a share of 100 % makes the renewal due.
+      configure({ renewAtPercent: 99 })
+      assert.equal([client('renew-due').exit, pebble.counts().orders], [0, 1])
+      configure({ renewAtPercent: 100 })
+      assert.is.not(client('renew-due').exit, 0)
       assert.match(client('status', 'wiki').out, 'connection refused')
       pebble.resolve('wiki.example.com', hostAddress)
       client('renew-due')
@@ -131,4 +131,10 @@ function ageFailures(seconds: number): void {
   const file = '/var/lib/quorate/acme/_failures.json'
   const failures = JSON.parse(readFileSync(file, 'utf8')) as readonly { readonly time: number }[]
   writeFileSync(file, JSON.stringify(failures.map((failure) => ({ ...failure, time: failure.time - seconds }))))
+}
+
+function ageIssuedFiles(seconds: number): void {
+  const folder = '/var/lib/quorate/acme/_issued'
+  const time = Date.now() / 1000 - seconds
+  for (const name of readdirSync(folder)) utimesSync(`${folder}/${name}`, time, time)
 }
