@@ -215,7 +215,10 @@ export const hostScriptVerbs = {
   discard: fenced({ discarded: done }),
   arm: fenced({ armed: requiredRecord({ seconds: integerField }) }),
   begin: fenced({ begun: done }),
-  activate: fenced({ activated: done, off: repeatedRecord({ vmid: integerField }), waits: pendingChanges }),
+  activate: {
+    ...fenced({ activated: done, off: repeatedRecord({ vmid: integerField }), waits: pendingChanges }),
+    purpose: 'activate',
+  },
   prepare: fenced({ prepared: done }),
   hold: fenced({ held: done }),
   confirm: fenced({ confirmed: done, kept: adoptedFiles }),
