@@ -39,7 +39,7 @@ export const everydayLab: LabValues = {
     backup: 'daily',
   },
   'services/corosync.yaml': { cluster: 'home', links: ['lan'] },
-  'services/firewall.yaml': { hosts: ['nodes'] },
+  'services/firewall.yaml': { hosts: ['nodes'], docker: false },
   [proxmox]: {
     version: 9,
     storage: {
