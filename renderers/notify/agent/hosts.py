@@ -31,9 +31,9 @@ def read_facts(node, host):
     if guest is None:
         return run(*command)[1]
     if guest["type"] == "lxc":
-        return run("lxc-attach", "--name", str(guest["vmid"]), "--clear-env", "--", *command)[1]
+        return run("pct", "exec", str(guest["vmid"]), "--", *command)[1]
     try:
-        return json.loads(run("qm", "guest", "exec", str(guest["vmid"]), "--timeout", "10", "--", *command, seconds=20)[1])["out-data"]
+        return json.loads(run("qm", "guest", "exec", str(guest["vmid"]), "--", *command, seconds=20)[1])["out-data"]
     except (ValueError, LookupError):
         return ""
 

@@ -87,7 +87,7 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
   'upkeep/kernel-trial-boot.sh': { 'proxmox-boot-tool': none },
   'cli/command-hints.ts': { qmrestore: none },
   'haproxy/listen-problems.ts': { pveproxy: none },
-  'proxmox/health.py': { 'pvesh get *': none, 'pct move-volume': none, 'qm disk move': none },
+  'health/health.py': { 'pvesh get *': none, 'pct move-volume': none, 'qm disk move': none },
 }
 
 /**
@@ -115,7 +115,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'host-script/create-guest.sh': ['pct or'],
   'host-script/update-guest.sh': ['qm resize'],
   'host-script/high-availability.sh': ['ha-manager failed'],
-  'proxmox/health.py': ['ha-manager set', 'pvesr status'],
+  'health/health.py': ['ha-manager set', 'pvesr status'],
   'proxmox-firewall/check-pve-firewall.ts': ['pve-firewall compile'],
   'proxmox-firewall/dropped-flow-findings.ts': ['pve-firewall @*'],
   'proxmox-restore-test/find-backup.ts': ['pvesm status'],
