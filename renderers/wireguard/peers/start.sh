@@ -6,7 +6,7 @@ name=wg-peers
 conf=/etc/wireguard/$name.conf
 folder=/etc/wireguard/$name.d
 state=/run/quorate-peers
-# udev applies this file again when one of its interfaces is created anew.
+# udev applies this file again when one of its interfaces is recreated.
 ipv4_record=/run/sysctl.d/90-quorate-peers.conf
 
 mark='' subnets='' reply_interfaces='' guarded_ipv4='' guarded_ipv6=''
