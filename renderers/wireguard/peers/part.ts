@@ -48,10 +48,7 @@ export function renderPeerPart(host: string, settings: PeerInterfaceSettings): P
     files: renderFiles(host, settings, fingerprint),
     onRemove: {
       ...reload,
-      acts: [
-        ...stopAndDisableUnitActions(unit),
-        { run: ['sh', '-c', `systemctl reset-failed ${unit}; ${stopCommand}`] },
-      ],
+      acts: [...stopAndDisableUnitActions(unit), { run: ['sh', '-c', stopCommand] }],
     },
     needs: {
       packages: { nftables: '/usr/sbin/nft', openssl: '/usr/bin/openssl', 'wireguard-tools': '/usr/bin/wg' },

@@ -22,6 +22,7 @@ verb_activate() {
   save_running_state
   append_journal activating || refuse state 'cannot write the journal'
   activating=yes
+  stop_removed_units
   read_plan
   for line in $plan; do
     parse_file_line "$line" || continue
@@ -61,6 +62,7 @@ verb_activate() {
   create_required_folders
   undo_confirmed_state undo-first
   run_unit_actions act
+  forget_removed_units
   undo_confirmed_state undo
   save_changed_state
   append_journal activated || refuse state 'cannot write the journal'
@@ -80,56 +82,6 @@ create_required_folders() {
     (umask 022 && mkdir -p "$R${line#*"$TAB"}") 2>"$T/err" || refuse failed "cannot create a folder: $(print_excerpt "$T/err")"
   done
   unset IFS
-}
-
-# $1 act or first: which lines of the plan to run.
-run_unit_actions() {
-  action_kind=$1
-  number=0
-  read_plan
-  for line in $plan; do
-    IFS=$TAB
-    # shellcheck disable=SC2086
-    set -- $line
-    unset IFS
-    [ "$1" = "$action_kind" ] || continue
-    shift
-    [ -e "$G/armed" ] || refuse overtaken 'the step has already been rolled back'
-    append_journal "$action_kind $number begin" || refuse state 'cannot write the journal'
-    # An action must end before the rollback timer fires, because the two could undo each other.
-    read_deadline "${G##*/}"
-    left=$((deadline_left - 3))
-    [ "$left" -gt 0 ] || refuse late 'no time is left before the rollback timer fires'
-    is_guest_off=no
-    if is_guest_reboot "$@"; then
-      restart_guest "$left" "$3" </dev/null >"$T/out" 2>"$T/err"
-    else
-      timeout -k 1 "$left" "$@" </dev/null >"$T/out" 2>"$T/err"
-    fi
-    action_exit=$?
-    [ "$action_exit" -eq 0 ] || ! is_unit_already_gone "$@" || action_exit=0
-    [ "$is_guest_off" = no ] || record off "$3"
-    output=
-    [ ! -s "$T/err" ] || output=$(head -c 4096 "$T/err" | base64 -w0)
-    record told "$number" "$action_exit" "$output"
-    [ "$action_exit" -ne 124 ] || fail_action "$* exited with 124, because it did not finish in the $left s that remained on the rollback timer"
-    [ "$action_exit" -eq 0 ] || fail_action "$* exited with $action_exit: $(print_excerpt "$T/err")"
-    append_journal "$action_kind $number done" || refuse state 'cannot write the journal'
-    number=$((number + 1))
-  done
-}
-
-# $1 … an action that failed. Steps that were merged are rolled back one by one, and the first turns off the units of all. systemd then no longer knows a unit
-# whose file a later one removes.
-is_unit_already_gone() {
-  case "$1 ${2-}" in 'systemctl stop' | 'systemctl disable') ;; *) return 1 ;; esac
-  grep -q "^undoes$TAB" "$G/plan" && grep -q -e ' not loaded' -e ' does not exist' "$T/err"
-}
-
-# $1 what failed. The action may have changed the running state before it failed.
-fail_action() {
-  save_changed_state
-  refuse failed "$1"
 }
 
 # Files on disk are installed as a batch, which keeps the time between the old and the new state short. This function writes each to a temporary file next to

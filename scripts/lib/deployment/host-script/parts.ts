@@ -1,4 +1,5 @@
 /** The parts of the host script, one for each .sh file. test/deployment/host-script/parts.test.ts checks this table against the shell code. */
+import actions from './actions.sh'
 import activate from './activate.sh'
 import base from './base.sh'
 import bootGuard from './boot-guard.sh'
@@ -117,12 +118,13 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'swap-files': { file: swapFiles, requires: ['file-status'] },
   'ceph-keys': { file: cephKeys, requires: ['write-files'] },
   'write-files': { file: writeFiles, requires: ['file-status', 'pmxcfs-locks', 'swap-files'] },
-  activate: { file: activate, verbs: ['begin', 'activate'], requires: ['ceph-keys', 'file-status', 'generations', 'guest-config', 'plan', 'pmxcfs-locks', 'restart-guest', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
+  actions: { file: actions, requires: ['generations', 'plan', 'restart-guest', 'state-snapshot'] },
+  activate: { file: activate, verbs: ['begin', 'activate'], requires: ['actions', 'ceph-keys', 'file-status', 'generations', 'guest-config', 'plan', 'pmxcfs-locks', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
   confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'plan', 'rollback-timer', 'write-files'] },
   lockstep: { file: lockstep, verbs: ['hold'], requires: ['generations', 'lease', 'plan', 'rollback-units'] },
   record: { file: record, verbs: ['record', 'failed'], requires: ['confirm', 'generations', 'lease', 'plan'] },
   // Parts that roll a step back.
-  rollback: { file: rollback, verbs: ['revert', 'timer'], requires: ['generations', 'lease', 'lockstep', 'plan', 'rollback-at-boot', 'rollback-files', 'rollback-local-copies', 'rollback-timer', 'rollback-units', 'state-restore'] },
+  rollback: { file: rollback, verbs: ['revert', 'timer'], requires: ['generations', 'lease', 'lockstep', 'plan', 'rollback-at-boot', 'rollback-files', 'rollback-local-copies', 'rollback-timer', 'rollback-units', 'state-restore', 'unit-state'] },
   'rollback-files': { file: rollbackFiles, requires: ['ceph-keys', 'file-status', 'guest-config', 'plan', 'pmxcfs-locks', 'serials', 'swap-files', 'update-guest', 'write-files'] },
   'rollback-units': { file: rollbackUnits, requires: ['plan', 'restart-guest', 'unit-state'] },
   'rollback-local-copies': { file: rollbackLocalCopies, requires: ['file-status', 'managed-files', 'plan', 'pmxcfs-locks', 'rollback-files', 'rollback-units', 'serials', 'write-files'] },

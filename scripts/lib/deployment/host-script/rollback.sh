@@ -66,6 +66,7 @@ roll_back() {
   reboot_if_files_were_read "$1"
   [ -n "$later" ] || undo_actions_after_files "$2"
   [ "$2" = guard ] || [ -n "$stuck_files$action_errors" ] || compare_units
+  [ "$2" = guard ] || forget_removed_units
   restore_state
   [ -n "$stuck_files" ] || adopt_restored_serials || stuck_files=' /var/lib/quorate/files'
   if [ -n "$later" ]; then

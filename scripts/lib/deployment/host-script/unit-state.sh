@@ -22,6 +22,17 @@ save_unit_states() {
 # $1 active or enabled, $2 unit.
 unit_is() { systemctl "is-$1" "$2" >/dev/null 2>&1 </dev/null; }
 
+# systemd lists a failed unit even after its file is gone. reset-failed fails for a unit that is not listed.
+forget_removed_units() {
+  plan_has_unit_files || return 0
+  read_plan
+  for line in $plan; do
+    parse_file_line "$line" || continue
+    [ "${f_path%/*}" != /etc/systemd/system ] || [ -e "$f_live" ] || systemctl reset-failed "${f_path##*/}" >/dev/null 2>&1 </dev/null
+  done
+  unset IFS
+}
+
 # $1 a confirmed generation that the staged one rolls back. Prints the actions that are missing to leave its units as it found them. `undone_units` lists the units that
 # an older generation has decided on.
 print_unit_undo() {

@@ -2,10 +2,11 @@
  * For programs of `runTwinProgram`. Deploys the test's lab on a twin and returns helpers that run quorate commands
  * against it.
  */
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import * as assert from 'uvu/assert'
 import {
   deployRehearsalBaseline,
@@ -13,12 +14,18 @@ import {
 } from '../../../../scripts/lib/twin/rehearsal-context.ts'
 import { startRehearsalAvailabilitySampler } from '../../../../scripts/lib/twin/sampling/start-sampling.ts'
 import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/twin/machines/topology.ts'
+import { withFailingProbe } from '../../../deployment/labs/failing-parts.ts'
 import { fakeProxmoxPrograms } from '../../../deployment/labs/stand-in-cluster.ts'
 import { repositoryRoot } from '../../../house/source-tree.ts'
 import { applyLabEdit, type LabEdit } from '../../edited-lab.ts'
 import { openTestTwin, type TwinProgramInput } from './own-stage.ts'
 
 const launcher = join(repositoryRoot, 'scripts/launcher.js')
+
+/** Runs a shell script in the deployer's network namespace, which is connected only to the twin. */
+export async function local(script: string): Promise<string> {
+  return (await promisify(execFile)('/bin/sh', ['-ec', script])).stdout.trim()
+}
 
 export async function startOperatedTwin() {
   const stage = await openTestTwin()
@@ -71,6 +78,14 @@ export async function startOperatedTwin() {
       const outcome = await context.deploy(stage.sideOf(target), options, context.reportEvent).outcome
       assert.is(outcome?.exit, exit, JSON.stringify(outcome?.failure))
       if (exit === 0) former = target
+    },
+    /** Deploys these edits with a failing probe in one service or part, and expects a complete rollback. */
+    async rollBack(edits: readonly LabEdit[], failing: string) {
+      const side = stage.sideOf(withFailingProbe(await stage.changed(edits), failing))
+      const options = { former, adopt: true, without: [], fullSoaksFrom: stepThresholdToShortenAllSoaks }
+      const outcome = await context.deploy(side, options, context.reportEvent).outcome
+      assert.is(outcome?.exit, 3, JSON.stringify(outcome?.failure))
+      assert.match(outcome?.failure?.what ?? '', 'a probe that always fails')
     },
     sample: () =>
       startRehearsalAvailabilitySampler({

@@ -2,23 +2,17 @@
  * A program for `runTwinProgram`. Connects two devices to the demo lab, whose VPN is tinc and whose hosts have the
  * firewall. Each device is a network namespace behind NAT.
  */
-import { execFile } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import * as assert from 'uvu/assert'
 import { startPingSampler } from '../../../../scripts/lib/twin/sampling/ping.ts'
 import { generateDeviceKeys } from '../../../renderers/wireguard-peers/device-keys.ts'
 import type { LabEdit } from '../../edited-lab.ts'
-import { startOperatedTwin } from './operator.ts'
+import { local, startOperatedTwin } from './operator.ts'
 
 const { sh, deploy, quorate, twin, folder, nodes, pass } = await startOperatedTwin()
 const keys = { laptop: generateDeviceKeys(), phone: generateDeviceKeys() }
 type Device = keyof typeof keys
-
-async function local(script: string): Promise<string> {
-  return (await promisify(execFile)('/bin/sh', ['-ec', script])).stdout.trim()
-}
 
 /** Also writes the file to the lab that `quorate peer` reads. */
 function withPeers(reach: Partial<Record<Device, string>>): readonly LabEdit[] {
@@ -79,8 +73,7 @@ const laptop = '[dns2]'
 // The last node cannot open the port, so the nodes before it are rolled back too.
 await sh('pve1', 'wireguard-go blocker >/dev/null 2>&1; ip link set blocker up; wg set blocker listen-port 51800')
 await deploy(withPeers({ laptop }), [], 3)
-// systemd remembers that the unit failed, even without its file.
-await sh('pve1', 'ip link del blocker; systemctl reset-failed quorate-peers')
+await sh('pve1', 'ip link del blocker')
 assert.equal(await traces(), tracesBefore)
 
 await deploy(withPeers({ laptop }))

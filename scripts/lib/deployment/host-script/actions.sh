@@ -1,0 +1,81 @@
+# Runs the actions of a step.
+
+# Before the files change. Once a unit's file is gone, systemd no longer runs its ExecStop, and marks a timer or socket as failed.
+stop_removed_units() {
+  plan_has "file$TAB*${TAB}remove$TAB/etc/systemd/system/*" || return 0
+  follows_command=
+  run_unit_actions act is_early_action
+}
+
+# $1 … an action. A user's unit keeps its place behind a command, which may need the unit.
+is_early_action() {
+  [ "$1" = systemctl ] || follows_command=yes
+  case "$# $1 ${2-}" in '3 systemctl stop' | '3 systemctl disable') ;; *) return 1 ;; esac
+  case $follows_command:$3 in :* | *:quorate-*) ;; *) return 1 ;; esac
+  is_unit_file_removed "$3" || is_unit_file_removed "${3%%@*}@.${3##*.}" || return 1
+  early_actions="$early_actions $number "
+}
+early_actions=
+
+is_unit_file_removed() { plan_has "file$TAB*${TAB}remove$TAB/etc/systemd/system/$1$TAB*"; }
+
+is_remaining_action() {
+  case $early_actions in *" $number "*) return 1 ;; esac
+}
+
+# $1 act or first: which lines of the plan to run. $2 a function that selects among them.
+run_unit_actions() {
+  action_kind=$1 action_filter=${2-is_remaining_action}
+  number=0
+  read_plan
+  for line in $plan; do
+    IFS=$TAB
+    # shellcheck disable=SC2086
+    set -- $line
+    unset IFS
+    [ "$1" = "$action_kind" ] || continue
+    shift
+    if "$action_filter" "$@"; then run_action "$@"; fi
+    number=$((number + 1))
+  done
+}
+
+# $1 … the action with this `number`.
+run_action() {
+  [ -e "$G/armed" ] || refuse overtaken 'the step has already been rolled back'
+  append_journal "$action_kind $number begin" || refuse state 'cannot write the journal'
+  # No file has changed yet, so after a power cut only the journal shows what to undo.
+  [ "$action_filter" != is_early_action ] || sync "$G/journal" || refuse state 'cannot write the journal'
+  # An action must end before the rollback timer fires, because the two could undo each other.
+  read_deadline "${G##*/}"
+  left=$((deadline_left - 3))
+  [ "$left" -gt 0 ] || refuse late 'no time is left before the rollback timer fires'
+  is_guest_off=no
+  if is_guest_reboot "$@"; then
+    restart_guest "$left" "$3" </dev/null >"$T/out" 2>"$T/err"
+  else
+    timeout -k 1 "$left" "$@" </dev/null >"$T/out" 2>"$T/err"
+  fi
+  action_exit=$?
+  [ "$action_exit" -eq 0 ] || ! is_unit_already_gone "$@" || action_exit=0
+  [ "$is_guest_off" = no ] || record off "$3"
+  output=
+  [ ! -s "$T/err" ] || output=$(head -c 4096 "$T/err" | base64 -w0)
+  record told "$number" "$action_exit" "$output"
+  [ "$action_exit" -ne 124 ] || fail_action "$* exited with 124, because it did not finish in the $left s that remained on the rollback timer"
+  [ "$action_exit" -eq 0 ] || fail_action "$* exited with $action_exit: $(print_excerpt "$T/err")"
+  append_journal "$action_kind $number done" || refuse state 'cannot write the journal'
+}
+
+# $1 … an action that failed. Steps that were merged are rolled back one by one, and the first turns off the units of all. systemd then no longer knows a unit
+# whose file a later one removes.
+is_unit_already_gone() {
+  case "$1 ${2-}" in 'systemctl stop' | 'systemctl disable') ;; *) return 1 ;; esac
+  grep -q "^undoes$TAB" "$G/plan" && grep -q -e ' not loaded' -e ' does not exist' "$T/err"
+}
+
+# $1 what failed. The action may have changed the running state before it failed.
+fail_action() {
+  save_changed_state
+  refuse failed "$1"
+}

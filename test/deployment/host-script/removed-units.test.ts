@@ -1,0 +1,63 @@
+/** Units whose files a step removes. Runs the real host script on a folder, with a test double of systemctl. */
+import * as assert from 'uvu/assert'
+import type { HostAction } from '../../../renderers/renderer.ts'
+import { stopAndDisableUnitActions } from '../../../renderers/shared/units/stop-and-disable.ts'
+import { callFencedVerb, contentSha256, type LocalHost } from '../local-host.ts'
+import {
+  givenArmed,
+  givenFailingProgram,
+  givenFile,
+  givenJournalSyncFailure,
+  givenProgram,
+  refusalSuite,
+} from './refusals/refusal-cases.ts'
+import { expectFailure } from '../../tools/failure-of.ts'
+
+const { test, refuses } = refusalSuite('units whose files are removed')
+
+function givenRemoval(file: string, acts: readonly HostAction[]) {
+  const path = `/etc/systemd/system/${file}`
+  const log = `case $1 in stop | start | disable | enable | reset-failed) ;; *) exit 0 ;; esac
+    [ -e "$QUORATE_ROOT${path}" ] && file=with || file=without
+    [ "$2" = quorate-guard.service ] || echo "$* $file" >>"$QUORATE_ROOT/calls"`
+  const removed = { path, mode: '0644', owner: 'root:root', store: 'disk', op: 'remove' } as const
+  const files = [{ ...removed, expect: contentSha256('unit') }]
+  return [givenFile(path, 'unit'), ...givenArmed({ files, acts }), givenProgram('systemctl', log)]
+}
+
+const readCalls = (host: LocalHost) => host.read('/calls')?.trim().split('\n') ?? []
+
+const command = { run: ['true'] }
+const cases = [
+  ['a unit is stopped while it has its file', 'web.timer', 'web.timer', [], 'with'],
+  ['an instance is stopped while it has its template', 'web@.service', 'web@a.service', [], 'with'],
+  ["a user's unit is not stopped before an earlier command", 'web.timer', 'web.timer', [command], 'without'],
+  ["quorate's own unit is stopped first in a merged step", 'quorate-x.timer', 'quorate-x.timer', [command], 'with'],
+] as const
+
+for (const [title, file, unit, earlier, state] of cases)
+  test(title, async ({ host }) => {
+    for (const setUp of givenRemoval(file, [...earlier, ...stopAndDisableUnitActions(unit)])) await setUp(host)
+    await callFencedVerb(host, 'activate', 'g1')
+    assert.equal(readCalls(host), [`stop ${unit} ${state}`, `disable ${unit} ${state}`, `reset-failed ${file} without`])
+  })
+
+test('a rollback starts the unit again, even if no file had changed yet', async ({ host }) => {
+  for (const setUp of givenRemoval('web.timer', stopAndDisableUnitActions('web.timer'))) await setUp(host)
+  givenFailingProgram('systemctl', 'disable*')(host)
+  await expectFailure(callFencedVerb(host, 'activate', 'g1'))
+  await callFencedVerb(host, 'revert', 'g1', 'deployer')
+  const calls = readCalls(host).filter((call) => call.includes('web.timer'))
+  assert.equal(
+    calls,
+    ['stop', 'reset-failed', 'start', 'enable'].map((verb) => `${verb} web.timer with`),
+  )
+})
+
+refuses('a unit is not stopped unless the journal is on disk', {
+  given: [...givenRemoval('web.timer', stopAndDisableUnitActions('web.timer')), givenJournalSyncFailure('act 0 begin')],
+  call: 'activate g1',
+  says: 'state: cannot write the journal',
+})
+
+test.run()
