@@ -8,6 +8,7 @@ import { predictGuestFailovers } from '../../../../scripts/lib/analysis/guest-fa
 import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
 import { renderEdited, type LabEdit } from '../../edited-lab.ts'
 import { startOperatedTwin } from './operator.ts'
+import { waitUntil } from './wait-until.ts'
 
 const { sh, quorate, deploy, twin, context, playGuests, pass } = await startOperatedTwin()
 const storage =
@@ -56,6 +57,8 @@ const unitTimestamp = async (unit: string, what: string) =>
   Number(await sh('pve1', `systemctl show --value -p ExecMain${what}TimestampMonotonic ${unit}`))
 const held = await unitTimestamp('quorate-hold', 'Exit')
 assert.ok(held > 0 && held < (await unitTimestamp('corosync', 'Start')), 'the disks are held before corosync starts')
+// pmxcfs connects to corosync up to 6 s later, and shows the files from before the failover until then.
+await waitUntil(() => sh('pve1', 'ls /etc/pve/nodes/pve2/lxc/101.conf'))
 await deploy(failoverEdits)
 assert.is(await sh('pve1', 'grep target /etc/pve/replication.cfg | sort | xargs'), 'target pve1 target pve3')
 
