@@ -34,7 +34,12 @@ export function freshlyInstalledNodeFiles(
   const network = options.ifupdown
     ? [{ path: '/etc/network/interfaces', mode: 0o644, content: renderInterfaces(cables) }]
     : cables.map((cable) => networkdFile(cable.port, cable))
-  return [...commonFiles(name, address, options), ...network, ...(options.ifupdown ? [] : [enableNetworkd])]
+  return [
+    ...commonFiles(name, address, options),
+    noBridgeNetfilter,
+    ...network,
+    ...(options.ifupdown ? [] : [enableNetworkd]),
+  ]
 }
 
 /** The guest has the addresses and default route that its node would set up. */
@@ -44,6 +49,13 @@ export function freshlyInstalledGuestFiles(
 ): readonly RehearsalMachineFile[] {
   const address = ports[0]?.addresses[0]?.ip ?? '127.0.1.1'
   return [...commonFiles(name, address, options), ...ports.map((port) => networkdFile(port.port, port)), enableNetworkd]
+}
+
+/** Debian does not load br_netfilter, and Proxmox VE turns it off. The kernel that the machines share may have it. */
+const noBridgeNetfilter: RehearsalMachineFile = {
+  path: '/usr/lib/sysctl.d/10-twin.conf',
+  mode: 0o644,
+  content: '-net.bridge.bridge-nf-call-iptables = 0\n-net.bridge.bridge-nf-call-ip6tables = 0\n',
 }
 
 /** Equivalent to enabling systemd-networkd. */
