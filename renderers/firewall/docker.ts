@@ -1,5 +1,6 @@
 /** Applies a host's flows to the ports that Docker publishes, which pass the forward hook and not the input hook. */
 import type { Host, Lab } from '../renderer.ts'
+import { buildNftOriginalPortMatches } from '../shared/formats/nft-match.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 
 /** Returns the lab's interfaces that are named like Docker's bridges. */
@@ -12,8 +13,11 @@ export function listDockerLookalikes(lab: Lab, host: Host): readonly string[] {
 
 /** Docker has already replaced the destination port, so the statements must match the original one. */
 export function publishedPortStatements(accepts: readonly string[]): readonly string[] {
-  const portMatch = /\b(tcp|udp) dport \{/
-  return accepts
-    .filter((statement) => portMatch.test(statement))
-    .map((statement) => statement.replace(portMatch, 'ct status dnat meta l4proto $1 ct original proto-dst {'))
+  return accepts.flatMap((statement) => {
+    const [portMatch, protocol = '', ports = ''] = /\b(tcp|udp) dport \{ ([^}]+) \}/.exec(statement) ?? []
+    if (portMatch === undefined) return []
+    return buildNftOriginalPortMatches(protocol, ports.split(', ')).map((match) =>
+      statement.replace(portMatch, `ct status dnat ${match}`),
+    )
+  })
 }

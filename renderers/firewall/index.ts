@@ -25,6 +25,7 @@ import { publishedPortStatements } from './docker.ts'
 import { findPortForwardConflicts } from './forwards/conflicts.ts'
 import { portForwardFlows } from './forwards/flows.ts'
 import { forwardRulesPath, portForwardPart } from './forwards/part.ts'
+import { sshdExemptionPart } from './forwards/sshd-exemption.ts'
 import open from './firewall.njk'
 import { formatFirewallFlowsAsYaml } from './flow-snippet.ts'
 import { validateFirewallService } from './problems.ts'
@@ -72,6 +73,7 @@ function parts(host: string, settings: FirewallSettings): readonly Part[] {
   return [
     ...(settings.isUnfiltered === true ? [] : filterParts(host, settings)),
     ...(settings.forwards === undefined ? [] : [portForwardPart(host, settings.forwards)]),
+    ...(settings.sshForwardSources === undefined ? [] : [sshdExemptionPart(settings.sshForwardSources)]),
   ]
 }
 

@@ -15,6 +15,7 @@ import { parsePortOrRange, type FirewallFlowDefinition } from './definition.ts'
 import { listDockerLookalikes } from './docker.ts'
 import { listPortForwards } from './forwards/routes.ts'
 import { portForwardSettings, type PortForwardSettings } from './forwards/settings.ts'
+import { listSshForwardSources } from './forwards/sshd-exemption.ts'
 import { hostAddressesInAllNetworks, resolveFirewallFlowSource } from './sources.ts'
 import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
 import type { FirewallService } from './schema.ts'
@@ -28,7 +29,9 @@ export type FirewallSettings = {
   /** Set if the accept statements also apply to the ports that Docker publishes. */
   readonly docker?: { readonly lookalikes: readonly string[] }
   readonly forwards?: PortForwardSettings
-  /** Set for a node that forwards ports but is not listed under "hosts". */
+  /** For a guest, the node addresses from which forwarded SSH connections come. */
+  readonly sshForwardSources?: readonly string[]
+  /** Set for a host that takes part in a forward but is not listed under "hosts". */
   readonly isUnfiltered?: true
 }
 
@@ -56,6 +59,8 @@ export function firewallSettingsByHost(lab: Lab): PerHost<FirewallSettings> {
     const filter = settings[node.name] ?? { kind: node.kind, accepts: [], isUnfiltered: true }
     settings[node.name] = { ...filter, forwards: portForwardSettings(lab, node, forwards) }
   }
+  for (const [guest, sshForwardSources] of listSshForwardSources(lab, forwards))
+    settings[guest] = { ...(settings[guest] ?? { kind: 'guest', accepts: [], isUnfiltered: true }), sshForwardSources }
   return settings
 }
 

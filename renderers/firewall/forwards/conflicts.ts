@@ -8,11 +8,9 @@ import {
   type Finding,
   type Flow,
   type Lab,
-  type PortOrRange,
-  type Traffic,
 } from '../../renderer.ts'
 import { firewallHostsAndOwnFlows } from '../settings.ts'
-import { listPortForwards, type PortForward } from './routes.ts'
+import { listGuestTraffic, listPortForwards, usesPort, type PortForward } from './routes.ts'
 
 type PortUser = Pick<Flow, 'title' | 'to' | 'traffic'>
 
@@ -20,8 +18,11 @@ export function findPortForwardConflicts(lab: Lab): readonly Finding[] {
   const forwards = listPortForwards(lab)
   if (forwards.length === 0) return []
   const own = firewallHostsAndOwnFlows(lab)
-  const services = (lab.flows ?? []).filter(({ forwarded }) => forwarded === undefined)
-  const all = [...(own?.flows ?? []), ...services]
+  // The flows of peers say what they may reach, not what listens there.
+  const services = (lab.flows ?? []).filter(
+    ({ forwarded, clients }) => forwarded === undefined && clients === undefined,
+  )
+  const all = [...(own?.flows ?? []).map(withoutBlanketRanges), ...services]
   return forwards.flatMap((forward, index) => {
     const earlier = forwards.slice(0, index).map(({ name, nodes, traffic }) => {
       return { title: `the forward "${name}"`, to: nodes.map((node) => node.name), traffic }
@@ -34,6 +35,16 @@ export function findPortForwardConflicts(lab: Lab): readonly Finding[] {
       ...checkExposure(forward, restricted),
     ]
   })
+}
+
+/** A range such as 1024-65535 expresses trust in a source, and does not mean that the host uses those ports. */
+function withoutBlanketRanges(flow: Flow): Flow {
+  const traffic = flow.traffic.map((each) =>
+    'ports' in each
+      ? { ...each, ports: each.ports.filter((port) => typeof port === 'number' || port[1] - port[0] < 30_000) }
+      : each,
+  )
+  return { ...flow, traffic }
 }
 
 /** Ports that nodes use although no flow names them. */
@@ -62,14 +73,12 @@ function checkPublicPorts({ name, nodes, traffic }: PortForward, users: readonly
 }
 
 /** The guest sees a node as the client, so its own rules cannot keep the port private. */
-function checkExposure(
-  { name, definition, sources, traffic }: PortForward,
-  flows: readonly Flow[],
-): readonly Finding[] {
+function checkExposure(forward: PortForward, flows: readonly Flow[]): readonly Finding[] {
+  const { name, definition, sources } = forward
   if (sources !== null) return []
   const { guest } = definition
-  return traffic.flatMap(({ protocol, ports }) =>
-    (definition.port === undefined ? ports : [definition.port]).flatMap((port) => {
+  return listGuestTraffic(forward).flatMap(({ protocol, ports }) =>
+    ports.flatMap((port) => {
       const users = flows.filter((flow) => flow.to.includes(guest) && usesPort(flow.traffic, protocol, port))
       if (users.length === 0 || users.some(({ from }) => from === null)) return []
       const message = `the forward "${name}" opens ${protocol} ${[port].flat().join('-')} of ${guest} to anywhere, although "${users[0]?.title}" is meant only for certain sources`
@@ -79,11 +88,4 @@ function checkExposure(
       ]
     }),
   )
-}
-
-function usesPort(traffic: readonly Traffic[], protocol: string, port: PortOrRange): boolean {
-  const toRange = (each: PortOrRange) => (typeof each === 'number' ? ([each, each] as const) : each)
-  const [first, last] = toRange(port)
-  const used = traffic.flatMap((each) => ('ports' in each && each.protocol === protocol ? each.ports : []))
-  return used.map(toRange).some(([from, to]) => from <= last && first <= to)
 }

@@ -7,6 +7,7 @@ import {
   type HostEffect,
   type ManagedFile,
   type Part,
+  type Probe,
 } from '../../renderer.ts'
 import flushed from '../../shared/network/flushed.njk'
 import { stopAndDisableUnitActions } from '../../shared/units/stop-and-disable.ts'
@@ -31,6 +32,35 @@ const reload: HostEffect = {
   maxSeconds: 0,
 }
 
+/** "systemctl stop" succeeds even if the script fails. A rollback runs this too, after it has restored the rules. */
+const verifyRemoval = [
+  `[ -e "\${QUORATE_ROOT-}${forwardRulesPath}" ]`,
+  '[ ! -s "${QUORATE_ROOT-}/run/quorate-forwards/connections" ]',
+  `{ echo "the forwards or their connections remain; see journalctl -u ${unit}" >&2; exit 1; }`,
+].join(' || ')
+
+const dockerPolicyCheck: Probe = {
+  title: 'Docker does not block forwarding (run: iptables -I DOCKER-USER -m conntrack --ctstate DNAT -j ACCEPT)',
+  run: [
+    'sh',
+    '-c',
+    'own=$(iptables -S DOCKER-USER) || exit 1; echo "$own" | grep -q ACCEPT && exit 1; iptables -S FORWARD | grep -xe "-P FORWARD DROP"',
+  ],
+  exit: [1],
+  withinSeconds: 0,
+}
+
+/** With bridge netfilter, the kernel bridges a translated packet, and never sends it back through the same port. */
+function bridgeNetfilterCheck(family: 4 | 6): Probe {
+  const variable = `net.bridge.bridge-nf-call-${family === 4 ? 'ip' : 'ip6'}tables`
+  return {
+    title: `${variable} is 0, as a forward to another node on the same bridge requires (with the Proxmox VE firewall, list only the guest's node under "hosts")`,
+    run: ['sh', '-c', 'sysctl -n "$1" | grep -x 1', 'sh', variable],
+    exit: [1],
+    withinSeconds: 0,
+  }
+}
+
 /** In the last layer, the node's services have left the ports, and the step is confirmed over a new SSH connection. */
 export function portForwardPart(host: string, settings: PortForwardSettings): Part {
   const rulesPath = forwardRulesPath
@@ -50,10 +80,19 @@ export function portForwardPart(host: string, settings: PortForwardSettings): Pa
       file(`/etc/systemd/system/${unit}`, template(unitFile, { rulesPath, scriptPath })),
       file('/etc/systemd/system/nftables.service.d/quorate-forwards.conf', template(flushed, { rules: rulesPath })),
     ],
-    onRemove: { acts: stopAndDisableUnitActions(unit), interrupts: [], maxSeconds: 0 },
-    needs: { packages: { nftables: '/usr/sbin/nft', procps: '/usr/sbin/sysctl' }, directories: [] },
+    onRemove: {
+      acts: [...stopAndDisableUnitActions(unit), { run: ['sh', '-c', verifyRemoval] }],
+      interrupts: [],
+      maxSeconds: 0,
+    },
+    needs: {
+      packages: { conntrack: '/usr/sbin/conntrack', nftables: '/usr/sbin/nft', procps: '/usr/sbin/sysctl' },
+      directories: [],
+    },
     check: [
       { title: `nftables accepts ${rulesPath}`, run: ['nft', '-c', '-f', rulesPath], exit: [0], withinSeconds: 0 },
+      ...(settings.hairpinFamilies ?? []).map(bridgeNetfilterCheck),
+      dockerPolicyCheck,
     ],
     probe: [
       systemdUnitActiveProbe(unit, 10),

@@ -6,6 +6,7 @@ import {
   type Host,
   type Lab,
   type PortOrRange,
+  type Traffic,
 } from '../../renderer.ts'
 import { parsePortOrRange } from '../definition.ts'
 import type { FirewallService } from '../schema.ts'
@@ -49,6 +50,18 @@ export function listPortForwards(lab: Lab): readonly PortForward[] {
     const routes = guest === null ? [] : nodes.flatMap((node) => findRoutes(lab, node, guest))
     return { name, definition, nodes, sources: from.includes(anySourceLabel) ? null : sources, traffic, routes }
   })
+}
+
+/** The ports at which the traffic arrives in the guest. */
+export function listGuestTraffic({ definition: { port }, traffic }: PortForward): PortForward['traffic'] {
+  return port === undefined ? traffic : traffic.map(({ protocol }) => ({ protocol, ports: [port] }))
+}
+
+export function usesPort(traffic: readonly Traffic[], protocol: string, port: PortOrRange): boolean {
+  const toRange = (each: PortOrRange) => (typeof each === 'number' ? ([each, each] as const) : each)
+  const [first, last] = toRange(port)
+  const used = traffic.flatMap((each) => ('ports' in each && each.protocol === protocol ? each.ports : []))
+  return used.map(toRange).some(([from, to]) => from <= last && first <= to)
 }
 
 export function findGuest(lab: Lab, name: string): Host | null {

@@ -1,21 +1,26 @@
 /** Turns port forwards into the nftables statements of one node. */
-import { isHostSelected, serviceDefinition, type Host, type Lab } from '../../renderer.ts'
-import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../../shared/formats/nft-match.ts'
+import type { Host, Lab } from '../../renderer.ts'
+import {
+  buildNftAddressMatches,
+  buildNftOriginalPortMatches,
+  buildNftProtocolAndPortMatch,
+} from '../../shared/formats/nft-match.ts'
+import { hasIpForwarding } from '../../shared/network/ip-forwarding.ts'
 import { nodeInterfaceNameForNetwork } from '../../shared/network/node-interface.ts'
 import { listPublicNetworks, type PortForward, type PortForwardRoute } from './routes.ts'
 
 export type PortForwardSettings = {
   readonly destinationNat: readonly string[]
   readonly sourceNat: readonly string[]
-  /** Keeps a node that routes only for its forwards from routing other traffic from the public side. */
+  /** "VARIABLE INTERFACE STATEMENT". Keeps a node that routes only for its forwards from routing other traffic. */
   readonly drops: readonly string[]
   /** The kernel variables that turn forwarding on. */
   readonly variables: readonly string[]
   /** "PROTOCOL ADDRESS FIRST LAST TARGET SOURCE", from which the host finds the connections that a change affects. */
   readonly connections: readonly string[]
+  /** The families in which traffic leaves by the bridge port on which it arrived. */
+  readonly hairpinFamilies?: readonly (4 | 6)[]
 }
-
-type SysctlDefinition = { readonly forwarding?: readonly string[]; readonly values?: Readonly<Record<string, object>> }
 
 const forwardingVariables = { 4: 'net.ipv4.ip_forward', 6: 'net.ipv6.conf.all.forwarding' } as const
 
@@ -27,9 +32,12 @@ export function portForwardSettings(lab: Lab, node: Host, forwards: readonly Por
   return {
     destinationNat: routes.flatMap(({ forward, route }) => destinationNatStatements(lab, node, forward, route)),
     sourceNat: routes.flatMap(({ forward, route }) => sourceNatStatements(forward, route)),
-    drops: families.flatMap((family) => (isRouter(lab, node, family) ? [] : dropStatements(lab, node, family))),
+    drops: families.flatMap((family) => (hasIpForwarding(lab, node, family) ? [] : dropLines(lab, node, family))),
     variables: families.map((family) => forwardingVariables[family]),
     connections: routes.flatMap(({ forward, route }) => connectionLines(forward, route)),
+    hairpinFamilies: families.filter((family) =>
+      routes.some(({ forward, route }) => route.family === family && isHairpin(lab, node, forward, route)),
+    ),
   }
 }
 
@@ -51,21 +59,26 @@ function destinationNatStatements(lab: Lab, node: Host, forward: PortForward, ro
 function sourceNatStatements({ name, traffic }: PortForward, route: PortForwardRoute): readonly string[] {
   const ip = route.family === 4 ? 'ip' : 'ip6'
   const addresses = `ct original ${ip} daddr { ${route.publicAddresses.join(', ')} } ${ip} daddr ${route.guestAddress}`
-  return traffic.map(({ protocol, ports }) => {
-    const list = ports.map((port) => [port].flat().join('-')).join(', ')
-    const match = `${addresses} meta l4proto ${protocol} ct original proto-dst { ${list} }`
-    return `${match} snat ${ip} to ${route.nodeAddress} comment "${name}"`
-  })
+  return traffic
+    .flatMap(({ protocol, ports }) => buildNftOriginalPortMatches(protocol, ports))
+    .map((match) => `${addresses} ${match} snat ${ip} to ${route.nodeAddress} comment "${name}"`)
 }
 
-/** With bridge netfilter, the traffic of guests on the public bridge passes the forward hook too, and must go on. */
-function dropStatements(lab: Lab, node: Host, family: 4 | 6): readonly string[] {
-  return listPublicNetworks(lab, node).flatMap((network) => {
-    const name = nodeInterfaceNameForNetwork(lab, node, network)
-    if (name === null) return []
-    const unlessBridged = lab.networks[network]?.bridge === null ? '' : ` oifname != "${name}"`
-    return [`meta nfproto ipv${family} iifname "${name}"${unlessBridged} drop`]
-  })
+/** With bridge netfilter, the guests' bridged traffic passes the forward hook too, and must go on. */
+function dropLines(lab: Lab, node: Host, family: 4 | 6): readonly string[] {
+  return Object.keys(node.addresses)
+    .toSorted()
+    .flatMap((network) => {
+      const name = nodeInterfaceNameForNetwork(lab, node, network)
+      if (name === null) return []
+      const unlessBridged = lab.networks[network]?.bridge === null ? '' : ` oifname != "${name}"`
+      return [`${forwardingVariables[family]} ${name} meta nfproto ipv${family} iifname "${name}"${unlessBridged} drop`]
+    })
+}
+
+function isHairpin(lab: Lab, node: Host, { definition }: PortForward, { network }: PortForwardRoute): boolean {
+  const isOnOtherNode = lab.hosts[definition.guest]?.guest?.node !== node.name
+  return isOnOtherNode && listPublicNetworks(lab, node).includes(network)
 }
 
 function connectionLines(forward: PortForward, route: PortForwardRoute): readonly string[] {
@@ -84,16 +97,4 @@ function connectionLines(forward: PortForward, route: PortForwardRoute): readonl
 function formatTarget({ definition: { port } }: PortForward, { family, guestAddress }: PortForwardRoute): string {
   if (port === undefined) return guestAddress
   return family === 4 ? `${guestAddress}:${port}` : `[${guestAddress}]:${port}`
-}
-
-/** Whether the lab turns forwarding on for this node, in services/sysctl.yaml or in a custom file. */
-function isRouter(lab: Lab, node: Host, family: 4 | 6): boolean {
-  const { forwarding = [], values = {} } = serviceDefinition<SysctlDefinition>(lab, 'sysctl') ?? {}
-  const pattern = new RegExp(`^[^#\\n]*${forwardingVariables[family]}[ "=:]+1`, 'm')
-  const texts = [
-    ...Object.entries(values).map(([selector, variables]) => [selector, JSON.stringify(variables)] as const),
-    ...Object.entries(lab.files).map(([path, text]) => [path.replace(/\/.*/, ''), text] as const),
-  ]
-  const selectors = texts.filter(([, text]) => pattern.test(text)).map(([selector]) => selector)
-  return isHostSelected(node, [...forwarding, ...selectors])
 }

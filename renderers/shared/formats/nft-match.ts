@@ -31,3 +31,14 @@ export function buildNftProtocolAndPortMatch(traffic: Traffic): string {
 function formatPorts(ports: PortOrRange): string {
   return typeof ports === 'number' ? String(ports) : ports.join('-')
 }
+
+/**
+ * Matches the destination port before DNAT. There is one match per port, because nft 1.0.6 cannot read back what it
+ * lists for a set of these, as a rollback must.
+ */
+export function buildNftOriginalPortMatches(
+  protocol: string,
+  ports: readonly (PortOrRange | string)[],
+): readonly string[] {
+  return ports.map((port) => `meta l4proto ${protocol} ct original proto-dst ${[port].flat().join('-')}`)
+}

@@ -1,5 +1,6 @@
 /** The nftables statements for the peers' traffic on one node (nft(8)). */
 import type { Host } from '../../renderer.ts'
+import { buildNftOriginalPortMatches } from '../../shared/formats/nft-match.ts'
 import type { PeerGrant, PeerPorts, RemoteAccess } from './access.ts'
 import { createAddressSet, listSubnets, mergeSpans, type AddressSet } from './address-set.ts'
 import { nodeTunnelAddress, tunnelIpv6Subnet, type PeerTunnel } from './tunnel.ts'
@@ -56,11 +57,8 @@ function buildPortVerdicts({ ports }: PeerGrant): readonly string[] {
   return buildPortMatches(ports).map((match) => `${match} goto permit`)
 }
 
-/** One match per port, because nft 1.0.6 cannot read back what it lists for a set of these, as a rollback must. */
 function buildPortMatches(ports: PeerPorts): readonly string[] {
-  return (['tcp', 'udp'] as const).flatMap((protocol) =>
-    ports[protocol].map((port) => `meta l4proto ${protocol} ct original proto-dst ${[port].flat().join('-')}`),
-  )
+  return (['tcp', 'udp'] as const).flatMap((protocol) => buildNftOriginalPortMatches(protocol, ports[protocol]))
 }
 
 /**

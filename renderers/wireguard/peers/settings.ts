@@ -1,12 +1,5 @@
-import {
-  isHostSelected,
-  listNodes,
-  serviceDefinition,
-  type Attachment,
-  type Host,
-  type Lab,
-  type PerHost,
-} from '../../renderer.ts'
+import { listNodes, type Attachment, type Host, type Lab, type PerHost } from '../../renderer.ts'
+import { hasIpForwarding } from '../../shared/network/ip-forwarding.ts'
 import { nodeInterfaceNameForNetwork } from '../../shared/network/node-interface.ts'
 import { subnetPrefixLength } from '../../shared/network/subnet.ts'
 import { resolveRemoteAccess, type RemoteAccess } from './access.ts'
@@ -32,8 +25,6 @@ export type PeerInterfaceSettings = {
   readonly guardedIpv4: readonly string[]
   readonly guardedIpv6: readonly string[]
 }
-
-type SysctlForwarding = { readonly forwarding?: readonly string[]; readonly values?: Readonly<Record<string, object>> }
 
 export function peerInterfaceSettingsByHost(lab: Lab): PerHost<PeerInterfaceSettings> {
   const access = resolveRemoteAccess(lab)
@@ -63,8 +54,8 @@ function nodeSettings(lab: Lab, access: RemoteAccess, node: Host): PeerInterface
     accepts: buildAcceptRules(access, node.name),
     sourceNat: buildSourceNatRules(node),
     replyInterfaces: interfaceNames(findUsedAttachments(node, reached)),
-    guardedIpv4: isRouter(lab, node, 4) ? [] : allInterfaces,
-    guardedIpv6: isRouter(lab, node, 6) ? [] : allInterfaces,
+    guardedIpv4: hasIpForwarding(lab, node, 4) ? [] : allInterfaces,
+    guardedIpv6: hasIpForwarding(lab, node, 6) ? [] : allInterfaces,
   }
 }
 
@@ -85,16 +76,4 @@ function findUsedAttachments(node: Host, reached: AddressSet): readonly Attachme
     (attachment) =>
       (isAnyRouted && uplinks.includes(attachment)) || onLink(attachment).some((span) => hasOverlap(reached, span)),
   )
-}
-
-/** The host script notices forwarding that is already on. This covers forwarding that a later step turns on. */
-function isRouter(lab: Lab, node: Host, family: 4 | 6): boolean {
-  const { forwarding = [], values = {} } = serviceDefinition<SysctlForwarding>(lab, 'sysctl') ?? {}
-  const textsBySelector = [
-    ...Object.entries(values).map(([selector, variables]) => [selector, JSON.stringify(variables)] as const),
-    ...Object.entries(lab.files).map(([path, text]) => [path.split('/')[0] ?? '', text] as const),
-  ]
-  const pattern = family === 4 ? /(?:ip_forward|ipv4.conf.all.forwarding)[ "=:]+1/ : /ipv6.conf.all.forwarding[ "=:]+1/
-  const selectors = textsBySelector.filter(([, text]) => pattern.test(text)).map(([selector]) => selector)
-  return isHostSelected(node, [...forwarding, ...selectors])
 }

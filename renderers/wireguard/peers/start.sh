@@ -105,11 +105,18 @@ forward_ipv4() {
   set_variable "ipv4/conf/$name/forwarding" 1
 }
 
-# With forwarding on, accept_ra=1 would make the node drop the default route that a router advertised.
+# With forwarding on, accept_ra=1 would make the node drop the default route that a router advertised. An interface
+# that already forwards, as ifupdown2's bridges do, must go on ignoring advertisements. stop.sh sets the listed variables to 1.
 forward_ipv6() {
   lacks_ipv6_forwarding || return 0
-  grep -rlx 1 --include=accept_ra /proc/sys/net/ipv6/conf >>"$state/ipv6" || :
-  while read -r variable; do [ ! -e "$variable" ] || echo 2 >"$variable"; done <"$state/ipv6"
+  find /proc/sys/net/ipv6/conf -mindepth 1 -type d | while read -r settings; do
+    if grep -qsx 1 "$settings/forwarding"; then
+      echo "$settings/forwarding"
+    elif grep -qsx 1 "$settings/accept_ra"; then
+      echo "$settings/accept_ra"
+      echo 2 >"$settings/accept_ra"
+    fi
+  done >>"$state/ipv6"
   set_variable ipv6/conf/all/forwarding 1
 }
 

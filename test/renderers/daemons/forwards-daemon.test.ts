@@ -8,8 +8,10 @@ import type { Json, Lab } from '../../../renderers/renderer.ts'
 import { diffAllowedTraffic } from '../../../scripts/lib/analysis/reachability.ts'
 import { addServiceNetworkFlowsToLab } from '../../../scripts/lib/definition/flows.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
+import { renderEdited } from '../../twin/edited-lab.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { loadTestLab } from '../lab-folder.ts'
+import { generateDeviceKeys } from '../wireguard-peers/device-keys.ts'
 import { daemonSkipReason, inNamespace } from './namespace.ts'
 
 const walled = await loadTestLab('walled')
@@ -20,7 +22,7 @@ function withFirewall(firewall: Json): Lab {
 }
 
 /** The node gate1, a client, a guest whose router is absent, and a container. */
-const script = String.raw`set -e
+const network = String.raw`set -e
 mount -t tmpfs tmpfs /run
 mkdir /run/upper /run/work
 mount -t overlay overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work /etc
@@ -45,9 +47,16 @@ serve() {
   until at $1 ss -Hln --$2 | grep -q :7; do sleep 0.05; done
 }
 serve guest tcp listen; serve guest udp recvfrom; serve container tcp listen; serve client tcp listen
-ask() { echo "$1=$(echo x | at $2 socat -t 1 - $3,connect-timeout=1 2>/dev/null)"; }
+ask() { echo "$1=$(echo x | at $2 socat -t 3 - $3,connect-timeout=1 2>/dev/null)"; }
+start() { sh /etc/quorate/forwards.sh start /etc/quorate/forwards.nft; }
+stop() { sh /etc/quorate/forwards.sh stop; }
+`
+
+/** The rules are loaded from their own listing, as after a rollback. */
+const script = `${network}
 nft -f /etc/quorate/firewall.nft
-sh /etc/quorate/forwards.sh start /etc/quorate/forwards.nft
+start
+nft list ruleset >/run/listed; nft flush ruleset; nft -f /run/listed
 nft 'table ip docker { chain nat { type nat hook prerouting priority -100; tcp dport { 8080, 8081 } dnat to 172.17.0.2:7; }; }'
 ask tcp client tcp:192.0.2.11:2200
 ask udp client udp:192.0.2.11:2200
@@ -58,11 +67,14 @@ ask 'without flow' client tcp:192.0.2.11:8081
 ask outgoing container tcp:192.0.2.1:7
 at guest ip route add 192.0.2.0/24 via 10.3.0.11
 ask routed client tcp:10.3.0.53:7
-sh /etc/quorate/forwards.sh stop
+ask 'routed from a guest' guest tcp:192.0.2.1:7
+stop
 ask removed client tcp:192.0.2.11:2200
+ask 'routed after the removal' client tcp:10.3.0.53:7
+ask 'still published' client tcp:192.0.2.11:8080
 `
 
-const it = testUnlessSkipped(daemonSkipReason('nft', 'ip', 'nsenter', 'socat', 'sysctl'), test)
+const it = testUnlessSkipped(daemonSkipReason('nft', 'conntrack', 'ip', 'nsenter', 'socat', 'sysctl'), test)
 
 it('only forwarded ports and published ports with a flow pass through a node', async () => {
   const lab = withFirewall({
@@ -71,7 +83,7 @@ it('only forwarded ports and published ports with a flow pass through a node', a
     flows: { web: { from: ['anywhere'], to: ['nodes'], tcp: [8080, '9000-9010', 7] } },
     forwards: {
       git: { ...git, from: ['192.0.2.1', '2001:db8:7::/64'] },
-      range: { hosts: ['gate1'], udp: ['3000-3010'], guest: 'names1' },
+      range: { hosts: ['gate1'], udp: ['3000-3010', 3020], guest: 'names1' },
     },
   })
   await withFilledFiles(lab, (folder) => {
@@ -79,10 +91,63 @@ it('only forwarded ports and published ports with a flow pass through a node', a
     assert.is(status, 0, stderr)
     assert.equal(
       stdout.split('\n').filter((line) => /=./.test(line)),
-      ['tcp=10.3.0.11', 'udp=10.3.0.11', 'published=192.0.2.1', 'outgoing=172.17.0.2'],
+      ['tcp=10.3.0.11', 'udp=10.3.0.11', 'published=192.0.2.1', 'outgoing=172.17.0.2', 'still published=192.0.2.1'],
     )
     return Promise.resolve()
   })
+})
+
+async function runOnNode(lines: string, expected: string): Promise<void> {
+  await withFilledFiles(withFirewall({ forwards: { git } }), (folder) => {
+    const setUp = `${network}\nip link del docker0; at guest ip route add 192.0.2.0/24 via 10.3.0.11`
+    const { stdout, stderr, status } = inNamespace(`${setUp}\n${lines}`, join(folder, 'gate1/etc/quorate'))
+    assert.is(status, 0, stderr)
+    assert.is(stdout.trim().replaceAll('\n', ' '), expected)
+    return Promise.resolve()
+  })
+}
+
+for (const variables of ['net.ipv4.ip_forward=1', 'net.ipv4.conf.eno1.forwarding=1 net.ipv4.conf.br-lan.forwarding=1'])
+  it(`a node that already routes goes on routing: ${variables}`, () =>
+    runOnNode(
+      `sysctl -qw ${variables}; before=$(sysctl -ar forward)
+      start; start; ask during client tcp:10.3.0.53:7
+      stop; [ "$(sysctl -ar forward)" = "$before" ]; nft list tables`,
+      'during=192.0.2.1',
+    ))
+
+it('a removal forgets tracked connections, and fails if it cannot', () =>
+  runOnNode(
+    `count() { conntrack --dump --dst-nat | wc -l; }
+    start; ask tcp client tcp:192.0.2.11:2200; count
+    printf '#!/bin/sh\\n[ "$1" != --delete ] && exec %s "$@"' "$(command -v conntrack)" >/run/conntrack; chmod +x /run/conntrack
+    (PATH=/run:$PATH; stop) || echo failed
+    stop; count`,
+    'tcp=10.3.0.11 1 failed 0',
+  ))
+
+test('what a peer or a trusted network may reach is not in use, unlike the ports for peers and challenges', async () => {
+  const peers = `peers: { laptop: { publicKey: ${generateDeviceKeys().publicKey}, reach: [nodes] } }`
+  const { lab } = await renderEdited('scripts/demo/lab', [
+    ['services/wireguard.yaml', null, peers],
+    ['services/proxmox.yaml', null, 'version: 9\ncertificate: { pve1: web }'],
+    [
+      'services/acme.yaml',
+      null,
+      'email: a@example.com\nagreeToTerms: true\ncertificates: { web: { names: [a.example.com] } }',
+    ],
+  ])
+  const flows = { trusted: { from: ['services'], to: ['nodes'], tcp: ['1024-65535'] } }
+  const isRefused = (protocol: string) => (port: number) => {
+    const firewall = {
+      hosts: ['nodes'],
+      flows,
+      forwards: { git: { hosts: ['nodes'], [protocol]: [port], guest: 'dns1', port: 7 } },
+    }
+    return findPortForwardConflicts({ ...lab, services: { ...lab.services, firewall } }).length > 0
+  }
+  assert.equal([22, 80, 443, 655, 2222, 8006].filter(isRefused('tcp')), [22, 80, 655, 8006])
+  assert.equal([656, 2222, 5405, 51800].filter(isRefused('udp')), [656, 5405, 51800])
 })
 
 test('a port in use is refused, and a private port that a forward opens gets a warning', () => {

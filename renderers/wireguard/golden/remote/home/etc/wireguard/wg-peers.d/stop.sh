@@ -16,6 +16,8 @@ done
 if [ -e "$state/ipv6" ]; then
   grep -Rqs '^net.ipv6.conf.all.forwarding *= *1' /etc/sysctl.d /etc/sysctl.conf || echo 0 >/proc/sys/net/ipv6/conf/all/forwarding
   while read -r variable; do [ ! -e "$variable" ] || echo 1 >"$variable"; done <"$state/ipv6"
+  # Port forwards may have relied on it.
+  [ ! -s /run/quorate-forwards/connections ] || sh /etc/quorate/forwards.sh start /etc/quorate/forwards.nft
 fi
 
 while read -r subnet; do
