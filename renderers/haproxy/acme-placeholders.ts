@@ -4,6 +4,7 @@ import { acmeStateFolder } from '../shared/certificates/acme-certificates.ts'
 import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 import script from './acme-placeholders.sh'
 import { haproxySystemdUnit } from './groups.ts'
+import type { HaproxySettings } from './settings.ts'
 
 const scriptPath = '/etc/haproxy/acme-placeholders.sh'
 
@@ -15,9 +16,11 @@ export function acmeCertificatePath(name: string): string {
  * Makes a command create the placeholders first. They cannot be a check of their own, because a part's checks run in
  * parallel. The placeholders stay for the reload that follows.
  */
-export function withPlaceholders(certificates: readonly string[], command: readonly string[]): readonly string[] {
+export function withPlaceholders({ acme }: HaproxySettings, command: readonly string[]): readonly string[] {
+  const { certificates = [], dnsNames = {} } = acme ?? {}
   if (certificates.length === 0) return command
-  return ['sh', '-c', script.text, 'sh', ...certificates.map(acmeCertificatePath), '--', ...command]
+  const files = certificates.map((name) => `${acmeCertificatePath(name)}=${dnsNames[name]?.join(',') ?? ''}`)
+  return ['sh', '-c', script.text, 'sh', ...files, '--', ...command]
 }
 
 /** The unit creates the placeholders too, so that HAProxy still starts if the certificates were deleted. */

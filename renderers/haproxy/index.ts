@@ -130,7 +130,7 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
         {
           title: `haproxy accepts ${configPath}`,
           // Uses the same options as Debian's unit does before a reload, except for -q, which suppresses warnings.
-          run: withPlaceholders(byAcme, ['haproxy', '-Ws', '-f', configPath, '-c', '-S', '/run/haproxy-master.sock']),
+          run: withPlaceholders(settings, ['haproxy', '-Ws', '-f', configPath, '-c', '-S', '/run/haproxy-master.sock']),
           exit: [0],
           stderrNot: 'error|warn|alert|unknown|ignor|deprecat',
           withinSeconds: 0,

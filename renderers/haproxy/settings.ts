@@ -31,6 +31,8 @@ export type HaproxySettings = {
   readonly acme?: {
     /** The certificates that come from ACME, sorted. */
     readonly certificates: readonly string[]
+    /** The DNS names of each of those certificates. */
+    readonly dnsNames?: Readonly<Record<string, readonly string[]>>
     /** The DNS names whose HTTP challenges HAProxy answers. */
     readonly challengeNames: readonly string[]
   }
@@ -124,7 +126,8 @@ function acmeSettings(
     (use) => acmeCertificate(lab, use.certificate)?.names ?? [],
   )
   const challengeNames = [...new Set([...httpChallengeNames(lab, service), ...forNodes])].toSorted()
-  return certificates.length + challengeNames.length === 0 ? {} : { acme: { certificates, challengeNames } }
+  const dnsNames = Object.fromEntries(certificates.map((name) => [name, acmeCertificate(lab, name)?.names ?? []]))
+  return certificates.length + challengeNames.length === 0 ? {} : { acme: { certificates, dnsNames, challengeNames } }
 }
 
 /** Returns the certificates that the frontends use, sorted. */

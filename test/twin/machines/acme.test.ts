@@ -1,16 +1,16 @@
 /** Certificates by ACME on real machines, with pebble as the authority. The test program makes its own assertions. */
 import * as assert from 'uvu/assert'
 import { findSystemProgram } from '../../tools/system-path.ts'
-import { acmeTwinLab, withCertificate } from './acme/lab-edits.ts'
+import { acmeTwinLab, withCertificate, withWildcard } from './acme/lab-edits.ts'
 import { pebblePrograms } from './acme/pebble.ts'
 import { rehearsalLeftovers, runRehearseCommand, runTwinProgram, twinTest, withLabRepository } from './rehearse.ts'
 
-const title = 'three HAProxy hosts get a certificate, renew it under load, and survive rollbacks and a failed order'
-const missing = pebblePrograms.filter((program) => findSystemProgram(program) === null)
+const title = 'three HAProxy hosts get a certificate, renew it under load, survive failed orders, and get a wildcard'
+const missing = [...pebblePrograms, 'named', 'nsupdate'].filter((program) => findSystemProgram(program) === null)
 if (missing.length > 0) twinTest.skip(`${title} (${missing.join(', ')} not installed)`, () => {})
 else {
   twinTest(title, async () => {
-    assert.is(await runTwinProgram(acmeTwinLab, 'acme.ts', [], withCertificate), 'passed')
+    assert.is(await runTwinProgram(acmeTwinLab, 'acme.ts', [], [...withCertificate, withWildcard]), 'passed')
     assert.equal(rehearsalLeftovers(), [])
   })
 }

@@ -37,3 +37,18 @@ export function trustAuthority(directoryRoot: string): readonly LabEdit[] {
     ['services/acme.yaml', 'certificates:', 'caFile: acme/root.pem\ncertificates:'],
   ]
 }
+
+/** Follows `withCertificate`. */
+export const withWildcard: LabEdit = [
+  'services/acme.yaml',
+  '  wiki: { names: [wiki.example.com] }',
+  `  wiki: { names: ['*.example.com', example.com], dns: main }
+dns:
+  main: { cloudflare: { api: 'http://${authorityAddress}:8054/client/v4' }, nameServers: [${authorityAddress}] }`,
+]
+
+/** Follows `withCertificate`. Makes both TLS listeners use another certificate. */
+export function useCertificate(name: string): readonly LabEdit[] {
+  const edit: LabEdit = ['services/haproxy.yaml', 'certificate: wiki', `certificate: ${name}`]
+  return [edit, edit]
+}

@@ -7,10 +7,13 @@ import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
 import { simulatedWanNetnsName } from '../../../../scripts/lib/twin/machines/network-commands.ts'
 import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/twin/rehearsal-context.ts'
 import { withFailingProbe } from '../../../deployment/labs/failing-parts.ts'
+import { cloudflareToken } from '../../../renderers/acme-dns/name-servers.ts'
 import type { LabEdit } from '../../edited-lab.ts'
+import { startCloudflareZone } from '../acme/cloudflare-zone.ts'
 import { requestVerified, underLoad, type HttpsTarget } from '../acme/https-client.ts'
-import { authorityAddress, trustAuthority, withCertificate } from '../acme/lab-edits.ts'
+import { authorityAddress, trustAuthority, useCertificate, withCertificate, withWildcard } from '../acme/lab-edits.ts'
 import { startPebble } from '../acme/pebble.ts'
+import { waitUntil } from './wait-until.ts'
 import { startOperatedTwin } from './operator.ts'
 
 const virtualIp = '192.0.2.2'
@@ -21,7 +24,7 @@ const operator = await startOperatedTwin()
 const { context, nodes, twin } = operator
 const enter = ['ip', 'netns', 'exec', simulatedWanNetnsName]
 const folder = join(operator.folder, 'pebble')
-const pebble = await startPebble({ folder, address: authorityAddress, enter, resolvesTo: virtualIp })
+let pebble = await startPebble({ folder, address: authorityAddress, enter, resolvesTo: virtualIp })
 const wikiProgram = "require('http').createServer((_, response) => response.end('wiki')).listen(8080, '192.0.2.1')"
 const wiki = spawn('env', [...enter, process.execPath, '-e', wikiProgram], { stdio: 'ignore' })
 const certified = [...withCertificate, ...trustAuthority(pebble.directoryRoot)]
@@ -93,6 +96,32 @@ await waitUntil(async () => (await verifyEveryHost()).join() === renewed.join())
 await waitUntil(() => operator.sh('n1', 'systemctl is-active quorate-acme.timer'))
 assert.equal(pebble.counts(), { orders: 10, certificates: 9 })
 
+context.reportStage('after a switch from a secret, HAProxy serves that certificate until an order succeeds')
+pebble.stop()
+const bought = await operator.sh('n2', 'cat /var/lib/quorate/acme/wiki/server.pem')
+operator.setSecret('certificate-and-key', 'haproxy.certificates.bought', bought)
+await deploySuccessfully([...withCertificate, ...useCertificate('bought'), ['services/acme.yaml', '', null]])
+const renamed: LabEdit = ['services/acme.yaml', 'wiki: { names: [', 'site: { names: [blog.example.com, ']
+const switched = await deploy(await operator.changed([...certified, ...useCertificate('site'), renamed]))
+assert.is(switched.failure?.code, 'task-failed')
+assert.equal(await verifyEveryHost(), [renewed[1], renewed[1], renewed[1]])
+
+context.reportStage('a wildcard is issued by DNS')
+const zone = startCloudflareZone(join(operator.folder, 'zone'), authorityAddress, enter)
+const dnsServer = `${authorityAddress}:53`
+pebble = await startPebble({
+  folder: `${folder}-dns`,
+  address: authorityAddress,
+  enter,
+  resolvesTo: virtualIp,
+  dnsServer,
+})
+operator.setSecret('text', 'acme.dns.main', cloudflareToken)
+await deploySuccessfully([...withCertificate, ...trustAuthority(pebble.directoryRoot), withWildcard])
+await waitUntil(() => verifyEveryHost('anything.example.com'))
+assert.equal(pebble.counts(), { orders: 3, certificates: 3 })
+assert.is(zone.readTxt('_acme-challenge.example.com'), '')
+
 pebble.stop()
 wiki.kill()
 await operator.pass()
@@ -129,12 +158,4 @@ async function renewByTimerUnit(node: string): Promise<void> {
     systemctl start quorate-acme.service
     cp -p /run/wiki.json ${configFile}`,
   )
-}
-
-async function waitUntil(condition: () => Promise<unknown>): Promise<void> {
-  for (let left = 240; left > 0; left -= 1) {
-    if (await condition().then(Boolean, () => false)) return
-    await sleep(500)
-  }
-  assert.ok(await condition())
 }

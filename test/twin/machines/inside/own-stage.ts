@@ -36,6 +36,8 @@ export interface TestTwin {
   changed(edits: readonly LabEdit[]): Promise<LabRendering>
   /** Combines a rendering with the secrets that the machines have. */
   sideOf(rendering: LabRendering): RehearsalRevisionWithSecrets
+  /** Sets the value of a secret for later deployments. */
+  setSecret(kind: string, id: string, value: string): void
 }
 
 /** Logs progress to standard error. `bases` is the folder in which deployed bases are cached. */
@@ -74,6 +76,7 @@ export async function openTestTwin(cacheOptions: { readonly bases?: string } = {
     lab: base.lab,
     base: base.rendering,
     changed,
+    setSecret: (kind, id, value) => void made.set(`${kind} ${id}`, value),
     sideOf: (rendering) => ({ rendering, generated: made, secrets: createFakeSecrets(new Map(made)) }),
   }
 }
