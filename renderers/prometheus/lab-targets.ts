@@ -54,9 +54,7 @@ export function renderLabTargetsFiles(
   const entries = Object.entries(targets)
   // JSON is valid YAML.
   const values = {
-    emails: JSON.stringify(
-      entries.flatMap(([name, target]) => (target.kind === 'email' ? emailConfig(name, target) : [])),
-    ),
+    emails: entries.flatMap(([name, target]) => (target.kind === 'email' ? emailValues(name, target) : [])),
     webhooks: JSON.stringify(
       entries.flatMap(([name, target]) => (target.kind === 'email' ? [] : webhookConfig(name, target))),
     ),
@@ -65,15 +63,24 @@ export function renderLabTargetsFiles(
   return [
     file(alertmanagerConfigPath, template(configTemplate, values)),
     ...entries.flatMap(([name, { kind, secrets, ca }]) => [
-      ...secrets.map((key) =>
+      ...(kind === 'email' ? [] : secrets).map((key) =>
         file(targetFile(name, key), [
           notifySecretPlaceholder(name, key),
           ...(kind === 'ntfy' && key === 'url' ? [ntfyQuery] : []),
+          '\n',
         ]),
       ),
       ...(ca === null ? [] : [file(targetFile(name, 'ca'), [ca])]),
     ]),
   ]
+}
+
+/** The password is not in a file of its own, because Alertmanager 0.25 would send the file's final newline too. */
+function emailValues(name: string, target: MailTarget) {
+  return {
+    lines: Object.entries(emailConfig(name, target)).map(([key, value]) => `${key}: ${JSON.stringify(value)}`),
+    password: target.user === null ? null : notifySecretPlaceholder(name, 'password'),
+  }
 }
 
 function emailConfig(name: string, { to, from, host, port, tls, user, ca }: MailTarget): object {
@@ -83,8 +90,7 @@ function emailConfig(name: string, { to, from, host, port, tls, user, ca }: Mail
     smarthost: host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`,
     // This means STARTTLS. On port 465, Alertmanager uses TLS regardless.
     require_tls: tls === 'starttls',
-    send_resolved: true,
-    ...(user === null ? {} : { auth_username: user, auth_password_file: targetFile(name, 'password') }),
+    ...(user === null ? {} : { auth_username: user }),
     ...tlsConfig(name, ca),
   }
 }

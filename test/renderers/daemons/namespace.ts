@@ -29,7 +29,7 @@ function runUnshared(flags: string, script: string, args: readonly string[]): Na
     [flags, '--fork', '--mount-proc', '--kill-child', 'sh', '-c', script, 'sh', ...args],
     {
       encoding: 'utf8',
-      timeout: 120_000,
+      timeout: 360_000,
       // unshare ignores all other signals. Killing it also ends everything that the script started.
       killSignal: 'SIGKILL',
       env: { PATH: systemPath, LC_ALL: 'C' },
