@@ -65,6 +65,8 @@ const longFiles: readonly string[] = [
   'renderers/acme-dns/hooks',
   'renderers/acme-dns/orders',
   'twin/machines/acme',
+  'twin/machines/alerts',
+  'twin/machines/forwards',
   'twin/machines/broken-line',
   'twin/machines/ceph',
   'twin/machines/without-ceph',

@@ -68,21 +68,11 @@ async function assertRolledBack(bench: TestBench, target: LabRendering, observe:
 }
 
 const withoutFiles = ['ceph', 'groups']
-/** A deployment of these needs servers outside the lab. See test/twin/machines/acme.test.ts. */
-const withOwnTwinTest = ['acme']
-/** These change only files and units, and have no rollback case yet. */
-const notCompared = ['notify']
+/** A deployment of these needs servers outside the lab. See acme.test.ts and alerts.test.ts in test/twin/machines/. */
+const withOwnTwinTest = ['acme', 'notify']
 
 test('the twin compares every service that is not compared here', () => {
-  const compared = [
-    ...Object.keys(rollbackCases),
-    ...withOwnTwinTest,
-    ...notCompared,
-    'k3s',
-    'proxmox',
-    'zerotier',
-    ...withoutFiles,
-  ]
+  const compared = [...Object.keys(rollbackCases), ...withOwnTwinTest, 'k3s', 'proxmox', 'zerotier', ...withoutFiles]
   assert.equal(
     compared.toSorted(),
     renderers.map(({ service }) => service),

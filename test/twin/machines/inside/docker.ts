@@ -1,0 +1,43 @@
+/** A program for `runTwinProgram`. Publishes ports with Debian's Docker, on one server with the firewall. */
+import * as assert from 'uvu/assert'
+import type { LabEdit } from '../../edited-lab.ts'
+import { local, startOperatedTwin } from './operator.ts'
+import { waitUntil } from './wait-until.ts'
+
+const { sh, deploy, rollBack, pass } = await startOperatedTwin()
+
+async function listOpenPorts(): Promise<string> {
+  const open = 'curl -sf -m 3 -o /dev/null http://192.0.2.11:$port/bin/busybox'
+  return await local(`for port in 8080 8081 8082; do if ${open}; then printf '%s ' $port; fi; done`)
+}
+
+function withFlow(ports: string): readonly LabEdit[] {
+  const flow = `flows: { web: { from: [anywhere], to: [n1], tcp: ${ports} } }`
+  return [['services/firewall.yaml', 'hosts:', `docker: true\n${flow}\nhosts:`]]
+}
+
+await sh(
+  'n1',
+  `systemctl start docker || { journalctl -n 30 -u docker; exit 1; }
+  tar -C /usr -c bin/busybox | docker import - web; docker network create stack
+  docker run -d --restart always -p 8080:80 -p 8081:80 web /bin/busybox httpd -f
+  docker run -d --restart always -p 8082:80 --network stack --name app web /bin/busybox httpd -f`,
+)
+await waitUntil(async () => (await listOpenPorts()) === '8080 8081 8082')
+
+await rollBack(withFlow('[8080]'), 'firewall.shut')
+assert.is(await listOpenPorts(), '8080 8081 8082')
+
+// Port 80 is the containers' own port, and must open nothing.
+await deploy(withFlow('[80, 8080]'))
+assert.is(await listOpenPorts(), '8080')
+await sh('n1', 'docker run --rm --network stack web /bin/busybox wget -O /dev/null http://app/bin/busybox')
+await sh('n1', 'docker exec app /bin/busybox ping -c 1 -w 10 198.18.255.1')
+
+await deploy(withFlow('[8082]'))
+await sh('n1', 'systemctl restart docker')
+await waitUntil(async () => (await listOpenPorts()) === '8082')
+
+await deploy([])
+assert.is(await listOpenPorts(), '8080 8081 8082')
+await pass()
