@@ -29,7 +29,7 @@ twinTest('with "docker: true", a port that the real Docker publishes needs a flo
     null,
   ])
   const result = await runTwinProgram('test/twin/machines/acme/lab', 'docker.ts', edits, [], async (_sides, cache) => {
-    const packages = [...rehearsalImageAptPackages([]), 'busybox-static', 'docker-cli', 'docker.io', 'nftables']
+    const packages = [...rehearsalImageAptPackages([]), 'busybox-static', 'crun', 'docker-cli', 'docker.io', 'nftables']
     return { n1: { packages, folder: await ensureRootfsImageWithPackages({ packages, debian: 13 }, cache) } }
   })
   assert.is(result, 'passed')

@@ -82,7 +82,7 @@ assert.equal(await listTraces(), ['', '', ''])
 context.reportStage('a healthy lab sends only the test message')
 await deploy(edits)
 for (const edit of edits) applyLabEdit(join(folder, 'repository/lab'), edit)
-assert.is((await quorate('notify --apply')).exit, 0)
+assert.is((await quorate('notify --apply --host pve1')).exit, 0)
 await expectMessage('Test message from pve1')
 
 context.reportStage('the backups of two guests on two nodes stop')

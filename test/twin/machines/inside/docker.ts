@@ -1,10 +1,11 @@
 /** A program for `runTwinProgram`. Publishes ports with Debian's Docker, on one server with the firewall. */
+import { writeFileSync } from 'node:fs'
 import * as assert from 'uvu/assert'
 import type { LabEdit } from '../../edited-lab.ts'
 import { local, startOperatedTwin } from './operator.ts'
 import { waitUntil } from './wait-until.ts'
 
-const { sh, deploy, rollBack, pass } = await startOperatedTwin()
+const { sh, deploy, rollBack, twin, pass } = await startOperatedTwin()
 
 async function listOpenPorts(): Promise<string> {
   const open = 'curl -sf -m 3 -o /dev/null http://192.0.2.11:$port/bin/busybox'
@@ -16,9 +17,20 @@ function withFlow(ports: string): readonly LabEdit[] {
   return [['services/firewall.yaml', 'hosts:', `docker: true\n${flow}\nhosts:`]]
 }
 
+// The machine may create neither cgroups nor keyrings, so the containers run without them.
+const runtime = `#!/bin/sh
+for word; do shift; set -- "$@" "$word"; [ "$word" != create ] || set -- "$@" --no-new-keyring; done
+exec crun --cgroup-manager=disabled "$@"\n`
+const config = {
+  runtimes: { plain: { path: '/usr/local/bin/runtime' } },
+  'default-runtime': 'plain',
+  'exec-opts': ['native.cgroupdriver=cgroupfs'],
+}
+writeFileSync(`${twin.machine('n1').root}/usr/local/bin/runtime`, runtime, { mode: 0o755 })
+writeFileSync(`${twin.machine('n1').root}/etc/docker/daemon.json`, JSON.stringify(config))
 await sh(
   'n1',
-  `systemctl start docker || { journalctl -n 30 -u docker; exit 1; }
+  `systemctl restart docker || { journalctl -n 30 -u docker; exit 1; }
   tar -C /usr -c bin/busybox | docker import - web; docker network create stack
   docker run -d --restart always -p 8080:80 -p 8081:80 web /bin/busybox httpd -f
   docker run -d --restart always -p 8082:80 --network stack --name app web /bin/busybox httpd -f`,
