@@ -12,6 +12,7 @@ const packages = [
   ['linux-image-amd64', 'initramfs-tools', 'zstd', 'grub-pc-bin', 'grub2-common', 'e2fsprogs', 'kmod'],
   ['systemd', 'systemd-sysv', 'udev', 'dbus', 'procps'],
   ['ifupdown2', 'iproute2', 'nftables', 'openssh-server'],
+  ['ca-certificates', 'conntrack', 'wireguard-tools'],
 ].flat()
 
 const recipe = [
