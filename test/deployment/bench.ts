@@ -27,6 +27,8 @@ export interface TestBench {
   readonly events: DeployEvent[]
   /** Throws if a run exits with 0 but leaves work undone (see second-run.ts). */
   deploy(target: LabRendering, more?: Partial<DeployRequest>): Promise<DeployOutcome>
+  /** Without that check, for a fault that rightly leaves a lease or drift behind. */
+  deployOnce(target: LabRendering, more: Partial<DeployRequest>): Promise<DeployOutcome>
   close(): Promise<void>
 }
 
@@ -88,30 +90,32 @@ export async function startTestBench(
     createSshConnector({ routes: ways, knownHosts, identity, dial: lab.dial, ...timeouts, ...more })
   const connect = createConnect({})
   const events: DeployEvent[] = []
+  const createRequest = (target: LabRendering, more: Partial<DeployRequest>): DeployRequest => ({
+    target,
+    renderers: registry,
+    secrets,
+    commit: 'a'.repeat(40),
+    apply: true,
+    ...defaultDeployOptions,
+    last: [],
+    formerWays: ways,
+    connect,
+    clock: lab.clock,
+    report: (event) => void events.push(event),
+    owner: 'test',
+    run: 'by hand',
+    token: `t${(runs += 1)}`,
+    ...more,
+  })
   return {
     lab,
     secrets,
     connect,
     connectWithin: (connectMs) => createConnect({ connectMs }),
     events,
+    deployOnce: (target, more) => runDeployment(createRequest(target, more)),
     async deploy(target, more = {}) {
-      const request: DeployRequest = {
-        target,
-        renderers: registry,
-        secrets,
-        commit: 'a'.repeat(40),
-        apply: true,
-        ...defaultDeployOptions,
-        last: [],
-        formerWays: ways,
-        connect,
-        clock: lab.clock,
-        report: (event) => void events.push(event),
-        owner: 'test',
-        run: 'by hand',
-        token: `t${(runs += 1)}`,
-        ...more,
-      }
+      const request = createRequest(target, more)
       const outcome = await runDeployment(request)
       // Uses the plain connection, without any faults that the test has injected.
       if (outcome.exit === 0 && needsSecondRunCheck(request)) await assertNothingToDo({ ...request, connect })

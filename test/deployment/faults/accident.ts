@@ -99,7 +99,7 @@ export async function deployWithAccident(
     return kind === 'deployer killed' ? deployer.die() : sending
   }
   const connect = deployer.connect(step)
-  const run = lab.bench.deploy(target, { connect, clock: lab.clock, leaseSeconds: testLeaseSeconds })
+  const run = lab.bench.deployOnce(target, { connect, clock: lab.clock, leaseSeconds: testLeaseSeconds })
   const outcome = await Promise.race([deployer.death, run])
   for (const recover of recoveries) await recover()
   return { isMet, isEdited, outcome }

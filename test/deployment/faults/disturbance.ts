@@ -71,7 +71,7 @@ export async function deployWithDisturbance(
     await remote.exec('exit 0', '', 15_000)
     throw new Error(`${fault} ${when} ${message.call}: the connection outlived it`)
   }
-  const run = lab.bench.deploy(target, {
+  const run = lab.bench.deployOnce(target, {
     ...more,
     connect: deployer.connect(step),
     clock: lab.clock,
