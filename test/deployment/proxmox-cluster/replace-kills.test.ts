@@ -1,6 +1,6 @@
 /**
  * Kills the deployer while a new server replaces a failed node: before and after the guest configurations are moved,
- * the old node is removed, and the new node starts to join. To kill it at every message that changes the cluster, which
+ * the old node is removed, and the new node joins. To kill it at every message that changes the cluster, which
  * takes many times as long:
  *
  * QUORATE_EVERY_CASE=1 npm run -s test:unit -- replace-kills
@@ -21,7 +21,7 @@ const leaseSeconds = 60
 
 type At = Pick<HostMessage, 'host' | 'verb' | 'nth'>
 
-const turns = ['cluster-rescue', 'cluster-tell', 'cluster-move']
+const turns = ['cluster-rescue', 'cluster-tell', 'cluster-move', 'cluster-settled']
 
 async function messages(): Promise<readonly At[]> {
   const lab = await startNodeReplacementLab(pace)

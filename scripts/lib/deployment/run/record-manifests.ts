@@ -105,9 +105,15 @@ function findUnrecordedFiles(
       const kept = isCoManagedFile(file)
         ? undefined
         : state.kept[fact.host]?.find((entry) => entry.file.path === file.path)
-      const wanted =
-        kept ??
-        buildDesiredFile(state.target, file, state.secrets, live, currentCoManagedFileOnHost(facts, fact.host, file))
+      // A step on another node may have rewritten a file in /etc/pve since the plan decided to keep it.
+      if (kept !== undefined && isFileUpToDate(fact, kept)) return [kept]
+      const wanted = buildDesiredFile(
+        state.target,
+        file,
+        state.secrets,
+        live,
+        currentCoManagedFileOnHost(facts, fact.host, file),
+      )
       return isFileUpToDate(fact, wanted) ? [wanted] : []
     }),
   )
