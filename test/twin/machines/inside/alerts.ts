@@ -113,7 +113,7 @@ const lockout: LabEdit = ['services/firewall.yaml', 'hosts:', 'management: [192.
 await deploy([...edits, lockout], [], 3)
 await runHealthCheck()
 await expectMessage('pve1 rolled back a deployment step by itself')
-await deploy([...edits, lockout, ['services/firewall.yaml', '192.0.2.250', '198.18.0.2']])
+await deploy([...edits, lockout, ['services/firewall.yaml', '192.0.2.250', "198.18.0.2, '2001:2::2'"]])
 await runHealthCheck()
 await expectMessage('Resolved: pve1 rolled back a deployment step by itself')
 
