@@ -3,17 +3,10 @@ import * as assert from 'uvu/assert'
 import type { HostAction } from '../../../renderers/renderer.ts'
 import { stopAndDisableUnitActions } from '../../../renderers/shared/units/stop-and-disable.ts'
 import { callFencedVerb, contentSha256, type LocalHost } from '../local-host.ts'
-import {
-  givenArmed,
-  givenFailingProgram,
-  givenFile,
-  givenJournalSyncFailure,
-  givenProgram,
-  refusalSuite,
-} from './refusals/refusal-cases.ts'
+import { givenArmed, givenFailingProgram, givenFile, givenProgram, refusalSuite } from './refusals/refusal-cases.ts'
 import { expectFailure } from '../../tools/failure-of.ts'
 
-const { test, refuses } = refusalSuite('units whose files are removed')
+const { test } = refusalSuite('units whose files are removed')
 
 function givenRemoval(file: string, acts: readonly HostAction[]) {
   const path = `/etc/systemd/system/${file}`
@@ -52,12 +45,6 @@ test('a rollback starts the unit again, even if no file had changed yet', async 
     calls,
     ['stop', 'reset-failed', 'start', 'enable'].map((verb) => `${verb} web.timer with`),
   )
-})
-
-refuses('a unit is not stopped unless the journal is on disk', {
-  given: [...givenRemoval('web.timer', stopAndDisableUnitActions('web.timer')), givenJournalSyncFailure('act 0 begin')],
-  call: 'activate g1',
-  says: 'state: cannot write the journal',
 })
 
 test.run()

@@ -138,7 +138,6 @@ export const table: GuardTable = {
   'host-script/actions.sh': [
     ['run_action: the step has already been rolled', 'deployment/host-script/refusals/activate', 'no unit is reloaded once the rollback'],
     ['run_action: $number begin', 'deployment/host-script/refusals/activate', 'no unit is reloaded without its journal'],
-    ['run_action: is_early_action', 'deployment/host-script/removed-units', 'is not stopped unless the journal'],
     ['run_action: no time is left', 'deployment/host-script/refusals/activate', 'no unit is reloaded when the rollback'],
     ['run_action: $number done', 'deployment/host-script/refusals/activate', 'activation stops if a finished reload cannot'],
     ['fail_action', 'deployment/host-script/running-state', 'the state is restored if the action'],

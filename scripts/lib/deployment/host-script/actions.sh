@@ -44,8 +44,6 @@ run_unit_actions() {
 run_action() {
   [ -e "$G/armed" ] || refuse overtaken 'the step has already been rolled back'
   append_journal "$action_kind $number begin" || refuse state 'cannot write the journal'
-  # No file has changed yet, so after a power cut only the journal shows what to undo.
-  [ "$action_filter" != is_early_action ] || sync "$G/journal" || refuse state 'cannot write the journal'
   # An action must end before the rollback timer fires, because the two could undo each other.
   read_deadline "${G##*/}"
   left=$((deadline_left - 3))
