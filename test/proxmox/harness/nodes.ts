@@ -8,7 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLabFolder } from '../../../scripts/lib/bundle/load-lab.ts'
-import type { ProcessResult } from '../../../scripts/lib/twin/run-process.ts'
+import { runProcess, type ProcessResult } from '../../../scripts/lib/twin/run-process.ts'
+import type { RehearsalMachine } from '../../../scripts/lib/twin/machines/machine.ts'
 import { buildRehearsalNetworkTopology } from '../../../scripts/lib/twin/machines/topology.ts'
 import { mountRehearsalTmpfsFolders } from '../../../scripts/lib/twin/rehearsal-context.ts'
 import { createRehearsalEnvironment, type RehearsalEnvironment } from '../../../scripts/lib/twin/twin.ts'
@@ -65,8 +66,7 @@ export async function bootLab(labFolder: string): Promise<ProxmoxNodes> {
     realNodes: { image, storage: installerStorageCfg, datasets: ['rpool/data'], files },
   })
   await twin.startNodes(names)
-  const run = (node: string, script: string, input?: string) =>
-    twin.machine(node).exec(['env', '-C', '/', 'HOME=/root', '/bin/sh', '-ec', script], input)
+  const run = (node: string, script: string, input?: string) => runScript(twin.machine(node), script, input)
   const until = async (node: string, script: string, seconds: number): Promise<string> => {
     const deadline = Date.now() + seconds * 1000
     for (;;) {
@@ -79,6 +79,16 @@ export async function bootLab(labFolder: string): Promise<ProxmoxNodes> {
   // A bridge without a fixed MAC address may take that of a new VM's port, which interrupts the deployer's connection.
   for (const name of names) await run(name, 'ip link set vmbr0 address "$(cat /sys/class/net/vmbr0/address)"')
   return { twin, names, run, until, sh: (node, script) => until(node, script, 0) }
+}
+
+/**
+ * Safe while the node shuts down, when systemd briefly stops all processes. nsenter would then stop itself and never
+ * reap its child, which keeps the node's PID 1 from exiting. So timeout, without a limit, forks in its place.
+ */
+function runScript(machine: RehearsalMachine, script: string, input?: string): Promise<ProcessResult> {
+  const enter = [...machine.nsenterPrefix().toSpliced(1, 0, '--no-fork'), '/usr/bin/timeout', '--foreground', '0']
+  const env = ['env', '-i', '-C', '/', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin', 'HOME=/root']
+  return runProcess([...enter, ...env, '/bin/sh', '-ec', script], input)
 }
 
 /**
