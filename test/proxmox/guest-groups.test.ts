@@ -27,8 +27,14 @@ storage: { local-zfs: { zfspool: rpool/data, content: [images, rootdir] } }
 /** The server starts late, so that a running container is not yet a healthy one. */
 const unit = String.raw`[Service]\nExecStartPre=sleep 10\nExecStart=busybox httpd -f -p 3000 -h /etc\n[Install]\nWantedBy=multi-user.target\n`
 const inGuest = (id: number, script: string) => nodes.sh(`pve${id}`, `pct exec 10${id} -- sh -c '${script}'`)
+/**
+ * Replication freezes a container for its snapshot, which takes seconds with the ZFS test double. A frozen container
+ * accepts the connection and responds late, and a stopped one does not accept it.
+ */
 const countUpScript =
-  'for id in 1 2 3; do curl -fsS -m 3 -o /dev/null 192.0.2.10$id:3000/hostname && echo up; done | wc -l'
+  'for id in 1 2 3; do curl -fsS --connect-timeout 3 -m 30 -o /dev/null 192.0.2.10$id:3000/hostname && echo up || echo "cp$id is down" >&2; done | wc -l'
+/** A node that is shutting down or booting may not reach guests that are up. */
+const isNodeUpScript = 'systemctl is-system-running | grep -qE "running|degraded"'
 const flatten = ({ output }: { readonly output: string }) => output.replaceAll(/\s+/g, ' ')
 
 test('the members are probed from their nodes, and status shows one that is down', async () => {
@@ -89,12 +95,12 @@ test('upkeep reboots the nodes, and keeps two of the three guests up', async () 
   const sampling = new AbortController()
   const sampler = (async () => {
     for (; !sampling.signal.aborted; await sleep(2000)) {
-      for (const node of nodes.names.filter((each) => !rebooting.has(each))) {
-        // A node that is shutting down or booting reaches nothing.
-        const { exit, stdout } = await nodes.run(node, countUpScript)
-        const isConnected = (await nodes.run(node, 'systemctl is-active pve-cluster corosync')).exit === 0
-        if (exit !== 0 || !isConnected) continue
+      for (const node of nodes.names) {
+        if (rebooting.has(node)) continue
+        const { exit, stdout, stderr } = await nodes.run(node, `${countUpScript}; ${isNodeUpScript}`)
+        if (exit !== 0) continue
         counts.push(Number(stdout))
+        if (counts.at(-1) !== counts.at(-2)) process.stderr.write(`${node} reaches ${stdout.trim()} guests\n${stderr}`)
         break
       }
     }
