@@ -1,15 +1,16 @@
 /** Ceph storage on one real node. No Ceph runs, so `ceph` is a test double that only lists a pool and a file system. */
 import * as assert from 'uvu/assert'
-import { bootLab, lanLab, writeLab } from './harness/nodes.ts'
+import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/story.ts'
 import { createLabUser } from './harness/user.ts'
 
 const test = sequentialSuite('Ceph storage')
+let nodes: ProxmoxNodes
 
 test('Proxmox VE accepts the storage, and the key files equal those of pvesm add', async () => {
   const user = await createLabUser(null)
   writeLab(user.lab, { ...lanLab(1), 'services/proxmox.yaml': 'version: 9\n' })
-  const nodes = await bootLab(user.lab)
+  nodes = await bootLab(user.lab)
   await user.trust(nodes)
   const sh = (script: string) => nodes.sh('pve1', script)
   await sh(`printf '[client.admin]\\n\\tkey = YWRtaW4ta2V5IQ==\\n\\tcaps mon = "allow *"\\n' >/etc/pve/priv/ceph.client.admin.keyring
@@ -30,4 +31,5 @@ test('Proxmox VE accepts the storage, and the key files equal those of pvesm add
     assert.ok(parsed.includes(part), `${part} is missing in ${parsed}`)
 })
 
+test.after(() => nodes.twin.close())
 test.run()
