@@ -7,6 +7,7 @@ import {
 } from '../../scripts/lib/bench/workloads.ts'
 import { planBenchmarkRollouts } from '../../scripts/lib/bench/rollout-estimates.ts'
 import { openSshSkipReason } from '../deployment/openssh-skip.ts'
+import { testUnlessSkipped } from '../tools/unless.ts'
 
 const file = (path: string) => ({ path, mode: '0644', text: 'a = 1\n' })
 const host = (name: string, files: number): HostFileWritesAndUnitActions => ({
@@ -45,23 +46,22 @@ test('hosts with about as much to do count by one of them, and the others by how
   )
 })
 
-// CI installs only what quorate's own services need, and treats a skipped test as a failure. The test is therefore only
-// defined if Ansible is installed.
-if (openSshSkipReason === null && (await ansibleVersion()) !== null) {
-  test('Ansible brings the files to real servers, and tells their units on simulated systemd', async () => {
-    const told = new Map<string, readonly string[]>()
-    const seconds = await measureAnsibleRolloutSeconds([host('a', 1), host('b', 5)], (one, words) =>
-      told.set(one, words),
-    )
-    assert.ok(seconds > 0)
-    assert.equal(
-      [...told],
-      [
-        ['a', ['restart agent.service']],
-        ['b', ['restart agent.service']],
-      ],
-    )
-  })
-}
+const skipReason = openSshSkipReason ?? ((await ansibleVersion()) === null ? 'Ansible is not installed' : null)
+const ansibleTest = testUnlessSkipped(skipReason, test)
+
+ansibleTest('Ansible copies the files to real SSH servers, and restarts their units on simulated systemd', async () => {
+  const calls = new Map<string, readonly string[]>()
+  const seconds = await measureAnsibleRolloutSeconds([host('a', 1), host('b', 5)], (name, lines) =>
+    calls.set(name, lines),
+  )
+  assert.ok(seconds > 0)
+  assert.equal(
+    [...calls],
+    [
+      ['a', ['restart agent.service']],
+      ['b', ['restart agent.service']],
+    ],
+  )
+})
 
 test.run()

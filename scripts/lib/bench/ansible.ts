@@ -117,9 +117,8 @@ function hostVariables({ workload, endpoint }: AnsibleJob, keys: BenchmarkSshKey
     ansible_python_interpreter: '/usr/bin/python3',
     ansible_ssh_common_args: benchmarkSshClientArgs(endpoint, keys).join(' '),
     root: endpoint.root,
-    // Called by its full path, because this machine may have real units with the same names.
-    systemctl: fakeSystemctlPath(endpoint.root),
-    units: workload.units,
+    // systemctl is called by its full path, because this machine may have real units with the same names.
+    commands: workload.units.map(({ action, unit }) => [fakeSystemctlPath(endpoint.root), action, unit]),
   }
 }
 
@@ -137,8 +136,8 @@ const play = {
   handlers: [
     {
       name: 'units',
-      'ansible.builtin.command': { argv: ['{{ systemctl }}', '{{ item.does }}', '{{ item.unit }}'] },
-      loop: '{{ units }}',
+      'ansible.builtin.command': { argv: '{{ item }}' },
+      loop: '{{ commands }}',
     },
   ],
 }
