@@ -98,7 +98,9 @@ function itemGroups(all: PerHost<CustomFilesSettings>): readonly Group[] {
 function itemEffect(host: string, name: string, item: ResolvedCustomFileSet, acts: HostEffect['acts']): HostEffect {
   const ownMemberIds = item.minimum !== null && item.maxSeconds > 0 ? [memberId(name, host)] : []
   const interrupts = acts.length === 0 ? [] : [...ownMemberIds, ...item.interrupts.map((id) => `${id}@${host}`)]
-  return { acts, interrupts, maxSeconds: interrupts.length === 0 ? 0 : item.maxSeconds }
+  // The reserve of every rollback timer covers the default, which is therefore stated only for an interruption.
+  const isTimed = interrupts.length > 0 || (acts.length > 0 && item.hasMaxSeconds === true)
+  return { acts, interrupts, maxSeconds: isTimed ? item.maxSeconds : 0 }
 }
 
 function memberId(name: string, host: string): string {

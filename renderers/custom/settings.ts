@@ -32,6 +32,8 @@ export type ResolvedCustomFileSet = {
   readonly interrupts: readonly string[]
   readonly needs: readonly string[]
   readonly maxSeconds: number
+  /** Absent if `maxSeconds` is the default. */
+  readonly hasMaxSeconds?: true
   /** How many of the entry's hosts must stay up. Null if they form no availability group. */
   readonly minimum: number | null
   readonly soak: number
@@ -162,6 +164,7 @@ function sharedItemSettings(definition: CustomFileSetDefinition): Omit<ResolvedC
     interrupts: definition.interrupts ?? [],
     needs: definition.needs ?? [],
     maxSeconds: definition.maxSeconds ?? 5,
+    ...(definition.maxSeconds === undefined ? {} : { hasMaxSeconds: true }),
     minimum: definition.minimum ?? null,
     soak: definition.soak ?? 5,
   }
