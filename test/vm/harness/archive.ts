@@ -2,15 +2,11 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { resolveRehearsalImageAptSources } from '../../../scripts/lib/twin/machines/apt-sources.ts'
+import { archiveIndexScript } from '../../tools/debian-archive.ts'
 import { execute } from './execute.ts'
 
 /** Its name sorts after that of the installed kernel, so it counts as the newer one. It is also the smallest. */
 export const secondKernel = 'linux-image-cloud-amd64'
-
-const index = String.raw`for deb in *.deb; do
-  dpkg-deb --field "$deb"
-  printf 'Filename: ./%s\nSize: %s\nSHA256: %s\n\n' "$deb" "$(stat -c %s "$deb")" "$(sha256sum <"$deb" | cut -d' ' -f1)"
-done >Packages`
 
 export async function createArchive(folder: string): Promise<void> {
   const { suite, sources } = await resolveRehearsalImageAptSources(13)
@@ -18,7 +14,7 @@ export async function createArchive(folder: string): Promise<void> {
   await mkdir(folder)
   const download = ['--variant=extract', '--architectures=amd64', `--include=libc6,systemd,${secondKernel}`, keep]
   await execute(['mmdebstrap', '--quiet', ...download, suite, '/dev/null', ...sources])
-  await writeFile(join(folder, 'index.sh'), index)
+  await writeFile(join(folder, 'index.sh'), archiveIndexScript)
   await execute(['env', `--chdir=${folder}`, 'sh', 'index.sh'])
 }
 
