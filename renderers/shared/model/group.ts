@@ -16,6 +16,15 @@ export interface Probe {
   readonly quote?: string
   /** A regular expression (flags "mi") that standard error must not match. */
   readonly stderrNot?: string
+  /**
+   * Only for `Part.check`, in place of `stdout` and `stderrNot`. A regular expression (flags "m") that matches each
+   * problem in the output. The check fails only for problems that the command does not also report for the live files,
+   * and is skipped if the program is missing (exit code 127). If there are capture groups, only those are compared.
+   * An unexpected exit code without any match counts as one problem.
+   */
+  readonly complaints?: string
+  /** A regular expression (flags "m") for the `complaints` that are printed, but do not fail the check. */
+  readonly warnings?: string
   /** How long the probe may take to succeed after a change. With 0 it must succeed immediately. */
   readonly withinSeconds: number
   /**

@@ -111,6 +111,8 @@ function uniqueChecks(lab: Lab, rendering: LabRendering): readonly DaemonCheck[]
     const interfaces = interfaceList(lab, rendering, host)
     return parts.flatMap((part) =>
       part.check.flatMap((probe) => {
+        // Such a check needs the host's own files and devices.
+        if (probe.complaints !== undefined) return []
         const key = JSON.stringify([probe.run, part.files.map(({ path, content }) => [path, content]), interfaces])
         if (seen.has(key)) return []
         seen.add(key)

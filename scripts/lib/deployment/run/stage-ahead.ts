@@ -8,12 +8,8 @@ import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
 import { prepareRolloutStep, type PreparedRolloutStep } from '../step/job.ts'
-import {
-  validateStepFilesOnAllHosts,
-  discardStagedFiles,
-  stageStepFiles,
-  type StagedFileValidationResult,
-} from '../step/files/stage-step.ts'
+import { validateStepFilesOnAllHosts, discardStagedFiles, stageStepFiles } from '../step/files/stage-step.ts'
+import type { StagedFileValidationResult } from '../step/files/validate.ts'
 import type { LockedDeploymentRun } from './run.ts'
 
 export interface NextStepFileUploader {

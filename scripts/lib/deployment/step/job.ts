@@ -31,7 +31,7 @@ import { buildMidRolloutHostBundle } from '../state/deployed-rendering.ts'
 import { omitAbsentGroupMembers } from './omit-absent-members.ts'
 import type { Session } from '../host/session.ts'
 import type { FileStagingRequest, StagedFile } from '../host/client/stage.ts'
-import type { StagedFileValidationResult } from './files/stage-step.ts'
+import type { StagedFileValidationResult } from './files/validate.ts'
 import {
   markRolloutStepConfirmed,
   changedServicePartsByHost,

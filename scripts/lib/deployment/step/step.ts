@@ -210,11 +210,11 @@ async function prepareStep(
   const { session } = context
   if (job.checked === undefined) await stageStepFiles(context, job)
   reportPhase(context, job, 'staged', formatFileCount(job))
-  const { real } = job.checked ?? (await validateStepFilesOnAllHosts(context, job))
-  const checks = Object.values(job.checks).flat()
-  if (checks.length > 0) {
+  const { real, passed, warnings } = job.checked ?? (await validateStepFilesOnAllHosts(context, job))
+  for (const detail of warnings) context.report({ kind: 'warning', detail })
+  if (passed.length > 0) {
     const onCopy = real ? '' : ' (checked on a copy, because the host does not allow mounts)'
-    reportPhase(context, job, 'validated', `${[...new Set(checks.map(({ title }) => title))].join(', ')}${onCopy}`)
+    reportPhase(context, job, 'validated', `${passed.join(', ')}${onCopy}`)
   }
   // Test the endpoints before the health gate, because an unreachable address takes long to time out and the gate's
   // results must be fresh.

@@ -4,12 +4,9 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import { HostRefusedCallError } from '../../host/host-refusal.ts'
 import type { PreparedRolloutStep } from '../job.ts'
 import { uploadAndStageHostFiles } from '../../host/client/stage.ts'
-import { validateStagedFiles } from './validate.ts'
+import { validateStagedFiles, type StagedFileValidationResult } from './validate.ts'
 import { type HostFileGenerationRef, discardStagedGeneration } from '../../host/client/generation.ts'
 import type { RolloutStepContext } from '../context.ts'
-
-/** Whether the validators saw the files at their real paths. */
-export type StagedFileValidationResult = Awaited<ReturnType<typeof validateStagedFiles>>
 
 export async function stageStepFiles({ session }: RolloutStepContext, { stages }: PreparedRolloutStep): Promise<void> {
   await mapConcurrently(stages, (hostStage) => uploadAndStageHostFiles(session, hostStage))
@@ -23,7 +20,11 @@ export async function validateStepFilesOnAllHosts(
   const results = await mapConcurrently(stages, ({ host, generation }) =>
     validateStagedFiles(session, host, generation, checks[host] ?? []),
   )
-  return { real: results.every(({ real }) => real) }
+  return {
+    real: results.every(({ real }) => real),
+    passed: [...new Set(results.flatMap(({ passed }) => passed))],
+    warnings: [...new Set(results.flatMap(({ warnings }) => warnings))],
+  }
 }
 
 /** Files that cannot be removed now are removed by the next run. */

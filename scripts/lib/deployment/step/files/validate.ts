@@ -1,30 +1,49 @@
 import type { Probe } from '../../../../../renderers/renderer.ts'
 import { FailureError } from '../../../failure.ts'
-import { runConfigCheckersOnStagedFiles } from '../../host/client/commands.ts'
+import { runConfigCheckersOnStagedFiles, runProbeCommands } from '../../host/client/commands.ts'
 import { HostRefusedCallError } from '../../host/host-refusal.ts'
-import { describeProbeFailure, type CommandResult } from '../../host/probe-failure.ts'
+import type { CommandResult } from '../../host/probe-failure.ts'
 import type { Session } from '../../host/session.ts'
+import { isCheckSkipped, judgeCheck, needsLiveResult } from './complaints.ts'
 
-/**
- * Runs the daemons' own validators on the staged files, and throws if one rejects them. In the result, `real` is false
- * if the validators saw only a copy instead of the files at their real paths.
- */
+export interface StagedFileValidationResult {
+  /** False if the validators saw only a copy instead of the files at their real paths. */
+  readonly real: boolean
+  /** The titles of the checks that ran and found nothing. */
+  readonly passed: readonly string[]
+  readonly warnings: readonly string[]
+}
+
+/** Runs the daemons' own validators on the staged files, and throws if one rejects them. */
 export async function validateStagedFiles(
   session: Session,
   host: string,
   generation: string,
   checks: readonly Probe[],
-): Promise<{ readonly real: boolean }> {
-  if (checks.length === 0) return { real: true }
+): Promise<StagedFileValidationResult> {
+  if (checks.length === 0) return { real: true, passed: [], warnings: [] }
   const commands = checks.map((check) => check.run)
   const { results, atRealPaths } = await runConfigCheckersOnStagedFiles(session, { host, generation }, commands).catch(
     (error: unknown) => {
       throw error instanceof HostRefusedCallError ? validationError(host, error.detail) : error
     },
   )
-  const faults = checks.flatMap((check, index) => describeProbeFailure(check, results[index] as CommandResult) ?? [])
+  const ran = checks
+    .map((check, index) => ({ check, staged: results[index] as CommandResult }))
+    .filter(({ check, staged }) => !isCheckSkipped(check, staged))
+  const repeated = ran.filter(({ check, staged }) => needsLiveResult(check, staged)).map(({ check }) => check.run)
+  const live = repeated.length === 0 ? [] : await runProbeCommands(session, host, repeated)
+  const verdicts = ran.map(({ check, staged }) => ({
+    title: check.title,
+    ...judgeCheck(check, staged, live[repeated.indexOf(check.run)]),
+  }))
+  const faults = verdicts.flatMap((verdict) => verdict.faults)
   if (faults.length > 0) throw validationError(host, faults.join('; '))
-  return { real: atRealPaths }
+  return {
+    real: atRealPaths,
+    passed: verdicts.filter(({ warnings }) => warnings.length === 0).map(({ title }) => title),
+    warnings: verdicts.flatMap(({ warnings }) => warnings.map((warning) => `${host}: ${warning}`)),
+  }
 }
 
 function validationError(host: string, reason: string): FailureError {
