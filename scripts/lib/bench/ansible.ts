@@ -130,6 +130,8 @@ const play = {
     {
       name: 'files',
       'ansible.builtin.copy': { src: '{{ inventory_hostname }}/', dest: '{{ root }}/', mode: 'preserve' },
+      // Every file is new, but Ansible 2.14 reports no change for a tree that has only one file.
+      changed_when: true,
       notify: 'units',
     },
   ],
