@@ -4,6 +4,7 @@ import {
   serviceLabPath,
   type PartActivation,
   type HostEffect,
+  type NextBootChange,
   type Part,
   type Renderer,
   type RollbackScope,
@@ -29,8 +30,17 @@ export const sysctl: Renderer<SysctlSettings> = {
 }
 
 /** A rollback must account for disable_ipv6, because setting that variable also removes addresses and routes. */
-function rollback({ files }: PartActivation): RollbackScope {
-  return { state: ['network', 'sysctl'], irreversible: findIrreversibleSysctls(files) }
+function rollback(activation: PartActivation<SysctlSettings>): RollbackScope {
+  const irreversible = findIrreversibleSysctls(activation.files)
+  return { state: ['network', 'sysctl'], irreversible, nextBoot: describeRemovedVariables(activation) }
+}
+
+/** The kernel keeps the value of a variable that is removed from the file. */
+function describeRemovedVariables({ files, before, after }: PartActivation<SysctlSettings>): readonly NextBootChange[] {
+  const kept = new Set(after?.variables.map(({ key }) => key))
+  const removed = (before?.variables ?? []).map(({ key }) => key).filter((key) => !kept.has(key))
+  if (removed.length === 0 || files.every(({ stays }) => stays === true)) return []
+  return [{ subject: path, what: `Removing ${removed.join(', ')} from ${path}` }]
 }
 
 /** The last value wins (sysctl.d(5)), so this name sorts after Debian's last file, 99-sysctl.conf. */

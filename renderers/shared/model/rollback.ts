@@ -18,6 +18,8 @@ export interface PartActivation<S = unknown> {
 export interface ChangedFile {
   readonly path: string
   readonly kind: 'new' | 'changed' | 'removed'
+  /** Set if a removed file remains on the host. */
+  readonly stays?: true
   /**
    * Returns the new text without secrets, or an empty string if the file is removed. There is no such function for the old
    * text, because hosts only report its hash.
@@ -44,6 +46,17 @@ export interface RollbackScope {
   readonly rerun?: true
   /** What a rollback cannot undo, as noun phrases for the plan: "the larger disk of guest 110". */
   readonly irreversible?: readonly string[]
+  /** The changes that take effect only at the next boot, when no rollback is possible any more. */
+  readonly nextBoot?: readonly NextBootChange[]
+}
+
+export interface NextBootChange {
+  /** The absolute path of a file, or the name of a unit that is enabled or disabled. */
+  readonly subject: string
+  /** The start of a sentence, such as "Changing /etc/fstab". */
+  readonly what: string
+  /** A further sentence for the review. */
+  readonly note?: string
 }
 
 /** The `rollback` implementation for a service that changes only its files and units. */

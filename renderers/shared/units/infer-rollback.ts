@@ -1,6 +1,7 @@
 /**
  * Infers what a rollback must restore from the step's layer, files and commands, for services that do not declare it.
  */
+import { findNextBootChanges } from '../boot/next-boot-changes.ts'
 import type { PartActivation, RollbackScope } from '../model/rollback.ts'
 import { findIrreversibleSysctls } from './irreversible-sysctls.ts'
 
@@ -10,7 +11,12 @@ const kernelConfiguration = /sysctl|nft|network|wireguard|wg-quick|^\/etc\/syste
 /** Commands that a rollback can fully undo, because its state snapshots cover everything they change. */
 const coveredCommand = /^(?:\/(?:usr\/)?s?bin\/)?(?:systemctl daemon-reload$|(?:ifreload|ip|nft|sysctl|wg) )/
 
-export function inferRollbackScope({ layer, files, acts }: PartActivation): RollbackScope {
+export function inferRollbackScope(activation: PartActivation): RollbackScope {
+  const nextBoot = findNextBootChanges(activation)
+  return { ...inferRunningState(activation), ...(nextBoot.length === 0 ? {} : { nextBoot }) }
+}
+
+function inferRunningState({ layer, files, acts }: PartActivation): RollbackScope {
   const commands = acts.flatMap((act) => ('run' in act ? [act.run.join(' ')] : []))
   const programs = commands.filter((command) => command !== 'systemctl daemon-reload')
   const units = acts.flatMap((act) => ('unit' in act ? [act.unit] : []))

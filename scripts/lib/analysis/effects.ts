@@ -11,6 +11,7 @@ import {
   type Renderer,
 } from '../../../renderers/renderer.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
+import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import { allOtherPortsLabel, diffAllowedTraffic, type AllowedTrafficRule } from './reachability.ts'
@@ -56,6 +57,7 @@ export function listLabChangeEffects({
   const all = [
     ...(before === null ? [] : describeLabs(before, after, renderers)),
     ...describeReboots(steps),
+    ...listNextBootEffects(rollout),
     ...describeInterruptions(steps),
     ...(isReencrypted === true ? [reencrypted('the secrets', detail)] : []),
   ]

@@ -39,11 +39,13 @@ export function mergeRollbackScopes(all: readonly RollbackScope[]): Pick<StepCha
   const state = [...new Set(all.flatMap((item) => item.state ?? []))].toSorted()
   const created = all.flatMap((item) => item.created ?? [])
   const irreversible = [...new Set(all.flatMap((item) => item.irreversible ?? []))]
+  const nextBoot = all.flatMap((item) => item.nextBoot ?? [])
   const rollback: RollbackScope = {
     ...(state.length === 0 ? {} : { state }),
     ...(created.length === 0 ? {} : { created }),
     ...(all.some(({ rerun }) => rerun === true) ? { rerun: true } : {}),
     ...(irreversible.length === 0 ? {} : { irreversible }),
+    ...(nextBoot.length === 0 ? {} : { nextBoot }),
   }
   return Object.keys(rollback).length === 0 ? {} : { rollback }
 }
@@ -53,9 +55,9 @@ export function listIrreversibleChanges(steps: readonly Pick<Step, 'writes'>[]):
   return [...new Set(steps.flatMap(({ writes }) => writes.flatMap(({ rollback }) => rollback?.irreversible ?? [])))]
 }
 
-function changedFile({ path, kind, contentAfter }: FileChange, { contents }: LabRendering): ChangedFile {
+function changedFile({ path, kind, stays, contentAfter }: FileChange, { contents }: LabRendering): ChangedFile {
   const text = () => (contents[contentAfter ?? ''] ?? []).filter((piece) => typeof piece === 'string').join('')
-  return { path, kind, text }
+  return { path, kind, text, ...(stays === undefined ? {} : { stays }) }
 }
 
 function hostSettings({ hosts }: LabRendering, host: string, renderer: Renderer | undefined): Json | null {

@@ -1,0 +1,24 @@
+/** The units without which a host is unreachable after a boot. */
+
+/** A host needs one enabled unit from each list. */
+export const accessProviderUnits = {
+  SSH: ['ssh.service', 'ssh.socket', 'dropbear.service'],
+  'the network': ['networking.service', 'systemd-networkd.service', 'NetworkManager.service', 'dhcpcd.service'],
+} as const
+
+/** Returns "SSH" or "the network", or null if the unit provides neither. */
+export function accessProvidedByUnit(unit: string): string | null {
+  return Object.entries<readonly string[]>(accessProviderUnits).find(([, units]) => units.includes(unit))?.[0] ?? null
+}
+
+const essentialUnitPatterns = [
+  /\.(?:mount|automount|swap)$/,
+  /^(?:sysinit|basic|local-fs|network|network-pre|network-online|multi-user|graphical|default)\.target$/,
+  /^(?:ifup|systemd-(?:networkd|udev|cryptsetup|modules-load)|NetworkManager|wpa_supplicant|openvswitch|zfs-(?:import|mount))/,
+  /^(?:ssh|nftables|tinc|wg-quick|openvpn|zerotier-one|tailscaled|corosync|pve-cluster|pve-firewall)[@.]/,
+]
+
+/** Whether the boot, the network, SSH or the cluster depends on the unit. */
+export function isEssentialUnit(unit: string): boolean {
+  return accessProvidedByUnit(unit) !== null || essentialUnitPatterns.some((pattern) => pattern.test(unit))
+}
