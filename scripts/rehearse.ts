@@ -28,6 +28,7 @@ import type { RehearsalRequest, RehearsalProgressListener } from './lib/twin/req
 import type { Lab } from '../renderers/renderer.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
+import { whileWaiting } from './lib/waits.ts'
 
 export interface RehearseCommandOptions extends LabCommandOptions {
   /** The base revision. Defaults to the merge base with the main branch. */
@@ -66,12 +67,16 @@ export async function runRehearseCommand(options: RehearseCommandOptions, termin
   if (options.report !== undefined) await truncateReportFile(options.report)
   const obstacle = await checkRehearsalPrerequisites(isInstalled)
   if (obstacle !== null) throw rehearsalError('sandbox-unavailable', obstacle.what, obstacle.next, 4)
-  const sides = await compareLabWithBaseRevision(options, terminal)
+  const sides = await whileWaiting('condition', 'the base revision to be rendered', () =>
+    compareLabWithBaseRevision(options, terminal),
+  )
   if (sides.base.note !== null) terminal.note(`${sides.base.note}\n`)
   const making = (packages: readonly string[], suite: string) =>
     terminal.note(`building a ${suite} image with ${packages.join(' ')}; it will be cached in ${imageFolder}\n`)
   const request = {
-    ...(await buildRehearsalRequest(options, sides, { quorate: launcher, imageFolder, onImageBuild: making })),
+    ...(await whileWaiting('condition', 'the images of the rehearsal hosts', () =>
+      buildRehearsalRequest(options, sides, { quorate: launcher, imageFolder, onImageBuild: making }),
+    )),
     bases: baseFolder,
   }
   const inotifyNote = await raiseInotifyLimit()
@@ -106,6 +111,14 @@ async function runInSandbox(
   const onSignal = () => interrupted.abort()
   process.once('SIGINT', onSignal).once('SIGTERM', onSignal)
   let last: RehearsalSubprocessMessage | null = null
+  let stage = 'starting'
+  // The wait ends with the report, because --keep then waits for the user.
+  let endWait = () => {}
+  void whileWaiting(
+    'condition',
+    () => `the rehearsal (${stage})`,
+    () => new Promise<void>((resolve) => (endWait = resolve)),
+  )
   try {
     const lines = createDeployProgressFormatter({
       now: () => Date.now(),
@@ -113,6 +126,7 @@ async function runInSandbox(
     })
     const onLine = (line: string) => {
       const message = JSON.parse(line) as RehearsalSubprocessMessage
+      if (message.kind === 'stage') stage = message.text
       if (message.kind === 'stage')
         terminal.note(`${new Date().toISOString().slice(11, 19)}  rehearsal ${message.text}\n`)
       else if (message.kind === 'event') terminal.note(lines.lines(message.event))
@@ -120,6 +134,7 @@ async function runInSandbox(
       else {
         last = { ...message, report: addPredictions(message.report) }
         printReport(last.report, options, terminal)
+        if (options.keep) endWait()
       }
     }
     const input = JSON.stringify({ ...request, folder: join(enclosure.folder, 'machines'), cgroup: enclosure.cgroup })
@@ -133,7 +148,7 @@ async function runInSandbox(
     terminal.note(lines.close())
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal)
-    await removeRehearsalSandbox(enclosure)
+    await removeRehearsalSandbox(enclosure).finally(endWait)
   }
   return { last, aborted: interrupted.signal.aborted }
 }

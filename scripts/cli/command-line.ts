@@ -15,6 +15,7 @@ import { registerHostCliCommands } from './commands/hosts.ts'
 import { registerShellCompletionCommand, registerSubprocessCliCommands } from './commands/internal.ts'
 import { registerReviewCliCommands } from './commands/review.ts'
 import { registerSecretsCliCommands } from './commands/secrets.ts'
+import { reportWaitsDuring } from './report-waits.ts'
 
 /** What the CLI needs from the process that it runs in. */
 export interface CliProcessEnvironment {
@@ -45,7 +46,10 @@ export function createCliRunner(
       .action(async (...actionArgs: unknown[]) => {
         const { args: words } = actionArgs.at(-1) as Command
         const options = { ...(actionArgs.at(-2) as object), words } as Parameters<Awaited<ReturnType<typeof load>>>[0]
-        exit = await (await load())(options, terminal)
+        const run = await load()
+        exit = await (simulatingCommands.has(name)
+          ? run(options, terminal)
+          : reportWaitsDuring(name, terminal, (watched) => run(options, watched)))
       })
   registerReviewCliCommands(add, isWorkflow)
   registerGitHubCliCommands(add)
@@ -82,6 +86,9 @@ function parentCommand(program: Command, name: string): Command {
   const existing = program.commands.find((command) => command.name() === group)
   return existing ?? program.command(group!).description(groupDescriptions[group!] ?? '')
 }
+
+/** These wait only for hosts of their own, and print their own progress. */
+const simulatingCommands = new Set(['bench', 'demo'])
 
 const groupDescriptions: Readonly<Record<string, string>> = {
   secrets: "check, set, edit or rotate the lab's encrypted secrets",

@@ -18,6 +18,7 @@ import { createGitAncestryCheck } from './git-history.ts'
 import { createLockHolderIdentity, type HostConnectorAndClock } from './host-transport.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { refuseIfPreflightCheckFails } from '../lib/deployment/run/preflight.ts'
+import { timeoutFactor } from '../lib/bundle/timeout-factors.ts'
 
 export interface HostMaintenanceCommandOptions extends SshAccessOptions {
   readonly apply: boolean
@@ -36,7 +37,7 @@ export async function loadHostMaintenanceContext(
   const renderers = await loadServiceRenderers(repoRoot)
   const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
   const { lab, rendering: target } = await loadValidLabOrThrow(folder, repoRoot, renderers, report)
-  const holder = { ...createLockHolderIdentity(), seconds: 60 }
+  const holder = { ...createLockHolderIdentity(), seconds: 60 * timeoutFactor(target) }
   const tell = (host: string, detail: string) =>
     terminal.note(
       `${new Date(clock.now()).toTimeString().slice(0, 8)}  ${host.padEnd(8)}  ${sanitizeForDisplay(detail)}\n`,

@@ -56,6 +56,7 @@ export const failureCodeDescriptions = {
   'generated-key-changed': 'A host has another generated key than its peers know.',
 
   // SSH
+  'host-too-slow': 'A host is reachable, but did not finish something within its time limit.',
   'host-unreachable': 'A host does not answer, or the connection broke.',
   'ssh-throttled': 'sshd turns new connections away for the moment.',
   'ssh-login-refused': 'A host rejects the SSH key.',

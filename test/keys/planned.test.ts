@@ -14,6 +14,7 @@ import { renderLabValues, requireValidLabState, checkLabValues } from './state.t
 /** Settings that affect no host. They are for readers, for quorate failures, keep and upkeep, and for rehearsals. */
 const quiet = [
   /^lab\.(title|format|keep.*|upkeep.*)$/,
+  /^(lab|nodes|guests)\.timeoutFactor$/,
   /^networks\.NAME\.title$/,
   /^nodes\.(title|memory|addresses\.NAME\.line.*)$/,
   /^guests\.(title|memory|work|addresses\.NAME\.gateway)$/,
@@ -74,8 +75,12 @@ test('each is set, changed and taken out, and every refusal names a way that is 
 })
 
 test('each makes a difference to a host, but for those that are about no host', () => {
-  // The list of flows is for the deployer. No host gets it.
-  const forHosts = (files: Parameters<typeof renderLabValues>[0]) => ({ ...renderLabValues(files), traffic: null })
+  // The list of flows and the timeout factors are for the deployer. No host gets them.
+  const forHosts = (files: Parameters<typeof renderLabValues>[0]) => ({
+    ...renderLabValues(files),
+    traffic: null,
+    timeoutFactors: null,
+  })
   const isHeard = ({ set, changed, without }: SettingCase) =>
     [changed, without].some((other) => other !== null && !isDeepStrictEqual(forHosts(other), forHosts(set)))
   const isQuiet = ({ key }: SettingCase) => quiet.some((pattern) => pattern.test(key))

@@ -8,6 +8,7 @@ lab.yaml:
   debian: 13
   management: { user: root, port: 2222, network: lan }
   packages: install
+  timeoutFactor: 2
   upkeep: { window: 'Sun 03:00-05:00', restart: unattended, headStartHours: 24 }
   keep: { hours: 24, copies: 14 }
 
@@ -40,6 +41,7 @@ nodes/n2.yaml:
   reachedAt: 203.0.113.12
   debian: 12
   memory: 64GiB
+  timeoutFactor: 4
   tags: [shelf]
   addresses:
     backup: 10.0.2.12
@@ -56,6 +58,7 @@ guests/g3.yaml:
   node: n2
   debian: 12
   work: desk
+  timeoutFactor: 6
   memory: 4GiB
   tags: [desks]
   addresses: { services: { address: 10.0.1.23, gateway: 10.0.1.1 } }

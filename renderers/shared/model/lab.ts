@@ -48,6 +48,8 @@ export interface Lab {
   readonly management: ManagementAccess
   /** If set, deployments install the packages that services need. Otherwise the administrator does. */
   readonly packages?: 'install'
+  /** Multiplies the time limits of deployments. Absent if the lab does not set it. */
+  readonly timeoutFactor?: number
   readonly upkeep?: UpkeepPolicy
   readonly networks: Readonly<Record<string, Network>>
   /** Nodes and guests, keyed and sorted by name. */
@@ -122,6 +124,8 @@ export interface Host {
   readonly platform: Platform
   /** Absent if neither the host nor the lab sets it. `defaultDebianRelease` applies then. */
   readonly debian?: DebianRelease
+  /** Absent if the host's own file does not set it. */
+  readonly timeoutFactor?: number
   /** The unique node ID, which is also corosync's nodeid. Null for a guest. */
   readonly id: number | null
   /** The host groups that this host belongs to, besides "all" and "nodes" or "guests". */

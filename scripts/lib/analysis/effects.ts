@@ -69,6 +69,7 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
   const policies = [
     [before.upkeep, after.upkeep, 'update policy'],
     [before.packages, after.packages, 'package policy'],
+    [statedTimeoutFactors(before), statedTimeoutFactors(after), 'timeout factor'],
     ...renderers.flatMap(({ service, program }) =>
       program === undefined
         ? []
@@ -89,6 +90,11 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
         : [policyChanged(name, `Later runs use the new ${name}.`)],
     ),
   ]
+}
+
+function statedTimeoutFactors({ timeoutFactor, hosts }: Lab): readonly unknown[] {
+  const overriding = Object.values(hosts).filter((host) => host.timeoutFactor !== undefined)
+  return [timeoutFactor, Object.fromEntries(overriding.map((host) => [host.name, host.timeoutFactor]))]
 }
 
 function installCommands(program: UpgradableProgram | null): readonly string[] | undefined {

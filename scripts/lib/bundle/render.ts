@@ -25,6 +25,7 @@ import type { ServicePart } from './service-part.ts'
 import { createRenderedServicePartCache, type ServiceInstanceOnHost, type LabWithRendering } from './reuse-parts.ts'
 import { buildSshRoute } from './ssh-route.ts'
 import { listGuestBridges } from './guests/guest-bridges.ts'
+import { collectTimeoutFactors } from './timeout-factors.ts'
 
 interface ServiceSettings {
   readonly renderer: Renderer
@@ -77,6 +78,7 @@ export function renderLab(
     sorted,
     rendered.map(({ renderer }) => renderer),
   )
+  const timeoutFactors = collectTimeoutFactors(sorted)
   const guestBridges = listGuestBridges(
     sorted,
     rendered.map(({ renderer }) => renderer),
@@ -96,6 +98,7 @@ export function renderLab(
       ...(antiAffinity.length === 0 ? {} : { antiAffinity: Object.fromEntries(antiAffinity) }),
       ...(passthrough.length === 0 ? {} : { passthrough: Object.fromEntries(passthrough) }),
       ...(traffic === null ? {} : { traffic }),
+      ...(timeoutFactors === null ? {} : { timeoutFactors }),
     },
     findings: findings.toSorted((a, b) => compareStringsByCodeUnit(sortKey(a), sortKey(b))),
   }

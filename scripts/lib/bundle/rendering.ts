@@ -20,6 +20,7 @@ import type {
 } from '../../../renderers/renderer.ts'
 import type { LabAddressesAndNetworkFlows } from './lab-traffic.ts'
 import type { GuestBridge } from './guests/guest-bridges.ts'
+import type { TimeoutFactors } from './timeout-factors.ts'
 
 export type Sha256 = string
 
@@ -46,6 +47,8 @@ export interface LabRendering {
   readonly passthrough?: PerHost<GuestPassthrough>
   /** Absent if the lab has neither a firewall nor a flow, and in renderings by older releases. */
   readonly traffic?: LabAddressesAndNetworkFlows
+  /** Absent if every factor is 1. */
+  readonly timeoutFactors?: TimeoutFactors
 }
 
 export interface RenderedSecretMetadata {

@@ -21,6 +21,8 @@ import { inspectHostsConcurrently } from './state/survey.ts'
 import { wallClock } from './wall-clock.ts'
 import { previewHostStateRemoval, removeQuorateStateFromHost } from './host/client/host-state.ts'
 import { refuseOtherGuestNames } from '../bundle/unknown-hosts.ts'
+import { timeoutFactor } from '../bundle/timeout-factors.ts'
+import { mergeOldAndNewSshRoutes } from './ssh/routes.ts'
 
 export interface UnmanageHostsRequest extends Pick<HostOwnershipCheckRequest, 'isInHistory'> {
   readonly rendering: LabRendering
@@ -72,7 +74,7 @@ const leaseSeconds = 60
 export async function releaseHostsFromManagement(request: UnmanageHostsRequest): Promise<UnmanageHostsOutcome> {
   const { rendering, apply, connect } = request
   refuseOtherGuestNames(rendering, request.hosts, 'quorate release')
-  const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
+  const routes = mergeOldAndNewSshRoutes(rendering, {})
   const session = openMultiHostSshSession(connect, routes, request.token, wallClock)
   try {
     const nodes = nodeNames(rendering)
@@ -120,7 +122,7 @@ async function releaseUnderLease(
   { nodes, statelessNodes, managedHosts, previews }: ReleasePlan,
 ) {
   const { owner, run, token } = request
-  const holder: DeployLeaseHolder = { owner, run, token, seconds: leaseSeconds }
+  const holder: DeployLeaseHolder = { owner, run, token, seconds: leaseSeconds * timeoutFactor(session) }
   const lease = await takeDeployLeaseOnMajority(session, nodes, holder)
   if (lease.kind === 'wait')
     throw unfinishedStepError(

@@ -23,6 +23,7 @@ import { waitForStableQuorum } from './proxmox-cluster/wait-for-quorum.ts'
 import { exportQdeviceCertificates, importQdeviceCertificates } from './host/client/proxmox-cluster.ts'
 import { queryHostStatus } from './host/client/inspection.ts'
 import { refuseIfPreflightCheckFails } from './run/preflight.ts'
+import { timeoutFactor } from '../bundle/timeout-factors.ts'
 
 type SharedRequestKeys =
   'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
@@ -122,7 +123,7 @@ async function removeOldNode(run: DeploymentRun, { node, onlineNodes }: Replaced
   throw new FailureError(
     {
       code: 'cluster-not-quorate',
-      what: `${node} was removed from the cluster, but ${onlineNodes.join(', ')} did not reach quorum within ${quorumTimeoutMs / 1000} s: ${reason}`,
+      what: `${node} was removed from the cluster, but ${onlineNodes.join(', ')} did not reach quorum within ${(quorumTimeoutMs * timeoutFactor(run.session)) / 1000} s: ${reason}`,
       where: onlineNodes.join(', '),
       now: 'the new server has not joined',
       next: 'check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate replace again to resume',

@@ -5,6 +5,7 @@ import type { SshHostConnector } from '../deployment/ssh/remote.ts'
 import { cephConfigPaths } from './import-ceph.ts'
 import type { ServiceImportReader } from './readers.ts'
 import { scanHostFiles, type ScannedHost } from './scan-host.ts'
+import { queryWithoutLab } from '../deployment/ssh/too-slow.ts'
 
 const maxConcurrentHosts = 16
 
@@ -22,7 +23,9 @@ export async function scanHostsForImport(
   const limit = pLimit(maxConcurrentHosts)
   const names = Object.keys(routes).toSorted()
   return await Promise.all(
-    names.map((name) => limit(() => connectAndScan(name, routes[name]!, connect, patterns, needs))),
+    names.map((name) =>
+      limit(() => queryWithoutLab(() => connectAndScan(name, routes[name]!, connect, patterns, needs))),
+    ),
   )
 }
 

@@ -37,6 +37,7 @@ export interface RawHostDefinition {
   readonly memory?: string
   readonly tags?: readonly string[]
   readonly reachedAt?: string
+  readonly timeoutFactor?: number
   readonly addresses: Readonly<Record<string, RawAttachment>>
 }
 
@@ -95,6 +96,7 @@ export function resolveHostDefinition(
     title: raw.title ?? identity.name,
     platform: identity.kind === 'guest' ? 'debian' : (raw.platform ?? defaults.platform),
     ...(debian === undefined ? {} : { debian }),
+    ...(raw.timeoutFactor === undefined ? {} : { timeoutFactor: raw.timeoutFactor }),
     id: raw.id ?? null,
     tags: (raw.tags ?? []).toSorted(),
     ...(raw.memory === undefined ? {} : { memoryMiB: parseMebibytes(raw.memory) }),

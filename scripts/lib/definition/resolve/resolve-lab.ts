@@ -43,6 +43,7 @@ export function resolveLabFilesToDraft(
     management: general.management,
     ...(general.upkeep === undefined ? {} : { upkeep: general.upkeep }),
     ...(general.packages === undefined ? {} : { packages: general.packages }),
+    ...(general.timeoutFactor === undefined ? {} : { timeoutFactor: general.timeoutFactor }),
     networks: networks.networks,
     hosts: Object.fromEntries(hosts.valid.map(({ host }) => [host.name, host])),
     services: serviceValues([
@@ -83,6 +84,7 @@ interface LabSettings {
   readonly debian?: DebianRelease
   readonly upkeep?: Lab['upkeep']
   readonly packages?: 'install'
+  readonly timeoutFactor?: number
   readonly management: ManagementAccess
 }
 
@@ -103,6 +105,7 @@ function resolveLabSettings(file: ParsedLabYamlFile | undefined): LabSettings {
     ...(raw.debian === undefined ? {} : { debian: raw.debian }),
     ...(raw.upkeep === undefined ? {} : { upkeep: raw.upkeep }),
     ...(raw.packages === undefined ? {} : { packages: raw.packages }),
+    ...(raw.timeoutFactor === undefined ? {} : { timeoutFactor: raw.timeoutFactor }),
     management: {
       user: raw.management?.user ?? 'root',
       port,

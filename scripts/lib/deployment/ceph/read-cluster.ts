@@ -9,13 +9,8 @@ import {
   type CephReport,
   type CephReportPart,
 } from './report.ts'
-import {
-  describeCephCommandFailure,
-  hasCephCommandTimedOut,
-  runCeph,
-  runCephOnAnyHost,
-  type CephCommandResult,
-} from './run-ceph.ts'
+import { describeCephCommandFailure, runCeph, runCephOnAnyHost, type CephCommandResult } from './run-ceph.ts'
+import { hasTimedOut } from '../host/probe-failure.ts'
 
 export type CephReading =
   /** No node is a member. Nodes may still be clients, or have a leftover configuration. */
@@ -39,7 +34,7 @@ export async function readCephCluster(
   const quorum = await runCephOnAnyHost(session, [first, ...others], cephReportCommands.quorum)
   if (quorum.exit !== 0) {
     // With a leftover configuration, `ceph` gives up by itself and no node has the data of a daemon.
-    const isLeftover = !hasCephCommandTimedOut(quorum) && listHostsWithCephDaemons(nodes).length === 0
+    const isLeftover = !hasTimedOut(quorum) && listHostsWithCephDaemons(nodes).length === 0
     return isLeftover ? { kind: 'none' } : noAnswer(quorum)
   }
   const ask = async (part: CephReportPart) =>

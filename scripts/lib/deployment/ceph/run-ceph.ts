@@ -1,9 +1,10 @@
 /** Runs the `ceph` program with time limits. Without a quorum of monitors it would wait for minutes. */
 import { FailureError } from '../../failure.ts'
 import { runReadOnlyHostCommand } from '../host/client/commands.ts'
-import type { CommandResult } from '../host/probe-failure.ts'
+import { hasTimedOut, describeTimeout, type CommandResult } from '../host/probe-failure.ts'
 import type { Session } from '../host/session.ts'
 import { truncateOutput } from '../host/truncate-output.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 const connectSeconds = 10
 const commandSeconds = 15
@@ -18,9 +19,21 @@ export interface CephCommandResult extends CommandResult {
 }
 
 /** Runs `ceph ARGS --format json` on one host. A host that does not answer gives a failed result, not an error. */
-export async function runCeph(session: Session, host: string, args: readonly string[]): Promise<CephCommandResult> {
-  const argv = ['ceph', '--connect-timeout', String(connectSeconds), ...args, '--format', 'json']
-  const result = await runReadOnlyHostCommand(session, host, argv, commandSeconds).catch((error: unknown) => {
+export async function runCeph(
+  session: Session,
+  host: string,
+  args: readonly string[],
+  options: { readonly retry?: boolean } = {},
+): Promise<CephCommandResult> {
+  const argv = [
+    'ceph',
+    '--connect-timeout',
+    String(connectSeconds * timeoutFactor(session, host)),
+    ...args,
+    '--format',
+    'json',
+  ]
+  const result = await runReadOnlyHostCommand(session, host, argv, commandSeconds, options).catch((error: unknown) => {
     if (!(error instanceof FailureError)) throw error
     return { exit: unreachableExit, stdout: '', stderr: error.failure.what }
   })
@@ -36,19 +49,15 @@ export async function runCephOnAnyHost(
   [first, ...others]: readonly [string, ...string[]],
   args: readonly string[],
 ): Promise<CephCommandResult> {
-  const result = await runCeph(session, first, args)
+  const result = await runCeph(session, first, args, { retry: others.length === 0 })
   if (result.exit === 0) return result
-  const results = await Promise.all(others.map((host) => runCeph(session, host, args)))
+  const results = await Promise.all(others.map((host) => runCeph(session, host, args, { retry: false })))
   return results.find(({ exit }) => exit === 0) ?? result
-}
-
-export function hasCephCommandTimedOut({ exit }: CommandResult): boolean {
-  return exit === 124 || exit === 137
 }
 
 export function describeCephCommandFailure(result: CephCommandResult): string {
   const subject = `"${result.command}" on ${result.host}`
-  if (hasCephCommandTimedOut(result)) return `${subject} timed out after ${commandSeconds} s`
+  if (hasTimedOut(result)) return `${subject} ${describeTimeout(result)}`
   if (result.exit === 0) return `${subject} printed unexpected output`
   const lastLine = result.stderr.trim().split('\n').at(-1) ?? ''
   return `${subject} exited with ${result.exit}${lastLine === '' ? '' : ` (${truncateOutput(lastLine, 200)})`}`

@@ -60,9 +60,14 @@ run_action() {
   output=
   [ ! -s "$T/err" ] || output=$(head -c 4096 "$T/err" | base64 -w0)
   record told "$number" "$action_exit" "$output"
-  [ "$action_exit" -ne 124 ] || fail_action "$* exited with 124, because it did not finish in the $left s that remained on the rollback timer"
+  ! has_action_timed_out || fail_action "$* exited with $action_exit, because it did not finish in the $left s that remained on the rollback timer" slow
   [ "$action_exit" -eq 0 ] || fail_action "$* exited with $action_exit: $(print_excerpt "$T/err")"
   append_journal "$action_kind $number done" || refuse state 'cannot write the journal'
+}
+
+# An action that ignores SIGTERM ends with 137, but so does one that runs out of memory.
+has_action_timed_out() {
+  [ "$action_exit" -eq 124 ] || { [ "$action_exit" -eq 137 ] && read_deadline "${G##*/}" && [ "$deadline_left" -le 3 ]; }
 }
 
 # $1 … an action that failed. Steps that were merged are rolled back one by one, and the first turns off the units of all. systemd then no longer knows a unit
@@ -72,8 +77,8 @@ is_unit_already_gone() {
   grep -q "^undoes$TAB" "$G/plan" && grep -q -e ' not loaded' -e ' does not exist' "$T/err"
 }
 
-# $1 what failed. The action may have changed the running state before it failed.
+# $1 what failed, $2 the refusal code if it is not "failed". The action may have changed the running state before it failed.
 fail_action() {
   save_changed_state
-  refuse failed "$1"
+  refuse "${2-failed}" "$1"
 }

@@ -40,7 +40,7 @@ verb_activate() {
     *)
       install_temp_files
       unlock
-      lock_pmxcfs 30 || refuse busy 'another write to /etc/pve did not finish within 30 s'
+      lock_pmxcfs $((30 * timeout_factor)) || refuse busy "another write to /etc/pve did not finish within $((30 * timeout_factor)) s"
       ;;
     esac
     [ "$f_store" = disk ] || require_cfs_lock "$f_path"

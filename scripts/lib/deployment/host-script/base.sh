@@ -28,6 +28,8 @@ NL='
 # On a real host, PATH is sshd's built-in default, which may lack the sbin folders.
 [ -n "$R" ] || PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export PATH
+# Multiplies the time limits. host-script.ts replaces this line for a host with a timeoutFactor. Scripts that run as queries inherit the variable.
+export timeout_factor=1
 T=
 waits_forever=
 activating=
@@ -82,7 +84,17 @@ print_excerpt() {
 
 # $1 timeout in seconds, then a Proxmox VE command that changes something. These commands create folders with the caller's umask, and with 077 an unprivileged
 # container cannot enter its own root (pve-container 6.1.10).
-run_pve() { (umask 022 && exec timeout -k 2 "$@"); }
+run_pve() {
+  pve_seconds=$(($1 * timeout_factor))
+  shift
+  (umask 022 && exec timeout -k 2 "$pve_seconds" "$@")
+  pve_exit=$?
+  [ "$pve_exit" -ne 124 ] || print_too_slow "$pve_seconds" >&2
+  return "$pve_exit"
+}
+
+# $1 the seconds after which a command was killed. The advice is timeoutAdvice of too-slow.ts.
+print_too_slow() { echo "too slow, stopped after $1 s; for more time, raise timeoutFactor in lab.yaml"; }
 
 # $1 unit. While systemd re-executes itself, as in an update of libc6, systemctl only prints an error. The unit may still be running then.
 may_be_running() {
@@ -118,7 +130,7 @@ read_boot_id() {
 # guard wait without a limit, because nothing would call them again.
 lock() {
   exec 9>"$S/lock"
-  if [ -n "$waits_forever" ]; then flock 9; else flock -w 30 9; fi || refuse busy 'another process has held /var/lib/quorate/lock for 30 s'
+  if [ -n "$waits_forever" ]; then flock 9; else flock -w $((30 * timeout_factor)) 9; fi || refuse busy "another process has held /var/lib/quorate/lock for $((30 * timeout_factor)) s"
   is_locked=yes
 }
 unlock() {

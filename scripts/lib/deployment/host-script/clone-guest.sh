@@ -104,4 +104,4 @@ finish_clone() {
 # shellcheck disable=SC2016 # the container's shell expands it
 clone_keys_script='umask 077; mkdir -p /root/.ssh; { echo; cat; } >>/root/.ssh/authorized_keys
 new=$(mktemp -d /etc/ssh/new.XXXXXX); mkdir -p "$new/etc/ssh"; ssh-keygen -A -f "$new" >/dev/null; chmod 644 "$new"/etc/ssh/*.pub
-mv -f "$new"/etc/ssh/* /etc/ssh/; rm -r "$new"; timeout 60 systemctl try-restart ssh.service || :'
+mv -f "$new"/etc/ssh/* /etc/ssh/; rm -r "$new"; timeout '$((60 * timeout_factor))' systemctl try-restart ssh.service || :'

@@ -25,7 +25,7 @@ verb_parse() {
   [ -d "$R/usr/share/perl5/PVE" ] || return 0
   ensure_temp_dir
   # shellcheck disable=SC2016 # Perl's own variables
-  timeout -k 2 120 perl -e '
+  timeout -k 2 $((120 * timeout_factor)) perl -e '
     use strict;
     use MIME::Base64;
     my @nodes = @ARGV;

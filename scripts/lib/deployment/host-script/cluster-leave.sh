@@ -67,12 +67,12 @@ release_watchdog() {
   for ha_unit in $ha_units; do
     systemctl is-active "$ha_unit" >/dev/null 2>&1 </dev/null || continue
     ha_stopped="$ha_stopped $ha_unit"
-    timeout -k 2 120 systemctl stop "$ha_unit" >/dev/null 2>&1 </dev/null
+    timeout -k 2 $((120 * timeout_factor)) systemctl stop "$ha_unit" >/dev/null 2>&1 </dev/null
   done
   watchdog_polls=0
   while [ -e "$R/run/watchdog-mux.active" ]; do
     watchdog_polls=$((watchdog_polls + 1))
-    [ "$watchdog_polls" -le 60 ] || return 1
+    [ "$watchdog_polls" -le $((60 * timeout_factor)) ] || return 1
     sleep 1
   done
 }

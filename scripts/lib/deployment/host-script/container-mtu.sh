@@ -18,7 +18,7 @@ sync_container_mtu() {
       [ ! -f $file ] || sed -i -e "0,/^iface ${nic%=*} .*/s//&\n\tmtu ${nic#*=}/" $file
     done
     tries=0
-    while [ -x /usr/sbin/ifreload ] && [ $((tries += 1)) -le 60 ]; do
+    while [ -x /usr/sbin/ifreload ] && [ $((tries += 1)) -le '$((60 * timeout_factor))' ]; do
       case $(systemctl is-active networking.service 2>/dev/null) in active | failed) break ;; esac
       sleep 1
     done

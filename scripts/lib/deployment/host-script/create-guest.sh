@@ -11,7 +11,7 @@ write_guest_marker() {
   check_pmxcfs_mounted || return
   # The write hangs if pmxcfs does. The inner shell expands the variables.
   # shellcheck disable=SC2016
-  timeout -k 2 30 /bin/sh -c 'mkdir -p "${1%/*}" && printf "%s\n" "$2" >"$1.new" && mv -f "$1.new" "$1"' sh "$R/etc/pve/quorate/guests/$1" "$2 $3" </dev/null
+  timeout -k 2 $((30 * timeout_factor)) /bin/sh -c 'mkdir -p "${1%/*}" && printf "%s\n" "$2" >"$1.new" && mv -f "$1.new" "$1"' sh "$R/etc/pve/quorate/guests/$1" "$2 $3" </dev/null
 }
 
 # $1 VMID. Starts the creation. Input:
@@ -200,7 +200,7 @@ capture_host_keys() {
   find_guest_by_vmid "$1"
   console_seconds=600
   [ -z "$(print_guest_value cicustom)" ] || console_seconds=1500
-  timeout "$console_seconds" socat -u "UNIX-CONNECT:/var/run/qemu-server/$1.serial0" - >"$console_log" 2>/dev/null </dev/null &
+  timeout $((console_seconds * timeout_factor)) socat -u "UNIX-CONNECT:/var/run/qemu-server/$1.serial0" - >"$console_log" 2>/dev/null </dev/null &
   console_pid=$! console_polls=0
   while kill -0 "$console_pid" 2>/dev/null && ! grep -qa 'END SSH HOST KEY KEYS' "$console_log"; do
     console_polls=$((console_polls + 1))
@@ -214,9 +214,9 @@ capture_host_keys() {
   # A VM that uses DHCP is reached at these addresses until it has a guest agent. A row is "ci-info: | eth0 | True | IP | MASK | global | MAC |".
   awk -F ' *[|] *' '/ci-info: / && $3 == "True" && $6 == "global" { print $4, $7 }' "$console_log" >"$S/making/$1.addresses"
   find_guest_by_vmid "$1"
-  ! grep -qs 'ip=dhcp' "$guest_at" || timeout -k 2 30 cp "$S/making/$1.addresses" "${host_keys_file%.keys}.addresses" </dev/null
+  ! grep -qs 'ip=dhcp' "$guest_at" || timeout -k 2 $((30 * timeout_factor)) cp "$S/making/$1.addresses" "${host_keys_file%.keys}.addresses" </dev/null
   rm -f "$console_log"
-  [ ! -s "$S/making/$1.heard" ] || timeout -k 2 30 cp "$S/making/$1.heard" "$host_keys_file" </dev/null
+  [ ! -s "$S/making/$1.heard" ] || timeout -k 2 $((30 * timeout_factor)) cp "$S/making/$1.heard" "$host_keys_file" </dev/null
 }
 
 # $1 VMID. Reports the status of the creation, its last output, and after a failure what exists of the guest.
@@ -244,7 +244,7 @@ verb_stop() {
   ensure_temp_dir
   IFS=$TAB read -r _ stop_name
   case $1 in pct | qm) ;; *) refuse input 'the guest tool must be pct or qm' ;; esac
-  run_pve 100 "$1" shutdown "$2" --timeout 60 --forceStop 1 >"$T/err" 2>&1 </dev/null || grep -q 'not running' "$T/err" ||
+  run_pve 100 "$1" shutdown "$2" --timeout $((60 * timeout_factor)) --forceStop 1 >"$T/err" 2>&1 </dev/null || grep -q 'not running' "$T/err" ||
     refuse guests "$1 shutdown $2: $(print_excerpt "$T/err")"
   write_guest_marker "$2" stopped "$stop_name" || refuse pmxcfs 'cannot write to /etc/pve'
   record stopped

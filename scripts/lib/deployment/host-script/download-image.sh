@@ -41,7 +41,7 @@ fetch_download() {
   rm -f "$download_part.failed"
   download_proxy=$(sed -n 's/^http_proxy: *//p' "$R/etc/pve/datacenter.cfg" 2>/dev/null)
   [ -z "$download_proxy" ] || export http_proxy="$download_proxy" https_proxy="$download_proxy"
-  download_output=$(wget --progress=dot:giga --no-hsts --tries 3 --timeout 60 -O "$download_part" -- "$3" 2>&1) || {
+  download_output=$(wget --progress=dot:giga --no-hsts --tries 3 --timeout $((60 * timeout_factor)) -O "$download_part" -- "$3" 2>&1) || {
     echo "the download failed and left no file: $(printf '%s\n' "$download_output" | grep -v -e '^$' -e '^Giving up' | tail -n 1) ($3)"
     return 1
   }

@@ -64,10 +64,18 @@ change_state() {
   mv -T "$G/$1" "$G/$2" 2>/dev/null && sync "$G"
 }
 
+# Sets rollback_limit to the seconds that an action gets in the rollback of G: at least as many as the whole step had.
+read_rollback_limit() {
+  rollback_limit=$((60 * timeout_factor)) step_seconds=
+  [ ! -f "$G/deadline" ] || IFS=' ' read -r _ _ step_seconds <"$G/deadline"
+  if is_number "$step_seconds" && [ "$step_seconds" -gt "$rollback_limit" ]; then rollback_limit=$step_seconds; fi
+}
+
 # Only one process at a time rolls a generation back. Otherwise one could still run a unit action after the other has reported completion. Two are likely,
 # because the deployer starts its rollback as soon as the timer's has restored SSH access. No process that outlives the rollback may inherit this lock.
 lock_rollback() {
   exec 7>"$G/lock"
-  if [ -n "$waits_forever" ]; then flock 7; else flock -w 60 7; fi || refuse busy 'a rollback is already running and did not finish within 60 s'
+  read_rollback_limit
+  if [ -n "$waits_forever" ]; then flock 7; else flock -w "$rollback_limit" 7; fi || refuse busy "a rollback is already running and did not finish within $rollback_limit s"
 }
 unlock_rollback() { exec 7>&-; }

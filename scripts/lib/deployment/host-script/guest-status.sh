@@ -37,5 +37,5 @@ read_creation_status() {
   IFS=' ' read -r creation_status creation_since <"$S/making/$1"
   [ "$creation_status" = begun ] || return 0
   read_uptime
-  if [ "$up_seconds" -ge "$creation_since" ] && [ $((up_seconds - creation_since)) -lt 60 ]; then creation_status=running; else creation_status=broken; fi
+  if [ "$up_seconds" -ge "$creation_since" ] && [ $((up_seconds - creation_since)) -lt $((60 * timeout_factor)) ]; then creation_status=running; else creation_status=broken; fi
 }

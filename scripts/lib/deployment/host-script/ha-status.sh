@@ -2,7 +2,9 @@
 
 # Reports only the HA state. The deployer asks for it before every step that could cost the quorum.
 verb_fencing() {
+  ha_timeout=
   if is_ha_unused; then ha_state=none; else read_ha_state; fi
+  [ -z "$ha_timeout" ] || record ha-timeout "$ha_timeout"
   record ha "$ha_state"
   if [ "$ha_state" = armed ] && can_disarm; then record disarms; fi
 }
@@ -20,13 +22,12 @@ verb_fencing() {
 # "fencing disarmed, resource mode: freeze (CRM watchdog released)", "lrm n1 (disarm mode, watchdog released, Mon Nov 23 00:00:00 2026)".
 # Versions before 5.1.3 print nothing about fencing or watchdogs.
 read_ha_state() {
-  ha_state=none ha_quorate=no ha_fencing='' lrm_now=
+  ha_state=none ha_quorate=no ha_fencing='' ha_timeout='' lrm_now=
   command -v ha-manager >/dev/null 2>&1 || return 0
   # Every version prints a line about quorum first. Without that line the state stays unknown.
   ha_state=unknown
-  # ha-manager needs 0.9 s of processor time to start, and much longer on a busy node.
-  ha_lines=$(timeout 15 ha-manager status 2>/dev/null </dev/null) || {
-    ! has_never_had_ha || ha_state=none
+  query_ha_manager || {
+    ! has_never_had_ha || ha_state=none ha_timeout=
     return 0
   }
   while IFS= read -r ha_line; do
@@ -52,16 +53,27 @@ LINES
   esac
 }
 
+# Sets ha_lines, or ha_timeout to a message if the command is too slow. ha-manager needs 0.9 s of processor time to start, and much longer on a busy node. An
+# inspection leaves the retry to the step that needs the state.
+query_ha_manager() {
+  for ha_seconds in $((15 * timeout_factor)) $((30 * timeout_factor)); do
+    ha_lines=$(timeout "$ha_seconds" ha-manager status 2>/dev/null </dev/null) && return 0
+    [ $? -eq 124 ] && [ "$verb" != inspect ] || return 1
+  done
+  ha_timeout="\"ha-manager status\" timed out twice, the second time after $ha_seconds s"
+  return 1
+}
+
 # Without ha-manager: /etc/pve is mounted and has no HA resource, and no manager has ever written a status.
 has_never_had_ha() {
   # shellcheck disable=SC2016 # the inner shell's
-  timeout -k 1 3 sh -c '[ -e "$1/.version" ] && ! grep -qs "[[:alnum:]]" "$1/ha/resources.cfg" "$1/ha/manager_status"' sh "$R/etc/pve" </dev/null
+  timeout -k 1 $((3 * timeout_factor)) sh -c '[ -e "$1/.version" ] && ! grep -qs "[[:alnum:]]" "$1/ha/resources.cfg" "$1/ha/manager_status"' sh "$R/etc/pve" </dev/null
 }
 
 # Saves the second that ha-manager needs to start: this node's LRM holds no lock, and there has never been anything to manage.
 is_ha_unused() {
   command -v ha-manager >/dev/null 2>&1 || return 1
-  timeout -k 1 3 grep -qs wait_for_agent_lock "$R/etc/pve/local/lrm_status" </dev/null && has_never_had_ha
+  timeout -k 1 $((3 * timeout_factor)) grep -qs wait_for_agent_lock "$R/etc/pve/local/lrm_status" </dev/null && has_never_had_ha
 }
 
 # $1 a line "lrm NODE (…)". Whether that node may have its watchdog open. Based on pve-ha-manager 5.2.0:
@@ -97,8 +109,8 @@ read_lrm_age() {
 can_disarm() {
   # dpkg-query expands the variable.
   # shellcheck disable=SC2016
-  disarm_version=$(timeout 5 dpkg-query -W -f '${Version}' pve-ha-manager 2>/dev/null </dev/null) && [ -n "$disarm_version" ] &&
-    timeout 5 dpkg --compare-versions "$disarm_version" ge 5.1.3 </dev/null 2>/dev/null
+  disarm_version=$(timeout $((5 * timeout_factor)) dpkg-query -W -f '${Version}' pve-ha-manager 2>/dev/null </dev/null) && [ -n "$disarm_version" ] &&
+    timeout $((5 * timeout_factor)) dpkg --compare-versions "$disarm_version" ge 5.1.3 </dev/null 2>/dev/null
 }
 
 # Sets ha_step to the step that HA is disarmed for, and ha_left to the seconds until this host re-arms it. Fails if there is no marker. See

@@ -7,7 +7,7 @@
 # Held while a command is sent to HA. ha-manager inherits the lock, so a later command cannot overtake one that hangs.
 lock_ha() {
   exec 5>"$S/lock.ha"
-  if [ -n "$waits_forever" ]; then flock 5; else flock -w 45 5; fi || refuse busy 'another process is sending an HA command and did not finish within 45 s'
+  if [ -n "$waits_forever" ]; then flock 5; else flock -w $((45 * timeout_factor)) 5; fi || refuse busy "another process is sending an HA command and did not finish within $((45 * timeout_factor)) s"
 }
 unlock_ha() { exec 5>&-; }
 
@@ -53,6 +53,7 @@ schedule_ha_rearm() {
 
 require_ha_armed() {
   read_ha_state
+  [ -z "$ha_timeout" ] || refuse slow "$ha_timeout"
   [ "$ha_state" = armed ] || refuse ha "HA is $ha_state"
   [ "$ha_quorate" = yes ] || refuse ha 'this node has no quorum'
 }
@@ -79,7 +80,7 @@ arm_ha() {
 }
 
 finish_ha_rearm() {
-  is_ha_restored || refuse ha "HA is $ha_state (quorum: $ha_quorate)"
+  is_ha_restored || refuse ha "HA is $ha_state (${ha_timeout:-quorum: $ha_quorate})"
   cancel_ha_rearm "$1"
 }
 

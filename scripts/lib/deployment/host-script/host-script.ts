@@ -8,6 +8,11 @@ const allParts: readonly ShellScriptFragment[] = declarations.map(([name, { file
 /** The whole script. Hosts store it as host.sh, for their timers and for the check at boot. */
 export const fullHostShellScript = allParts.map(({ text }) => text).join('\n')
 
+/** Writes a host's timeout factor into the script, so that the factor also holds for its timers and at boot. */
+export function setScriptTimeoutFactor(text: string, factor: number): string {
+  return factor === 1 ? text : text.replace(/^export timeout_factor=1$/m, `export timeout_factor=${factor}`)
+}
+
 /**
  * The script parts that a shell must read to run the command `verb`, in reading order. Sending only these saves several
  * round trips on a new connection. For an unknown command all parts are sent, and the script then refuses the command.

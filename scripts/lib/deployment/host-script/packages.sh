@@ -122,7 +122,7 @@ apt_get() {
   (
     umask 022
     exec apt-get -q -y --no-install-recommends --no-upgrade -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \
-      -o Dpkg::Use-Pty=0 -o DPkg::Lock::Timeout=300 "$@"
+      -o Dpkg::Use-Pty=0 -o DPkg::Lock::Timeout=$((300 * timeout_factor)) "$@"
   )
 }
 
@@ -143,7 +143,7 @@ plan_packages() {
 
 # DPkg::Lock::Timeout does not apply to the lock of the lists, which apt-daily and pve-daily-update take.
 update_lists() {
-  update_tries=60
+  update_tries=$((60 * timeout_factor))
   until apt_get -o APT::Update::Error-Mode=any update >"$packages/update" 2>&1; do
     update_tries=$((update_tries - 1))
     if [ "$update_tries" -eq 0 ] || ! grep -q '^E: Could not get lock' "$packages/update"; then
@@ -151,7 +151,7 @@ update_lists() {
       sed -n 's/^Err:[0-9]* \([^ ]*\) .*/\1/p' "$packages/update" | grep -rlsF -f - "$R/etc/apt/sources.list" "$R/etc/apt/sources.list.d" | sed "s|^$R|source-file |"
       return 1
     fi
-    [ "$update_tries" -lt 59 ] || echo 'waiting up to 5 minutes for another apt, which has locked the package lists'
+    [ "$update_tries" -lt $((60 * timeout_factor - 1)) ] || echo "waiting up to $((5 * timeout_factor)) minutes for another apt, which has locked the package lists"
     sleep 5
   done
   cat "$packages/update"
@@ -252,7 +252,7 @@ is_dpkg_consistent() {
 
 # Completes an interrupted dpkg run. It retries, because dpkg does not wait for its lock.
 repair_dpkg() {
-  fix_tries=30
+  fix_tries=$((30 * timeout_factor))
   until is_dpkg_consistent; do
     if (umask 022 && exec dpkg --force-confdef --force-confold --configure -a) >"$packages/configured" 2>&1 && is_dpkg_consistent; then break; fi
     cat "$packages/configured"

@@ -55,7 +55,7 @@ try_cfs_lock() {
 
 # $1 path. Waits almost as long as Proxmox VE's own tools do, but no longer, because the rollback timer is running.
 require_cfs_lock() {
-  try_cfs_lock "$1" 8 || refuse held "another process is changing $1 and holds the lock /etc/pve/priv/lock/$lock_name"
+  try_cfs_lock "$1" $((8 * timeout_factor)) || refuse held "another process is changing $1 and holds the lock /etc/pve/priv/lock/$lock_name"
 }
 
 # $1 path, then a command that changes it. The command runs even if the lock stays taken, because the quorum may depend on a prompt rollback.
@@ -83,9 +83,9 @@ lock_pmxcfs() {
 }
 unlock_pmxcfs() { exec 8>&-; }
 
-# $1 … a command that changes something below /etc/pve. It gets a timeout, because a write there may hang.
+# $1 … a command that changes something below /etc/pve. It gets a timeout, because a write there may hang. It must end before pmxcfs releases the lock.
 change_pmxcfs() {
-  timeout -k 2 30 "$@" 2>"$T/err" </dev/null || refuse pmxcfs "/etc/pve rejected the write: $(print_excerpt "$T/err")"
+  timeout -k 2 $((timeout_factor < 4 ? 30 * timeout_factor : 110)) "$@" 2>"$T/err" </dev/null || refuse pmxcfs "/etc/pve rejected the write: $(print_excerpt "$T/err")"
 }
 
 # $1 timeout in tenths of a second, then a function and its arguments. Runs it in a subprocess, because an access to pmxcfs may hang for minutes. Sets

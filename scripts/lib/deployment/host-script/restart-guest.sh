@@ -13,7 +13,8 @@ restart_guest() {
   [ -n "$guest_at" ] || return 0
   case $(run_power_command 20 "$2" status) in *stopped*) is_guest_off=yes ;; esac
   { [ "$is_guest_off" = no ] && { has_pending_changes || journal_has "nics $2"; }; } || return 0
-  append_journal "restarting $2" && run_power_command "$1" "$2" reboot --timeout 60 && wait_for_restart "$2"
+  # $1 is what remains on the rollback timer, which already includes the factor.
+  append_journal "restarting $2" && run_power_command $(($1 > timeout_factor ? $1 / timeout_factor : 1)) "$2" reboot --timeout $((60 * timeout_factor)) && wait_for_restart "$2"
 }
 
 # $1 VMID. Waits until restart_until, because "qm reboot" returns before the VM is started again.
@@ -38,8 +39,8 @@ undo_guest_restart() {
     run_power_command 100 "$1" start && is_guest_running "$1"
   elif has_pending_changes || journal_has "nics $1"; then
     read_uptime
-    restart_until=$((up_seconds + 100))
-    run_power_command 100 "$1" reboot --timeout 60 && wait_for_restart "$1"
+    restart_until=$((up_seconds + 100 * timeout_factor))
+    run_power_command 100 "$1" reboot --timeout $((60 * timeout_factor)) && wait_for_restart "$1"
   fi
 }
 
@@ -65,7 +66,7 @@ run_power_command() {
   case $guest_kind in pct) power_path=lxc ;; *) power_path=qemu ;; esac
   power_path=/nodes/$guest_owner/$power_path/$power_id/status
   case $power_word in
-  status) timeout -k 2 "$power_limit" pvesh get "$power_path/current" --output-format json </dev/null ;;
+  status) timeout -k 2 $((power_limit * timeout_factor)) pvesh get "$power_path/current" --output-format json </dev/null ;;
   *) run_pve "$power_limit" pvesh create "$power_path/$power_word" "$@" </dev/null ;;
   esac
 }

@@ -122,7 +122,15 @@ rerun_action() {
 
 # $1 … a command. Leaves its errors in $T/err.
 try_rollback_command() {
-  if is_guest_reboot "$@"; then undo_guest_restart "$3" >/dev/null 2>"$T/err" 7>&-; else timeout -k 2 60 "$@" >/dev/null 2>"$T/err" </dev/null 7>&-; fi
+  if is_guest_reboot "$@"; then
+    undo_guest_restart "$3" >/dev/null 2>"$T/err" 7>&-
+    return
+  fi
+  read_rollback_limit
+  timeout -k 2 "$rollback_limit" "$@" >/dev/null 2>"$T/err" </dev/null 7>&-
+  undo_exit=$?
+  [ "$undo_exit" -ne 124 ] || print_too_slow "$rollback_limit" >"$T/err"
+  return "$undo_exit"
 }
 
 # $1 … a command. Reports the result, and adds a failure to action_errors.

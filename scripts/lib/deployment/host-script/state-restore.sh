@@ -52,7 +52,7 @@ converge_state() {
     differences=
     [ -s "$T/differences" ] || return 0
     if [ "$state_pass" -gt 3 ]; then
-      if [ "$state_pass" -gt 11 ] || ! grep -qE "^(link|address|route)$TAB" "$T/differences"; then break; fi
+      if [ "$state_pass" -gt $((11 * timeout_factor)) ] || ! grep -qE "^(link|address|route)$TAB" "$T/differences"; then break; fi
       sleep 1
     fi
     [ "$2" = rollback ] || [ -e "$G/armed" ] || refuse overtaken 'the step has already been rolled back'

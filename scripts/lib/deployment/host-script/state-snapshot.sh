@@ -80,7 +80,7 @@ read_wireguard() { wg show all dump >"$snapshot/wireguard" || [ ! -s "$snapshots
 
 # It runs in the background, because /etc/pve may hang.
 read_guest_settings() {
-  run_in_background 100 copy_guest_views && [ "$background_output" = copied ] && return
+  run_in_background $((100 * timeout_factor)) copy_guest_views && [ "$background_output" = copied ] && return
   echo '/etc/pve does not answer' >&2
   return 1
 }

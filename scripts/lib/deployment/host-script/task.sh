@@ -27,7 +27,7 @@ verb_task() {
   ensure_temp_dir
   IFS=$TAB read -r _ line
   {
-    mkdir -p "$task" && rm -f "$task/ended" && : >"$task/log" && printf '%s\n' "$line" >"$task/words" && printf '%s\n' "$task_script" >"$task/run"
+    mkdir -p "$task" && rm -f "$task/ended" && : >"$task/log" && printf '%s\n' "$line" >"$task/words" && printf '%s\n' "export timeout_factor=$timeout_factor" "$task_script" >"$task/run"
   } || refuse state 'cannot write to /var/lib/quorate/task'
   systemd-run --quiet --collect "--unit=$task_unit" --property=KillMode=process --property=TimeoutStopSec=900 \
     /bin/sh "$task/run" "$1" >"$T/err" 2>&1 </dev/null || refuse unit "systemd failed to start the task: $(print_excerpt "$T/err")"

@@ -30,7 +30,7 @@ verb_pvefirewall() {
 }
 
 resolve_node_name() {
-  timeout 5 getent ahostsv4 "$1" || timeout 5 getent ahostsv6 "$1"
+  timeout $((5 * timeout_factor)) getent ahostsv4 "$1" || timeout $((5 * timeout_factor)) getent ahostsv6 "$1"
 }
 
 # $1 path.

@@ -1,5 +1,6 @@
 import { HostRespondedButUnusableError } from '../ssh/reachable-host-error.ts'
 import type { Failure } from '../../failure.ts'
+import { timeoutAdvice, raiseTimeoutFactor } from '../ssh/too-slow.ts'
 
 /** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */
 export class HostRefusedCallError extends HostRespondedButUnusableError {
@@ -38,6 +39,10 @@ export function createHostRefusedCallError(
     next: isFenced
       ? 'run "quorate status" to see which run holds the lock'
       : 'fix the reported problem and deploy again',
+  }
+  if (refused.code === 'slow' || refused.code === 'late') {
+    const what = `${host} is too slow: ${refused.text} (${timeoutAdvice})`
+    return new HostRefusedCallError(refused, { ...failure, code: 'host-too-slow', what, next: raiseTimeoutFactor }, 4)
   }
   return new HostRefusedCallError(refused, failure, isFenced ? 5 : 4)
 }

@@ -2,15 +2,28 @@
 import type { Probe } from '../../../../renderers/renderer.ts'
 import { truncateOutput } from './truncate-output.ts'
 import { matchRegexWithTimeout } from './regex-timeout.ts'
+import { timeoutAdvice } from '../ssh/too-slow.ts'
 
 export interface CommandResult {
   readonly exit: number
   readonly stdout: string
   readonly stderr: string
+  /** Set if the command timed out on a host. */
+  readonly limitSeconds?: number
 }
 
 /** The limit for one command. A probe that waits for a condition is retried instead of blocking. */
 export const probeTimeoutSeconds = 10
+
+/** timeout(1) exits with 124, or with 137 if it had to kill the command. */
+export function hasTimedOut({ exit }: CommandResult): boolean {
+  return exit === 124 || exit === 137
+}
+
+/** Follows the name of a command that has timed out. */
+export function describeTimeout({ limitSeconds }: CommandResult): string {
+  return limitSeconds === undefined ? 'timed out' : `timed out after ${limitSeconds} s (too slow; ${timeoutAdvice})`
+}
 
 /**
  * Returns why the probe failed, or null if it passed. `command` is the name that the message uses for the probe's
@@ -22,7 +35,7 @@ export function describeProbeFailure(
   command = probe.run.join(' '),
 ): string | null {
   const { title, stdout, stderrNot } = probe
-  if (result.exit === 124 || result.exit === 137) return `${title}: ${command} timed out after ${probeTimeoutSeconds} s`
+  if (hasTimedOut(result)) return `${title}: ${command} ${describeTimeout(result)}`
   if (!probe.exit.includes(result.exit))
     return `${title}: ${command} exited with ${result.exit}${outputExcerpt(probe, result)}`
   const hasExpectedOutput = stdout === undefined || matchRegexWithTimeout(stdout, 'm', result.stdout, isMatch)

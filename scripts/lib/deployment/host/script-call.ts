@@ -4,7 +4,7 @@
  */
 import { FailureError } from '../../failure.ts'
 import { truncateOutput } from './truncate-output.ts'
-import { hostScriptSectionsForCommand } from '../host-script/host-script.ts'
+import { setScriptTimeoutFactor, hostScriptSectionsForCommand } from '../host-script/host-script.ts'
 import type { RemoteHostConnection } from '../ssh/remote.ts'
 import { rootShellCommand } from '../ssh/root-shell.ts'
 
@@ -33,12 +33,13 @@ export async function callHostScript(
   args: TabSeparatedFields,
   input: readonly TabSeparatedFields[],
   ms: number,
+  factor = 1,
 ): Promise<HostScriptResponse> {
   const result = await remote.exec(
     rootShellCommand(remote.entry),
     formatHostScriptCall(verb, args, input),
     ms,
-    hostScriptSectionsForCommand(verb),
+    hostScriptSectionsForCommand(verb).map(({ name, text }) => ({ name, text: setScriptTimeoutFactor(text, factor) })),
   )
   const lines = result.stdout.split('\n').filter((line) => line !== '')
   if (lines.at(-1) !== 'end') {

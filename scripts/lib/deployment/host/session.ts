@@ -130,7 +130,12 @@ export function openMultiHostSshSession(
     reconnect(oldest)
   }
 
+  const factors = Object.entries(routes).flatMap(([host, { timeoutFactor }]) =>
+    timeoutFactor === undefined ? [] : [[host, timeoutFactor] as const],
+  )
+
   return {
+    timeoutFactors: { lab: 1, hosts: Object.fromEntries(factors) },
     [sendRawHostScriptCall](host, { verb, args, input, timeoutMs, isFenced }) {
       if (verb === 'lease') leased.add(host)
       // The command "open" is always followed by an upload. The SFTP connection for that upload takes longer to set up
@@ -142,7 +147,7 @@ export function openMultiHostSshSession(
       )
       const lines = isFenced ? [['fence', String(fence), token], ...input] : input
       return withConnection(host, async (current) => {
-        const response = await callHostScript(host, current, verb, args, lines, timeoutMs)
+        const response = await callHostScript(host, current, verb, args, lines, timeoutMs, routes[host]?.timeoutFactor)
         if ((current.greeting?.() ?? '') !== '') greeters.add(host)
         return response
       })

@@ -28,8 +28,8 @@ export async function testNotifyTargets(
   send: boolean,
 ): Promise<NodeNotifyResult> {
   const command = ['python3', '-B', `${notifyFolder}/main.py`, send ? 'test' : 'list']
-  const result = await runReadOnlyHostCommand(session, node, command, timeoutSeconds).catch((error: unknown) =>
-    error instanceof FailureError ? error : Promise.reject(error as Error),
+  const result = await runReadOnlyHostCommand(session, node, command, timeoutSeconds, { retry: !send }).catch(
+    (error: unknown) => (error instanceof FailureError ? error : Promise.reject(error as Error)),
   )
   if (result instanceof FailureError)
     return { node, targets: [], failure: { what: result.failure.what, next: result.failure.next } }

@@ -1,22 +1,29 @@
 import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
+import { whileWaiting } from '../../waits.ts'
 
 /**
  * Polls `findBlocker` until it returns null or `seconds` have passed. Returns the remaining blocker, or null. An
- * unreachable host counts as a blocker.
+ * unreachable host counts as a blocker. The caller applies the timeout factor. `awaited` completes "waiting for …".
  */
 export async function pollUntilNoBlockerRemains(
   clock: Clock,
   seconds: number,
   findBlocker: () => Promise<string | null>,
+  awaited = 'a check to pass',
 ): Promise<string | null> {
   const end = clock.now() + seconds * 1000
-  for (;;) {
-    const blocker = await findBlocker().catch((error: unknown) => {
-      if (!(error instanceof FailureError) || error.exit === 5) throw error
-      return error.failure.what
-    })
-    if (blocker === null || clock.now() >= end) return blocker
-    await clock.sleep(2000)
-  }
+  let blocker: string | null = null
+  const subject = () =>
+    `${awaited} (${blocker === null ? '' : `${blocker}; `}${Math.max(0, Math.ceil((end - clock.now()) / 1000))} s left)`
+  return await whileWaiting('condition', subject, async () => {
+    for (;;) {
+      blocker = await findBlocker().catch((error: unknown) => {
+        if (!(error instanceof FailureError) || error.exit === 5) throw error
+        return error.failure.what
+      })
+      if (blocker === null || clock.now() >= end) return blocker
+      await clock.sleep(2000)
+    }
+  })
 }

@@ -6,6 +6,7 @@ import { HostRefusedCallError } from '../host/host-refusal.ts'
 import type { Session } from '../host/session.ts'
 import { queryAptJob, startAptJob, type AptJob, type AptJobResult } from '../host/client/packages.ts'
 import { MalformedHostReplyError } from '../host/malformed-reply.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 export interface PackageInstallContext {
   readonly session: Session
@@ -51,7 +52,8 @@ export async function waitForAptJob(
         !(error instanceof FailureError)
       )
         throw error
-      if (clock.now() > lastResponseAt + unreachableTimeoutMs) throw hostUnreachableError(host, error)
+      if (clock.now() > lastResponseAt + unreachableTimeoutMs * timeoutFactor(session, host))
+        throw hostUnreachableError(host, error)
       return null
     })
     if (status !== null) {

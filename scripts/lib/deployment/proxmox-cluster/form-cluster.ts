@@ -15,6 +15,7 @@ import {
 import { waitForPvecmCreateOrJoin } from './wait-for-cluster-job.ts'
 import { findReadOnlyPmxcfsNodes } from './pmxcfs-read-only.ts'
 import { waitForStableQuorum } from './wait-for-quorum.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 const quorumTimeoutMs = 300_000
 
@@ -122,7 +123,7 @@ async function requireStableQuorum(
   throw new FailureError(
     {
       code: 'cluster-not-quorate',
-      what: `${members.join(', ')} are in one cluster but did not reach quorum within ${quorumTimeoutMs / 1000} s: ${reason}`,
+      what: `${members.join(', ')} are in one cluster but did not reach quorum within ${(quorumTimeoutMs * timeoutFactor(tools.session)) / 1000} s: ${reason}`,
       where: members.join(', '),
       now: 'no further node was added',
       next: 'check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate deploy again to resume',

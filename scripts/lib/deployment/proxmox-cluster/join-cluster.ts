@@ -13,6 +13,7 @@ import {
 } from '../host/client/proxmox-cluster.ts'
 import { waitForPvecmCreateOrJoin } from './wait-for-cluster-job.ts'
 import { leaveProxmoxCluster } from './leave-cluster.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
 export interface ClusterJoinContext {
   readonly session: Session
@@ -125,10 +126,10 @@ function joinTimeoutError(node: string, peer: string): FailureError {
   return new FailureError(
     {
       code: 'cluster-join-timeout',
-      what: `${node} has not finished joining the cluster of ${peer} after five minutes`,
+      what: `${node} has not finished joining the cluster of ${peer} in time`,
       where: node,
       now: `the join continues in the background on ${node} (quorate-cluster.service); ${peer} may have no quorum until it finishes`,
-      next: `check /var/lib/quorate/move.log on ${node}, then run quorate deploy again, which waits for the join to finish or rolls it back`,
+      next: `check /var/lib/quorate/move.log on ${node}, then run quorate deploy again, which waits for the join to finish or rolls it back; ${ifOnlyTooSlow}`,
     },
     4,
   )

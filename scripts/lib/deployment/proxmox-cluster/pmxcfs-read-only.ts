@@ -5,6 +5,7 @@ import { inspectFilesOnHost } from '../state/inspect.ts'
 import type { HostFacts } from '../state/facts.ts'
 import type { Session } from '../host/session.ts'
 import { hostsSharingPmxcfs } from '../state/pmxcfs-sharing.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** pmxcfs starts before corosync and tries to connect to it every 6 s (loop.c, pve-cluster 9.1.6). */
 const timeoutMs = 15_000
@@ -29,7 +30,7 @@ export async function findReadOnlyPmxcfsNodes(
   { session, clock }: { readonly session: Session; readonly clock: Clock },
   nodes: readonly string[],
 ): Promise<ReadonlyMap<string, string>> {
-  const deadline = clock.now() + timeoutMs
+  const deadline = clock.now() + timeoutMs * timeoutFactor(session)
   for (;;) {
     const reasons = await mapConcurrently(
       nodes,

@@ -6,6 +6,7 @@ import type { TabSeparatedFields } from '../host/script-call.ts'
 import type { CommandResult } from '../host/probe-failure.ts'
 import type { Session } from '../host/session.ts'
 import { runReadOnlyHostCommand } from '../host/client/commands.ts'
+import { describeTimeout } from '../host/probe-failure.ts'
 
 /** A timeout is reported in `stderr`. Throws a FailureError if the node does not respond. */
 export async function runReadOnlyPveCommand(
@@ -14,5 +15,5 @@ export async function runReadOnlyPveCommand(
   args: TabSeparatedFields,
 ): Promise<CommandResult> {
   const result = await runReadOnlyHostCommand(session, node, args)
-  return result.exit === 124 ? { ...result, stderr: 'timed out' } : result
+  return result.exit === 124 ? { ...result, stderr: describeTimeout(result) } : result
 }

@@ -6,6 +6,7 @@ import type { Clock } from '../clock.ts'
 import type { Session } from '../host/session.ts'
 import type { PvecmCommandStatus } from '../state/pve-facts.ts'
 import { queryPvecmCreateOrJoin } from '../host/client/proxmox-cluster.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** The last known state of the job and the end of its output. */
 export interface PvecmCreateOrJoinResult {
@@ -20,7 +21,7 @@ const pollIntervalMs = 2000
 const timeoutMs = 300_000
 
 /**
- * Polls until the job has ended. Gives up after five minutes and returns the state `running`. `onPoll` is called
+ * Polls until the job has ended. Gives up after five minutes, times the timeout factor, and returns the state `running`. `onPoll` is called
  * between polls.
  */
 export async function waitForPvecmCreateOrJoin(
@@ -29,7 +30,7 @@ export async function waitForPvecmCreateOrJoin(
   host: string,
   onPoll: () => Promise<void>,
 ): Promise<PvecmCreateOrJoinResult> {
-  const deadline = clock.now() + timeoutMs
+  const deadline = clock.now() + timeoutMs * timeoutFactor(session)
   for (;;) {
     const { state, output } = await queryPvecmCreateOrJoin(session, host)
     const result = { move: state, output: output.trim() }

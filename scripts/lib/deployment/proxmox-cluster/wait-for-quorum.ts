@@ -3,6 +3,7 @@ import type { Clock } from '../clock.ts'
 import { inspectFilesOnHost } from '../state/inspect.ts'
 import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 const pollIntervalMs = 1000
 /** The number of consecutive polls in which all nodes must be healthy and in the same ring. */
@@ -10,7 +11,7 @@ const requiredStablePolls = 3
 
 /**
  * Returns null once all `hosts` are quorate in one stable ring with exactly `otherNodeCount` further nodes, and pmxcfs
- * has distributed corosync.conf to each host. Otherwise returns the reason after `timeoutMs`.
+ * has distributed corosync.conf to each host. Otherwise returns the reason after `timeoutMs` times the timeout factor.
  */
 export async function waitForStableQuorum(
   session: Session,
@@ -19,7 +20,7 @@ export async function waitForStableQuorum(
   otherNodeCount: number,
   timeoutMs: number,
 ): Promise<string | null> {
-  const deadline = clock.now() + timeoutMs
+  const deadline = clock.now() + timeoutMs * timeoutFactor(session)
   let [ring, stablePolls] = ['', 0]
   for (;;) {
     const statuses = await Promise.all(hosts.map((host) => queryQuorumStatus(session, host)))

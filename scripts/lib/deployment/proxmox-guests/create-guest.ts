@@ -20,6 +20,8 @@ import {
   startGuestCreation,
   type GuestCreationRecord,
 } from '../host/client/proxmox-guests.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
 export interface GuestCreationContext {
   readonly session: Session
@@ -110,12 +112,12 @@ async function waitForCreation(
     const { state, output, guest: found } = await queryGuestCreation(session, guest)
     if (state === 0) return
     if (state !== 'running') throw creationFailedError(host, guest, output.trim(), found)
-    if (clock.now() > startedAt + creationTimeoutMs) {
-      const next = `check /var/lib/quorate/making/${vmid}.log on ${node}, then deploy again; quorate waits for the creation to finish`
+    if (clock.now() > startedAt + creationTimeoutMs * timeoutFactor(session, node, host)) {
+      const next = `check /var/lib/quorate/making/${vmid}.log on ${node}, then deploy again; quorate waits for the creation to finish; ${ifOnlyTooSlow}`
       throw guestError(
         'guest-create-timeout',
         host,
-        `${node} is still creating ${host} after 30 minutes`,
+        `${node} is still creating ${host} after ${30 * timeoutFactor(session, node, host)} minutes`,
         'the creation continues in the background',
         next,
       )
@@ -202,10 +204,10 @@ async function waitForSsh(
       return
     } catch (error) {
       if (!(error instanceof FailureError)) throw error
-      if (clock.now() > startedAt + bootTimeoutMs) {
+      if (clock.now() > startedAt + bootTimeoutMs * timeoutFactor(session, host)) {
         const now = `${formatGuestLabel(guest)} is running on ${guest.node}`
         const pin = guest.tool === 'qm' ? `; if its host key is not known, pin it: quorate trust ${host}=SHA256:…` : ''
-        const next = `open the guest's console on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again`
+        const next = `open the guest's console on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again; ${ifOnlyTooSlow}`
         throw guestError(
           'guest-unreachable',
           host,

@@ -3,14 +3,16 @@
  * needs no internet access, and the VM needs no vendor file.
  */
 import type { Clock } from '../clock.ts'
-import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { runProbeCommands } from '../host/client/commands.ts'
 
-const installScript = [
-  'timeout 300 apt-get -q -o Acquire::Retries=0 -o Acquire::http::Timeout=10 update',
-  'apt-get -qy -o Acquire::Retries=0 -o Acquire::http::Timeout=10 -o DPkg::Lock::Timeout=60 --no-install-recommends install qemu-guest-agent',
-  'systemctl start qemu-guest-agent',
-].join(' && ')
+const installScript = (factor: number): string =>
+  [
+    `timeout ${300 * factor} apt-get -q -o Acquire::Retries=0 -o Acquire::http::Timeout=${10 * factor} update`,
+    `apt-get -qy -o Acquire::Retries=0 -o Acquire::http::Timeout=${10 * factor} -o DPkg::Lock::Timeout=${60 * factor} --no-install-recommends install qemu-guest-agent`,
+    'systemctl start qemu-guest-agent',
+  ].join(' && ')
 
 /**
  * Prints "ready", or the state of the unit that installs the agent. The port is missing if the VM's agent option is
@@ -37,9 +39,14 @@ export async function installGuestAgent(
   }: { readonly session: Session; readonly clock: Clock; readonly keepLease: () => Promise<void> },
   vm: string,
 ): Promise<boolean> {
-  const deadline = clock.now() + installTimeoutMs
+  const deadline = clock.now() + installTimeoutMs * timeoutFactor(session, vm)
   for (;;) {
-    const [result] = await runBatchedHostCommands(vm, session, [['sh', '-c', statusScript, 'sh', installScript]])
+    const [result] = await runProbeCommands(
+      session,
+      vm,
+      [['sh', '-c', statusScript, 'sh', installScript(timeoutFactor(session, vm))]],
+      { retry: false },
+    )
     const state = result?.stdout.trim()
     if (state !== 'running' || clock.now() > deadline) return state === 'ready'
     await keepLease()

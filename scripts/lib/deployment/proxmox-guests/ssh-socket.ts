@@ -4,8 +4,8 @@
  * have no effect, and a reload ends sshd. Ubuntu is left alone, because it derives the socket from sshd's configuration.
  */
 import { requireCommandSuccess } from '../host/command-runner.ts'
-import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
+import { runProbeCommands } from '../host/client/commands.ts'
 
 /** Sessions survive the restart. A drop-in is left alone, because it may set the port that quorate connects to. */
 const disableSshSocketScript = [
@@ -19,6 +19,8 @@ const disableSshSocketScript = [
 
 /** Throws a FailureError if the container does not respond or systemctl fails. */
 export async function disableSshSocket(session: Session, container: string): Promise<void> {
-  for (const result of await runBatchedHostCommands(container, session, [['sh', '-ec', disableSshSocketScript]]))
+  for (const result of await runProbeCommands(session, container, [['sh', '-ec', disableSshSocketScript]], {
+    retry: false,
+  }))
     requireCommandSuccess(container, `switching ${container} from ssh.socket to ssh.service`, result)
 }

@@ -30,6 +30,7 @@ import { rebuildDeployedStateFromManifests } from '../state/deployed-rendering.t
 import type { HostFacts } from '../state/facts.ts'
 import { createGroupHealthCheck } from '../upkeep/health-gates.ts'
 import { findMigrationObstacles, type GuestMigrationPrecheckFacts } from './migration-obstacles.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 export interface GuestMigrationOrRename extends GuestRenameOrMove {
   readonly live: PveClusterGuestSummary
@@ -238,7 +239,7 @@ export async function migrateOrRenameGuest(
   if (needsRename && guest.tool === 'qm') {
     if (run.target.hosts[host]?.os !== 'other') await disableHostKeyRegeneration(run.session, host)
     await call('qm', 'set', vmid, '--name', host)
-    if (restarts) await call('qm', 'reboot', vmid, '--timeout', '60')
+    if (restarts) await call('qm', 'reboot', vmid, '--timeout', String(60 * timeoutFactor(run.session, host)))
   }
   // A container with an unknown status counts as stopped. If it is running after all, pct refuses to migrate it without
   // --restart.
@@ -287,10 +288,15 @@ async function waitOrFail(
   seconds: number,
   obstacle: () => Promise<string | null>,
 ): Promise<void> {
-  const reason = await pollUntilNoBlockerRemains(run.clock, seconds, async () => {
-    await run.keepLease?.()
-    return await obstacle()
-  })
+  const reason = await pollUntilNoBlockerRemains(
+    run.clock,
+    seconds * timeoutFactor(run.session),
+    async () => {
+      await run.keepLease?.()
+      return await obstacle()
+    },
+    `this to clear: ${what}`,
+  )
   if (reason === null) return
   const now = 'no step was started; guests that have already migrated stay on their new nodes'
   throw new FailureError(

@@ -11,6 +11,8 @@ import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
 import type { RestoreTestGuest } from './test-guest.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
 const bootTimeoutSeconds = 300
 /** A guest agent may start after the login prompt has appeared. */
@@ -43,6 +45,7 @@ export async function probeRestoredGuest(
 ): Promise<RestoredGuestProbeResults> {
   const { node, type } = testGuest
   const vmid = String(testGuest.vmid)
+  const factor = timeoutFactor(commands, node, host.name)
   const runInGuest = async (args: readonly string[]): Promise<CommandResult> => {
     if (type === 'lxc') return await commands.query(node, ['pct', 'exec', vmid, '--', ...args])
     const result = await commands.query(node, ['qm', 'guest', 'exec', vmid, '--', ...args])
@@ -55,8 +58,11 @@ export async function probeRestoredGuest(
     }
   }
   const requireProbe = async (probe: Probe, runProbe: () => Promise<CommandResult>, next: string) => {
-    const why = await pollUntilNoBlockerRemains(clock, bootTimeoutSeconds, async () =>
-      describeProbeFailure(probe, await runProbe()),
+    const why = await pollUntilNoBlockerRemains(
+      clock,
+      bootTimeoutSeconds * factor,
+      async () => describeProbeFailure(probe, await runProbe()),
+      `the guest restored from the backup of ${host.name}`,
     )
     if (why !== null)
       throw new FailureError(
@@ -65,7 +71,7 @@ export async function probeRestoredGuest(
           what: why,
           where: `the guest restored from the backup of ${host.name}`,
           now: 'the restored guest was removed',
-          next,
+          next: `${next}; ${ifOnlyTooSlow}`,
         },
         4,
       )
@@ -77,7 +83,7 @@ export async function probeRestoredGuest(
     const result = await commands.query(node, run)
     if (result.exit === 0 || type === 'lxc' || !(await showsLoginPrompt(commands, testGuest))) return result
     hasAgent =
-      (await pollUntilNoBlockerRemains(clock, agentTimeoutSeconds, async () =>
+      (await pollUntilNoBlockerRemains(clock, agentTimeoutSeconds * factor, async () =>
         describeProbeFailure(bootProbe, await commands.query(node, run)),
       )) === null
     return { exit: 0, stdout: '', stderr: '' }

@@ -4,6 +4,8 @@ import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { listClusterGuests } from '../proxmox-cluster/pvesh-api.ts'
 import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
 import type { RestoreTestGuest } from './test-guest.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { whileWaiting } from '../../waits.ts'
 
 const runSeconds = 30
 /** The cluster's status of a guest lags, especially on a busy node. */
@@ -15,8 +17,10 @@ export async function requireRestoredGuestKeepsRunning(
   { node, vmid }: RestoreTestGuest,
   name: string,
 ): Promise<void> {
-  await clock.sleep(runSeconds * 1000)
-  const what = await pollUntilNoBlockerRemains(clock, statusSeconds, async () => {
+  await whileWaiting('condition', `the restored ${name} to run for ${runSeconds} s`, () =>
+    clock.sleep(runSeconds * 1000),
+  )
+  const what = await pollUntilNoBlockerRemains(clock, statusSeconds * timeoutFactor(commands, node), async () => {
     const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
     return guest?.isRunning === true ? null : `guest ${vmid} stopped after its start`
   })

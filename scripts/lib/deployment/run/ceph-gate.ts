@@ -12,6 +12,7 @@ import type { RolloutState } from '../step/rollout-state.ts'
 import { reportDeploymentWarningsOnce } from './report-warnings.ts'
 import type { DeploymentRun, LockedDeploymentRun } from './run.ts'
 import { refuseAfterTimeLimit } from './time-limit.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** How long a step waits for Ceph to recover from an earlier one. Proxmox VE's own rolling restart waits as long. */
 const recoverySeconds = 600
@@ -66,14 +67,16 @@ export function createCephStepScheduler(run: LockedDeploymentRun, state: Rollout
       await run.keepLease()
     }
     return oneAtATime(async () => {
-      const waitSeconds = isFirst ? firstStepSeconds : recoverySeconds
+      const waitSeconds = (isFirst ? firstStepSeconds : recoverySeconds) * timeoutFactor(run.session)
       isFirst = false
       const guard = createCephStepGuard({ ...context, onPoll }, nodes, isRollback ? null : waitSeconds)
       if (!isRollback) return execute(guard)
       // A rollback is neither refused nor undone. It only gives Ceph time to return before the next node's step.
       await guard.assertMayStart()
       const isConfirmed = await execute()
-      const fault = isConfirmed ? await guard.waitUntilBack(run.clock.now() + cephReturnSeconds * 1000) : null
+      const fault = isConfirmed
+        ? await guard.waitUntilBack(run.clock.now() + cephReturnSeconds * 1000 * timeoutFactor(run.session))
+        : null
       if (fault !== null) run.report({ kind: 'warning', detail: `${fault}. The rollback continues` })
       return isConfirmed
     })

@@ -48,8 +48,12 @@ function stepExitInfo(
     ...listIrreversibleChanges([{ writes }]).map((what) => `the rollback does not undo ${what}`),
   ]
   const unresolved = Object.keys(result.hosts).filter((host) => result.hosts[host]?.state !== 'reverted')
+  const remedy =
+    result.code === 'host-too-slow'
+      ? 'give the step more time, or wait until the host is less busy'
+      : 'fix the problem in the lab or on the host'
   const next = isRolledBack
-    ? `${result.disturbed === true ? 'check who else is making changes there' : 'fix the problem in the lab or on the host'}, then deploy again`
+    ? `${result.disturbed === true ? 'check who else is making changes there' : remedy}, then deploy again`
     : `check ${unresolved.join(', ')}, then deploy again; quorate first finishes any pending work there`
   // The failure's `code` says why the step failed. The exit code says whether the step's rollback worked.
   return {

@@ -28,6 +28,7 @@ import {
 } from '../state/survey.ts'
 import { findGuestsMissingFromCluster, addUncreatedGuestsToHostSurvey } from '../proxmox-guests/missing-guests.ts'
 import { findNewestGuestBackups } from '../proxmox-cluster/newest-backups.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if the run must not start. */
 export async function inspectHostsBeforeLocking(run: DeploymentRun): Promise<ReadonlyMap<string, HostFacts>> {
@@ -66,7 +67,8 @@ export async function inspectHostsBeforeLocking(run: DeploymentRun): Promise<Rea
 
 /** Locks the hosts for this run. If the run must not start, releases the lease and throws a FailureError. */
 export async function lockHostsAndStartDeployment(run: DeploymentRun): Promise<LockedDeploymentRun> {
-  const { session, clock, report, progress, leaseSeconds: seconds = 60 } = run
+  const { session, clock, report, progress, leaseSeconds = 60 } = run
+  const seconds = leaseSeconds * timeoutFactor(session)
   const hosts = listRunHosts(run)
   const holder: DeployLeaseHolder = { owner: run.owner, run: run.run, token: run.token, seconds }
   const nodes = Object.values(run.target.hosts)

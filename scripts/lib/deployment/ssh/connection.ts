@@ -10,6 +10,8 @@ import type { RemoteCommandResult, ShellScriptFragment } from './remote.ts'
 import { loginShellOutputError, outputMarkerFragment, splitGreeting } from './shell-greeting.ts'
 import { callbackToPromise } from './callback-promise.ts'
 import type { SftpUploader } from './uploads.ts'
+import { whileWaiting } from '../../waits.ts'
+import { HostTooSlowError } from './too-slow.ts'
 
 /** sshd's default MaxSessions is 10. */
 const maxConcurrentExecs = 8
@@ -18,13 +20,14 @@ const maxGreetingBytes = 64 * 1024
 
 const maxOutputBytes = 32 * 1024 * 1024
 
-/** `openUploads` opens a second connection for file uploads. */
+/** `openUploads` opens a second connection for file uploads. `factor` multiplies every time limit. */
 export function remoteHostFromSshClient(
   host: string,
   entry: SshEndpoint,
   ssh: Client,
   lost: Promise<never>,
   openUploads: () => Promise<SftpUploader>,
+  factor: number,
 ): Omit<SshConnection, 'keys'> {
   const { address } = entry
   const limit = pLimit(maxConcurrentExecs)
@@ -44,16 +47,24 @@ export function remoteHostFromSshClient(
    * ssh2 never settles a call that is interrupted by a lost connection, so each call has its own timeout and races
    * against `lost`.
    */
-  const call = async <T>(context: string, ms: number, start: () => Promise<T>): Promise<T> => {
+  const call = async <T>(
+    context: string,
+    ms: number,
+    start: () => Promise<T>,
+    timeoutError = noResponseError,
+  ): Promise<T> => {
     try {
-      return await withTimeout(Promise.race([start(), lost]), ms, () => new Error(`no response within ${ms / 1000} s`))
+      return await whileWaiting('ssh', `${host} to respond`, () =>
+        withTimeout(Promise.race([start(), lost]), ms * factor, () => timeoutError(ms * factor)),
+      )
     } catch (error) {
       if (error instanceof FailureError) throw error
       throw sshEndpointUnreachableError(host, address, `${context}: ${errorMessageOrCode(error)}`, error)
     }
   }
+  const tooSlowError = (ms: number) => new HostTooSlowError(host, ms)
   const run = async (command: string, stdin: string, parts?: readonly ShellScriptFragment[]) => {
-    const prefix = /\bsh -s\b/.test(command) ? outputMarkerFragment.text : ''
+    const prefix = /\bsh -s\b/.test(command) ? `${outputMarkerFragment.text}export timeout_factor=${factor}\n` : ''
     const result = await (parts === undefined
       ? runOnChannel(await openChannel(command), prefix + stdin)
       : runInShell(command, stdin, [outputMarkerFragment, ...parts]))
@@ -64,11 +75,11 @@ export function remoteHostFromSshClient(
   return {
     entry,
     exec: (command, stdin, ms, parts) =>
-      limit(() => call('the command was interrupted', ms, () => run(command, stdin, parts))),
+      limit(() => call('the command was interrupted', ms, () => run(command, stdin, parts), tooSlowError)),
     greeting: () => greeting,
     put: async (files, ms) => {
       const opened = await getUploader()
-      await call('the upload was interrupted', ms, () => opened.put(files))
+      await call('the upload was interrupted', ms, () => opened.put(files), tooSlowError)
     },
     prepareUploads: () => void getUploader().catch(() => {}),
     forward: (to, port) =>
@@ -87,6 +98,10 @@ export function remoteHostFromSshClient(
       for (const listener of closeListeners) listener()
     },
   }
+}
+
+function noResponseError(ms: number): Error {
+  return new Error(`no response within ${ms / 1000} s`)
 }
 
 /** Nothing else may be written before the server's greeting, because the shell would read it as part of the script. */

@@ -49,13 +49,13 @@ print_local_host_keys() {
   cat_keys='cat /etc/ssh/ssh_host_*_key.pub'
   case $1 in
   pct)
-    keys=$(timeout -k 2 60 pct exec "$2" -- sh -c "$cat_keys" 2>&1 </dev/null)
-    [ $? -ne 124 ] || keys='pct exec did not finish within 60 s, so the node may be overloaded'
+    keys=$(timeout -k 2 $((60 * ${timeout_factor:-1})) pct exec "$2" -- sh -c "$cat_keys" 2>&1 </dev/null)
+    [ $? -ne 124 ] || keys="pct exec did not finish within $((60 * ${timeout_factor:-1})) s, so the node is too slow (for more time, raise timeoutFactor in lab.yaml)"
     ;;
   *)
     # The agent answers {"exitcode": 0, "out-data": "ssh-ed25519 AAAA… root@vm\nssh-rsa …"}. Without an agent, the keys that cloud-init printed at creation are
     # used.
-    keys=$(timeout -k 2 60 qm guest exec "$2" -- sh -c "$cat_keys" 2>&1 </dev/null)
+    keys=$(timeout -k 2 $((60 * ${timeout_factor:-1})) qm guest exec "$2" -- sh -c "$cat_keys" 2>&1 </dev/null)
     case $keys in *'"out-data"'*) keys=$(printf '%s\n' "$keys" | sed -n 's/.*"out-data" *: *"\([^"]*\)".*/\1/p' | sed 's/\\n/\n/g') ;; esac
     case $keys in ssh-* | ecdsa-*) ;; *) [ ! -f "$R/etc/pve/quorate/guests/$2.keys" ] || keys=$(cat "$R/etc/pve/quorate/guests/$2.keys") ;; esac
     ;;

@@ -37,7 +37,7 @@ connect_in_container() {
     exit 1
     ;;
   esac
-  exec nsenter --target "$pid" --net socat -t 0 STDIO "$2:$3,nodelay,connect-timeout=10"
+  exec nsenter --target "$pid" --net socat -t 0 STDIO "$2:$3,nodelay,connect-timeout=$((10 * ${timeout_factor:-1}))"
 }
 
 # $1 VMID. Like locate_container.
@@ -76,7 +76,7 @@ on_node perl -MPVE::Network -e "PVE::Network::disable_ipv6(\$ARGV[0]); PVE::Netw
 on_node ip link set "$1" up
 ip link set lo up
 ip link set eth0 up
-socat -t 0 STDIO "$5,nodelay,connect-timeout=3,retry=2,interval=1" || :
+socat -t 0 STDIO "$5,nodelay,connect-timeout=$((3 * ${timeout_factor:-1})),retry=2,interval=1" || :
 ! command -v ovs-vsctl >/dev/null || on_node ovs-vsctl --timeout 5 --if-exists del-port "$1"'
 
 # $1 VMID. Prints "address IP" for each IPv4 address that the VM's NICs may have, from the most reliable source that knows one: its guest agent, the node's
@@ -85,7 +85,7 @@ locate_dhcp_vm() {
   if [ -n "$R" ] || ! command -v qemu-system-x86_64 >/dev/null; then echo routed && return; fi
   find_local_guest qemu-server "$1" || return 0
   macs=$(sed -n '/^\[/q; s/^net[0-9]*: [a-z0-9_-]*=\(..:..:..:..:..:..\).*/\1/p' "$config" | tr 'A-F\n' 'a-f ')
-  found=$(timeout -k 2 40 qm agent "$1" network-get-interfaces 2>/dev/null </dev/null | list_agent_addresses | select_by_mac)
+  found=$(timeout -k 2 $((40 * ${timeout_factor:-1})) qm agent "$1" network-get-interfaces 2>/dev/null </dev/null | list_agent_addresses | select_by_mac)
   [ -n "$found" ] || found=$({
     ip -4 neighbour show | awk '$4 == "lladdr" { print $1, $5 }'
     cat "$R/etc/pve/quorate/guests/$1.addresses"

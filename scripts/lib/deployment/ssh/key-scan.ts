@@ -4,7 +4,14 @@ import type { OrderedSshRoute } from './routes.ts'
 import { type SshEndpoint, listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
 import type { SshConnectOptions } from './remote.ts'
 import { createSshRunOptions, withHostSocketDialer } from './connector.ts'
-import { type SocketDialer, type SshRunOptions, connectSshWithRetry, openSocketWithTimeout } from './login.ts'
+import {
+  withHostTimeoutFactor,
+  loginTimeoutMs,
+  type SocketDialer,
+  type SshRunOptions,
+  connectSshWithRetry,
+  openSocketWithTimeout,
+} from './login.ts'
 import {
   hostUnreachableError,
   describeSshConnectionFailure,
@@ -37,7 +44,9 @@ export function createSshHostKeyScanner(
   return (host, route) =>
     withHostSocketDialer(host, route, options, async (dial, hangUp) => {
       const answers = await Promise.all(
-        listSshRouteEndpoints(route).map((entry) => scanEndpoint(host, entry, dial, options)),
+        listSshRouteEndpoints(route).map((entry) =>
+          scanEndpoint(host, entry, dial, withHostTimeoutFactor(options, host, route)),
+        ),
       )
       const results = answers.map(({ entry, keys, why }) => ({ entry, keys, why }))
       if (results.some(({ why }) => why === null)) {
@@ -84,8 +93,9 @@ async function scanKey(
   entry: SshEndpoint,
   dial: SocketDialer,
   algorithms: readonly string[],
-  { connectMs: ms = 15_000 }: SshConnectOptions,
+  options: SshConnectOptions,
 ): Promise<Buffer | null> {
+  const ms = loginTimeoutMs(options)
   const sock = await openSocketWithTimeout(host, entry, dial, ms)
   const ssh = new (loadSsh2().Client)()
   let presentedKey: Buffer | null = null

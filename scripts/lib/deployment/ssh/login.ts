@@ -28,6 +28,8 @@ import type { SshHostAccess } from './host-access.ts'
 import { explainRefusedLogin, missingLoginKeyError } from './login-key-errors.ts'
 import { toAuthMethod, type SshLoginKey } from './login-keys.ts'
 import type { LoggedInSshClient } from './uploads.ts'
+import { timeoutAdvice } from './too-slow.ts'
+import { whileWaiting } from '../../waits.ts'
 
 /** The options of one run, with the state that its connections share. */
 export interface SshRunOptions extends SshConnectOptions, SshHostAccess {
@@ -47,6 +49,14 @@ const retryDelaysMs: readonly number[] = [300, 700, 1500, 2500, 5000, 10_000, 10
 /** The jitter keeps connections from all retrying at the same moment. */
 const sleepWithJitter = (ms: number) => sleep(ms * (0.75 + Math.random() / 2))
 
+export function withHostTimeoutFactor(options: SshRunOptions, host: string, route: OrderedSshRoute): SshRunOptions {
+  return { ...options, timeoutFactor: route.timeoutFactor ?? options.routes[host]?.timeoutFactor ?? 1 }
+}
+
+export function loginTimeoutMs({ connectMs = 15_000, timeoutFactor = 1 }: SshConnectOptions): number {
+  return connectMs * timeoutFactor
+}
+
 export async function connectToAnyEndpoint(
   host: string,
   route: OrderedSshRoute,
@@ -60,7 +70,7 @@ export async function connectToAnyEndpoint(
   for (const entry of entries) {
     const { address, port } = entry
     try {
-      return await openConnection(host, entry, dial, options)
+      return await openConnection(host, entry, dial, withHostTimeoutFactor(options, host, route))
     } catch (error) {
       // Trying another address does not help if the host key is wrong or the login key is refused.
       if (!(error instanceof FailureError) || error.host === host) throw error
@@ -110,15 +120,17 @@ export async function connectSshWithRetry<T>(
   { throttle, pause = sleepWithJitter }: SshRunOptions,
   connect: () => Promise<T>,
 ) {
+  const endpoint = formatKnownHostsEndpoint(address, port)
+  const wait = <R>(work: () => Promise<R>) => whileWaiting('ssh', `an SSH connection to ${endpoint}`, work)
   for (const ms of retryDelaysMs) {
     try {
-      return await throttle(formatKnownHostsEndpoint(address, port), connect)
+      return await wait(() => throttle(endpoint, connect))
     } catch (error) {
       if (!(error instanceof SshdTemporaryRejectionError)) throw error
-      await pause(ms)
+      await wait(() => pause(ms))
     }
   }
-  return await throttle(formatKnownHostsEndpoint(address, port), connect)
+  return await wait(() => throttle(endpoint, connect))
 }
 
 async function openOnce(
@@ -147,7 +159,7 @@ async function openOnce(
     )
   }
   return {
-    ...remoteHostFromSshClient(host, entry, client.ssh, client.lost, uploads),
+    ...remoteHostFromSshClient(host, entry, client.ssh, client.lost, uploads, options.timeoutFactor ?? 1),
     keys: () => Promise.resolve(keys.flatMap((key) => key.publicKey() ?? [])),
   }
 }
@@ -162,7 +174,7 @@ async function logIn<T>(
   connect: (config: ConnectConfig) => Promise<T>,
 ): Promise<LoggedInSshClient<T>> {
   const { address, port, user } = entry
-  const ms = options.connectMs ?? 15_000
+  const ms = loginTimeoutMs(options)
   const pinned = options.knownHosts.keysFor(address, port)
   if (pinned.types.length === 0) throw createUntrustedHostKeyError(host, address, port, null)
   const sock = await openSocketWithTimeout(host, entry, dial, ms)
@@ -176,8 +188,9 @@ async function logIn<T>(
     username: user,
     // By default ssh2 first tries the "none" method, which costs another round trip.
     authHandler: keys.map((key) => toAuthMethod(key, user)),
-    readyTimeout: ms,
-    keepaliveInterval: options.keepaliveMs ?? 5000,
+    // The login is timed below, with a better message.
+    readyTimeout: 0,
+    keepaliveInterval: (options.keepaliveMs ?? 5000) * (options.timeoutFactor ?? 1),
     keepaliveCountMax: 3,
     algorithms: { serverHostKey: hostKeyAlgorithms(pinned.types) as never },
     hostVerifier: (key: Buffer) => {
@@ -189,7 +202,11 @@ async function logIn<T>(
   try {
     const connecting = connect(config)
     refusalReason = listenForSshdRefusal(sock)
-    const client = await withTimeout(connecting, ms, () => new Error(`no response within ${ms / 1000} s`))
+    const client = await withTimeout(
+      connecting,
+      ms,
+      () => new Error(`the login is too slow: no response within ${ms / 1000} s (${timeoutAdvice})`),
+    )
     return { client, hangUp: () => void sock.destroy() }
   } catch (error) {
     sock.destroy()
@@ -216,15 +233,15 @@ export function openSocketWithTimeout(
   )
 }
 
-export function dialTcp(address: string, port: number): Promise<Duplex> {
+export function dialTcp(address: string, port: number, ms = 15_000): Promise<Duplex> {
   return new Promise((resolve, reject) => {
-    const socket = connectSocket({ host: address, port, noDelay: true, timeout: 15_000 })
+    const socket = connectSocket({ host: address, port, noDelay: true, timeout: ms })
     socket.once('connect', () => {
       socket.setTimeout(0)
       socket.removeAllListeners('error')
       resolve(socket)
     })
-    socket.once('timeout', () => socket.destroy(new Error('no response within 15 s')))
+    socket.once('timeout', () => socket.destroy(new Error(`no response within ${ms / 1000} s`)))
     socket.once('error', reject)
   })
 }

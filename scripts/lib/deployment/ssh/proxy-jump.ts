@@ -3,7 +3,15 @@ import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { resolveJumpHosts, type JumpHost } from './jump-hosts.ts'
 import { formatKnownHostsEndpoint } from './known-hosts.ts'
-import { dialTcp, openConnection, type SocketDialer, type SshConnection, type SshRunOptions } from './login.ts'
+import {
+  withHostTimeoutFactor,
+  loginTimeoutMs,
+  dialTcp,
+  openConnection,
+  type SocketDialer,
+  type SshConnection,
+  type SshRunOptions,
+} from './login.ts'
 import { HostRespondedButUnusableError } from './reachable-host-error.ts'
 import type { OrderedSshRoute } from './routes.ts'
 import type { UserSshConfig } from './user-config.ts'
@@ -25,13 +33,14 @@ export async function withProxyJump<T>(
   use: DialerUser<T>,
 ): Promise<T> {
   const { userConfig: config, paths } = options
-  const direct = () => use(options.dial ?? dialTcp, () => {})
+  const hostOptions = withHostTimeoutFactor(options, host, route)
+  const direct = () => use(directDialer(hostOptions), () => {})
   const settings = route.addresses.length === 0 ? null : await options.hostSettings(host)
   if (config == null || settings === null || paths.get(host) === 'direct') return await direct()
   if (settings.hasProxyCommand) config.warn(proxyCommandWarning(config))
   if (settings.jumps.length === 0) return await direct()
   try {
-    const result = await useJumpHosts(host, settings.jumps, config, options, use)
+    const result = await useJumpHosts(host, settings.jumps, config, hostOptions, use)
     paths.set(host, 'jump')
     return result
   } catch (error) {
@@ -42,6 +51,10 @@ export async function withProxyJump<T>(
     config.warn(`quorate connects directly instead of through ${settings.jumps.join(',')}: ${reason}`)
     return result
   }
+}
+
+function directDialer(options: SshRunOptions): SocketDialer {
+  return options.dial ?? ((address, port) => dialTcp(address, port, loginTimeoutMs(options)))
 }
 
 /** A jump host with a wrong key always stops the run. */
@@ -69,7 +82,7 @@ async function useJumpHosts<T>(
     for (const connection of connections.toReversed()) connection.close()
   }
   try {
-    let dial = options.dial ?? dialTcp
+    let dial = directDialer(options)
     for (const hop of hops) {
       const connection = await openConnection(hop.name, hop.entry, dial, {
         ...options,

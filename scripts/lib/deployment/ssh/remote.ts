@@ -15,7 +15,8 @@ export interface RemoteHostConnection {
   /** The endpoint that this connection uses. */
   readonly entry: SshEndpoint
   /**
-   * Runs a command with standard input. Never waits longer than `ms`, and rejects if the connection is lost. If script
+   * Runs a command with standard input. Never waits longer than `ms` times the host's timeout factor, and rejects if
+   * the connection is lost. If script
    * fragments are given in `parts`, the command must start a shell, which reads the fragments before `stdin`. That
    * shell is reused for later calls and gets each fragment only once.
    */
@@ -63,6 +64,8 @@ export interface SshConnectOptions {
   readonly jumpAgent?: string | undefined
   /** Opens a byte stream to an address. Defaults to TCP. */
   readonly dial?: (address: string, port: number) => Promise<Duplex>
+  /** The timeout factor of the host that is being connected to. It is taken from the host's route. */
+  readonly timeoutFactor?: number
   /** The timeout for establishing a connection. */
   readonly connectMs?: number
   /** The keepalive interval. Three unanswered keepalives close the connection. */

@@ -2,11 +2,14 @@
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
 import { type SshEndpoint, intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** An SSH route with an explicit order in which to try its endpoints. */
 export interface OrderedSshRoute extends SshRoute {
   /** Defaults to the route's own endpoints. */
   readonly entries?: readonly SshEndpoint[]
+  /** Multiplies every time limit of the connection and of the scripts that it runs. Defaults to 1. */
+  readonly timeoutFactor?: number
 }
 
 /**
@@ -14,8 +17,15 @@ export interface OrderedSshRoute extends SshRoute {
  * until the host is changed, then the new ones.
  */
 export function mergeOldAndNewSshRoutes(target: LabRendering, previous: PerHost<SshRoute>): PerHost<OrderedSshRoute> {
-  const routes = Object.values(target.hosts).map(({ host, way }) => [host, mergeRoute(way, previous[host])] as const)
+  const routes = Object.values(target.hosts).map(
+    ({ host, way }) => [host, addTimeoutFactor(target, host, mergeRoute(way, previous[host]))] as const,
+  )
   return Object.fromEntries(routes)
+}
+
+export function addTimeoutFactor(target: LabRendering, host: string, route: OrderedSshRoute): OrderedSshRoute {
+  const factor = timeoutFactor(target, host)
+  return factor === 1 ? route : { ...route, timeoutFactor: factor }
 }
 
 function mergeRoute(route: SshRoute, previous: SshRoute | undefined): OrderedSshRoute {

@@ -2,24 +2,29 @@
  * Messages for a failed rollback: the host's state, whether it retries automatically, and what an administrator can do.
  */
 import type { StuckRollback } from '../host/client/generation.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
 /** For example "pve3 tries again every 10 s". */
-export function describeRollbackRetries(host: string, { retrySeconds }: StuckRollback): string {
+export function describeRollbackRetries(host: string, { on, retrySeconds }: StuckRollback): string {
+  if (on === 'unfinished') return `${host} continues on its own`
   if (retrySeconds === 0) return `${host} does not retry automatically`
   return `${host} retries every ${retrySeconds < 120 ? `${retrySeconds} s` : `${retrySeconds / 60} min`}`
 }
 
 export function describeHostWithStuckRollback({ on }: StuckRollback): string {
+  if (on === 'unfinished') return 'its rollback has not finished yet'
   if (on === 'state') return 'its files and units are restored, but its runtime state is not'
   return on === 'units'
     ? 'all its files are restored, and all other units are running with them'
     : 'not all of its files are restored'
 }
 
-export function stuckRollbackRemedy(host: string, { on }: StuckRollback): string {
+export function stuckRollbackRemedy(host: string, { on, problem }: StuckRollback): string {
+  if (on === 'unfinished')
+    return `wait until "quorate status" no longer shows the rollback on ${host}, then run again; ${ifOnlyTooSlow}`
   if (on === 'state')
     return `on ${host}: fix each listed difference, reboot the host, or accept all differences with "rm -r /run/quorate-state"; then run again`
   return on === 'units'
     ? `on ${host}: run that command and fix its errors until it succeeds; then run again. Rebooting ${host} also works, because it boots with the restored files`
-    : `find out why these files cannot be written on ${host} (/etc/pve is read-only without quorum), then run again`
+    : `find out why these files cannot be written on ${host}${problem.includes('/etc/pve') ? ' (/etc/pve is read-only without quorum)' : ''}, then run again`
 }

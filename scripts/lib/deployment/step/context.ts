@@ -15,4 +15,6 @@ export interface RolloutStepContext {
   readonly soaks?: () => void
   /** Set for a step that touches a Ceph member's network or firewall. */
   readonly ceph?: CephStepGuard
+  /** Set while a step is rolled back: the duration of its timer, and of its actions without the timeout factor. */
+  readonly timer?: { readonly seconds: number; readonly actionSeconds: number }
 }

@@ -8,7 +8,7 @@ import type { GroupHealthCheckSpec } from '../groups/group-health.ts'
  * renewal may be 10 s old. A step that loses quorum must therefore end within 30 s of its activation, of which 6 s are
  * reserved for the rollback.
  */
-const haDeadlineSeconds = 24
+export const haDeadlineSeconds = 24
 
 /**
  * Extra time for new connections and for the host script. The reserve is larger if no HA watchdog runs. That costs
@@ -42,6 +42,8 @@ export interface StepRollbackDeadlineOptions {
   readonly guestSeconds?: number
   /** The time that Ceph may need to return. */
   readonly cephSeconds?: number
+  /** The highest timeout factor of the step's hosts. It never lengthens a timer beyond what the watchdog allows. */
+  readonly factor?: number
 }
 
 /**
@@ -51,16 +53,16 @@ export interface StepRollbackDeadlineOptions {
  */
 export function computeStepRollbackDeadline(
   step: TimedStep,
-  { views, fencing, pace, guestSeconds = 0, cephSeconds = 0 }: StepRollbackDeadlineOptions,
+  { views, fencing, pace, guestSeconds = 0, cephSeconds = 0, factor = 1 }: StepRollbackDeadlineOptions,
 ): StepRollbackDeadline {
   const soak = Math.max(0, ...views.map(({ group }) => group.soakSeconds))
   const probeSeconds = Math.max(0, ...awaitedProbes(step, views).map((probe) => probe.withinSeconds))
   const paceAllowance = (pace - 1) * 0.8
-  const needed = step.maxSeconds + probeSeconds + soak + paceAllowance + guestSeconds + cephSeconds
+  const needed = (step.maxSeconds + probeSeconds + guestSeconds + cephSeconds) * factor + soak + paceAllowance
   const atRisk = quorumsAtRisk(step)
   if (atRisk.length === 0 || fencing.length === 0)
-    return { kind: 'armed', seconds: Math.ceil(needed + reserveSeconds), soak }
-  const seconds = Math.ceil(needed + haReserveSeconds)
+    return { kind: 'armed', seconds: Math.ceil(needed + reserveSeconds * factor), soak }
+  const seconds = Math.ceil(needed + haReserveSeconds * factor)
   if (seconds <= haDeadlineSeconds) return { kind: 'armed', seconds, soak }
   if (step.maxSeconds + soak + secondsReservedForStepConfirm <= haDeadlineSeconds)
     return { kind: 'armed', seconds: haDeadlineSeconds, soak }

@@ -17,6 +17,7 @@ import {
 } from '../groups/group-health.ts'
 import type { PreparedRolloutStep } from './job.ts'
 import type { RolloutStepContext } from './context.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** Thrown if a step cannot start because a group is unhealthy. */
 export class UnhealthyAvailabilityGroupError extends FailureError {
@@ -67,7 +68,10 @@ export async function requireHealthyAvailabilityGroups(
     const problem = diagnoseProbeFailures([], results, lost)
     if (problem === null) return results
     const unhealthy = results.filter(([view, health]) => describeUnhealthyGroup(view, health, lost) !== null)
-    const seconds = unhealthy.length === 0 ? 0 : Math.min(...unhealthy.map(([, health]) => health.pausesSeconds ?? 0))
+    const seconds =
+      unhealthy.length === 0
+        ? 0
+        : Math.min(...unhealthy.map(([, health]) => health.pausesSeconds ?? 0)) * timeoutFactor(session)
     if (seconds === 0 || (since !== null && clock.now() >= since + seconds * 1000))
       throw new UnhealthyAvailabilityGroupError(problem)
     if (since === null)

@@ -12,6 +12,8 @@ import type { FileStagingRequest } from '../host/client/stage.ts'
 import type { PreparedRolloutStep } from './job.ts'
 import type { RolloutStepContext } from './context.ts'
 import { confirmDeployedGeneration, stopUnitsBeforeLockstepRollback } from '../host/client/generation.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { whileWaiting } from '../../waits.ts'
 
 /**
  * Returns the result for each host. If any host is unreachable, none is touched, because all timers fire together at
@@ -29,7 +31,8 @@ export async function rollBackLockstepChange(
   const canProceed =
     isConfirmed ||
     (state !== null && (await mapConcurrently(followers, (stage) => stopFollowerUnits(context, stage))).every(Boolean))
-  if (!canProceed) await waitForRollbackTimers(context, until + lockstep.apartSeconds * 1000)
+  if (!canProceed)
+    await waitForRollbackTimers(context, until + lockstep.apartSeconds * 1000 * timeoutFactor(context.session))
   const leaderResult = await rollBackStepOnAllHosts(context, { ...job, stages: [leader] }, until)
   const leaderState = leaderResult[leader.host]?.state
   if (leaderState === 'reverted')
@@ -59,7 +62,7 @@ async function waitForRollbackTimers({ clock, report }: RolloutStepContext, at: 
   const seconds = Math.ceil(wait / 1000)
   const detail = `some hosts are unreachable, and no host may roll back alone; their rollback timers will roll the step back together within ${seconds} s`
   report({ kind: 'waiting', detail })
-  await clock.sleep(wait)
+  await whileWaiting('condition', "the hosts' rollback timers", () => clock.sleep(wait))
 }
 
 async function confirmFollower(

@@ -13,6 +13,8 @@ import {
   type StuckRollback,
 } from '../host/client/generation.ts'
 import type { RolloutStepContext } from './context.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { whileWaiting } from '../../waits.ts'
 
 export interface HostRollbackOutcome {
   readonly state: 'reverted' | 'confirmed' | 'unknown'
@@ -26,7 +28,10 @@ export interface HostRollbackOutcome {
 }
 
 /** How long a timer's rollback may take, including its unit actions, before the host's state counts as unknown. */
-const graceSeconds = 30
+function graceSeconds({ session, timer }: RolloutStepContext, host: string): number {
+  return Math.max(30, (timer?.actionSeconds ?? 0) + 15) * timeoutFactor(session, host)
+}
+
 const pollIntervalMs = 3000
 const rolledBackByTimer: HostRollbackOutcome = { state: 'reverted', detail: 'rolled back by its rollback timer' }
 
@@ -77,13 +82,13 @@ export async function rollBackStepOnHost(
   const response = await requestRollback(context, stage)
   if (response !== null) return response.state === 'stuck' ? waitForHostRetries(context, stage, response.why) : response
   const wait = Math.max(0, until - clock.now())
-  const deadline = clock.now() + wait + graceSeconds * 1000
+  const deadline = clock.now() + wait + graceSeconds(context, host) * 1000
   const seconds = Math.ceil(wait / 1000)
   report({
     kind: 'waiting',
-    detail: `${host} is unreachable; its rollback timer will roll the step back within ${seconds} s, and quorate then tries to reach it for ${graceSeconds} s`,
+    detail: `${host} is unreachable; its rollback timer will roll the step back within ${seconds} s, and quorate then tries to reach it for ${graceSeconds(context, host)} s`,
   })
-  await clock.sleep(wait)
+  await whileWaiting('condition', `the rollback timer of ${host}`, () => clock.sleep(wait))
   let state: ConfigGenerationState | null = null
   while (clock.now() < deadline) {
     await clock.sleep(pollIntervalMs)
@@ -110,7 +115,7 @@ async function waitForHostRetries(
 ): Promise<HostRollbackOutcome> {
   const { clock, report } = context
   const { host } = stage
-  const deadline = clock.now() + graceSeconds * 1000
+  const deadline = clock.now() + graceSeconds(context, host) * 1000
   const detail = `${host} cannot roll back the step yet: ${stuck.problem}; ${describeRollbackRetries(host, stuck)}`
   report({ kind: 'waiting', detail })
   let isRolledBack = false
@@ -148,7 +153,7 @@ async function requestRollback(
   const { host } = stage
   for (let attempt = 0; attempt < 2; attempt += 1) {
     try {
-      const result = await rollBackHostFileGeneration(context.session, stage)
+      const result = await rollBackHostFileGeneration(context.session, stage, context.timer?.seconds)
       if (result.kind === 'stuck') return { state: 'stuck', why: result }
       const exceptions = describeIncompleteRollback(host, result)
       if (exceptions !== null) return { state: 'unknown', detail: `rolled back, except for ${exceptions}` }
@@ -195,7 +200,7 @@ async function outcomeFromGenerationState(
     return { state: 'confirmed', detail: 'confirmed before it could be rolled back' }
   if (state === 'reverted') return rolledBackByTimer
   if (state === 'reverting')
-    return { state: 'stuck', why: { problem: refusal.failure.what, on: 'files', retrySeconds: 10 } }
+    return { state: 'stuck', why: { problem: refusal.failure.what, on: 'unfinished', retrySeconds: 10 } }
   return { state: 'unknown', detail: refusal.failure.what }
 }
 

@@ -5,6 +5,8 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import type { PreparedRolloutStep } from './job.ts'
 import type { RolloutStepContext } from './context.ts'
 import { armRollbackTimer } from '../host/client/generation.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { timeoutAdvice } from '../ssh/too-slow.ts'
 
 /** `seconds` is the time until the timers fire. Throws a FailureError if a host fails to arm its timer. */
 export async function armStepRollbackTimers(
@@ -24,19 +26,19 @@ export async function armStepRollbackTimers(
  * limited time.
  */
 export async function armLockstepRollbackTimers(
-  { clock }: RolloutStepContext,
+  { clock, session }: RolloutStepContext,
   { apartSeconds }: LockstepSwitchoverPlan,
   arm: () => Promise<void>,
 ): Promise<void> {
   const startedAt = clock.now()
   await arm()
   const elapsedSeconds = (clock.now() - startedAt) / 1000
-  const maxSeconds = apartSeconds + ((clock.pace ?? 1) - 1) * 0.8
+  const maxSeconds = apartSeconds * timeoutFactor(session) + ((clock.pace ?? 1) - 1) * 0.8
   if (elapsedSeconds <= maxSeconds) return
   throw new FailureError(
     {
       code: 'timer-skew',
-      what: `the hosts' rollback timers were armed ${elapsedSeconds.toFixed(1)} s apart, but the hosts must roll back within ${maxSeconds} s of each other`,
+      what: `the hosts' rollback timers were armed ${elapsedSeconds.toFixed(1)} s apart, but the hosts must roll back within ${maxSeconds} s of each other (too slow; ${timeoutAdvice})`,
       where: 'arming',
       now: 'no file was installed',
       next: 'find out why the connections are slow and run again',

@@ -7,6 +7,7 @@ import {
 import type { Session } from '../host/session.ts'
 import type { RolloutStepContext } from './context.ts'
 import type { FailureCode } from '../../failure-codes.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 export interface HealthSoakRequest {
   readonly groups: readonly GroupHealthCheckSpec[]
@@ -48,7 +49,8 @@ export async function waitUntilGroupsStayHealthy(
   const limits = request.groups.flatMap(({ members }) =>
     members.flatMap(({ up, endpoint }) => [endpoint?.bootSeconds ?? 0, ...up.map((probe) => probe.withinSeconds)]),
   )
-  const timeoutMs = Math.max(0, ...limits) * 1000
+  const factor = timeoutFactor(session, ...request.groups.flatMap(({ members }) => members.map(({ host }) => host)))
+  const timeoutMs = Math.max(0, ...limits) * 1000 * factor
   const deadline = Math.min(request.until, clock.now() + timeoutMs)
   let snapshot = await checkAllGroups(session, request)
   for (
@@ -78,7 +80,7 @@ export async function waitUntilGroupsStayHealthy(
         : lastHealthyAt
     const noticedAt = clock.now()
     while (snapshot.why !== null) {
-      const pauseDeadline = snapshot.pausesSeconds === 0 ? 0 : noticedAt + snapshot.pausesSeconds * 1000
+      const pauseDeadline = snapshot.pausesSeconds === 0 ? 0 : noticedAt + snapshot.pausesSeconds * 1000 * factor
       if (clock.now() > Math.min(request.until, Math.max(recoveryDeadline, pauseDeadline)))
         return { code: 'group-relapsed', why: describeGroupUnhealthyAgain(snapshot.why) }
       await clock.sleep(pauseMs)

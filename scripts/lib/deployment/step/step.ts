@@ -39,6 +39,7 @@ import { type PreparedRolloutStep, stepNumbersForProgressEvents } from './job.ts
 import type { RolloutStepResult } from './step-result.ts'
 import { activateStagedGeneration } from '../host/client/generation.ts'
 import { describeGuestChangeNeedingRestart } from '../state/guest-options.ts'
+import { adviseOnSlowStep } from './slow-step.ts'
 
 /**
  * Applies a step completely or leaves no trace of it. Host failures never throw. An internal error is rethrown only
@@ -65,17 +66,27 @@ async function runPhases(
   const { seconds, soak, endpoints } = ready
   const since = new Date(clock.now()).toISOString()
   const until = clock.now() + seconds * 1000
+  let phase: 'arming' | 'activating' | 'probing' = 'arming'
+  let isLate = false
   const rollBack = async (
     code: FailureCode,
-    why: string,
+    reason: string,
     failures: readonly string[] = [],
     disturbed = false,
   ): Promise<RolloutStepResult> => {
+    const why = adviseOnSlowStep(reason, {
+      parts: job.step.parts,
+      phase,
+      seconds,
+      isLate,
+      isAtHaLimit: ready.isAtHaLimit === true,
+    })
     context.report({ kind: 'failed', ...stepNumbersForProgressEvents(job), hosts, why })
+    const timed = { ...context, timer: { seconds, actionSeconds: job.step.maxSeconds } }
     const rollback =
       lockstep === undefined
-        ? rollBackStepOnAllHosts(context, job, until)
-        : rollBackLockstepChange(context, job, lockstep, until)
+        ? rollBackStepOnAllHosts(timed, job, until)
+        : rollBackLockstepChange(timed, job, lockstep, until)
     const reverted = await rollback
     for (const { host } of job.guests) session.reconnect(host)
     return { kind: 'undone', code, why, faults: failures, since, hosts: reverted, disturbed }
@@ -97,7 +108,10 @@ async function runPhases(
   async function runArmedPhases(): Promise<RolloutStepResult> {
     await armStepRollbackTimers(context, job, seconds)
     reportPhase(context, job, 'armed', `${seconds} s`)
+    phase = 'activating'
     const { disconnected, stopped } = await activateStep(context, job, seconds)
+    phase = 'probing'
+    isLate = disconnected.length === 0 && clock.now() >= until
     reportPhase(
       context,
       job,
@@ -140,6 +154,7 @@ async function runPhases(
       else for (const item of job.stages) await confirmStepOnHost(context, item)
     } catch (error) {
       if (!(error instanceof FailureError)) throw error
+      isLate = error instanceof HostRefusedCallError && clock.now() >= until
       return rollBack(error.failure.code, `the step could not be confirmed: ${error.failure.what}`)
     }
     reportPhase(context, job, 'confirmed', '')

@@ -15,6 +15,7 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import type { Session } from '../host/session.ts'
 import { UntrustedSshHostKeyError } from '../ssh/connect-errors.ts'
 import type { RolloutStepContext } from './context.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** The endpoints at which each host must accept the deployer after the step. */
 export type RequiredSshEndpoints = readonly { readonly host: string; readonly entries: readonly SshEndpoint[] }[]
@@ -58,7 +59,10 @@ export async function describeUnreachableSshEndpoints(
   required: RequiredSshEndpoints,
   until: number,
 ): Promise<readonly string[]> {
-  const deadline = Math.min(until, clock.now() + loginTimeoutMs)
+  const deadline = Math.min(
+    until,
+    clock.now() + loginTimeoutMs * timeoutFactor(session, ...required.map(({ host }) => host)),
+  )
   const problems = await mapConcurrently(required, async ({ host, entries }) => {
     let results = await testLogins(session, host, entries)
     while (failedEndpoints(results).length > 0 && clock.now() < deadline) {

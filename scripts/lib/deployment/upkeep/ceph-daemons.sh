@@ -26,7 +26,7 @@ record_noout() {
 change_noout() {
   action=$1
   shift
-  [ $# -eq 0 ] || timeout -k 5 30 ceph --connect-timeout 10 osd "$action" noout "$@"
+  [ $# -eq 0 ] || timeout -k 5 $((30 * ${timeout_factor:-1})) ceph --connect-timeout $((10 * ${timeout_factor:-1})) osd "$action" noout "$@"
 }
 
 # $1 the new record, $2 the OSDs to change. One command does both, so that a killed run cannot leave a record that would claim a flag that a person sets later.

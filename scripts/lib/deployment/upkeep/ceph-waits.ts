@@ -10,6 +10,7 @@ import { readCephCluster, type CephReading } from '../ceph/read-cluster.ts'
 import type { CephDaemon, CephReport } from '../ceph/report.ts'
 import { hasRunEnded } from './maintenance-window.ts'
 import type { RollingUpdateRequest } from './request.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** In the order in which Ceph's upgrade guides restart them. */
 export const cephDaemonTypes = [
@@ -85,6 +86,7 @@ export async function waitUntilCephCanSpareNode(
 ): Promise<CephReading> {
   if (!isCephMember(request, host)) return { kind: 'none' }
   const { clock } = request
+  const factor = timeoutFactor(request.target)
   const startedAt = clock.now()
   let [lastReason, changedAt, recoveringAt, reportedAt] = ['', startedAt, startedAt, -Infinity]
   for (;;) {
@@ -95,7 +97,14 @@ export async function waitUntilCephCanSpareNode(
     const reason = obstacles.map(({ why }) => why).join('; ')
     if (reason !== lastReason) [lastReason, changedAt] = [reason, now]
     if (isRecovering(reading, obstacles)) recoveringAt = now
-    if (now >= Math.min(recoveringAt + disturbanceMs, changedAt + stalledRecoveryMs, startedAt + maxRecoveryMs))
+    if (
+      now >=
+      Math.min(
+        recoveringAt + disturbanceMs * factor,
+        changedAt + stalledRecoveryMs * factor,
+        startedAt + maxRecoveryMs * factor,
+      )
+    )
       throw new FailureError(
         {
           code: 'ceph-not-ready',
@@ -124,7 +133,7 @@ export async function waitForCephDaemons(
   names: readonly string[],
   seconds: number,
 ): Promise<readonly string[]> {
-  const end = request.clock.now() + seconds * 1000
+  const end = request.clock.now() + seconds * 1000 * timeoutFactor(request.target, host)
   let [upCount, lastReported] = [0, '']
   while (names.length > 0 && upCount < 2) {
     await request.clock.sleep(pollMs)
@@ -154,7 +163,7 @@ export async function requireCephDaemonsUp(
   throw new FailureError(
     {
       code: 'ceph-not-recovered',
-      what: `Ceph does not report ${missing.join(', ')} on ${host} as up after ${daemonStartSeconds / 60} min${flag}`,
+      what: `Ceph does not report ${missing.join(', ')} on ${host} as up after ${(daemonStartSeconds * timeoutFactor(request.target, host)) / 60} min${flag}`,
       where: host,
       now: 'no other node was interrupted',
       next: `check "ceph status" and "journalctl -b -u 'ceph-*'" on ${host}, and run "quorate upkeep --apply" again; to give up a failed disk, first run "ceph osd out ID"; to continue without these daemons, add --accept-outage ${outages.join(' ')}`,

@@ -17,6 +17,7 @@ import { createMigrationCheck, findUnmovableHaGuests } from './unmovable-guests.
 import type { UnfinishedHostUpdate } from './upkeep-note.ts'
 import type { RollingUpdateRequest } from './request.ts'
 import { hostRunsProxmox } from './survey-updates.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 const migrationTimeoutSeconds = 3600
 
@@ -275,10 +276,15 @@ async function waitUntilNoGuestMatches(
   isBlocking: (guest: PveClusterGuestSummary) => boolean,
 ) {
   let found: readonly PveClusterGuestSummary[] = []
-  const reason = await pollUntilNoBlockerRemains(request.clock, seconds, async () => {
-    found = (await listClusterGuests(request.commands, node)).filter(isBlocking)
-    return found.map(({ vmid }) => vmid).join(', ') || null
-  })
+  const reason = await pollUntilNoBlockerRemains(
+    request.clock,
+    seconds * timeoutFactor(request.target),
+    async () => {
+      found = (await listClusterGuests(request.commands, node)).filter(isBlocking)
+      return found.map(({ vmid }) => vmid).join(', ') || null
+    },
+    `this to clear: ${what}`,
+  )
   if (reason !== null)
     throw rollingUpdateAbortedError(
       'guests-still-running',

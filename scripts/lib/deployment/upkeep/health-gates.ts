@@ -11,6 +11,10 @@ import { waitUntilGroupsStayHealthy } from '../step/soak.ts'
 import { describeUnacceptedGroupOutages } from './plan-updates.ts'
 import type { RollingUpdateRequest } from './request.ts'
 import { queryCurrentNodeOfEachGuest } from './survey-updates.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
+
+const runUpkeepAgain = 'fix the problem and run "quorate upkeep --apply" again'
 
 /**
  * Returns the same health check that follows a deployment step. The check uses new SSH connections, and waits to see
@@ -32,7 +36,7 @@ export function createGroupHealthCheck(session: Session, clock: Clock): RollingU
     })
     const unwell = await waitUntilGroupsStayHealthy(
       { session, clock },
-      { groups: views, lost: new Set(lost), until: clock.now() + 300_000 },
+      { groups: views, lost: new Set(lost), until: clock.now() + 300_000 * timeoutFactor(session) },
     )
     return unwell?.why ?? null
   }
@@ -43,21 +47,27 @@ export function createGroupHealthCheck(session: Session, clock: Clock): RollingU
  * example "pve2 has not come back".
  */
 export async function pollUpdateConditionOrThrow(
-  { clock }: RollingUpdateRequest,
+  { clock, target }: RollingUpdateRequest,
   what: string,
   timeoutSeconds: number,
   obstacle: () => Promise<string | null>,
   code: FailureCode = 'upkeep-timeout',
 ): Promise<void> {
-  const reason = await pollUntilNoBlockerRemains(clock, timeoutSeconds, obstacle)
-  if (reason !== null) throw rollingUpdateAbortedError(code, `${what}: ${reason}`)
+  const reason = await pollUntilNoBlockerRemains(
+    clock,
+    timeoutSeconds * timeoutFactor(target),
+    obstacle,
+    `this to clear: ${what}`,
+  )
+  if (reason !== null)
+    throw rollingUpdateAbortedError(
+      code,
+      `${what}: ${reason}`,
+      code === 'upkeep-timeout' ? `${runUpkeepAgain}; ${ifOnlyTooSlow}` : runUpkeepAgain,
+    )
 }
 
-export function rollingUpdateAbortedError(
-  code: FailureCode,
-  what: string,
-  next = 'fix the problem and run "quorate upkeep --apply" again',
-): FailureError {
+export function rollingUpdateAbortedError(code: FailureCode, what: string, next = runUpkeepAgain): FailureError {
   return new FailureError({ code, what, where: 'upkeep', now: 'the run stopped at this point', next }, 4)
 }
 

@@ -18,7 +18,7 @@ has_program() { command -v "$1" >/dev/null; }
 print_free_kib() { df -Pk "$1" | awk 'NR == 2 { print $4 }'; }
 
 apt_get() {
-  apt-get -q -y -o "Dir::State::Lists=$lists" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o Dpkg::Use-Pty=0 -o DPkg::Lock::Timeout=300 \
+  apt-get -q -y -o "Dir::State::Lists=$lists" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o Dpkg::Use-Pty=0 -o DPkg::Lock::Timeout=$((300 * ${timeout_factor:-1})) \
     -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@"
 }
 

@@ -4,6 +4,7 @@ import type { RemoteHostConnection } from '../../deployment/ssh/remote.ts'
 import { rootShellCommand } from '../../deployment/ssh/root-shell.ts'
 import { FailureError } from '../../failure.ts'
 import script from './keep-host.sh'
+import { retryIfTooSlow } from '../../deployment/ssh/too-slow.ts'
 
 const downloadTimeoutMs = 180_000
 
@@ -12,10 +13,12 @@ const downloadTimeoutMs = 180_000
  * FailureError if the connection is lost or the node cannot create the archive.
  */
 export async function downloadNodeBackup(name: string, remote: RemoteHostConnection): Promise<Uint8Array> {
-  const { stdout, exit } = await remote.exec(
-    rootShellCommand(remote.entry),
-    `${script.text}\n${formatHostScriptCall('keep', [], [])}`,
-    downloadTimeoutMs,
+  const { stdout, exit } = await retryIfTooSlow(() =>
+    remote.exec(
+      rootShellCommand(remote.entry),
+      `${script.text}\n${formatHostScriptCall('keep', [], [])}`,
+      downloadTimeoutMs,
+    ),
   )
   const lines = stdout.trimEnd().split('\n')
   const [kind, base64] = lines[0]?.split('\t') ?? []

@@ -29,6 +29,7 @@ import script from './report-facts.sh'
 import { parseServerArgument, resolveServerAlias, type ServerArgument } from './server-argument.ts'
 import { serverError } from './server-failures.ts'
 import { verifyServerHostKey, type HostKeyVerifiers } from './verify-host-key.ts'
+import { queryWithoutLab } from '../../deployment/ssh/too-slow.ts'
 
 export interface ServerFactsRequest {
   /** Each is "[USER@]ADDRESS[:PORT][=FINGERPRINT]". The defaults are root and 22. */
@@ -82,7 +83,7 @@ export async function readServerFacts(request: ServerFactsRequest): Promise<read
     await writeFile(join(access.lab, 'known_hosts'), pins())
     const connect = await createSshConnectorFromCliOptions(routes, access, request.agent)
     const results: VerifiedServer[] = []
-    for (const server of verified) results.push(await readServer(server, connect))
+    for (const server of verified) results.push(await queryWithoutLab(() => readServer(server, connect)))
     refuseDuplicates(results)
     return results
   } finally {

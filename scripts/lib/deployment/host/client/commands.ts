@@ -1,10 +1,11 @@
 /** Runs commands on a host. */
 import { createMalformedHostReplyError } from '../malformed-reply.ts'
-import { probeTimeoutSeconds, type CommandResult } from '../probe-failure.ts'
+import { hasTimedOut, probeTimeoutSeconds, type CommandResult } from '../probe-failure.ts'
 import { callHostScriptVerb, type HostScriptVerbReply } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 import { encodeArgvAsTabSeparatedFields } from '../encode-command.ts'
 import type { HostFileGenerationRef } from './generation.ts'
+import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 
 type Argv = readonly string[]
 
@@ -18,18 +19,28 @@ export type HostBackgroundTaskStatus =
 const querySeconds = 300
 const checkerSeconds = 20
 
-/** Runs short read-only commands, eight at a time. The results are in the order of the commands. */
+interface RetryOption {
+  /** Whether a command that times out runs once more (default). Must be false for a command that changes something. */
+  readonly retry?: boolean
+}
+
+/** Runs short commands, eight at a time. The results are in the order of the commands. */
 export async function runProbeCommands(
   session: Session,
   host: string,
   commands: readonly Argv[],
+  { retry = true }: RetryOption = {},
 ): Promise<readonly CommandResult[]> {
-  const options = {
-    args: [probeTimeoutSeconds],
-    input: commands.map(runLine),
-    timeoutMs: batchTimeoutMs(commands.length),
-  }
-  return splitOutput(host, await callHostScriptVerb(session, host, 'probe', options), commands.length)
+  const seconds = probeTimeoutSeconds * timeoutFactor(session, host)
+  return await runWithRetry(commands, { seconds, retry }, async (batch) => {
+    const options = {
+      args: [seconds],
+      input: batch.map(runLine),
+      timeoutMs: batchTimeoutMs(batch.length),
+      isReadOnly: retry,
+    }
+    return splitOutput(host, await callHostScriptVerb(session, host, 'probe', options), batch.length)
+  })
 }
 
 /**
@@ -41,13 +52,19 @@ export async function runConfigCheckersOnStagedFiles(
   { host, generation }: HostFileGenerationRef,
   commands: readonly Argv[],
 ): Promise<{ readonly results: readonly CommandResult[]; readonly atRealPaths: boolean }> {
-  const timeoutMs = 2 * batchTimeoutMs(commands.length)
-  const reply = await callHostScriptVerb(session, host, 'validate', {
-    args: [generation, checkerSeconds],
-    input: commands.map(runLine),
-    timeoutMs,
+  const seconds = checkerSeconds * timeoutFactor(session, host)
+  let atRealPaths = true
+  const results = await runWithRetry(commands, { seconds, retry: true }, async (batch) => {
+    const options = {
+      args: [generation, seconds],
+      input: batch.map(runLine),
+      timeoutMs: 2 * batchTimeoutMs(batch.length),
+    }
+    const reply = await callHostScriptVerb(session, host, 'validate', options)
+    atRealPaths &&= reply.checked.on === 'real'
+    return splitOutput(host, reply, batch.length)
   })
-  return { results: splitOutput(host, reply, commands.length), atRealPaths: reply.checked.on === 'real' }
+  return { results, atRealPaths }
 }
 
 /** Runs one read-only command, by default for up to five minutes. */
@@ -55,10 +72,41 @@ export async function runReadOnlyHostCommand(
   session: Session,
   host: string,
   command: Argv,
-  seconds = querySeconds,
+  baseSeconds = querySeconds,
+  { retry = true }: RetryOption = {},
 ): Promise<CommandResult> {
-  const options = { args: [seconds], input: [runLine(command)], timeoutMs: (seconds + 15) * 1000 }
-  return (await callHostScriptVerb(session, host, 'ask', options)).ended
+  const seconds = baseSeconds * timeoutFactor(session, host)
+  const options = {
+    args: [seconds],
+    input: [runLine(command)],
+    timeoutMs: (baseSeconds + 15) * 1000,
+    isReadOnly: retry,
+    activity: `finish ${describeCommand(command)}`,
+  }
+  const [result] = await runWithRetry([command], { seconds, retry }, async () => [
+    (await callHostScriptVerb(session, host, 'ask', options)).ended,
+  ])
+  return result as CommandResult
+}
+
+/** Names a command without its options or script, which may be long or secret. */
+export function describeCommand([program = '', subcommand = '']: Argv): string {
+  if (['sh', '/bin/sh', 'env'].includes(program)) return 'a running command'
+  return /^[a-z]+$/.test(subcommand) ? `"${program} ${subcommand}"` : `"${program}"`
+}
+
+/** Repeats only the commands that timed out. `seconds` is the limit that `run` applies. */
+async function runWithRetry(
+  commands: readonly Argv[],
+  { seconds, retry }: { readonly seconds: number; readonly retry: boolean },
+  run: (batch: readonly Argv[]) => Promise<readonly CommandResult[]>,
+): Promise<readonly CommandResult[]> {
+  const first = await run(commands)
+  const late = commands.filter((_, index) => hasTimedOut(first[index] as CommandResult))
+  const second = retry && late.length > 0 ? [...(await run(late))] : []
+  return first
+    .map((result) => (hasTimedOut(result) ? (second.shift() ?? result) : result))
+    .map((result) => (hasTimedOut(result) ? { ...result, limitSeconds: seconds } : result))
 }
 
 /** Starts a command in a systemd unit that outlives the connection. A host runs one task at a time. */

@@ -2,6 +2,7 @@
 import { createMalformedHostReplyError } from '../malformed-reply.ts'
 import { callHostScriptVerb, type HostScriptVerbReply } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
+import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 
 /** Identifies a generation, which is one deployed version of a host's files. */
 export interface HostFileGenerationRef {
@@ -22,8 +23,8 @@ export interface StagedFilesActivationResult {
 export interface StuckRollback {
   /** The files, the units with their errors, or the running state with the command that restores it. */
   readonly problem: string
-  /** The first thing that is not restored. The host restores files, then units, then the running state. */
-  readonly on: 'files' | 'units' | 'state'
+  /** The first thing that is not restored. The host restores files, then units, then the running state. "unfinished" if it is still at work. */
+  readonly on: 'files' | 'units' | 'state' | 'unfinished'
   /** The pause between the host's own retries, or 0 if it has given up. */
   readonly retrySeconds: number
 }
@@ -43,6 +44,11 @@ export type RollbackResult = CompletedRollback | ({ readonly kind: 'stuck' } & S
 /** Lets a caller override the command's default time limit. */
 interface TimeLimit {
   readonly timeoutMs?: number
+}
+
+/** A rollback timer already includes the factor by which the connection multiplies a call's limit. */
+function timerCallMs(session: Session, host: string, seconds: number): number {
+  return (seconds * 1000) / timeoutFactor(session, host)
 }
 
 /** Deletes uploaded files whose rollback timer was never started. */
@@ -72,7 +78,10 @@ export async function runLockstepPreActions(
   { host, generation }: HostFileGenerationRef,
   { seconds }: { readonly seconds: number },
 ): Promise<void> {
-  await callHostScriptVerb(session, host, 'begin', { args: [generation], timeoutMs: seconds * 1000 })
+  await callHostScriptVerb(session, host, 'begin', {
+    args: [generation],
+    timeoutMs: timerCallMs(session, host, seconds),
+  })
 }
 
 /**
@@ -85,7 +94,7 @@ export async function activateStagedGeneration(
 ): Promise<StagedFilesActivationResult> {
   const { off, waits } = await callHostScriptVerb(session, host, 'activate', {
     args: [generation],
-    timeoutMs: seconds * 1000,
+    timeoutMs: timerCallMs(session, host, seconds),
   })
   return { stoppedGuests: off.map(({ vmid }) => vmid), pendingChanges: waits }
 }
@@ -132,13 +141,18 @@ export async function finishInterruptedConfirmation(
   await callHostScriptVerb(session, host, 'settle', { args: [generation], timeoutMs: 120_000 })
 }
 
+/**
+ * `timerSeconds` is the duration of the step's rollback timer. The host may wait that long for a rollback that is already
+ * running, and then need as long itself. The default is for a step of an earlier run.
+ */
 export async function rollBackHostFileGeneration(
   session: Session,
   { host, generation }: HostFileGenerationRef,
+  timerSeconds = 660 * timeoutFactor(session, host),
 ): Promise<RollbackResult> {
   const { reverted, stuck, left, lost } = await callHostScriptVerb(session, host, 'revert', {
     args: [generation],
-    timeoutMs: 120_000,
+    timeoutMs: 120_000 + 3 * Math.max(0, timerCallMs(session, host, timerSeconds) - 60_000),
   })
   if (stuck !== undefined) return { kind: 'stuck', ...stuck, problem: stuck.problem.trim() }
   if (reverted === undefined)

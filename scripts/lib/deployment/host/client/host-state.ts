@@ -44,6 +44,7 @@ export async function previewHostStateRemoval(
   const overrides = { isFenced: false, purpose: 'list the files that would remain' }
   const { state, kept } = await callHostScriptVerb(session, host, 'release', {
     args: ['look'],
+    isReadOnly: true,
     timeoutMs: 30_000,
     overrides,
   })

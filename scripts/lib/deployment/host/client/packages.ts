@@ -33,7 +33,7 @@ export async function startAptJob(session: Session, host: string, job: AptJob): 
     ...startAtOnce.map((name) => ['starts', name]),
     ...units.map((unit) => ['unit', unit]),
     ...paths.map((path) => ['path', path]),
-    hostScriptUploadInputLine(),
+    hostScriptUploadInputLine(session, host),
   ]
   await callHostScriptVerb(session, host, 'packages', { args: [action], input, timeoutMs: 60_000 })
 }

@@ -13,7 +13,7 @@ export async function startPvecmCreateOrJoin(
   command: readonly string[],
 ): Promise<void> {
   await callHostScriptVerb(session, node, 'cluster-move', {
-    input: [hostScriptUploadInputLine(), ['run', ...command]],
+    input: [hostScriptUploadInputLine(session, node), ['run', ...command]],
     timeoutMs: 60_000,
   })
 }

@@ -10,7 +10,7 @@ export type GuestCreationRecord = HostScriptVerbReply<'made'>['guest'][number]
 export async function startGuestCreation(session: Session, name: string, guest: GuestCreationPlan): Promise<void> {
   const { node, vmid, tool, template, commands, settings, download, clone, storage = '' } = guest
   const input = [
-    hostScriptUploadInputLine(),
+    hostScriptUploadInputLine(session, node),
     ['tool', tool],
     ...(guest.unmanaged === true || guest.installer !== undefined ? [['unmanaged']] : []),
     ...(download === undefined ? [] : [formatDownloadLine(download)]),

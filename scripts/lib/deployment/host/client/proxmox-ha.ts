@@ -16,7 +16,7 @@ export async function scheduleHaRearm(
 ): Promise<void> {
   await callHostScriptVerb(session, node, 'note-ha', {
     args: [step, seconds],
-    input: [hostScriptUploadInputLine()],
+    input: [hostScriptUploadInputLine(session, node)],
     timeoutMs,
   })
 }

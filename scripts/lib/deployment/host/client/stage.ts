@@ -5,12 +5,13 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path/posix'
 import type { HostAction, RollbackScope } from '../../../../../renderers/renderer.ts'
-import { fullHostShellScript } from '../../host-script/host-script.ts'
+import { setScriptTimeoutFactor, fullHostShellScript } from '../../host-script/host-script.ts'
 import type { TabSeparatedFields } from '../script-call.ts'
 import { callHostScriptVerb } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 import { encodeArgvAsTabSeparatedFields } from '../encode-command.ts'
 import type { HostFileGenerationRef } from './generation.ts'
+import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 
 /** The files and actions to upload to one host for one step. */
 export interface FileStagingRequest extends HostFileGenerationRef {
@@ -101,7 +102,7 @@ export async function uploadAndStageHostFiles(session: Session, request: FileSta
   }
   const { record } = request
   const written = record === null ? {} : { 'manifest.json': record.manifest, deployed: record.deployed }
-  const extra = { 'host.sh': fullHostShellScript, ...written }
+  const extra = { 'host.sh': setScriptTimeoutFactor(fullHostShellScript, timeoutFactor(session, host)), ...written }
   const uploads = [
     ...Object.entries(extra).map(([name, content]) => ({ path: join(folder, name), content: Buffer.from(content) })),
     ...request.files.flatMap((file, index) =>

@@ -1,11 +1,15 @@
 /** Calls a command (verb) of the host script and decodes its reply. */
-import { fullHostShellScript } from '../../host-script/host-script.ts'
+import { setScriptTimeoutFactor, fullHostShellScript } from '../../host-script/host-script.ts'
 import { createHostRefusedCallError, type HostRefusedCallError } from '../host-refusal.ts'
 import type { TabSeparatedFields } from '../script-call.ts'
 import { encodeBase64 } from './fields.ts'
 import { sendRawHostScriptCall, type RawHostScriptCallSender } from './raw-call.ts'
 import { decodeHostScriptReply, type DecodedHostReply, type HostReplyLayout } from './records.ts'
 import { hostScriptVerbs, type HostScriptVerb } from './verbs.ts'
+import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
+import { whileWaiting } from '../../../waits.ts'
+import { retryIfTooSlow } from '../../ssh/too-slow.ts'
+import { readOnlyVerbs, awaitedActivities } from './slow-calls.ts'
 
 export type HostScriptVerbName = keyof typeof hostScriptVerbs
 export type HostScriptVerbReply<Verb extends HostScriptVerbName> = DecodedHostReply<
@@ -15,7 +19,12 @@ export type HostScriptVerbReply<Verb extends HostScriptVerbName> = DecodedHostRe
 interface CallOptions {
   readonly args?: readonly (string | number)[]
   readonly input?: readonly TabSeparatedFields[]
+  /** The connection multiplies it by the host's timeout factor. */
   readonly timeoutMs: number
+  /** Whether the call may be repeated after a timeout. Defaults to what holds for the verb. */
+  readonly isReadOnly?: boolean
+  /** Completes "waiting for pve1 to …". */
+  readonly activity?: string
   /** Overrides the command's fencing and purpose, for commands in which both depend on the first argument. */
   readonly overrides?: Partial<Pick<HostScriptVerb, 'isFenced' | 'purpose'>>
 }
@@ -42,11 +51,24 @@ export async function tryHostScriptVerb<Verb extends HostScriptVerbName>(
   session: RawHostScriptCallSender,
   host: string,
   verb: Verb,
-  { args = [], input = [], timeoutMs, overrides }: CallOptions,
+  {
+    args = [],
+    input = [],
+    timeoutMs,
+    overrides,
+    isReadOnly = readOnlyVerbs.has(verb),
+    activity = awaitedActivities[verb],
+  }: CallOptions,
 ): Promise<CallResult<HostScriptVerbReply<Verb>>> {
   const { isFenced, reply, purpose = `run "${verb}"` }: HostScriptVerb = { ...hostScriptVerbs[verb], ...overrides }
   const raw = { verb, args: args.map(String), input, timeoutMs, isFenced }
-  const { records, refused } = await session[sendRawHostScriptCall](host, raw)
+  const send = () => session[sendRawHostScriptCall](host, raw)
+  // The lease is renewed in the background, so it is rarely what the run waits for.
+  const { records, refused } = await whileWaiting(
+    verb === 'lease' ? 'ssh' : 'call',
+    `${host} to ${activity ?? purpose}`,
+    () => (isReadOnly ? retryIfTooSlow(send) : send()),
+  )
   const decoded = decodeHostScriptReply(
     host,
     refused === null ? reply : allOptional(reply),
@@ -68,6 +90,6 @@ function allOptional(reply: HostReplyLayout): HostReplyLayout {
  * Returns an input line that makes the host save the whole script, so that a systemd unit can run the script after the
  * connection has closed.
  */
-export function hostScriptUploadInputLine(): TabSeparatedFields {
-  return ['script', encodeBase64(fullHostShellScript)]
+export function hostScriptUploadInputLine(session: RawHostScriptCallSender, host: string): TabSeparatedFields {
+  return ['script', encodeBase64(setScriptTimeoutFactor(fullHostShellScript, timeoutFactor(session, host)))]
 }

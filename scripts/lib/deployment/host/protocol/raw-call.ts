@@ -3,6 +3,7 @@
  * import this folder.
  */
 import type { TabSeparatedFields, HostScriptResponse } from '../script-call.ts'
+import type { TimeoutFactors } from '../../../bundle/timeout-factors.ts'
 
 export interface RawHostScriptCall {
   readonly verb: string
@@ -17,6 +18,8 @@ export interface RawHostScriptCall {
 export const sendRawHostScriptCall: unique symbol = Symbol('sendRawHostScriptCall')
 
 export interface RawHostScriptCallSender {
+  /** The connection applies these to `timeoutMs`. A caller applies them only to its own deadlines. */
+  readonly timeoutFactors?: TimeoutFactors
   /** Throws a FailureError if the connection is lost or the reply is cut off. A refusal is returned. */
   [sendRawHostScriptCall](host: string, call: RawHostScriptCall): Promise<HostScriptResponse>
 }

@@ -8,6 +8,7 @@ import { controlQdeviceOnNode } from '../../host/client/quorum-device.ts'
 import { runBatchedHostCommands } from '../../host/probe.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { QuorumDeviceContext } from './certificates.ts'
+import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 
 const quorumStatus = ['corosync-quorumtool', '-s']
 const timeoutMs = 60_000
@@ -88,7 +89,7 @@ async function waitForOutput(
   command: readonly string[],
   pattern: RegExp,
 ): Promise<readonly string[]> {
-  const deadline = run.clock.now() + timeoutMs
+  const deadline = run.clock.now() + timeoutMs * timeoutFactor(run.session)
   for (;;) {
     const waiting = await findNodesNotMatching(run, nodes, command, pattern)
     if (waiting.length === 0 || run.clock.now() > deadline) return waiting

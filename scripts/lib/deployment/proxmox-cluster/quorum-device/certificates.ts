@@ -17,6 +17,7 @@ import { openMultiHostSshSession, type Session } from '../../host/session.ts'
 import type { DeployRequest } from '../../request.ts'
 import { formatQnetdInstallCommand, listCertificateSigningCommands } from './manual-commands.ts'
 import type { QuorumDeviceSetup } from './plan-setup.ts'
+import { addTimeoutFactor } from '../../ssh/routes.ts'
 
 export interface QuorumDeviceContext extends Pick<DeployRequest, 'target' | 'connect' | 'token' | 'clock' | 'report'> {
   readonly session: Session
@@ -86,7 +87,7 @@ async function tryOnDevice<T>(
 ): Promise<T | FailureError> {
   const session = openMultiHostSshSession(
     connect,
-    { [device.host]: quorumDeviceSshRoute(target, device) },
+    { [device.host]: addTimeoutFactor(target, device.host, quorumDeviceSshRoute(target, device)) },
     token,
     clock,
   )

@@ -42,8 +42,8 @@ name_devices() {
 
 # A pool or volume group that cannot be listed may be on any disk.
 pools='' volumes=''
-[ ! -d "$R/sys/module/zfs" ] || pools=$(timeout 60 zpool status -P) || { echo 'zpool status failed' >&2; exit 1; }
-! command -v pvs >/dev/null || volumes=$(timeout 60 pvs --noheadings -o pv_name,vg_name) || { echo 'pvs failed' >&2; exit 1; }
+[ ! -d "$R/sys/module/zfs" ] || pools=$(timeout $((60 * ${timeout_factor:-1})) zpool status -P) || { echo 'zpool status failed' >&2; exit 1; }
+! command -v pvs >/dev/null || volumes=$(timeout $((60 * ${timeout_factor:-1})) pvs --noheadings -o pv_name,vg_name) || { echo 'pvs failed' >&2; exit 1; }
 uses=$(
   sed 's/.* - [^ ]* //' "$R/proc/self/mountinfo" | name_devices mounted
   [ ! -e "$R/proc/swaps" ] || name_devices swap <"$R/proc/swaps"

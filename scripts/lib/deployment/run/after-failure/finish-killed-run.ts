@@ -19,6 +19,7 @@ import {
   type HostFileGenerationRef,
 } from '../../host/client/generation.ts'
 import type { Session } from '../../host/session.ts'
+import { HostRefusedCallError } from '../../host/host-refusal.ts'
 
 const recoveryActions = {
   open: 'discard',
@@ -117,13 +118,19 @@ async function recoverGeneration(
   report({ kind: 'recovered', host, detail })
 }
 
+/** The host is busy if its own timer is still rolling the step back. */
+function toUnfinishedRollback(error: unknown): RollbackResult {
+  if (!(error instanceof HostRefusedCallError) || error.reason !== 'busy') throw error
+  return { kind: 'stuck', problem: error.detail, on: 'unfinished', retrySeconds: 10 }
+}
+
 /** Returns the rollback's result, or null if the recovery action is not a rollback. */
 async function runRecoveryAction(
   session: Session,
   ref: HostFileGenerationRef,
   action: RecoveryAction,
 ): Promise<RollbackResult | null> {
-  if (action === 'revert') return await rollBackHostFileGeneration(session, ref)
+  if (action === 'revert') return await rollBackHostFileGeneration(session, ref).catch(toUnfinishedRollback)
   // The host may still be busy with the killed run's last call.
   const limit = { timeoutMs: 120_000 }
   if (action === 'discard') await discardStagedGeneration(session, ref, limit)

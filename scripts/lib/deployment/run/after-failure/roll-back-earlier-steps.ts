@@ -24,6 +24,7 @@ import { discardStagedFiles } from '../../step/files/stage-step.ts'
 import { markRolloutStepConfirmed, changedServicePartsByHost, type RolloutState } from '../../step/rollout-state.ts'
 import type { RolloutStepResult } from '../../step/step-result.ts'
 import type { RunFailureWithExitCode } from '../../outcome.ts'
+import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 
 /** Returns exit code 3 if everything is as before, or 4 if changes remain that an administrator must check. */
 export async function rollBackConfirmedSteps(
@@ -116,7 +117,11 @@ function waitForHealthyGroups(
   const ids = [...new Set(state.rollout.waves.flat().flatMap(({ gate }) => gate))]
   const missing = confirmed.flatMap((step) => step.missing)
   const groups = buildMidRolloutGroupViews(stateAfterSteps(state, confirmed), ids, () => missing)
-  return waitUntilGroupsStayHealthy(run, { groups, lost: state.lost, until: run.clock.now() + 120_000 })
+  return waitUntilGroupsStayHealthy(run, {
+    groups,
+    lost: state.lost,
+    until: run.clock.now() + 120_000 * timeoutFactor(run.session),
+  })
 }
 
 function stateAfterSteps(state: RolloutState, steps: readonly Step[]): RolloutState {

@@ -4,6 +4,7 @@ import type { Clock } from '../../clock.ts'
 import { releaseDeployLeaseOnNodes, majorityCount, renewDeployLeaseOnNodes } from './lease.ts'
 import type { DeployLeaseHolder } from '../../host/client/lease.ts'
 import type { Session } from '../../host/session.ts'
+import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 
 export interface DeployLeaseRenewer {
   /**
@@ -54,7 +55,8 @@ export function keepDeployLeaseAlive(
     scheduleRenewal()
   }
   const scheduleRenewal = () => {
-    if (ended || renewalError !== null || clock.now() > lastStepAt + maxStepSeconds * 1000) return
+    if (ended || renewalError !== null || clock.now() > lastStepAt + maxStepSeconds * 1000 * timeoutFactor(session))
+      return
     cancel = clock.after(intervalMs, () => void renewInBackground())
   }
   scheduleRenewal()

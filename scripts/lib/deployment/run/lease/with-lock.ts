@@ -54,6 +54,7 @@ export async function withDeploymentLock<T>(
     lockedHosts.add(host)
   }
   const commands: HostCommandRunner = {
+    ...rawCommands,
     query: (host, args) =>
       lockHost(host)
         .then(tryRenewLease)

@@ -10,7 +10,12 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import { rearmHa, haStillDisarmedFailure } from './rearm.ts'
 import { estimatePveApiReadBackSeconds } from '../../proxmox-cluster/config/api-read-back.ts'
 import { estimateGuestReconfigureSeconds } from '../../state/guest-options.ts'
-import { computeStepRollbackDeadline, isQuorumAtRisk, type StepRollbackDeadline } from '../deadline.ts'
+import {
+  haDeadlineSeconds,
+  computeStepRollbackDeadline,
+  isQuorumAtRisk,
+  type StepRollbackDeadline,
+} from '../deadline.ts'
 import { hostsWithActiveWatchdog, readCurrentHaStates, type HostHaState } from './read-state.ts'
 import { HostRefusedCallError } from '../../host/host-refusal.ts'
 import { type PreparedRolloutStep, stepNumbersForProgressEvents } from '../job.ts'
@@ -18,6 +23,9 @@ import type { RolloutStepResult } from '../step-result.ts'
 import type { RolloutStepContext } from '../context.ts'
 import type { RunFailureWithExitCode } from '../../outcome.ts'
 import { cancelHaRearm, requestHaDisarm, scheduleHaRearm } from '../../host/client/proxmox-ha.ts'
+import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
+import { raiseTimeoutFactor } from '../../ssh/too-slow.ts'
+import { stepTimeoutFactor } from '../slow-step.ts'
 
 export type HaRearmResult = { readonly kind: 'armed-again' } | { readonly kind: 'disarmed'; readonly failure: Failure }
 
@@ -25,7 +33,10 @@ export type HaRearmResult = { readonly kind: 'armed-again' } | { readonly kind: 
 export type StepDeadlineAndSoakSeconds = Pick<
   Extract<StepRollbackDeadline, { readonly kind: 'armed' }>,
   'seconds' | 'soak'
->
+> & {
+  /** The timer is as long as the HA watchdog allows, so no setting lengthens it. */
+  readonly isAtHaLimit?: boolean
+}
 
 export interface HaDisarmWindow {
   /**
@@ -48,6 +59,7 @@ const leadSeconds = disarmTimeoutSeconds + 90
 /** The time for arming the rollback timers and for a rollback after the deadline, in addition to the unit actions. */
 const trailSeconds = 90
 const pollIntervalMs = 2000
+const disarmByHand = 'disarm HA first ("ha-manager crm-command disarm-ha freeze") and rearm it afterwards'
 
 /** Runs a step, and rearms HA if the step disarmed it, even if the step throws. */
 export async function withHaDisarmWindow(
@@ -79,11 +91,14 @@ export async function computeDeadlineDisarmingHaIfNeeded(
   const options = {
     views: [...job.hostViews, ...job.verifyViews],
     pace: clock.pace ?? 1,
+    factor: stepTimeoutFactor(session, job),
     guestSeconds: estimateGuestReconfigureSeconds(job.shared) + estimatePveApiReadBackSeconds(job.readBacks),
     cephSeconds: ceph === undefined ? 0 : cephReturnSeconds,
   }
-  const deadline = computeStepRollbackDeadline(job.step, { ...options, fencing: hostsWithActiveWatchdog(facts) })
-  if (deadline.kind === 'armed') return deadline
+  const fencing = hostsWithActiveWatchdog(facts)
+  const deadline = computeStepRollbackDeadline(job.step, { ...options, fencing })
+  if (deadline.kind === 'armed')
+    return { ...deadline, isAtHaLimit: fencing.length > 0 && deadline.seconds === haDeadlineSeconds }
   const withoutHa = computeStepRollbackDeadline(job.step, { ...options, fencing: [] })
   if (withoutHa.kind === 'refused') throw haArmedError('step-too-long', withoutHa.why)
   refuseUnknownHaState(facts)
@@ -99,7 +114,7 @@ function refuseUnknownHaState(facts: readonly HostHaState[]): void {
   const unknown = facts.filter(({ ha }) => ha === 'unknown')
   if (unknown.length === 0) return
   const names = unknown.map(({ host }) => host).join(', ')
-  const reasons = [...new Set(unknown.map(({ why }) => why ?? '"ha-manager status" failed or took more than 15 s'))]
+  const reasons = [...new Set(unknown.map(({ why }) => why ?? '"ha-manager status" failed'))]
   const what = `the HA state on ${names} could not be read (${reasons.join('; ')}), and this step takes too long to run while HA is armed`
   const next = `deploy again when "ha-manager status" works on ${names}`
   throw new FailureError({ code: 'ha-state-unknown', what, where: 'gate', now: 'the step was not started', next }, 4)
@@ -134,10 +149,13 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
   const { step, haHosts } = job
   const name = job.stages[0]?.generation ?? ''
   const paceAllowance = Math.ceil((clock.pace ?? 1) - 1)
+  const factor = timeoutFactor(session)
+  const [disarmSeconds, lead] = [disarmTimeoutSeconds * factor, leadSeconds * factor + paceAllowance]
   /** When the first host may rearm HA on its own, or null while no rearm is scheduled. */
   let autoRearmAt: number | null = null
   let latestStart = 0
   let isDisarmRequested = false
+  let disarmAdvice = disarmByHand
 
   const reportHa = (ha: 'disarmed' | 'armed-again', detail: string) =>
     report({ kind: 'ha', ...stepNumbersForProgressEvents(job), ha, detail })
@@ -166,6 +184,7 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
           return null
         }
         faults.push(error.failure.what)
+        disarmAdvice = adviseAfter(error)
       }
     }
     return faults.join('; ')
@@ -173,7 +192,7 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
 
   /** Returns the hosts on which HA is still not disarmed at the timeout. */
   const waitUntilDisarmed = async (): Promise<readonly HostHaState[]> => {
-    const deadline = clock.now() + disarmTimeoutSeconds * 1000
+    const deadline = clock.now() + disarmSeconds * 1000
     for (;;) {
       const notDisarmed = (await readCurrentHaStates(session, haHosts)).filter(({ ha }) => ha !== 'disarmed')
       if (notDisarmed.length === 0 || clock.now() > deadline) return notDisarmed
@@ -187,28 +206,36 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
       if (autoRearmAt !== null && clock.now() > latestStart)
         throw haArmedError(
           'step-too-long',
-          'disarming HA took too long, so HA would be rearmed before this step finishes',
+          'disarming HA took too long, so HA would be rearmed before this step finishes (too slow)',
+          raiseTimeoutFactor,
         )
     },
     async open(facts: readonly HostHaState[], why: string, seconds: number): Promise<void> {
       if (!facts.every(({ ha, canDisarm }) => ha === 'armed' && canDisarm)) throw haArmedError('step-too-long', why)
-      latestStart = clock.now() + (leadSeconds + paceAllowance) * 1000
-      const totalSeconds = leadSeconds + paceAllowance + seconds + step.maxSeconds + trailSeconds
+      latestStart = clock.now() + lead * 1000
+      const totalSeconds = lead + seconds + (step.maxSeconds + trailSeconds) * factor
       try {
         await scheduleRearm(totalSeconds)
       } catch (error) {
         if (!(error instanceof FailureError)) throw error
-        throw haArmedError('ha-disarm-failed', `${why}; HA was not disarmed for the step: ${error.failure.what}`)
-      }
-      const failed = await disarm(totalSeconds - leadSeconds - paceAllowance + disarmTimeoutSeconds)
-      if (failed !== null)
-        throw haArmedError('ha-disarm-failed', `${why}; HA could not be disarmed for the step: ${failed}`)
-      const notDisarmed = await waitUntilDisarmed()
-      if (notDisarmed.length > 0) {
-        const states = notDisarmed.map(({ host, ha }) => `${ha} on ${host}`).join(', ')
         throw haArmedError(
           'ha-disarm-failed',
-          `${why}; quorate tried to disarm HA, but after ${disarmTimeoutSeconds} s it is still ${states}`,
+          `${why}; HA was not disarmed for the step: ${error.failure.what}`,
+          adviseAfter(error),
+        )
+      }
+      const failed = await disarm(totalSeconds - lead + disarmSeconds)
+      if (failed !== null)
+        throw haArmedError('ha-disarm-failed', `${why}; HA could not be disarmed for the step: ${failed}`, disarmAdvice)
+      const notDisarmed = await waitUntilDisarmed()
+      if (notDisarmed.length > 0) {
+        const states = notDisarmed
+          .map(({ host, ha, why: reason }) => `${ha} on ${host}${reason === undefined ? '' : ` (${reason})`}`)
+          .join(', ')
+        throw haArmedError(
+          'ha-disarm-failed',
+          `${why}; quorate tried to disarm HA, but after ${disarmSeconds} s it is still ${states}`,
+          notDisarmed.every(({ ha }) => ha === 'unknown') ? raiseTimeoutFactor : disarmByHand,
         )
       }
       reportHa(
@@ -238,7 +265,11 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
   }
 }
 
-function haArmedError(code: FailureCode, what: string): FailureError {
-  const next = 'disarm HA first ("ha-manager crm-command disarm-ha freeze") and rearm it afterwards'
+/** A slow node is no reason to disarm HA by hand. */
+function adviseAfter({ failure }: FailureError): string {
+  return failure.code === 'host-too-slow' ? failure.next : disarmByHand
+}
+
+function haArmedError(code: FailureCode, what: string, next = disarmByHand): FailureError {
   return new FailureError({ code, what, where: 'gate', now: 'the step was not started', next }, 4)
 }

@@ -4,6 +4,7 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import type { HostFacts } from '../../state/facts.ts'
 import type { RolloutStepContext } from '../context.ts'
 import { completeHaRearm, requestHaArm } from '../../host/client/proxmox-ha.ts'
+import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 
 /** The HA master reads its commands every 10 s (PVE/HA/CRM.pm). */
 const rearmTimeoutSeconds = 60
@@ -44,11 +45,15 @@ export async function rearmHa(
       })
     }
     if (remaining.size === 0) return null
-    if (armedAt !== null && clock.now() > armedAt + cleanupTimeoutSeconds * 1000) return null
+    if (armedAt !== null && clock.now() > armedAt + cleanupTimeoutSeconds * 1000 * timeoutFactor(session, ...hosts))
+      return null
     const all = [...faults.values()]
     // Another run has taken over, and will rearm HA before anything else.
     const isFenced = all.some(({ exit }) => exit === 5)
-    if (armedAt === null && (isFenced || clock.now() > startedAt + rearmTimeoutSeconds * 1000)) {
+    if (
+      armedAt === null &&
+      (isFenced || clock.now() > startedAt + rearmTimeoutSeconds * 1000 * timeoutFactor(session, ...hosts))
+    ) {
       return all.map(({ failure }) => failure.what).join('; ')
     }
     await clock.sleep(clock.maxPollIntervalMs ?? pollIntervalMs)

@@ -1,0 +1,40 @@
+/** How much more time a step gets on slow hosts, and what to advise if that was not enough. */
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import type { Session } from '../host/session.ts'
+import { replaceTimeoutAdvice, timeoutAdvice } from '../ssh/too-slow.ts'
+import { haDeadlineSeconds } from './deadline.ts'
+import type { PreparedRolloutStep } from './job.ts'
+
+/** The highest factor of the hosts that the step changes or probes. */
+export function stepTimeoutFactor(session: Session, { stages, hostViews, verifyViews }: PreparedRolloutStep): number {
+  const members = [...hostViews, ...verifyViews].flatMap((view) => view.members)
+  return timeoutFactor(session, ...[...stages, ...members].map(({ host }) => host))
+}
+
+interface FailedStepTiming {
+  readonly parts: readonly string[]
+  readonly phase: 'arming' | 'activating' | 'probing'
+  /** The duration of the rollback timer. */
+  readonly seconds: number
+  /** The hosts responded, but only after the timer had run out. */
+  readonly isLate: boolean
+  readonly isAtHaLimit: boolean
+}
+
+/** Makes the reason for a rollback name what would have given the step more time. Other reasons are unchanged. */
+export function adviseOnSlowStep(
+  why: string,
+  { parts, phase, seconds, isLate, isAtHaLimit }: FailedStepTiming,
+): string {
+  if (phase === 'arming') return why
+  const text = isLate ? `${why}; the step was too slow for its rollback timer of ${seconds} s (${timeoutAdvice})` : why
+  if (isAtHaLimit) return replaceTimeoutAdvice(text, haLimitAdvice)
+  const items = parts.flatMap((part) => /^custom\.(.+)/.exec(part)?.[1] ?? [])
+  if (phase !== 'activating' || items.length === 0) return text
+  return replaceTimeoutAdvice(
+    text,
+    `for more time, raise maxSeconds of ${items.join(' or ')} in services/custom.yaml, or timeoutFactor in lab.yaml`,
+  )
+}
+
+const haLimitAdvice = `the HA watchdog allows this step only ${haDeadlineSeconds} s; run again when the nodes are less busy, or run "ha-manager crm-command disarm-ha freeze" first and rearm HA afterwards`

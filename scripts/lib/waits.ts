@@ -1,0 +1,40 @@
+/** What this process is waiting for, so that a command that has been silent for a while can say so. */
+
+/** The most informative first: a condition that is polled, a call of the host script, and plain SSH. */
+const levels = ['condition', 'call', 'ssh'] as const
+
+interface Wait {
+  readonly level: (typeof levels)[number]
+  /** Completes "waiting for …". */
+  readonly subject: string | (() => string)
+}
+
+const active = new Set<Wait>()
+let lastCall: { readonly wait: Wait; readonly endedAt: number } | null = null
+
+/** Longer than the pause of any polling loop. */
+const maxPauseMs = 11_000
+
+/** Runs `work`, and lists `subject` as awaited meanwhile. */
+export async function whileWaiting<T>(
+  level: Wait['level'],
+  subject: Wait['subject'],
+  work: () => Promise<T>,
+): Promise<T> {
+  const wait = { level, subject }
+  active.add(wait)
+  try {
+    return await work()
+  } finally {
+    active.delete(wait)
+    if (level === 'call') lastCall = { wait, endedAt: performance.now() }
+  }
+}
+
+/** The subjects of the most informative level, oldest first. Between two polls, that of the last call. */
+export function listCurrentWaits(): readonly string[] {
+  const recent = lastCall !== null && performance.now() - lastCall.endedAt < maxPauseMs ? [lastCall.wait] : []
+  const byLevel = levels.map((level) => [...active].filter((wait) => wait.level === level))
+  const waits = byLevel.find(({ length }) => length > 0) ?? recent
+  return [...new Set(waits.map(({ subject }) => (typeof subject === 'string' ? subject : subject())))]
+}
