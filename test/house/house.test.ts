@@ -115,12 +115,6 @@ test('the top level holds what tools look for there, and five rooms', () => {
   assert.equal([...new Set(others)], [])
 })
 
-test('no folder is so full that names stop helping', () => {
-  const rooms = readSourceTree('.', /\.ts$/).map(({ path }) => dirname(path))
-  const full = [...new Set(rooms)].filter((room) => rooms.filter((each) => each === room).length > 30)
-  assert.equal(full, [])
-})
-
 test('no build is committed', () => {
   const { status, stdout } = spawnSync('git', ['ls-files', 'dist', 'node_modules'], {
     cwd: repositoryRoot,

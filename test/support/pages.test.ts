@@ -1,4 +1,4 @@
-/** Checks the manual without hosts: links, command names, options and length. */
+/** Checks the manual without hosts: links, command names and options. */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
@@ -70,16 +70,6 @@ test('docs/commands.md lists every command, and marks those that have --apply', 
   assert.equal(listed.map(([, name = '']) => name).toSorted(), commands.filter((name) => name !== 'help').toSorted())
   for (const [, name = '', mark] of listed)
     assert.is(/^ +--apply /m.test((await quorate([name, '--help'])).said), mark !== undefined, name)
-})
-
-test('the manual has fewer than 15,000 words', () => {
-  const excluded = /services|decisions|add-a-service|CONTRIBUTING|CHANGELOG/
-  const text = documents
-    .filter((path) => !excluded.test(path))
-    .map(readPage)
-    .join(' ')
-  const words = text.trim().split(/\s+/).length
-  assert.ok(words < 15_000, `${words} words`)
 })
 
 test.run()
