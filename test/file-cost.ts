@@ -1,13 +1,13 @@
-/** The time that a test file used. test/run.ts prints it and test/lanes.ts parses it. */
+/** The time that a test file used, with its counts. test/run.ts prints it and test/lanes.ts parses it. */
 import { readFileSync } from 'node:fs'
+import type { TestCounts } from './test-counts.ts'
 
-export interface FileCost {
+export interface FileCost extends TestCounts {
   readonly file: string
   /** CPU time in seconds, including child processes that have exited. Rehearsal hosts are not included. */
   readonly processor: number
   /** Wall-clock time in seconds. */
   readonly took: number
-  readonly skipped: number
 }
 
 /** The value of sysconf(_SC_CLK_TCK) on every Linux machine. See proc_pid_stat(5). */
@@ -27,18 +27,20 @@ export function processorSeconds(): number {
   }
 }
 
-export function formatCostLine({ file, processor, took, skipped }: FileCost): string {
-  return `cost: ${file} ${processor.toFixed(1)} ${took.toFixed(1)} ${skipped}\n`
+export function formatCostLine({ file, processor, took, skipped, passed, failed }: FileCost): string {
+  return `cost: ${file} ${processor.toFixed(1)} ${took.toFixed(1)} ${skipped} ${passed} ${failed}\n`
 }
 
 /** Splits the output of a run into its costs and the remaining text. */
 export function parseCostLines(output: string): { readonly costs: readonly FileCost[]; readonly rest: string } {
-  const line = /^cost: (\S+) ([\d.]+) ([\d.]+) (\d+)\n/gm
-  const costs = [...output.matchAll(line)].map(([, file = '', processor, took, skipped]) => ({
+  const line = /^cost: (\S+) ([\d.]+) ([\d.]+) (\d+) (\d+) (\d+)\n/gm
+  const costs = [...output.matchAll(line)].map(([, file = '', processor, took, skipped, passed, failed]) => ({
     file,
     processor: Number(processor),
     took: Number(took),
     skipped: Number(skipped),
+    passed: Number(passed),
+    failed: Number(failed),
   }))
   return { costs, rest: output.replace(line, '') }
 }

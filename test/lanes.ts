@@ -3,10 +3,10 @@
  * three at a time, each in its own process. All other files run alongside them at a lower priority, because their
  * simulated hosts run faster than real time and tolerate delays.
  *
- * node test/ts.js test/lanes.ts [--long] [--part N/ALL] [--bare] [--no-skips] [--costs FILE]
+ * node test/ts.js test/lanes.ts [--long] [--part N/ALL] [--bare] [--no-skips] [--costs FILE] [PATTERN …]
  *
  * --long: also runs the slowest files, which few changes affect, and every case of the tests that otherwise try a
- * sample.
+ * sample. It records its results and continues an earlier run; see --again, --since and --status in CONTRIBUTING.md.
  * --part: runs part N of ALL, to split the files across machines.
  * --bare: also runs .ci/bare. Slow files that ran there without skips are not run again.
  * --costs: writes the cost of every file to FILE.
@@ -24,10 +24,16 @@ import pLimit from 'p-limit'
 import { freshBuild } from '../scripts/build/build.js'
 import { summarizeTestFailures } from './failed-tests.ts'
 import { formatCostLine, parseCostLines, formatCostSummary, type FileCost } from './file-cost.ts'
+import { longFiles } from './long-files.ts'
+import { resumeOptions, resumeSuite } from './slow-suites/results.ts'
+import { selectTestFiles } from './slow-suites/run-in-turn.ts'
+import { formatCounts, oneFailure, parseCounts, sumCounts, type TestCounts } from './test-counts.ts'
 import { nodeTypeScriptArgs } from './tools/typescript.ts'
 
-const { values: options } = parseArgs({
+const { values: options, positionals: patterns } = parseArgs({
+  allowPositionals: true,
   options: {
+    ...resumeOptions,
     long: { type: 'boolean', default: false },
     bare: { type: 'boolean', default: false },
     'no-skips': { type: 'boolean', default: false },
@@ -43,53 +49,6 @@ const { NODE_EXTRA_CA_CERTS: _certificates, ...offline } = env
 const [part = 1, parts = 1] = options.part.split('/').map(Number)
 const bare = join(import.meta.dirname, '../.ci/bare')
 const run = join(import.meta.dirname, 'run.ts')
-
-/** Too slow for every change. Run them after a change to what they cover, and before a release. */
-const longFiles: readonly string[] = [
-  'bench/bench',
-  'deployment/ceph/deploy',
-  'deployment/faults/accidents',
-  'deployment/faults/every-message',
-  'deployment/proxmox-cluster/forming-kills',
-  'deployment/proxmox-guests/guest-groups',
-  'deployment/proxmox-cluster/quorum-device',
-  'deployment/proxmox-cluster/replace-kills',
-  'deployment/proxmox-guests/guest-hardware',
-  'deployment/proxmox-guests/guest-sources',
-  'deployment/proxmox-guests/new-guest',
-  'deployment/run/three-hundred',
-  'deployment/step/disarm',
-  'keys/every-deployed',
-  'renderers/acme/client',
-  'support/support',
-  'renderers/acme-dns/hooks',
-  'renderers/acme-dns/orders',
-  'twin/machines/acme',
-  'twin/machines/alerts',
-  'twin/machines/forwards',
-  'twin/machines/broken-line',
-  'twin/machines/ceph',
-  'twin/machines/without-ceph',
-  'twin/machines/corosync-change',
-  'twin/machines/each-node',
-  'twin/simulated/corosync-change',
-  'twin/machines/faults',
-  'twin/machines/peers',
-  'twin/machines/fourth-node',
-  'twin/machines/kept-base-and-wiki',
-  'twin/machines/kills-everywhere',
-  'twin/machines/kills-one-host',
-  'twin/machines/lockstep',
-  'twin/machines/lockstep-faults',
-  'twin/machines/operated',
-  'twin/machines/pvecm',
-  'twin/machines/reboot-and-keep',
-  'twin/machines/rehearsal',
-  'twin/machines/rollbacks',
-  'twin/machines/set-up-by-hand',
-  'twin/machines/watched',
-  'twin/machines/web-edits',
-].map((name) => `${name}.test.ts`)
 
 /** Twin files and batches of other files, slowest first, so that all lanes finish at about the same time. */
 const longestFirst = [
@@ -114,7 +73,7 @@ const longestFirst = [
 ]
 
 interface Outcome {
-  readonly counts: readonly number[]
+  readonly counts: TestCounts
   readonly isWell: boolean
   readonly printed: string
   readonly costs: readonly FileCost[]
@@ -136,26 +95,39 @@ async function runTestProcess(program: string, args: readonly string[], niceness
   const [code] = (await once(child, 'close')) as [number | null]
   const { costs, rest } = parseCostLines(output)
   process.stdout.write(`\n${rest}\n`)
-  // A handle that a test left open may print something after the summary line.
-  const last = [...rest.matchAll(/^(\d+) passed, (\d+) failed, (\d+) skipped$/gm)].at(-1) ?? null
-  // A run without a summary line counts as failed.
-  const counts = last === null ? [0, 1, 0] : last.slice(1).map(Number)
-  return { counts, costs, printed: rest, isWell: code === 0 && last !== null }
+  const counts = parseCounts(rest)
+  return { counts: counts ?? oneFailure, costs, printed: rest, isWell: code === 0 && counts !== null }
 }
 
-const runFiles = (files: readonly string[], niceness: number) =>
-  runTestProcess(process.execPath, nodeTypeScriptArgs(run, '--costs', ...runFlags, ...files), niceness)
+async function runFiles(batch: readonly string[], niceness: number): Promise<Outcome> {
+  const start = performance.now()
+  const outcome = await runTestProcess(
+    process.execPath,
+    nodeTypeScriptArgs(run, '--costs', ...runFlags, ...batch),
+    niceness,
+  )
+  // If the process failed without a failed or skipped test, any of its files may be the cause.
+  const isExplained = outcome.isWell || outcome.costs.some(({ failed, skipped }) => failed + skipped > 0)
+  for (const file of batch) {
+    const cost = isExplained ? outcome.costs.find((each) => each.file === file) : undefined
+    const { passed, failed, skipped } = cost ?? oneFailure
+    progress?.record(file, { passed, failed, skipped }, cost?.took ?? (performance.now() - start) / 1000)
+  }
+  return outcome
+}
 
 /**
  * Paths relative to this folder. The files in vm/ and proxmox/ have their own commands: `npm run test:vm` and `npm run
  * test:proxmox`.
  */
-const files = readdirSync(import.meta.dirname, { recursive: true, encoding: 'utf8' })
+const allFiles = readdirSync(import.meta.dirname, { recursive: true, encoding: 'utf8' })
   .filter(
     (name) => name.endsWith('.test.ts') && !/^(vm|proxmox)\//.test(name) && (options.long || !longFiles.includes(name)),
   )
   .toSorted()
-  .filter((_name, index) => index % parts === part - 1)
+const selected = selectTestFiles(allFiles, patterns).filter((_name, index) => index % parts === part - 1)
+const progress = options.long ? resumeSuite('long', selected, options) : null
+const files = progress?.pending ?? selected
 const startsMachines = (file: string) => dirname(file) === 'twin/machines'
 const rank = (name: string) => (longestFirst.includes(name) ? longestFirst.indexOf(name) : longestFirst.length)
 const sortLongestFirst = (names: readonly string[]) => [...new Set(names)].toSorted((a, b) => rank(a) - rank(b))
@@ -192,7 +164,7 @@ async function runBare(): Promise<readonly Outcome[]> {
     ({ length }) => length > 0,
   )
   return [
-    { ...outcome, counts: [...counts.slice(0, 2), 0] },
+    { ...outcome, counts: { ...counts, skipped: 0 } },
     ...(await Promise.all(runs.map((batch) => runFiles(batch, 7)))),
   ]
 }
@@ -200,19 +172,17 @@ async function runBare(): Promise<readonly Outcome[]> {
 const outcomes = (
   await Promise.all([
     // Builds first, because otherwise each of the first three files would start its own build.
-    freshBuild()
+    Promise.resolve(twinFiles.length > 0 ? freshBuild() : null)
       .then(() => machines.map(twinFiles, (file) => runFiles([file], 0)))
       .finally(() => (lanes.concurrency += 3)),
     options.bare ? lanes(runBare) : [],
     lanes.map(batches, (batch) => runFiles(batch, 10)),
   ])
 ).flat()
-const [passed, failed, skipped] = [0, 1, 2].map((at) =>
-  outcomes.reduce((sum, { counts }) => sum + (counts[at] ?? 0), 0),
-)
+const total = sumCounts([...outcomes.map(({ counts }) => counts), ...(progress === null ? [] : [progress.earlier])])
 for (const { isWell, printed } of outcomes) if (!isWell) process.stdout.write(summarizeTestFailures(printed))
 const allCosts = outcomes.flatMap(({ costs }) => costs)
 if (options.costs !== undefined) writeFileSync(options.costs, allCosts.map(formatCostLine).join(''))
 process.stdout.write(formatCostSummary(allCosts))
-process.stdout.write(`${passed} passed, ${failed} failed, ${skipped} skipped\n`)
-process.exitCode = outcomes.length > 0 && outcomes.every(({ isWell }) => isWell) ? 0 : 1
+process.stdout.write(formatCounts(total))
+process.exitCode = selected.length > 0 && outcomes.every(({ isWell }) => isWell) ? 0 : 1

@@ -15,6 +15,7 @@ import { parseArgs, stripVTControlCharacters } from 'node:util'
 import fc from 'fast-check'
 import { parse } from 'uvu/parse'
 import { formatCostLine, formatCostSummary, processorSeconds, type FileCost } from './file-cost.ts'
+import { formatCounts, oneFailure } from './test-counts.ts'
 import { importBundled } from './tools/bundle.js'
 import { isExhaustiveRun } from './tools/cases.ts'
 import { appendSystemPath } from './tools/system-path.ts'
@@ -43,7 +44,7 @@ process.on('exit', () => {
   if (finished) return
   process.exitCode = 1
   process.stdout.write('\nA test never came to an end: the process ran out of work before the last suite.\n')
-  process.stdout.write('0 passed, 1 failed, 0 skipped\n')
+  process.stdout.write(formatCounts(oneFailure))
 })
 
 const found = await parse(values.dir, String.raw`\.test\.ts$`)
@@ -64,8 +65,8 @@ process.stdout.write = (chunk: string | Uint8Array, ...rest: unknown[]) => {
   return write(chunk, ...(rest as []))
 }
 
-/** The function that uvu queues for each suite. The third element of its result is the number of skipped tests. */
-type RunSuite = () => Promise<readonly [unknown, number, number, number]>
+/** The function that uvu queues for each suite. */
+type RunSuite = () => Promise<readonly [errors: unknown, passed: number, skipped: number, total: number]>
 const uvu = globalThis as { UVU_QUEUE?: [string, ...RunSuite[]][]; UVU_DEFER?: 1; UVU_INDEX?: number }
 const queue = (uvu.UVU_QUEUE ??= [])
 const costs: FileCost[] = []
@@ -88,6 +89,8 @@ async function runAll(): Promise<void> {
       file: name,
       processor: processorSeconds() - loading.used,
       took: (Date.now() - loading.at) / 1000,
+      passed: 0,
+      failed: 0,
       skipped: 0,
     }
     costs.push(cost)
@@ -102,6 +105,8 @@ async function measureSuite(suite: RunSuite, cost: { -readonly [key in keyof Fil
   const result = await suite()
   cost.took += (Date.now() - at) / 1000
   cost.processor += processorSeconds() - used
+  cost.passed += result[1]
+  cost.failed += result[3] - result[1]
   cost.skipped += result[2]
   return result
 }
@@ -117,6 +122,8 @@ process.stdout.write = write
 selected.forEach((suite, index) => {
   if (queue[index]?.length === 0 || queue[index] === undefined) {
     problems.push(`${basename(suite.file)} queued no suite: is .run() missing at its end?`)
+  } else if (costs[index] !== undefined && costs[index].passed + costs[index].failed + costs[index].skipped === 0) {
+    problems.push(`${suite.name} ran no test: use test.skip for a test that cannot run here`)
   }
 })
 
@@ -136,7 +143,7 @@ finished = true
 write(values.costs ? costs.map(formatCostLine).join('') : formatCostSummary(costs, 5))
 for (const problem of problems) write(`${problem}\n`)
 const failed = Math.max(total - passed, problems.length > 0 ? 1 : 0)
-write(`${passed} passed, ${failed} failed, ${skipped} skipped\n`)
+write(formatCounts({ passed, failed, skipped }))
 process.exitCode = problems.length > 0 ? 1 : 0
 // Exits explicitly, because a failed test may have left a handle open that would keep the process alive.
 if (problems.length > 0) write('', () => process.exit())

@@ -47,6 +47,10 @@ const failing: Readonly<Record<string, readonly [files: Readonly<Record<string, 
     { 'a.test.ts': `${head}test('a', () => { throw new Error('x') })\ntest.run()\n` },
     '0 passed, 1 failed, 0 skipped',
   ],
+  'a file that defines its test only under a condition': [
+    { 'a.test.ts': good, 'b.test.ts': `${head}if (process.pid < 0) test('b', () => {})\ntest.run()\n` },
+    '1 passed, 1 failed, 0 skipped',
+  ],
   'a before hook that throws': [
     { 'a.test.ts': `${head}test.before(() => { throw new Error('x') })\ntest('a', () => {})\ntest.run()\n` },
     '0 passed, 1 failed, 0 skipped',

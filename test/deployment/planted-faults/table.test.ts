@@ -31,7 +31,7 @@ test('every row in planted-faults/table.ts names a test that exists', () => {
 if (isExhaustiveRun) {
   test('every planted fault makes the test of its row fail', () => {
     const { QUORATE_EVERY_CASE: _, ...env } = process.env
-    const run = nodeTypeScriptArgs(join(import.meta.dirname, 'run.ts'))
+    const run = nodeTypeScriptArgs(join(import.meta.dirname, 'run.ts'), '--again')
     const { status, stdout, stderr } = spawnSync(process.execPath, run, { env, encoding: 'utf8' })
     assert.is(status, 0, stdout + stderr)
   })

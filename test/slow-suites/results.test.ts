@@ -1,0 +1,111 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import * as assert from 'uvu/assert'
+import { repositoryRoot } from '../house/source-tree.ts'
+import { oneFailure } from '../test-counts.ts'
+import { suiteWithFolder } from '../tools/folders.ts'
+import { nodeTypeScriptArgs } from '../tools/typescript.ts'
+import { readSuiteProgress, type ResumeOptions } from './results.ts'
+
+const test = suiteWithFolder('the results of slow suites')
+const good = { passed: 2, failed: 0, skipped: 0 }
+const names = ['a', 'b', 'c']
+
+function createCheckout(folder: string) {
+  const root = join(folder, 'checkout')
+  mkdirSync(root)
+  const identity = ['-c', 'user.name=test', '-c', 'user.email=test@example.org']
+  const git = (...args: string[]) => execFileSync('git', [...identity, ...args], { cwd: root, encoding: 'utf8' }).trim()
+  const edit = (text: string, file = 'code') => writeFileSync(join(root, file), text)
+  const commit = (text: string) => {
+    edit(text)
+    git('add', '.')
+    git('commit', '-qm', text)
+    return git('rev-parse', 'HEAD')
+  }
+  const open = (options: ResumeOptions = {}, env = {}) =>
+    readSuiteProgress('suite', names, options, root, { XDG_STATE_HOME: folder, ...env })
+  git('init', '-q')
+  return { root, git, edit, commit, open, first: commit('first') }
+}
+
+test('the next run continues with the files that did not run, and then retries the failures', ({ folder }) => {
+  const { open, first, git } = createCheckout(folder)
+  open().record('a', oneFailure, 3)
+  open().record('b', good, 61.4)
+  const { pending, earlier, status } = open()
+  assert.equal([pending, earlier], [['c', 'a'], good])
+  assert.match(status, new RegExp(`^failed .* a\npassed +${first.slice(0, 8)} +61 s +b\nnot run +c\n$`))
+  assert.equal(open({ again: true }).pending, names)
+  assert.is(git('status', '--porcelain', '--ignored'), '')
+})
+
+test('a file is not done if it skipped a test, ran none, or failed after it had passed', ({ folder }) => {
+  const { open } = createCheckout(folder)
+  open().record('a', { ...good, skipped: 1 }, 1)
+  open().record('b', { ...good, passed: 0 }, 1)
+  open().record('c', good, 1)
+  open().record('c', oneFailure, 1)
+  assert.equal(open().pending, names)
+})
+
+test('a result does not count for other code, or for another selection of tests', ({ folder }) => {
+  const { open, edit, commit } = createCheckout(folder)
+  open({}, { QUORATE_VM_ONLY: 'sysctl' }).record('a', good, 1)
+  assert.equal(open().pending, names)
+  for (const change of [() => edit('edited'), () => edit('1', 'new'), () => edit('2', 'new'), () => commit('second')]) {
+    open().record('a', good, 1)
+    assert.equal(open().pending, ['b', 'c'])
+    change()
+    assert.equal(open().pending, names)
+  }
+})
+
+test('a result does not count if the code changed during the run, or is not in git', ({ folder }) => {
+  const { open, edit, root } = createCheckout(folder)
+  const run = open()
+  edit('edited')
+  run.record('a', good, 1)
+  assert.equal(open().pending, names)
+  edit('first')
+  assert.equal(open().pending, names)
+  rmSync(join(root, '.git'), { recursive: true })
+  open().record('a', good, 1)
+  assert.equal(open().pending, names)
+})
+
+test('--since accepts the results of that commit and later ones', ({ folder }) => {
+  const { open, commit, git, first } = createCheckout(folder)
+  open().record('a', good, 1)
+  const second = commit('second')
+  open().record('b', good, 1)
+  commit('third')
+  assert.equal(open({ since: first }).pending, ['c'])
+  assert.equal(open({ since: second }).pending, ['a', 'c'])
+  git('checkout', '-q', first)
+  assert.throws(() => open({ since: second }), /is not a commit of this branch/)
+})
+
+test('half a line in the results costs no other result', ({ folder }) => {
+  const { open } = createCheckout(folder)
+  open().record('a', good, 1)
+  appendFileSync(join(folder, 'quorate/test-results/suite.jsonl'), '\n{"name":"b","comm')
+  open().record('c', good, 1)
+  assert.equal(open().pending, ['b'])
+})
+
+test('test:long records each file of a batch with its own counts', ({ folder }) => {
+  const files = ['wrapper/failed-tests.test.ts', 'house/type-names.test.ts']
+  const args = nodeTypeScriptArgs(join(repositoryRoot, 'test/lanes.ts'), '--long', ...files)
+  const { stdout } = spawnSync(process.execPath, args, {
+    env: { ...process.env, XDG_STATE_HOME: folder },
+    encoding: 'utf8',
+  })
+  const lines = readFileSync(join(folder, 'quorate/test-results/long.jsonl'), 'utf8').trim().split('\n')
+  const results = lines.map((line) => JSON.parse(line) as { name: string; counts: typeof good })
+  assert.equal(results.map(({ name }) => name).toSorted(), files.toSorted())
+  assert.match(stdout, new RegExp(`\n${results.reduce((sum, { counts }) => sum + counts.passed, 0)} passed, .*\n$`))
+})
+
+test.run()

@@ -1,0 +1,128 @@
+/** Records the results of a slow suite outside the checkout, so that its next run continues where this one stopped. */
+import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { repositoryRoot } from '../house/source-tree.ts'
+import { sumCounts, type TestCounts } from '../test-counts.ts'
+import { listCommitsSince, readRevision } from './revision.ts'
+
+/** The options of every slow suite, for parseArgs. CONTRIBUTING.md describes them. */
+export const resumeOptions = {
+  again: { type: 'boolean', default: false },
+  since: { type: 'string' },
+  status: { type: 'boolean', default: false },
+} as const
+
+export interface ResumeOptions {
+  readonly again?: boolean
+  readonly since?: string | undefined
+  readonly status?: boolean
+}
+
+/** One line of a suite's results file. */
+interface RecordedResult {
+  readonly name: string
+  /** Null if it is unknown which code was tested. */
+  readonly commit: string | null
+  readonly variant: string
+  readonly result: 'passed' | 'failed' | 'skipped'
+  readonly counts: TestCounts
+  readonly seconds: number
+  readonly finishedAt: string
+}
+
+export interface SuiteProgress {
+  /** What still has to run. Earlier failures come last, so that they cannot keep the rest from ever running. */
+  readonly pending: readonly string[]
+  /** The tests that passed in earlier runs and do not run again. */
+  readonly earlier: TestCounts
+  /** The latest result of each name, one per line. */
+  readonly status: string
+  record(name: string, counts: TestCounts, seconds: number): void
+}
+
+/** These variables change what a file tests, so a result counts only for the same values. */
+const variantVariables = ['CONTRACT', 'PVE_ROOT', 'SEED', 'TWIN_DEBIAN', 'UPDATE_GOLDENS', 'VM_ONLY'].map(
+  (name) => `QUORATE_${name}`,
+)
+
+/** Reads the progress of a suite and says what does not run again. With --status, prints the results and exits. */
+export function resumeSuite(suite: string, names: readonly string[], options: ResumeOptions): SuiteProgress {
+  const progress = readSuiteProgress(suite, names, options, repositoryRoot, process.env)
+  const done = names.length - progress.pending.length
+  const summary = `${done} of ${names.length} have passed ${options.since === undefined ? 'on this code' : `since ${options.since}`}`
+  if (options.status === true) {
+    process.stdout.write(`${progress.status}${summary}\n`)
+    process.exit(done > 0 && done === names.length ? 0 : 1)
+  }
+  if (done > 0) process.stdout.write(`${summary} and do not run again. --status lists them, and --again reruns them.\n`)
+  return progress
+}
+
+export function readSuiteProgress(
+  suite: string,
+  names: readonly string[],
+  { again = false, since }: ResumeOptions,
+  root: string,
+  env: NodeJS.ProcessEnv,
+): SuiteProgress {
+  const path = join(env['XDG_STATE_HOME'] || join(homedir(), '.local/state'), 'quorate/test-results', `${suite}.jsonl`)
+  const variant = variantVariables.flatMap((name) => (env[name] ? [`${name}=${env[name]}`] : [])).join(' ')
+  const revision = readRevision(root)
+  const accepted = new Set([revision, ...(since === undefined ? [] : listCommitsSince(root, since))])
+  const results = readResults(path).filter((result) => result.variant === variant)
+  const latest = latestByName(results)
+  const current = latestByName(again ? [] : results.filter(({ commit }) => commit !== null && accepted.has(commit)))
+  const hasPassed = (name: string) => current.get(name)?.result === 'passed'
+  return {
+    pending: [
+      ...names.filter((name) => !current.has(name)),
+      ...names.filter((name) => current.has(name) && !hasPassed(name)),
+    ],
+    earlier: sumCounts(names.filter(hasPassed).flatMap((name) => current.get(name)?.counts ?? [])),
+    status: names
+      .map((name) => `${describeResult(current.get(name) ?? latest.get(name)).padEnd(28)}${name}\n`)
+      .join(''),
+    record(name, counts, seconds) {
+      const result: RecordedResult = {
+        name,
+        // If the checkout changed during the run, the test may have seen either version.
+        commit: readRevision(root) === revision ? revision : null,
+        variant,
+        result: judgeCounts(counts),
+        counts,
+        seconds: Math.round(seconds),
+        finishedAt: new Date().toISOString(),
+      }
+      mkdirSync(dirname(path), { recursive: true })
+      // The line break comes first, because a full disk or a power cut may have left half a line.
+      appendFileSync(path, `\n${JSON.stringify(result)}`)
+    },
+  }
+}
+
+function judgeCounts({ passed, failed, skipped }: TestCounts): RecordedResult['result'] {
+  if (failed > 0) return 'failed'
+  return skipped > 0 || passed === 0 ? 'skipped' : 'passed'
+}
+
+const latestByName = (results: readonly RecordedResult[]) => new Map(results.map((result) => [result.name, result]))
+
+/** Ignores damaged lines, so their tests run again. */
+function readResults(path: string): readonly RecordedResult[] {
+  const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n') : []
+  return lines.flatMap((line) => {
+    try {
+      return (JSON.parse(line) as RecordedResult | null) ?? []
+    } catch {
+      return []
+    }
+  })
+}
+
+function describeResult(recorded: RecordedResult | undefined): string {
+  if (recorded === undefined) return 'not run'
+  const { result, commit, seconds } = recorded
+  const code = commit === null ? 'unknown' : `${commit.slice(0, 8)}${commit.includes('+') ? '+' : ''}`
+  return `${result.padEnd(8)}${code.padEnd(10)}${String(seconds).padStart(6)} s`
+}
