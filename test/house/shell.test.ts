@@ -8,8 +8,10 @@ import { fullHostShellScript } from '../../scripts/lib/deployment/host-script/ho
 import { withoutComments } from '../../scripts/build/text-files.js'
 import { readSourceTree, repositoryRoot } from './source-tree.ts'
 import { isExhaustiveRun } from '../tools/cases.ts'
+import { testUnlessSkipped } from '../tools/unless.ts'
 
 const missing = spawnSync('shellcheck', ['--version']).error !== undefined
+const shellcheckTest = testUnlessSkipped(missing ? 'shellcheck is not installed' : null, test)
 const simulated = readSourceTree('scripts/lib/twin/simulated/bin').filter(({ text }) => /^#!.*sh\n/.test(text))
 const ends = ['scripts', 'renderers', '.github', 'test'].flatMap((folder) => readSourceTree(folder, /\.sh$/))
 /** These files form one script and are checked together, because one part reads variables that another sets. */
@@ -45,12 +47,7 @@ function findings(shell: 'sh' | 'bash', paths: readonly string[], how = withSour
 }
 
 for (const shell of ['sh', 'bash'] as const) {
-  const title = `every script for ${shell} passes shellcheck`
-  if (missing) {
-    test.skip(`${title} (shellcheck is not installed here)`, () => {})
-    continue
-  }
-  test(title, () => {
+  shellcheckTest(`every script for ${shell} passes shellcheck`, () => {
     const isBash = (text: string) => text.startsWith('#!/usr/bin/env bash')
     const paths = scripts.filter(({ text }) => isBash(text) === (shell === 'bash')).map(({ path }) => path)
     assert.ok(paths.length > 0)
@@ -58,7 +55,7 @@ for (const shell of ['sh', 'bash'] as const) {
     assert.is(findings(shell, shell === 'sh' ? [...real, hostSide, upkeep] : real), '')
     if (played.length > 0) assert.is(findings(shell, played, ofSimulated), '')
   })
-  test(`a script for ${shell} with a fault does not pass`, () => {
+  shellcheckTest(`a script for ${shell} with a fault does not pass`, () => {
     writeFileSync(join(folder, 'planted.sh'), '#!/bin/sh\nrm -rf $1/bin\n')
     assert.match(findings(shell, [join(folder, 'planted.sh')]), 'SC2086')
   })

@@ -11,8 +11,10 @@ import {
 import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
 import { renderEdited } from './edited-lab.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
+import { testUnlessSkipped } from '../tools/unless.ts'
 
 const test = suiteWithFolder('a kept base')
+const rootTest = testUnlessSkipped(process.getuid?.() === 0 ? null : 'needs root', test)
 
 const belongings: RehearsalBaselineKeysAndSecrets = {
   client: { privateKey: 'made up', publicKey: 'made up' },
@@ -25,12 +27,16 @@ const copy = async (folder: string) => {
   return await Promise.resolve(belongings)
 }
 
-test('a base is found as it was kept, and nobody but its owner can read it', async ({ folder }) => {
+test('only its owner can read a cached base', async ({ folder }) => {
   const bases = join(folder, 'bases')
   await saveRehearsalBaselineToCache(join(bases, 'one'), copy)
   assert.is(statSync(bases).mode & 0o777, 0o700)
   assert.is(statSync(join(bases, 'one')).mode & 0o777, 0o700)
-  if (process.getuid?.() !== 0) return
+})
+
+rootTest('a cached base is found as it was saved', async ({ folder }) => {
+  const bases = join(folder, 'bases')
+  await saveRehearsalBaselineToCache(join(bases, 'one'), copy)
   const found = await loadCachedRehearsalBaseline(join(bases, 'one'))
   assert.equal(found, { folder: join(bases, 'one'), metadata: belongings })
   assert.is(await loadCachedRehearsalBaseline(join(bases, 'another')), null)
