@@ -31,7 +31,7 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # Needed to install sops, which Debian does not package.
+      # Needed to install sops, which Debian does not package, and the pinned ruff and mypy.
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none

@@ -21,6 +21,9 @@ function outcomeOf(
 ): { readonly exit: number | null; readonly last: string; readonly out: string } {
   program('dpkg-query', `printf 'install ok installed'`)
   program('sops', 'true')
+  program('ruff', 'echo ruff 0.16.9')
+  program('mypy', 'echo mypy 2.3.0 compiled')
+  program('micromamba', 'exit 1')
   program('kube-apiserver', 'true')
   program(
     'npm',
