@@ -37,6 +37,7 @@ export const longFiles: readonly string[] = [
   'twin/machines/lockstep-faults',
   'twin/machines/operated',
   'twin/machines/pvecm',
+  'twin/machines/slow',
   'twin/machines/reboot-and-keep',
   'twin/machines/rehearsal',
   'twin/machines/rollbacks',

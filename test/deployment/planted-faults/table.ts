@@ -279,6 +279,7 @@ export const table: GuardTable = {
     ['schedule_ha_rearm: cannot install the boot guard that', 'deployment/host-script/refusals/cluster', 'HA is not disarmed without the boot'],
     ['schedule_ha_rearm: systemd failed to start the timer', 'deployment/host-script/refusals/cluster', 'HA is not disarmed without the timer'],
     ['schedule_ha_rearm: cannot write the marker for rearming', 'deployment/host-script/refusals/cluster', 'HA is not disarmed if that cannot'],
+    ['require_ha_armed: refuse slow', 'deployment/slow/deploy', 'a slow ha-manager is asked again'],
     ['require_ha_armed: HA is', 'deployment/host-script/host-ha', 'what somebody else is about to do'],
     ['require_ha_armed: this node has no', 'deployment/host-script/host-ha', 'a host without quorum does not disarm'],
     ['disarm_ha: this node has no marker for', 'deployment/host-script/host-ha', 'without its own note a host neither'],
@@ -836,7 +837,7 @@ export const table: GuardTable = {
     ['createDisarmWindow: canDisarm', 'deployment/step/disarm', 'what somebody else is disarming at this'],
     ['createDisarmWindow: error.failure.what', 'deployment/step/disarm', 'where one host cannot note it HA'],
     ['createDisarmWindow: failed !== null', 'deployment/step/disarm', 'what somebody else disarms between note and'],
-    ['createDisarmWindow: disarmTimeoutSeconds', 'deployment/step/disarm', 'HA that is not disarmed in time'],
+    ['createDisarmWindow: quorate tried to disarm', 'deployment/step/disarm', 'HA that is not disarmed in time'],
   ],
   'step/quorum-gate.ts': [
     ['assertStepSafeToStart: refuseReadOnly', 'deployment/proxmox-cluster/pmxcfs-read-only', 'a node without quorum is seen before'],

@@ -163,7 +163,9 @@ test('a timeout of pvesh is not taken for a cluster without running guests or ba
     'exit 124',
     'timed out',
   ])
-  assert.equal((await findNewestGuestBackups(session, ['n1'], ['110'])).queryErrors, ['n1: timed out'])
+  assert.equal((await findNewestGuestBackups(session, ['n1'], ['110'])).queryErrors, [
+    'n1: timed out after 300 s (too slow; for more time, raise timeoutFactor in lab.yaml)',
+  ])
 })
 
 test('a list of guests that is cut off is not taken for an empty one', () =>

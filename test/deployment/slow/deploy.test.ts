@@ -69,6 +69,19 @@ test('a slow action fails with advice that works, and its rollback gets as long 
   assert.equal((await bench.deploy(await render(withLabFactor(7)))).steps, [])
 })
 
+test('a confirmed step is undone with its own maxSeconds, which the previous commit lacks', async () => {
+  bench = await startDeployedBench(await render(), 1, renderers)
+  slowDown(bench, '*rebuilt*', 40)
+  const failing = `later: { title: Fails, hosts: [nodes], layer: firewall, files: [/etc/later], onChange: [{ run: [sh, -c, '! test -e "$QUORATE_ROOT/etc/later"'] }] }`
+  const edits: LabEdit[] = [
+    ['services/custom.yaml', 'rebuild:', `${failing}\nrebuild:`],
+    ['files/nodes/etc/later', null, 'text\n'],
+  ]
+  const { exit, failure } = await bench.deploy(await render(actionTakes(0.01), withMaxSeconds(50), ...edits))
+  assert.equal([exit, lastTimer(bench)], [3, '65 s'])
+  assert.match(failure?.now ?? '', 'step 1 was rolled back')
+})
+
 const haLab = (body: string, maxSeconds: number, factor = 1): LabRendering => ({
   ...withQuorumGroups(renderSmallLab({ body: 'one' }, { n1: { body } }), maxSeconds),
   timeoutFactors: { lab: factor, hosts: {} },

@@ -16,7 +16,7 @@ interface FailedStepTiming {
   readonly phase: 'arming' | 'activating' | 'probing'
   /** The duration of the rollback timer. */
   readonly seconds: number
-  /** The hosts responded, but only after the timer had run out. */
+  /** The timer ran out before the activation or the confirmation had ended. */
   readonly isLate: boolean
   readonly isAtHaLimit: boolean
 }
@@ -27,7 +27,9 @@ export function adviseOnSlowStep(
   { parts, phase, seconds, isLate, isAtHaLimit }: FailedStepTiming,
 ): string {
   if (phase === 'arming') return why
-  const text = isLate ? `${why}; the step was too slow for its rollback timer of ${seconds} s (${timeoutAdvice})` : why
+  const text = isLate
+    ? `${why}; the rollback timer of ${seconds} s ran out, because a host was cut off or is too slow (${timeoutAdvice})`
+    : why
   if (isAtHaLimit) return replaceTimeoutAdvice(text, haLimitAdvice)
   const items = parts.flatMap((part) => /^custom\.(.+)/.exec(part)?.[1] ?? [])
   if (phase !== 'activating' || items.length === 0) return text

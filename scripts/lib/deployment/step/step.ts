@@ -95,6 +95,7 @@ async function runPhases(
     return await runArmedPhases()
   } catch (error) {
     const why = error instanceof FailureError ? error.failure.what : `quorate failed: ${String(error)}`
+    isLate ||= error instanceof HostRefusedCallError && error.reason === 'overtaken'
     const result = await rollBack(
       error instanceof FailureError ? error.failure.code : 'internal-error',
       why,
@@ -111,7 +112,7 @@ async function runPhases(
     phase = 'activating'
     const { disconnected, stopped } = await activateStep(context, job, seconds)
     phase = 'probing'
-    isLate = disconnected.length === 0 && clock.now() >= until
+    isLate = clock.now() >= until
     reportPhase(
       context,
       job,

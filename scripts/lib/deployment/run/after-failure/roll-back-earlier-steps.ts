@@ -178,7 +178,7 @@ async function planRollback(
   await discardStagedFiles(run, leftovers)
   return {
     ...state,
-    rollout: result.rollout,
+    rollout: keepActionTimes(result.rollout, confirmed),
     strands: result.strands,
     formation: null,
     before: current.hosts,
@@ -194,6 +194,14 @@ async function planRollback(
     readBacks: [],
     commit: null,
   }
+}
+
+/** Actions get as long as they did in the confirmed step, even if the previous commit allowed them less. */
+function keepActionTimes(rollback: Rollout, confirmed: readonly Step[]): Rollout {
+  const key = ({ part, writes }: Step) => JSON.stringify([part, writes.map(({ host, acts }) => [host, acts])])
+  const allowed = new Map(confirmed.map((step) => [key(step), step.maxSeconds]))
+  const lengthen = (step: Step) => ({ ...step, maxSeconds: Math.max(step.maxSeconds, allowed.get(key(step)) ?? 0) })
+  return { ...rollback, waves: rollback.waves.map((wave) => wave.map(lengthen)) }
 }
 
 function mapBundles(

@@ -1,6 +1,6 @@
 /** Compares what a checker reports about the staged files with what it reports about the live ones. */
 import type { Probe } from '../../../../../renderers/renderer.ts'
-import { describeProbeFailure, type CommandResult } from '../../host/probe-failure.ts'
+import { hasTimedOut, describeProbeFailure, type CommandResult } from '../../host/probe-failure.ts'
 import { truncateOutput } from '../../host/truncate-output.ts'
 
 export interface CheckVerdict {
@@ -48,10 +48,6 @@ export function judgeCheck(check: Probe, staged: CommandResult, live?: CommandRe
       ...quoteComplaints(`${subject} found a problem that existed before this step`, found.old),
     ],
   }
-}
-
-function hasTimedOut({ exit }: CommandResult): boolean {
-  return exit === 124 || exit === 137
 }
 
 function listComplaints(check: Probe, result: CommandResult): readonly Complaint[] {
