@@ -6,21 +6,29 @@ import { formatDriftReport } from './lib/review/text/lab-state-text.ts'
 import { queryHostsDeploymentStatus, type StatusCommandOptions } from './status.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 
-/** Returns 0 if every file is as deployed, 1 if there is drift, and 4 if a host is unreachable. */
+/** Returns 0 if every file and unit is as deployed, 1 if there is drift, and 4 if a host is unreachable. */
 export async function runDriftCommand(options: StatusCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const state = await queryHostsDeploymentStatus(options, terminal)
   terminal.out(
     options.json ? `${JSON.stringify(sortKeysDeep(buildDriftJsonOutput(state)), null, 2)}\n` : formatDriftReport(state),
   )
   const states = Object.values(state.hosts)
-  if (states.some(({ drift: files, behind }) => files.length > 0 || behind !== undefined)) return 1
+  if (states.some(({ drift: files, units, behind }) => files.length > 0 || units !== undefined || behind !== undefined))
+    return 1
   return states.every(({ reachable }) => reachable) ? 0 : 4
 }
 
 export function buildDriftJsonOutput({ format, lab, hosts }: LabDriftStatus) {
-  const entries = Object.entries(hosts).map(([host, { reachable, why, commit, behind, drift: files }]) => [
+  const entries = Object.entries(hosts).map(([host, { reachable, why, commit, behind, drift: files, units }]) => [
     host,
-    { reachable, why, commit, drift: files, ...(behind === undefined ? {} : { behind }) },
+    {
+      reachable,
+      why,
+      commit,
+      drift: files,
+      ...(units === undefined ? {} : { units }),
+      ...(behind === undefined ? {} : { behind }),
+    },
   ])
   return { format, lab, hosts: Object.fromEntries(entries) as Record<string, unknown> }
 }

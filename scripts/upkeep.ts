@@ -7,6 +7,7 @@ import { detectCephForUpdate } from './lib/deployment/upkeep/ceph-access.ts'
 import { createGroupHealthCheck } from './lib/deployment/upkeep/health-gates.ts'
 import type { RollingUpdateRequest } from './lib/deployment/upkeep/request.ts'
 import { runRollingHostUpdate, type RollingUpdateOutcome } from './lib/deployment/upkeep/rolling-update.ts'
+import { createUnitObstacleCheck } from './lib/deployment/upkeep/unit-obstacles.ts'
 import { isInMaintenanceWindow } from './lib/deployment/upkeep/maintenance-window.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
 import { formatPasteableConfigSnippets } from './lib/review/text/snippets-text.ts'
@@ -80,7 +81,8 @@ export async function runHostUpdatesCommand(
       terminal.note(`${lines.join('')}${formatPasteableConfigSnippets(snippets)}`)
     }
     const checkGroupHealth = createGroupHealthCheck(session, context.clock)
-    return await runRollingHostUpdate({ ...request, ...context, ...detected, checkGroupHealth })
+    const findUnitObstacles = createUnitObstacleCheck(session, target)
+    return await runRollingHostUpdate({ ...request, ...context, ...detected, checkGroupHealth, findUnitObstacles })
   }).catch((error: unknown): RollingUpdateOutcome => {
     // Return an outcome even if another run holds the lock, because the GitHub workflow needs the JSON output for its
     // report.

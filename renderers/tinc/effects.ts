@@ -34,8 +34,8 @@ export function tincAddPeerActions(host: string, vpn: TincVpnConfigForOneHost): 
 }
 
 /**
- * Returns the unit of a single VPN. The umbrella unit "tinc.service" is never used, because it restarts all VPNs on the
- * host at once.
+ * Returns the unit of a single VPN. The umbrella unit "tinc.service" gets no action, because it would restart all VPNs on
+ * the host at once. The deployment enables it, as it does any unit that has to pull in another at boot.
  */
 export function tincSystemdUnitName(vpn: TincVpnConfigForOneHost): string {
   return `tinc@${vpn.network}.service`

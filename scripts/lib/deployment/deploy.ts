@@ -14,6 +14,7 @@ import { installPackagesBeforeRollout } from './run/install-packages.ts'
 import { reportPlannedQuorumDeviceSetup, setUpQuorumDevice } from './run/set-up-quorum-device.ts'
 import { addInstalledPackagesToFailure } from './run/packages-outcome.ts'
 import { updateHostManifests } from './run/record-manifests.ts'
+import { repairBootUnits, reportBootUnitProblems } from './run/repair-boot-units.ts'
 import type { DeployRequest } from './request.ts'
 import { createHostCommandRunner } from './host/command-runner.ts'
 import {
@@ -63,6 +64,7 @@ async function deployRun(
       await refuseIfPreflightCheckFails('access', { run, state: earlyPlan })
       for (const relocation of apply ? [] : await planGuestMigrationsAndRenames(run, initialFacts))
         recordGuestMigrationOrRename(run, relocation)
+      reportBootUnitProblems(run, initialFacts)
       if (apply) report({ kind: 'done', detail: 'nothing to do, so nothing was written' })
       return buildDeploymentOutcome(run, apply ? exitInfoForPendingManualSteps(earlyPlan.rollout) : null)
     }
@@ -78,6 +80,8 @@ async function deployRun(
     reportPlan(run, state)
     await refuseIfPreflightCheckFails('access', { run, state })
     if (run.backupFirst === true) await backUpGuestsBeforeDiskChanges(lockedRun, state)
+    // The steps may need a VPN that did not start at the last boot.
+    if (state.rollout.waves.length > 0) await repairBootUnits(run, facts)
     const guests = createGuestsOnDemand(lockedRun, state)
     await writeGuestCreationRecords(session, findGuestsWithoutCreationRecord(facts, run.target))
     const failed = await executeRollout(lockedRun, state, {
@@ -88,7 +92,9 @@ async function deployRun(
     })
     if (failed === null) {
       await guests.createRemaining()
-      await updateHostManifests(run, state)
+      const finalFacts = await updateHostManifests(run, state)
+      await repairBootUnits(run, finalFacts)
+      reportBootUnitProblems(run, finalFacts)
       await reconcileNewlyInstalledUnits(run, state)
       await syncChangedRealms(lockedRun, state)
       const taskFailure = await runPartTasks(lockedRun, state)

@@ -9,6 +9,7 @@ import { findHostsOnOlderCommit, type DeployedCommitHistory } from './hosts-behi
 import { formatGuestLabel } from './proxmox-guests/missing-guests.ts'
 import { abbreviateHostList } from './run/deployment-coverage.ts'
 import { findDriftedFiles, type FileDrift } from './state/assess.ts'
+import { describeUnitBootProblem, findUnitBootProblems, type UnitDrift } from './state/boot-units/unit-drift.ts'
 import type { HostFacts } from './state/facts.ts'
 import { describeKilledRunLeftovers } from './run/after-failure/finish-killed-run.ts'
 import {
@@ -18,7 +19,12 @@ import {
 } from './run/debian-release-mismatch.ts'
 import type { SshHostConnector } from './ssh/remote.ts'
 import { openMultiHostSshSession } from './host/session.ts'
-import { hostsToInspect, inspectHostsConcurrently, type HostInspectionResults } from './state/survey.ts'
+import {
+  buildUnitInspectionQuery,
+  hostsToInspect,
+  inspectHostsConcurrently,
+  type HostInspectionResults,
+} from './state/survey.ts'
 import { queryPartTasks } from './task-status.ts'
 import { wallClock } from './wall-clock.ts'
 import { createHostCommandRunner } from './host/command-runner.ts'
@@ -34,6 +40,8 @@ export interface HostDriftStatus {
   readonly deployedAt: string | null
   /** Files that were edited, removed or given another mode after the deployment. */
   readonly drift: readonly Pick<FileDrift, 'path' | 'kind'>[]
+  /** Units of the lab that would not start at boot. Absent if there are none. */
+  readonly units?: readonly UnitDrift[]
   /** The commit whose files the host lacks. Absent if the host is not behind. */
   readonly behind?: string
   /**
@@ -84,7 +92,9 @@ export async function queryLabDriftStatus(
     const others = (only.length > 0 ? only.toSorted() : Object.keys(rendering.hosts)).filter(isOther)
     const hosts = only.length > 0 ? only.filter((host) => !isOther(host)).toSorted() : hostsToInspect(rendering)
     const empty = { ...rendering, hosts: {} }
-    const inspected = await inspectHostsConcurrently(session, empty, hosts)
+    const inspected = await inspectHostsConcurrently(session, empty, hosts, (host) =>
+      buildUnitInspectionQuery(rendering, host),
+    )
     const drifted = driftByHost(inspected)
     const behind =
       history === undefined ? null : await findHostsOnOlderCommit([...inspected.facts.values()], rendering, history)
@@ -141,7 +151,15 @@ function toHostStatus(
     owner === rendering.lab
       ? []
       : [`this host belongs to the lab "${owner}" and was compared with what that lab deployed`]
-  const troubles = [...foreign, ...(fact.troubles ?? []), ...taskProblems, ...describeUbuntuMismatch(fact, bundle)]
+  const unitProblems = findUnitBootProblems(fact, bundle)
+  const units = unitProblems.filter(({ isDrift }) => isDrift).map(({ unit, cause, kind }) => ({ unit, cause, kind }))
+  const troubles = [
+    ...foreign,
+    ...(fact.troubles ?? []),
+    ...unitProblems.map(describeUnitBootProblem),
+    ...taskProblems,
+    ...describeUbuntuMismatch(fact, bundle),
+  ]
   const other = findDebianReleaseMismatch(fact, bundle)
   return {
     reachable: true,
@@ -149,6 +167,7 @@ function toHostStatus(
     commit: fact.deployed?.commit ?? null,
     deployedAt: fact.deployed?.at ?? null,
     drift,
+    ...(units.length === 0 ? {} : { units }),
     pending: [
       ...describeKilledRunLeftovers([fact]),
       ...describePendingFiles(fact),

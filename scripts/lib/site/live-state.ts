@@ -4,6 +4,7 @@
  */
 import type { Host } from '../../../renderers/renderer.ts'
 import type { HostDriftStatus, LabDriftStatus } from '../deployment/drift.ts'
+import { describeUnitDrift } from '../deployment/state/boot-units/unit-drift.ts'
 import { driftKindLabels, formatOtherGuestStatus } from '../review/text/lab-state-text.ts'
 import { htmlLinkToDetailPage } from './links.ts'
 import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
@@ -39,7 +40,7 @@ export function liveHostStatusHtmlSummary({ state }: LiveLabState): Markup {
   const unreachable = count(({ reachable }) => !reachable)
   const issues = [
     [unreachable, `${pluralize(unreachable, 'host')} unreachable`],
-    [count(({ drift }) => drift.length > 0), 'drift on'],
+    [count(({ drift, units }) => drift.length > 0 || units !== undefined), 'drift on'],
     [count(({ pending }) => pending.length > 0), 'unfinished deployment on'],
     [count(({ reachable, deployedAt }) => reachable && deployedAt === null), 'nothing deployed yet on'],
   ] as const
@@ -62,7 +63,10 @@ export function liveHostStatusHtmlSection({ at, state }: LiveLabState, { name }:
     return html`<h2>Status</h2>
       <p>Not checked at ${formatTimestamp(at)}, because quorate writes no files to this host.</p>`
   }
-  const files = host.drift.map(({ path, kind }) => html`${monospaceSpan(path)} ${driftKindLabels[kind]}`)
+  const files = [
+    ...host.drift.map(({ path, kind }) => html`${monospaceSpan(path)} ${driftKindLabels[kind]}`),
+    ...(host.units ?? []).map((each) => html`${monospaceSpan(each.unit)} ${describeUnitDrift(each)}`),
+  ]
   const others = extraStatus(host)
   return html`<h2>Status</h2>
     <p>As of ${formatTimestamp(at)}.</p>
@@ -75,8 +79,8 @@ export function liveHostStatusHtmlSection({ at, state }: LiveLabState, { name }:
     ])}`
 }
 
-function isHealthy({ reachable, drift, pending }: HostDriftStatus): boolean {
-  return reachable && drift.length === 0 && pending.length === 0
+function isHealthy({ reachable, drift, units, pending }: HostDriftStatus): boolean {
+  return reachable && drift.length === 0 && units === undefined && pending.length === 0
 }
 
 function reachableCell({ reachable, why }: HostDriftStatus): Markup {
@@ -90,8 +94,10 @@ function commitCell({ reachable, commit, deployedAt }: HostDriftStatus): HtmlTem
   return deployedAt === null ? 'nothing deployed yet' : 'none (deployed from uncommitted files)'
 }
 
-function driftCell({ reachable, drift }: HostDriftStatus): Markup {
+function driftCell({ reachable, drift, units }: HostDriftStatus): Markup {
   if (!reachable) return html`<span class="quiet">unknown</span>`
+  if (drift.length === 0 && units !== undefined)
+    return html`<span class="bad">${pluralize(units.length, 'unit')}</span>`
   if (drift.length === 0) return html`<span class="good">none</span>`
   return html`<span class="bad">${pluralize(drift.length, 'file')}</span>`
 }

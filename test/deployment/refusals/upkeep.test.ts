@@ -22,6 +22,7 @@ function hostsSaying(look: string, pending = '', without: readonly string[] = []
     without,
     acceptOutage: [],
     reportProgress() {},
+    findUnitObstacles: () => Promise.resolve([]),
     checkGroupHealth: () => Promise.resolve(null),
     commands: {
       query: (_host: string, words: readonly string[]) =>

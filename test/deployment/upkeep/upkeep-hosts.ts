@@ -121,6 +121,7 @@ export function createFakeUpkeepHosts(archive: Versions) {
         query: ask,
         run: (host, args) => ((state.writesLeft -= 1) < 0 ? Promise.reject(new SimulatedKillError()) : ask(host, args)),
       },
+      findUnitObstacles: () => Promise.resolve([]),
       checkGroupHealth: (_groups, lost) => {
         const isDown = (name: string) =>
           hosts[name]?.has['tinc'] === 'bad' ||

@@ -126,6 +126,7 @@ answer_query() {
     select_key "$2"
     show_key
     ;;
+  unit) show_boot_unit "$2" ;;
   text) show_text "$2" ;;
   guest) show_guest "$2" ;;
   repository) show_repository "$2" ;;

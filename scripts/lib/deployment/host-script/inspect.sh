@@ -1,6 +1,6 @@
 # Reports the state of this host.
 
-# Input: path PATH | text PATH | need PATH [PACKAGE] | serial PATH PREFIX | key ID | guest VMID | repository KIND.
+# Input: path PATH | text PATH | need PATH [PACKAGE] | serial PATH PREFIX | key ID | guest VMID | repository KIND | unit NAME.
 verb_inspect() {
   record root "${R:-/}"
   record user "$own_uid"

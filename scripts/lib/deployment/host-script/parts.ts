@@ -3,6 +3,7 @@ import actions from './actions.sh'
 import activate from './activate.sh'
 import base from './base.sh'
 import bootGuard from './boot-guard.sh'
+import bootUnits from './boot-units.sh'
 import cephKeys from './ceph-keys.sh'
 import cloneGuest from './clone-guest.sh'
 import cluster from './cluster.sh'
@@ -16,6 +17,7 @@ import confirm from './confirm.sh'
 import containerMtu from './container-mtu.sh'
 import createGuest from './create-guest.sh'
 import downloadImage from './download-image.sh'
+import enableUnits from './enable-units.sh'
 import fileStatus from './file-status.sh'
 import generations from './generations.sh'
 import guestConfig from './guest-config.sh'
@@ -99,10 +101,11 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   task: { file: task, verbs: ['ask', 'task', 'tasked'], requires: ['lease'] },
   // Parts that read the state of a host.
   'package-status': { file: packageStatus },
+  'boot-units': { file: bootUnits },
   'guest-status': { file: guestStatus, requires: ['guest-config'] },
   'ha-status': { file: haStatus, verbs: ['fencing'] },
   'cluster-status': { file: clusterStatus },
-  'inspect-files': { file: inspectFiles, verbs: ['look'], requires: ['file-status', 'guest-config', 'guest-status', 'keys', 'managed-files', 'package-status', 'repository', 'serials'] },
+  'inspect-files': { file: inspectFiles, verbs: ['look'], requires: ['boot-units', 'file-status', 'guest-config', 'guest-status', 'keys', 'managed-files', 'package-status', 'repository', 'serials'] },
   inspect: { file: inspect, verbs: ['inspect'], requires: ['cluster-status', 'generations', 'guest-config', 'guest-status', 'ha-status', 'inspect-files', 'lease', 'managed-files', 'package-status', 'plan', 'task'] },
   'show-files': { file: showFiles, verbs: ['show'], requires: ['file-status', 'generations', 'managed-files'] },
   probe: { file: probe, verbs: ['probe'] },
@@ -152,6 +155,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   // Parts that change a host outside of a rollout step.
   keys: { file: keys, verbs: ['keys'], requires: ['file-status', 'lease'] },
   packages: { file: packages, verbs: ['packages', 'installing', 'installer', 'holding', 'held'], requires: ['lease', 'package-status'] },
+  'enable-units': { file: enableUnits, verbs: ['enable'], requires: ['lease'] },
   qnetd: { file: qnetd, verbs: ['qnetd'], requires: ['packages'] },
   repository: { file: repository, verbs: ['repository'], requires: ['lease'] },
   release: { file: release, verbs: ['release'], requires: ['boot-guard', 'ha-status', 'lease', 'stage'] },

@@ -90,13 +90,23 @@ function hostOutcome(
   host: string,
   outdated: string | null,
 ): HostDeployOutcome {
-  const outcome = hostOutcomeFromSteps(run, steps, host, outdated)
+  const outcome = addRepairedUnits(run, host, hostOutcomeFromSteps(run, steps, host, outdated))
   const relocation = run.progress.relocated?.[host]
   if (relocation === undefined) return outcome
   if (!run.apply) return { ...outcome, detail: `with --apply it ${relocation}`, behind: true }
   if (outcome.outcome !== 'unchanged')
     return { ...outcome, detail: `${outcome.detail}; migrated or renamed before that` }
   return { ...outcome, outcome: 'applied', detail: 'migrated or renamed' }
+}
+
+function addRepairedUnits(run: DeploymentOutcomeInput, host: string, outcome: HostDeployOutcome): HostDeployOutcome {
+  const units = run.progress.repairedUnits?.get(host)?.join(', ')
+  if (units === undefined) return outcome
+  const repair = `${units} ${run.apply ? 'will now' : 'would be made to'} start at boot`
+  const isOnlyChange = outcome.detail.startsWith('up to date')
+  const detail = isOnlyChange ? repair : `${outcome.detail}; ${repair}`
+  if (!run.apply) return { ...outcome, detail, behind: true }
+  return { ...outcome, detail, ...(isOnlyChange && { outcome: 'applied' }) }
 }
 
 function hostOutcomeFromSteps(

@@ -10,6 +10,7 @@ import { findHostsNeedingPackages } from './install-packages.ts'
 import { findStaleHostManifests, isHostManifestUpToDate } from './record-manifests.ts'
 import { describeKilledRunLeftovers } from './after-failure/finish-killed-run.ts'
 import { findAptRepositoryChanges } from './apt-repositories.ts'
+import { needsBootUnitRepairs } from './repair-boot-units.ts'
 import type { DeploymentRun } from './run.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
@@ -28,6 +29,7 @@ export async function tryPlanWithoutDeployLease(
     findGuestsWithoutCreationRecord(facts, run.target).size > 0 ||
     planQuorumDeviceSetup(facts, run) !== null ||
     findAptRepositoryChanges(facts, run).length > 0 ||
+    needsBootUnitRepairs(run, facts) ||
     findHostsNeedingPackages(facts, run).length > 0
   if (run.apply && (!isNoOtherRunActive(all) || needsPreparation)) return null
   await refuseIfPreflightCheckFails('membership', { run, facts })

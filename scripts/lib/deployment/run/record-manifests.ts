@@ -18,9 +18,12 @@ import { pruneOldFileGenerations, recordUnchangedGeneration } from '../host/clie
 
 /**
  * Rewrites stale manifests and removes saved file versions (generations) that are no longer needed. Hosts that are up
- * to date are not touched.
+ * to date are not touched. Returns the hosts' facts after the rollout.
  */
-export async function updateHostManifests({ session, progress }: DeploymentRun, state: RolloutState): Promise<void> {
+export async function updateHostManifests(
+  { session, progress }: DeploymentRun,
+  state: RolloutState,
+): Promise<ReadonlyMap<string, HostFacts>> {
   const written = new Set(state.rollout.waves.flat().flatMap(({ writes }) => writes.map(({ host }) => host)))
   const all = [...state.facts.values()]
   // Without a step or a new guest, nothing has changed since the inspection. A new guest without files has nothing to
@@ -50,6 +53,7 @@ export async function updateHostManifests({ session, progress }: DeploymentRun, 
   const limit = pLimit(maxConcurrentHosts)
   const wanted = [...facts].filter(([host]) => state.target.hosts[host] !== undefined)
   await mapConcurrently(wanted, ([host, fact]) => limit(recordHost, host, fact))
+  return new Map(wanted.map(([host, fact]) => [host, { ...fact, manifest: state.target.hosts[host] ?? null }]))
 }
 
 /** A host whose files are up to date but not recorded as such. */

@@ -45,6 +45,8 @@ export interface DeploymentRunProgress {
   notices?: Pick<DeployOutcome, 'warnings' | 'snippets'>
   /** How each guest was moved or renamed, or would be in a dry run. */
   relocated?: Readonly<Record<string, string>>
+  /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */
+  repairedUnits?: Map<string, readonly string[]>
   /** The packages that this run has installed. */
   readonly installed: PackageInstallResult[]
   /** The result of each step, by step id. */

@@ -3,6 +3,7 @@ import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { GuestRenames } from '../../bundle/guests/guest-renames.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { HostStatusReply } from '../host/client/inspection.ts'
+import type { UnitGraph } from './boot-units/unit-graph.ts'
 import type { GuestCreationStatus } from './guest-facts.ts'
 import type { PveNodeClusterFacts } from './pve-facts.ts'
 
@@ -68,6 +69,8 @@ export interface HostFacts {
   readonly halfInstalled?: true
   /** Units from packages that quorate installed and that no step has enabled yet. Absent if there are none. */
   readonly heldBack?: readonly string[]
+  /** What starts the requested units at boot. Absent if all of them clearly start. */
+  readonly units?: UnitGraph
   /** The serial number in each live file, by path. 0 if the file has none. */
   readonly serials: Readonly<Record<string, number>>
   /** The requested key pairs that exist on the host. */

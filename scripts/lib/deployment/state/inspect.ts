@@ -98,6 +98,12 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     ...(repositoryFiles.length > 0 && { repositoryFiles: repositoryFiles.map(({ path }) => path) }),
     ...(unavailable.length > 0 && { unavailable: unavailable.map(({ name }) => name) }),
     ...(held.length > 0 && { heldBack: [...new Set(held.map(({ unit }) => unit))] }),
+    ...(status.unit.some(({ state }) => state !== 'starts') && {
+      units: {
+        states: Object.fromEntries(status.unit.map(({ name, state }) => [name, state])),
+        parents: status['unit-parent'],
+      },
+    }),
     ...(guest.length > 0 && { guests: guest.map(toGuestCreationStatus) }),
   }
 }

@@ -6,6 +6,7 @@ import { FailureError, type Failure, nothingChangedMessage } from '../../failure
 import type { FailureCode } from '../../failure-codes.ts'
 import { isCoManagedFile, recheckDriftInCoManagedFiles } from './shared-entries.ts'
 import { HostRespondedButUnusableError } from '../ssh/reachable-host-error.ts'
+import { listLabUnits } from './boot-units/lab-units.ts'
 import { applyGuestRenamesToFacts } from './guest-edits.ts'
 import { emptyHostInspectionQuery, inspectHost, type HostInspectionQuery } from './inspect.ts'
 import type { HostFacts } from './facts.ts'
@@ -52,6 +53,7 @@ export async function inspectHostsConcurrently(
   session: Session,
   target: LabRendering,
   hosts: readonly string[],
+  buildQuery = (host: string): HostInspectionQuery => buildInspectionQuery(target, host),
 ): Promise<HostInspectionResults> {
   const limit = pLimit(maxConcurrentHosts)
   const facts = new Map<string, HostFacts>()
@@ -63,10 +65,7 @@ export async function inspectHostsConcurrently(
         try {
           facts.set(
             host,
-            await recheckDriftInCoManagedFiles(
-              session,
-              await inspectHost(host, session, buildInspectionQuery(target, host)),
-            ),
+            await recheckDriftInCoManagedFiles(session, await inspectHost(host, session, buildQuery(host))),
           )
         } catch (error) {
           if (!(error instanceof FailureError) || error.exit === 5) throw error
@@ -91,6 +90,12 @@ export function fileSerialNumbersByPath(target: LabRendering): Readonly<Record<s
   )
 }
 
+export function buildUnitInspectionQuery(target: LabRendering, host: string): HostInspectionQuery {
+  return {
+    units: [...listLabUnits(target.hosts[host])].flatMap(([unit, intent]) => (intent === 'disabled' ? [] : [unit])),
+  }
+}
+
 function buildInspectionQuery(target: LabRendering, host: string): HostInspectionQuery {
   const bundle = target.hosts[host]
   if (bundle === undefined) return emptyHostInspectionQuery
@@ -102,6 +107,7 @@ function buildInspectionQuery(target: LabRendering, host: string): HostInspectio
   ])
   const serials = Object.entries(fileSerialNumbersByPath({ ...target, hosts: { [host]: bundle } }))
   return {
+    ...buildUnitInspectionQuery(target, host),
     paths: [...paths].toSorted(),
     texts: bundleFiles(bundle)
       .filter(isCoManagedFile)

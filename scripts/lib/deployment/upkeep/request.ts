@@ -34,5 +34,7 @@ export interface RollingUpdateRequest extends DeploymentLockContext {
    * time. Null if they are healthy.
    */
   checkGroupHealth(groups: readonly Group[], lost: readonly string[]): Promise<string | null>
+  /** Returns a sentence for each unit of the lab that would not start if the host rebooted now. */
+  findUnitObstacles(host: string): Promise<readonly string[]>
   reportProgress(host: string, detail: string): void
 }

@@ -22,6 +22,7 @@ import {
   type HostUpdatePlan,
 } from './plan-updates.ts'
 import type { RollingUpdateRequest } from './request.ts'
+import { queryStatusWithUnitObstacles } from './unit-obstacles.ts'
 import {
   lacksImportantUpdates,
   queryCurrentNodeOfEachGuest,
@@ -177,7 +178,7 @@ async function restartCephAndRebootNodes(
     const { host } = survey
     if (!isCephMember(request, host)) continue
     await removeNooutFromNode(request, host)
-    surveys[index] = { ...survey, ...(await queryUpdateAndKernelStatus(request, host)) }
+    surveys[index] = { ...survey, ...(await queryStatusWithUnitObstacles(request, host)) }
     const before = plans.get(host)!
     const hasWaited =
       survey.packages.length === 0 ? wereRestartsDue : mustRebootWaitForCephRestarts(request, host, survey)

@@ -6,7 +6,6 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import { listClusterGuests } from '../proxmox-cluster/pvesh-api.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import {
-  queryUpdateAndKernelStatus,
   runUpdateScriptActionOnHost,
   queryPendingAptUpdates,
   AptSourceError,
@@ -16,6 +15,7 @@ import {
 import { warnAboutUnpinnableNicNames } from './nic-names.ts'
 import { updatesMayRenameNics, emptyPendingAptUpdates, type PendingAptUpdates } from './pending-updates.ts'
 import type { RollingUpdateRequest } from './request.ts'
+import { queryStatusWithUnitObstacles } from './unit-obstacles.ts'
 
 export interface HostPendingUpdatesReport extends HostUpdateAndKernelStatus, PendingAptUpdates {
   readonly host: string
@@ -40,7 +40,7 @@ export async function collectPendingUpdatesFromHosts(
 ): Promise<readonly HostPendingUpdatesReport[]> {
   const limit = pLimit(maxConcurrentHosts)
   const statuses = await mapConcurrently(hosts, (host) =>
-    limit(async () => ({ host, ...(await queryUpdateAndKernelStatus(request, host)) })),
+    limit(async () => ({ host, ...(await queryStatusWithUnitObstacles(request, host)) })),
   )
   const startedRounds = new Set(statuses.map(({ note }) => (note.turn === undefined ? note.round : note.kept)))
   const waiting = request.fresh

@@ -34,6 +34,7 @@ import {
 } from './pending-updates.ts'
 import { rebootPostponedReason } from './plan-updates.ts'
 import type { RollingUpdateRequest } from './request.ts'
+import { queryStatusWithUnitObstacles } from './unit-obstacles.ts'
 import {
   hostRunsProxmox,
   lacksImportantUpdates,
@@ -143,7 +144,7 @@ async function rebootWithTrialKernel(
   before: UnfinishedHostUpdate,
 ): Promise<void> {
   const { lab, clock, unattended } = request
-  const status = await queryUpdateAndKernelStatus(request, host)
+  const status = await queryStatusWithUnitObstacles(request, host)
   const isLate = unattended && !isInMaintenanceWindow(lab.upkeep?.window, clock.now())
   if (status.restart.length === 0 || isLate || rebootPostponedReason(request, host, status) !== null) return
   if (before.isCleared !== true && mustRebootWaitForCephRestarts(request, host, status))
@@ -211,7 +212,7 @@ async function requireHealthyAfterChange(
 }
 
 async function recordUpdateResult(request: RollingUpdateRequest, host: string): Promise<HostUpdateAndKernelStatus> {
-  const status = await queryUpdateAndKernelStatus(request, host)
+  const status = await queryStatusWithUnitObstacles(request, host)
   const { turn, kept, ...rest } = status.note
   const at = request.clock.now()
   const trialKernel = turn?.boot === status.boot ? undefined : turn?.kernel

@@ -1,5 +1,6 @@
 /** Reports drift on GitHub, in one issue that stays open while there is drift. */
 import type { FileDrift } from '../../deployment/state/assess.ts'
+import type { UnitDrift } from '../../deployment/state/boot-units/unit-drift.ts'
 import { buildHiddenCommentMarker } from './comment-marker.ts'
 import { type GitHubReportTarget } from './announce-deployment.ts'
 import { driftKindLabels } from '../text/lab-state-text.ts'
@@ -18,8 +19,15 @@ interface DriftedHost {
   readonly reachable: boolean
   readonly why: string | null
   readonly behind?: string
+  readonly units?: readonly UnitDrift[]
   readonly drift: readonly Pick<FileDrift, 'path' | 'kind'>[]
 }
+
+const unitDriftLabels = {
+  disabled: 'is disabled: run `quorate deploy --apply`',
+  masked: 'is masked: unmask it, then run `quorate deploy --apply`',
+  missing: 'does not exist: install it, then run `quorate deploy --apply`',
+} as const
 
 const maxTableChars = 40_000
 
@@ -32,7 +40,9 @@ export function driftSummaryMarkdown({ hosts }: DriftJsonOutput, run: string | n
   const unreachable = Object.entries(hosts).filter(([, { reachable }]) => !reachable)
   const unreachableNote = unreachable.length === 0 ? '' : `; ${pluralize(unreachable.length, 'host')} unreachable`
   const behind = Object.keys(hosts).filter((host) => hosts[host]?.behind !== undefined)
-  const [number, noun] = drifted.length === 0 ? [behind.length, 'host'] : [drifted.length, 'file']
+  const units = Object.entries(hosts).flatMap(([host, state]) => (state.units ?? []).map((unit) => ({ host, ...unit })))
+  const otherHosts = new Set([...behind, ...units.map(({ host }) => host)])
+  const [number, noun] = drifted.length === 0 ? [otherHosts.size, 'host'] : [drifted.length, 'file']
   const count = `${pluralize(number, noun)} ${number === 1 ? 'differs' : 'differ'} from what was deployed`
   const artifactHint =
     run === null ? 'in the artifact "drift"' : `in the artifact "drift" of the [workflow run](${run})`
@@ -46,6 +56,11 @@ export function driftSummaryMarkdown({ hosts }: DriftJsonOutput, run: string | n
       truncatedMarkdownCodeSpan(host, 80),
       truncatedMarkdownCodeSpan(path, 300),
       driftKindLabels[kind],
+    ]),
+    ...units.map(({ host, unit, cause, kind }) => [
+      truncatedMarkdownCodeSpan(host, 80),
+      truncatedMarkdownCodeSpan(unit, 300),
+      `would not start at boot, because ${truncatedMarkdownCodeSpan(cause, 300)} ${unitDriftLabels[kind]}`,
     ]),
     ...unreachable.map(([host, { why }]) => [
       truncatedMarkdownCodeSpan(host, 80),
@@ -75,7 +90,9 @@ export async function reportDriftInGitHubIssue(
   { github, repository, author }: GitHubReportTarget,
 ): Promise<string> {
   const hosts = Object.values(document.hosts)
-  const isDrifted = hosts.some(({ drift, behind }) => drift.length > 0 || behind !== undefined)
+  const isDrifted = hosts.some(
+    ({ drift, units, behind }) => drift.length > 0 || units !== undefined || behind !== undefined,
+  )
   const before = await findOpenTrackingIssue(github, { repository, author, lab: document.lab, about: 'drift' })
   if (before === null && !isDrifted) return 'no drift, and no open drift issue'
   if (before !== null && !isDrifted && hosts.every(({ reachable }) => reachable)) {

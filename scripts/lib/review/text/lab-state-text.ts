@@ -4,6 +4,8 @@ import type { CephStatus } from '../../deployment/ceph/status.ts'
 import type { HostDriftStatus, LabDriftStatus } from '../../deployment/drift.ts'
 import type { OtherGuestStatus } from '../../deployment/proxmox-guests/other-guest-status.ts'
 import type { GuestGroupStatus } from '../../deployment/groups/guest-group-status.ts'
+import { adviseOnUnitDrift, describeUnitDrift } from '../../deployment/state/boot-units/unit-drift.ts'
+import { pluralize } from '../../plural.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
@@ -14,6 +16,9 @@ export function formatDriftReport({ hosts }: LabDriftStatus): string {
     return [
       ...(state.behind === undefined ? [] : [`${host}  ${formatBehind(state)}`]),
       ...state.drift.map(({ path, kind }) => `${host}  ${path}  ${driftKindLabels[kind]}`),
+      ...(state.units ?? []).map((each) =>
+        sanitizeForDisplay(`${host}  ${each.unit}  ${describeUnitDrift(each)}; ${adviseOnUnitDrift(each)}`),
+      ),
       ...state.pending.map((text) => sanitizeForDisplay(text)),
     ]
   })
@@ -31,10 +36,13 @@ function driftSummary(states: readonly HostDriftStatus[]): string {
   const unreachableNote =
     unreachable === 0 ? '' : `, ${unreachable} ${unreachable === 1 ? 'host' : 'hosts'} unreachable`
   const behind = states.filter((state) => state.behind !== undefined).length
+  const units = states.flatMap((state) => state.units ?? []).length
+  const unitNote = `${pluralize(units, 'unit')} would not start at boot`
+  if (drifted === 0 && units > 0) return `${unitNote}${unreachableNote}`
   if (drifted === 0 && behind > 0) return `${behind} ${behind === 1 ? 'host is' : 'hosts are'} behind${unreachableNote}`
   if (drifted === 0)
     return `no drift on ${states.length - unreachable} ${states.length - unreachable === 1 ? 'host' : 'hosts'}${unreachableNote}`
-  return `${drifted} ${drifted === 1 ? 'file differs' : 'files differ'} from what was deployed${unreachableNote}`
+  return `${drifted} ${drifted === 1 ? 'file differs' : 'files differ'} from what was deployed${units === 0 ? '' : `, ${unitNote}`}${unreachableNote}`
 }
 
 /**
@@ -97,7 +105,8 @@ function formatHostStatus(state: HostDriftStatus, now: number): string {
     state.deployedAt === null
       ? 'nothing deployed yet'
       : `${state.commit?.slice(0, 7) ?? 'no commit'}, ${formatAge(now - Date.parse(state.deployedAt))} ago`
-  const drift = state.drift.length === 0 ? 'no drift' : `${state.drift.length} drifted`
+  const drifted = state.drift.length + (state.units?.length ?? 0)
+  const drift = drifted === 0 ? 'no drift' : `${drifted} drifted`
   const lease =
     state.lease === null
       ? []

@@ -6,6 +6,7 @@ import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { HostAction } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { listLabUnits } from '../../deployment/state/boot-units/lab-units.ts'
 import { writeSimulatedPackageDatabase } from './package-database.ts'
 import { deriveHostingProviderNetwork } from './provider-network.ts'
 
@@ -27,6 +28,8 @@ const folders = [
   'var/log',
 ]
 const stateSubfolders = ['units', 'ip', 'link', 'timers', 'services', 'firing', 'loaded']
+
+const installSection = '[Install]\nWantedBy=multi-user.target\n'
 
 /** Units that come with Debian itself, regardless of the lab's packages. */
 const debianUnits = ['networking.service', 'ssh.service', 'systemd-sysctl.service', 'multi-user.target']
@@ -53,7 +56,8 @@ export function installSimulatedDebian(
     ])
       writeProgramStub(join(folder, path))
   }
-  for (const unit of requiredUnits(bundle)) writeUnitStub(folder, unit)
+  for (const unit of requiredUnits(bundle))
+    writeUnitStub(folder, unit, listLabUnits(bundle).get(unit) === 'enabled' ? installSection : '')
   writeSimulatedPackageDatabase(sim, bundle)
   writeFileSync(join(sim, 'host'), `${bundle.host}\n`)
   writeFileSync(join(sim, 'lab'), `${dirname(shared)}\n`)
@@ -92,7 +96,7 @@ function requiredUnits(bundle: HostConfigBundle): readonly string[] {
 }
 
 /** For an instance such as tinc@cluster.service, writes the template tinc@.service. */
-function writeUnitStub(folder: string, unit: string): void {
+function writeUnitStub(folder: string, unit: string, install: string): void {
   const file = unit.includes('@') ? unit.replace(/@[^.]*/, '@') : unit
-  writeFileSync(join(folder, 'lib/systemd/system', file), `[Unit]\nDescription=${file}\n`)
+  writeFileSync(join(folder, 'lib/systemd/system', file), `[Unit]\nDescription=${file}\n${install}`)
 }

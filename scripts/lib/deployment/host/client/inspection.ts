@@ -26,6 +26,8 @@ export interface HostStatusQuery extends HostFileStatusQuery {
   readonly guests?: readonly number[]
   /** The Proxmox package repository that the host should use. */
   readonly repository?: string
+  /** Units for which the host reports what starts them at boot. */
+  readonly units?: readonly string[]
 }
 
 const timeoutMs = 30_000
@@ -60,6 +62,7 @@ function queryLines(query: HostStatusQuery): readonly (readonly string[])[] {
     ...needs.map((path) => ['need', path, ...(packages[path] === undefined ? [] : [packages[path]])]),
     ...serials.map(({ path, prefix }) => ['serial', path, prefix]),
     ...keys.map((id) => ['key', id]),
+    ...(query.units ?? []).map((unit) => ['unit', unit]),
     ...guests.map((vmid) => ['guest', String(vmid)]),
     ...(repository === undefined ? [] : [['repository', repository]]),
   ]

@@ -148,6 +148,17 @@ const hostStatus = {
   'no-systemd': flag,
   rearm: optionalRecord({ step: nonEmptyField, leftSeconds: integerField }),
   held: heldUnits,
+  // "starts" at boot for certain. Otherwise "installable" if "systemctl enable" would link it, and "static" if not.
+  unit: repeatedRecord({
+    name: nonEmptyField,
+    state: enumField('starts', 'installable', 'static', 'masked', 'missing'),
+  }),
+  // `parent` pulls `unit` in. With "install", it does so only once `unit` is enabled.
+  'unit-parent': repeatedRecord({
+    unit: nonEmptyField,
+    kind: enumField('link', 'install', 'trigger', 'dependency', 'alias'),
+    parent: nonEmptyField,
+  }),
   pve: optionalRecord({
     mount: enumField('mounted', 'down'),
     cluster: nullableField(sha256Field),
@@ -262,6 +273,11 @@ export const hostScriptVerbs = {
     held: heldUnits,
   }),
   held: fenced({}),
+  enable: fenced({
+    repaired: repeatedRecord({ command: nonEmptyField }),
+    unrepaired: repeatedRecord({ command: nonEmptyField, error: base64TextField }),
+    inactive: repeatedRecord({ unit: nonEmptyField }),
+  }),
 
   // Proxmox VE: HA
   'note-ha': fenced({ noted: requiredRecord({ seconds: integerField }) }),

@@ -30,6 +30,7 @@ import type { ManagedFileMetadata } from '../../../bundle/rendering.ts'
 import { findBundleFileByPath, findBundleServicePartById } from '../../state/bundle-lookup.ts'
 import { isPmxcfsPath } from '../../proxmox-cluster/predict-joined-facts.ts'
 import { FailureError } from '../../../failure.ts'
+import { addBootUnitActions } from '../enable-at-boot.ts'
 import { addFirstStartUnitActions } from '../first-start.ts'
 import { stageUserLoginFiles } from './user-logins.ts'
 
@@ -64,7 +65,14 @@ export async function buildHostFileStagingRequest(
     host,
     generation,
     files: [...files, ...(await stageUserLoginFiles(session, state, host, files)), ...kept.map(stageUnchangedFile)],
-    acts: state.rollbackSources === null ? addFirstStartUnitActions(acts, state.facts.get(host)?.heldBack ?? []) : acts,
+    acts:
+      state.rollbackSources === null
+        ? addBootUnitActions(
+            addFirstStartUnitActions(acts, state.facts.get(host)?.heldBack ?? []),
+            state.facts.get(host),
+            target,
+          )
+        : acts,
     made: step.parts.flatMap(
       (part) =>
         (findBundleServicePartById(target, part) ?? findBundleServicePartById(before ?? undefined, part))?.needs.made ??

@@ -40,7 +40,7 @@ unpack() {
   each unit "$1"
   for unit in $found; do
     mkdir -p "$QUORATE_ROOT/lib/systemd/system"
-    printf '[Unit]\nDescription=%s\n' "$unit" >"$QUORATE_ROOT/lib/systemd/system/$unit"
+    printf '[Unit]\nDescription=%s\n[Install]\nWantedBy=multi-user.target\n' "$unit" >"$QUORATE_ROOT/lib/systemd/system/$unit"
   done
   each conf "$1"
   for path in $found; do
