@@ -35,6 +35,7 @@ export const longFiles: readonly string[] = [
   'twin/machines/kills-one-host',
   'twin/machines/lockstep',
   'twin/machines/lockstep-faults',
+  'twin/machines/next-boot',
   'twin/machines/operated',
   'twin/machines/pvecm',
   'twin/machines/slow',

@@ -77,6 +77,7 @@ export const failureCodeDescriptions = {
   'known-hosts-unreadable': 'The file of pinned host keys cannot be read.',
   'known-hosts-malformed': 'A line of the pinned host keys cannot be parsed or edited.',
   'known-hosts-unwritable': 'The file of pinned host keys cannot be written.',
+  'boot-would-fail': 'A change would keep a host from booting.',
   'ssh-lockout': "A change would cut, or has cut, quorate's SSH access to a host.",
 
   // Calls to hosts

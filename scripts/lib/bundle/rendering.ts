@@ -45,6 +45,8 @@ export interface LabRendering {
   readonly antiAffinity?: Readonly<Record<string, readonly number[]>>
   /** The guests that get PCI or USB devices. Absent if there are none. */
   readonly passthrough?: PerHost<GuestPassthrough>
+  /** Set for disposable hosts, which lack the real hosts' disks and the software that was installed by hand. */
+  readonly isRehearsal?: true
   /** Absent if the lab has neither a firewall nor a flow, and in renderings by older releases. */
   readonly traffic?: LabAddressesAndNetworkFlows
   /** Absent if every factor is 1. */

@@ -1,6 +1,8 @@
 /** Runs a rollout on the hosts: checks the preconditions, runs the waves in order and handles a failed wave. */
 import { FailureError } from '../failure.ts'
 import type { Rollout } from '../rollout/rollout.ts'
+import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
+import { reportDeploymentWarningsOnce } from './run/report-warnings.ts'
 import { planDeployment } from './run/plan-deployment.ts'
 import { backUpGuestsBeforeDiskChanges } from './run/back-up-first.ts'
 import { tryPlanWithoutDeployLease } from './run/plan-without-lease.ts'
@@ -138,6 +140,9 @@ async function applyRelocations(
 function reportPlan(run: DeploymentRun, { rollout }: RolloutState): void {
   run.report({ kind: 'planned', rollout, steps: rollout.waves.flat().length })
   warnIfRunAffectsItself(run, rollout)
+  // A dry run prints these among the plan's effects.
+  const nextBoot = run.apply ? listNextBootEffects(rollout).map(({ detail }) => detail) : []
+  reportDeploymentWarningsOnce(run, nextBoot)
 }
 
 /**

@@ -54,6 +54,8 @@ export interface HostDriftStatus {
    * update. Absent if there are none.
    */
   readonly troubles?: readonly string[]
+  /** The files and units whose change the host has not booted with yet. Absent if there are none. */
+  readonly nextBoot?: readonly string[]
   readonly lease: HostFacts['lease']
   readonly ha: HostFacts['ha'] | null
   /** The host's Debian release, if it differs from the one in the lab. */
@@ -175,6 +177,7 @@ function toHostStatus(
       ...describeRemovedGuests(fact, rendering),
     ],
     ...(troubles.length === 0 ? {} : { troubles }),
+    ...(fact.nextBoot === undefined ? {} : { nextBoot: fact.nextBoot }),
     lease: fact.lease,
     ha: fact.ha,
     ...(other === null ? {} : { otherRelease: other }),

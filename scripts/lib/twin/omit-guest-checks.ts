@@ -13,5 +13,5 @@ export function omitGuestProbesAndDeviceChecks(original: LabRendering): LabRende
     )
     return [host, { ...bundle, groups }] as const
   })
-  return { ...rendering, hosts: Object.fromEntries(hosts) }
+  return { ...rendering, isRehearsal: true, hosts: Object.fromEntries(hosts) }
 }

@@ -154,6 +154,7 @@ export const table: GuardTable = {
     ['verb_activate: remove_undone_ceph_keys', 'needs a pmxcfs that writes storage.cfg and then refuses to remove a file'],
     ['verb_activate: systemctl daemon-reload', 'deployment/host-script/refusals/activate', 'no unit is reloaded if systemd cannot'],
     ['verb_activate: append_journal activated', 'deployment/host-script/refusals/activate', 'a step is not reported as activated'],
+    ['save_running_state: cannot write /run/quorate-next-boot', 'deployment/next-boot/deploy', 'a change that status could not list'],
     ['save_running_state: cannot record which units are active', 'deployment/host-script/refusals/activate', 'a step is not activated if the'],
     ['save_running_state: cannot save the running', 'deployment/host-script/running-state', 'a step changes nothing if the state'],
     ['create_required_folders', 'deployment/host-script/refusals/activate', 'no unit is reloaded if a folder'],
@@ -628,6 +629,8 @@ export const table: GuardTable = {
     ['planSafeRolloutOrThrow', 'deployment/state/adopting', 'one that has failed already does not'],
   ],
   'run/preflight.ts': [
+    ['preflightChecks: refuseLockoutAtNextBoot', 'deployment/next-boot/deploy', 'turning off the last unit'],
+    ['preflightChecks: refuseLostRootParameter', 'deployment/next-boot/deploy', 'a root= that disappears'],
     ['preflightChecks: refuseStepsThatCephCannotSpare', 'deployment/ceph/deploy', 'a degraded Ceph refuses the run'],
     ['preflightChecks: refusePveAccountConflicts', 'deployment/proxmox-cluster/accounts', 'a hand-made user or token is not taken over'],
     ['preflightChecks: refuseStaleGitCheckout', 'deployment/upkeep/beside-deploy', 'are neither updated nor released'],
@@ -702,6 +705,12 @@ export const table: GuardTable = {
     ['refuseOverwritingUnmanagedFiles: unmanagedFilesError', 'deployment/state/manual-edits', 'files that were there before us are'],
     ['refuseOverrideOnUnselectedHost', 'deployment/state/manual-edits', '--override of what nobody edited, or of'],
     ['refuseNeedlessOverrides', 'deployment/state/manual-edits', '--override of a file that we never'],
+  ],
+  'run/refusals/refuse-boot-lockout.ts': [
+    ['refuseLockoutAtNextBoot', 'deployment/next-boot/deploy', 'turning off the last unit'],
+  ],
+  'run/refusals/refuse-lost-root.ts': [
+    ['refuseLostRootParameter', 'deployment/next-boot/deploy', 'a root= that disappears'],
   ],
   'run/refusals/refuse-key-lockout.ts': [
     ['refuseSshKeyLockout', 'deployment/step/last-key', 'it goes only when another file lets'],

@@ -71,6 +71,7 @@ verb_activate() {
 
 save_running_state() {
   save_unit_states || refuse state 'cannot record which units are active'
+  save_booted_states || refuse state 'cannot write /run/quorate-next-boot (is /run full?)'
   save_state || refuse state "cannot save the running state for a rollback: $(print_excerpt "$T/err")"
 }
 

@@ -39,6 +39,7 @@ verb_inspect() {
   show_ceph
   show_files all
   show_local_pending_changes
+  show_next_boot_changes
   show_health
   [ ! -d "$R/etc/pve/quorate/guests" ] || show_unqueried_guests
   answer_queries

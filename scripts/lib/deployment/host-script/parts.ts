@@ -34,6 +34,7 @@ import lease from './lease.sh'
 import lockstep from './lockstep.sh'
 import main from './main.sh'
 import managedFiles from './managed-files.sh'
+import nextBoot from './next-boot.sh'
 import packageStatus from './package-status.sh'
 import packages from './packages.sh'
 import plan from './plan.sh'
@@ -105,8 +106,9 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'guest-status': { file: guestStatus, requires: ['guest-config'] },
   'ha-status': { file: haStatus, verbs: ['fencing'] },
   'cluster-status': { file: clusterStatus },
+  'next-boot': { file: nextBoot, requires: ['file-status', 'plan'] },
   'inspect-files': { file: inspectFiles, verbs: ['look'], requires: ['boot-units', 'file-status', 'guest-config', 'guest-status', 'keys', 'managed-files', 'package-status', 'repository', 'serials'] },
-  inspect: { file: inspect, verbs: ['inspect'], requires: ['cluster-status', 'generations', 'guest-config', 'guest-status', 'ha-status', 'inspect-files', 'lease', 'managed-files', 'package-status', 'plan', 'task'] },
+  inspect: { file: inspect, verbs: ['inspect'], requires: ['cluster-status', 'generations', 'guest-config', 'guest-status', 'ha-status', 'inspect-files', 'lease', 'managed-files', 'next-boot', 'package-status', 'plan', 'task'] },
   'show-files': { file: showFiles, verbs: ['show'], requires: ['file-status', 'generations', 'managed-files'] },
   probe: { file: probe, verbs: ['probe'] },
   traffic: { file: traffic, verbs: ['sockets', 'pvefirewall'], requires: ['guest-config'] },
@@ -122,7 +124,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'ceph-keys': { file: cephKeys, requires: ['write-files'] },
   'write-files': { file: writeFiles, requires: ['file-status', 'pmxcfs-locks', 'swap-files'] },
   actions: { file: actions, requires: ['generations', 'plan', 'restart-guest', 'state-snapshot'] },
-  activate: { file: activate, verbs: ['begin', 'activate'], requires: ['actions', 'ceph-keys', 'file-status', 'generations', 'guest-config', 'plan', 'pmxcfs-locks', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
+  activate: { file: activate, verbs: ['begin', 'activate'], requires: ['actions', 'ceph-keys', 'file-status', 'generations', 'guest-config', 'next-boot', 'plan', 'pmxcfs-locks', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
   confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'plan', 'rollback-timer', 'write-files'] },
   lockstep: { file: lockstep, verbs: ['hold'], requires: ['generations', 'lease', 'plan', 'rollback-units'] },
   record: { file: record, verbs: ['record', 'failed'], requires: ['confirm', 'generations', 'lease', 'plan'] },

@@ -75,7 +75,7 @@ remove_state() {
     [ "$each" = lock ] || rm -rf "${S:?}/$each" 2>"$T/err" || return 1
   done
   set +f
-  for each in "$R"/run/quorate.?????? "$R/run/quorate-state"; do
+  for each in "$R"/run/quorate.?????? "$R/run/quorate-state" "$R/run/quorate-next-boot"; do
     [ "$each" = "$T" ] || rm -rf "$each"
   done
   set -f

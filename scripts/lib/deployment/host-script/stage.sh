@@ -38,6 +38,7 @@ remove_sudo_upload_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/
 #   among PATH         the file is co-managed: other programs or users also write it
 #   made PATH          a folder that must exist before the actions run
 #   state KIND …       running state that the step may change
+#   boot SUBJECT       a file or unit whose change takes effect at the next boot
 #   rerun              the step's commands run again after a rollback at boot
 #   undoes GENERATION  a confirmed generation that this one rolls back; after the actions, oldest first
 #   sum NAME HASH      the hash of an uploaded file; it is checked, and not kept in the plan
@@ -65,8 +66,8 @@ verb_stage() {
     fence) ;;
     sum) expect_hash "$G/$2" "$3" ;;
     undoes) stage_undo "$2" >>"$G/plan" || refuse state 'cannot write the plan' ;;
-    act | copied | first | lockstep | made | strange | among | state | rerun) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
-    *) refuse input 'the stage command accepts only file, act, copied, first, lockstep, made, strange, among, state, rerun, undoes and sum' ;;
+    act | copied | first | lockstep | made | strange | among | state | boot | rerun) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
+    *) refuse input 'the stage command accepts only file, act, copied, first, lockstep, made, strange, among, state, boot, rerun, undoes and sum' ;;
     esac
   done
   refuse_hash_mismatch

@@ -31,6 +31,8 @@ import { refuseGuestStorageMismatch } from './refusals/refuse-storage-mismatch.t
 import { refuseUnacceptedOutageRisks } from './refusals/refuse-risks.ts'
 import { refuseOverrideOnUnselectedHost, refuseOverwritingUnmanagedFiles } from './refusals/refuse-unmanaged-files.ts'
 import { refuseUnreviewedRollout } from './refusals/refuse-unreviewed.ts'
+import { refuseLockoutAtNextBoot } from './refusals/refuse-boot-lockout.ts'
+import { refuseLostRootParameter } from './refusals/refuse-lost-root.ts'
 import { refuseSshKeyLockout } from './refusals/refuse-key-lockout.ts'
 import { refuseHostsWithoutSystemd } from './refusals/refuse-without-systemd.ts'
 import { refuseHostNameMismatch, refuseNodeAddressChange } from './refusals/refuse-wrong-identity.ts'
@@ -129,6 +131,12 @@ const preflightChecks: PreflightChecks = {
     },
     async deployerKeepsItsSshKey({ run, state, comparison }) {
       await refuseSshKeyLockout(run.session, comparison.target, state.rollout)
+    },
+    async hostsKeepSshAndNetworkAtBoot({ run, state }) {
+      await refuseLockoutAtNextBoot(run, state)
+    },
+    async kernelsKeepTheirRootDevice({ run, state }) {
+      await refuseLostRootParameter(run, state)
     },
     async risksAreRuledOutOrAccepted({ run, comparison }) {
       await refuseUnacceptedOutageRisks(run, comparison.deployed, comparison.target)

@@ -46,6 +46,8 @@ export interface HostFacts {
   readonly managed: readonly ManagedFileStatus[]
   /** The configuration changes that take effect when the node's running guests are next started, one sentence each. */
   readonly waiting?: readonly string[]
+  /** The files and units whose change the host has not booted with yet. */
+  readonly nextBoot?: readonly string[]
   /** Problems that need an administrator, one sentence each. */
   readonly troubles?: readonly string[]
   /** A long-running command that is not part of a step is in progress. */

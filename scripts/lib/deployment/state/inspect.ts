@@ -93,6 +93,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
         subnets: status.ceph.networks.match(/[\da-f.:]+\/\d+/gi) ?? [],
       },
     }),
+    ...(status['next-boot'].length > 0 && { nextBoot: status['next-boot'].map(({ subject }) => subject).toSorted() }),
     ...(status['upkeep-open'] !== undefined && { isUpkeepOpen: true }),
     ...(status['half-installed'] !== undefined && { halfInstalled: true }),
     ...(repositoryFiles.length > 0 && { repositoryFiles: repositoryFiles.map(({ path }) => path) }),

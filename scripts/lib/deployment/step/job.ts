@@ -23,6 +23,7 @@ import {
 import { stageLocalCopiesOfPmxcfsFiles } from './files/local-copies.ts'
 import { buildGroupHealthCheckSpec, type GroupHealthCheckSpec } from '../groups/group-health.ts'
 import { findGroupsAtRiskOnAnyNode, probedMembersOnGuests } from '../groups/moved-members.ts'
+import { listBootChecks } from './boot-checks/boot-checks.ts'
 import { formatConfigGenerationName } from './generation-name.ts'
 import { findRemovedGroupMembers, isAvailabilityGroupDissolved } from './removed-members.ts'
 import { buildHostHealthCheckSpec } from '../groups/host-health.ts'
@@ -96,6 +97,11 @@ export async function prepareRolloutStep(
   const hosts = writes.map(({ host }) => host)
   const hostParts = (host: string) =>
     step.parts.flatMap((part) => findBundleServicePartById(state.target.hosts[host], part) ?? [])
+  const listChecks = (write: StepChangesOnHost) => [
+    ...hostParts(write.host).flatMap(({ check }) => check),
+    // A rollback restores the host's earlier files, whatever faults they had.
+    ...(state.rollbackSources === null ? listBootChecks(state.target, write) : []),
+  ]
   const { lost } = state
   const shared = writes.flatMap((write, index) =>
     listSharedFileWrites(state, write, written[index] as FileStagingRequest),
@@ -115,7 +121,7 @@ export async function prepareRolloutStep(
     steps: state.rollout.waves.flat().length,
     takingBack: state.rollbackSources !== null,
     stages,
-    checks: Object.fromEntries(hosts.map((host) => [host, hostParts(host).flatMap(({ check }) => check)])),
+    checks: Object.fromEntries(writes.map((write) => [write.host, listChecks(write)])),
     hostViews: [
       ...writes.map(({ host, acts }) => {
         const probes = hostParts(host).flatMap(({ probe }) => probe)

@@ -53,6 +53,9 @@ export function formatLabStatus({ hosts, otherGuests = {}, groups = {}, ceph }: 
   const width = Math.max(0, ...Object.keys({ ...hosts, ...otherGuests }).map((host) => host.length))
   const lines = Object.entries(hosts).flatMap(([host, state]) => [
     `${host.padEnd(width)}  ${formatHostStatus(state, now)}`,
+    ...(state.nextBoot ?? []).map(
+      (subject) => `${' '.repeat(width)}  ! has not booted with the change to ${sanitizeForDisplay(subject)} yet`,
+    ),
     ...(state.troubles ?? []).map((text) => `${' '.repeat(width)}  ! ${sanitizeForDisplay(text)}`),
   ])
   const others = Object.entries(otherGuests).map(

@@ -144,10 +144,12 @@ function actionLine(kind: 'act' | 'copied' | 'first', act: HostAction): TabSepar
 }
 
 function stateLines({ rollback = {}, undoes = [] }: FileStagingRequest): readonly TabSeparatedFields[] {
-  const { state = [], created = [], rerun } = rollback
+  const { state = [], created = [], nextBoot = [], rerun } = rollback
   return [
     ...state.map((kind) => ['state', kind]),
     ...created.map(({ path, unit }) => ['state', 'file', path, unit]),
+    // Undoing a step also restores the running state, so it leaves nothing for the next boot.
+    ...(undoes.length > 0 ? [] : nextBoot.map(({ subject }) => ['boot', subject])),
     ...(rerun === true ? [['rerun']] : []),
     ...undoes.map((generation) => ['undoes', generation]),
   ]

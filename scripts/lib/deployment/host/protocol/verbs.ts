@@ -172,6 +172,7 @@ const hostStatus = {
   ceph: optionalRecord({ networks: base64TextField }),
   'ceph-daemon': repeatedRecord({ name: nonEmptyField }),
   waits: pendingChanges,
+  'next-boot': repeatedRecord({ subject: nonEmptyField }),
   'task-running': flag,
   'upkeep-open': flag,
   'upkeep-noout': optionalRecord({ osds: base64TextField }),
