@@ -18,6 +18,7 @@ export const longFiles: readonly string[] = [
   'support/support',
   'renderers/acme-dns/hooks',
   'renderers/acme-dns/orders',
+  'twin/machines/access-files',
   'twin/machines/acme',
   'twin/machines/alerts',
   'twin/machines/forwards',

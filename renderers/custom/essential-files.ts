@@ -8,6 +8,7 @@ const alwaysKeptPatterns = [
   /^\/etc\/(?:network|netplan|NetworkManager|wireguard|wpa_supplicant|pam\.d|security|ssh)\//,
   /^\/etc\/(?:systemd\/network|udev\/rules\.d|modprobe\.d|modules-load\.d)\//,
   /^\/etc\/(?:default\/grub|grub\.d\/|kernel\/|initramfs-tools\/|lvm\/|zfs\/|mdadm\/)/,
+  /^\/etc\/sudoers(?:\.d\/|$)/,
   /^\/boot\//,
 ]
 
@@ -15,16 +16,19 @@ const alwaysKeptPatterns = [
 const accessPatterns = [
   /\/\.ssh\/authorized_keys2?$/,
   /^\/etc\/ssh\/authorized_keys\//,
-  /^\/etc\/sudoers(?:\.d\/|$)/,
   /^\/etc\/nftables(?:\.conf$|\.d\/)/,
   /^\/etc\/sysctl(?:\.conf$|\.d\/)/,
 ]
 
+/** Files whose removal the login that confirms a step puts to the test. */
+const testedPattern = /^\/etc\/(?:ssh\/(?:sshd_config\.d|authorized_keys)|sudoers\.d)\/|\/\.ssh\/authorized_keys2?$/
+
 /**
- * Returns the `stays` setting for a path. It decides whether the file remains on a host after its entry in
+ * Returns the settings for a path that decide whether the file remains on a host after its entry in
  * services/custom.yaml is removed.
  */
-export function customFileRemovalPolicy(path: string): Pick<ManagedFile, 'stays'> {
-  if (accessPatterns.some((pattern) => pattern.test(path))) return { stays: 'unless-taken-out' }
-  return alwaysKeptPatterns.some((pattern) => pattern.test(path)) ? { stays: true } : {}
+export function customFileRemovalPolicy(path: string): Pick<ManagedFile, 'stays' | 'removal'> {
+  const removal = testedPattern.test(path) ? 'tested' : 'manual'
+  if (accessPatterns.some((pattern) => pattern.test(path))) return { stays: 'unless-taken-out', removal }
+  return alwaysKeptPatterns.some((pattern) => pattern.test(path)) ? { stays: true, removal } : {}
 }

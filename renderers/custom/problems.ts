@@ -21,6 +21,7 @@ import {
 } from './settings.ts'
 import { customFileSourceCandidates, findCustomFileSource, listFilesForCustomService } from './source-lookup.ts'
 import { findCustomFileSshLockouts } from './lockout-problems.ts'
+import { findUnloadedAccessFiles } from './unloaded-files.ts'
 import type { CustomService } from './schema.ts'
 
 /**
@@ -34,6 +35,7 @@ export function validateCustomService(lab: Lab): readonly Finding[] {
       ...fileProblems(lab, name, item),
       ...retiredFileProblems(lab, name, item),
       ...ifupdownOnUbuntuProblems(lab, name, item),
+      ...findUnloadedAccessFiles(name, item),
       ...patternProblems(name, item),
     ]),
     ...duplicatePathProblems(lab, service),

@@ -25,6 +25,8 @@ export interface Probe {
   readonly complaints?: string
   /** A regular expression (flags "m") for the `complaints` that are printed, but do not fail the check. */
   readonly warnings?: string
+  /** A regular expression (flags "m") for the `complaints` that count even if the live files have them too. */
+  readonly alwaysNew?: string
   /** How long the probe may take to succeed after a change. With 0 it must succeed immediately. */
   readonly withinSeconds: number
   /**

@@ -69,6 +69,12 @@ export interface ManagedFile {
    * file is removed from the service.
    */
   readonly stays?: true | 'unless-taken-out'
+  /**
+   * Set together with `stays` for a file that the user wrote. `stays: true` then also applies if only this file leaves
+   * its part, and a file that remains is reported as still in effect.
+   * "tested": a step can test the host without the file, so it is removed after all if quorate created it.
+   */
+  readonly removal?: 'tested' | 'manual'
   /** Lets quorate recognize a hand-written file as equivalent. If absent, files are compared byte by byte. */
   readonly syntax?: FileSyntax
 }

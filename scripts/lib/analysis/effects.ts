@@ -16,6 +16,7 @@ import type { Rollout, Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import { allOtherPortsLabel, diffAllowedTraffic, type AllowedTrafficRule } from './reachability.ts'
 import { describeGuestSystemChanges } from './guest-system-effects.ts'
+import { describeLeftoverFiles } from './leftover-effects.ts'
 
 const nodeJoins = defineEffect('node-joins', 'info', 'Adds the node', 'node', false)
 const nodeLeaves = defineEffect('node-leaves', 'notice', 'Removes the node', 'node', false)
@@ -59,6 +60,7 @@ export function listLabChangeEffects({
     ...describeReboots(steps),
     ...listNextBootEffects(rollout),
     ...describeInterruptions(steps),
+    ...describeLeftoverFiles(steps, abbreviate),
     ...(isReencrypted === true ? [reencrypted('the secrets', detail)] : []),
   ]
   return all.toSorted((a, b) => effectSeverities.indexOf(a.severity) - effectSeverities.indexOf(b.severity))

@@ -5,21 +5,25 @@ import { wildcardNodeInGuestConfigPath } from './guests/guest-config.ts'
 import { indexHostBundleFilesByPath, type HostBundleFileEntry } from './file-index.ts'
 import type { HostConfigBundle, LabRendering } from './rendering.ts'
 
+/** Whether the host has recorded that quorate created the file. */
+type CreatedFileLookup = (host: string, path: string) => boolean
+
 /**
  * Lists the changes from `before` to `after`, sorted by host and path. Files are identified by path. A file that moves
  * to another service part counts as "changed" even if its bytes are the same, because the new part's units now depend
- * on the file. The change is attributed to the new part.
+ * on the file. The change is attributed to the new part. Without `wasCreated`, quorate is assumed to have created all files.
  */
 export function listRenderedFileChanges(
   before: Pick<LabRendering, 'hosts'>,
   after: Pick<LabRendering, 'hosts'>,
+  wasCreated?: CreatedFileLookup,
 ): readonly FileChange[] {
   const hosts = [...new Set([...Object.keys(before.hosts), ...Object.keys(after.hosts)])].toSorted(
     compareStringsByCodeUnit,
   )
   const services = new Set(Object.values(after.hosts).flatMap((bundle) => Object.keys(bundle.services)))
   const changes = hosts.flatMap((host) =>
-    compareBundles(host, findBundle(before.hosts, host), findBundle(after.hosts, host), services),
+    compareBundles(host, findBundle(before.hosts, host), findBundle(after.hosts, host), services, wasCreated),
   )
   return changes.some(isGuestConfigRemoval) ? dropMigratedGuests(changes, after) : changes
 }
@@ -49,6 +53,7 @@ function compareBundles(
   before: HostConfigBundle | undefined,
   after: HostConfigBundle | undefined,
   services: ReadonlySet<string>,
+  wasCreated: CreatedFileLookup | undefined,
 ): FileChange[] {
   const next = indexHostBundleFilesByPath(after)
   const old = followMigrations(indexHostBundleFilesByPath(before), next)
@@ -57,10 +62,24 @@ function compareBundles(
     const [was, is] = [old.get(path), next.get(path)]
     const change = compareFile(host, path, was, is)
     if (change === null) return []
-    return was !== undefined && is === undefined && staysOnHost(was, after, services)
-      ? [{ ...change, stays: true }]
-      : [change]
+    if (was === undefined || is !== undefined) return [change]
+    return [{ ...change, ...describeRemoval(was, after, services, wasCreated?.(host, path)) }]
   })
+}
+
+/** `isCreated` is undefined if it is unknown whether quorate created the file. */
+function describeRemoval(
+  entry: HostBundleFileEntry,
+  after: HostConfigBundle | undefined,
+  services: ReadonlySet<string>,
+  isCreated: boolean | undefined,
+): Pick<FileChange, 'stays' | 'leftover'> {
+  if (!staysOnHost(entry, after, services)) return {}
+  const { removal } = entry.file
+  const isHostManaged = after !== undefined && after.leaves !== true && after.os !== 'other'
+  if (removal === undefined || !isHostManaged) return { stays: true }
+  if (removal === 'manual' || isCreated === false) return { stays: true, leftover: 'certain' }
+  return isCreated === true ? {} : { leftover: 'possible' }
 }
 
 /** Re-keys the old files so that the configuration of a migrated guest is found under its new path. */
@@ -87,6 +106,7 @@ function staysOnHost(
 ): boolean {
   if (after?.os === 'other') return true
   if (file.own?.by === 'keys' && file.own.goes !== undefined) return true
+  if (file.stays === true && file.removal !== undefined) return true
   // If the service part still exists, the service itself is not being removed. Only one of its items is, such as a key
   // or an address.
   if (file.stays === undefined || after?.parts.some(({ id }) => id === part) === true) return false

@@ -121,7 +121,7 @@ function describeSecret(
 
 function buildFileManifest(file: RenderedServiceFile, analyzed: AnalyzedText): ManagedFileMetadata {
   const { text, content, secrets } = analyzed
-  const { path, mode, owner, store, from, onChange, copy, own, stays, syntax, asFound } = file
+  const { path, mode, owner, store, from, onChange, copy, own, stays, removal, syntax, asFound } = file
   // pmxcfs derives mode and owner from the path, so they are not hashed for its files.
   const access = store === 'pmxcfs' ? null : [mode, owner]
   const key = access === null ? '' : `${mode} ${owner}`
@@ -142,6 +142,7 @@ function buildFileManifest(file: RenderedServiceFile, analyzed: AnalyzedText): M
   if (asFound !== undefined) manifest.asFound = asFound
   if (syntax !== undefined) manifest.syntax = syntax
   if (stays !== undefined) manifest.stays = stays
+  if (removal !== undefined) manifest.removal = removal
   if (copy !== undefined) manifest.copy = copy
   if (own !== undefined) {
     manifest.own = own

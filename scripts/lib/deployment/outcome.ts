@@ -43,7 +43,12 @@ export interface DeployOutcome {
   /**
    * Files that quorate no longer manages but leaves in place, because the host may need them. Absent if there are none.
    */
-  readonly left?: readonly Pick<AdoptedExistingFile, 'host' | 'path'>[]
+  readonly left?: readonly {
+    readonly host: string
+    readonly path: string
+    /** Set for a user's file that is still in effect: the shell command that removes it. */
+    readonly command?: string
+  }[]
   /** Packages that hosts lack or that this run installed. Absent if there are none. */
   readonly packages?: readonly HostPackageInstallOutcome[]
   /**

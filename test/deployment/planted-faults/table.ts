@@ -236,6 +236,7 @@ export const table: GuardTable = {
     ['verb_confirm: resume_held_units', 'deployment/host-script/refusals/confirm', 'a held step is not confirmed if'],
     ['verb_confirm: overtaken "generation', 'deployment/host-script/refusals/confirm', 'was rolled back is not confirmed'],
     ['finalize_generation: cannot save the original files in', 'deployment/host-script/refusals/confirm', 'a step stays unfinished if an adopted'],
+    ['finalize_generation: which files quorate created', 'deployment/host-script/refusals/confirm', 'a step stays unfinished if the origin'],
     ['finalize_generation: the list of managed', 'deployment/host-script/refusals/confirm', 'a step stays unfinished if the list'],
     ['finalize_generation: cannot write $each', 'deployment/host-script/refusals/confirm', 'a step stays unfinished if the manifest'],
     ['finalize_generation: cannot record the deployed state', 'deployment/host-script/refusals/confirm', 'a step stays unfinished if the new'],

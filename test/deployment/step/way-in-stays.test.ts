@@ -27,7 +27,6 @@ const test = suite<Context>('what leaves the lab')
 /** For each service, assertions on a host after the service was removed and the host rebooted. */
 const afterwards: Readonly<Record<string, (host: Host) => void>> = {
   custom({ has }) {
-    assert.ok(has('etc/sudoers.d/anna'), 'a person who comes in has her rights')
     assert.not.ok(has('etc/page'))
   },
   firewall({ read }) {
@@ -115,6 +114,7 @@ test('a node with all of them leaves: it is reached as before, and what it did f
   await deploy(bench, addEmptyBundlesForRemovedNodes(renderAllServicesLab([1]), whole.hosts))
   await restarts(bench, 'n2')
   for (const check of Object.values(afterwards)) check(hostOf(bench, 'n2'))
+  assert.ok(hostOf(bench, 'n2').has('etc/sudoers.d/anna'), 'a host that leaves keeps its sudo rules')
   assert.match(hostOf(bench, 'n2').read('etc/hosts'), 'other')
   assert.not.ok(hostOf(bench, 'n2').has('etc/tinc/services/tinc.conf'))
 })
@@ -132,6 +132,7 @@ for (const leaving of [together, ...alone.map((service) => [service])].filter(({
     await deploy(bench, renderAllServicesLab([1], context.gone))
     await restarts(bench, 'n1')
     for (const service of leaving) afterwards[service]?.(hostOf(bench, 'n1'))
+    assert.is(hostOf(bench, 'n1').has('etc/sudoers.d/anna'), context.gone['services/custom.yaml'] !== null)
   })
 }
 

@@ -55,7 +55,8 @@ function unitNotFailedProbe(unit: string): Probe {
   return {
     title: `${unit} has not failed`,
     run: ['systemctl', 'is-failed', unit],
-    exit: [1],
+    // Since systemd 253, 4 means that the unit does not exist. sshd is reloaded even if the lab does not install it.
+    exit: unit === 'ssh.service' ? [1, 4] : [1],
     stdout: '^(active|reloading|inactive)$',
     withinSeconds: 10,
   }

@@ -49,6 +49,10 @@ run_action() {
   left=$((deadline_left - 3))
   [ "$left" -gt 0 ] || refuse late 'no time is left before the rollback timer fires'
   is_guest_off=no
+  if is_sshd_load "$@"; then
+    choose_sshd_verb "$2" "$3" || fail_action "sshd -t rejects the new configuration: $(print_excerpt "$T/sshd")"
+    if [ -n "$sshd_verb" ]; then set -- systemctl "$sshd_verb" "$3"; else set -- true; fi
+  fi
   if is_guest_reboot "$@"; then
     restart_guest "$left" "$3" </dev/null >"$T/out" 2>"$T/err"
   else

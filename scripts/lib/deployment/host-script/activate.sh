@@ -20,6 +20,7 @@ verb_activate() {
   ensure_temp_dir
   ! plan_has "first$TAB*" || journal_has begun || refuse state "generation $1 was not started"
   save_running_state
+  save_sshd_state
   append_journal activating || refuse state 'cannot write the journal'
   activating=yes
   stop_removed_units

@@ -41,6 +41,7 @@ verb_settle() {
 finalize_generation() {
   lock
   archive_adopted_files || refuse state 'cannot save the original files in /var/lib/quorate/adopted'
+  record_file_origins || refuse state 'cannot record which files quorate created'
   print_managed_files >"$S/files.tmp" || refuse state 'cannot write the list of managed files'
   set -- "$S/files"
   for each in manifest.json deployed; do

@@ -38,11 +38,26 @@ verb_inspect() {
   show_firewall_switch
   show_ceph
   show_files all
+  show_file_origins
   show_local_pending_changes
   show_next_boot_changes
   show_health
   [ ! -d "$R/etc/pve/quorate/guests" ] || show_unqueried_guests
   answer_queries
+}
+
+# Reports the markers of file-origins.sh. A leftover that was removed or edited since has been dealt with.
+show_file_origins() {
+  set +f
+  set -- "$S"/created/* "$S"/left/*
+  set -f
+  for origin_marker; do
+    { [ -f "$origin_marker" ] && IFS=$TAB read -r origin_path origin_hash <"$origin_marker"; } || continue
+    case ${origin_marker%/*}:$origin_path in
+    "$S"/created:/*) record created "$origin_path" ;;
+    "$S"/left:/*) ! has_hash "$R$origin_path" "$origin_hash" || record leftover "$origin_path" ;;
+    esac
+  done
 }
 
 # Whether Proxmox VE's own firewall may be enabled. Its rules are requested only then. A file that cannot be read may enable it.

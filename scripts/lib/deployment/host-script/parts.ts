@@ -18,6 +18,7 @@ import containerMtu from './container-mtu.sh'
 import createGuest from './create-guest.sh'
 import downloadImage from './download-image.sh'
 import enableUnits from './enable-units.sh'
+import fileOrigins from './file-origins.sh'
 import fileStatus from './file-status.sh'
 import generations from './generations.sh'
 import guestConfig from './guest-config.sh'
@@ -51,10 +52,12 @@ import rollback from './rollback.sh'
 import rollbackAtBoot from './rollback-at-boot.sh'
 import rollbackFiles from './rollback-files.sh'
 import rollbackLocalCopies from './rollback-local-copies.sh'
+import rollbackSshd from './rollback-sshd.sh'
 import rollbackTimer from './rollback-timer.sh'
 import rollbackUnits from './rollback-units.sh'
 import serials from './serials.sh'
 import showFiles from './show-files.sh'
+import sshd from './sshd.sh'
 import stage from './stage.sh'
 import stateDifferences from './state-differences.sh'
 import stateRestore from './state-restore.sh'
@@ -108,7 +111,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'cluster-status': { file: clusterStatus },
   'next-boot': { file: nextBoot, requires: ['file-status', 'plan'] },
   'inspect-files': { file: inspectFiles, verbs: ['look'], requires: ['boot-units', 'file-status', 'guest-config', 'guest-status', 'keys', 'managed-files', 'package-status', 'repository', 'serials'] },
-  inspect: { file: inspect, verbs: ['inspect'], requires: ['cluster-status', 'generations', 'guest-config', 'guest-status', 'ha-status', 'inspect-files', 'lease', 'managed-files', 'next-boot', 'package-status', 'plan', 'task'] },
+  inspect: { file: inspect, verbs: ['inspect'], requires: ['cluster-status', 'file-status', 'generations', 'guest-config', 'guest-status', 'ha-status', 'inspect-files', 'lease', 'managed-files', 'next-boot', 'package-status', 'plan', 'task'] },
   'show-files': { file: showFiles, verbs: ['show'], requires: ['file-status', 'generations', 'managed-files'] },
   probe: { file: probe, verbs: ['probe'] },
   traffic: { file: traffic, verbs: ['sockets', 'pvefirewall'], requires: ['guest-config'] },
@@ -123,15 +126,18 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'swap-files': { file: swapFiles, requires: ['file-status'] },
   'ceph-keys': { file: cephKeys, requires: ['write-files'] },
   'write-files': { file: writeFiles, requires: ['file-status', 'pmxcfs-locks', 'swap-files'] },
-  actions: { file: actions, requires: ['generations', 'plan', 'restart-guest', 'state-snapshot'] },
-  activate: { file: activate, verbs: ['begin', 'activate'], requires: ['actions', 'ceph-keys', 'file-status', 'generations', 'guest-config', 'next-boot', 'plan', 'pmxcfs-locks', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
-  confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'plan', 'rollback-timer', 'write-files'] },
+  sshd: { file: sshd, requires: ['plan', 'unit-state'] },
+  'file-origins': { file: fileOrigins, requires: ['plan'] },
+  actions: { file: actions, requires: ['generations', 'plan', 'restart-guest', 'sshd', 'state-snapshot'] },
+  activate: { file: activate, verbs: ['begin', 'activate'], requires: ['actions', 'ceph-keys', 'file-status', 'generations', 'guest-config', 'next-boot', 'plan', 'pmxcfs-locks', 'sshd', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
+  confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-origins', 'file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'plan', 'rollback-timer', 'write-files'] },
   lockstep: { file: lockstep, verbs: ['hold'], requires: ['generations', 'lease', 'plan', 'rollback-units'] },
   record: { file: record, verbs: ['record', 'failed'], requires: ['confirm', 'generations', 'lease', 'plan'] },
   // Parts that roll a step back.
   rollback: { file: rollback, verbs: ['revert', 'timer'], requires: ['generations', 'lease', 'lockstep', 'plan', 'rollback-at-boot', 'rollback-files', 'rollback-local-copies', 'rollback-timer', 'rollback-units', 'state-restore', 'unit-state'] },
   'rollback-files': { file: rollbackFiles, requires: ['ceph-keys', 'file-status', 'guest-config', 'plan', 'pmxcfs-locks', 'serials', 'swap-files', 'update-guest', 'write-files'] },
-  'rollback-units': { file: rollbackUnits, requires: ['plan', 'restart-guest', 'unit-state'] },
+  'rollback-units': { file: rollbackUnits, requires: ['plan', 'restart-guest', 'rollback-sshd', 'sshd', 'unit-state'] },
+  'rollback-sshd': { file: rollbackSshd, requires: ['rollback-units', 'sshd'] },
   'rollback-local-copies': { file: rollbackLocalCopies, requires: ['file-status', 'managed-files', 'plan', 'pmxcfs-locks', 'rollback-files', 'rollback-units', 'serials', 'write-files'] },
   'rollback-at-boot': { file: rollbackAtBoot, verbs: ['early', 'guard'], requires: ['generations', 'ha-status', 'lockstep', 'plan', 'rollback', 'rollback-files', 'rollback-timer', 'rollback-units'] },
   'state-differences': { file: stateDifferences },

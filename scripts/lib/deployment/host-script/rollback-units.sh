@@ -108,6 +108,10 @@ rerun_action() {
       [ "$was_active" = active ] || return 0
       # This resets the start limit, which would block a unit that has failed repeatedly.
       systemctl reset-failed "$3" >/dev/null 2>&1 </dev/null
+      if is_sshd_load "$@"; then
+        undo_sshd_load "$2" "$3"
+        return
+      fi
       case $2 in
       reload) try_rollback_command systemctl reload "$3" || run_rollback_command systemctl restart "$3" ;;
       restart) run_rollback_command systemctl restart "$3" ;;

@@ -34,8 +34,9 @@ remove_sudo_upload_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/
 #   first ARGUMENT …   an action that runs before the files change on any host
 #   copied ARGUMENT …  an action that runs if a local copy had to be restored without pmxcfs
 #   lockstep           the step is confirmed or rolled back together with other hosts
-#   strange PATH       the file was edited since it was deployed
+#   strange PATH       the old content is archived, for example because it was edited by hand
 #   among PATH         the file is co-managed: other programs or users also write it
+#   origin KIND …      see record_file_origin
 #   made PATH          a folder that must exist before the actions run
 #   state KIND …       running state that the step may change
 #   boot SUBJECT       a file or unit whose change takes effect at the next boot
@@ -66,8 +67,8 @@ verb_stage() {
     fence) ;;
     sum) expect_hash "$G/$2" "$3" ;;
     undoes) stage_undo "$2" >>"$G/plan" || refuse state 'cannot write the plan' ;;
-    act | copied | first | lockstep | made | strange | among | state | boot | rerun) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
-    *) refuse input 'the stage command accepts only file, act, copied, first, lockstep, made, strange, among, state, boot, rerun, undoes and sum' ;;
+    act | copied | first | lockstep | made | strange | among | origin | state | boot | rerun) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
+    *) refuse input 'the stage command accepts only file, act, copied, first, lockstep, made, strange, among, origin, state, boot, rerun, undoes and sum' ;;
     esac
   done
   refuse_hash_mismatch

@@ -29,7 +29,7 @@ export async function refuseIfReplacedNodeStillRuns(
     const results = await runBatchedHostCommands(
       peer,
       session,
-      addresses.map((address) => sshLoginCommand(node, address)),
+      addresses.map((address) => nodeSshLoginCommand(node, address)),
     )
     return addresses.flatMap((address, index) => (hasReachedServer(results[index]) ? [{ peer, address }] : []))
   })
@@ -61,7 +61,7 @@ export function parseCorosyncNodeAddresses(text: string, node: string): readonly
 /**
  * Logs in the way that nodes log in to each other (PVE/SSHInfo.pm). Also reads the known_hosts file of older versions.
  */
-function sshLoginCommand(node: string, address: string): readonly string[] {
+export function nodeSshLoginCommand(node: string, address: string): readonly string[] {
   const knownHostsFiles = `/etc/pve/nodes/${node}/ssh_known_hosts /etc/pve/priv/known_hosts`
   const options = ['BatchMode=yes', 'ConnectTimeout=5', 'StrictHostKeyChecking=yes', `HostKeyAlias=${node}`]
   const all = [...options, `UserKnownHostsFile=${knownHostsFiles}`, 'GlobalKnownHostsFile=/dev/null']

@@ -1,6 +1,7 @@
 /** Compares the target with what the hosts have. */
 import type { FileChange } from '../../bundle/file-change.ts'
 import { listRenderedFileChanges } from '../../bundle/compare.ts'
+import { findFileInHostBundle } from '../../bundle/file-index.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { predictHostFactsAfterClusterJoin } from '../proxmox-cluster/predict-joined-facts.ts'
 import {
@@ -13,6 +14,7 @@ import { findExistingFilesToAdopt, type AdoptedExistingFile } from '../state/ado
 import {
   checkChangesAgainstHostState,
   highestDeployedSerialNumbers,
+  isFileMissing,
   type PendingFileChangeAssessment,
 } from '../state/assess.ts'
 import { keepEquivalentHandWrittenFiles } from '../state/equivalent-files.ts'
@@ -63,7 +65,9 @@ export async function compareTargetWithHostFiles(
 ): Promise<TargetVsHostsComparison> {
   const { before, target, formation } = scope
   const facts = predictHostFactsAfterClusterJoin(inspected, formation)
-  const allChanges = listRenderedFileChanges(before, target).filter(({ host }) => facts.has(host))
+  const allChanges = listRenderedFileChanges(before, target, (host, path) =>
+    mayRemoveFile(facts.get(host), path),
+  ).filter(({ host }) => facts.has(host))
   const serials = readSerials(facts, target)
   const found = await assessFiles(run, { facts, target, allChanges, serials })
   const adopted = findExistingFilesToAdopt(facts, found)
@@ -74,11 +78,21 @@ export async function compareTargetWithHostFiles(
   // A run that was killed while it formed the cluster has already changed the cluster's file.
   const rewritten = formation === null ? settled : [...settled, formation.service]
   // Files that quorate stops managing and leaves in place may be edited freely, so they do not count as drift.
-  const staying = new Set(allChanges.flatMap(({ host, path, stays }) => (stays === true ? [`${host}:${path}`] : [])))
+  // Neither does an essential file that was removed by hand before it left the lab.
+  const isExempt = ({ host, path, kind, stays }: FileChange) =>
+    stays === true ||
+    (kind === 'removed' &&
+      findFileInHostBundle(before.hosts[host], path)?.file.removal !== undefined &&
+      isFileMissing(facts.get(host), path))
+  const exempt = new Set(allChanges.filter(isExempt).map(({ host, path }) => `${host}:${path}`))
   const drifted = found.drifted.filter(
-    ({ host, path }) => !belongsToService(target.hosts[host], path, rewritten) && !staying.has(`${host}:${path}`),
+    ({ host, path }) => !belongsToService(target.hosts[host], path, rewritten) && !exempt.has(`${host}:${path}`),
   )
   return { ...scope, facts, allChanges, assessment: { ...found, drifted }, adopted, settled, serials }
+}
+
+function mayRemoveFile(facts: HostFacts | undefined, path: string): boolean {
+  return facts?.createdFiles?.includes(path) === true || isFileMissing(facts, path)
 }
 
 function readSerials(facts: ReadonlyMap<string, HostFacts>, target: LabRendering): TargetVsHostsComparison['serials'] {

@@ -1,4 +1,6 @@
 /** Builds the outcome of a run from its progress so far. */
+import { leftoverFileCommand } from '../../bundle/leftover-files.ts'
+import { isFileMissing } from '../state/assess.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { HostFacts } from '../state/facts.ts'
@@ -46,12 +48,15 @@ export function buildDeploymentOutcome(
 
 /** The files that quorate stopped managing in a confirmed step, and that remain on their hosts. */
 function listReleasedFiles(
-  { stepResults, rollbackResults }: DeploymentRunProgress,
+  { stepResults, rollbackResults, facts }: DeploymentRunProgress,
   steps: readonly Step[],
 ): Pick<DeployOutcome, 'left'> {
   const done = steps.filter(({ id }) => stepResults.get(id)?.kind === 'confirmed' && !rollbackResults.has(id))
   const changes = done.flatMap(({ writes }) => writes.flatMap((write) => write.changes))
-  const left = changes.flatMap(({ host, path, stays }) => (stays === true ? [{ host, path }] : []))
+  const left = changes.flatMap(({ host, path, stays, leftover }) => {
+    if (leftover !== 'certain') return stays === true ? [{ host, path }] : []
+    return isFileMissing(facts.get(host), path) ? [] : [{ host, path, command: leftoverFileCommand(path) }]
+  })
   return left.length === 0 ? {} : { left }
 }
 

@@ -124,7 +124,7 @@ const preflightChecks: PreflightChecks = {
       await mapConcurrently([...hosts], async (host) => await run.session.checkLoginShell?.(host))
     },
     rolloutWasReviewed({ run, state, plannerInput, comparison }) {
-      refuseUnreviewedRollout(run, state.rollout, { ...plannerInput, changes: comparison.allChanges })
+      refuseUnreviewedRollout(run, state.rollout, plannerInput, comparison)
     },
     async adoptedUnitsAreEnabled({ run, state, comparison }) {
       await refuseDisabledAdoptedUnits(run.session, comparison.target, state.rollout, comparison.adopted)

@@ -124,6 +124,11 @@ export function findDriftedFiles(facts: ReadonlyMap<string, HostFacts>): readonl
   })
 }
 
+/** Whether a managed file has been removed by hand. */
+export function isFileMissing(facts: HostFacts | undefined, path: string): boolean {
+  return facts?.managed.some((file) => file.path === path && file.intact === 'missing') === true
+}
+
 /** The highest value of each serial number on any host. */
 export function highestDeployedSerialNumbers(
   facts: ReadonlyMap<string, HostFacts>,

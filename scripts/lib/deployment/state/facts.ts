@@ -50,6 +50,8 @@ export interface HostFacts {
   readonly nextBoot?: readonly string[]
   /** Problems that need an administrator, one sentence each. */
   readonly troubles?: readonly string[]
+  /** The user's essential files that did not exist before quorate wrote them. Absent if none is recorded. */
+  readonly createdFiles?: readonly string[]
   /** A long-running command that is not part of a step is in progress. */
   readonly isBusy?: boolean
   /** An update was started on the host and is not finished. */

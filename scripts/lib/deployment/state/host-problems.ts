@@ -1,3 +1,4 @@
+import { describeLeftoverFile } from '../../bundle/leftover-files.ts'
 import type { HostStatusReply } from '../host/client/inspection.ts'
 
 /** The problems on a host that need an administrator, one sentence each. */
@@ -16,6 +17,9 @@ export function describeHostProblems(status: HostStatusReply): readonly string[]
     ...(pin === undefined ? [] : [describeKernelPin(pin.pinned, pin.failed)]),
     ...(status.troubles?.lines.split('\n').filter((line) => line !== '') ?? []),
     ...describe('troubles-unknown'),
+    ...status.leftover
+      .filter(({ path }) => !status.managed.some((file) => file.path === path))
+      .map(({ path }) => describeLeftoverFile(path)),
   ]
 }
 

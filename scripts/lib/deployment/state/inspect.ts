@@ -84,6 +84,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
   const { failed, rearm, unavailable, held, guest, 'other-repository': repositoryFiles } = status
   return {
     ...(failed !== undefined && { failed: failed.json }),
+    ...(status.created.length > 0 && { createdFiles: status.created.map(({ path }) => path) }),
     ...(rearm !== undefined && { rearm }),
     ...(status['no-systemd'] !== undefined && { withoutSystemd: true }),
     ...(status['pve-firewall'] !== undefined && { hasPveFirewall: true }),

@@ -6,7 +6,7 @@ import type { Renderer } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle, ServicePartManifest, LabRendering } from '../../bundle/rendering.ts'
 
 /**
- * For each deployed part that is not in `target`, takes the removal actions and the files to keep from the current
+ * For each deployed part that loses files in `target`, takes the removal actions and the files to keep from the current
  * renderer, using the deployed settings.
  */
 export function refreshServicePartRemovalRules(
@@ -15,16 +15,23 @@ export function refreshServicePartRemovalRules(
   renderers: readonly Renderer[],
 ): LabRendering {
   const hosts = Object.entries(deployed.hosts).map(([host, bundle]) => {
-    const remaining = new Set(target.hosts[host]?.parts.map(({ id }) => id))
-    const leaving = bundle.parts.filter(({ id }) => !remaining.has(id))
+    const next = new Map(target.hosts[host]?.parts.map((part) => [part.id, part]))
+    const leaving = bundle.parts.filter((part) => mayLoseEssentialFiles(part, next.get(part.id)))
     if (leaving.length === 0) return [host, bundle] as const
     const currentParts = renderCurrentParts(bundle, new Set(leaving.map(({ service }) => service)), renderers)
     const parts = bundle.parts.map((part) =>
-      remaining.has(part.id) ? part : applyRemovalRules(part, currentParts.get(part.id)),
+      leaving.includes(part) ? applyRemovalRules(part, currentParts.get(part.id)) : part,
     )
     return [host, { ...bundle, parts }] as const
   })
   return { ...deployed, hosts: Object.fromEntries(hosts) }
+}
+
+function mayLoseEssentialFiles({ files }: ServicePartManifest, next: ServicePartManifest | undefined): boolean {
+  if (next === undefined) return true
+  const essential = files.filter(({ stays }) => stays !== undefined)
+  const remaining = new Set(essential.length === 0 ? [] : next.files.map(({ path }) => path))
+  return essential.some(({ path }) => !remaining.has(path))
 }
 
 type CurrentPart = ReturnType<Renderer['parts']>[number]
@@ -49,10 +56,10 @@ function renderCurrentParts(
 
 function applyRemovalRules(part: ServicePartManifest, current: CurrentPart | undefined): ServicePartManifest {
   if (current === undefined) return part
-  const staysByPath = new Map(current.files.map(({ path, stays }) => [path, stays]))
+  const currentFiles = new Map(current.files.map((file) => [file.path, file]))
   const files = part.files.map((file) => {
-    const stays = staysByPath.get(file.path) ?? file.stays
-    return stays === undefined ? file : { ...file, stays }
+    const { stays = file.stays, removal } = currentFiles.get(file.path) ?? {}
+    return stays === undefined ? file : { ...file, stays, ...(removal === undefined ? {} : { removal }) }
   })
   const { onRemove, afterwards } = current
   return { ...part, onRemove, files, ...(afterwards === undefined ? {} : { afterwards }) }

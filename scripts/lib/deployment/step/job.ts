@@ -42,6 +42,8 @@ import {
 import { buildHostFileStagingRequest, manifestOfChangedFile } from './files/staged-files.ts'
 import { listPreviousLoginTexts } from './files/user-logins.ts'
 import { findBundleServicePartById } from '../state/bundle-lookup.ts'
+import { listAccessFileChecks } from './access/access-checks.ts'
+import { findNodeWithPeers, type NodeWithPeers } from './access/peer-logins.ts'
 
 /** A step with everything it needs, so that nothing has to be looked up while it runs. */
 export interface PreparedRolloutStep {
@@ -55,6 +57,8 @@ export interface PreparedRolloutStep {
   readonly checked?: StagedFileValidationResult
   /** The validation commands for each host written to. */
   readonly checks: Readonly<Record<string, readonly Probe[]>>
+  /** The nodes that must still accept root's login from their peers. */
+  readonly nodesWithPeers: readonly NodeWithPeers[]
   /** The health checks of each host written to. */
   readonly hostViews: readonly GroupHealthCheckSpec[]
   readonly gateViews: readonly GroupHealthCheckSpec[]
@@ -97,11 +101,6 @@ export async function prepareRolloutStep(
   const hosts = writes.map(({ host }) => host)
   const hostParts = (host: string) =>
     step.parts.flatMap((part) => findBundleServicePartById(state.target.hosts[host], part) ?? [])
-  const listChecks = (write: StepChangesOnHost) => [
-    ...hostParts(write.host).flatMap(({ check }) => check),
-    // A rollback restores the host's earlier files, whatever faults they had.
-    ...(state.rollbackSources === null ? listBootChecks(state.target, write) : []),
-  ]
   const { lost } = state
   const shared = writes.flatMap((write, index) =>
     listSharedFileWrites(state, write, written[index] as FileStagingRequest),
@@ -121,7 +120,10 @@ export async function prepareRolloutStep(
     steps: state.rollout.waves.flat().length,
     takingBack: state.rollbackSources !== null,
     stages,
-    checks: Object.fromEntries(writes.map((write) => [write.host, listChecks(write)])),
+    checks: Object.fromEntries(
+      writes.map((write) => [write.host, listChecks(state, step, write, hostParts(write.host))]),
+    ),
+    nodesWithPeers: state.rollbackSources === null ? writes.flatMap((write) => findNodeWithPeers(state, write)) : [],
     hostViews: [
       ...writes.map(({ host, acts }) => {
         const probes = hostParts(host).flatMap(({ probe }) => probe)
@@ -165,6 +167,29 @@ export async function prepareRolloutStep(
       written.filter(({ files }) => files.some(isWrittenForAll)).map(({ host }) => host),
     ),
   }
+}
+
+/** A rollback gets only the declared checks, because it must also restore a file that was invalid. */
+function listChecks(
+  { rollbackSources, rollout, target }: RolloutState,
+  step: MergedRolloutStep,
+  write: StepChangesOnHost,
+  parts: HostConfigBundle['parts'],
+): readonly Probe[] {
+  const declared = parts.flatMap(({ check }) => check)
+  if (rollbackSources !== null) return declared
+  const { host, changes, acts } = write
+  const laterChanges = () =>
+    rollout.waves
+      .flat()
+      .filter(({ id }) => id > step.id && !step.ids.includes(id))
+      .flatMap(({ writes }) => writes.flatMap((later) => (later.host === host ? later.changes : [])))
+  const user = target.hosts[host]?.way.user ?? 'root'
+  return [
+    ...declared,
+    ...listBootChecks(target, write),
+    ...listAccessFileChecks({ changes, acts, declared, user, laterChanges }),
+  ]
 }
 
 /**

@@ -9,6 +9,7 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import { verifyConfigThroughPveApi } from '../proxmox-cluster/config/api-read-back.ts'
 import { preserveVmSshHostKeys, restartFailedGuestUnits, stoppedGuestNames } from './changed-guests.ts'
 import { isConcurrentWriteError, detectOverwrittenConfigEntries } from './files/concurrent-writes.ts'
+import { describeFailedPeerLogins, findWorkingPeerLogins, type PeerLogin } from './access/peer-logins.ts'
 import { confirmStepOnHost } from './confirm.ts'
 import { secondsReservedForStepConfirm } from './deadline.ts'
 import { diagnoseProbeFailures, type ProbeFailureDiagnosis } from '../groups/diagnosis.ts'
@@ -63,7 +64,7 @@ async function runPhases(
   } catch (error) {
     return abortBeforeActivation(context, job, error)
   }
-  const { seconds, soak, endpoints } = ready
+  const { seconds, soak, endpoints, peerLogins } = ready
   const since = new Date(clock.now()).toISOString()
   const until = clock.now() + seconds * 1000
   let phase: 'arming' | 'activating' | 'probing' = 'arming'
@@ -129,7 +130,7 @@ async function runPhases(
     const own = job.hostViews.filter(({ group }) => !stopped.includes(group.id))
     const checks = [
       verifyHealth(context, { ...job, hostViews: own }, until, soak),
-      detectLockout(context, endpoints, until),
+      detectLockout(context, endpoints, until, peerLogins),
     ]
     const newAddresses = running.map(({ host, opens }) => ({ host, entries: opens }))
     const problem =
@@ -199,13 +200,15 @@ async function verifyHealth(
   return { ...found, code, text: code === 'group-relapsed' ? describeGroupUnhealthyAgain(found.text) : found.text }
 }
 
-/** Returns null if the deployer can log in at every required endpoint. */
+/** Returns null if the deployer can log in at every required endpoint, and the other nodes can log in too. */
 async function detectLockout(
   context: RolloutStepContext,
   endpoints: RequiredSshEndpoints,
   until: number,
+  peerLogins: readonly PeerLogin[] = [],
 ): Promise<StepFault | null> {
-  const faults = await describeUnreachableSshEndpoints(context, endpoints, until)
+  const own = await describeUnreachableSshEndpoints(context, endpoints, until)
+  const faults = own.length > 0 ? own : await describeFailedPeerLogins(context, peerLogins, until)
   return faults.length === 0 ? null : { code: 'ssh-lockout', text: faults.join('; '), faults }
 }
 
@@ -216,6 +219,7 @@ function newEndpoints({ step }: PreparedRolloutStep, host: string): readonly Ssh
 
 interface PreparedStep extends StepDeadlineAndSoakSeconds {
   readonly endpoints: RequiredSshEndpoints
+  readonly peerLogins: readonly PeerLogin[]
 }
 
 async function prepareStep(
@@ -235,6 +239,7 @@ async function prepareStep(
   // Test the endpoints before the health gate, because an unreachable address takes long to time out and the gate's
   // results must be fresh.
   const endpoints = await sshEndpointsRequiredAfterStep(session, job.step)
+  const peerLogins = await findWorkingPeerLogins(session, job.nodesWithPeers)
   await mapConcurrently(job.reconfiguredVms, (vm) => preserveVmSshHostKeys(session, vm))
   // Ceph comes first, because its gate may wait for minutes.
   const cephSummary = (await context.ceph?.assertMayStart()) ?? []
@@ -246,7 +251,7 @@ async function prepareStep(
   if (ha.isOpen()) await context.ceph?.assertMayStart()
   if (ha.isOpen()) await assertStepSafeToStart(context, job)
   ha.refuseLate()
-  return { ...time, endpoints }
+  return { ...time, endpoints, peerLogins }
 }
 
 function formatGroupNames(views: readonly GroupHealthCheckSpec[]): string {

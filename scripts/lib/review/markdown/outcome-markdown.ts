@@ -12,6 +12,7 @@ import {
 } from './size-limits.ts'
 import { truncatedMarkdownCodeSpan, markdownTable } from './markdown.ts'
 import { formatManualFileEditDiff } from '../text/manual-edit-text.ts'
+import { describeFilesStillInEffect } from '../text/adopted-text.ts'
 import { describeHostPackageInstallState } from '../text/packages-text.ts'
 import { formatPasteableConfigSnippets } from '../text/snippets-text.ts'
 import { formatCommitList } from '../text/deployed-commit-text.ts'
@@ -35,7 +36,8 @@ const maxSectionChars = {
  * says where omitted content is.
  */
 export function deployOutcomeMarkdownBlocks(outcome: DeployOutcome, artifactHint: string): readonly string[] {
-  const { held, logs = [], edits = [], packages = [], warnings = [], snippets = [], steps } = outcome
+  const { held, logs = [], edits = [], packages = [], snippets = [], steps } = outcome
+  const warnings = [...(outcome.warnings ?? []), ...describeFilesStillInEffect(outcome.left ?? [])]
   const blocks = [
     failureBlock(outcome, artifactHint),
     warnings.length === 0

@@ -2,6 +2,8 @@
  * Lists files that a deployment leaves unchanged, either because they were there before quorate or because the lab no
  * longer has them.
  */
+import { describeLeftoverFile } from '../../bundle/leftover-files.ts'
+import { groupByKey } from '../../rollout/group-by-key.ts'
 import type { AdoptedExistingFile } from '../../deployment/state/adopted.ts'
 import type { DeployOutcome } from '../../deployment/outcome.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
@@ -19,8 +21,23 @@ export function formatAdoptedHostFileList(adopted: readonly AdoptedExistingFile[
   return `\nthese files are already on the hosts and are kept unchanged, so they cause no restart:\n${lines.join('')}`
 }
 
-/** Lists the files that quorate no longer manages, as a blank line, a heading and one line per file. */
-export function formatNoLongerManagedFiles(files: NonNullable<DeployOutcome['left']>): string {
+type LeftFiles = NonNullable<DeployOutcome['left']>
+
+/** Lists the files that quorate no longer manages, after a blank line. */
+export function formatNoLongerManagedFiles(files: LeftFiles): string {
+  const warnings = describeFilesStillInEffect(files).map((text) => `\nwarning: ${text}\n`)
+  return `${formatNeededFiles(files.filter(({ command }) => command === undefined))}${warnings.join('')}`
+}
+
+/** One line for each of the user's files that is still in effect, with its hosts and the command that removes it. */
+export function describeFilesStillInEffect(files: LeftFiles): readonly string[] {
+  const inEffect = files.filter(({ command }) => command !== undefined)
+  return [...groupByKey(inEffect, ({ path }) => path)].map(([path, same]) =>
+    escapeInvisibleChars(describeLeftoverFile(path, same.map(({ host }) => host).join(', '))),
+  )
+}
+
+function formatNeededFiles(files: LeftFiles): string {
   if (files.length === 0) return ''
   const width = Math.max(...files.map(({ host }) => host.length))
   const lines = files.map(({ host, path }) => `  ${host.padEnd(width)}  ${escapeInvisibleChars(path)}\n`)

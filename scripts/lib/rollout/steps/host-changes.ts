@@ -6,6 +6,7 @@ import { findFileInHostBundle } from '../../bundle/file-index.ts'
 import type { ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
 import { groupByKey } from '../group-by-key.ts'
 import { findServicePartOnHost, type RolloutPlannerModel } from '../planner-model.ts'
+import { addSshdReload } from './sshd-reload.ts'
 
 /**
  * By host and part, the effects (actions and interruptions) that a service specifies for this change. They replace the
@@ -49,13 +50,15 @@ function buildHostChange(
   const sorted = changes.toSorted((a, b) => compareStringsByCodeUnit(a.path, b.path))
   if (next === undefined) {
     const { onRemove } = requireServicePartManifest(model, host, part)
-    const effects = removalLeavesAllFilesOnHost(changes) ? [] : [onRemove]
+    const effects = removalLeavesAllFilesOnHost(changes) ? [] : addSshdReload(changes, [onRemove])
     return { host, changes: sorted, kind: 'removed', effects, isHostSpecific: true }
   }
   const kind = old === undefined ? 'new' : 'changed'
   const override = Object.hasOwn(overrides, host) ? overrides[host]?.[part] : undefined
   if (override !== undefined) return { host, changes: sorted, kind, effects: [override], isHostSpecific: true }
-  const effects = sorted.map((change) => requireChangedFileManifest(model, change).onChange)
+  const applied = sorted.filter(({ leftover }) => leftover !== 'certain')
+  const declared = applied.map((change) => requireChangedFileManifest(model, change).onChange)
+  const effects = addSshdReload(changes, declared)
   return { host, changes: sorted, kind, effects, isHostSpecific: false }
 }
 

@@ -86,6 +86,15 @@ refuses('a step stays unfinished if the folders that it created cannot be record
   says: 'state: cannot write the list of folders',
 })
 
+refuses('a step stays unfinished if the origin of a file cannot be recorded', {
+  given: [
+    ...givenActivated({ origins: [{ path: '/etc/x', origin: 'created', hash: 'absent' }] }),
+    givenFolder(`${hostStateFolder}/created/%etc%x.tmp`),
+  ],
+  ...unfinished,
+  says: 'state: cannot record which files quorate created',
+})
+
 refuses('a step stays unfinished if its marker cannot be renamed', {
   given: [...givenActivated(), givenFailingProgram('mv', `*${generationFolder}/done`)],
   ...unfinished,

@@ -32,10 +32,19 @@ export interface FileStagingRequest extends HostFileGenerationRef {
    * Set if several hosts change together (lockstep). The actions in `first` run before the files change on any host.
    */
   readonly inTurn?: { readonly first: readonly HostAction[] }
-  /** Files that were edited by hand after their deployment. Their content is kept permanently. */
+  readonly origins?: readonly FileOrigin[]
+  /** Files whose old content is kept permanently, such as those that were edited by hand after their deployment. */
   readonly unmanaged?: readonly string[]
   /** What the host records when the change is confirmed. Null for a host that only gets a rollback timer. */
   readonly record: HostDeploymentRecord | null
+}
+
+/** What a host remembers about a user's essential file. See host-script/file-origins.sh. */
+export interface FileOrigin {
+  readonly path: string
+  readonly origin: 'created' | 'left' | 'none'
+  /** The hash of the file before the step, or "absent". */
+  readonly hash: string
 }
 
 export interface HostDeploymentRecord {
@@ -132,6 +141,7 @@ export async function uploadAndStageHostFiles(session: Session, request: FileSta
     ...actionLines,
     ...stateLines(request),
     ...unmanaged,
+    ...(request.origins ?? []).map(originLine),
     ...sharedFileLines,
     ...sums,
   ]
@@ -141,6 +151,12 @@ export async function uploadAndStageHostFiles(session: Session, request: FileSta
 /** An action as the argument vector that the host runs. */
 function actionLine(kind: 'act' | 'copied' | 'first', act: HostAction): TabSeparatedFields {
   return 'run' in act ? [kind, ...encodeArgvAsTabSeparatedFields(act.run)] : [kind, 'systemctl', act.do, act.unit]
+}
+
+function originLine({ path, origin, hash }: FileOrigin): TabSeparatedFields {
+  // A file name has at most 255 bytes.
+  const marker = path.length > 200 ? sha256(path) : path.replaceAll('/', '%')
+  return ['origin', origin, marker, path, hash]
 }
 
 function stateLines({ rollback = {}, undoes = [] }: FileStagingRequest): readonly TabSeparatedFields[] {

@@ -173,6 +173,8 @@ const hostStatus = {
   'ceph-daemon': repeatedRecord({ name: nonEmptyField }),
   waits: pendingChanges,
   'next-boot': repeatedRecord({ subject: nonEmptyField }),
+  created: repeatedRecord({ path: nonEmptyField }),
+  leftover: repeatedRecord({ path: nonEmptyField }),
   'task-running': flag,
   'upkeep-open': flag,
   'upkeep-noout': optionalRecord({ osds: base64TextField }),

@@ -2,6 +2,8 @@
  * Rolls back the confirmed steps of a failed rollout. The rollback is an ordinary rollout of its own, with planning,
  * gates, rollback timers and probes.
  */
+import { isSshdPath } from '../../../../../renderers/shared/access-paths.ts'
+import type { FileChange } from '../../../bundle/file-change.ts'
 import { listRenderedFileChanges } from '../../../bundle/compare.ts'
 import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
 import { planRollout } from '../../../rollout/plan.ts'
@@ -155,7 +157,9 @@ async function planRollback(
       writes.flatMap(({ host, changes }) => changes.map(({ path }) => `${host}:${path}`)),
     ),
   )
-  const changes = listRenderedFileChanges(current, before).filter(({ host, path }) => touched.has(`${host}:${path}`))
+  const changes = listRenderedFileChanges(current, before)
+    .filter(({ host, path }) => touched.has(`${host}:${path}`))
+    .map(omitLeftoverMarks)
   const lost = [...state.lost]
   const withAssumedState = (rendering: LabRendering) =>
     addAssumedServiceParts(rendering, state.target, state.running, lost)
@@ -202,6 +206,12 @@ function keepActionTimes(rollback: Rollout, confirmed: readonly Step[]): Rollout
   const allowed = new Map(confirmed.map((step) => [key(step), step.maxSeconds]))
   const lengthen = (step: Step) => ({ ...step, maxSeconds: Math.max(step.maxSeconds, allowed.get(key(step)) ?? 0) })
   return { ...rollback, waves: rollback.waves.map((wave) => wave.map(lengthen)) }
+}
+
+/** A rollback removes the files that the run added, so their programs must be reloaded. */
+function omitLeftoverMarks(change: FileChange): FileChange {
+  const { stays: _, leftover, ...removed } = change
+  return leftover !== undefined || isSshdPath(change.path) ? removed : change
 }
 
 function mapBundles(

@@ -1,14 +1,21 @@
+import { listRenderedFileChanges } from '../../../bundle/compare.ts'
 import { createRunRefusedError } from '../../../failure.ts'
 import type { Rollout } from '../../../rollout/rollout.ts'
 import type { DeployRequest } from '../../request.ts'
+import type { TargetVsHostsComparison } from '../compare-with-hosts.ts'
 import { planSafeRolloutOrThrow, type RolloutPlannerInput } from '../plan-or-refuse.ts'
 
-/**
- * Throws a FailureError if --reviewed names another rollout. `input` has all changes, because the review could not know which files are already up to date.
- */
-export function refuseUnreviewedRollout(request: DeployRequest, rollout: Rollout, input: RolloutPlannerInput): void {
+/** Throws a FailureError if --reviewed names another rollout. */
+export function refuseUnreviewedRollout(
+  request: DeployRequest,
+  rollout: Rollout,
+  input: RolloutPlannerInput,
+  { before, target, facts }: TargetVsHostsComparison,
+): void {
   const { reviewed } = request
   if (reviewed === null || reviewed === rollout.digest) return
+  // The review could not know which files are already up to date, or which ones quorate created.
+  const changes = listRenderedFileChanges(before, target).filter(({ host }) => facts.has(host))
   const asReviewed = { ...request, postponeRestarts: false }
   // The reviewed plan was made without contacting the nodes, so it could not know whether they share /etc/pve or which
   // guests exist.
@@ -20,7 +27,9 @@ export function refuseUnreviewedRollout(request: DeployRequest, rollout: Rollout
     { settled },
   ] as RolloutPlannerInput['observed'][]
   if (
-    variants.some((observed) => planSafeRolloutOrThrow(asReviewed, { ...input, observed }).rollout.digest === reviewed)
+    variants.some(
+      (observed) => planSafeRolloutOrThrow(asReviewed, { ...input, changes, observed }).rollout.digest === reviewed,
+    )
   )
     return
   const steps = rollout.waves

@@ -31,13 +31,13 @@ export function needsLiveResult(check: Probe, staged: CommandResult): boolean {
 /** Without `live`, all complaints count as new. */
 export function judgeCheck(check: Probe, staged: CommandResult, live?: CommandResult): CheckVerdict {
   if (check.complaints === undefined || hasTimedOut(staged))
-    return { faults: [describeProbeFailure(check, staged) ?? []].flat(), warnings: [] }
+    return { faults: [describeProbeFailure(check, staged, check.complaints && 'the check') ?? []].flat(), warnings: [] }
   const unmatched = live === undefined ? [] : listComplaints(check, live).map(({ key }) => key)
   const found = { old: [] as string[], harmless: [] as string[], fatal: [] as string[] }
   for (const { text, key } of listComplaints(check, staged)) {
-    const index = unmatched.indexOf(key)
+    const index = isMatch(check.alwaysNew, text) ? -1 : unmatched.indexOf(key)
     if (index !== -1) unmatched.splice(index, 1)
-    const isHarmless = check.warnings !== undefined && new RegExp(check.warnings, 'm').test(text)
+    const isHarmless = isMatch(check.warnings, text)
     found[index === -1 ? (isHarmless ? 'harmless' : 'fatal') : 'old'].push(text)
   }
   const subject = `the check "${check.title}"`
@@ -48,6 +48,10 @@ export function judgeCheck(check: Probe, staged: CommandResult, live?: CommandRe
       ...quoteComplaints(`${subject} found a problem that existed before this step`, found.old),
     ],
   }
+}
+
+function isMatch(pattern: string | undefined, text: string): boolean {
+  return pattern !== undefined && new RegExp(pattern, 'm').test(text)
 }
 
 function listComplaints(check: Probe, result: CommandResult): readonly Complaint[] {

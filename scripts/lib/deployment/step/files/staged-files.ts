@@ -32,6 +32,7 @@ import { isPmxcfsPath } from '../../proxmox-cluster/predict-joined-facts.ts'
 import { FailureError } from '../../../failure.ts'
 import { addBootUnitActions } from '../enable-at-boot.ts'
 import { addFirstStartUnitActions } from '../first-start.ts'
+import { describeFileOrigin } from './file-origins.ts'
 import { stageUserLoginFiles } from './user-logins.ts'
 
 export async function buildHostFileStagingRequest(
@@ -51,6 +52,9 @@ export async function buildHostFileStagingRequest(
     sharedChanges.map(({ path }) => path),
   )
   const files = changes.map((change) => buildStagedFile(state, change, fresh))
+  const essential = changes.flatMap((change, index) =>
+    manifestOfChangedFile(state, change).removal === undefined ? [] : [{ change, file: files[index] as StagedFile }],
+  )
   const kept = state.done.has(host)
     ? []
     : (state.kept[host] ?? []).filter((wanted) => canRecordNow(state, host, wanted))
@@ -82,7 +86,9 @@ export async function buildHostFileStagingRequest(
     undoes: undoneGenerations(state, step, write),
     copied: [],
     ...(step.lockstep === undefined ? {} : { inTurn: { first: step.lockstep.stop[host] ?? [] } }),
+    origins: essential.flatMap(({ change, file }) => describeFileOrigin(change, file, fresh)),
     unmanaged: [
+      ...essential.flatMap(({ file }) => (file.op === 'remove' && state.rollbackSources === null ? [file.path] : [])),
       ...findDriftedFiles(state.facts)
         .filter((entry) => entry.host === host && entry.kind === 'edited' && paths.includes(entry.path))
         .map(({ path }) => path),

@@ -1,0 +1,15 @@
+import type { FileChange } from '../../../bundle/file-change.ts'
+import type { FileOrigin, StagedFile } from '../../host/client/stage.ts'
+import type { InspectedHostFiles } from '../../state/inspect.ts'
+
+/** What the host must remember about an essential file once the step is confirmed. Empty if that does not change. */
+export function describeFileOrigin(
+  { path, kind, leftover }: FileChange,
+  { op, expect }: StagedFile,
+  { managed }: InspectedHostFiles,
+): readonly FileOrigin[] {
+  const record = (origin: FileOrigin['origin']) => [{ path, origin, hash: expect }]
+  if (kind === 'removed') return record(op === 'put' && leftover === 'certain' ? 'left' : 'none')
+  if (managed.some((file) => file.path === path)) return []
+  return record(expect === 'absent' ? 'created' : 'none')
+}

@@ -1,0 +1,142 @@
+/** Custom files that control access, and their removal, on simulated hosts. */
+import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { describeLeftoverFiles } from '../../../scripts/lib/analysis/leftover-effects.ts'
+import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
+import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
+import { deployOutcomeMarkdownBlocks } from '../../../scripts/lib/review/markdown/outcome-markdown.ts'
+import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
+import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
+import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { customItemSources, failingItem, type CustomItems } from '../labs/custom-items.ts'
+
+const dropIn = '/etc/ssh/sshd_config.d/40-lab.conf'
+const modprobe = '/etc/modprobe.d/lab.conf'
+const sshdFile = { [dropIn]: 'MaxAuthTries 4\n' }
+const page = { '/etc/page': 'a page\n' }
+const sshd = { one: { files: sshdFile } }
+
+function render(items: CustomItems): LabRendering {
+  const sources = [
+    { path: 'lab.yaml', text: 'name: small\nplatform: debian\nmanagement: { network: public }\n' },
+    { path: 'networks.yaml', text: 'public: { carrier: physical }\n' },
+    { path: 'nodes/n1.yaml', text: 'id: 1\naddresses: { public: { port: eno1, address: 192.0.2.11/24 } }\n' },
+    ...customItemSources(items),
+  ]
+  const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
+  if (lab === null) throw new Error(JSON.stringify(problems))
+  return renderLab(lab, renderers, {}).rendering
+}
+
+function review(from: CustomItems, to: CustomItems): Rollout {
+  const [before, after] = [render(from), render(to)]
+  const result = planRollout(before, after, listRenderedFileChanges(before, after), renderers, { last: [] })
+  if (result.kind === 'refused') throw new Error(JSON.stringify(result))
+  return result.rollout
+}
+
+let bench: TestBench
+const at = (path: string) => join(bench.lab.folder('n1'), path)
+const read = (path: string) => readFileSync(at(path), 'utf8')
+const countReloads = () => read('/run/sim/journal').split('Reloaded ssh.service').length - 1
+const troubles = async () => (await queryLabDriftStatus(render({}), [], bench.connect)).hosts['n1']?.troubles ?? []
+
+function write(path: string, text: string): void {
+  mkdirSync(dirname(at(path)), { recursive: true })
+  writeFileSync(at(path), text)
+}
+
+async function deploy(items: CustomItems, exit = 0, more: Partial<DeployRequest> = {}): Promise<DeployOutcome> {
+  const outcome = await bench.deploy(render(items), more)
+  assert.is(outcome.exit, exit, JSON.stringify(outcome.failure))
+  return outcome
+}
+
+test.before.each(async () => {
+  bench = await startTestBench(render({}), 20, renderers)
+  write('/run/sim/units/ssh.service', 'ActiveState=active\n')
+})
+test.after.each(() => bench.close())
+
+test('an invalid sshd file is not installed, and another invalid file only prevents the reload', async () => {
+  const { failure } = await deploy({ one: { files: { [dropIn]: '# embedded: refuse\n' } } }, 3)
+  assert.is(failure?.code, 'validation-failed')
+  write('/etc/ssh/sshd_config.d/10-other.conf', '# embedded: refuse\n')
+  await deploy(sshd)
+  assert.is(countReloads(), 0)
+  assert.ok(bench.events.some((event) => event.kind === 'warning' && event.detail.includes('not loaded')))
+})
+
+test('a step fails if sshd rejects the files only once they are installed', async () => {
+  const onChange = [{ run: ['sh', '-c', `echo '# embedded: refuse' >${at('/etc/ssh/sshd_config')}`] }]
+  const { failure } = await deploy({ one: { files: sshdFile, onChange } }, 3)
+  assert.match(failure?.what ?? '', 'sshd -t rejects the new configuration')
+})
+
+test('a created file is archived and removed, also after it moved and after its removal was rolled back', async () => {
+  await deploy(sshd)
+  await deploy({ two: { files: sshdFile } })
+  assert.is(countReloads(), 1)
+  await deploy({ last: failingItem }, 3)
+  assert.is(read(dropIn), sshdFile[dropIn])
+  assert.is(countReloads(), 3)
+  assert.is((await deploy({})).left, undefined)
+  assert.not.ok(existsSync(at(dropIn)))
+  assert.is(countReloads(), 4)
+  assert.is(read(bench.events.findLast((event) => event.kind === 'kept')?.at ?? ''), sshdFile[dropIn])
+})
+
+test('a file that was edited by hand is not removed unasked, and one that was removed by hand is no obstacle', async () => {
+  await deploy(sshd)
+  appendFileSync(at(dropIn), 'X11Forwarding no\n')
+  assert.is((await deploy({}, 4)).failure?.code, 'files-drifted')
+  rmSync(at(dropIn))
+  await deploy({})
+})
+
+test('an adopted file stays, although the reviewed plan could not know that', async () => {
+  write(dropIn, 'MaxAuthTries 9\n')
+  await deploy(sshd, 0, { adopt: true })
+  const outcome = await deploy({}, 0, { reviewed: review(sshd, {}).digest })
+  assert.ok(existsSync(at(dropIn)))
+  for (const text of [formatDeploymentOutcome(outcome, true), deployOutcomeMarkdownBlocks(outcome, '').join('')])
+    assert.match(text, `still in effect on n1. To remove it, run: rm ${dropIn} && sshd -t`)
+})
+
+test('files of an older release that leave their item stay, and are listed until they are removed or managed', async () => {
+  await deploy({ one: { files: { ...page, ...sshdFile, [modprobe]: 'blacklist pcspkr\n' } } })
+  for (const name of ['created', 'copy']) rmSync(at(`/var/lib/quorate/${name}`), { recursive: true })
+  write('/var/lib/quorate/manifest.json', read('/var/lib/quorate/manifest.json').replaceAll(/"removal":"\w+",/g, ''))
+  await deploy({ one: { files: page } })
+  assert.equal(
+    (await troubles()).map((text) => text.split(' ')[0]),
+    [modprobe, dropIn],
+  )
+  rmSync(at(modprobe))
+  await deploy({ one: { files: { ...page, ...sshdFile } } })
+  assert.equal(await troubles(), [])
+})
+
+test('the review says which files remain in effect, and never advises deleting a system file', () => {
+  const files = { ...sshdFile, [modprobe]: 'blacklist pcspkr\n', '/etc/fstab': '# empty\n' }
+  const effects = describeLeftoverFiles(review({ one: { files } }, {}).waves.flat(), String)
+  assert.equal(
+    effects.map(({ kind, subject, detail }) => [kind, subject, detail.includes(`rm ${subject}`)]),
+    [
+      ['file-left', '/etc/fstab', false],
+      ['file-left', modprobe, true],
+      ['file-removed', dropIn, true],
+    ],
+  )
+})
+
+test.run()

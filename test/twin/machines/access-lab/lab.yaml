@@ -1,0 +1,3 @@
+name: access
+platform: debian
+management: { network: public, user: alice }

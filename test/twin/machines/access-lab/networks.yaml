@@ -1,0 +1,1 @@
+public: { carrier: physical, subnets: [198.51.100.0/24] }
