@@ -16,7 +16,7 @@ import { withTempFolder } from '../../tools/folders.ts'
 import { command, labWithItem } from './boot-lab.ts'
 
 function testWith(program: string, title: string, run: () => Promise<void>): void {
-  if (spawnSync(program, ['--version']).status === 0) test(title, run)
+  if (spawnSync(program, ['--version']).error === undefined) test(title, run)
   else test.skip(`${title} (${program} is not installed)`, run)
 }
 
@@ -65,6 +65,15 @@ testWith('findmnt', 'only a line that would stop the boot fails', async () => {
   assertVerdict(await check({ '/etc/crypttab': 'vault UUID=0000-q none luks\n' }), /^fails.*vault/)
   assertVerdict(await check({ '/etc/crypttab': 'vault UUID=0000-q none luks,nofail\n' }), /^warns/)
 })
+
+testWith('mkfs.ext4', 'the type must be that of the file system on the device', () =>
+  withTempFolder(async (folder) => {
+    const image = join(folder, 'disk')
+    assert.is(spawnSync('mkfs.ext4', ['-q', image, '4M']).status, 0)
+    assertVerdict(await check({ '/etc/fstab': `${image} /data xfs loop\n` }), /^fails.*on-disk ext4/)
+    assertVerdict(await check({ '/etc/fstab': `${image} /data ext4 loop\n` }), /^passes|^warns.*unsupported/)
+  }),
+)
 
 testWith('findmnt', 'a device may be absent in a rehearsal, or if the item may create it', async () => {
   const files = { '/etc/fstab': '/dev/q/data /data auto defaults\n' }

@@ -53,11 +53,9 @@ assert.match(await deploy(fstab('nonsense'), 3), 'cannot be parsed')
 assert.match(await deploy(item('kernel', { '/etc/kernel/cmdline': 'quiet\n' }), 4), 'removes root=/dev/md1')
 assert.is(await sh('cat /etc/fstab /etc/kernel/cmdline'), `${old}root=/dev/md1`)
 
-// A rollback of the step itself, and of a confirmed step after a later one has failed.
+// A rollback of the step itself.
 const scratch = 'tmpfs /scratch tmpfs size=1m\nLABEL=usb /usb auto nofail'
 await deploy(fstab(scratch, failing), 3)
-await assertPending()
-await deploy([...fstab('#'), ...item('later', { '/etc/later': 'x\n' }, { ...failing, layer: 'interfaces' })], 3)
 await assertPending()
 
 // A deployment, a second run, a reboot and a revert.
@@ -70,6 +68,10 @@ await sh('mountpoint -q /scratch')
 await deploy(fstab('#'), 0)
 await assertPending('/etc/fstab')
 await deploy(fstab(scratch), 0)
+await assertPending()
+
+// A rollback of a confirmed step, after a later one has failed.
+await deploy([...fstab('#'), ...item('later', { '/etc/later': 'x\n' }, { ...failing, layer: 'interfaces' })], 3)
 await assertPending()
 
 // Drop-ins, on a host that has a broken one of its own.
