@@ -29,6 +29,7 @@ import { queryPartTasks } from './task-status.ts'
 import { wallClock } from './wall-clock.ts'
 import { createHostCommandRunner } from './host/command-runner.ts'
 import { queryOtherGuestStatus, type OtherGuestStatus } from './proxmox-guests/other-guest-status.ts'
+import { mergeOldAndNewSshRoutes } from './ssh/routes.ts'
 
 export interface HostDriftStatus {
   readonly reachable: boolean
@@ -87,7 +88,7 @@ export async function queryLabDriftStatus(
   history?: DeployedCommitHistory,
   probesGroups = false,
 ): Promise<LabDriftStatus> {
-  const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
+  const routes = mergeOldAndNewSshRoutes(rendering, {})
   const session = openMultiHostSshSession(connect, routes, '-', wallClock)
   try {
     const isOther = (host: string) => rendering.hosts[host]?.os === 'other'

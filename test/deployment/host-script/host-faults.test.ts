@@ -282,7 +282,7 @@ test('of commands that run side by side the slow ones are ended in time, also on
   const all = [...slow, ['run', 'no-such-program'], ...Array.from({ length: 5 }, () => ['run', 'echo', 'more'])]
   const { records } = await rawQuery(host.session, 'host', 'probe', ['1'], all, 60_000)
   const replayed = fakeSession(() => Promise.resolve({ records, refused: null }))
-  const answers = await runProbeCommands(replayed, 'host', all)
+  const answers = await runProbeCommands(replayed, 'host', all, { retry: false })
   assert.equal(
     answers.map(({ exit }) => exit),
     [3, 124, 124, 7, 127, 0, 0, 0, 0, 0],

@@ -72,7 +72,7 @@ test('a slow action fails with advice that works, and its rollback gets as long 
 test('a confirmed step is undone with its own maxSeconds, which the previous commit lacks', async () => {
   bench = await startDeployedBench(await render(), 1, renderers)
   slowDown(bench, '*rebuilt*', 40)
-  const failing = `later: { title: Fails, hosts: [nodes], layer: firewall, files: [/etc/later], onChange: [{ run: [sh, -c, '! test -e "$QUORATE_ROOT/etc/later"'] }] }`
+  const failing = `later: { title: Fails, hosts: [nodes], layer: access, files: [/etc/later], onChange: [{ run: [sh, -c, '! test -e "$QUORATE_ROOT/etc/later"'] }] }`
   const edits: LabEdit[] = [
     ['services/custom.yaml', 'rebuild:', `${failing}\nrebuild:`],
     ['files/nodes/etc/later', null, 'text\n'],

@@ -21,7 +21,8 @@ twinTest('a slow action gets its maxSeconds, also in rollbacks, and a slow host 
       ['rolledBackByDeployer', 3, ['85 s'], '0 64', 'deployer'],
       ['duringRollbackByTimer', 0, [], '1 64', 'timer'],
       ['slowArming', 3, [], '', ''],
-      ['slowLogin', 4, [], '', ''],
+      // The arming that timed out has finished on its own, and its timer has ended the step without running an action.
+      ['slowLogin', 4, [], '', 'timer'],
       ['withFactor', 0, ['60 s'], '14', ''],
     ],
     JSON.stringify(runs),

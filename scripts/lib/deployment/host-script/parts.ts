@@ -136,7 +136,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   // Parts that roll a step back.
   rollback: { file: rollback, verbs: ['revert', 'timer'], requires: ['generations', 'lease', 'lockstep', 'plan', 'rollback-at-boot', 'rollback-files', 'rollback-local-copies', 'rollback-timer', 'rollback-units', 'state-restore', 'unit-state'] },
   'rollback-files': { file: rollbackFiles, requires: ['ceph-keys', 'file-status', 'guest-config', 'plan', 'pmxcfs-locks', 'serials', 'swap-files', 'update-guest', 'write-files'] },
-  'rollback-units': { file: rollbackUnits, requires: ['plan', 'restart-guest', 'rollback-sshd', 'sshd', 'unit-state'] },
+  'rollback-units': { file: rollbackUnits, requires: ['generations', 'plan', 'restart-guest', 'rollback-sshd', 'sshd', 'unit-state'] },
   'rollback-sshd': { file: rollbackSshd, requires: ['rollback-units', 'sshd'] },
   'rollback-local-copies': { file: rollbackLocalCopies, requires: ['file-status', 'managed-files', 'plan', 'pmxcfs-locks', 'rollback-files', 'rollback-units', 'serials', 'write-files'] },
   'rollback-at-boot': { file: rollbackAtBoot, verbs: ['early', 'guard'], requires: ['generations', 'ha-status', 'lockstep', 'plan', 'rollback', 'rollback-files', 'rollback-timer', 'rollback-units'] },

@@ -16,6 +16,7 @@ import { parseHostKeyPairRecords } from './key-pairs.ts'
 import { toPveNodeClusterFacts } from './pve-facts.ts'
 import { parseHostManifest, parseHostStateJsonFile } from './state-files.ts'
 import { describeHostProblems } from './host-problems.ts'
+import { timeoutAdvice } from '../ssh/too-slow.ts'
 
 export interface HostInspectionQuery extends HostStatusQuery {
   /** The host's own VMID. A manifest with that VMID belongs to it, even under another name. */
@@ -39,9 +40,10 @@ export async function inspectFilesOnHost(
 export async function inspectHaState(
   host: string,
   session: Session,
-): Promise<Pick<HostFacts, 'host' | 'ha' | 'canDisarm'>> {
-  const { ha, disarms } = await queryHaStatus(session, host)
-  return { host, ha: ha.state, canDisarm: disarms !== undefined }
+): Promise<Pick<HostFacts, 'host' | 'ha' | 'canDisarm'> & { readonly why?: string }> {
+  const { ha, disarms, 'ha-timeout': timeout } = await queryHaStatus(session, host)
+  const why = timeout === undefined ? {} : { why: `too slow: ${timeout.message}; ${timeoutAdvice}` }
+  return { host, ha: ha.state, canDisarm: disarms !== undefined, ...why }
 }
 
 export async function inspectHost(

@@ -42,6 +42,7 @@ import {
   queryUnpackagedProgramVersions,
 } from './survey-updates.ts'
 import { isInMaintenanceWindow } from './maintenance-window.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** Rented servers test their memory and controllers before they boot. */
 const bootTimeoutSeconds = 900
@@ -161,7 +162,10 @@ async function rebootWithTrialKernel(
   await saveHostUpdateProgress(request, host, { ...status.note, turn })
   request.reportProgress(host, `rebooting: ${status.restart.join('; ')}`)
   await runUpdateScriptActionOnHost(request, host, 'restart', turn.kernel)
-  request.reportProgress(host, `waiting up to ${bootTimeoutSeconds / 60} min for the host to come back online`)
+  request.reportProgress(
+    host,
+    `waiting up to ${(bootTimeoutSeconds * timeoutFactor(request.target)) / 60} min for the host to come back online`,
+  )
   const help =
     status.newKernel !== null && status.trialBootMethod !== null
       ? `a power cycle boots ${status.runningKernel} again`

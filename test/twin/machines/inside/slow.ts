@@ -32,7 +32,9 @@ const runs = {
   rolledBackByDeployer: await deploy([actionTakes(0, 1), withMaxSeconds(70)]),
   duringRollbackByTimer: await leaveRollbackToTimer().then(() => deploy([actionTakes(64), withMaxSeconds(70)])),
   slowArming: await slowDownSystemd().then(() => deploy([actionTakes(14)])),
-  slowLogin: await stallSshd().then(() => deploy([actionTakes(14)])),
+  slowLogin: await waitForPendingStep()
+    .then(stallSshd)
+    .then(() => deploy([actionTakes(14)])),
   withFactor: await stallSshd().then(() => deploy([actionTakes(14), withNodeFactor(4)])),
 }
 process.stdout.write(JSON.stringify(runs), () => process.exit(0))
@@ -68,6 +70,11 @@ async function leaveRollbackToTimer(): Promise<void> {
   await run.outcome
   for (let second = 0; second < 120; second += 1)
     if ((await shell(`sleep 1; ls ${generations}/*/reverting`)) !== '') return
+}
+
+async function waitForPendingStep(): Promise<void> {
+  for (let second = 0; second < 120; second += 1)
+    if ((await shell(`sleep 1; cd ${generations}; ls */staged */armed */reverting`)) === '') return
 }
 
 /** The boot guard is outdated, so arming reloads systemd, which takes longer than that call may. */

@@ -41,7 +41,8 @@ export function queryFileStatus(session: Session, host: string, query: HostFileS
 }
 
 export function queryHaStatus(session: Session, host: string): Promise<HostScriptVerbReply<'fencing'>> {
-  return callHostScriptVerb(session, host, 'fencing', { timeoutMs })
+  // The host tries "ha-manager status" for 15 s, and then for 30 s.
+  return callHostScriptVerb(session, host, 'fencing', { timeoutMs: 2 * timeoutMs })
 }
 
 /** Returns each file as it is now (`live`) and as it was last deployed (`written`). Files above 64 KiB are left out. */

@@ -101,6 +101,7 @@ const commandResults = {
 const haStatus = {
   ha: requiredRecord({ state: enumField('none', 'idle', 'armed', 'disarming', 'disarmed', 'unknown') }),
   disarms: flag,
+  'ha-timeout': optionalRecord({ message: nonEmptyField }),
 }
 
 const fileStatus = {
