@@ -29,6 +29,7 @@ export const longFiles: readonly string[] = [
   'twin/machines/each-node',
   'twin/simulated/corosync-change',
   'twin/machines/faults',
+  'twin/machines/installed-services',
   'twin/machines/peers',
   'twin/machines/fourth-node',
   'twin/machines/kept-base-and-wiki',

@@ -14,6 +14,8 @@ export type DeployEvent =
       readonly hosts: readonly string[]
       readonly away: readonly string[]
       readonly drifted: number
+      /** A unit of the lab would not start at boot. */
+      readonly hasUnitDrift?: true
     }
   | { readonly kind: 'recovered'; readonly host: string; readonly detail: string }
   /** A guest is created, started or stopped. */

@@ -51,6 +51,8 @@ export interface DeployOutcome {
   }[]
   /** Packages that hosts lack or that this run installed. Absent if there are none. */
   readonly packages?: readonly HostPackageInstallOutcome[]
+  /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */
+  readonly repairedUnits?: Readonly<Record<string, readonly string[]>>
   /**
    * Manual changes on the hosts that block the deployment, because quorate may not overwrite them. Absent if there are
    * none.

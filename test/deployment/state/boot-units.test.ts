@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert'
 import type { HostAction } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
 import { repairUnitsOnHost } from '../../../scripts/lib/deployment/host/client/units.ts'
-import { listLabUnits } from '../../../scripts/lib/deployment/state/boot-units/lab-units.ts'
+import { listLabUnits, parseUnitCommands } from '../../../scripts/lib/deployment/state/boot-units/lab-units.ts'
 import { findUnitBootProblems } from '../../../scripts/lib/deployment/state/boot-units/unit-drift.ts'
 import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { addBootUnitActions } from '../../../scripts/lib/deployment/step/enable-at-boot.ts'
@@ -24,6 +24,7 @@ const unitFiles = {
   'disk@.service': '[Install]\nRequiredBy = disks.target',
   'share.service': `Wants=other.service helper.service\n${daemon}`,
   'helper.service': '',
+  'plugin.service': wantedBy('share.service'),
   'once.service': '',
   'report.service': '',
   'report.timer': wantedBy('timers.target'),
@@ -50,9 +51,13 @@ const splitCommands = (text: string) => (text === '' ? [] : text.split('; ').map
 const toActions = (text: string): readonly HostAction[] =>
   splitCommands(text).map((words) => ({ run: words[0] === 'ifreload' ? words : ['systemctl', ...words] }))
 
-function bundleWith(actions: string, packages: object = { sample: '/usr/bin/sample' }): HostConfigBundle {
+function bundleWith(
+  actions: string,
+  packages: object = { sample: '/usr/bin/sample' },
+  probe: readonly object[] = [],
+): HostConfigBundle {
   const files = [{ path: '/etc/sample', onChange: { acts: toActions(actions) } }]
-  return { parts: [{ service: 'custom', needs: { packages }, files }] } as unknown as HostConfigBundle
+  return { parts: [{ probe, needs: { packages }, files }] } as unknown as HostConfigBundle
 }
 
 function setUp(host: LocalHost, commands: string): void {
@@ -87,9 +92,10 @@ const rows: readonly Row[] = [
   ['a disabled umbrella unit', 'enable mesh@a', 'enable mesh@a', 'mesh.service disabled', 'enable mesh.service'],
   ['an umbrella unit that is enabled until the next boot', 'enable mesh@a', 'enable mesh@a; enable --runtime mesh', 'mesh.service disabled', 'enable mesh.service'],
   ['an umbrella unit with an instance that the lab does not name', 'enable mesh@a', 'enable mesh@a mesh@old', 'mesh.service disabled', 'add-wants multi-user.target mesh@a.service'],
-  ['an umbrella unit that the lab disables', 'enable mesh@a; disable mesh', 'enable mesh@a', 'mesh.service disabled', 'add-wants multi-user.target mesh@a.service'],
+  ['an umbrella unit that the lab disables', 'enable --now mesh@a; disable mesh', 'enable mesh@a', 'mesh.service disabled', 'add-wants multi-user.target mesh@a.service'],
   ['a chain of disabled targets', 'enable disk@1', '', 'disk@1.service disabled', 'enable disk@1.service; enable disks.target; enable store.target'],
   ['a disabled target two levels up', 'enable disk@1', 'enable disk@1 disks.target', 'store.target disabled', 'enable store.target'],
+  ['a unit that hangs on a disabled daemon', 'enable --now plugin', 'enable plugin', 'share.service disabled', 'add-wants multi-user.target plugin.service'],
   ['a disabled timer', 'start report', '', 'report.timer disabled', 'enable report.timer'],
   ['a static unit that only a disabled daemon wants', 'restart helper', '', 'share.service disabled', 'add-wants multi-user.target helper.service'],
   ['a disabled unit with an escaped name', 'enable srv-a\\x2db.mount', '', 'srv-a\\x2db.mount disabled', 'enable srv-a\\x2db.mount'],
@@ -135,6 +141,25 @@ test('a drop-in of a target of the boot starts a disabled unit', async ({ host }
 test('a disabled unit that an item without packages only restarts is neither drift nor repaired', async ({ host }) => {
   const [problem] = await findProblems(host, bundleWith('restart web', {}))
   assert.equal([problem?.isDrift, problem?.repairs], [false, []])
+})
+
+test('a disabled unit that a probe requires to be active is drift', async ({ host }) => {
+  const probe = { run: ['systemctl', 'is-active', '--quiet', 'web'], exit: [0] }
+  assert.is((await findProblems(host, bundleWith('restart web', {}, [probe])))[0]?.isDrift, true)
+})
+
+test('a hook for a disabled daemon is neither drift nor repaired', async ({ host }) => {
+  setUp(host, 'enable plugin')
+  const [problem] = await findProblems(host, bundleWith('enable plugin'))
+  assert.equal([problem?.isDrift, problem?.repairs], [false, []])
+})
+
+suite('a call in a script counts unless the script has a condition', () => {
+  const scripts = ['systemctl daemon-reload && systemctl enable web', '[ -e /etc/web ] && systemctl enable web']
+  assert.equal(
+    scripts.map((script) => parseUnitCommands({ run: ['sh', '-c', script] }).length),
+    [1, 0],
+  )
 })
 
 test('a unit that is leaving the lab is not repaired', async ({ host }) => {

@@ -131,6 +131,15 @@ test('a postponed reboot leaves the running kernel and the names of the NICs pin
   assert.equal([hosts['pve3']?.isPinned, hosts['pve3']?.kernel], [false, '2'])
 })
 
+test('a host is not rebooted if its update leaves a unit that would not start at boot', async () => {
+  const { run, hosts } = createFakeUpkeepHosts(everything)
+  const findUnitObstacles = (host: string) =>
+    Promise.resolve(hosts[host]?.isPinned === true ? ['vpn.service is off'] : [])
+  const outcome = await run({ only: ['pve3'], findUnitObstacles })
+  assert.is(hosts['pve3']?.boot, 0)
+  assert.match(formatHostUpdateRunOutcome(outcome), 'reboot postponed: vpn.service is off')
+})
+
 test('a source that answers 401 stops the round before any host is updated', async () => {
   const { run, hosts, state } = createFakeUpkeepHosts(everything)
   const refusal = 'E: Failed to fetch https://example.org/InRelease  401  Unauthorized'

@@ -143,7 +143,7 @@ show_unit_dependents() {
   case $unit_dependencies in *"$1"*) ;; *) return 0 ;; esac
   IFS=$NL
   for dependency in $unit_dependencies; do
-    case " ${dependency#*=} " in *[" $TAB"]"$1"[" $TAB"]*) ;; *) continue ;; esac
+    case " ${dependency#*=} " in *[[:blank:]]"$1"[[:blank:]]*) ;; *) continue ;; esac
     dependent=${dependency%%=*}
     dependent=${dependent%:*}
     case $dependent in *.d/*.conf) dependent=${dependent%.d/*} ;; esac

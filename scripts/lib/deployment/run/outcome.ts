@@ -42,6 +42,9 @@ export function buildDeploymentOutcome(
     ...(progress.adopted === undefined || progress.adopted.length === 0 ? {} : { adopted: progress.adopted }),
     ...listReleasedFiles(progress, steps),
     ...buildPackageInstallOutcome(run),
+    ...(progress.repairedUnits === undefined
+      ? {}
+      : { repairedUnits: Object.fromEntries([...progress.repairedUnits].toSorted(([a], [b]) => (a < b ? -1 : 1))) }),
     ...(progress.edits === undefined ? {} : { edits: progress.edits }),
   }
 }

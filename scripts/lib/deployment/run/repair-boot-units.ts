@@ -18,6 +18,10 @@ function findProblems(run: DeploymentRun, facts: HostFacts): readonly UnitBootPr
   return isHostSelectedByOnlyOption(run, facts.host) ? findUnitBootProblems(facts, run.target.hosts[facts.host]) : []
 }
 
+export function hasUnitDrift(run: DeploymentRun, facts: FactsByHost): boolean {
+  return [...facts.values()].some((fact) => findProblems(run, fact).some(({ isDrift }) => isDrift))
+}
+
 export function needsBootUnitRepairs(run: DeploymentRun, facts: FactsByHost): boolean {
   return [...facts.values()].some((fact) => findProblems(run, fact).some(({ repairs }) => repairs.length > 0))
 }

@@ -18,6 +18,7 @@ import type { DeployLeaseHolder } from '../host/client/lease.ts'
 import { describeKilledRunLeftovers, recoverFromKilledDeployment } from './after-failure/finish-killed-run.ts'
 import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
 import { findAptRepositoryChanges } from './apt-repositories.ts'
+import { hasUnitDrift } from './repair-boot-units.ts'
 import type { DeployRequest } from '../request.ts'
 import type { LockedDeploymentRun, DeploymentRun } from './run.ts'
 import {
@@ -142,6 +143,7 @@ async function inspectAndCheckHosts(
       hosts: [...inspection.facts.keys()],
       away: [...inspection.unreachable.keys()],
       drifted,
+      ...(hasUnitDrift(run, inspection.facts) && { hasUnitDrift: true }),
     })
   const facts = assumeQdeviceCertificatesCopied(inspection.facts, run.replacing ?? run.gone)
   refuseHostsNotReadyToDeploy({ ...inspection, facts: assumeQuorumDeviceSetUp(facts, run) }, target, without)

@@ -162,15 +162,23 @@ export function formatHostDeployResultCounts({ hosts }: DeployOutcome): string {
   return counts.join(', ')
 }
 
-function formatDryRun({ steps, hosts }: DeployOutcome): string {
+function formatDryRun({ steps, hosts, repairedUnits }: DeployOutcome): string {
+  if (steps.length === 0 && repairedUnits !== undefined)
+    return 'units would be made to start at boot; nothing was changed (add --apply to deploy)'
   if (steps.length === 0) return formatNothingToDeploy(hosts)
   return `${steps.length} ${steps.length === 1 ? 'step' : 'steps'} would run; nothing was changed (add --apply to deploy)`
 }
 
-function formatInspection({ hosts, away, drifted }: Extract<DeployEvent, { readonly kind: 'inspected' }>): string {
+function formatInspection({
+  hosts,
+  away,
+  drifted,
+  hasUnitDrift,
+}: Extract<DeployEvent, { readonly kind: 'inspected' }>): string {
   const count = `${hosts.length} ${hosts.length === 1 ? 'host' : 'hosts'}`
   const unreachableNote = away.length === 0 ? '' : ` · unreachable: ${away.join(' ')}`
-  const drift = drifted === 0 ? 'no drift' : `drift in ${drifted} ${drifted === 1 ? 'file' : 'files'}`
+  const withoutFiles = hasUnitDrift === true ? 'drift in units' : 'no drift'
+  const drift = drifted === 0 ? withoutFiles : `drift in ${drifted} ${drifted === 1 ? 'file' : 'files'}`
   return `${count}${unreachableNote} · ${drift}`
 }
 

@@ -57,7 +57,11 @@ export function installSimulatedDebian(
       writeProgramStub(join(folder, path))
   }
   for (const unit of requiredUnits(bundle))
-    writeUnitStub(folder, unit, listLabUnits(bundle).get(unit) === 'enabled' ? installSection : '')
+    writeUnitStub(
+      folder,
+      unit,
+      ['enabled', 'running'].includes(listLabUnits(bundle).get(unit) ?? '') ? installSection : '',
+    )
   writeSimulatedPackageDatabase(sim, bundle)
   writeFileSync(join(sim, 'host'), `${bundle.host}\n`)
   writeFileSync(join(sim, 'lab'), `${dirname(shared)}\n`)

@@ -18,7 +18,7 @@ import { withFailingProbe } from '../../../deployment/labs/failing-parts.ts'
 import { fakeProxmoxPrograms } from '../../../deployment/labs/stand-in-cluster.ts'
 import { repositoryRoot } from '../../../house/source-tree.ts'
 import { applyLabEdit, type LabEdit } from '../../edited-lab.ts'
-import { openTestTwin, type TwinProgramInput } from './own-stage.ts'
+import { openTestTwin, type TestTwin, type TwinProgramInput } from './own-stage.ts'
 
 const launcher = join(repositoryRoot, 'scripts/launcher.js')
 
@@ -27,7 +27,8 @@ export async function local(script: string): Promise<string> {
   return (await promisify(execFile)('/bin/sh', ['-ec', script])).stdout.trim()
 }
 
-export async function startOperatedTwin() {
+/** `prepare` is called while the machines are still off. */
+export async function startOperatedTwin(prepare?: (stage: TestTwin) => Promise<void>) {
   const stage = await openTestTwin()
   const { context, folder } = stage
   const { twin, nodes, groups } = context
@@ -37,6 +38,7 @@ export async function startOperatedTwin() {
   for (const change of order.edits) applyLabEdit(lab, change)
   writeFileSync(join(lab, 'known_hosts'), twin.knownHosts)
   writeFileSync(join(folder, 'identity'), twin.privateKey, { mode: 0o600 })
+  await prepare?.(stage)
   await twin.startNodes(nodes)
   await deployRehearsalBaseline(context)
   let former = stage.base

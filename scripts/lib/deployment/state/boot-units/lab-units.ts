@@ -1,15 +1,18 @@
 /** Derives the units that a host runs from the actions of its parts, which every release has recorded. Pure. */
 import type { HostAction } from '../../../../../renderers/renderer.ts'
+import { listSystemctlCalls } from '../../../../../renderers/shared/boot/systemctl-calls.ts'
 import type { HostConfigBundle, ServicePartManifest } from '../../../bundle/rendering.ts'
 
 /**
  * What the lab says about a unit, weakest first:
- * - `started`: a `custom` item starts or reloads it, which leaves open whether it should start at boot
- * - `needed`: it is the daemon of a service, or of the packages of a `custom` item
- * - `disabled`, `enabled`: an action says so
+ * - `started`: it is started or reloaded, which leaves open whether it should start at boot
+ * - `needed`: the same, but a probe requires it to be active, or it comes with the part's packages
+ * - `enabled`: it is enabled but never started, and so may be a hook for another unit
+ * - `running`: it is enabled and started
+ * - `disabled`: it is disabled or masked
  */
-const intents = ['started', 'needed', 'disabled', 'enabled'] as const
-type UnitIntent = (typeof intents)[number]
+const intents = ['started', 'needed', 'enabled', 'running', 'disabled'] as const
+export type UnitIntent = (typeof intents)[number]
 
 export type LabUnits = ReadonlyMap<string, UnitIntent>
 
@@ -19,7 +22,7 @@ interface UnitCommand {
 }
 
 const startCommands = new Set(['start', 'restart', 'reload', 'reload-or-restart'])
-const unitSuffix = /\.(?:service|socket|timer|path|target|mount|automount|swap|slice|device|scope)$/
+const shellCondition = /\|\||(?:^|[\s;&(])(?:if|case|test|grep|is-\w+|\[+)\s/
 const unitsByBundle = new WeakMap<HostConfigBundle, LabUnits>()
 
 export function listLabUnits(bundle: HostConfigBundle | null | undefined): LabUnits {
@@ -37,21 +40,25 @@ function collectUnits({ parts }: HostConfigBundle): LabUnits {
 }
 
 function listPartUnits(part: ServicePartManifest): LabUnits {
-  const units = new Map<string, UnitIntent>()
+  const started = new Set<string>()
+  const isEnabled = new Map<string, boolean>()
   const effects = new Set(part.files.map(({ onChange }) => onChange))
   for (const { unit, command } of [...effects].flatMap(({ acts }) => acts.flatMap(parseUnitCommands))) {
-    const isExplicit = units.get(unit) === 'enabled' || units.get(unit) === 'disabled'
-    if (command === 'enable' || command === 'reenable') units.set(unit, 'enabled')
-    else if (command === 'disable' || command === 'mask') units.set(unit, 'disabled')
-    else if (command === 'stop' && !isExplicit) units.delete(unit)
-    else if (startCommands.has(command) && !units.has(unit))
-      units.set(unit, isDaemonOfPart(part, unit) ? 'needed' : 'started')
+    if (['enable', 'disable', 'mask'].includes(command)) isEnabled.set(unit, command === 'enable')
+    else if (command === 'stop') started.delete(unit)
+    else if (startCommands.has(command)) started.add(unit)
   }
-  return units
+  const findIntent = (unit: string): UnitIntent => {
+    if (!isEnabled.has(unit)) return isDaemonOfPart(part, unit) ? 'needed' : 'started'
+    if (isEnabled.get(unit) === false) return 'disabled'
+    return started.has(unit) ? 'running' : 'enabled'
+  }
+  return new Map([...started, ...isEnabled.keys()].map((unit) => [unit, findIntent(unit)]))
 }
 
-function isDaemonOfPart({ service, needs, files }: ServicePartManifest, unit: string): boolean {
-  if (service !== 'custom') return true
+function isDaemonOfPart({ probe, needs, files }: ServicePartManifest, unit: string): boolean {
+  const probed = listSystemctlCalls(probe.filter(({ exit }) => exit.every((code) => code === 0)))
+  if (probed.some((call) => call.verb === 'is-active' && call.unit === unit)) return true
   return Object.keys(needs.packages).length > 0 && !files.some(({ path }) => isFileOfUnit(path, unit))
 }
 
@@ -60,17 +67,13 @@ export function isFileOfUnit(path: string, unit: string): boolean {
   return path.endsWith(`/${unit}`) || path.endsWith(`/${unit.replace(/@.*\./, '@.')}`)
 }
 
-/** Also understands a plain call of systemctl, and ifreload, whose work networking.service does at boot. */
+/**
+ * Also understands ifreload, whose work networking.service does at boot. A script with a condition is left out, because
+ * its calls may not be meant for this host.
+ */
 export function parseUnitCommands(act: HostAction): readonly UnitCommand[] {
-  const [path = '', ...args] = 'unit' in act ? ['systemctl', act.do, act.unit] : act.run
-  const program = path.slice(path.lastIndexOf('/') + 1)
-  if (program === 'ifreload') return [{ unit: 'networking.service', command: 'reload' }]
-  if (program !== 'systemctl') return []
-  const words = args.filter((word) => !['--now', '--quiet', '-q', '--no-block'].includes(word))
-  // Other options, such as --user and --runtime, change the meaning.
-  if (words.some((word) => word.startsWith('-'))) return []
-  const [command = '', ...names] = words
-  return names
-    .filter((name) => /^[\w:.@\\-]+$/.test(name))
-    .map((name) => ({ unit: unitSuffix.test(name) ? name : `${name}.service`, command }))
+  if ('run' in act && /(?:^|\/)ifreload$/.test(act.run[0] ?? ''))
+    return [{ unit: 'networking.service', command: 'reload' }]
+  if ('run' in act && act.run.some((word) => shellCondition.test(word))) return []
+  return listSystemctlCalls([act]).map(({ unit, verb }) => ({ unit, command: verb }))
 }

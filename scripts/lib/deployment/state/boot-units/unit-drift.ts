@@ -2,7 +2,7 @@
 import type { HostConfigBundle } from '../../../bundle/rendering.ts'
 import type { UnitRepair } from '../../host/client/units.ts'
 import type { HostFacts } from '../facts.ts'
-import { listLabUnits, type LabUnits } from './lab-units.ts'
+import { listLabUnits, type LabUnits, type UnitIntent } from './lab-units.ts'
 import { findBootBlockers, resolveUnitAlias, type BootBlocker, type UnitGraph } from './unit-graph.ts'
 
 export interface UnitDrift {
@@ -29,53 +29,58 @@ export function findUnitBootProblems(
   const wanted = listLabUnits(target)
   return [...listLabUnits(manifest)].flatMap(([name, intent]) => {
     if (intent === 'disabled' || (wanted.get(name) ?? 'disabled') === 'disabled') return []
-    const unit = resolveUnitAlias(graph, name)
-    const blockers = findBootBlockers(graph, unit)
-    // A blocker that a deployment cannot remove is named first, because the advice depends on it.
-    const first = blockers.find(({ state }) => state !== 'disabled') ?? blockers[0]
-    if (first === undefined) return []
-    const isIntended = first.state === 'missing' || blockers.some((each) => wanted.get(each.unit) === 'disabled')
-    if (intent !== 'enabled' && isIntended) return []
-    const isLinked = first.unit !== unit && graph.parents.some((edge) => edge.unit === unit && edge.kind === 'link')
-    const isDrift = intent !== 'started' || isLinked
-    const repairs = isDrift ? planRepairs(graph, wanted, unit, blockers) : []
-    // A host that has booted in this state lacks a daemon that nobody has stopped or disabled.
-    const last: UnitRepair = { command: isLinked && intent === 'enabled' ? 'start' : 'check', unit }
-    return [
-      { unit, cause: first.unit, kind: first.state, isDrift, repairs: repairs.length > 0 ? [...repairs, last] : [] },
-    ]
+    return findProblem(graph, wanted, resolveUnitAlias(graph, name), intent) ?? []
   })
+}
+
+function findProblem(graph: UnitGraph, wanted: LabUnits, unit: string, intent: UnitIntent): UnitBootProblem | null {
+  const blockers = findBootBlockers(graph, unit)
+  // A blocker that a deployment cannot remove is named first, because the advice depends on it.
+  const first = blockers.find(({ state }) => state !== 'disabled') ?? blockers[0]
+  if (first === undefined) return null
+  if (intent !== 'running' && blockers.some((each) => wanted.get(each.unit) === 'disabled')) return null
+  if (first.state === 'missing' && (intent === 'started' || intent === 'needed')) return null
+  const isLinked =
+    blockers[0]?.unit !== unit && graph.parents.some((edge) => edge.unit === unit && edge.kind === 'link')
+  const isHook = intent === 'enabled' && !blockers.every((each) => wanted.has(each.unit) || isUmbrellaOf(each, unit))
+  const isDrift = !isHook && (intent !== 'started' || isLinked)
+  const problem = { unit, cause: first.unit, kind: first.state, isDrift }
+  // A mask is never removed, because only an administrator sets one.
+  if (!isDrift || first.state !== 'disabled') return { ...problem, repairs: [] }
+  const repairs = planRepairs(graph, wanted, unit, blockers)
+  if (intent === 'enabled') return { ...problem, repairs }
+  // If the unit is enabled itself, it is down only because the host has booted in this state.
+  const command = isLinked && intent === 'running' ? 'start' : 'check'
+  const trigger = repairs.find((each) => /\.(?:socket|timer|path)$/.test(each.unit))
+  return { ...problem, repairs: [...repairs, { command, unit: trigger?.unit ?? unit }] }
 }
 
 /**
  * Enables the blockers. If that would start something that the lab does not name, such as another tinc network, the
- * unit is linked from multi-user.target instead. A mask is never removed, because only an administrator sets one.
+ * unit is linked from multi-user.target instead.
  */
 function planRepairs(
-  graph: UnitGraph,
+  { parents }: UnitGraph,
   wanted: LabUnits,
   unit: string,
   blockers: readonly BootBlocker[],
 ): readonly UnitRepair[] {
-  if (blockers.some(({ state }) => state !== 'disabled')) return []
   const isWanted = (name: string) => name === unit || (wanted.get(name) ?? 'disabled') !== 'disabled'
-  const startsOthers = (blocker: BootBlocker) =>
-    blocker.isDependent === true ||
-    graph.parents.some(
-      (edge) =>
-        edge.parent === blocker.unit &&
-        edge.kind === 'link' &&
-        !isWanted(edge.unit) &&
-        !leadsToUnit(graph, edge.unit, unit),
-    )
+  const isForeign = (name: string) =>
+    !isWanted(name) && !parents.some((edge) => edge.unit === unit && edge.parent === name)
+  const startsForeignUnits = (name: string) =>
+    parents.some((edge) => edge.parent === name && edge.kind === 'link' && isForeign(edge.unit))
   const canEnable = (blocker: BootBlocker) =>
-    isWanted(blocker.unit) || (!wanted.has(blocker.unit) && !startsOthers(blocker))
+    isWanted(blocker.unit) ||
+    (!wanted.has(blocker.unit) && isUmbrellaOf(blocker, unit) && !startsForeignUnits(blocker.unit))
   if (!blockers.every(canEnable)) return [{ command: 'add-wants', unit }]
   return blockers.map((blocker) => ({ command: 'enable', unit: blocker.unit }))
 }
 
-function leadsToUnit({ parents }: UnitGraph, parent: string, unit: string): boolean {
-  return parents.some((edge) => edge.unit === unit && edge.parent === parent)
+/** A target or a namesake, such as tinc.service for tinc@a.service. Any other unit may be a daemon in its own right. */
+function isUmbrellaOf(blocker: BootBlocker, unit: string): boolean {
+  const [own, other] = [blocker.unit, unit].map((name) => name.replace(/@.*|\.\w+$/, ''))
+  return blocker.isDependent !== true && (blocker.unit.endsWith('.target') || own === other)
 }
 
 export function describeUnitDrift({ unit, cause, kind }: UnitDrift): string {

@@ -1,0 +1,119 @@
+/** A program for `runTwinProgram`. Deploys to nodes that lack the services' packages, and reboots them. */
+import { spawn } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import * as assert from 'uvu/assert'
+import { describeProbeFailure } from '../../../../scripts/lib/deployment/host/probe-failure.ts'
+import { simulatedWanNetnsName } from '../../../../scripts/lib/twin/machines/network-commands.ts'
+import { runProcessOrThrow } from '../../../../scripts/lib/twin/run-process.ts'
+import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import { useOnlyArchiveScript } from '../../../tools/debian-archive.ts'
+import { startOperatedTwin } from './operator.ts'
+import type { TestTwin, TwinProgramInput } from './own-stage.ts'
+import { waitUntil } from './wait-until.ts'
+
+const { images } = JSON.parse(process.argv[2] ?? '') as TwinProgramInput
+
+async function prepareMachines(stage: TestTwin): Promise<void> {
+  const present = new Set<string>()
+  for (const { host, parts } of Object.values(stage.base.hosts)) {
+    const { root } = stage.context.twin.machine(host)
+    for (const [name, path] of parts.flatMap(({ needs }) => Object.entries(needs.packages)))
+      if (existsSync(`${root}${path}`)) present.add(name)
+    await runProcessOrThrow(['mount', '--bind', '--read-only', images['archive']!.folder, `${root}/mnt`])
+    await runProcessOrThrow(['chroot', root, 'sh', '-ec', useOnlyArchiveScript('/mnt')])
+  }
+  assert.equal(
+    [...present].filter((name) => !/^(?:ifupdown2|openssh-server|openssl|procps|python3.*)$/.test(name)),
+    [],
+  )
+  const qnetd = 'mount -t tmpfs run "$0/run"; mkdir "$0/run/corosync-qnetd"; exec chroot "$0" corosync-qnetd -f -s off'
+  spawn('ip', ['netns', 'exec', simulatedWanNetnsName, 'sh', '-ec', qnetd, images['n1']!.folder], { stdio: 'ignore' })
+}
+
+const { base, context, nodes, twin, sh, quorate, sideOf, pass } = await startOperatedTwin(prepareMachines)
+const onAll = (script: string) => Promise.all(nodes.map((node) => sh(node, script)))
+
+async function deployWithoutSteps() {
+  const options = { former: base, adopt: false, without: [] }
+  const outcome = await context.deploy(sideOf(base), options, context.reportEvent).outcome
+  assert.equal([outcome?.exit, outcome?.failure, outcome?.steps], [0, null, []])
+  return outcome?.repairedUnits
+}
+
+async function findFailedProbes(node: string): Promise<readonly string[]> {
+  const failures = []
+  for (const probe of base.hosts[node]!.parts.flatMap((part) => part.probe)) {
+    const result = await twin.machine(node).exec(['timeout', '20', ...probe.run])
+    failures.push(describeProbeFailure(probe, { ...result, exit: result.exit ?? 255 }))
+  }
+  return failures.filter((failure) => failure !== null)
+}
+
+async function assertEverythingWorks(): Promise<void> {
+  assert.is(await waitForHealthyRehearsalGroups(context.groups, twin.machine, 180_000), null)
+  for (const node of nodes) {
+    // The assertion says more than the timeout.
+    await waitUntil(async () => (await findFailedProbes(node)).length === 0).catch(() => {})
+    assert.equal(await findFailedProbes(node), [], node)
+  }
+  for (const address of ['10.7.0.11', '10.9.0.11'])
+    await waitUntil(() => sh('n1', `curl -fsS http://${address}:81/-/ready`))
+  assert.equal(await quorate('drift'), { exit: 0, out: 'no drift on 3 hosts\n' })
+  assert.is(await deployWithoutSteps(), undefined)
+}
+
+async function reboot(node: string): Promise<void> {
+  await twin.machine(node).exec(['systemctl', 'reboot'])
+  await twin.machine(node).ended()
+  await twin.powerOff(node)
+  await twin.powerOn(node)
+}
+
+context.reportStage('the step that starts a VPN enables tinc.service, and units that the lab does not need stay off')
+await onAll("grep -q 'enable.tinc.service' /var/lib/quorate/generations/*/plan")
+assert.equal(
+  await onAll('systemctl is-enabled tinc babeld'),
+  nodes.map(() => 'enabled\ndisabled'),
+)
+
+context.reportStage('everything works after a reboot')
+await Promise.all(nodes.map(reboot))
+await assertEverythingWorks()
+
+context.reportStage('a disabled tinc.service, as earlier releases left it, is drift and postpones a reboot')
+await onAll('systemctl disable tinc.service')
+await sh('n3', 'systemctl enable tinc@retired.service')
+const drift = await quorate('drift')
+assert.is(drift.exit, 1)
+assert.match(drift.out, /^n2 +tinc@cluster.service .*tinc.service, which should start it, is disabled/m)
+assert.match(drift.out, '6 units would not start at boot')
+const listVpnPids = () =>
+  Promise.all(['n2', 'n3'].map((node) => sh(node, 'pgrep -a tincd; cat /proc/sys/kernel/random/boot_id')))
+const pids = await listVpnPids()
+await sh('n2', 'touch /run/reboot-required')
+assert.match((await quorate('upkeep --apply --only n2')).out, /reboot\s+postponed:\s+tinc@cluster.service/)
+
+context.reportStage('a deployment repairs that without a restart, and starts the VPNs of a node that has rebooted')
+await reboot('n1')
+assert.is(await sh('n1', 'systemctl show -P ActiveState -P Job tinc@cluster'), 'inactive')
+const vpns = ['tinc@cluster.service', 'tinc@inner.service']
+assert.equal(await deployWithoutSteps(), { n1: vpns, n2: vpns, n3: vpns })
+assert.equal(await listVpnPids(), pids)
+assert.equal(await onAll('systemctl show -P UnitFileState tinc'), ['enabled', 'enabled', 'disabled'])
+await assertEverythingWorks()
+assert.not.match((await quorate('upkeep --only n2')).out, 'postponed')
+
+context.reportStage('everything works after a power cut, even if the addresses of the VPNs come late')
+await onAll(String.raw`cd /etc/systemd/system
+for unit in tinc wg-quick; do
+  mkdir -p $unit@.service.d
+  printf '[Service]\nExecStartPre=/bin/sleep 15\nTimeoutStartSec=90\n' >$unit@.service.d/zz-late.conf
+done`)
+await Promise.all(nodes.map((node) => twin.powerOff(node)))
+await Promise.all(nodes.map((node) => twin.powerOn(node)))
+await assertEverythingWorks()
+assert.is(await sh('n3', 'systemctl show -P ActiveState tinc@retired'), 'inactive')
+
+context.reportStage('the actions that remove a VPN also remove the link of its repair')
+assert.is(await sh('n3', "systemctl disable tinc@inner; find /etc/systemd/system -type l -name 'tinc@inner*'"), '')
+await pass()

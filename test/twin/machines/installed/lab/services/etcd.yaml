@@ -1,0 +1,3 @@
+cluster: installed
+network: fast
+hosts: [n3]

@@ -1,0 +1,3 @@
+hosts: [n1]
+network: cluster
+base: dc=example,dc=lab

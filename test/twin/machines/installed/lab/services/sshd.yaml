@@ -1,0 +1,2 @@
+hosts: [n1]
+listen: [public, cluster]
