@@ -78,7 +78,7 @@ test('a confirmed step is undone with its own maxSeconds, which the previous com
     ['files/nodes/etc/later', null, 'text\n'],
   ]
   const { exit, failure } = await bench.deploy(await render(actionTakes(0.01), withMaxSeconds(50), ...edits))
-  assert.equal([exit, lastTimer(bench)], [3, '65 s'])
+  assert.equal([exit, lastTimer(bench)], [3, '65 s'], JSON.stringify(failure))
   assert.match(failure?.now ?? '', 'step 1 was rolled back')
 })
 

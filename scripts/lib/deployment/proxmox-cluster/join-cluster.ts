@@ -14,6 +14,7 @@ import {
 import { waitForPvecmCreateOrJoin } from './wait-for-cluster-job.ts'
 import { leaveProxmoxCluster } from './leave-cluster.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 export interface ClusterJoinContext {
   readonly session: Session
@@ -84,7 +85,8 @@ async function setUpRootLogin(
   const key = await ensureRootSshKey(session, node)
   const hostKeys = (await readHostKeys(session, peer)).map(([type, hostKey]) => ({ address, type, key: hostKey }))
   await setKnownHostsForClusterJoin(session, node, hostKeys)
-  const login = ['ssh', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=8', '-i', '/root/.ssh/id_rsa', `root@${address}`]
+  const timeout = `ConnectTimeout=${8 * timeoutFactor(session, node)}`
+  const login = ['ssh', '-o', 'BatchMode=yes', '-o', timeout, '-i', '/root/.ssh/id_rsa', `root@${address}`]
   let output = ''
   for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
     if (attempt > 0) await clock.sleep(retryDelayMs)

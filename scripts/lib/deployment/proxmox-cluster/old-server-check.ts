@@ -8,6 +8,7 @@ import { runBatchedHostCommands } from '../host/probe.ts'
 import type { CommandResult } from '../host/probe-failure.ts'
 import type { Session } from '../host/session.ts'
 import type { ReplacedNodeMembership } from './check-node-replacement.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 const corosyncConfPath = '/etc/pve/corosync.conf'
 
@@ -29,7 +30,7 @@ export async function refuseIfReplacedNodeStillRuns(
     const results = await runBatchedHostCommands(
       peer,
       session,
-      addresses.map((address) => nodeSshLoginCommand(node, address)),
+      addresses.map((address) => nodeSshLoginCommand(node, address, timeoutFactor(session, peer))),
     )
     return addresses.flatMap((address, index) => (hasReachedServer(results[index]) ? [{ peer, address }] : []))
   })
@@ -60,10 +61,11 @@ export function parseCorosyncNodeAddresses(text: string, node: string): readonly
 
 /**
  * Logs in the way that nodes log in to each other (PVE/SSHInfo.pm). Also reads the known_hosts file of older versions.
+ * `factor` is the timeout factor of the host that runs the command.
  */
-export function nodeSshLoginCommand(node: string, address: string): readonly string[] {
+export function nodeSshLoginCommand(node: string, address: string, factor = 1): readonly string[] {
   const knownHostsFiles = `/etc/pve/nodes/${node}/ssh_known_hosts /etc/pve/priv/known_hosts`
-  const options = ['BatchMode=yes', 'ConnectTimeout=5', 'StrictHostKeyChecking=yes', `HostKeyAlias=${node}`]
+  const options = ['BatchMode=yes', `ConnectTimeout=${5 * factor}`, 'StrictHostKeyChecking=yes', `HostKeyAlias=${node}`]
   const all = [...options, `UserKnownHostsFile=${knownHostsFiles}`, 'GlobalKnownHostsFile=/dev/null']
   return ['ssh', ...all.flatMap((option) => ['-o', option]), `root@${address}`, 'true']
 }

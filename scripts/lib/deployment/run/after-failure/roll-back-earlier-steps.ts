@@ -182,8 +182,7 @@ async function planRollback(
   await discardStagedFiles(run, leftovers)
   return {
     ...state,
-    rollout: keepActionTimes(result.rollout, confirmed),
-    strands: result.strands,
+    ...keepActionTimes(result, confirmed),
     formation: null,
     before: current.hosts,
     assumed: withAssumedState(current).hosts,
@@ -200,12 +199,15 @@ async function planRollback(
   }
 }
 
+type PlannedSteps = Pick<RolloutState, 'rollout' | 'strands'>
+
 /** Actions get as long as they did in the confirmed step, even if the previous commit allowed them less. */
-function keepActionTimes(rollback: Rollout, confirmed: readonly Step[]): Rollout {
+function keepActionTimes({ rollout, strands }: PlannedSteps, confirmed: readonly Step[]): PlannedSteps {
   const key = ({ part, writes }: Step) => JSON.stringify([part, writes.map(({ host, acts }) => [host, acts])])
   const allowed = new Map(confirmed.map((step) => [key(step), step.maxSeconds]))
   const lengthen = (step: Step) => ({ ...step, maxSeconds: Math.max(step.maxSeconds, allowed.get(key(step)) ?? 0) })
-  return { ...rollback, waves: rollback.waves.map((wave) => wave.map(lengthen)) }
+  const lengthenAll = (waves: Rollout['waves']) => waves.map((wave) => wave.map(lengthen))
+  return { rollout: { ...rollout, waves: lengthenAll(rollout.waves) }, strands: strands.map(lengthenAll) }
 }
 
 /** A rollback removes the files that the run added, so their programs must be reloaded. */

@@ -98,17 +98,20 @@ async function listPeerLogins(
     : ['ip', '-o', 'addr', 'show', 'scope', 'global']
   const [result] = await runBatchedHostCommands(host, session, [query])
   const addresses = [...new Set(result?.stdout.match(/(?<=\binet6? )[^\s/]+/g))].filter((text) => isIP(text) !== 0)
-  const alternatives = isProxmox
-    ? addresses.map((address) => [nodeSshLoginCommand(host, address), plainLoginCommand(address)])
-    : [[host, ...addresses].map(plainLoginCommand)]
-  return peers.flatMap((peer) => alternatives.map((commands) => ({ host, peer, commands })))
+  const alternatives = (factor: number) =>
+    isProxmox
+      ? addresses.map((address) => [nodeSshLoginCommand(host, address, factor), plainLoginCommand(address, factor)])
+      : [[host, ...addresses].map((address) => plainLoginCommand(address, factor))]
+  return peers.flatMap((peer) =>
+    alternatives(timeoutFactor(session, peer)).map((commands) => ({ host, peer, commands })),
+  )
 }
 
 /** A peer that does not know the host key gives up before it tries to authenticate. */
-function plainLoginCommand(address: string): Argv {
+function plainLoginCommand(address: string, factor: number): Argv {
   const options = [
     'BatchMode=yes',
-    'ConnectTimeout=5',
+    `ConnectTimeout=${5 * factor}`,
     'StrictHostKeyChecking=yes',
     'ControlPath=none',
     'UpdateHostKeys=no',
