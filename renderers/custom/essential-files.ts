@@ -8,7 +8,7 @@ const alwaysKeptPatterns = [
   /^\/etc\/(?:network|netplan|NetworkManager|wireguard|wpa_supplicant|pam\.d|security|ssh)\//,
   /^\/etc\/(?:systemd\/network|udev\/rules\.d|modprobe\.d|modules-load\.d)\//,
   /^\/etc\/(?:default\/grub|grub\.d\/|kernel\/|initramfs-tools\/|lvm\/|zfs\/|mdadm\/)/,
-  /^\/etc\/sudoers(?:\.d\/|$)/,
+  /^\/etc\/sudoers$/,
   /^\/boot\//,
 ]
 
@@ -16,6 +16,7 @@ const alwaysKeptPatterns = [
 const accessPatterns = [
   /\/\.ssh\/authorized_keys2?$/,
   /^\/etc\/ssh\/authorized_keys\//,
+  /^\/etc\/sudoers\.d\//,
   /^\/etc\/nftables(?:\.conf$|\.d\/)/,
   /^\/etc\/sysctl(?:\.conf$|\.d\/)/,
 ]

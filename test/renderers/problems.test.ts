@@ -1528,6 +1528,7 @@ const planted: readonly Planted[] = [
     /no default route/,
   ],
   ['file-not-read', 'custom', everyday, services('custom'), { own: ownItem('/etc/sysctl.conf') }, /Debian 13/],
+  ['file-not-loaded', 'custom', everyday, services('custom'), { own: ownItem('/etc/nftables.conf') }, /does not load/],
   ['merge-conflict', 'custom', conflicted, services('custom'), { own: ownItem('/etc/motd') }, /merge conflict/],
   [
     'backup-key-invalid',

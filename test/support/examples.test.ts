@@ -75,6 +75,10 @@ const pages = documents.filter((path) => path.startsWith('docs/') && !/services|
 for (const page of pages.filter((path) => readPage(path).includes('```yaml')))
   test(`the examples in ${page} pass check`, async () => {
     applyExamples(page)
+    for (const [, path = '', text = ''] of readPage(page).matchAll(/^```text\n# (lab\/files\/\S+)\n([^`]*)/gm)) {
+      mkdirSync(dirname(path), { recursive: true })
+      writeFileSync(path, text)
+    }
     await succeed('check')
   })
 

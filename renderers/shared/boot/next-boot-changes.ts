@@ -40,21 +40,36 @@ const bootFileKinds: readonly BootFileKind[] = [
   { path: /^\/etc\/systemd\/network\//, loadedBy: /networkctl|systemd-networkd/ },
   { path: /^\/etc\/netplan\//, loadedBy: /netplan apply/ },
   { path: /^\/etc\/NetworkManager\/(?!dispatcher)/, loadedBy: /nmcli|NetworkManager/ },
-  { path: /^\/etc\/nftables(?:\.conf$|\.d\/)/, loadedBy: /\bnft\b|nftables/ },
+  { path: /^\/etc\/nftables(?:\.conf$|(?:\.conf)?\.d\/|\/)/, loadedBy: /\bnft\b|nftables/ },
+  { path: /^\/etc\/default\/ssh$/, loadedBy: /start ssh\.service/ },
   { path: /^\/etc\/iptables\//, loadedBy: /ip6?tables|netfilter-persistent/ },
 ]
 
 export function findNextBootChanges({ files, acts }: PartActivation): readonly NextBootChange[] {
   const calls = listSystemctlCalls(acts)
-  const commands = acts.flatMap((act) => ('run' in act ? [act.run.join(' ')] : []))
-  const loaders = [
-    ...commands.map((command) => command.replaceAll(/systemctl (?!daemon-)[^;&|\n]*/g, '')),
-    ...calls.filter(({ verb }) => /start|reload/.test(verb)).map(({ unit }) => unit),
-  ].join('\n')
+  const loaders = describeLoaders(acts)
   return [
     ...files.filter(({ stays }) => stays !== true).flatMap((file) => describeFile(file, calls, loaders) ?? []),
     ...[...new Set(calls.map(({ unit }) => unit))].flatMap((unit) => describeUnit(unit, calls) ?? []),
   ]
+}
+
+/** Whether an action could apply the file before the next boot, but none of these does. */
+export function isFileLeftUnloaded(path: string, acts: PartActivation['acts']): boolean {
+  return bootFileKinds.find((kind) => kind.path.test(path))?.loadedBy?.test(describeLoaders(acts)) === false
+}
+
+/** The commands and units that may load a file, one per line. "start" leaves a running unit alone. */
+function describeLoaders(acts: PartActivation['acts']): string {
+  const commands = acts.flatMap((act) => ('run' in act ? [act.run.join(' ')] : []))
+  const calls = listSystemctlCalls(acts)
+  const isStopped = (unit: string) => calls.some((call) => call.verb === 'stop' && call.unit === unit)
+  return [
+    ...commands.map((command) => command.replaceAll(/(?:systemctl (?!daemon-)|nft (?:-c|--check|list))[^;&|\n]*/g, '')),
+    ...calls
+      .filter(({ verb, unit }) => /restart|reload/.test(verb) || (verb === 'start' && isStopped(unit)))
+      .map(({ verb, unit }) => `${verb} ${unit}`),
+  ].join('\n')
 }
 
 function describeFile(file: ChangedFile, calls: readonly SystemctlCall[], loaders: string): NextBootChange | null {

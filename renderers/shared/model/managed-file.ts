@@ -70,8 +70,8 @@ export interface ManagedFile {
    */
   readonly stays?: true | 'unless-taken-out'
   /**
-   * Set together with `stays` for a file that the user wrote. `stays: true` then also applies if only this file leaves
-   * its part, and a file that remains is reported as still in effect.
+   * Set together with `stays` for a file that the user wrote. If it remains, it is reported as still in effect.
+   * "manual": `stays: true` also applies if only this file leaves its part.
    * "tested": a step can test the host without the file, so it is removed after all if quorate created it.
    */
   readonly removal?: 'tested' | 'manual'

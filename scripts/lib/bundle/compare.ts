@@ -106,7 +106,7 @@ function staysOnHost(
 ): boolean {
   if (after?.os === 'other') return true
   if (file.own?.by === 'keys' && file.own.goes !== undefined) return true
-  if (file.stays === true && file.removal !== undefined) return true
+  if (file.stays === true && file.removal === 'manual') return true
   // If the service part still exists, the service itself is not being removed. Only one of its items is, such as a key
   // or an address.
   if (file.stays === undefined || after?.parts.some(({ id }) => id === part) === true) return false

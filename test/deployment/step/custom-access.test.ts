@@ -112,11 +112,15 @@ test('an adopted file stays, although the reviewed plan could not know that', as
     assert.match(text, `still in effect on n1. To remove it, run: rm ${dropIn} && sshd -t`)
 })
 
-test('files of an older release that leave their item stay, and are listed until they are removed or managed', async () => {
-  await deploy({ one: { files: { ...page, ...sshdFile, [modprobe]: 'blacklist pcspkr\n' } } })
+test('without records a sudo rule is still revoked, and other files are listed until they are removed or managed', async () => {
+  await deploy({
+    one: { files: { ...page, [modprobe]: 'blacklist pcspkr\n' } },
+    two: { files: { ...sshdFile, '/etc/sudoers.d/anna': 'anna ALL=ALL\n' } },
+  })
   for (const name of ['created', 'copy']) rmSync(at(`/var/lib/quorate/${name}`), { recursive: true })
   write('/var/lib/quorate/manifest.json', read('/var/lib/quorate/manifest.json').replaceAll(/"removal":"\w+",/g, ''))
   await deploy({ one: { files: page } })
+  assert.not.ok(existsSync(at('/etc/sudoers.d/anna')))
   assert.equal(
     (await troubles()).map((text) => text.split(' ')[0]),
     [modprobe, dropIn],

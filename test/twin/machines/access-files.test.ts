@@ -5,7 +5,7 @@ import type { LabEdit } from '../edited-lab.ts'
 import { runTwinProgram, twinTest } from './rehearse.ts'
 
 const lab = 'test/twin/machines/access-lab'
-/** Never deployed. It puts nftables into the image. */
+/** Puts nftables into the image. */
 const withNftables: LabEdit = ['services/firewall.yaml', null, 'hosts: [nodes]\n']
 
 twinTest('access files are checked and loaded, and a revert takes effect', async () => {

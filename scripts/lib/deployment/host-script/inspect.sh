@@ -140,6 +140,7 @@ show_rollback_error() {
 # Reports unfinished work, and the problems that the host's own health check has found.
 show_health() {
   ! is_task_running || record task-running
+  [ ! -e "$R/run/quorate-sshd-reduced" ] || sshd -t >/dev/null 2>&1 </dev/null || record sshd-reduced
   ! is_upkeep_open || record upkeep-open
   [ ! -f "$S/upkeep/noout" ] || record upkeep-noout "$(base64 -w0 <"$S/upkeep/noout" | grep . || echo -)"
   [ ! -f "$S/upkeep/pinned" ] || show_kernel_pin

@@ -70,7 +70,11 @@ undo_action_once() {
 
 was_rerun_early() { journal_has "$act_name told again, with files missing"; }
 
-undo_actions_before_files() { for_each_action undo_action_once stop_new_unit "$1"; }
+undo_actions_before_files() {
+  unhide_sshd_files
+  for_each_action undo_action_once stop_new_unit "$1"
+}
+
 undo_actions_after_files() { for_each_action undo_action_once rerun_action "$1"; }
 
 # $1 caller, then the action. Stops units that were not running before the step while their new files are still in place, because they may need those to stop.

@@ -9,6 +9,7 @@ export function describeHostProblems(status: HostStatusReply): readonly string[]
   return [
     ...describe('task-running'),
     ...describe('upkeep-open'),
+    ...describe('sshd-reduced'),
     ...(nooutOsds === undefined
       ? []
       : [
@@ -24,6 +25,8 @@ export function describeHostProblems(status: HostStatusReply): readonly string[]
 }
 
 const sentences = {
+  'sshd-reduced':
+    'a rollback restored an invalid file, so sshd runs without some of its settings and would not start at boot; fix the file that "sshd -t" names',
   'task-running': 'an update, migration or backup is running; see /var/lib/quorate/task/log',
   'upkeep-open': 'its update is unfinished; run "quorate upkeep --apply" to resume it',
   'troubles-unknown':

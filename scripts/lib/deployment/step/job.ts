@@ -184,11 +184,12 @@ function listChecks(
       .flat()
       .filter(({ id }) => id > step.id && !step.ids.includes(id))
       .flatMap(({ writes }) => writes.flatMap((later) => (later.host === host ? later.changes : [])))
+  const isRehearsal = target.isRehearsal === true
   const user = target.hosts[host]?.way.user ?? 'root'
   return [
     ...declared,
     ...listBootChecks(target, write),
-    ...listAccessFileChecks({ changes, acts, declared, user, laterChanges }),
+    ...listAccessFileChecks({ changes, acts, declared, user, isRehearsal, laterChanges }),
   ]
 }
 

@@ -159,7 +159,9 @@ async function requestRollback(
       if (exceptions !== null) return { state: 'unknown', detail: `rolled back, except for ${exceptions}` }
       return result.wasAlreadyDone ? rolledBackByTimer : { state: 'reverted', detail: 'rolled back by quorate' }
     } catch (error) {
-      if (error instanceof HostRefusedCallError) return outcomeFromGenerationState(context, stage, error)
+      // A step that revokes the user's sudo rule is a lockout, which only the timer can roll back.
+      if (error instanceof HostRefusedCallError && error.reason !== 'user')
+        return outcomeFromGenerationState(context, stage, error)
       if (!(error instanceof FailureError)) throw error
       context.session.reconnect(host)
     }

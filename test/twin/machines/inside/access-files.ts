@@ -1,6 +1,6 @@
 /**
  * A program for `runTwinProgram`. QUORATE_OLD_LAUNCHER may name the launcher of a release that did not record which
- * files it created. Without it, the test writes that release's state itself.
+ * files it created. Without it, the test writes that release's state itself. QUORATE_ACCESS_ONLY selects checks by name.
  */
 import * as assert from 'uvu/assert'
 import { failingItem } from '../../../deployment/labs/custom-items.ts'
@@ -83,16 +83,20 @@ async function checkSudoers(): Promise<void> {
 }
 
 async function checkNftables(): Promise<void> {
-  const main = 'define web = 8080\ntable inet lab {\n  chain rules {\n    include "/etc/nftables.d/*.nft"\n  }\n}\n'
+  const main =
+    'flush ruleset\ndefine web = 8080\ntable inet lab {\n  chain rules {\n    include "/etc/nftables.d/*.nft"\n  }\n}\n'
   const filter = (rule: string, more = {}) => ({
     filter: { files: { '/etc/nftables.conf': main, '/etc/nftables.d/web.nft': rule }, layer: 'monitoring', ...more },
   })
   assert.match(await deployItems(filter('tcp dprt $web accept\n'), 3, '--adopt'), /web.nft:1:\S+ Error: syntax error/)
   await deployItems(filter('tcp dport $web accept\n'), 0, '--adopt')
   assert.is(await n1('nft list tables'), '')
+  await local(`echo 'hosts: [n1]' >${folder}/repository/lab/services/firewall.yaml`)
+  await deployItems(filter('tcp dport $web accept\n'))
   const onChange = ['start', 'reload'].map((verb) => ({ unit: 'nftables.service', do: verb }))
   await deployItems(filter('udp dport $web accept\n', { onChange }))
   assert.match(await n1('nft list ruleset'), 'udp dport 8080')
+  assert.match(await n1('nft list tables'), 'quorate_filter')
   assert.match(await deployItems({}), '/etc/nftables.conf is no longer in the lab, but is still in effect on n1')
   await runPrintedCommands()
 }
@@ -120,7 +124,7 @@ async function checkLeftovers(): Promise<void> {
 }
 
 async function checkOldRelease(): Promise<void> {
-  const misspelt = 'AuthorisedKeysFile /nowhere\n'
+  const misspelt = 'AuthorisedKeysFile /nowhere\nPasswordAuthentication no\n'
   const launcher = process.env['QUORATE_OLD_LAUNCHER']
   if (launcher === undefined) await n1(`printf '${misspelt}' >${dropIn}; chmod 644 ${dropIn}`)
   await deployItems(sshd(misspelt), 0, '', launcher)
@@ -128,6 +132,10 @@ async function checkOldRelease(): Promise<void> {
   await deployItems(sshd(lockout), 3)
   assert.is(await loadedAddendum(), '')
   assert.is(await n1(`cat ${dropIn}*`), misspelt.trim())
+  assert.match(await status(), 'sshd runs without some of its settings')
+  const withoutKey =
+    'ssh -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null nobody@198.51.100.21'
+  assert.match(await sh('n3', `! ${withoutKey} 2>&1`), 'Permission denied (publickey).')
   assert.match(await deployItems({}), `still in effect on n1. To remove it, run: rm ${dropIn}`)
   await runPrintedCommands()
 }
@@ -153,6 +161,7 @@ for (const check of [
   checkOldRelease,
   checkSocketActivation,
 ]) {
+  if (!new RegExp(process.env['QUORATE_ACCESS_ONLY'] ?? '').test(check.name)) continue
   context.reportStage(check.name)
   await check()
 }

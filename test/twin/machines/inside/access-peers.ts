@@ -9,6 +9,6 @@ await deployItems(sshd('MaxAuthTries 4\n'))
 assert.match(await deployItems(sshd('DenyUsers root@198.51.100.23\n'), 3), 'root can no longer log in to n1 from n3')
 // sshd -t accepts an address that the host does not have, but sshd exits when it loads it.
 await sh('n1', 'echo ListenAddress 203.0.113.9 >/etc/ssh/elsewhere')
-assert.match(await deployItems(sshd('Include /etc/ssh/elsewhere\n'), 3), 'rolled back by its rollback timer')
+assert.match(await deployItems(sshd('Include /etc/ssh/elsewhere\n'), 3), 'n1: rolled back by')
 await sh('n3', 'ssh -o BatchMode=yes -o StrictHostKeyChecking=accept-new 198.51.100.21 true')
 await pass()

@@ -176,6 +176,7 @@ const hostStatus = {
   'next-boot': repeatedRecord({ subject: nonEmptyField }),
   created: repeatedRecord({ path: nonEmptyField }),
   leftover: repeatedRecord({ path: nonEmptyField }),
+  'sshd-reduced': flag,
   'task-running': flag,
   'upkeep-open': flag,
   'upkeep-noout': optionalRecord({ osds: base64TextField }),

@@ -17,6 +17,8 @@ export interface AccessCheckInput {
   readonly acts: readonly HostAction[]
   /** The checks that the step's parts declare. */
   readonly declared: readonly Probe[]
+  /** A rehearsal host lacks the files that were written by hand. */
+  readonly isRehearsal?: boolean
   /** The user that quorate logs in as. */
   readonly user: string
   /** The changes that later steps of the rollout make on the same host. */
@@ -76,7 +78,8 @@ export function listAccessFileChecks(input: AccessCheckInput): readonly Probe[] 
     const isRead = ({ path, stays }: FileChange) => stays !== true && checker.reads(path)
     const paths = input.changes.filter(isRead).map(({ path }) => path)
     if (paths.length === 0 || input.declared.some(({ run }) => run.join(' ') === checker.sameAs)) return []
-    const mayBeResolved = input.acts.some((act) => 'run' in act) || input.laterChanges().some(isRead)
+    const mayBeResolved =
+      input.isRehearsal === true || input.acts.some((act) => 'run' in act) || input.laterChanges().some(isRead)
     const warnings = [...checker.harmless, ...(mayBeResolved ? checker.dependent : [])]
     const ownFiles = paths.map((path) => path.replaceAll(/[.+]/g, String.raw`\$&`)).join('|')
     return [
