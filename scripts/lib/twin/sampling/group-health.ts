@@ -43,10 +43,12 @@ async function findUnhealthyGroups(
  * check.
  */
 export async function waitForHealthyRehearsalGroups(
-  groups: readonly Group[],
+  labGroups: readonly Group[],
   machine: (host: string) => ProbedMachine,
   ms: number,
 ): Promise<string | null> {
+  // A quorum device is a member without a host.
+  const groups = labGroups.map((group) => ({ ...group, members: group.members.filter(({ host }) => host !== '') }))
   const deadline = performance.now() + ms
   for (;;) {
     const unhealthy = await findUnhealthyGroups(groups, machine)

@@ -43,7 +43,7 @@ async function deployWithoutSteps() {
 async function findFailedProbes(node: string): Promise<readonly string[]> {
   const failures = []
   for (const probe of base.hosts[node]!.parts.flatMap((part) => part.probe)) {
-    const result = await twin.machine(node).exec(['timeout', '20', ...probe.run])
+    const result = await twin.machine(node).exec(['env', '--chdir=/', 'timeout', '20', ...probe.run])
     failures.push(describeProbeFailure(probe, { ...result, exit: result.exit ?? 255 }))
   }
   return failures.filter((failure) => failure !== null)
@@ -58,6 +58,7 @@ async function assertEverythingWorks(): Promise<void> {
   }
   for (const address of ['10.7.0.11', '10.9.0.11'])
     await waitUntil(() => sh('n1', `curl -fsS http://${address}:81/-/ready`))
+  await waitUntil(() => onAll("corosync-quorumtool -s | grep '^Total votes: *5'"))
   assert.equal(await quorate('drift'), { exit: 0, out: 'no drift on 3 hosts\n' })
   assert.is(await deployWithoutSteps(), undefined)
 }
