@@ -33,9 +33,9 @@ export function findUnloadedAccessFiles(name: string, item: CustomFileSetDefinit
   })
 }
 
-/** systemd refuses to reload an inactive unit. */
+/** systemd refuses to reload an inactive unit, and Debian installs these units disabled. */
 function withStart(act: HostAction): readonly HostAction[] {
-  return 'unit' in act && act.do === 'reload' ? [{ ...act, do: 'start' }, act] : [act]
+  return 'unit' in act && act.do === 'reload' ? [{ ...act, do: 'enable' }, { ...act, do: 'start' }, act] : [act]
 }
 
 function formatActionAsYaml(act: HostAction): string {

@@ -71,6 +71,7 @@ const rendererApiFiles = [
   'renderers/shared/boot/essential-units.ts',
   'renderers/shared/boot/kernel-command-line.ts',
   'renderers/shared/boot/systemctl-calls.ts',
+  'renderers/shared/access-paths.ts',
   'renderers/shared/did-you-mean.ts',
   'renderers/shared/network/subnet.ts',
   'renderers/shared/network/guest-networks.ts',

@@ -18,7 +18,8 @@ function broken(
 ): readonly string[] {
   const [port = 22, ...otherPorts] = ports
   const own = Object.entries(files).map(([path, text]) => [`nodes${path}`, text])
-  const item = { title: 'Who comes in', hosts: ['nodes'], layer, files: Object.keys(files) }
+  const onChange = [{ unit: 'nftables.service', do: 'reload' }, { run: ['ifreload', '-a'] }]
+  const item = { title: 'Who comes in', hosts: ['nodes'], layer, files: Object.keys(files), onChange }
   const lab: Lab = {
     ...example,
     management: { ...example.management, port, otherPorts },

@@ -25,12 +25,13 @@ const sshdFile = { [dropIn]: 'MaxAuthTries 4\n' }
 const page = { '/etc/page': 'a page\n' }
 const sshd = { one: { files: sshdFile } }
 
-function render(items: CustomItems): LabRendering {
+function render(items: CustomItems, more: ReturnType<typeof customItemSources> = []): LabRendering {
   const sources = [
     { path: 'lab.yaml', text: 'name: small\nplatform: debian\nmanagement: { network: public }\n' },
     { path: 'networks.yaml', text: 'public: { carrier: physical }\n' },
     { path: 'nodes/n1.yaml', text: 'id: 1\naddresses: { public: { port: eno1, address: 192.0.2.11/24 } }\n' },
     ...customItemSources(items),
+    ...more,
   ]
   const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
   if (lab === null) throw new Error(JSON.stringify(problems))
@@ -128,6 +129,25 @@ test('without records a sudo rule is still revoked, and other files are listed u
   rmSync(at(modprobe))
   await deploy({ one: { files: { ...page, ...sshdFile } } })
   assert.equal(await troubles(), [])
+})
+
+test("a step that ends root's login from a peer is rolled back, unless that login did not work before", async () => {
+  const cluster = [
+    { path: 'nodes/n2.yaml', text: 'id: 2\naddresses: { public: { port: eno1, address: 192.0.2.12/24 } }\n' },
+    { path: 'services/corosync.yaml', text: 'cluster: small\nlinks: [public]\n' },
+  ]
+  await bench.close()
+  bench = await startTestBench(render({}, cluster), 20, renderers, { configured: true })
+  write('/etc/ssh/ssh_host_rsa_key.pub', 'ssh-rsa HOST\n')
+  write('/root/.ssh/authorized_keys2', 'ssh-rsa PEER\n')
+  write('/../n2/root/.ssh/known_hosts', '192.0.2.11 ssh-rsa HOST\n')
+  for (const name of ['id_rsa', 'id_rsa.pub']) write(`/../n2/root/.ssh/${name}`, 'ssh-rsa PEER\n')
+  // The ssh test double ignores sshd's settings.
+  const onChange = [{ run: ['rm', '-f', at('/root/.ssh/authorized_keys2')] }]
+  const target = render({ one: { files: sshdFile, onChange } }, cluster)
+  const { failure } = await bench.deploy(target)
+  assert.match(failure?.what ?? '', 'root can no longer log in to n1 from n2', JSON.stringify(failure))
+  assert.is((await bench.deploy(target)).exit, 0)
 })
 
 test('the review says which files remain in effect, and never advises deleting a system file', () => {

@@ -93,7 +93,7 @@ async function checkNftables(): Promise<void> {
   assert.is(await n1('nft list tables'), '')
   await local(`echo 'hosts: [n1]' >${folder}/repository/lab/services/firewall.yaml`)
   await deployItems(filter('tcp dport $web accept\n'))
-  const onChange = ['start', 'reload'].map((verb) => ({ unit: 'nftables.service', do: verb }))
+  const onChange = ['enable', 'start', 'reload'].map((verb) => ({ unit: 'nftables.service', do: verb }))
   await deployItems(filter('udp dport $web accept\n', { onChange }))
   assert.match(await n1('nft list ruleset'), 'udp dport 8080')
   assert.match(await n1('nft list tables'), 'quorate_filter')

@@ -46,9 +46,10 @@ export function findNodeWithPeers(state: RolloutState, { host, changes }: StepCh
       isSshdPath(change.path) && change.stays !== true && manifestOfChangedFile(state, change).removal !== undefined,
   )
   if (!changesSshd || bundle?.kind !== 'node') return []
-  const isProxmox = bundle.platform === 'proxmox'
+  const runsProxmox = (name: string) => (state.facts.get(name)?.pve ?? null) !== null
+  const isProxmox = runsProxmox(host)
   const members = isProxmox
-    ? Object.keys(hosts).filter((name) => hosts[name]?.platform === 'proxmox')
+    ? Object.keys(hosts).filter(runsProxmox)
     : bundle.groups.flatMap((group) => (group.kind === 'quorum' ? group.members.map((member) => member.host) : []))
   const peers = [...new Set(members)].filter(
     (name) => name !== host && hosts[name]?.kind === 'node' && state.facts.has(name) && !state.lost.has(name),
