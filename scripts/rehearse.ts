@@ -117,7 +117,7 @@ async function runInSandbox(
   void whileWaiting(
     'condition',
     () => `the rehearsal (${stage})`,
-    () => new Promise<void>((resolve) => (endWait = resolve)),
+    () => new Promise<void>((end) => (endWait = end)),
   )
   try {
     const lines = createDeployProgressFormatter({

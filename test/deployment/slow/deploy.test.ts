@@ -66,7 +66,7 @@ test('a slow action fails with advice that works, and its rollback gets as long 
   assert.is(lastTimer(bench), '180 s')
   const bootScript = readFileSync(join(bench.lab.folder('n1'), 'var/lib/quorate/host.sh'), 'utf8')
   assert.ok(bootScript.includes('timeout_factor=12\n'))
-  assert.equal((await bench.deploy(await render(withLabFactor(7)))).steps, [])
+  assert.equal((await bench.deploy(await render(withLabFactor(7), withMaxSeconds(90)))).steps, [])
 })
 
 test('a confirmed step is undone with its own maxSeconds, which the previous commit lacks', async () => {

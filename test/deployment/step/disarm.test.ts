@@ -348,7 +348,8 @@ test('a deployer that is killed in the window, and never comes back: the hosts a
   const { clock } = bench.lab
   while (!deployer.dead) await clock.sleep(500)
   assert.is(ha.state, 'disarmed')
-  const latest = clock.now() + 400_000
+  // The timers fire after 401 s, and the hosts then need some time themselves.
+  const latest = clock.now() + 460_000
   while (hosts.some((host) => isNoted(bench, host)) && clock.now() < latest) await clock.sleep(1000)
   assertClosed(bench, ha)
   assert.is(content(bench, 'n1'), 'one')

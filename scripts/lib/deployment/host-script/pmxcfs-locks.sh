@@ -55,7 +55,7 @@ try_cfs_lock() {
 
 # $1 path. Waits almost as long as Proxmox VE's own tools do, but no longer, because the rollback timer is running.
 require_cfs_lock() {
-  try_cfs_lock "$1" $((8 * timeout_factor)) || refuse held "another process is changing $1 and holds the lock /etc/pve/priv/lock/$lock_name"
+  try_cfs_lock "$1" 8 || refuse held "another process is changing $1 and holds the lock /etc/pve/priv/lock/$lock_name"
 }
 
 # $1 path, then a command that changes it. The command runs even if the lock stays taken, because the quorum may depend on a prompt rollback.
