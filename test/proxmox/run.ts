@@ -17,12 +17,14 @@ import { raiseInotifyLimit } from '../../scripts/lib/twin/machines/inotify.ts'
 import { inspectPveNodeRootfsImage } from '../../scripts/lib/twin/node-image/read-node-image.ts'
 import { buildLxcTemplateArchive } from '../../scripts/lib/twin/node-image/container-template.ts'
 import { failSuite, launchDirectly, runFilesInTurn } from '../slow-suites/run-in-turn.ts'
+import { ensureDebianArchive } from '../tools/debian-archive.ts'
+import { extraPackages } from './harness/extra-packages.ts'
 import { settingsVariable, type TestBedSettings } from './harness/settings.ts'
 
-const nodePackages = ['corosync', 'haproxy', 'ifupdown2', 'keepalived', 'nftables', 'python3', 'rsync', 'tinc']
+const nodePackages = ['chrony', 'conntrack', 'corosync', 'ifupdown2', 'nftables', 'python3', 'rsync']
 const containerPackages = [...rehearsalImageAptPackages([]), 'busybox', 'dnsmasq', 'iputils-ping']
 
-async function prepare(): Promise<Pick<TestBedSettings, 'image' | 'template'>> {
+async function prepare(): Promise<Pick<TestBedSettings, 'archive' | 'image' | 'template'>> {
   const root = process.env['QUORATE_PVE_ROOT'] ?? ''
   if (root === '')
     failSuite(
@@ -39,10 +41,10 @@ async function prepare(): Promise<Pick<TestBedSettings, 'image' | 'template'>> {
   await raiseInotifyLimit()
   const making = () => process.stdout.write('building a container template\n')
   const template = await buildLxcTemplateArchive(containerPackages, 13, { folder: '/var/cache/quorate/images', making })
-  return { image: { ...image, packages: nodePackages }, template }
+  return { image: { ...image, packages: nodePackages }, template, archive: await ensureDebianArchive(extraPackages) }
 }
 
-let prepared: Pick<TestBedSettings, 'image' | 'template'> | undefined
+let prepared: Pick<TestBedSettings, 'archive' | 'image' | 'template'> | undefined
 
 await runFilesInTurn(import.meta.dirname, async (command, print, file) => {
   prepared ??= await prepare().catch((error: unknown) => {

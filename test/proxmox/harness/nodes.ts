@@ -13,6 +13,7 @@ import type { RehearsalMachine } from '../../../scripts/lib/twin/machines/machin
 import { buildRehearsalNetworkTopology } from '../../../scripts/lib/twin/machines/topology.ts'
 import { mountRehearsalTmpfsFolders } from '../../../scripts/lib/twin/rehearsal-context.ts'
 import { createRehearsalEnvironment, type RehearsalEnvironment } from '../../../scripts/lib/twin/twin.ts'
+import { archiveMountPoint, preinstallExtraPackages } from './extra-packages.ts'
 import { readTestBedSettings } from './settings.ts'
 
 export const templateVolume = 'local:vztmpl/debian-13-standard_99.0-1_amd64.tar.gz'
@@ -48,14 +49,24 @@ export async function createScratchFolder(name: string): Promise<string> {
   return mkdtempSync(join(folder, `.${name}-`))
 }
 
-/** Boots the nodes of the lab in `labFolder`, with only their physical NICs. The lab's guests are not created. */
-export async function bootLab(labFolder: string): Promise<ProxmoxNodes> {
-  const { image, template, folder, cgroup } = readTestBedSettings()
+/**
+ * Boots the nodes of the lab in `labFolder`, with only their physical NICs. The lab's guests are not created. Unless
+ * `preinstall` is false, the nodes already have tinc, HAProxy and the like.
+ */
+export async function bootLab(
+  labFolder: string,
+  { preinstall = true }: { readonly preinstall?: boolean } = {},
+): Promise<ProxmoxNodes> {
+  const { image: bare, archive, template, folder, cgroup } = readTestBedSettings()
+  const image = preinstall ? await preinstallExtraPackages(bare, archive, await createScratchFolder('packages')) : bare
   const { definition, rendering } = await renderLabFolder(labFolder, dirname(labFolder), renderers)
   assert.ok(definition.lab !== null && rendering !== null, JSON.stringify(definition.problems))
   const wiring = { ...buildRehearsalNetworkTopology([definition.lab]), guests: [], visitors: [] }
   const names = wiring.nodes.map(({ name }) => name)
-  const files = { [`/var/lib/vz/template/cache/${templateVolume.split('/')[1]}`]: template }
+  const files = {
+    [`/var/lib/vz/template/cache/${templateVolume.split('/')[1]}`]: template,
+    [archiveMountPoint]: archive,
+  }
   const twin = await createRehearsalEnvironment({
     wiring,
     bundles: rendering.hosts,

@@ -5,6 +5,8 @@ export interface TestBedSettings {
   readonly image: PveNodeRootfsImage
   /** A Debian container template with dnsmasq and busybox. */
   readonly template: string
+  /** A local apt source with the packages of extra-packages.ts. */
+  readonly archive: string
   /** A scratch folder that is removed afterwards. */
   readonly folder: string
   readonly cgroup: string

@@ -11,6 +11,11 @@ export interface SequentialSuite {
   run(): void
 }
 
+/** Prints a line with the time since the test file started. */
+export function printProgress(text: string): void {
+  process.stderr.write(`[${new Date(performance.now()).toISOString().slice(11, 19)}] ${text}\n`)
+}
+
 export function sequentialSuite(title: string): SequentialSuite {
   const tests = suite(title)
   let failed: string | null = null
@@ -18,7 +23,8 @@ export function sequentialSuite(title: string): SequentialSuite {
     tests(name, async () => {
       if (failed !== null) throw new Error(`not run, because "${failed}" failed`)
       const startedAt = Date.now()
-      process.stderr.write(`\n## ${name}\n`)
+      process.stderr.write('\n')
+      printProgress(`## ${name}`)
       try {
         await run()
       } catch (error) {

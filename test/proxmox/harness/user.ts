@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { repositoryRoot } from '../../house/source-tree.ts'
 import { createScratchFolder, writeLab, type ProxmoxNodes } from './nodes.ts'
+import { printProgress } from './story.ts'
 
 export interface QuorateResult {
   readonly exit: number | null
@@ -50,7 +51,7 @@ export async function createLabUser(init: string | null, servers?: ProxmoxNodes)
     const args = line.split(' ').filter((word) => word !== '')
     const login = commandsThatLogIn.includes(args[0] ?? '') || args.includes('--server') ? ['--identity', identity] : []
     const cwd = args[0] === 'init' ? home : repository
-    process.stderr.write(`$ quorate ${line}\n`)
+    printProgress(`$ quorate ${line}`)
     const child = spawn(process.execPath, [join(repositoryRoot, 'scripts/launcher.js'), ...args, ...login], {
       cwd,
       env,
