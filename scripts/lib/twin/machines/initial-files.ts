@@ -107,14 +107,15 @@ function sudoUserFiles({ user, key }: FreshInstallFilesOptions['login']): readon
 
 /**
  * Non-network sysctls belong to the shared kernel, and systemd-nspawn makes them read-only, so each machine mounts
- * private copies over them. /proc/sys/kernel/random stays real, because it identifies the current boot.
+ * private copies over them. /proc/sys/kernel/random stays as it is, including the boot ID that systemd-nspawn mounts
+ * there.
  */
 const privateSysctlFiles: readonly RehearsalMachineFile[] = [
   {
     path: '/usr/local/lib/quorate-twin/variables.sh',
     mode: 0o644,
     content: `mkdir -p /run/twin/kernel/random
-mount --bind /proc/sys/kernel/random /run/twin/kernel/random
+mount --rbind /proc/sys/kernel/random /run/twin/kernel/random
 for place in fs kernel vm; do
   cd "/proc/sys/$place"
   mkdir -p "/run/twin/$place"

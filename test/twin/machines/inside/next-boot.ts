@@ -38,8 +38,10 @@ async function assertPending(...subjects: readonly string[]): Promise<void> {
 }
 
 async function reboot(): Promise<void> {
+  const bootId = await sh('cat /proc/sys/kernel/random/boot_id')
   await lab.twin.powerOff('n1')
   await lab.twin.powerOn('n1')
+  assert.is.not(await sh('cat /proc/sys/kernel/random/boot_id'), bootId, 'each boot has its own ID')
   await assertPending()
 }
 
