@@ -134,6 +134,16 @@ test('a polled condition is reported with what blocks it', async () => {
   assert.match(lines.join('\n'), /^still waiting for n1 \(it has not rebooted; \d+ s left\)$/)
 })
 
+test('a host is not called unhealthy before a check has failed', async () => {
+  const blockers = ['tinc is down', null]
+  const check = (pass: (seconds: number) => void) => () => (pass(30), Promise.resolve(blockers.shift() ?? null))
+  const [first = '', second = ''] = await linesDuring('upkeep', (pass) =>
+    pollUntilNoBlockerRemains(createScriptedHosts({}).clock, 900, check(pass), { problem: 'n1 is not healthy' }),
+  )
+  assert.match(first, 'still waiting for a health check to finish')
+  assert.match(second, 'still waiting for this to clear: n1 is not healthy (tinc is down;')
+})
+
 test('nothing is added while a command prints its own progress', async () => {
   const lines = await linesDuring('deploy', (pass, note) => {
     for (const line of ['a', 'b', 'c']) {

@@ -4,18 +4,23 @@ import { whileWaiting } from '../../waits.ts'
 
 /**
  * Polls `findBlocker` until it returns null or `seconds` have passed. Returns the remaining blocker, or null. An
- * unreachable host counts as a blocker. The caller applies the timeout factor. `awaited` completes "waiting for …".
+ * unreachable host counts as a blocker. The caller applies the timeout factor. `awaited` completes "waiting for …",
+ * or states a problem, which is shown only once a check has found it.
  */
 export async function pollUntilNoBlockerRemains(
   clock: Clock,
   seconds: number,
   findBlocker: () => Promise<string | null>,
-  awaited = 'a check to pass',
+  awaited: string | { readonly problem: string } = 'a check to pass',
 ): Promise<string | null> {
   const end = clock.now() + seconds * 1000
   let blocker: string | null = null
+  const describeAwaited = (): string => {
+    if (typeof awaited === 'string') return awaited
+    return blocker === null ? 'a health check to finish' : `this to clear: ${awaited.problem}`
+  }
   const subject = () =>
-    `${awaited} (${blocker === null ? '' : `${blocker}; `}${Math.max(0, Math.ceil((end - clock.now()) / 1000))} s left)`
+    `${describeAwaited()} (${blocker === null ? '' : `${blocker}; `}${Math.max(0, Math.ceil((end - clock.now()) / 1000))} s left)`
   return await whileWaiting('condition', subject, async () => {
     for (;;) {
       blocker = await findBlocker().catch((error: unknown) => {

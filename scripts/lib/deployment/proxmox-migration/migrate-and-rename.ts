@@ -295,7 +295,7 @@ async function waitOrFail(
       await run.keepLease?.()
       return await obstacle()
     },
-    `this to clear: ${what}`,
+    { problem: what },
   )
   if (reason === null) return
   const now = 'no step was started; guests that have already migrated stay on their new nodes'

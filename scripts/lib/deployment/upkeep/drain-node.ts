@@ -283,7 +283,7 @@ async function waitUntilNoGuestMatches(
       found = (await listClusterGuests(request.commands, node)).filter(isBlocking)
       return found.map(({ vmid }) => vmid).join(', ') || null
     },
-    `this to clear: ${what}`,
+    { problem: what },
   )
   if (reason !== null)
     throw rollingUpdateAbortedError(

@@ -53,12 +53,9 @@ export async function pollUpdateConditionOrThrow(
   obstacle: () => Promise<string | null>,
   code: FailureCode = 'upkeep-timeout',
 ): Promise<void> {
-  const reason = await pollUntilNoBlockerRemains(
-    clock,
-    timeoutSeconds * timeoutFactor(target),
-    obstacle,
-    `this to clear: ${what}`,
-  )
+  const reason = await pollUntilNoBlockerRemains(clock, timeoutSeconds * timeoutFactor(target), obstacle, {
+    problem: what,
+  })
   if (reason !== null)
     throw rollingUpdateAbortedError(
       code,
