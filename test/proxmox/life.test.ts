@@ -1,0 +1,186 @@
+/**
+ * The README's rented lab, from newly installed servers through reboots, a power cut and a lost node. The user types
+ * only commands from the manual. Everything else here observes, or acts as the provider or the package server.
+ */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import * as assert from 'uvu/assert'
+import { runProcess } from '../../scripts/lib/twin/run-process.ts'
+import { firstDaySteps, initOptions, typeSteps } from '../support/first-day.ts'
+import { firstDayTasks, readPage } from '../support/manual.ts'
+import { samplePackageScript } from '../twin/machines/inside/sample-package.ts'
+import { archiveMountPoint, extraPackages } from './harness/extra-packages.ts'
+import { createWorkstation } from './harness/first-day.ts'
+import { bootLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { installerSourcesScript } from './harness/package-servers.ts'
+import { printProgress, sequentialSuite } from './harness/story.ts'
+import { createLabUser, type LabUser } from './harness/user.ts'
+import { webServerService } from './harness/web-server.ts'
+
+const test = sequentialSuite('life story')
+let user: LabUser
+let nodes: ProxmoxNodes
+
+const servers = [...initOptions('Rented').matchAll(/(\w+)=([\d.]+)/g)].map(([, name = '', address = '']) => ({
+  name,
+  address,
+}))
+const note = 'written by hand on the first day'
+const proxmox = `version: 9
+repository: no-subscription
+datacenter: { bandwidth: 100 }
+storage:
+  local-zfs: { zfspool: rpool/data, content: [images, rootdir] }
+  safe: { dir: /mnt/rehearsal, shared: true, content: [backup] }
+backups: { storage: safe }
+`
+const haproxy = `hosts: [nodes]
+frontends:
+  web: { listen: [{ network: public, port: 80 }], backend: wiki }
+backends:
+  wiki: { network: services, port: 3000, servers: { wiki: {} } }
+`
+const forward = 'forwards: { web: { hosts: [nodes], tcp: [8080], guest: wiki, port: 3000 } }\n'
+const units = [
+  'tinc@cluster tinc@services keepalived haproxy quorate-forwards quorate-health.timer networking ssh chrony corosync',
+  'pve-cluster pvedaemon pveproxy pvestatd pvescheduler pve-ha-crm pve-ha-lrm',
+].join(' ')
+
+const readLabFile = (path: string): string => readFileSync(join(user.lab, path), 'utf8')
+const runningNodes = (): readonly string[] => nodes.names.filter((node) => nodes.twin.machine(node).on)
+
+/** Returns the node on which HA has started the guest. */
+function waitForWiki(): Promise<string> {
+  const running = runningNodes()
+  const script = `ha-manager status | grep -oP 'ct:110 \\(\\K(${running.join('|')})(?=, started)'`
+  return nodes.until(running[0]!, script, 420)
+}
+
+/** A visitor gets the file from each running node, through HAProxy and through the port forward. */
+async function assertFileIsServed(): Promise<void> {
+  await waitForWiki()
+  const retry = ['--retry', '60', '--retry-delay', '2', '--retry-all-errors', '--max-time', '5']
+  for (const { address } of servers.filter(({ name }) => runningNodes().includes(name))) {
+    for (const url of [`http://${address}/note`, `http://${address}:8080/note`]) {
+      const { stdout, stderr } = await runProcess(['curl', '--noproxy', '*', '-fsS', ...retry, url])
+      assert.is(stdout, `${note}\n`, `${url}: ${stderr.slice(-200)}`)
+    }
+  }
+  printProgress('the guest serves its file')
+}
+
+async function assertUnitsRun(): Promise<void> {
+  const running = runningNodes()
+  for (const node of running) {
+    await nodes.until(node, `for unit in ${units}; do printf '%s: ' $unit; systemctl is-active $unit; done`, 60)
+    assert.is(await nodes.sh(node, 'systemctl --failed --no-legend'), '', `failed units on ${node}`)
+    await nodes.until(node, `pvecm status | grep "Total votes: *${running.length}"`, 60)
+    // Each peer has two links, and the second one would hide a VPN that runs but carries nothing.
+    await nodes.until(node, `corosync-cfgtool -s | grep -cw connected | grep -x ${2 * (running.length - 1)}`, 120)
+  }
+  for (const node of running) await nodes.sh(node, 'nft list table ip quorate_router')
+  const holdsRouter = await Promise.all(running.map((node) => nodes.sh(node, 'ip -o address show to 10.1.0.1')))
+  assert.is(holdsRouter.filter((line) => line !== '').length, 1, "one node has the router's address")
+  printProgress('every unit runs')
+}
+
+async function assertNothingToDo(): Promise<void> {
+  await user.quorate('drift')
+  assert.match((await user.quorate('deploy --apply')).output, 'nothing to do, so nothing was written')
+}
+
+async function assertLabIsHealthy(): Promise<void> {
+  await assertFileIsServed()
+  await assertUnitsRun()
+  await assertNothingToDo()
+}
+
+test('three new servers lack the packages that a Proxmox VE installation lacks', async () => {
+  user = await createLabUser(`${initOptions('Rented')} --storage local-zfs`)
+  nodes = await bootLab(user.lab, { preinstall: false })
+  for (const node of nodes.names) {
+    const installed = (await nodes.sh(node, "dpkg-query -W -f '${Package}\\n'")).split('\n')
+    const unexpected = extraPackages.filter((name) => installed.includes(name))
+    assert.equal(unexpected, [], `purge ${unexpected.join(', ')} from QUORATE_PVE_ROOT`)
+    // The package server offers one update, which asks for a reboot.
+    await nodes.sh(node, `${samplePackageScript()}; dpkg --install sample.deb`)
+    await nodes.sh(node, samplePackageScript({ version: '2.0', after: 'touch /run/reboot-required' }))
+    await nodes.sh(node, installerSourcesScript)
+    await nodes.sh(node, `echo 'deb [trusted=yes] copy:${archiveMountPoint} ./' >/etc/apt/sources.list`)
+  }
+})
+
+test('the commands of docs/getting-started.md form the cluster', async () => {
+  const steps = firstDaySteps('Rented').filter(({ task }) => task !== firstDayTasks.container)
+  await typeSteps(steps, createWorkstation(user, nodes))
+  for (const node of nodes.names)
+    assert.match(await nodes.sh(node, 'pvecm status'), /Total votes: +3\n[^]*Flags: +Quorate/)
+  await assertNothingToDo()
+})
+
+test("the README's container serves a file that was written in it", async () => {
+  const [wiki] = /^# lab\/guests\/wiki\.yaml\n[^`]+/m.exec(readPage('README.md')) ?? []
+  assert.ok(wiki, 'README.md has no lab/guests/wiki.yaml')
+  const web = webServerService('wiki', '10.1.0.20')
+  user.commit({
+    'guests/wiki.yaml': wiki,
+    'services/proxmox.yaml': proxmox,
+    'services/haproxy.yaml': haproxy,
+    'services/firewall.yaml': forward,
+    'services/custom.yaml': `${readLabFile('services/custom.yaml')}${web.service}`,
+    ...web.files,
+  })
+  await user.quorate('deploy --apply --accept-outage watchdog')
+  await nodes.sh('pve1', `echo 'echo ${note} >/srv/note' | pct enter 110`)
+  // The guest cannot reach Debian's mirrors here, and upkeep refuses a source that it cannot read.
+  await nodes.sh('pve1', "echo 'rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*' | pct enter 110")
+  await assertLabIsHealthy()
+  // This fails while the first replication holds the guest's lock.
+  await nodes.until('pve1', 'pvesr schedule-now 110-0; pvesr schedule-now 110-1', 300)
+  printProgress('waiting for the replicas')
+  for (const node of ['pve2', 'pve3']) await nodes.until(node, 'cat /rpool/data/subvol-110-disk-0/srv/note', 300)
+})
+
+for (const { name: node } of servers.toReversed())
+  test(`upkeep reboots ${node}`, async () => {
+    const { twin } = nodes
+    const readBootId = (): Promise<string> => nodes.sh(node, 'cat /proc/sys/kernel/random/boot_id')
+    const before = await readBootId()
+    // systemd-nspawn exits when its machine reboots.
+    const bootAgain = async (): Promise<void> => {
+      await twin.machine(node).ended()
+      await twin.powerOff(node)
+      await twin.powerOn(node)
+    }
+    const booted = bootAgain()
+    await user.quorate(`upkeep --apply --only ${node}`)
+    assert.is.not(await readBootId(), before)
+    await booted
+    await assertLabIsHealthy()
+  })
+
+test('all three nodes lose power, and the lab comes back by itself', async () => {
+  await Promise.all(nodes.names.map((node) => nodes.twin.powerOff(node)))
+  await Promise.all(nodes.names.map((node) => nodes.twin.powerOn(node)))
+  printProgress('the nodes have booted')
+  await assertLabIsHealthy()
+})
+
+let lostNode: string
+
+test("the guest's node is lost, and the other two serve the file", async () => {
+  lostNode = await waitForWiki()
+  await nodes.twin.powerOff(lostNode)
+  printProgress(`${lostNode} is off; waiting for HA`)
+  await assertFileIsServed()
+  await assertUnitsRun()
+})
+
+test('the lost node comes back', async () => {
+  await nodes.twin.powerOn(lostNode)
+  await assertLabIsHealthy()
+  await user.quorate('status')
+})
+
+test.after(() => nodes.twin.close())
+test.run()
