@@ -15,7 +15,7 @@ export const plannerMutations: readonly (readonly [name: string, code: string, i
   ['the one in charge goes first', 'Number(isLast), «Number(isMaster)», rank]', '-Number(isMaster)'],
   ['masters before backups', '.map((member, index) => [member.id, «index»])', '-index'],
   ['users before what they stand on', "«other.kind !== 'removed'» && uses(", 'false'],
-  ['carriers leave before their users', "if («draft.kind === 'removed'»)\n«draft.kind === 'removed'», under(draft)", 'false'],
+  ['carriers leave before their users', "if («draft.kind === 'removed'») return uses(other,\n«draft.kind === 'removed'», under(draft)", 'false'],
   ['a VPN that carries a quorum is like any other', '«manifest.layer === 4» && carriers', 'false'],
   ['nothing is refused', '«margin.during < margin.needs» && !order', 'false'],
   ['a group that stays above is refused', 'margin.during «<» margin.needs && !order', '<='],

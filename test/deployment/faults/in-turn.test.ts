@@ -46,7 +46,7 @@ test('hosts whose timers would be further apart than old and new bear each other
       at += seconds * 1000
       return Promise.resolve()
     }
-    const tools = { clock: { now: () => at } } as unknown as RolloutStepContext
+    const tools = { clock: { now: () => at }, session: {} } as unknown as RolloutStepContext
     return armLockstepRollbackTimers(tools, { inCharge: 'n1', stop: {}, apartSeconds: 2 }, arm)
   }
   await apart(1.9)

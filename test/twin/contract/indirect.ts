@@ -85,6 +85,8 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
     'qm --online': () => [['qm', 'migrate', '--online', '--with-local-disks']],
   },
   'upkeep/kernel-trial-boot.sh': { 'proxmox-boot-tool': none },
+  'boot-checks/boot-checks.ts': { 'proxmox-boot-tool': none },
+  'boot/essential-units.ts': { 'pve-firewall': none },
   'cli/command-hints.ts': { qmrestore: none },
   'haproxy/listen-problems.ts': { pveproxy: none },
   'health/health.py': { 'pvesh get *': none, 'pct move-volume': none, 'qm disk move': none },
@@ -96,6 +98,7 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
  */
 export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'cli/commands/hosts.ts': ['pve-firewall @HOST'],
+  'boot/next-boot-changes.ts': ['proxmox-boot-tool'],
   'ceph/groups.ts': ['pveceph mon', 'pveceph mgr', 'pveceph mds'],
   'ceph/problems.ts': ['pveceph mon', 'pveceph pool'],
   'refusals/refuse-missing-bridges.ts': ['pvesh set /cluster/sdn'],

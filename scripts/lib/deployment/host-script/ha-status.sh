@@ -60,7 +60,7 @@ query_ha_manager() {
     ha_lines=$(timeout "$ha_seconds" ha-manager status 2>/dev/null </dev/null) && return 0
     [ $? -eq 124 ] && [ "$verb" != inspect ] || return 1
   done
-  ha_timeout="\"ha-manager status\" timed out twice, the second time after $ha_seconds s"
+  ha_timeout='"ha-manager status" timed out twice, the second time after '"$ha_seconds s"
   return 1
 }
 
