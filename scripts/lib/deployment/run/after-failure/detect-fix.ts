@@ -1,11 +1,11 @@
 /**
- * Determines whether a commit changes the files on which the previous deployment failed. Such a commit does not have to
- * be named with --at.
+ * Determines whether a commit changes the files on which the previous deployment failed, or gives their step more time.
+ * Such a commit does not have to be named with --at.
  */
 import type { LabRendering } from '../../../bundle/rendering.ts'
 import { FailureError } from '../../../failure.ts'
 import type { Clock } from '../../clock.ts'
-import { findLastFailedDeployment, type FailedDeploymentRecord } from './failed-files.ts'
+import { findLastFailedDeployment, readFileTimeLimits, type FailedDeploymentRecord } from './failed-files.ts'
 import { findBundleFileByPath } from '../../state/bundle-lookup.ts'
 import { abbreviateFileList } from './unfinished-deployment.ts'
 import type { SshHostConnector } from '../../ssh/remote.ts'
@@ -52,13 +52,20 @@ export async function checkCommitFixesFailure(
 function compareWithFailedRun(target: LabRendering, failed: FailedDeploymentRecord | null): CommitFixesFailureVerdict {
   if (failed === null) return { kind: 'other', why: 'the hosts have no record that it was rolled back completely' }
   const isChanged = (files: FailedDeploymentRecord['steps'][number]) => (name: string) =>
-    targetRenderHash(target, name) !== files[name]
+    targetRenderHash(target, name) !== files[name] || hasMoreTime(target, failed, name)
   const changed = failed.steps.map((files) => Object.keys(files).filter(isChanged(files)))
   const unchanged = failed.steps
     .filter((_, index) => changed[index]?.length === 0)
     .flatMap((files) => Object.keys(files))
   if (unchanged.length === 0) return { kind: 'fix', commit: failed.commit, files: changed.flat() }
   return { kind: 'other', why: `this commit does not change the files that failed (${abbreviateFileList(unchanged)})` }
+}
+
+function hasMoreTime(target: LabRendering, { limits }: FailedDeploymentRecord, name: string): boolean {
+  const end = name.indexOf(':')
+  const now = readFileTimeLimits(target, name.slice(0, end), name.slice(end + 1))
+  const before = limits?.[name] ?? now
+  return now.maxSeconds > before.maxSeconds || now.hostFactor > before.hostFactor || now.labFactor > before.labFactor
 }
 
 /** `name` is "host:path". Returns null if the target has no such file. */

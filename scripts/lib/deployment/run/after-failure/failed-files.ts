@@ -5,7 +5,9 @@
 import type { PerHost } from '../../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../../bundle/canonical.ts'
 import { listRenderedFileChanges } from '../../../bundle/compare.ts'
-import type { HostConfigBundle, Sha256 } from '../../../bundle/rendering.ts'
+import { findFileInHostBundle } from '../../../bundle/file-index.ts'
+import type { HostConfigBundle, LabRendering, Sha256 } from '../../../bundle/rendering.ts'
+import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { FailureError } from '../../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { HostFacts } from '../../state/facts.ts'
@@ -21,6 +23,24 @@ export interface FailedDeploymentRecord {
   readonly fence: number
   /** For each failed step, the intended renderHash by "host:path", or null for a file that was to be removed. */
   readonly steps: readonly Readonly<Record<string, Sha256 | null>>[]
+  /** By "host:path", the time settings with which the step ran. Absent in the records of older releases. */
+  readonly limits?: Readonly<Record<string, FileTimeLimits>> | undefined
+}
+
+export interface FileTimeLimits {
+  readonly maxSeconds: number
+  readonly hostFactor: number
+  /** The highest factor in the lab, because the step may have waited for another host. */
+  readonly labFactor: number
+}
+
+export function readFileTimeLimits(target: LabRendering, host: string, path: string): FileTimeLimits {
+  const bundle = Object.hasOwn(target.hosts, host) ? target.hosts[host] : undefined
+  return {
+    maxSeconds: findFileInHostBundle(bundle, path)?.file.onChange.maxSeconds ?? 0,
+    hostFactor: timeoutFactor(target, host),
+    labFactor: timeoutFactor(target),
+  }
 }
 
 /**
@@ -30,7 +50,7 @@ export interface FailedDeploymentRecord {
  * - no host could store the record
  */
 export async function recordFilesOfFailedSteps(
-  { session, progress: { stepResults } }: DeploymentRun,
+  { session, target, progress: { stepResults } }: DeploymentRun,
   state: RolloutState,
   deployed: PerHost<HostConfigBundle>,
 ): Promise<readonly string[]> {
@@ -41,7 +61,10 @@ export async function recordFilesOfFailedSteps(
   const steps = changes.map((stepChanges) =>
     Object.fromEntries(stepChanges.map(({ host, path, after }) => [`${host}:${path}`, after])),
   )
-  const json = `${canonicalJson({ commit, fence: session.fence, steps })}\n`
+  const limits = Object.fromEntries(
+    changes.flat().map(({ host, path }) => [`${host}:${path}`, readFileTimeLimits(target, host, path)]),
+  )
+  const json = `${canonicalJson({ commit, fence: session.fence, steps, limits })}\n`
   const stored = await mapConcurrently([...new Set(changes.flat().map(({ host }) => host))], async (host) => {
     try {
       await storeFailedRunOnHost(session, host, json)
@@ -80,9 +103,9 @@ export function findLastFailedDeployment(facts: readonly HostFacts[]): FailedDep
 /** Returns null for a record that is not in this version's format. */
 function parseFailedRun(json: string): FailedDeploymentRecord | null {
   try {
-    const { commit, fence, steps } = JSON.parse(json) as Partial<FailedDeploymentRecord>
+    const { commit, fence, steps, limits } = JSON.parse(json) as Partial<FailedDeploymentRecord>
     const isValid = Array.isArray(steps) && steps.length > 0 && steps.every((files) => Object.keys(files).length > 0)
-    return typeof commit === 'string' && typeof fence === 'number' && isValid ? { commit, fence, steps } : null
+    return typeof commit === 'string' && typeof fence === 'number' && isValid ? { commit, fence, steps, limits } : null
   } catch {
     return null
   }
