@@ -28,7 +28,12 @@ export function findUnloadedAccessFiles(name: string, item: CustomFileSetDefinit
     const message = `"${name}" does not load ${path}, so a mistake in it could lock you out at the next boot, when nothing rolls it back`
     const line = [...new Set([...acts, ...withStart(action)].map(formatActionAsYaml))].join(', ')
     return [
-      warningFinding('file-not-loaded', at, message, `to load it whenever it changes, write  onChange: [${line}]`),
+      warningFinding(
+        'file-not-loaded',
+        at,
+        message,
+        `a step loads only a file that changes, so edit the file too when you write  onChange: [${line}]`,
+      ),
     ]
   })
 }

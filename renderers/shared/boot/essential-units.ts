@@ -22,3 +22,14 @@ const essentialUnitPatterns = [
 export function isEssentialUnit(unit: string): boolean {
   return accessProvidedByUnit(unit) !== null || essentialUnitPatterns.some((pattern) => pattern.test(unit))
 }
+
+const accessBlockerPatterns = [
+  /^(?:nftables|netfilter-persistent|ip6?tables|ufw|ferm|shorewall6?|(?!quorate-).*firewall.*)\.service$/,
+  /^(?:systemd-networkd|NetworkManager|dhcpcd|openvpn(?:-client)?)[@.]/,
+  /\.mount$/,
+]
+
+/** Whether starting the unit with an untested configuration can cut the host off, or stop its boot. */
+export function canUnitBlockAccess(unit: string): boolean {
+  return accessBlockerPatterns.some((pattern) => pattern.test(unit))
+}

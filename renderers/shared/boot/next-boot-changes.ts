@@ -1,4 +1,5 @@
 /** Finds the files and units of a step whose change takes effect only at the next boot. */
+import { nftablesMainPath } from '../access-paths.ts'
 import type { ChangedFile, NextBootChange, PartActivation } from '../model/rollback.ts'
 import { accessProvidedByUnit, isEssentialUnit } from './essential-units.ts'
 import { findRootParameter, kernelCommandLinePath } from './kernel-command-line.ts'
@@ -83,6 +84,13 @@ function describeFile(file: ChangedFile, calls: readonly SystemctlCall[], loader
   if (kind === undefined || (kind.loadedBy?.test(loaders) === true && !outlastsReload(file))) return null
   if (path === kernelCommandLinePath && findRootParameter(file.text()) === null)
     return { ...change, note: "The file has no root=, so the deployment is refused if a host's current file has one." }
+  if (path === nftablesMainPath) {
+    const note =
+      file.kind === 'removed'
+        ? 'Disable nftables.service too, because it fails without this file.'
+        : 'The boot loads it only if nftables.service is enabled. "quorate check" prints the onChange line that loads it at once.'
+    return { ...change, note }
+  }
   if (kind.installedBy === undefined || kind.installedBy.pattern.test(loaders)) return change
   return {
     ...change,

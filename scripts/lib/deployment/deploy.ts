@@ -83,7 +83,7 @@ async function deployRun(
     await refuseIfPreflightCheckFails('access', { run, state })
     if (run.backupFirst === true) await backUpGuestsBeforeDiskChanges(lockedRun, state)
     // The steps may need a VPN that did not start at the last boot.
-    if (state.rollout.waves.length > 0) await repairBootUnits(run, facts)
+    if (state.rollout.waves.length > 0) await repairBootUnits(run, facts, 'before steps')
     const guests = createGuestsOnDemand(lockedRun, state)
     await writeGuestCreationRecords(session, findGuestsWithoutCreationRecord(facts, run.target))
     const failed = await executeRollout(lockedRun, state, {
@@ -95,7 +95,7 @@ async function deployRun(
     if (failed === null) {
       await guests.createRemaining()
       const finalFacts = await updateHostManifests(run, state)
-      await repairBootUnits(run, finalFacts)
+      await repairBootUnits(run, finalFacts, 'after steps')
       reportBootUnitProblems(run, finalFacts)
       await reconcileNewlyInstalledUnits(run, state)
       await syncChangedRealms(lockedRun, state)

@@ -110,7 +110,7 @@ function hostOutcome(
 function addRepairedUnits(run: DeploymentOutcomeInput, host: string, outcome: HostDeployOutcome): HostDeployOutcome {
   const units = run.progress.repairedUnits?.get(host)?.join(', ')
   if (units === undefined) return outcome
-  const repair = `${units} ${run.apply ? 'will now' : 'would be made to'} start at boot`
+  const repair = `${units} ${run.apply ? 'will now start at boot' : 'would be enabled'}`
   const isOnlyChange = outcome.detail.startsWith('up to date')
   const detail = isOnlyChange ? repair : `${outcome.detail}; ${repair}`
   if (!run.apply) return { ...outcome, detail, behind: true }

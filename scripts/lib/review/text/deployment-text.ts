@@ -164,7 +164,7 @@ export function formatHostDeployResultCounts({ hosts }: DeployOutcome): string {
 
 function formatDryRun({ steps, hosts, repairedUnits }: DeployOutcome): string {
   if (steps.length === 0 && repairedUnits !== undefined)
-    return 'units would be made to start at boot; nothing was changed (add --apply to deploy)'
+    return 'units would be enabled; nothing was changed (add --apply to deploy)'
   if (steps.length === 0) return formatNothingToDeploy(hosts)
   return `${steps.length} ${steps.length === 1 ? 'step' : 'steps'} would run; nothing was changed (add --apply to deploy)`
 }
