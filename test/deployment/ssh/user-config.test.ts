@@ -20,8 +20,10 @@ import { openSshSkipReason } from '../openssh-skip.ts'
 import { createSshSandbox, type LoopbackSshd } from './loopback-sshd.ts'
 
 const real = testUnlessSkipped(openSshSkipReason, test)
-const box = createSshSandbox()
-const { key } = box
+// test:guards runs the hooks once for each planted fault, so every run needs its own sandbox.
+let box: ReturnType<typeof createSshSandbox>
+test.before(() => void (box = createSshSandbox()))
+const key: typeof box.key = (...args) => box.key(...args)
 let node: LoopbackSshd
 let jump: LoopbackSshd
 if (openSshSkipReason === null)
