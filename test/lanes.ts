@@ -126,7 +126,7 @@ const allFiles = readdirSync(import.meta.dirname, { recursive: true, encoding: '
   )
   .toSorted()
 const selected = selectTestFiles(allFiles, patterns).filter((_name, index) => index % parts === part - 1)
-const progress = options.long ? resumeSuite('long', selected, options) : null
+const progress = options.long ? await resumeSuite('long', selected, options) : null
 const files = progress?.pending ?? selected
 const startsMachines = (file: string) => dirname(file) === 'twin/machines'
 const rank = (name: string) => (longestFirst.includes(name) ? longestFirst.indexOf(name) : longestFirst.length)

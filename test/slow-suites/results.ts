@@ -47,12 +47,17 @@ const variantVariables = ['CONTRACT', 'PVE_ROOT', 'SEED', 'TWIN_DEBIAN', 'UPDATE
 )
 
 /** Reads the progress of a suite and says what does not run again. With --status, prints the results and exits. */
-export function resumeSuite(suite: string, names: readonly string[], options: ResumeOptions): SuiteProgress {
+export async function resumeSuite(
+  suite: string,
+  names: readonly string[],
+  options: ResumeOptions,
+): Promise<SuiteProgress> {
   const progress = readSuiteProgress(suite, names, options, repositoryRoot, process.env)
   const done = names.length - progress.pending.length
   const summary = `${done} of ${names.length} have passed ${options.since === undefined ? 'on this code' : `since ${options.since}`}`
   if (options.status === true) {
-    process.stdout.write(`${progress.status}${summary}\n`)
+    // Exiting at once would cut off a long list that goes to a pipe.
+    await new Promise((resolve) => process.stdout.write(`${progress.status}${summary}\n`, resolve))
     process.exit(done > 0 && done === names.length ? 0 : 1)
   }
   if (done > 0) process.stdout.write(`${summary} and do not run again. --status lists them, and --again reruns them.\n`)

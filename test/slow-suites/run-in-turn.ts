@@ -40,7 +40,7 @@ export function selectTestFiles(all: readonly string[], patterns: readonly strin
 export async function runFilesInTurn(folder: string, launch: TestFileLauncher): Promise<void> {
   const { values, positionals } = parseArgs({ allowPositionals: true, options: resumeOptions })
   const all = readdirSync(folder).filter((name) => name.endsWith('.test.ts'))
-  const progress = resumeSuite(basename(folder), selectTestFiles(all, positionals), values)
+  const progress = await resumeSuite(basename(folder), selectTestFiles(all, positionals), values)
   let total = progress.earlier
   for (const file of progress.pending) {
     const start = performance.now()

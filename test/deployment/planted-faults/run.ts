@@ -30,7 +30,7 @@ const selected = [...names.keys()].filter(
   (index) => patterns.length === 0 || patterns.some((pattern) => names[index]?.includes(pattern)),
 )
 // Several rows can have the same name, and then have one result together.
-const results = resumeSuite('guards', [...new Set(selected.map((index) => names[index] ?? ''))], values)
+const results = await resumeSuite('guards', [...new Set(selected.map((index) => names[index] ?? ''))], values)
 const pending = selected.filter((index) => results.pending.includes(names[index] ?? ''))
 const verdicts = new Map<number, FaultVerdict>()
 let testStart = performance.now()
