@@ -19,11 +19,8 @@ import { updateHostManifests } from './run/record-manifests.ts'
 import { repairBootUnits, reportBootUnitProblems } from './run/repair-boot-units.ts'
 import type { DeployRequest } from './request.ts'
 import { createHostCommandRunner } from './host/command-runner.ts'
-import {
-  recordGuestMigrationOrRename,
-  planGuestMigrationsAndRenames,
-  migrateOrRenameGuest,
-} from './proxmox-migration/migrate-and-rename.ts'
+import { migrateOrRenameGuest } from './proxmox-migration/migrate-and-rename.ts'
+import { recordGuestMigrationOrRename, planGuestMigrationsAndRenames } from './proxmox-migration/plan-relocations.ts'
 import type { HostFacts } from './state/facts.ts'
 import { createDeploymentRun, type LockedDeploymentRun, type DeploymentRun } from './run/run.ts'
 import { inspectHostsBeforeLocking, lockHostsAndStartDeployment } from './run/start.ts'
@@ -133,7 +130,8 @@ async function applyRelocations(
   await planDeployment(await loadOrGenerateHostKeyPairs({ ...run, apply: false }, facts), facts)
   run.progress.rollout = null
   const commands = createHostCommandRunner(run.session, run.clock, run.keepLease)
-  for (const relocation of relocations) await migrateOrRenameGuest(run, commands, facts, relocation)
+  for (const relocation of relocations)
+    await migrateOrRenameGuest(run, commands, facts, relocation, () => recordGuestMigrationOrRename(run, relocation))
   return await run.inspectHosts()
 }
 

@@ -551,13 +551,17 @@ export const table: GuardTable = {
   ],
   'proxmox-migration/migrate-and-rename.ts': [
     ['migrateOrRenameGuest: refuseAfterTimeLimit', 'deployment/proxmox-guests/relocation', 'no guest is migrated after the time limit'],
+    ['waitOrFail', 'deployment/proxmox-guests/relocation', 'leaves the guest where it was'],
+  ],
+  'proxmox-migration/plan-relocations.ts': [
     ['planGuestMigrationsAndRenames: refusal.why', 'deployment/proxmox-guests/relocation', 'does not rename a member of etcd'],
     ['planGuestMigrationsAndRenames: node-excluded', 'deployment/proxmox-guests/relocation', 'to a node that is left out'],
     ['planGuestMigrationsAndRenames: refuseOutage', 'deployment/proxmox-guests/relocation', 'takes a group below its minimum'],
     ['planGuestMigrationsAndRenames: refuseObstacles', 'deployment/proxmox-guests/relocation', 'to a node that cannot take it'],
     ['refuseOutage', 'deployment/proxmox-guests/relocation', 'takes a group below its minimum'],
+  ],
+  'proxmox-migration/refuse-obstacles.ts': [
     ['refuseObstacles', 'deployment/proxmox-guests/relocation', 'to a node that cannot take it'],
-    ['waitOrFail', 'deployment/proxmox-guests/relocation', 'leaves the guest where it was'],
   ],
   'replace-node.ts': [
     ['planNodeReplacement: refuseIfPreflightCheckFails', 'deployment/refusals/cluster', 'not replaced from a clone that is behind'],

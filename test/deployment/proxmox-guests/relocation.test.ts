@@ -13,10 +13,8 @@ import {
   findMigrationObstacles,
   type GuestMigrationPrecheckFacts,
 } from '../../../scripts/lib/deployment/proxmox-migration/migration-obstacles.ts'
-import {
-  planGuestMigrationsAndRenames,
-  migrateOrRenameGuest,
-} from '../../../scripts/lib/deployment/proxmox-migration/migrate-and-rename.ts'
+import { migrateOrRenameGuest } from '../../../scripts/lib/deployment/proxmox-migration/migrate-and-rename.ts'
+import { planGuestMigrationsAndRenames } from '../../../scripts/lib/deployment/proxmox-migration/plan-relocations.ts'
 import type { DeploymentRun } from '../../../scripts/lib/deployment/run/run.ts'
 import {
   findRenamedOrMovedGuests,

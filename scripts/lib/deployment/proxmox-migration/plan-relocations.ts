@@ -1,0 +1,101 @@
+/** Decides which guests are migrated or renamed, and whether that is safe. */
+import { createRunRefusedError } from '../../failure.ts'
+import { findGuestRenameRefusals } from '../../rollout/rename-refusals.ts'
+import { isHostSelectedByOnlyOption } from '../host-selection.ts'
+import { createHostCommandRunner } from '../host/command-runner.ts'
+import type { PveClusterGuestSummary } from '../proxmox-cluster/pvesh-api.ts'
+import { reportDeploymentWarningsOnce } from '../run/report-warnings.ts'
+import type { LockedDeploymentRun, DeploymentRun } from '../run/run.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { findRenamedOrMovedGuests, collectGuestRenames, type GuestRenameOrMove } from '../state/guest-edits.ts'
+import {
+  deployedLab,
+  describeRelocation,
+  findClusterGuest,
+  listGroupMargins,
+  migrateCommand,
+  type GuestMigrationOrRename,
+} from './migrate-and-rename.ts'
+import { refuseObstacles } from './refuse-obstacles.ts'
+
+/** A read-only run does not hold the lease. */
+type MaybeLockedRun = DeploymentRun & Partial<Pick<LockedDeploymentRun, 'keepLease'>>
+type AllFacts = ReadonlyMap<string, HostFacts>
+
+/** Changes nothing. Throws a FailureError (exit 4) if a migration or rename is not safe. */
+export async function planGuestMigrationsAndRenames(
+  run: MaybeLockedRun,
+  facts: AllFacts,
+): Promise<readonly GuestMigrationOrRename[]> {
+  const renames = collectGuestRenames(facts)
+  const [refusal] =
+    renames.size === 0 ? [] : findGuestRenameRefusals(renames, deployedLab(run, facts).hosts, run.renderers)
+  if (refusal !== undefined)
+    throw createRunRefusedError('guest-rename-refused', refusal.why, refusal.host, refusal.waysOut.join('; or '))
+  const edits = run.relocatesGuests === true ? findRenamedOrMovedGuests(facts, run.target) : []
+  const commands = createHostCommandRunner(run.session, run.clock, () => Promise.resolve())
+  const relocations: GuestMigrationOrRename[] = []
+  const selected = edits.filter(({ host, node, guest }) =>
+    [host, node, guest.node].some((name) => isHostSelectedByOnlyOption(run, name)),
+  )
+  for (const edit of selected) {
+    await run.keepLease?.()
+    const { host, guest, node } = edit
+    const live = [node, guest.node].every((name) => facts.has(name))
+      ? await findClusterGuest(commands, node, edit)
+      : undefined
+    if (live === undefined)
+      throw createRunRefusedError(
+        'node-excluded',
+        `${host} cannot be migrated or renamed without ${node} and ${guest.node}`,
+        host,
+        'bring the nodes back online, or undo the change',
+      )
+    const relocation = applyRestartPolicy(run, edit, live)
+    refuseOutage(run, facts, relocation)
+    if (relocation.needsMove) await refuseObstacles(run, commands, relocation, relocations, selected)
+    relocations.push(relocation)
+  }
+  return relocations
+}
+
+/**
+ * Skips the restart, with a warning, if restarts are postponed or the guest must keep running. A container needs a
+ * restart to migrate, and a managed VM needs one to get its new name.
+ */
+function applyRestartPolicy(
+  run: DeploymentRun,
+  edit: GuestRenameOrMove,
+  live: PveClusterGuestSummary,
+): GuestMigrationOrRename {
+  const { host, guest, node } = edit
+  const takesNewName = edit.needsRename && run.target.hosts[host]?.os !== 'other'
+  const restarts = live.isRunning && (guest.tool === 'pct' ? edit.needsMove : takesNewName)
+  if (!restarts || (run.postponeRestarts !== true && guest.keepsRunning !== true)) return { ...edit, live, restarts }
+  const command = guest.tool === 'pct' ? migrateCommand(edit).join(' ') : `qm reboot ${guest.vmid}`
+  const what = guest.tool === 'pct' ? `stays on ${node}` : 'keeps its old host name'
+  reportDeploymentWarningsOnce(run, [
+    `${host} will not be restarted, so it ${what}. At a convenient time, run on ${node}: ${command}`,
+  ])
+  return { ...edit, live, restarts: false, needsMove: edit.needsMove && guest.tool === 'qm' }
+}
+
+function refuseOutage(run: DeploymentRun, facts: AllFacts, relocation: GuestMigrationOrRename): void {
+  const { host, restarts } = relocation
+  const margins = restarts ? listGroupMargins(run, facts, relocation) : []
+  const belowMin = margins.filter(({ group, during, needs }) => during < needs && !run.acceptOutage.includes(group))
+  if (belowMin.length === 0) return
+  const groups = belowMin.map(({ group }) => group).join(' ')
+  throw createRunRefusedError(
+    'group-below-minimum',
+    `restarting ${host} would take ${groups} below its minimum`,
+    host,
+    `to accept the outage, add --accept-outage ${groups}`,
+  )
+}
+
+/** Records the relocation for the run's outcome. */
+export function recordGuestMigrationOrRename({ progress }: DeploymentRun, relocation: GuestMigrationOrRename): void {
+  if (!relocation.needsMove && !relocation.needsRename) return
+  progress.relocated = { ...progress.relocated, [relocation.host]: describeRelocation(relocation) }
+}
