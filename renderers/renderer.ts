@@ -119,3 +119,4 @@ export interface Advice extends Finding {
   /** Set if following the advice makes the service use an additional network, which a lab requirement may forbid. */
   readonly takesNetwork?: true
 }
+export type { CephSettings } from './shared/model/ceph-settings.ts'

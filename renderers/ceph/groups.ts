@@ -1,5 +1,5 @@
 import { filteredFlowId, networkAttachmentId, type Group, type PerHost } from '../renderer.ts'
-import type { CephSettings } from './settings.ts'
+import type { CephSettings } from '../shared/model/ceph-settings.ts'
 
 export function minimumCephMonitors({ monitors }: CephSettings): number {
   return Math.floor(monitors.length / 2) + 1

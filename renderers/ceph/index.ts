@@ -1,11 +1,12 @@
 /** Describes a Ceph cluster that pveceph manages, with its groups and its flows. Renders no files. */
 import type { Renderer } from '../renderer.ts'
+import type { CephSettings } from '../shared/model/ceph-settings.ts'
 import { describeCephChange } from './effects.ts'
 import { cephNetworkFlows } from './flows.ts'
 import { cephAvailabilityGroups } from './groups.ts'
 import { validateCephService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { cephSettingsByNode, type CephSettings } from './settings.ts'
+import { cephSettingsByNode } from './settings.ts'
 
 export const ceph: Renderer<CephSettings> = {
   service: 'ceph',

@@ -9,12 +9,13 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
+import type { CephSettings } from '../shared/model/ceph-settings.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
 import { resolveCephClient } from './flows.ts'
 import { minimumCephMonitors, minimumCephOsdNodes } from './groups.ts'
 import type { CephService } from './schema.ts'
-import { cephDaemonKeys, listCephMembers, resolveCephSettings, type CephSettings } from './settings.ts'
+import { cephDaemonKeys, listCephMembers, resolveCephSettings } from './settings.ts'
 import { sharedCorosyncLinkWarnings } from './shared-link.ts'
 
 export function validateCephService(lab: Lab): readonly Finding[] {

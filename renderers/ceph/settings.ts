@@ -1,19 +1,6 @@
 import { selectHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import type { CephSettings } from '../shared/model/ceph-settings.ts'
 import type { CephService } from './schema.ts'
-
-/** Identical on every member. The lists contain node names, sorted. */
-export type CephSettings = {
-  readonly network: string
-  /** Absent if the OSDs replicate in the public network. */
-  readonly clusterNetwork?: string
-  readonly monitors: readonly string[]
-  readonly osds: readonly string[]
-  readonly managers: readonly string[]
-  readonly metadataServers: readonly string[]
-  readonly size: number
-  readonly minSize: number
-  readonly acceptedChecks: readonly string[]
-}
 
 /** The keys that list the nodes of one kind of daemon. */
 export const cephDaemonKeys = ['monitors', 'osds', 'managers', 'metadataServers'] as const

@@ -1,7 +1,8 @@
 /** Warns if Ceph and corosync use the same NIC, because Ceph's recovery traffic can cost corosync its quorum. */
 import { serviceDefinition, serviceLabPath, warningFinding, type Finding, type Lab } from '../renderer.ts'
+import type { CephSettings } from '../shared/model/ceph-settings.ts'
 import { listPhysicalPorts } from '../shared/network/physical-ports.ts'
-import { listCephMembers, type CephSettings } from './settings.ts'
+import { listCephMembers } from './settings.ts'
 
 type CorosyncLinks = { readonly links: readonly (string | { readonly network: string })[] }
 

@@ -1,24 +1,12 @@
 /** What the lab says about Ceph. Pure. */
+import type { CephSettings } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { HostFacts } from '../state/facts.ts'
 import type { CephCandidate } from './members.ts'
 
-/** The resolved keys of services/ceph.yaml. */
-export interface DeclaredCephCluster {
-  readonly network: string
-  readonly clusterNetwork?: string
-  readonly monitors: readonly string[]
-  readonly osds: readonly string[]
-  readonly managers: readonly string[]
-  readonly metadataServers: readonly string[]
-  readonly size: number
-  readonly minSize: number
-  readonly acceptedChecks: readonly string[]
-}
-
-export function findDeclaredCephCluster({ hosts }: Pick<LabRendering, 'hosts'>): DeclaredCephCluster | null {
+export function findDeclaredCephCluster({ hosts }: Pick<LabRendering, 'hosts'>): CephSettings | null {
   const [settings] = Object.values(hosts).flatMap(({ services }) => services.ceph?.settings ?? [])
-  return (settings ?? null) as DeclaredCephCluster | null
+  return (settings ?? null) as CephSettings | null
 }
 
 /** All nodes of the lab, with what their inspection found. */
