@@ -1,6 +1,6 @@
 /**
  * Compares every file of every service with renderers/<service>/golden/<lab>/<host>/<path>. QUORATE_UPDATE_GOLDENS=1
- * regenerates the golden files.
+ * regenerates the golden files. A file that only consists of static scripts is listed in scripts.txt instead.
  */
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -15,6 +15,7 @@ import { labFolders, loadTestLab } from './lab-folder.ts'
 
 const top = new URL('../../renderers/', import.meta.url).pathname
 const names = Object.keys(labFolders) as (keyof typeof labFolders)[]
+const scripts = Object.entries(await readTree(top, (path) => /\.(sh|py)$/.test(path) && !path.includes('/golden/')))
 
 for (const name of names) {
   const lab = await loadTestLab(name)
@@ -55,6 +56,12 @@ test('a golden that differs from what is rendered is found', async () => {
   assert.is.not(files['dns1/etc/dnsmasq.conf'], golden['dns1/etc/dnsmasq.conf'])
 })
 
+test('only an exact copy of scripts is listed instead of stored', () => {
+  const [[first, firstText] = ['', ''], [second, secondText] = ['', '']] = scripts
+  assert.equal(findSourceScripts(firstText + secondText), [first, second])
+  for (const text of ['', `${firstText}\n`, firstText.slice(0, -1)]) assert.is(findSourceScripts(text), null)
+})
+
 function filesOf(renderer: Renderer, lab: Lab) {
   return Object.entries(renderer.settings(lab)).flatMap(([host, settings]) =>
     renderer
@@ -66,7 +73,22 @@ function filesOf(renderer: Renderer, lab: Lab) {
 }
 
 function rendered(renderer: Renderer, lab: Lab): Record<string, string> {
-  return Object.fromEntries(filesOf(renderer, lab).map((file) => [`${file.host}${file.path}`, file.shown]))
+  const files: Record<string, string> = {}
+  const copies: string[] = []
+  for (const { host, path, shown } of filesOf(renderer, lab)) {
+    const sources = findSourceScripts(shown)
+    if (sources === null) files[`${host}${path}`] = shown
+    else copies.push(`${host}${path} = ${sources.join(' + ')}\n`)
+  }
+  return copies.length === 0 ? files : { ...files, 'scripts.txt': copies.toSorted().join('') }
+}
+
+/** The scripts below renderers/ that add up to exactly this text, or null. */
+function findSourceScripts(text: string): readonly string[] | null {
+  const [path, script] = scripts.find(([, source]) => source !== '' && text.startsWith(source)) ?? []
+  if (path === undefined || script === undefined) return null
+  const rest = text === script ? [] : findSourceScripts(text.slice(script.length))
+  return rest === null ? null : [path, ...rest]
 }
 
 async function update(folder: string, files: Readonly<Record<string, string>>): Promise<void> {
@@ -77,11 +99,16 @@ async function update(folder: string, files: Readonly<Record<string, string>>): 
   }
 }
 
-async function readTree(folder: string): Promise<Record<string, string>> {
+async function readTree(
+  folder: string,
+  isIncluded: (path: string) => boolean = () => true,
+): Promise<Record<string, string>> {
   if (!existsSync(folder)) return {}
   const entries = await readdir(folder, { recursive: true, withFileTypes: true })
   const files = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name))
-  const read = files.map(async (file) => [relative(folder, file), await readFile(file, 'utf8')] as const)
+  const read = files
+    .filter(isIncluded)
+    .map(async (file) => [relative(folder, file), await readFile(file, 'utf8')] as const)
   return Object.fromEntries(await Promise.all(read))
 }
 
