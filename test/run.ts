@@ -137,7 +137,10 @@ const passed = count('Passed')
 const skipped = count('Skipped')
 if (total + skipped === 0) problems.push('no test ran')
 if (passed !== total) problems.push(`${total - passed} of ${total} tests did not pass`)
-if (values['no-skips'] && skipped > 0) problems.push(`${skipped} tests were skipped, and none may be (--no-skips)`)
+if (values['no-skips'] && skipped > 0) {
+  const files = costs.filter((cost) => cost.skipped > 0).map((cost) => cost.file)
+  problems.push(`${skipped} tests were skipped, and none may be (--no-skips): ${files.join(', ')}`)
+}
 
 finished = true
 write(values.costs ? costs.map(formatCostLine).join('') : formatCostSummary(costs, 5))
