@@ -25,6 +25,7 @@ const stages = [
  */
 const deploymentFolders = [
   'ssh',
+  'operations',
   'host-script',
   'host',
   'secrets',
@@ -41,6 +42,7 @@ const deploymentFolders = [
   'proxmox-restore-test',
   'upkeep',
   'proxmox-migration',
+  'operation-kinds',
 ]
 
 const hostClient = 'scripts/lib/deployment/host/'

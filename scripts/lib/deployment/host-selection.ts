@@ -25,3 +25,8 @@ export function limitTargetToSelectedHosts(
   const wanted = Object.entries(target.hosts).filter(([host]) => !others.includes(host))
   return { ...target, hosts: Object.fromEntries([...unchanged, ...wanted].toSorted(([a], [b]) => (a < b ? -1 : 1))) }
 }
+
+/** Shortens a long list, for example to "n1, n2, n3, n4 and 8 more". */
+export function abbreviateHostList(hosts: readonly string[]): string {
+  return hosts.length > 5 ? `${hosts.slice(0, 4).join(', ')} and ${hosts.length - 4} more` : hosts.join(', ')
+}

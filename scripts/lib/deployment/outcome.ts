@@ -5,6 +5,7 @@ import type { LabEffect } from '../../../renderers/renderer.ts'
 import type { ConfigSnippet } from '../../../renderers/renderer.ts'
 import type { CommitSummary } from '../bundle/revisions/git.ts'
 import type { ExitCode, Failure } from '../failure.ts'
+import type { OperationDescription, OperationRecord } from './operations/operation.ts'
 import type { AdoptedExistingFile } from './state/adopted.ts'
 import type { ManualFileEditDiff } from './state/manual-edits.ts'
 
@@ -25,8 +26,14 @@ export interface DeployOutcome {
   readonly exit: ExitCode
   readonly hosts: Readonly<Record<string, HostDeployOutcome>>
   readonly steps: readonly RolloutStepOutcome[]
+  /** The changes outside the steps, in the order in which they run. Absent if there are none. */
+  readonly operations?: readonly OperationOutcome[]
   /** Null on success. */
   readonly failure: Failure | null
+  /** Every reason for which the checks refused the run. The first is `failure`. Absent if there are none. */
+  readonly refusals?: readonly (Failure & { readonly exit: ExitCode })[]
+  /** What a dry run or a refused run could not check. Absent if there is nothing. */
+  readonly unchecked?: readonly string[]
   /**
    * The files of the failed steps, as "host:path". Set only if everything was rolled back. A later commit is deployed
    * automatically if it changes at least one file of each failed step. If this field is absent, no other commit is
@@ -109,4 +116,16 @@ export interface RolloutStepOutcome {
   readonly faults?: readonly string[]
   /** The final HA state, if HA was disarmed for this step. */
   readonly ha?: 'armed-again' | 'disarmed'
+}
+
+export interface OperationOutcome extends Pick<
+  OperationDescription,
+  'kind' | 'subject' | 'title' | 'when' | 'steps' | 'needs' | 'interrupts'
+> {
+  readonly id: string
+  readonly outcome: OperationRecord['status']
+  /** Set if confirmed steps are not rolled back once this operation has begun to change the hosts. */
+  readonly pointOfNoReturn?: true
+  /** Set for bookkeeping. */
+  readonly routine?: true
 }

@@ -10,20 +10,16 @@ import { findChangedKeyPairs } from './step/files/generated-keys.ts'
 import { createDeploymentRun, type DeploymentRun } from './run/run.ts'
 import { inspectHostsBeforeLocking, lockHostsAndStartDeployment } from './run/start.ts'
 import { inspectHostsConcurrently } from './state/survey.ts'
-import { removeDeadNodeFromCluster } from './proxmox-cluster/leave-cluster.ts'
 import { readPmxcfsMembersFile } from './proxmox-cluster/members-file.ts'
-import {
-  planDeadNodeGuestRescue,
-  rescueGuestsFromDeadNode,
-  type DeadNodeGuestRescuePlan,
-} from './proxmox-cluster/rescue-guests.ts'
+import { planDeadNodeGuestRescue, type DeadNodeGuestRescuePlan } from './proxmox-cluster/rescue-guests.ts'
 import { refuseIfReplacedNodeStillRuns } from './proxmox-cluster/old-server-check.ts'
 import { checkNodeCanBeReplaced, type ReplacedNodeMembership } from './proxmox-cluster/check-node-replacement.ts'
-import { waitForStableQuorum } from './proxmox-cluster/wait-for-quorum.ts'
-import { exportQdeviceCertificates, importQdeviceCertificates } from './host/client/proxmox-cluster.ts'
 import { queryHostStatus } from './host/client/inspection.ts'
 import { refuseIfPreflightCheckFails } from './run/preflight.ts'
-import { timeoutFactor } from '../bundle/timeout-factors.ts'
+import { killedRun } from './operation-kinds/killed-run.ts'
+import { planReplacementOperations } from './operation-kinds/node-replacement.ts'
+import { describeStateAfterFailure } from './operations/describe-changes.ts'
+import { createLockedContext, resumeEarlierRuns, toRunFailure } from './run/execute-run.ts'
 
 type SharedRequestKeys =
   'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
@@ -78,18 +74,18 @@ export async function prepareNodeReplacement(
   try {
     const lockedRun = await lockHostsAndStartDeployment(run)
     try {
+      const context = createLockedContext(lockedRun)
+      const facts = await resumeEarlierRuns(context, [killedRun])
       // Inspect again, because another run may have made changes before the lease was taken.
-      const { vacancy, guests } = await inspectReplacement(session, request.node, lockedRun.facts, request)
-      if (vacancy.place === 'joined') return
-      await copyDeviceCertificates(session, vacancy)
-      await rescueGuestsFromDeadNode(session, vacancy, guests)
-      if (vacancy.place !== 'taken') return
-      const detail = `${vacancy.onlineNodes[0]} is removing the old ${vacancy.node} from the cluster`
-      request.report({ kind: 'waiting', detail })
-      await removeOldNode(run, vacancy)
+      const { vacancy, guests } = await inspectReplacement(session, request.node, facts, request)
+      await run.progress.operations.run(planReplacementOperations(vacancy, guests), context)
     } finally {
       await lockedRun.release()
     }
+  } catch (error) {
+    const { failure, exit } = toRunFailure(error)
+    const now = describeStateAfterFailure(failure.now, run.progress.operations.listRecords(), false)
+    throw new FailureError({ ...failure, now }, exit, { cause: error })
   } finally {
     session.close()
   }
@@ -106,33 +102,6 @@ function openReplacementRun(request: NodeReplacementRequest, without: readonly s
     replacing: request.node,
   })
 }
-
-/**
- * Copies the QDevice certificates to the new server. The quorum device can then stay in the cluster, so the other nodes
- * keep quorum while the new server joins.
- */
-async function copyDeviceCertificates(session: Session, { node, onlineNodes }: ReplacedNodeMembership): Promise<void> {
-  const archive = await exportQdeviceCertificates(session, onlineNodes[0] ?? '')
-  if (archive !== null) await importQdeviceCertificates(session, node, archive)
-}
-
-async function removeOldNode(run: DeploymentRun, { node, onlineNodes }: ReplacedNodeMembership): Promise<void> {
-  await removeDeadNodeFromCluster(run, node, onlineNodes[0] ?? '')
-  const reason = await waitForStableQuorum(run.session, run.clock, onlineNodes, 0, quorumTimeoutMs)
-  if (reason === null) return
-  throw new FailureError(
-    {
-      code: 'cluster-not-quorate',
-      what: `${node} was removed from the cluster, but ${onlineNodes.join(', ')} did not reach quorum within ${(quorumTimeoutMs * timeoutFactor(run.session)) / 1000} s: ${reason}`,
-      where: onlineNodes.join(', '),
-      now: 'the new server has not joined',
-      next: 'check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate replace again to resume',
-    },
-    4,
-  )
-}
-
-const quorumTimeoutMs = 120_000
 
 async function inspectReplacement(
   session: Session,

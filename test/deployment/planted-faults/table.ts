@@ -93,19 +93,15 @@ export const table: GuardTable = {
     ['refuseQuorumLoss', 'deployment/proxmox-cluster/replace-judged', 'a quorum that was given by hand'],
   ],
   'deploy.ts': [
-    ['deployRun: facts: initialFacts', 'deployment/run/newer', 'takes no host back to yesterday, unless'],
-    ['deployRun: state: earlyPlan', 'deployment/refusals/step', 'a new management address does not answer'],
-    ['deployRun: request: run, facts: lockedRun', 'deployment/refusals/run', 'a deployment is refused if a newer'],
-    ['deployRun: membership', 'deployment/refusals/run', 'a deployment is refused if a node'],
-    ['deployRun: run, state }', 'deployment/step/verify-ssh-access', 'a user whom a host does not'],
-    ['deployRun: refuseStepClosingUsedPorts', 'deployment/traffic/deploy', 'a connection that appears during the run'],
+    ['deployRun', 'deployment/run/newer', 'takes no host back to yesterday, unless'],
+    ['deployWithLease', 'deployment/refusals/run', 'a deployment is refused if a newer'],
   ],
   'proxmox-cluster/pvesh-api.ts': [
     ['parsePveApiRows', 'deployment/refusals/answers', 'output of pvesh that is not JSON'],
     ['listClusterGuests', 'deployment/refusals/answers', 'a guest without a node is refused'],
   ],
   'proxmox-guests/back-up-guest.ts': [
-    ['backUpGuest', 'deployment/refusals/guests', '--backup-first is refused for a guest that'],
+    ['findBackupJob', 'deployment/refusals/guests', '--backup-first is refused for a guest that'],
   ],
   'proxmox-guests/create-guest.ts': [
     ['createAndStartGuest: refuseLeftoverVolumes', 'deployment/proxmox-guests/new-guest', 'the number of somebody else’s guest is'],
@@ -384,8 +380,9 @@ export const table: GuardTable = {
     ['obtainCertificate: signed instanceof', 'deployment/proxmox-cluster/quorum-device', 'without a login the run prints'],
     ['obtainCertificate: isUnusable', 'deployment/proxmox-cluster/quorum-device', 'rejects a wrong certificate'],
   ],
-  'run/set-up-quorum-device.ts': [
-    ['setUpQuorumDevice', 'deployment/proxmox-cluster/quorum-device', 'a running cluster gets a device'],
+  'operation-kinds/quorum-device.ts': [
+    ['checkSetup', 'deployment/proxmox-cluster/quorum-device', 'a running cluster gets a device'],
+    ['setUpQuorumDevice', 'repeats the check of the row above, because installing packages may have taken minutes'],
   ],
   'host-script/record.sh': [
     ['verb_record: only files that are already up', 'deployment/host-script/host', 'what would put or remove a file'],
@@ -567,10 +564,13 @@ export const table: GuardTable = {
     ['planNodeReplacement: refuseIfPreflightCheckFails', 'deployment/refusals/cluster', 'not replaced from a clone that is behind'],
     ['planNodeReplacement: refuseUnreachable', 'deployment/refusals/cluster', 'a node is not replaced if the'],
     ['planNodeReplacement: notConfirmedOffError', 'deployment/refusals/cluster', 'a node is not replaced without --off-for-good'],
-    ['removeOldNode', 'deployment/refusals/cluster', 'a replacement stops if the remaining nodes'],
+    ['prepareNodeReplacement', 'deployment/refusals/cluster', 'a replacement stops if the remaining nodes'],
     ['inspectReplacement: refuseRemovingNodesWithCephDaemons', 'deployment/proxmox-cluster/ceph', 'replace and deploy both ask Ceph'],
     ['inspectReplacement: refuseIfReplacedNodeStillRuns', 'deployment/refusals/cluster', 'a node is not replaced while the'],
     ['refuseUnreachable', 'deployment/refusals/cluster', 'a node is not replaced if the'],
+  ],
+  'operation-kinds/node-replacement.ts': [
+    ['requireQuorumWithoutNode', 'deployment/refusals/cluster', 'a replacement stops if the remaining nodes'],
   ],
   'proxmox-restore-test/watch-other-guest.ts': [
     ['requireRestoredGuestKeepsRunning', 'deployment/proxmox-guests/restore-test', 'is only started, and no command'],
@@ -596,8 +596,19 @@ export const table: GuardTable = {
     ['decidePreparedGeneration', 'deployment/refusals/run', 'a prepared step is neither confirmed nor'],
     ['recoverGeneration', 'deployment/host-script/host-faults', 'a command that fails each time is'],
   ],
-  'run/plan-without-lease.ts': [
-    ['tryPlanWithoutDeployLease', 'deployment/refusals/run', 'a plan is refused if a reinstalled'],
+  'run/plan-run.ts': [
+    ['planAndCheckRun: membership', 'deployment/refusals/run', 'a deployment is refused if a node'],
+    ['planAndCheckRun: access', 'deployment/step/verify-ssh-access', 'a user whom a host does not'],
+    ['planAndCheckRun: «checks.finish()»', 'deployment/operations/deploy', 'a guest is not renamed if'],
+  ],
+  'run/execute-run.ts': [
+    ['executePlan', 'deployment/traffic/deploy', 'a connection that appears during the run'],
+  ],
+  'operations/runner.ts': [
+    ['createOperationRunner', 'deployment/operations/runner', 'nothing starts after a failure'],
+  ],
+  'operation-kinds/part-tasks.ts': [
+    ['runPartTasks', 'deployment/operations/deploy', 'a task that fails'],
   ],
   'run/select-cells.ts': [
     ['restrictToIndependentHostCells: deployed === null', 'deployment/run/cells', 'without a word on where all hosts'],
@@ -621,9 +632,9 @@ export const table: GuardTable = {
     ["withDeploymentLock: lease.kind === 'wait'", 'deployment/refusals/run', 'maintenance does not start while a rollback'],
     ['withDeploymentLock: describeKilledRunLeftovers(', 'deployment/refusals/run', 'maintenance does not start on a host'],
   ],
-  'run/new-guests.ts': [
+  'operation-kinds/new-guests.ts': [
     ['createAndInspectGuest: refuseAfterTimeLimit', 'deployment/refusals/guests', 'a guest is not created after the time limit'],
-    ['createAndInspectGuest: node-excluded', 'deployment/refusals/guests', 'a guest is not created on a'],
+    ['requireNodeInRun', 'deployment/refusals/guests', 'a guest is not created on a'],
     ['createAndInspectGuest: refuseHostsNotReadyToDeploy', 'deployment/refusals/guests', 'a new guest gets no files if its disk is full'],
   ],
   'run/plan-deployment.ts': [
@@ -634,6 +645,7 @@ export const table: GuardTable = {
     ['planSafeRolloutOrThrow', 'deployment/state/adopting', 'one that has failed already does not'],
   ],
   'run/preflight.ts': [
+    ['preflightChecks: refuseNeedlessOverrides', 'deployment/state/manual-edits', '--override of a file that we never'],
     ['preflightChecks: refuseLockoutAtNextBoot', 'deployment/next-boot/deploy', 'turning off the last unit'],
     ['preflightChecks: refuseLostRootParameter', 'deployment/next-boot/deploy', 'a root= that disappears'],
     ['preflightChecks: refuseStepsThatCephCannotSpare', 'deployment/ceph/deploy', 'a degraded Ceph refuses the run'],
@@ -651,7 +663,8 @@ export const table: GuardTable = {
     ['preflightChecks: refuseGuestStorageMismatch', 'deployment/proxmox-guests/relocation', 'a new default storage does not end'],
     ['preflightChecks: refusePartialClusterJoinOrLeave', 'deployment/refusals/run', '--only is refused if it leaves out nodes'],
     ['preflightChecks: refuseOverrideOnUnselectedHost', 'deployment/state/manual-edits', '--override of what nobody edited, or of'],
-    ['preflightChecks: refuseOverwritingUnmanagedFiles', 'deployment/state/manual-edits', '--override of a file that we never'],
+    ["preflightChecks: 'edited'", 'deployment/operations/deploy', 'one run reports all refusals'],
+    ["preflightChecks: 'foreign'", 'deployment/state/manual-edits', 'files that were there before us are'],
     ['preflightChecks: refuseHostsWithoutSystemd', 'deployment/run/endings', 'a host without systemd is refused alike'],
     ['preflightChecks: refuseUnreviewedRollout', 'deployment/deploy', 'another rollout than the reviewed one is'],
     ['preflightChecks: refuseDisabledAdoptedUnits', 'deployment/state/equal-meaning', 'a unit that runs and that the'],
@@ -706,7 +719,6 @@ export const table: GuardTable = {
     ['refuseUnacceptedOutageRisks', 'deployment/proxmox-guests/guest-copies', 'HA is not turned on in a'],
   ],
   'run/refusals/refuse-unmanaged-files.ts': [
-    ['refuseOverwritingUnmanagedFiles: refuseNeedlessOverrides', 'deployment/state/manual-edits', '--override of a file that we never'],
     ['refuseOverwritingUnmanagedFiles: unmanagedFilesError', 'deployment/state/manual-edits', 'files that were there before us are'],
     ['refuseOverrideOnUnselectedHost', 'deployment/state/manual-edits', '--override of what nobody edited, or of'],
     ['refuseNeedlessOverrides', 'deployment/state/manual-edits', '--override of a file that we never'],
@@ -726,13 +738,14 @@ export const table: GuardTable = {
   'run/start.ts': [
     ['lockHostsAndStartDeployment', 'deployment/refusals/run', 'a deployment is refused while an update'],
     ['refuseBusy', 'deployment/refusals/run', 'a deployment is refused while an update'],
-    ['inspectAndCheckHosts', 'deployment/refusals/run', 'a deployment is refused while a network'],
+    ['inspectAndCheckHosts', 'deployment/operations/deploy', 'a host that does not answer'],
+    ['inspectAndCheckHosts: «await checks.attempt»', 'deployment/refusals/run', 'a deployment is refused while a network'],
   ],
   'run/time-limit.ts': [
     ['refuseAfterTimeLimit', 'deployment/refusals/guests', 'a guest is not created after the time limit'],
   ],
-  'run/back-up-first.ts': [
-    ['backUpGuestsBeforeDiskChanges', 'deployment/proxmox-guests/guest-copies', 'no backup starts after the time limit'],
+  'operation-kinds/back-up-first.ts': [
+    ['backUp', 'deployment/operations/deploy', 'no backup starts after the time limit'],
   ],
   'run/waves.ts': [
     ['runStepWithRetry: refuseAfterTimeLimit', 'deployment/run/time-limit', 'a deployment finishes the running step'],
@@ -816,17 +829,18 @@ export const table: GuardTable = {
     ['parseHostManifest', 'deployment/state/inspect', 'is told of, and not planned with'],
   ],
   'state/survey.ts': [
-    ['refuseHostsNotReadyToDeploy: failed.length > 0', 'deployment/state/survey', 'only a host that says nothing may'],
-    ['refuseHostsNotReadyToDeploy: waiting.length > 0', 'deployment/refusals/run', 'a deployment is refused while a network'],
-    ['refuseHostsNotReadyToDeploy: missing.length > 0', 'deployment/run/endings', 'hosts that nothing was deployed to are'],
-    ['refuseHostsNotReadyToDeploy: full.length > 0', 'deployment/refusals/run', 'a deployment is refused if a disk'],
+    ['refuseHostsNotReadyToDeploy', 'deployment/state/survey', 'only a host that says nothing may'],
+    ['refuseUnreachableHosts', 'deployment/state/survey', 'only a host that says nothing may'],
+    ['refusePendingNetworkChanges', 'deployment/refusals/run', 'a deployment is refused while a network'],
+    ['refuseMissingPrerequisites', 'deployment/run/endings', 'hosts that nothing was deployed to are'],
+    ['refuseFullDisks', 'deployment/refusals/run', 'a deployment is refused if a disk'],
   ],
   'step/files/local-copies.ts': [
     ['stageLocalCopies', 'deployment/refusals/step', 'a file in /etc/pve is not changed'],
   ],
   'step/files/generated-keys.ts': [
-    ['loadOrGenerateHostKeyPairs: refuseInvalidAcceptKey', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
-    ['loadOrGenerateHostKeyPairs: refuseChangedKeys', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
+    ['loadHostKeyPairs: refuseInvalidAcceptKey', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
+    ['loadHostKeyPairs: refuseChangedKeys', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
     ['existingKey', 'deployment/secrets/accept-key', "a lost host's public half is the"],
     ['refuseInvalidAcceptKey: usage #1', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
     ['refuseInvalidAcceptKey: needless', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],

@@ -168,11 +168,4 @@ test('with --backup-first a disk does not grow where no backup can be made, and 
   assert.is((await bench.deploy(sooner, { backupFirst: true })).exit, 0)
 })
 
-test('no backup starts after the time limit', async ({ bench }) => {
-  await reaches(bench, sooner)
-  const grown = labOf('survives: { node: 15m }\n', wiki.replace('tank', 'tank, disk: 30GiB'))
-  const { failure } = await bench.deploy(grown, { backupFirst: true, stopAt: 0 })
-  assert.equal([failure?.code, failure?.where], ['time-limit-reached', 'backing up wiki'])
-})
-
 test.run()

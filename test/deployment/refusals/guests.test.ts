@@ -7,8 +7,8 @@ import { backUpGuest } from '../../../scripts/lib/deployment/proxmox-guests/back
 import { createAndStartGuest } from '../../../scripts/lib/deployment/proxmox-guests/create-guest.ts'
 import type { HostCommandRunner } from '../../../scripts/lib/deployment/host/command-runner.ts'
 import { runRestoreTest } from '../../../scripts/lib/deployment/proxmox-restore-test/restore-test.ts'
-import { createGuestsOnDemand } from '../../../scripts/lib/deployment/run/new-guests.ts'
-import type { LockedDeploymentRun } from '../../../scripts/lib/deployment/run/run.ts'
+import { newGuests } from '../../../scripts/lib/deployment/operation-kinds/new-guests.ts'
+import type { DeployContext, PlanInput } from '../../../scripts/lib/deployment/run/operation-kind.ts'
 import type { RolloutState } from '../../../scripts/lib/deployment/step/rollout-state.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
@@ -38,21 +38,30 @@ test('a new guest that does not answer stops the run', () => {
   return assertRefused(createAndStartGuest(hosts, 'wiki', wiki, true, new Set()), 'guest-unreachable', ['wiki'])
 })
 
+async function checkAndCreateGuests(run: object, withoutSteps: RolloutState): Promise<void> {
+  const context = { run, state: { ...withoutSteps, rollout: { waves: [] } } } as unknown as PlanInput & DeployContext
+  for (const operation of await newGuests.plan!(context)) {
+    await operation.check?.()
+    await operation.run(context, () => {})
+  }
+}
+
 test('a guest is not created on a node that is left out of the run', async () => {
   const hosts = createScriptedHosts({}, ['n1', 'wiki'])
   const facts = new Map([['wiki', { host: 'wiki', unmade: true }]])
   const course = { facts, target: { guests: { wiki } } } as unknown as RolloutState
-  const guests = createGuestsOnDemand({ ...hosts, only: [] } as unknown as LockedDeploymentRun, course)
-  await assertRefused(guests.createRemaining(), 'node-excluded', ['n1', 'wiki'])
+  await assertRefused(checkAndCreateGuests({ ...hosts, only: [] }, course), 'node-excluded', ['n1', 'wiki'])
   assert.equal(hosts.verbs, [])
 })
 
 test('a guest is not created after the time limit', async () => {
   const hosts = createScriptedHosts({}, ['n1', 'wiki'])
-  const facts = new Map([['wiki', { host: 'wiki', unmade: true }]])
+  const facts = new Map([
+    ['n1', { host: 'n1' }],
+    ['wiki', { host: 'wiki', unmade: true }],
+  ])
   const state = { facts, target: { guests: { wiki } } } as unknown as RolloutState
-  const guests = createGuestsOnDemand({ ...hosts, only: [], stopAt: 0 } as unknown as LockedDeploymentRun, state)
-  await assertRefused(guests.createRemaining(), 'time-limit-reached')
+  await assertRefused(checkAndCreateGuests({ ...hosts, only: [], stopAt: 0 }, state), 'time-limit-reached')
 })
 
 test('a new guest gets no files if its disk is full', () => {
@@ -68,8 +77,8 @@ test('a new guest gets no files if its disk is full', () => {
     facts,
     target: { ...renderSmallLab({ body: 'one' }, {}, ['n1', 'wiki']), guests: { wiki } },
   } as unknown as RolloutState
-  const run = { ...hosts, only: [], raiseFence: () => Promise.resolve() } as unknown as LockedDeploymentRun
-  return assertRefused(createGuestsOnDemand(run, course).createRemaining(), 'host-disk-full', ['wiki', '12 KiB'])
+  const run = { ...hosts, only: [], raiseFence: () => Promise.resolve() }
+  return assertRefused(checkAndCreateGuests(run, course), 'host-disk-full', ['wiki', '12 KiB'])
 })
 
 const { lab, rendering } = await renderVariant()

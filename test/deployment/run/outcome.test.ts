@@ -1,5 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { collectChecks } from '../../../scripts/lib/deployment/operations/checks.ts'
+import { createOperationRunner } from '../../../scripts/lib/deployment/operations/runner.ts'
 import { buildDeploymentOutcome } from '../../../scripts/lib/deployment/run/outcome.ts'
 import type { DeploymentRunProgress, DeploymentRun } from '../../../scripts/lib/deployment/run/run.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
@@ -18,6 +20,8 @@ function hostAfter(ends: Readonly<Record<number, 'confirmed' | 'reverted'>>) {
     rollbackResults: new Map(back),
     recorded: new Set(),
     installed: [],
+    checks: collectChecks(),
+    operations: createOperationRunner(),
   }
   const run = { target: renderSmallLab({ body: 'one' }), commit: null, apply: true, only: [], without: [], progress }
   return buildDeploymentOutcome(run as unknown as DeploymentRun, null).hosts['n1']

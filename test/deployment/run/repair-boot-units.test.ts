@@ -27,7 +27,10 @@ test('a disabled unit is drift until a deployment to its host enables it, withou
   const invocation = readHostFile(bench, 'n2', 'run/sim/units/web.service')
   assert.match(invocation ?? '', 'InvocationID=')
   const planned = await expectSuccess(bench.deploy(lab, { apply: false }))
-  assert.match(formatDeploymentOutcome(planned, false), /^units would be enabled/)
+  assert.match(
+    formatDeploymentOutcome(planned, false),
+    /^1 operation would run[^]*n2: web.service [^\n]*repair that without a restart/,
+  )
   await expectSuccess(bench.deploy(lab, { only: ['n1'] }))
 
   const state = await queryDrift(bench)

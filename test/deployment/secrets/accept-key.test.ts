@@ -8,11 +8,10 @@ import * as assert from 'uvu/assert'
 import { publicKeyToFingerprint } from '../../../scripts/lib/bundle/host-generated-keys.ts'
 import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
-import { loadOrGenerateHostKeyPairs } from '../../../scripts/lib/deployment/step/files/generated-keys.ts'
+import { loadHostKeyPairs } from '../../../scripts/lib/deployment/step/files/generated-keys.ts'
 import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import { renderMeshLab } from '../labs/mesh-lab.ts'
 import { expectFailure } from '../../tools/failure-of.ts'
-import { fakeSession } from '../raw-calls.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 const hosts = ['n1', 'n2', 'n3'] as const
@@ -51,11 +50,9 @@ function says(
   return [host, { host, manifest, keys } as unknown as HostFacts] as const
 }
 
-const silent = fakeSession(() => Promise.reject(new Error('a host was written to')))
-
 async function asked(facts: readonly (readonly [string, HostFacts])[], more: Partial<DeployRequest> = {}) {
   const request = { ...defaultDeployOptions, target, secrets: null, apply: false, ...more } as DeployRequest
-  return loadOrGenerateHostKeyPairs({ ...request, session: silent }, new Map(facts))
+  return await Promise.resolve(loadHostKeyPairs(request, new Map(facts)))
 }
 
 function refusal(facts: readonly (readonly [string, HostFacts])[], more: Partial<DeployRequest> = {}) {

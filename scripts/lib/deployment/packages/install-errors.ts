@@ -76,6 +76,5 @@ function manualInstallCommand(host: string, wanted: readonly string[]): string {
 }
 
 function installError(code: FailureCode, host: string, what: string, hostState: string, next: string): FailureError {
-  const now = `${hostState}; no managed file was changed on any host`
-  return new FailureError({ code, what, where: host, now, next: `${next}; then deploy again` }, 4)
+  return new FailureError({ code, what, where: host, now: hostState, next: `${next}; then deploy again` }, 4)
 }

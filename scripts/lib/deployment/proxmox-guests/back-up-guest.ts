@@ -1,5 +1,5 @@
 /** Backs up a guest immediately, before a change that cannot be rolled back. */
-import { FailureError } from '../../failure.ts'
+import { createRunRefusedError } from '../../failure.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
 import {
   queryPveApi,
@@ -15,14 +15,7 @@ import {
  * cluster.
  */
 export async function backUpGuest(commands: HostCommandRunner, node: string, vmid: number): Promise<void> {
-  const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
-  const jobs = await queryPveApi(commands, node, '/cluster/backup')
-  const job = guest === undefined ? undefined : jobs.find((each) => coversGuest(each, guest))
-  if (guest === undefined || job === undefined) {
-    const what = `no backup job covers guest ${vmid}, so quorate does not know which storage to use`
-    const next = "first deploy  backup: daily  in the guest's file, or omit --backup-first"
-    throw new FailureError({ code: 'backup-job-missing', what, where: node, now: 'the guest was not changed', next }, 4)
-  }
+  const { guest, job } = await findBackupJob(commands, node, vmid)
   const options = ['--storage', pveApiValueToString(job['storage']) || 'local', '--mode', 'snapshot', '--remove', '0']
   const args = ['vzdump', String(vmid), ...options, ...(await queryPveBwlimitArgs(commands, node))]
   const log = requireCommandSuccess(guest.node, `the backup of guest ${vmid}`, await commands.run(guest.node, args))
@@ -33,6 +26,19 @@ export async function backUpGuest(commands: HostCommandRunner, node: string, vmi
       stdout: 'vzdump did not create a backup',
       stderr: '',
     })
+}
+
+/** Throws a FailureError if no job covers the guest. */
+export async function findBackupJob(commands: HostCommandRunner, node: string, vmid: number) {
+  const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
+  const jobs = await queryPveApi(commands, node, '/cluster/backup')
+  const job = guest === undefined ? undefined : jobs.find((each) => coversGuest(each, guest))
+  if (guest === undefined || job === undefined) {
+    const what = `no backup job covers guest ${vmid}, so quorate does not know which storage to use`
+    const next = "first deploy  backup: daily  in the guest's file, or omit --backup-first"
+    throw createRunRefusedError('backup-job-missing', what, node, next)
+  }
+  return { guest, job }
 }
 
 function coversGuest({ vmid, all, exclude, pool }: PveApiRow, guest: PveClusterGuestSummary): boolean {

@@ -10,7 +10,6 @@ import type { HostFacts } from '../state/facts.ts'
 import { findRenamedOrMovedGuests, collectGuestRenames, type GuestRenameOrMove } from '../state/guest-edits.ts'
 import {
   deployedLab,
-  describeRelocation,
   findClusterGuest,
   listGroupMargins,
   migrateCommand,
@@ -92,10 +91,4 @@ function refuseOutage(run: DeploymentRun, facts: AllFacts, relocation: GuestMigr
     host,
     `to accept the outage, add --accept-outage ${groups}`,
   )
-}
-
-/** Records the relocation for the run's outcome. */
-export function recordGuestMigrationOrRename({ progress }: DeploymentRun, relocation: GuestMigrationOrRename): void {
-  if (!relocation.needsMove && !relocation.needsRename) return
-  progress.relocated = { ...progress.relocated, [relocation.host]: describeRelocation(relocation) }
 }

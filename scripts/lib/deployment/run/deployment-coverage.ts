@@ -1,5 +1,5 @@
 /** Determines whether a deployment has brought every host of the lab to its commit. */
-import { isHostSelectedByOnlyOption } from '../host-selection.ts'
+import { abbreviateHostList, isHostSelectedByOnlyOption } from '../host-selection.ts'
 import type { DeployOutcome } from '../outcome.ts'
 import type { DeployRequest } from '../request.ts'
 
@@ -32,11 +32,6 @@ export function checkAllHostsReachedCommit(
     ...(unknown.length === 0 ? [] : [`the state of ${abbreviateHostList(unknown)} is unknown`]),
   ]
   return reasons.length === 0 ? { kind: 'whole' } : { kind: 'partial', why: reasons.join('; ') }
-}
-
-/** Shortens a long list, for example to "n1, n2, n3, n4 and 8 more". */
-export function abbreviateHostList(hosts: readonly string[]): string {
-  return hosts.length > 5 ? `${hosts.slice(0, 4).join(', ')} and ${hosts.length - 4} more` : hosts.join(', ')
 }
 
 function isUpToDate({ hosts }: DeployOutcome, host: string): boolean {

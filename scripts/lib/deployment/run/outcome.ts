@@ -6,15 +6,19 @@ import type { Step } from '../../rollout/rollout.ts'
 import type { HostFacts } from '../state/facts.ts'
 import type { DeploymentRunProgress, DeploymentRun } from './run.ts'
 import { buildJournalctlCommands } from './after-failure/journal-commands.ts'
+import type { OperationRecord } from '../operations/operation.ts'
+import { addOperationsToHostOutcome, buildOperationsOutcome } from './operations-outcome.ts'
 import { buildPackageInstallOutcome } from './packages-outcome.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import type { HostDeployOutcome, DeployOutcome, RolloutStepOutcome, RunFailureWithExitCode } from '../outcome.ts'
 import { findOutdatedFiles, describeOutdatedHost } from '../state/outdated-files.ts'
-import type { DeployRequest } from '../request.ts'
 import type { RolloutStepResult } from '../step/step-result.ts'
 
 /** The parts of a run that its outcome depends on. */
-export type DeploymentOutcomeInput = DeployRequest & Pick<DeploymentRun, 'progress'>
+export type DeploymentOutcomeInput = Pick<
+  DeploymentRun,
+  'target' | 'commit' | 'apply' | 'only' | 'without' | 'progress'
+>
 
 /** Builds the outcome per host and per step, using only what was observed. */
 export function buildDeploymentOutcome(
@@ -25,6 +29,11 @@ export function buildDeploymentOutcome(
   const steps = progress.rollout?.waves.flat() ?? []
   const hosts = Object.keys(target.hosts).toSorted()
   const outdated = findOutdatedHosts(run)
+  const records = progress.operations.listRecords()
+  const describeHost = (host: string) => {
+    const operations = records.filter((record) => record.hosts.includes(host))
+    return hostOutcome(run, steps, host, outdated.get(host) ?? null, operations)
+  }
   const logs = steps.flatMap(({ id, writes }) => {
     const result = progress.stepResults.get(id)
     return result?.kind === 'undone' ? buildJournalctlCommands(writes, result.since) : []
@@ -35,9 +44,9 @@ export function buildDeploymentOutcome(
     rollout: progress.rollout?.digest ?? null,
     commit: run.commit,
     exit: ending?.exit ?? 0,
-    hosts: Object.fromEntries(hosts.map((host) => [host, hostOutcome(run, steps, host, outdated.get(host) ?? null)])),
+    hosts: Object.fromEntries(hosts.map((host) => [host, describeHost(host)])),
     steps: steps.map((step) => ({ id: step.id, ...stepOutcome(run, step) })),
-    failure: ending?.failure ?? null,
+    ...buildOperationsOutcome(progress, ending?.failure ?? null, run.apply),
     ...(logs.length === 0 ? {} : { logs }),
     ...(progress.adopted === undefined || progress.adopted.length === 0 ? {} : { adopted: progress.adopted }),
     ...listReleasedFiles(progress, steps),
@@ -97,24 +106,26 @@ function hostOutcome(
   steps: readonly Step[],
   host: string,
   outdated: string | null,
+  operations: readonly OperationRecord[],
 ): HostDeployOutcome {
-  const outcome = addRepairedUnits(run, host, hostOutcomeFromSteps(run, steps, host, outdated))
-  const relocation = run.progress.relocated?.[host]
-  if (relocation === undefined) return outcome
-  if (!run.apply) return { ...outcome, detail: `with --apply it ${relocation}`, behind: true }
-  if (outcome.outcome !== 'unchanged')
-    return { ...outcome, detail: `${outcome.detail}; migrated or renamed before that` }
-  return { ...outcome, outcome: 'applied', detail: 'migrated or renamed' }
+  const { progress } = run
+  const fromSteps = progress.facts.has(host)
+    ? hostOutcomeFromSteps(run, steps, host, outdated)
+    : uninspectedHostOutcome(run, host)
+  const outcome = addOperationsToHostOutcome(fromSteps, operations, run.apply)
+  // A run that ends before it has a plan has no operation for a new guest, and neither has a run with --only.
+  if (progress.facts.get(host)?.unmade === true && outcome.detail === '')
+    return { ...outcome, detail: 'not created', behind: true }
+  const isRecorded = progress.recorded.has(host) && fromSteps.outcome === 'unchanged'
+  return { ...outcome, detail: `${outcome.detail || 'up to date'}${isRecorded ? '; state recorded' : ''}` }
 }
 
-function addRepairedUnits(run: DeploymentOutcomeInput, host: string, outcome: HostDeployOutcome): HostDeployOutcome {
-  const units = run.progress.repairedUnits?.get(host)?.join(', ')
-  if (units === undefined) return outcome
-  const repair = `${units} ${run.apply ? 'will now start at boot' : 'would be enabled'}`
-  const isOnlyChange = outcome.detail.startsWith('up to date')
-  const detail = isOnlyChange ? repair : `${outcome.detail}; ${repair}`
-  if (!run.apply) return { ...outcome, detail, behind: true }
-  return { ...outcome, detail, ...(isOnlyChange && { outcome: 'applied' }) }
+/** Whether a step that wrote to the host is confirmed, and has not been rolled back. */
+export function hasConfirmedStepOnHost(progress: DeploymentRunProgress, host: string): boolean {
+  const steps = progress.rollout?.waves.flat() ?? []
+  return steps.some(
+    (step) => affectsHost(progress, step, host) && stepStateOnHost(progress, step, host) === 'confirmed',
+  )
 }
 
 function hostOutcomeFromSteps(
@@ -124,7 +135,6 @@ function hostOutcomeFromSteps(
   outdated: string | null,
 ): HostDeployOutcome {
   const { progress } = run
-  if (!progress.facts.has(host)) return uninspectedHostOutcome(run, host)
   const hostSteps = steps.filter((step) => affectsHost(progress, step, host))
   const states = hostSteps.map((step) => stepStateOnHost(progress, step, host))
   const stepIds = (state: string) => hostSteps.filter((_, index) => states[index] === state).map(({ id }) => id)
@@ -144,8 +154,8 @@ function hostOutcomeFromSteps(
   if (stepIds('reverted').length > 0)
     return { outcome: 'reverted', detail: `${list('reverted')} rolled back${rest}`, ...left }
   const pendingText = hostSteps.length === 0 ? null : `${list('none')} ${run.apply ? 'not started' : 'would run'}`
-  const detail = [pendingText, outdated].filter((item) => item !== null).join('; ') || 'up to date'
-  return { outcome: 'unchanged', detail: progress.recorded.has(host) ? `${detail}; state recorded` : detail, ...left }
+  const detail = [pendingText, outdated].filter((item) => item !== null).join('; ')
+  return { outcome: 'unchanged', detail, ...left }
 }
 
 /** Whether the host's files depend on the step's result. One node writes a shared file on behalf of all nodes. */

@@ -1,5 +1,4 @@
 /** Builds the package section of a run's outcome. Pure. */
-import { type Failure, nothingChangedMessage } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import type { DeployOutcome, HostPackageInstallOutcome } from '../outcome.ts'
@@ -46,21 +45,4 @@ export function findUnitsNotStartedByRollout(
   )
   const started = acts.flatMap((act) => ('unit' in act && !['stop', 'disable'].includes(act.do) ? [act.unit] : []))
   return units.filter((unit) => !started.includes(unit))
-}
-
-/**
- * Corrects the message of a failure that occurred after packages were installed, because the hosts have then been
- * changed.
- */
-export function addInstalledPackagesToFailure(
-  failure: Failure,
-  { installed }: Pick<DeploymentRunProgress, 'installed'>,
-): Failure {
-  if (installed.length === 0) return failure
-  const names = installed
-    .map(({ host }) => host)
-    .toSorted()
-    .join(', ')
-  const now = failure.now.replace(nothingChangedMessage, 'no managed file was changed on any host')
-  return { ...failure, now: `${now}; packages were installed on ${names} and remain installed` }
 }

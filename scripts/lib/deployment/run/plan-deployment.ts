@@ -1,4 +1,5 @@
 /** Turns the hosts' state into the rollout that will be carried out. */
+import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { keepServicesAtOldRevision } from '../../rollout/steps/withhold-services.ts'
@@ -23,26 +24,47 @@ import { planSafeRolloutOrThrow, type RolloutPlannerInput } from './plan-or-refu
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import type { DeploymentRun } from './run.ts'
 
-/** Throws a FailureError if no safe order exists or a preflight check refuses. */
+/**
+ * Collects the refusals of the preflight checks in the run's progress, so the result is safe only if there are none.
+ * Throws a FailureError if there is no rollout to check.
+ */
 export async function planDeployment(run: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): Promise<RolloutState> {
+  const { checks } = run.progress
   const scope = resolveDeployedAndTargetState(run, facts)
-  await refuseIfPreflightCheckFails('options', { run, formation: scope.formation })
+  await refuseIfPreflightCheckFails('options', { run, formation: scope.formation }, checks)
 
   const comparison = await compareTargetWithHostFiles(run, facts, scope)
   run.progress.adopted = comparison.adopted
-  await refuseIfPreflightCheckFails('files', { run, comparison })
+  await refuseIfPreflightCheckFails('files', { run, comparison }, checks)
 
   const running = await findUnmanagedRunningServiceParts(run.session, comparison.facts, run.target)
   const plannerInput = toPlannerInput(run, comparison, running)
-  const { rollout, strands } = planSafeRolloutOrThrow(
+  const { rollout, strands } = await planRolloutToCheck(
     { ...run, last: hostsToDeployLast(run, comparison.facts) },
     { ...plannerInput, before: markKeptFileSecretsUpToDate(plannerInput.before, comparison.assessment.kept) },
   )
 
   const unchecked = { ...initialState(run, comparison, rollout), strands, running, assumed: plannerInput.before.hosts }
-  const { state } = await refuseIfPreflightCheckFails('rollout', { run, comparison, plannerInput, state: unchecked })
-  run.progress.rollout = rollout
+  const { state } = await refuseIfPreflightCheckFails(
+    'rollout',
+    { run, comparison, plannerInput, state: unchecked },
+    checks,
+  )
   return state
+}
+
+/** If the planner refuses, the other checks get the rollout that would run with every outage accepted. */
+async function planRolloutToCheck(run: DeploymentRun, input: RolloutPlannerInput) {
+  const safe = await run.progress.checks.attempt(() => planSafeRolloutOrThrow(run, input))
+  if (safe !== undefined) return safe
+  const groups = [input.before, input.after].flatMap((side) => listRenderedAvailabilityGroups(side))
+  const acceptOutage = [...run.acceptOutage, ...groups.map(({ id }) => id)]
+  try {
+    return planSafeRolloutOrThrow({ ...run, acceptOutage }, input)
+  } catch {
+    // Repeats the refusal that is already collected, instead of adding a shorter one.
+    return planSafeRolloutOrThrow(run, input)
+  }
 }
 
 function toPlannerInput(

@@ -1,19 +1,15 @@
 /**
- * Plans a run without taking the lease. That is enough for a dry run, and for a run that finds everything up to date.
+ * Plans a run without taking the lease. That is enough for a dry run, for a refused run, and for a run that finds
+ * everything up to date.
  */
-import { planDeployment } from './plan-deployment.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { loadOrGenerateHostKeyPairs } from '../step/files/generated-keys.ts'
-import { findGuestsWithoutCreationRecord } from '../proxmox-guests/record-existing-guests.ts'
-import { planQuorumDeviceSetup } from '../proxmox-cluster/quorum-device/plan-setup.ts'
-import { findHostsNeedingPackages } from './install-packages.ts'
-import { findStaleHostManifests, isHostManifestUpToDate } from './record-manifests.ts'
-import { describeKilledRunLeftovers } from './after-failure/finish-killed-run.ts'
-import { findAptRepositoryChanges } from './apt-repositories.ts'
-import { needsBootUnitRepairs } from './repair-boot-units.ts'
+import { loadHostKeyPairs } from '../step/files/generated-keys.ts'
+import type { OperationKind } from './operation-kind.ts'
+import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
+import { isHostManifestUpToDate } from './record-manifests.ts'
 import type { DeploymentRun } from './run.ts'
-import type { RolloutState } from '../step/rollout-state.ts'
-import { refuseIfPreflightCheckFails } from './preflight.ts'
+
+type Facts = ReadonlyMap<string, HostFacts>
 
 /**
  * Returns null if something must be written or another run may be active, because the hosts' facts are then reliable
@@ -21,23 +17,24 @@ import { refuseIfPreflightCheckFails } from './preflight.ts'
  */
 export async function tryPlanWithoutDeployLease(
   run: DeploymentRun,
-  facts: ReadonlyMap<string, HostFacts>,
-): Promise<RolloutState | null> {
-  const all = [...facts.values()]
-  const needsPreparation =
-    all.some(({ unmade }) => unmade === true) ||
-    findGuestsWithoutCreationRecord(facts, run.target).size > 0 ||
-    planQuorumDeviceSetup(facts, run) !== null ||
-    findAptRepositoryChanges(facts, run).length > 0 ||
-    needsBootUnitRepairs(run, facts) ||
-    findHostsNeedingPackages(facts, run).length > 0
-  if (run.apply && (!isNoOtherRunActive(all) || needsPreparation)) return null
-  await refuseIfPreflightCheckFails('membership', { run, facts })
-  const runWithKeys = await loadOrGenerateHostKeyPairs({ ...run, apply: false }, facts)
-  if (run.apply && !all.every((fact) => isHostManifestUpToDate(fact, runWithKeys.target.hosts[fact.host]))) return null
-  const state = await planDeployment(runWithKeys, facts)
-  const isUpToDate = state.rollout.waves.length === 0 && findStaleHostManifests(state, facts).length === 0
-  return run.apply && !isUpToDate ? null : state
+  facts: Facts,
+  kinds: readonly OperationKind[],
+): Promise<RunPlan | null> {
+  const unfinished = await planResumption({ run, facts }, kinds)
+  if (!run.apply || run.progress.checks.refusals.length > 0) return await planAndCheckRun(run, facts, kinds, unfinished)
+  if (unfinished.length > 0 || !isNoOtherRunActive([...facts.values()]) || !(await areManifestsUpToDate(run, facts)))
+    return null
+  const plan = await planAndCheckRun(run, facts, kinds)
+  if (plan.state.rollout.waves.length + plan.operations.length === 0) return plan
+  run.progress.rollout = null
+  return null
+}
+
+/** A cheap sign that there may be nothing to do. A refusal of the keys is left to the plan. */
+async function areManifestsUpToDate(run: DeploymentRun, facts: Facts): Promise<boolean> {
+  const withKeys = await run.progress.checks.attempt(() => loadHostKeyPairs(run, facts))
+  if (withKeys === undefined) return true
+  return [...facts.values()].every((fact) => isHostManifestUpToDate(fact, withKeys.target.hosts[fact.host]))
 }
 
 /**
@@ -46,7 +43,5 @@ export async function tryPlanWithoutDeployLease(
  */
 function isNoOtherRunActive(facts: readonly HostFacts[]): boolean {
   const fences = new Set(facts.filter(({ unmade }) => unmade !== true).map(({ fence }) => fence))
-  return (
-    fences.size <= 1 && facts.every(({ lease }) => lease === null) && describeKilledRunLeftovers(facts).length === 0
-  )
+  return fences.size <= 1 && facts.every(({ lease }) => lease === null)
 }

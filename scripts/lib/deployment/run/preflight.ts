@@ -3,6 +3,7 @@
  * information that they need. `upkeep`, `restore-test`, `replace` and `release` run the ownership checks too.
  */
 import { mapConcurrently } from '../map-concurrently.ts'
+import { uncollectedChecks, type Checks } from '../operations/checks.ts'
 import { refuseRemovingNodesWithCephDaemons } from '../proxmox-cluster/ceph-daemons.ts'
 import {
   listRemovedClusterMembers,
@@ -29,7 +30,11 @@ import { refuseStaleGitCheckout } from './refusals/refuse-stale-checkout.ts'
 import { refuseGuestHardwareConflict } from './refusals/refuse-hardware-conflict.ts'
 import { refuseGuestStorageMismatch } from './refusals/refuse-storage-mismatch.ts'
 import { refuseUnacceptedOutageRisks } from './refusals/refuse-risks.ts'
-import { refuseOverrideOnUnselectedHost, refuseOverwritingUnmanagedFiles } from './refusals/refuse-unmanaged-files.ts'
+import {
+  refuseNeedlessOverrides,
+  refuseOverrideOnUnselectedHost,
+  refuseOverwritingUnmanagedFiles,
+} from './refusals/refuse-unmanaged-files.ts'
 import { refuseUnreviewedRollout } from './refusals/refuse-unreviewed.ts'
 import { refuseLockoutAtNextBoot } from './refusals/refuse-boot-lockout.ts'
 import { refuseLostRootParameter } from './refusals/refuse-lost-root.ts'
@@ -110,8 +115,14 @@ const preflightChecks: PreflightChecks = {
     async proxmoxKeepsHandMadeAccounts({ run, comparison }) {
       await refusePveAccountConflicts(run, comparison)
     },
-    async noEditedOrUnmanagedFileIsOverwritten({ run, comparison: { facts, target, assessment, formation } }) {
-      await refuseOverwritingUnmanagedFiles(run, { facts, target, found: assessment, isForming: formation !== null })
+    overriddenFilesAreEdited({ run, comparison }) {
+      refuseNeedlessOverrides(comparison.assessment, run)
+    },
+    async noEditedFileIsOverwritten({ run, comparison }) {
+      await refuseOverwritingUnmanagedFiles(run, comparison, 'edited')
+    },
+    async noUnmanagedFileIsOverwritten({ run, comparison }) {
+      await refuseOverwritingUnmanagedFiles(run, comparison, 'foreign')
     },
   },
 
@@ -187,13 +198,14 @@ const preflightChecks: PreflightChecks = {
   },
 }
 
-/** Runs the checks of one stage, and throws the FailureError of the first that refuses. */
+/** Runs the checks of one stage. Without `checks` to collect the refusals, throws the first FailureError. */
 export async function refuseIfPreflightCheckFails<Stage extends keyof PreflightContexts>(
   stage: Stage,
   context: PreflightContexts[Stage],
+  checks: Checks = uncollectedChecks,
 ): Promise<PreflightContexts[Stage]> {
-  const checks: readonly PreflightCheck<PreflightContexts[Stage]>[] = Object.values(preflightChecks[stage])
+  const all: readonly PreflightCheck<PreflightContexts[Stage]>[] = Object.values(preflightChecks[stage])
   let current = context
-  for (const check of checks) current = (await check(current)) ?? current
+  for (const check of all) current = (await checks.attempt(() => check(current))) ?? current
   return current
 }

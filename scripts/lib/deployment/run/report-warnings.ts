@@ -1,7 +1,10 @@
 import type { DeploymentRun } from './run.ts'
 
 /** Prints warnings and adds them to the outcome. Each warning is reported once, although a run repeats its checks. */
-export function reportDeploymentWarningsOnce({ progress, report }: DeploymentRun, warnings: readonly string[]): void {
+export function reportDeploymentWarningsOnce(
+  { progress, report }: Pick<DeploymentRun, 'progress' | 'report'>,
+  warnings: readonly string[],
+): void {
   const reported = progress.notices?.warnings ?? []
   const fresh = [...new Set(warnings)].filter((warning) => !reported.includes(warning))
   for (const detail of fresh) report({ kind: 'warning', detail })

@@ -3,6 +3,8 @@ import type { Rollout } from '../../rollout/rollout.ts'
 
 import type { CephReading } from '../ceph/read-cluster.ts'
 import { openMultiHostSshSession } from '../host/session.ts'
+import { collectChecks, type CollectedChecks } from '../operations/checks.ts'
+import { createOperationRunner, type OperationRunner } from '../operations/runner.ts'
 import type { DeployOutcome } from '../outcome.ts'
 import type { PackageInstallResult } from '../packages/install-packages.ts'
 import type { DeployRequest } from '../request.ts'
@@ -33,6 +35,8 @@ export interface LockedDeploymentRun extends DeploymentRun {
 export interface DeploymentRunProgress {
   facts: ReadonlyMap<string, HostFacts>
   rollout: Rollout | null
+  readonly checks: CollectedChecks
+  readonly operations: OperationRunner
   /** Files that were on the hosts before quorate managed them, and that are left unchanged. */
   adopted?: readonly AdoptedExistingFile[]
   /** Edited or unmanaged files that block the run, because quorate must not overwrite them. */
@@ -43,8 +47,6 @@ export interface DeploymentRunProgress {
   isRollback?: boolean
   /** The findings of the firewall and Ceph checks. */
   notices?: Pick<DeployOutcome, 'warnings' | 'snippets'>
-  /** How each guest was moved or renamed, or would be in a dry run. */
-  relocated?: Readonly<Record<string, string>>
   /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */
   repairedUnits?: Map<string, readonly string[]>
   /** The packages that this run has installed. */
@@ -66,6 +68,8 @@ export function createDeploymentRun(request: DeployRequest): DeploymentRun {
     progress: {
       facts: new Map(),
       rollout: null,
+      checks: collectChecks(),
+      operations: createOperationRunner(),
       stepResults: new Map(),
       rollbackResults: new Map(),
       recorded: new Set(),

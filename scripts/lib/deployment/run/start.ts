@@ -1,13 +1,13 @@
 /**
- * Starts a run by inspecting every host. If there is something to write, it also takes the lease, raises the fencing
- * number and recovers what a killed run left behind.
+ * Starts a run by inspecting every host. If there is something to write, it also takes the lease and raises the
+ * fencing number.
  */
 import pLimit from 'p-limit'
 import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
 import { FailureError, nothingChangedMessage } from '../../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { findDriftedFiles } from '../state/assess.ts'
-import { recoverInterruptedClusterJoins } from '../proxmox-cluster/recover-cluster-jobs.ts'
+import { uncollectedChecks, type Checks } from '../operations/checks.ts'
 import { assumeQdeviceCertificatesCopied, predictFactsAfterNodeRemoval } from '../proxmox-cluster/replacement-server.ts'
 import { assumeQuorumDeviceSetUp } from '../proxmox-cluster/quorum-device/plan-setup.ts'
 import { dedupeFilesSharedByPmxcfs } from '../state/pmxcfs-sharing.ts'
@@ -15,26 +15,29 @@ import type { HostFacts } from '../state/facts.ts'
 import { keepDeployLeaseAlive } from './lease/keep-lease.ts'
 import { fenceOutOlderDeployRuns, takeDeployLeaseOnMajority } from './lease/lease.ts'
 import type { DeployLeaseHolder } from '../host/client/lease.ts'
-import { describeKilledRunLeftovers, recoverFromKilledDeployment } from './after-failure/finish-killed-run.ts'
+import { describeKilledRunLeftovers } from './after-failure/finish-killed-run.ts'
 import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
-import { findAptRepositoryChanges } from './apt-repositories.ts'
-import { hasUnitDrift } from './repair-boot-units.ts'
+import { findSelectedUnitBootProblems } from '../state/boot-units/unit-drift.ts'
 import type { DeployRequest } from '../request.ts'
 import type { LockedDeploymentRun, DeploymentRun } from './run.ts'
 import {
   maxConcurrentHosts,
   hostsToInspect,
-  refuseHostsNotReadyToDeploy,
+  hostReadinessChecks,
+  refuseUnreachableHosts,
   inspectHostsConcurrently,
 } from '../state/survey.ts'
 import { findGuestsMissingFromCluster, addUncreatedGuestsToHostSurvey } from '../proxmox-guests/missing-guests.ts'
 import { findNewestGuestBackups } from '../proxmox-cluster/newest-backups.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
-/** Reads every host's facts before the lease is taken. Throws a FailureError if the run must not start. */
-export async function inspectHostsBeforeLocking(run: DeploymentRun): Promise<ReadonlyMap<string, HostFacts>> {
+/** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
+export async function inspectHostsBeforeLocking(
+  run: DeploymentRun,
+  checks: Checks = uncollectedChecks,
+): Promise<ReadonlyMap<string, HostFacts>> {
   const { apply, gone, report, target } = run
-  const inspected = await inspectAndCheckHosts(run)
+  const inspected = await inspectAndCheckHosts(run, 'first', checks)
   const first = gone === undefined ? inspected : predictFactsAfterNodeRemoval(inspected, gone)
   const unfinished = describeKilledRunLeftovers([...first.values()])
   if (!apply && unfinished.length > 0)
@@ -48,11 +51,6 @@ export async function inspectHostsBeforeLocking(run: DeploymentRun): Promise<Rea
     const detail = `${host} needs ${names}, which none of its package sources provides; check "apt-get update" and /etc/apt there`
     if (names !== '') report({ kind: 'waiting', detail })
   }
-  for (const { host, repository, files } of apply ? [] : findAptRepositoryChanges(first, run))
-    report({
-      kind: 'waiting',
-      detail: `--apply switches ${host} to the ${repository} repositories: ${files.join(', ')}`,
-    })
   const releaseWarning = describeDebianReleaseMismatches(first.values(), target.hosts)
   if (releaseWarning !== null) report({ kind: 'waiting', detail: releaseWarning })
   for (const detail of [...first.values()].flatMap((fact) => describeUbuntuMismatch(fact, target.hosts[fact.host])))
@@ -87,17 +85,8 @@ export async function lockHostsAndStartDeployment(run: DeploymentRun): Promise<L
     // Inspects the hosts again, because another run may have changed them before the fencing number was raised.
     const fresh = await inspectAndCheckHosts(run, 'again')
     refuseBusy(fresh)
-    const lockedRun = {
-      ...run,
-      facts: fresh,
-      inspectHosts: () => inspectAndCheckHosts(run, 'again'),
-      keepLease: keep,
-      release,
-      raiseFence: raise,
-    }
-    const hasRecovered = await recoverFromKilledDeployment(run, [...fresh.values()])
-    const moved = await recoverInterruptedClusterJoins(lockedRun, [...fresh.values()])
-    return hasRecovered || moved ? { ...lockedRun, facts: await inspectAndCheckHosts(run) } : lockedRun
+    const inspectHosts = () => inspectAndCheckHosts(run, 'again')
+    return { ...run, facts: fresh, inspectHosts, keepLease: keep, release, raiseFence: raise }
   } catch (error) {
     await release()
     throw error
@@ -117,13 +106,11 @@ function listRunHosts({ target, without, holding }: DeployRequest): readonly str
   return hostsToInspect(target, holding).filter((host) => !without.includes(host))
 }
 
-/**
- * If `again` is passed, this is a repeated inspection. It is then reported only if a host is unreachable or the amount
- * of drift has changed.
- */
+/** A repeated inspection is reported only if a host is unreachable or the amount of drift has changed. */
 async function inspectAndCheckHosts(
   run: DeploymentRun,
-  again: 'again' | null = null,
+  time: 'first' | 'again',
+  checks: Checks = uncollectedChecks,
 ): Promise<ReadonlyMap<string, HostFacts>> {
   const { session, target, without, formerWays: former = {}, progress, report } = run
   const all = await inspectHostsConcurrently(session, target, listRunHosts(run))
@@ -137,7 +124,7 @@ async function inspectAndCheckHosts(
   const drifted = count(inspection.facts)
   const hasChanged = inspection.unreachable.size > 0 || drifted !== count(progress.facts)
   progress.facts = inspection.facts
-  if (again === null || hasChanged)
+  if (time === 'first' || hasChanged)
     report({
       kind: 'inspected',
       hosts: [...inspection.facts.keys()],
@@ -146,8 +133,14 @@ async function inspectAndCheckHosts(
       ...(hasUnitDrift(run, inspection.facts) && { hasUnitDrift: true }),
     })
   const facts = assumeQdeviceCertificatesCopied(inspection.facts, run.replacing ?? run.gone)
-  refuseHostsNotReadyToDeploy({ ...inspection, facts: assumeQuorumDeviceSetUp(facts, run) }, target, without)
+  refuseUnreachableHosts(inspection, target, without)
+  const expected = assumeQuorumDeviceSetUp(facts, run)
+  for (const check of hostReadinessChecks) await checks.attempt(() => check(expected, target))
   return facts
+}
+
+function hasUnitDrift(run: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): boolean {
+  return [...facts.values()].some((fact) => findSelectedUnitBootProblems(run, fact).some(({ isDrift }) => isDrift))
 }
 
 /** Queries every node, because a guest may have been backed up to another node's local storage. */

@@ -11,8 +11,6 @@ import { createNextStepFileUploader, type NextStepFileUploader } from './stage-a
 import type { IndependentStepSequence } from '../../rollout/ordering/strands.ts'
 import type { CephStepGuard } from '../ceph/step-guard.ts'
 import { createCephStepScheduler } from './ceph-gate.ts'
-import { formClusterOnDemand } from './form-cluster-on-demand.ts'
-import type { GuestCreator } from './new-guests.ts'
 import { isQuorumAtRisk } from '../step/deadline.ts'
 import { prepareRolloutStep } from '../step/job.ts'
 import type { DeployEvent } from '../event.ts'
@@ -26,23 +24,24 @@ import { stepResultToRolloutFailure, addConcurrentStepFailures, type RolloutFail
 /** The number of steps that run at the same time. */
 const maxConcurrentSteps = 16
 
-/** Returns null on success. Records each step's result in the run's progress. */
+/**
+ * Returns null on success. Records each step's result in the run's progress. `beforeStep` provides what the step needs,
+ * and returns the state that follows from that. If it throws a FailureError, the step does not start.
+ */
 export async function executeRollout(
   run: LockedDeploymentRun,
   state: RolloutState,
-  guests: Pick<GuestCreator, 'prepareStep'> | null = null,
+  beforeStep: (step: MergedRolloutStep) => Promise<RolloutState> = () => Promise.resolve(state),
 ): Promise<RolloutFailure | null> {
   const limit = pLimit(maxConcurrentSteps)
   // If the cluster uses HA, steps that put the quorum at risk run one at a time. HA may have to be disarmed for each
   // such step, and is re-armed before the next one.
   const mayHaveHa = state.formation !== null || [...state.facts.values()].some(({ ha }) => ha !== 'none')
   const quorumRiskLimit = pLimit(mayHaveHa ? 1 : maxConcurrentSteps)
-  const clusterFormation = formClusterOnDemand(run, state)
-  /** Creates the step's prerequisites: the guests it writes to, and the cluster that shares its files. */
-  const prepareState = async (step: MergedRolloutStep, { done }: RolloutState): Promise<RolloutState> => {
-    const formed = await clusterFormation.prepareStep(step)
-    return { ...(guests === null ? formed : await guests.prepareStep(step, formed)), done }
-  }
+  const prepareState = async (step: MergedRolloutStep, { done }: RolloutState) => ({
+    ...(await beforeStep(step)),
+    done,
+  })
   const prestager = createNextStepFileUploader(run)
   let failed: RolloutFailure | null = null
   let hasThrown = false
@@ -103,9 +102,7 @@ export async function executeRollout(
   } finally {
     await prestager.discardUnused()
   }
-  if (failed === null) return null
-  const hold = clusterFormation.rollbackBlocker()
-  return { ...(hold === null ? {} : { hold }), ...addConcurrentStepFailures(failed, state, run.progress) }
+  return failed === null ? null : addConcurrentStepFailures(failed, state, run.progress)
 }
 
 /** Synchronizes a step with the other steps of its wave. */

@@ -141,7 +141,23 @@ function bundleFiles(bundle: HostConfigBundle) {
 
 /** Throws a FailureError if any host is not ready for a deployment. The error covers all affected hosts at once. */
 export function refuseHostsNotReadyToDeploy(
-  { facts, unreachable, reachableErrors }: HostInspectionResults,
+  inspection: HostInspectionResults,
+  target: LabRendering,
+  without: readonly string[],
+): void {
+  refuseUnreachableHosts(inspection, target, without)
+  for (const check of hostReadinessChecks) check(inspection.facts, target)
+}
+
+/** The checks of hosts that have answered. */
+export const hostReadinessChecks: readonly ((facts: ReadonlyMap<string, HostFacts>, target: LabRendering) => void)[] = [
+  refusePendingNetworkChanges,
+  refuseMissingPrerequisites,
+  refuseFullDisks,
+]
+
+export function refuseUnreachableHosts(
+  { unreachable, reachableErrors }: HostInspectionResults,
   target: LabRendering,
   without: readonly string[],
 ): void {
@@ -160,6 +176,9 @@ export function refuseHostsNotReadyToDeploy(
         ? ''
         : `; or use --without ${silent.join(' ')} to treat ${silent.length === 1 ? 'it' : 'them'} as down and continue if that is safe`,
     )
+}
+
+function refusePendingNetworkChanges(facts: ReadonlyMap<string, HostFacts>): void {
   const waiting = [...facts.values()].filter(({ interfacesNew }) => interfacesNew).map(({ host }) => host)
   if (waiting.length > 0) {
     throw unreadyError(
@@ -173,6 +192,9 @@ export function refuseHostsNotReadyToDeploy(
       ],
     )
   }
+}
+
+function refuseMissingPrerequisites(facts: ReadonlyMap<string, HostFacts>, target: LabRendering): void {
   // Skip hosts that are about to get packages, because those may provide the other missing paths.
   const missing = [...facts.values()]
     .filter((item) => packagesToInstall(item, target).length === 0)
@@ -183,6 +205,9 @@ export function refuseHostsNotReadyToDeploy(
       missing,
       missing.map(({ next }) => next),
     )
+}
+
+function refuseFullDisks(facts: ReadonlyMap<string, HostFacts>): void {
   const full = [...facts.values()].filter(({ freeKib }) => freeKib < minFreeKib)
   if (full.length > 0) {
     throw unreadyError(

@@ -2,7 +2,12 @@
  * Formats a deployment's outcome as Markdown: the state of each host, and what to do next. All untrusted text goes into
  * code spans.
  */
-import type { HostDeployOutcome, DeployOutcome, RolloutStepOutcome } from '../../deployment/outcome.ts'
+import type {
+  HostDeployOutcome,
+  DeployOutcome,
+  OperationOutcome,
+  RolloutStepOutcome,
+} from '../../deployment/outcome.ts'
 import {
   joinTextBlocksWithinLimit,
   truncatedCodeBlock,
@@ -13,6 +18,7 @@ import {
 import { truncatedMarkdownCodeSpan, markdownTable } from './markdown.ts'
 import { formatManualFileEditDiff } from '../text/manual-edit-text.ts'
 import { describeFilesStillInEffect } from '../text/adopted-text.ts'
+import { describeOperationTiming, listNotableOperations } from '../text/operations-text.ts'
 import { describeHostPackageInstallState } from '../text/packages-text.ts'
 import { formatPasteableConfigSnippets } from '../text/snippets-text.ts'
 import { formatCommitList } from '../text/deployed-commit-text.ts'
@@ -21,11 +27,13 @@ import { pluralize } from '../../plural.ts'
 /** The size limit of each section. Their sum stays below GitHub's limit for a comment. */
 const maxSectionChars = {
   failure: 6000,
+  refusals: 3000,
   carries: 3000,
   warnings: 2000,
   snippets: 2000,
-  hosts: 16_000,
-  steps: 12_000,
+  hosts: 13_000,
+  steps: 10_000,
+  operations: 2000,
   logs: 4000,
   edits: 8000,
   packages: 3000,
@@ -40,6 +48,7 @@ export function deployOutcomeMarkdownBlocks(outcome: DeployOutcome, artifactHint
   const warnings = [...(outcome.warnings ?? []), ...describeFilesStillInEffect(outcome.left ?? [])]
   const blocks = [
     failureBlock(outcome, artifactHint),
+    furtherRefusalsBlock(outcome, artifactHint),
     warnings.length === 0
       ? ''
       : `Warnings:\n\n${truncatedCodeBlock('', warnings.join('\n'), maxSectionChars.warnings, artifactHint)}`,
@@ -49,6 +58,7 @@ export function deployOutcomeMarkdownBlocks(outcome: DeployOutcome, artifactHint
     held === undefined ? '' : carriedCommitsBlock(held.carries, artifactHint),
     hostsBlock(outcome, artifactHint),
     stepsBlock(steps, artifactHint),
+    operationsBlock(outcome, artifactHint),
     packagesBlock(packages, artifactHint),
     logs.length === 0
       ? ''
@@ -77,6 +87,30 @@ function failureBlock({ failure }: DeployOutcome, artifactHint: string): string 
     (from) => formatTruncationNote(lines.length - from, 'line', artifactHint),
     '\n',
   )
+}
+
+function furtherRefusalsBlock({ refusals = [] }: DeployOutcome, artifactHint: string): string {
+  const rows = refusals
+    .slice(1)
+    .map(({ what, next }) => [what, next].map((text) => truncatedMarkdownCodeSpan(text, 600)))
+  return truncatedMarkdownTable(['also refused', 'next'], rows, maxSectionChars.refusals, 'refusal', artifactHint)
+}
+
+const operationOutcomeLabels: Readonly<Record<OperationOutcome['outcome'], string>> = {
+  done: 'done',
+  failed: '❌ failed',
+  'not-started': 'not started',
+  'nothing-to-do': 'nothing to do',
+}
+
+function operationsBlock(outcome: DeployOutcome, artifactHint: string): string {
+  const rows = listNotableOperations(outcome).map((operation) => [
+    truncatedMarkdownCodeSpan(`${operation.subject}: ${operation.title}`, 200),
+    describeOperationTiming(operation),
+    operationOutcomeLabels[operation.outcome],
+  ])
+  const head = ['operation', 'when', 'result']
+  return truncatedMarkdownTable(head, rows, maxSectionChars.operations, 'operation', artifactHint)
 }
 
 function carriedCommitsBlock(carries: NonNullable<DeployOutcome['held']>['carries'], artifactHint: string): string {
@@ -110,7 +144,7 @@ export function hostDeployOutcomeLabel(
     case 'unchanged':
       return isComplete ? '✅ up to date' : '⚪ not updated'
     case 'unknown':
-      return steps.every((step) => step.outcome === 'not-started')
+      return behind !== true && steps.every((step) => step.outcome === 'not-started')
         ? '⚪ not checked: nothing was written'
         : '❌ unknown: check manually'
   }

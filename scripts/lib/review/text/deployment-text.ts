@@ -1,11 +1,14 @@
 /** Formats a deployment for a terminal: one progress line per event, and the final outcome. */
 import { formatAdoptedHostFileList, formatNoLongerManagedFiles } from './adopted-text.ts'
 import { formatPackageInstallOutcomes } from './packages-text.ts'
+import { formatPlannedOperations, formatUnchecked, listNotableOperations } from './operations-text.ts'
 import { formatPasteableConfigSnippets } from './snippets-text.ts'
 import { formatManualFileEditDiff } from './manual-edit-text.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { DeployEvent, RolloutStepPhase } from '../../deployment/event.ts'
 import type { DeployOutcome } from '../../deployment/outcome.ts'
+import type { Failure } from '../../failure.ts'
+import { pluralize } from '../../plural.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
 
 export interface DeployProgressFormatter {
@@ -107,7 +110,8 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
     ([host, { outcome: end, detail }]) => `  ${host.padEnd(width)}  ${end.padEnd(9)}  ${sanitizeForDisplay(detail)}\n`,
   )
   const adopted = formatAdoptedHostFileList(outcome.adopted ?? [])
-  const left = `${formatNoLongerManagedFiles(outcome.left ?? [])}${formatPackageInstallOutcomes(outcome.packages ?? [])}${formatPasteableConfigSnippets(outcome.snippets ?? [])}`
+  const planned = `${apply ? '' : formatPlannedOperations(outcome)}${formatUnchecked(outcome)}`
+  const left = `${planned}${formatNoLongerManagedFiles(outcome.left ?? [])}${formatPackageInstallOutcomes(outcome.packages ?? [])}${formatPasteableConfigSnippets(outcome.snippets ?? [])}`
   if (outcome.failure === null)
     return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${rows.join('')}${adopted}${left}`
   const { what, where, now, next } = outcome.failure
@@ -117,7 +121,8 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
     `  where ${sanitizeForDisplay(where)}\n`,
     `  now   ${sanitizeForDisplay(now)}\n`,
     ...(outcome.logs ?? []).map((log, index) => `  ${index === 0 ? 'logs ' : '     '} ${sanitizeForDisplay(log)}\n`),
-    `  next  ${next.split('\n').map(sanitizeForDisplay).join('\n        ')}\n`,
+    formatNextStep(next),
+    ...(outcome.refusals ?? []).slice(1).map(formatFurtherRefusal),
     ...rows,
     adopted,
     left,
@@ -125,20 +130,33 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
   ].join('')
 }
 
+function formatNextStep(next: string): string {
+  return `  next  ${next.split('\n').map(sanitizeForDisplay).join('\n        ')}\n`
+}
+
+function formatFurtherRefusal({ what, where, next }: Failure): string {
+  return `also refused:\n  why   ${sanitizeForDisplay(what)}\n  where ${sanitizeForDisplay(where)}\n${formatNextStep(next)}`
+}
+
 /** The headline for a deployment that did not succeed. */
-export function deploymentFailureHeading({ exit, steps, held, rollout, packages = [] }: DeployOutcome): string {
+export function deploymentFailureHeading(outcome: DeployOutcome): string {
+  const { exit, steps, held, rollout } = outcome
   if (held !== undefined) return 'not deployed: the previous deployment is unfinished'
-  const rolledBack = steps.filter(({ outcome }) => outcome === 'reverted').length
-  if (exit === 3 && rolledBack > 0) {
-    const caveat = packages.some(({ state }) => state === 'installed')
-      ? ', except that new packages remain installed'
-      : ''
-    return `rolled back: all changes from this run were undone${caveat}`
-  }
+  const rolledBack = steps.filter((step) => step.outcome === 'reverted').length
+  if (exit === 3 && rolledBack > 0)
+    return `rolled back: all changes from this run were undone${describeExceptions(outcome)}`
   if (exit === 5) return 'another deployment is running'
   if (exit === 4 && rollout === null) return 'not deployed: manual action is needed first'
   if (exit === 4) return 'stopped: manual action is needed'
   return 'not deployed'
+}
+
+function describeExceptions(outcome: DeployOutcome): string {
+  const done = listNotableOperations(outcome).filter((operation) => operation.outcome === 'done')
+  if (done.some(({ kind }) => kind !== 'packages')) return ', except for those listed below'
+  return outcome.packages?.some(({ state }) => state === 'installed') === true
+    ? ', except that new packages remain installed'
+    : ''
 }
 
 /**
@@ -162,11 +180,11 @@ export function formatHostDeployResultCounts({ hosts }: DeployOutcome): string {
   return counts.join(', ')
 }
 
-function formatDryRun({ steps, hosts, repairedUnits }: DeployOutcome): string {
-  if (steps.length === 0 && repairedUnits !== undefined)
-    return 'units would be enabled; nothing was changed (add --apply to deploy)'
-  if (steps.length === 0) return formatNothingToDeploy(hosts)
-  return `${steps.length} ${steps.length === 1 ? 'step' : 'steps'} would run; nothing was changed (add --apply to deploy)`
+function formatDryRun(outcome: DeployOutcome): string {
+  const counts = { step: outcome.steps.length, operation: listNotableOperations(outcome).length }
+  const work = Object.entries(counts).flatMap(([noun, count]) => (count === 0 ? [] : [pluralize(count, noun)]))
+  if (work.length === 0) return formatNothingToDeploy(outcome.hosts)
+  return `${work.join(' and ')} would run; nothing was changed (add --apply to deploy)`
 }
 
 function formatInspection({

@@ -2,7 +2,7 @@
  * Starts corosync-qnetd on the quorum device, and gives every node the cluster's certificate. The deployer relays the
  * request and the reply, so the nodes and the device need no SSH access to each other.
  */
-import { FailureError, nothingChangedMessage } from '../../../failure.ts'
+import { FailureError } from '../../../failure.ts'
 import { quorumDeviceSshRoute } from '../../../bundle/quorum-device.ts'
 import { exportQdeviceCertificates, importQdeviceCertificates } from '../../host/client/proxmox-cluster.ts'
 import {
@@ -118,7 +118,7 @@ function setupFailedError({ target }: QuorumDeviceContext, { device }: QuorumDev
       code: 'quorum-device-setup-failed',
       what: `the quorum device cannot be set up: ${cause.failure.what}`,
       where: host,
-      now: `${nothingChangedMessage}, except that ${nodes[0]} has a certificate request`,
+      now: `${nodes[0]} has a certificate request, and no step was started`,
       next,
     },
     4,

@@ -10,6 +10,7 @@ import { planRollout } from '../../../rollout/plan.ts'
 import { mergeSameHostStepsInWave } from '../../../rollout/steps/merge-steps.ts'
 import { listIrreversibleChanges } from '../../../rollout/steps/rollback.ts'
 import type { Rollout, Step } from '../../../rollout/rollout.ts'
+import { describeLastingChanges } from '../../operations/describe-changes.ts'
 import { appendStatusToFailureMessage, markFailureAsNeedingAdminCheck, type RolloutFailure } from '../exit-code.ts'
 import { retryStuckGuestRollbacks, isRollbackBlockedByGuestIpChange } from './readdressed-guests.ts'
 import { isTimeLimitReached } from '../time-limit.ts'
@@ -37,9 +38,10 @@ export async function rollBackConfirmedSteps(
   const { progress } = run
   const confirmed = state.rollout.waves.flat().filter(({ id }) => progress.stepResults.get(id)?.kind === 'confirmed')
   const { ending } = failed
+  const hasOtherChanges = describeLastingChanges(progress.operations.listRecords()) !== ''
   if (confirmed.length === 0)
     return failed.hold === undefined
-      ? appendStatusToFailureMessage(ending, 'nothing else was changed')
+      ? appendStatusToFailureMessage(ending, hasOtherChanges ? 'no step remains applied' : 'nothing else was changed')
       : markFailureAsNeedingAdminCheck(ending, failed.hold)
   const isOne = confirmed.length === 1
   const steps = `${isOne ? 'step' : 'steps'} ${confirmed.map(({ id }) => id).join(', ')}`
@@ -81,7 +83,7 @@ export async function rollBackConfirmedSteps(
       return markFailureAsNeedingAdminCheck(last.ending, `${steps} ${isOne ? 'was' : 'were'} rolled back`)
     return appendStatusToFailureMessage(
       last.ending,
-      `${steps} ${isOne ? 'was' : 'were'} rolled back, so all hosts are in their previous state${except}`,
+      `${steps} ${isOne ? 'was' : 'were'} rolled back, so all ${hasOtherChanges ? 'files' : 'hosts'} are in their previous state${except}`,
     )
   }
   if (rollbackFailure === null)

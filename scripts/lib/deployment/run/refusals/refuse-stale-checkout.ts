@@ -1,7 +1,7 @@
 /** Detects hosts at a commit that the checkout does not contain, usually because of a forgotten "git pull". */
 import { unshallowAdvice } from '../../../bundle/revisions/git.ts'
 import { FailureError, nothingChangedMessage } from '../../../failure.ts'
-import { abbreviateHostList } from '../deployment-coverage.ts'
+import { abbreviateHostList } from '../../host-selection.ts'
 import type { HostFacts } from '../../state/facts.ts'
 import { isHostManifestUpToDate } from '../record-manifests.ts'
 import type { DeployRequest } from '../../request.ts'

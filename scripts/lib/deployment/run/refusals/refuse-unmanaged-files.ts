@@ -7,35 +7,34 @@ import { isPmxcfsPath } from '../../proxmox-cluster/predict-joined-facts.ts'
 import { dedupeFilesSharedByPmxcfs, clusterWideFileIdentity, hostsSharingPmxcfs } from '../../state/pmxcfs-sharing.ts'
 import { diffManualEdits, type ManualFileEditDiff, type ManuallyEditedFile } from '../../state/manual-edits.ts'
 import type { HostFacts } from '../../state/facts.ts'
+import type { TargetVsHostsComparison } from '../compare-with-hosts.ts'
 import type { DeploymentRun } from '../run.ts'
 import { isHostSelectedByOnlyOption } from '../../host-selection.ts'
 import type { DeployRequest } from '../../request.ts'
 import { findUnmanagedRunningServiceParts } from '../../state/running-parts.ts'
 import type { Session } from '../../host/session.ts'
 
-/** `target` includes the deployed files of the hosts that --only excludes. */
-interface UnmanagedCheckInput {
-  readonly facts: ReadonlyMap<string, HostFacts>
-  readonly target: LabRendering
-  readonly found: PendingFileChangeAssessment
-  /** Whether nodes join or leave the cluster, which cannot be done partially with --only. */
-  readonly isForming: boolean
-}
+type UnmanagedCheckInput = Pick<TargetVsHostsComparison, 'facts' | 'target' | 'assessment' | 'formation'>
 
 /** The directory on the host where overwritten files are saved. */
 const backupDirectory = '/var/lib/quorate/adopted/'
 
 /**
- * Throws a FailureError if a host to be changed has files that were edited after deployment or that quorate never
- * wrote. Records their content in the run's progress. With --only, files on other hosts are ignored.
+ * Throws a FailureError if a host to be changed has files that were edited after deployment, or files that quorate
+ * never wrote ("foreign"). Records their content in the run's progress. With --only, files on other hosts are ignored.
  */
-export async function refuseOverwritingUnmanagedFiles(run: DeploymentRun, input: UnmanagedCheckInput): Promise<void> {
-  const { facts, target, found } = input
-  refuseNeedlessOverrides(found, run)
-  const unmanaged = dedupeFilesSharedByPmxcfs(facts, findBlockingFiles(facts, found, run))
+export async function refuseOverwritingUnmanagedFiles(
+  run: DeploymentRun,
+  input: UnmanagedCheckInput,
+  kind: 'edited' | 'foreign',
+): Promise<void> {
+  const { facts, target, assessment } = input
+  const blocking = findBlockingFiles(facts, assessment, run)
+  const unmanaged = dedupeFilesSharedByPmxcfs(facts, blocking[kind])
   if (unmanaged.length === 0) return
-  run.progress.edits = await diffManualEdits(run.session, facts, target, unmanaged, run.secrets)
-  throw unmanagedFilesError(unmanaged, await describeUnblockedHosts(run, input, unmanaged))
+  const edits = await diffManualEdits(run.session, facts, target, unmanaged, run.secrets)
+  run.progress.edits = [...(run.progress.edits ?? []), ...edits]
+  throw unmanagedFilesError(unmanaged, await suggestUnblockedHosts(run, input, Object.values(blocking).flat()))
 }
 
 /** Throws a FailureError (exit 2) if --override names a file on a host that --only excludes. */
@@ -56,8 +55,8 @@ export function refuseOverrideOnUnselectedHost(request: Pick<DeployRequest, 'ove
 function findBlockingFiles(
   facts: ReadonlyMap<string, HostFacts>,
   { drifted, kept, foreign, exposed }: PendingFileChangeAssessment,
-  run: DeploymentRun,
-): readonly ManuallyEditedFile[] {
+  run: Pick<DeployRequest, 'override' | 'only' | 'adopt'>,
+): Readonly<Record<'edited' | 'foreign', readonly ManuallyEditedFile[]>> {
   // An edit that has been copied into the lab does not block, because the file already has the desired content.
   const isWanted = (host: string, path: string) => kept[host]?.some(({ file }) => file.path === path) === true
   const overridden = new Set(run.override.map((name) => clusterWideFileIdentity(facts, parseHostPath(name))))
@@ -71,8 +70,10 @@ function findBlockingFiles(
     const why = exposed[`${entry.host}:${entry.path}`]
     return why === undefined ? entry : { ...entry, why }
   }
-  if (edited.length > 0) return edited.map(withReason)
-  return run.adopt ? [] : foreign.map((name) => withReason({ ...parseHostPath(name), kind: 'foreign' }))
+  return {
+    edited: edited.map(withReason),
+    foreign: run.adopt ? [] : foreign.map((name) => withReason({ ...parseHostPath(name), kind: 'foreign' })),
+  }
 }
 
 function parseHostPath(name: string): Pick<ManualFileEditDiff, 'host' | 'path'> {
@@ -80,7 +81,10 @@ function parseHostPath(name: string): Pick<ManualFileEditDiff, 'host' | 'path'> 
   return { host: name.slice(0, end), path: name.slice(end + 1) }
 }
 
-function refuseNeedlessOverrides({ drifted, foreign }: PendingFileChangeAssessment, { override }: DeploymentRun): void {
+export function refuseNeedlessOverrides(
+  { drifted, foreign }: PendingFileChangeAssessment,
+  { override }: Pick<DeployRequest, 'override'>,
+): void {
   const isEdited = (name: string) => drifted.some(({ host, path }) => name === `${host}:${path}`)
   const needless = override.filter((name) => !isEdited(name))
   const [first] = needless
@@ -101,19 +105,13 @@ function refuseNeedlessOverrides({ drifted, foreign }: PendingFileChangeAssessme
   }
 }
 
-/** Returns the status line, with an --only suggestion if the unblocked hosts can be deployed on their own. */
-async function describeUnblockedHosts(
+/** Returns an --only suggestion if the unblocked hosts can be deployed on their own, and otherwise an empty string. */
+async function suggestUnblockedHosts(
   run: DeploymentRun,
-  { facts, target, found, isForming }: UnmanagedCheckInput,
-  unmanaged: readonly ManuallyEditedFile[],
+  { facts, target, formation }: UnmanagedCheckInput,
+  files: readonly ManuallyEditedFile[],
 ): Promise<string> {
-  // Includes files that quorate never wrote. Only edited files are reported now, but the others would stop the next
-  // run. A file below /etc/pve blocks every node that shares it.
-  const files = [
-    ...unmanaged,
-    ...findBlockingFiles(facts, found, run),
-    ...(run.adopt ? [] : found.foreign.map(parseHostPath)),
-  ]
+  // A file below /etc/pve blocks every node that shares it.
   const blocked = new Set(
     files.flatMap(({ host, path }) =>
       isPmxcfsPath(path) ? hostsSharingPmxcfs(facts, host).map((entry) => entry.host) : [host],
@@ -129,13 +127,14 @@ async function describeUnblockedHosts(
   )
   if (
     unblocked.length === 0 ||
-    isForming ||
+    // Nodes cannot join or leave the cluster in a partial run.
+    formation !== null ||
     needsBlocked ||
     groups.some(({ members }) => members.some(({ host }) => idle.includes(host)))
   )
-    return nothingChangedMessage
+    return ''
   const names = [...blocked].toSorted().join(', ')
-  return `${nothingChangedMessage}; only ${names} ${blocked.size === 1 ? 'is' : 'are'} blocked, so you can deploy the rest with --only ${unblocked.join(' ')}`
+  return `; only ${names} ${blocked.size === 1 ? 'is' : 'are'} blocked, so you can deploy the rest with --only ${unblocked.join(' ')}`
 }
 
 /**
@@ -154,7 +153,7 @@ async function findIdleHosts(
   )
 }
 
-function unmanagedFilesError(unmanaged: readonly ManuallyEditedFile[], now: string): FailureError {
+function unmanagedFilesError(unmanaged: readonly ManuallyEditedFile[], alternative: string): FailureError {
   const names = unmanaged.map(({ host, path }) => `${host}:${path}`)
   const all = names.join(', ')
   const isOne = names.length === 1
@@ -163,8 +162,8 @@ function unmanagedFilesError(unmanaged: readonly ManuallyEditedFile[], now: stri
       'unmanaged-files',
       `${names.length} ${isOne ? 'file already exists and is' : 'files already exist and are'} not managed by quorate: ${all}`,
       all,
-      now,
-      `copy anything you want to keep into the lab, then use --adopt to overwrite ${isOne ? 'the file' : 'the files'} (the old content is saved on the host in ${backupDirectory})`,
+      nothingChangedMessage,
+      `copy anything you want to keep into the lab, then use --adopt to overwrite ${isOne ? 'the file' : 'the files'} (the old content is saved on the host in ${backupDirectory})${alternative}`,
       4,
     )
   }
@@ -173,8 +172,8 @@ function unmanagedFilesError(unmanaged: readonly ManuallyEditedFile[], now: stri
     'files-drifted',
     `${names.length} ${isOne ? 'file was' : 'files were'} changed on the hosts after being deployed: ${all}`,
     all,
-    now,
-    `copy the change into the lab, or overwrite it with ${overrides} (the old content is saved on the host in ${backupDirectory})`,
+    nothingChangedMessage,
+    `copy the change into the lab, or overwrite it with ${overrides} (the old content is saved on the host in ${backupDirectory})${alternative}`,
     4,
   )
 }

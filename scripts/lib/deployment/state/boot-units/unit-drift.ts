@@ -1,4 +1,6 @@
 /** Finds the lab's units that would not start at the next boot, and how to repair them. Pure. */
+import { isHostSelectedByOnlyOption } from '../../host-selection.ts'
+import type { DeployRequest } from '../../request.ts'
 import type { HostConfigBundle } from '../../../bundle/rendering.ts'
 import type { UnitRepair } from '../../host/client/units.ts'
 import type { HostFacts } from '../facts.ts'
@@ -101,4 +103,13 @@ export function describeUnitBootProblem(problem: UnitBootProblem): string {
       ? adviseOnUnitDrift(problem)
       : `add { unit: ${problem.cause}, do: enable } to the item's onChange in services/custom.yaml, or "do: disable" if that is intended`
   return `${problem.unit} ${describeUnitDrift(problem)}; ${advice}`
+}
+
+/** Empty for a host that --only excludes. */
+export function findSelectedUnitBootProblems(
+  request: Pick<DeployRequest, 'target' | 'only'>,
+  facts: HostFacts,
+): readonly UnitBootProblem[] {
+  const { host } = facts
+  return isHostSelectedByOnlyOption(request, host) ? findUnitBootProblems(facts, request.target.hosts[host]) : []
 }

@@ -11,7 +11,6 @@ import {
 } from '../../../bundle/host-generated-keys.ts'
 import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
 import { createRunRefusedError } from '../../../failure.ts'
-import { mapConcurrently } from '../../map-concurrently.ts'
 import { isHostSelectedByOnlyOption } from '../../host-selection.ts'
 import { emptySecretSource } from '../../state/assess.ts'
 import { parseHostKeyPairRecords } from '../../state/key-pairs.ts'
@@ -22,7 +21,7 @@ import type { RolloutStepContext } from '../context.ts'
 import { generateKeyPairsOnHost, type KeyPairGenerationRequest } from '../../host/client/host-state.ts'
 
 /** A key pair that the target's files need. */
-interface RequiredKeyPair {
+export interface RequiredKeyPair {
   readonly id: Id
   readonly host: string
   /** Null if the host has no such key or is lost. */
@@ -34,36 +33,35 @@ interface RequiredKeyPair {
   readonly deployed: readonly string[]
 }
 
-/** The parts of a run that key handling needs. */
-type KeyPairRun = DeployRequest & Pick<RolloutStepContext, 'session'>
+type KeyPairRequest = Pick<DeployRequest, 'target' | 'secrets' | 'only' | 'acceptKey'>
 
 /**
- * Returns the run with the public keys added to its secrets and manifests. A dry run generates no keys and continues
- * without the missing ones. Throws a FailureError (exit 4) if:
+ * Returns the run with the public keys added to its secrets and manifests, without those that do not exist yet.
+ * Throws a FailureError (exit 4) if:
  * - a host's key is missing or differs from the deployed one, and the user has not accepted that
  * - the public key of a lost host is unknown
  */
-export async function loadOrGenerateHostKeyPairs<R extends KeyPairRun>(
-  run: R,
-  facts: ReadonlyMap<string, HostFacts>,
-): Promise<R> {
+export function loadHostKeyPairs<R extends KeyPairRequest>(run: R, facts: ReadonlyMap<string, HostFacts>): R {
   const required = listRequiredKeyPairs(run, facts)
   const changed = required.filter((pair) => facts.has(pair.host) && differsFromDeployed(pair))
   refuseInvalidAcceptKey(run, changed)
   refuseChangedKeys(changed.filter(({ id }) => !run.acceptKey.includes(id)))
   if (required.length === 0) return run
   const keys = new Map(required.flatMap((pair) => existingKey(pair, facts) ?? []))
-  if (run.apply) {
-    const missing = required.filter(({ id }) => !keys.has(id))
-    for (const [id, key] of await generateMissingKeys(run, missing, facts)) keys.set(id, key)
-  }
   return { ...run, target: pinPublicKeys(run.target, keys), secrets: addKeysToSecrets(run, keys) }
+}
+
+export function listMissingKeyPairs(
+  request: KeyPairRequest,
+  facts: ReadonlyMap<string, HostFacts>,
+): readonly RequiredKeyPair[] {
+  return listRequiredKeyPairs(request, facts).filter(({ host, found }) => facts.has(host) && found === null)
 }
 
 /** The host's key pairs that differ from the deployed ones. The user must accept them to continue. */
 export function findChangedKeyPairs(
   host: string,
-  request: DeployRequest,
+  request: KeyPairRequest,
   facts: ReadonlyMap<string, HostFacts>,
 ): readonly Id[] {
   return listRequiredKeyPairs(request, facts).flatMap((pair) =>
@@ -72,7 +70,7 @@ export function findChangedKeyPairs(
 }
 
 function listRequiredKeyPairs(
-  request: DeployRequest,
+  request: KeyPairRequest,
   facts: ReadonlyMap<string, HostFacts>,
 ): readonly RequiredKeyPair[] {
   const { target } = request
@@ -112,28 +110,23 @@ function existingKey({ id, host, found, deployed }: RequiredKeyPair, facts: Read
   throw createRunRefusedError('generated-key-unknown', what, host, next, 4)
 }
 
-async function generateMissingKeys(
-  { session, report, target }: KeyPairRun,
+export async function generateMissingKeys(
+  { session, report, target }: Pick<DeployRequest, 'target'> & Pick<RolloutStepContext, 'session' | 'report'>,
+  host: string,
   missing: readonly RequiredKeyPair[],
   facts: ReadonlyMap<string, HostFacts>,
-): Promise<readonly (readonly [Id, KeyPairGeneratedOnHost])[]> {
-  const hosts = [...new Set(missing.map(({ host }) => host))]
-  const all = await mapConcurrently(hosts, async (host) => {
-    const ids = missing.filter((pair) => pair.host === host).map(({ id }) => id)
-    const requests = ids.map((id): KeyPairGenerationRequest => ({
-      id,
-      algorithm: target.secrets[id]?.kind === 'x25519-key-pair' ? 'x25519' : 'rsa',
-      adoptFrom: findAdoptableKeyFile(id, facts.get(host), target),
-    }))
-    const generated = parseHostKeyPairRecords(host, await generateKeyPairsOnHost(session, host, requests))
-    return ids.map((id) => {
-      const key = generated[id]
-      if (key === undefined) throw new Error(`${host} did not report the generated key "${id}"`)
-      report({ kind: 'made', host, key: id, fingerprint: publicKeyFingerprint(key.publicHalf) })
-      return [id, key] as const
-    })
-  })
-  return all.flat()
+): Promise<void> {
+  const requests = missing.map(({ id }): KeyPairGenerationRequest => ({
+    id,
+    algorithm: target.secrets[id]?.kind === 'x25519-key-pair' ? 'x25519' : 'rsa',
+    adoptFrom: findAdoptableKeyFile(id, facts.get(host), target),
+  }))
+  const generated = parseHostKeyPairRecords(host, await generateKeyPairsOnHost(session, host, requests))
+  for (const { id } of missing) {
+    const key = generated[id]
+    if (key === undefined) throw new Error(`${host} did not report the generated key "${id}"`)
+    report({ kind: 'made', host, key: id, fingerprint: publicKeyFingerprint(key.publicHalf) })
+  }
 }
 
 /**
@@ -165,7 +158,7 @@ function pinPublicKeys(target: LabRendering, keys: ReadonlyMap<Id, KeyPairGenera
 }
 
 function addKeysToSecrets(
-  { secrets, target }: DeployRequest,
+  { secrets, target }: KeyPairRequest,
   keys: ReadonlyMap<Id, KeyPairGeneratedOnHost>,
 ): SecretValueProvider {
   const labSecrets = secrets ?? emptySecretSource
@@ -194,7 +187,7 @@ function formatRsaPublicPem(publicHalf: string): string {
   return ['-----BEGIN RSA PUBLIC KEY-----', ...lines, '-----END RSA PUBLIC KEY-----', ''].join('\n')
 }
 
-function refuseInvalidAcceptKey({ acceptKey, only }: DeployRequest, changed: readonly RequiredKeyPair[]): void {
+function refuseInvalidAcceptKey({ acceptKey, only }: KeyPairRequest, changed: readonly RequiredKeyPair[]): void {
   if (acceptKey.length > 0 && only.length > 0) {
     const next = 'omit --only, because every host that has the old public key must get the new one'
     throw createRunRefusedError('usage', 'a new key cannot be accepted on only some hosts', '--accept-key', next, 2)

@@ -3,13 +3,26 @@
  * replacing it with an empty one.
  */
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { mapConcurrently } from '../map-concurrently.ts'
-import type { Session } from '../host/session.ts'
-import type { HostFacts } from '../state/facts.ts'
 import { markGuestsAsCreated } from '../host/client/proxmox-guests.ts'
+import type { OperationKind } from '../run/operation-kind.ts'
+import type { HostFacts } from '../state/facts.ts'
+
+export const guestRecords: OperationKind = {
+  plan: ({ run, facts }) =>
+    [...findGuestsWithoutCreationRecord(facts, run.target)].map(([node, guests]) => ({
+      kind: 'record-guests',
+      subject: node,
+      title: 'record its existing guests',
+      done: 'recorded its existing guests',
+      hosts: [],
+      when: 'before-rollout',
+      isRoutine: true,
+      run: ({ run: { session } }) => markGuestsAsCreated(session, node, guests),
+    })),
+}
 
 /** Returns, by node, the VMID and name of each guest that has no record yet or is recorded under an old name. */
-export function findGuestsWithoutCreationRecord(
+function findGuestsWithoutCreationRecord(
   facts: ReadonlyMap<string, HostFacts>,
   { guests = {} }: Pick<LabRendering, 'guests'>,
 ): ReadonlyMap<string, readonly (readonly [vmid: number, name: string])[]> {
@@ -28,11 +41,4 @@ export function findGuestsWithoutCreationRecord(
       found.flatMap(([guestNode, vmid, name]) => (guestNode === node ? [[vmid, name] as const] : [])),
     ]),
   )
-}
-
-export async function writeGuestCreationRecords(
-  session: Session,
-  unrecorded: ReturnType<typeof findGuestsWithoutCreationRecord>,
-): Promise<void> {
-  await mapConcurrently([...unrecorded], ([node, guests]) => markGuestsAsCreated(session, node, guests))
 }

@@ -5,18 +5,39 @@
 import { FailureError } from '../../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
-import { findUnitsNotStartedByRollout } from './packages-outcome.ts'
-import type { DeploymentRun } from './run.ts'
+import { findUnitsNotStartedByRollout } from '../run/packages-outcome.ts'
+import type { OperationKind } from '../run/operation-kind.ts'
+import type { DeploymentRun } from '../run/run.ts'
 import { updateUnitsDisabledUntilDeployed } from '../host/client/packages.ts'
+
+export const heldBackUnits: OperationKind = {
+  plan({ state, hasWork }) {
+    if (state === null || !hasWork) return []
+    return [
+      {
+        kind: 'held-back-units',
+        subject: 'all hosts',
+        title: 'record which units of new packages have been started',
+        done: 'recorded which units of new packages have been started',
+        hosts: [],
+        when: 'after-rollout',
+        isRoutine: true,
+        run: async ({ run }) => ((await reconcileNewlyInstalledUnits(run, state)) ? undefined : 'nothing-to-do'),
+      },
+    ]
+  },
+  afterRollback: async ({ run, state }) => void (await reconcileNewlyInstalledUnits(run, state)),
+}
 
 /**
  * Stops and disables newly installed units again if their steps were rolled back, because a rollback may leave a unit
- * running. An unreachable host keeps its list of held-back units for the next run.
+ * running. An unreachable host keeps its list of held-back units for the next run. Returns whether any host has such a
+ * list.
  */
-export async function reconcileNewlyInstalledUnits(
-  { session, progress }: DeploymentRun,
+async function reconcileNewlyInstalledUnits(
+  { session, progress }: Pick<DeploymentRun, 'session' | 'progress'>,
   { facts }: RolloutState,
-): Promise<void> {
+): Promise<boolean> {
   // Includes `progress.installed`, because guests created by this run did not exist at the inspection.
   const withHeldBack = [...facts.values(), ...progress.installed].filter(({ heldBack = [] }) => heldBack.length > 0)
   await mapConcurrently([...new Set(withHeldBack.map(({ host }) => host))], async (host) => {
@@ -26,4 +47,5 @@ export async function reconcileNewlyInstalledUnits(
       if (!(error instanceof FailureError)) throw error
     })
   })
+  return withHeldBack.length > 0
 }

@@ -1,43 +1,55 @@
 /** Runs the tasks of parts after the last step. See `PartTask`. */
-import type { Failure } from '../failure.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
-import { isHostSelectedByOnlyOption } from './host-selection.ts'
-import { createHostCommandRunner } from './host/command-runner.ts'
-import type { CommandResult } from './host/probe-failure.ts'
-import type { RunFailureWithExitCode } from './outcome.ts'
-import { reportDeploymentWarningsOnce } from './run/report-warnings.ts'
-import type { DeploymentRun, LockedDeploymentRun } from './run/run.ts'
-import { findBundleServicePartById } from './state/bundle-lookup.ts'
-import type { RolloutState } from './step/rollout-state.ts'
-import { describeTaskResult, queryPartTasks, toFailedResult, type PartTaskStatus } from './task-status.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import { FailureError, type Failure } from '../../failure.ts'
+import { groupByKey } from '../../rollout/group-by-key.ts'
+import { isHostSelectedByOnlyOption } from '../host-selection.ts'
+import type { CommandResult } from '../host/probe-failure.ts'
+import type { LockedContext, OperationKind } from '../run/operation-kind.ts'
+import { reportDeploymentWarningsOnce } from '../run/report-warnings.ts'
+import type { DeploymentRun } from '../run/run.ts'
+import { findBundleServicePartById } from '../state/bundle-lookup.ts'
+import { describeTaskResult, queryPartTasks, toFailedResult, type PartTaskStatus } from '../task-status.ts'
 
 const exitCodes = { done: 0, failsEverywhere: 3, postponed: 75 }
 
 type TaskAttempt = (status: PartTaskStatus, command: 'run' | 'retry') => Promise<CommandResult>
 
-/**
- * For a run without steps. Returns whether it must take the lease for a task. Otherwise reports what the hosts say as
- * warnings.
- */
-export async function needsLeaseForTasks(run: DeploymentRun, state: RolloutState): Promise<boolean> {
-  if (state.rollout.waves.length > 0) return false
-  const statuses = await queryTasksOfRun(run, state)
-  if (run.apply && statuses.some(({ isDone }) => !isDone)) return true
-  reportTaskProblems(run, statuses)
-  return false
+export const partTasks: OperationKind = {
+  /** Without steps, the hosts can say in advance whether a task is due. */
+  async plan({ run, state }) {
+    const bundles = listBundlesWithTasks(run)
+    if (state === null || bundles.length === 0) return []
+    const hasSteps = state.rollout.waves.length > 0
+    const statuses = hasSteps ? [] : await queryPartTasks(run.session, bundles)
+    const due = statuses.filter(({ isDone }) => !isDone).map(({ task }) => task)
+    if (!run.apply || due.length === 0) reportTaskProblems(run, statuses)
+    const tasks = hasSteps ? bundles.flatMap(({ parts }) => parts.flatMap(({ task }) => task ?? [])) : due
+    if (tasks.length === 0) return []
+    const titles = [...new Set(tasks.map(({ title }) => title))].join(', ')
+    return [
+      {
+        kind: 'tasks',
+        subject: 'services',
+        title: `run the tasks that are due (${titles})`,
+        done: 'ran the tasks that were due',
+        hosts: [],
+        when: 'after-rollout',
+        isOptional: true,
+        run: (context) => runPartTasks(context, bundles),
+      },
+    ]
+  },
 }
 
-/** Returns null if every task is done. */
-export async function runPartTasks(
-  run: LockedDeploymentRun,
-  state: RolloutState,
-): Promise<RunFailureWithExitCode | null> {
-  const statuses = await queryTasksOfRun(run, state)
+async function runPartTasks(
+  { run, commands }: LockedContext,
+  bundles: readonly HostConfigBundle[],
+): Promise<'nothing-to-do' | void> {
+  const statuses = await queryPartTasks(run.session, bundles)
   reportTaskProblems(
     run,
     statuses.filter(({ isDone }) => isDone),
   )
-  const commands = createHostCommandRunner(run.session, run.clock, run.keepLease)
   const attempt: TaskAttempt = async ({ host, task }, command) => {
     run.report({ kind: 'waiting', detail: `${host}: ${task.title}` })
     const result = await commands.run(host, task[command]).catch(toFailedResult)
@@ -46,23 +58,23 @@ export async function runPartTasks(
   }
   const failures: Failure[] = []
   const pending = statuses.filter(({ isDone }) => !isDone)
+  if (pending.length === 0) return 'nothing-to-do'
   for (const [part, hosts] of groupByKey(pending, (status) => status.part)) {
     const skipped = findSkippedHostsWithoutPart(run, part)
     const failure = skipped.length > 0 ? deferralFailure(hosts, skipped) : await runTaskOnHosts(hosts, attempt)
     if (failure !== null) failures.push(failure)
   }
-  return combineFailures(failures)
+  const [first] = failures
+  if (first !== undefined) throw new FailureError(combineFailures(first, failures), 4)
 }
 
-function queryTasksOfRun(run: DeploymentRun, { lost }: RolloutState): Promise<readonly PartTaskStatus[]> {
-  const bundles = Object.values(run.target.hosts).filter(
+function listBundlesWithTasks(run: Pick<DeploymentRun, 'target' | 'without' | 'only'>): readonly HostConfigBundle[] {
+  return Object.values(run.target.hosts).filter(
     ({ host, parts }) =>
       parts.some(({ task }) => task !== undefined) &&
-      !lost.has(host) &&
       !run.without.includes(host) &&
       isHostSelectedByOnlyOption(run, host),
   )
-  return queryPartTasks(run.session, bundles)
 }
 
 function reportTaskProblems(run: DeploymentRun, statuses: readonly PartTaskStatus[]): void {
@@ -108,9 +120,7 @@ function taskFailure(unfinished: readonly PartTaskStatus[], what: string, next: 
   return { code: 'task-failed', what, where, now, next }
 }
 
-function combineFailures(failures: readonly Failure[]): RunFailureWithExitCode | null {
-  const [first] = failures
-  if (first === undefined) return null
+function combineFailures(first: Failure, failures: readonly Failure[]): Failure {
   const join = (field: 'what' | 'where' | 'next') => [...new Set(failures.map((failure) => failure[field]))].join('; ')
-  return { failure: { ...first, what: join('what'), where: join('where'), next: join('next') }, exit: 4 }
+  return { ...first, what: join('what'), where: join('where'), next: join('next') }
 }

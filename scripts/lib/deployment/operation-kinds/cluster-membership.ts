@@ -1,42 +1,53 @@
 /** Forms the Proxmox VE cluster during a rollout, just before the first step that needs it. */
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import { highestDeployedSerialNumbers } from '../state/assess.ts'
-import type { HostFacts } from '../state/facts.ts'
-import { markGroupChangesAppliedByHand } from '../state/assumed-state.ts'
-import { inspectHostsConcurrently } from '../state/survey.ts'
-import { isPmxcfsPath } from '../proxmox-cluster/predict-joined-facts.ts'
+import type { Session } from '../host/session.ts'
 import { formProxmoxCluster } from '../proxmox-cluster/form-cluster.ts'
 import type { ClusterMembershipPlan } from '../proxmox-cluster/plan-membership.ts'
+import { isPmxcfsPath } from '../proxmox-cluster/predict-joined-facts.ts'
+import type { OperationKind } from '../run/operation-kind.ts'
+import { highestDeployedSerialNumbers } from '../state/assess.ts'
+import { markGroupChangesAppliedByHand } from '../state/assumed-state.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { inspectHostsConcurrently } from '../state/survey.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
-import type { LockedDeploymentRun, DeploymentRun } from './run.ts'
 
-export interface OnDemandClusterFormation {
-  /**
-   * Returns the rollout state for this step. If the step writes shared files, the cluster is formed first. Throws a
-   * FailureError if that fails.
-   */
-  prepareStep(step: Pick<Step, 'writes'>): Promise<RolloutState>
-  /** Why confirmed steps can no longer be rolled back, or null if the cluster has not been changed yet. */
-  rollbackBlocker(): string | null
+export const clusterMembership: OperationKind = {
+  plan({ state }) {
+    const formation = state?.formation ?? null
+    if (state === null || formation === null) return []
+    const steps = state.rollout.waves.flat().filter((step) => needsCluster(step, formation))
+    if (steps.length === 0) return []
+    return [
+      {
+        kind: 'cluster-membership',
+        subject: formation.cluster.name,
+        title: describeMembership(formation, { create: 'create', join: 'add', leave: 'remove' }),
+        done: describeMembership(formation, { create: 'created', join: 'added', leave: 'removed' }),
+        hosts: [],
+        when: 'before-step',
+        steps: steps.map(({ id }) => id),
+        blocksAllSteps: true,
+        pointOfNoReturn: 'this run has started to form the cluster, which depends on these changes',
+        async run({ run }, begins) {
+          await formProxmoxCluster({ ...run, begins }, formation)
+          const formed = await refreshStateAfterFormation(run.session, state, formation)
+          return { update: (context) => ({ ...context, state: formed }) }
+        },
+      },
+    ]
+  },
 }
 
-export function formClusterOnDemand(run: LockedDeploymentRun, state: RolloutState): OnDemandClusterFormation {
-  const { formation } = state
-  let formed: Promise<RolloutState> | null = null
-  let hasBegun = false
-  const begins = () => void (hasBegun = true)
-  return {
-    prepareStep(step) {
-      if (formation === null || !needsCluster(step, formation)) return formed ?? Promise.resolve(state)
-      formed ??= formProxmoxCluster({ ...run, begins }, formation).then(() =>
-        refreshStateAfterFormation(run, state, formation),
-      )
-      return formed
-    },
-    rollbackBlocker: () =>
-      hasBegun ? 'this run has started to form the cluster, which depends on these changes' : null,
-  }
+function describeMembership(
+  { founder, joins, leaves }: ClusterMembershipPlan,
+  verbs: Readonly<Record<'create' | 'join' | 'leave', string>>,
+): string {
+  return [
+    ...(founder === null ? [] : [`${verbs.create} the cluster on ${founder.host}`]),
+    ...(joins.length === 0 ? [] : [`${verbs.join} ${joins.map(({ host }) => host).join(', ')} to the cluster`]),
+    ...(leaves.length === 0 ? [] : [`${verbs.leave} ${leaves.join(', ')} from the cluster`]),
+  ].join(' and ')
 }
 
 /**
@@ -55,7 +66,7 @@ function needsCluster({ writes }: Pick<Step, 'writes'>, { cluster, inside, leave
  * else.
  */
 async function refreshStateAfterFormation(
-  { session }: DeploymentRun,
+  session: Session,
   state: RolloutState,
   { service }: ClusterMembershipPlan,
 ): Promise<RolloutState> {

@@ -1,0 +1,30 @@
+/** Configures Proxmox's package repositories before any package is installed. */
+import { isHostSelectedByOnlyOption } from '../host-selection.ts'
+import { setProxmoxRepository } from '../host/client/packages.ts'
+import type { DeployOperation, OperationKind } from '../run/operation-kind.ts'
+
+export const aptSources: OperationKind = {
+  plan: ({ run, facts }) =>
+    [...facts.values()].flatMap(({ host, repositoryFiles: files }) => {
+      const repository = run.target.repositories?.[host]
+      if (files === undefined || repository === undefined || !isHostSelectedByOnlyOption(run, host)) return []
+      return [switchRepository(host, repository, files)]
+    }),
+}
+
+function switchRepository(host: string, repository: string, files: readonly string[]): DeployOperation {
+  const done = `switched to the ${repository} repositories`
+  return {
+    kind: 'apt-sources',
+    subject: host,
+    title: `switch to the ${repository} repositories (${files.join(', ')})`,
+    done,
+    hosts: [host],
+    when: 'before-rollout',
+    needsFreshFacts: true,
+    async run({ run: { session, report } }) {
+      await setProxmoxRepository(session, host, repository)
+      report({ kind: 'installing', host, detail: `${done} (${files.join(', ')})` })
+    },
+  }
+}

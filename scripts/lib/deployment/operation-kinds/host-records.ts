@@ -1,0 +1,24 @@
+/** Records on each host what is deployed there, even if none of its files changed. */
+import type { OperationKind } from '../run/operation-kind.ts'
+import { updateHostManifests } from '../run/record-manifests.ts'
+
+export const hostRecords: OperationKind = {
+  plan({ hasWork }) {
+    if (!hasWork) return []
+    return [
+      {
+        kind: 'record-state',
+        subject: 'all hosts',
+        title: 'record what is deployed',
+        done: 'recorded what is deployed',
+        hosts: [],
+        when: 'after-rollout',
+        isRoutine: true,
+        async run({ run, state }) {
+          const facts = await updateHostManifests(run, state)
+          return { update: (context) => ({ ...context, state: { ...context.state, facts } }) }
+        },
+      },
+    ]
+  },
+}

@@ -1,0 +1,27 @@
+/** Finishes or rolls back the steps and cluster joins that a killed run left behind. */
+import { recoverInterruptedClusterJoins } from '../proxmox-cluster/recover-cluster-jobs.ts'
+import { describeKilledRunLeftovers, recoverFromKilledDeployment } from '../run/after-failure/finish-killed-run.ts'
+import type { OperationKind } from '../run/operation-kind.ts'
+
+export const killedRun: OperationKind = {
+  resume({ facts }) {
+    const all = [...facts.values()]
+    const hosts = all.filter((fact) => describeKilledRunLeftovers([fact]).length > 0).map(({ host }) => host)
+    if (hosts.length === 0) return []
+    return [
+      {
+        kind: 'resume-run',
+        subject: hosts.join(', '),
+        title: 'finish or roll back the work of an earlier run',
+        done: 'finished or rolled back the work of an earlier run',
+        hosts: [],
+        when: 'first',
+        unchecked: 'the plan may change afterwards',
+        async run({ run }) {
+          await recoverFromKilledDeployment(run, all)
+          await recoverInterruptedClusterJoins(run, all)
+        },
+      },
+    ]
+  },
+}

@@ -1,0 +1,118 @@
+/**
+ * Creates a run's new guests, each just before the first step that writes to it. Guests without a step are created
+ * after the rollout.
+ */
+import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import { createRunRefusedError, FailureError } from '../../failure.ts'
+import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-guests.ts'
+import { isHostSelectedByOnlyOption } from '../host-selection.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { installMissingPackages } from '../packages/install-packages.ts'
+import { createAndStartGuest, stopUnusedNewGuest } from '../proxmox-guests/create-guest.ts'
+import type { DeployOperation, OperationKind } from '../run/operation-kind.ts'
+import { hasConfirmedStepOnHost } from '../run/outcome.ts'
+import type { LockedDeploymentRun } from '../run/run.ts'
+import { refuseAfterTimeLimit } from '../run/time-limit.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { inspectHostsConcurrently, refuseHostsNotReadyToDeploy } from '../state/survey.ts'
+import type { RolloutState } from '../step/rollout-state.ts'
+
+export const newGuests: OperationKind = {
+  plan({ run, state }) {
+    if (state === null) return []
+    const missing = [...state.facts.values()].filter(
+      ({ host, unmade }) => unmade === true && isHostSelectedByOnlyOption(run, host),
+    )
+    if (missing.length === 0) return []
+    const findNeededGuests = createLookupOfGuestsNeededByWrites(state.target.guests ?? {})
+    const needs = state.rollout.waves.flat().map(({ id, writes }) => ({ id, guests: findNeededGuests(writes) }))
+    return missing.map(({ host }) => {
+      const steps = needs.filter(({ guests }) => guests.includes(host)).map(({ id }) => id)
+      return planCreation(state, host, steps)
+    })
+  },
+
+  /** Stops the guests that were created for a step but ended up with no files. */
+  async afterRollback({ run, state }) {
+    const empty = run.progress.operations
+      .listRecords()
+      .filter(({ kind, status }) => kind === 'create-guest' && status === 'done')
+      .map(({ subject }) => subject)
+      // A guest with `os: other` is complete without files, and its installer may be running.
+      .filter((host) => state.target.hosts[host]?.os !== 'other' && !hasConfirmedStepOnHost(run.progress, host))
+    await mapConcurrently(empty, (host) =>
+      // If the guest cannot be stopped, the next run detects its state.
+      stopUnusedNewGuest(run, host, resolveGuestNode(state, host)).catch((error: unknown) => {
+        if (!(error instanceof FailureError)) throw error
+      }),
+    )
+  },
+}
+
+function planCreation(state: RolloutState, host: string, steps: readonly number[]): DeployOperation {
+  const guest = resolveGuestNode(state, host)
+  const exists = findGuestNode(state.facts, guest) !== null
+  return {
+    kind: 'create-guest',
+    subject: host,
+    title: `${exists ? 'finish creating' : 'create'} on ${guest.node}`,
+    done: `created on ${guest.node}`,
+    notDone: exists ? 'creation not finished' : 'not created',
+    hosts: [host],
+    ...(steps.length === 0 ? { when: 'after-rollout' } : { when: 'before-step', steps }),
+    // Proxmox VE unpacks a template at full speed. Two at once would be slower and would affect running guests.
+    queue: `guests of ${guest.node}`,
+    check: () => requireNodeInRun(state, host, guest),
+    async run({ run }) {
+      const fresh = await createAndInspectGuest(run, state, host, guest)
+      if (steps.length === 0) return
+      return {
+        update: (context) => ({
+          ...context,
+          state: { ...context.state, facts: new Map([...context.state.facts, [host, fresh]]) },
+        }),
+      }
+    },
+  }
+}
+
+function requireNodeInRun({ facts }: RolloutState, host: string, { node }: GuestCreationPlan): void {
+  if (facts.has(node)) return
+  const what = `${host} should be created on ${node}, which is not part of this run`
+  throw createRunRefusedError(
+    'node-excluded',
+    what,
+    host,
+    `bring ${node} back online, or assign ${host} to another node`,
+  )
+}
+
+/** If an earlier run started to create the guest on some node, that node is used. */
+function resolveGuestNode({ target, facts }: RolloutState, host: string): GuestCreationPlan {
+  const guest = target.guests?.[host]
+  if (guest === undefined) throw new Error(`there is no creation plan for ${host}`)
+  return { ...guest, node: findGuestNode(facts, guest) ?? guest.node }
+}
+
+function findGuestNode(facts: RolloutState['facts'], { vmid }: GuestCreationPlan): string | null {
+  const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
+  return statuses.find((status) => status.vmid === vmid && status.node !== null)?.node ?? null
+}
+
+async function createAndInspectGuest(
+  run: LockedDeploymentRun,
+  state: RolloutState,
+  host: string,
+  guest: GuestCreationPlan,
+): Promise<HostFacts> {
+  refuseAfterTimeLimit(run, `creating ${host}`)
+  await createAndStartGuest(run, host, guest, findGuestNode(state.facts, guest) !== null, state.facts)
+  if (state.target.hosts[host]?.os === 'other') return state.facts.get(host) as HostFacts
+  // Prevents older runs from writing to the newly added host.
+  await run.raiseFence(host)
+  const installed = await installMissingPackages(run, state.target, host)
+  if (installed !== null) run.progress.installed.push(installed)
+  const inspection = await inspectHostsConcurrently(run.session, state.target, [host])
+  refuseHostsNotReadyToDeploy(inspection, state.target, [])
+  return inspection.facts.get(host) as HostFacts
+}

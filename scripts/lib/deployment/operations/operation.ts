@@ -1,0 +1,71 @@
+/** A change to the hosts that is not a step of the rollout, such as installing packages or creating a guest. */
+import type { FailureCode } from '../../failure-codes.ts'
+
+/** "first" finishes what an earlier run left behind, before anything else is planned. */
+export type OperationTiming = 'first' | 'before-rollout' | 'before-step' | 'after-rollout'
+
+/** The plain data of an operation, which the dry run and the outcome show. */
+export interface OperationDescription {
+  /** An operation is identified by its kind and subject, also when the run plans again. */
+  readonly kind: string
+  /** A host, or whatever else the operation changes. */
+  readonly subject: string
+  /** For example "install tinc". */
+  readonly title: string
+  /** For example "installed tinc". */
+  readonly done: string
+  /** The state of its hosts without the operation, such as "not created". If absent, a failure makes it unknown. */
+  readonly notDone?: string
+  /** The hosts whose row in the outcome mentions the operation. */
+  readonly hosts: readonly string[]
+  readonly when: OperationTiming
+  /** For "before-step": it runs before the first of these steps. */
+  readonly steps?: readonly number[]
+  /** The IDs of earlier operations that must finish first. */
+  readonly needs?: readonly string[]
+  /** The hosts that are down while it runs. */
+  readonly interrupts?: readonly string[]
+  /** Why earlier steps cannot be rolled back once the operation has passed this point. */
+  readonly pointOfNoReturn?: string
+  /** What can be checked only during the run. */
+  readonly unchecked?: string
+  /** Bookkeeping, which only the JSON document lists. */
+  readonly isRoutine?: boolean
+}
+
+export interface Operation<Context> extends OperationDescription {
+  /** Operations with the same queue run one after another. Others of the same kind run concurrently. */
+  readonly queue?: string
+  /** The hosts are inspected and the run is planned again afterwards. Only before the rollout. */
+  readonly needsFreshFacts?: boolean
+  /** For "before-step": once it has started, every step waits for it. */
+  readonly blocksAllSteps?: boolean
+  /** For "first": the refusals that its unfinished work can cause. A dry run reports them as unchecked. */
+  readonly mayResolve?: readonly FailureCode[]
+  /** It leads to steps that the review could not show, so --reviewed is checked only before it. */
+  readonly supersedesReview?: boolean
+  /** Even if it fails, the hosts have everything that the lab describes. */
+  readonly isOptional?: boolean
+  /** Runs before the first change, and in a dry run. Changes nothing. Throws a FailureError to refuse the run. */
+  check?(): Promise<void> | void
+  /** Throws a FailureError on failure. The next run must be able to continue from any point. */
+  run(context: Context, passPointOfNoReturn: () => void): Promise<OperationEffect<Context> | void>
+  /** Asks the hosts whether `run` had its effect. Throws a FailureError if it did not. */
+  verify?(context: Context): Promise<void>
+}
+
+/** What only the run of an operation can tell. `done` and `hosts` replace those of the plan. */
+export type OperationEffect<Context> =
+  | 'nothing-to-do'
+  | (Partial<Pick<OperationDescription, 'done' | 'hosts'>> & {
+      /** Passes what the operation has learnt to the operations and steps that follow it. */
+      update?(context: Context): Context
+    })
+
+export interface OperationRecord extends OperationDescription {
+  readonly status: 'not-started' | 'nothing-to-do' | 'done' | 'failed'
+}
+
+export function operationId({ kind, subject }: Pick<OperationDescription, 'kind' | 'subject'>): string {
+  return `${kind}:${subject}`
+}
