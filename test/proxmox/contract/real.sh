@@ -76,3 +76,9 @@ ha_guest() {
   container "$1"
   ha-manager add "ct:$1" --state started --max_relocate 2
 }
+
+hold_migration_lock() {
+  mkdir -p /var/lock/pve-manager
+  systemd-run --quiet --unit=migration-lock flock "/var/lock/pve-manager/pve-migrate-$1" sleep 900
+}
+release_migration_lock() { systemctl stop migration-lock; }

@@ -105,3 +105,7 @@ pause_replication() { :; }
 
 # $1 VMID: a guest that HA keeps running on pve1.
 ha_guest() { :; }
+
+# $1 VMID: its migration lock is held, as it is by a running replication job.
+hold_migration_lock() { echo 1 | write "$sim/replicating"; }
+release_migration_lock() { rm -f "$sim/replicating"; }

@@ -4,6 +4,7 @@ const time = String.raw`\w{3} \w{3} [ \d]\d [\d:]{8} \d{4}`
 const lines = (...patterns: readonly string[]) =>
   new RegExp(patterns.map((pattern) => `(?=[^]*^${pattern}$)`).join(''), 'm')
 const until = (pattern: string) => `wait_for prints '${pattern}' ha-manager status`
+const newestMigration = 'pvesh get /nodes/pve1/tasks --vmid 701 --typefilter vzmigrate --limit 1 --output-format json'
 
 export const highAvailability: ContractSection = {
   name: 'high-availability',
@@ -62,8 +63,7 @@ export const highAvailability: ContractSection = {
       given: 'wait_for is_listed 701 running started',
       call: 'pvesh get /cluster/resources --type vm --output-format json',
       json: { vmid: 701, status: 'running', hastate: 'started' },
-      doubles: ['guests'],
-      except: { simulated: 'it has no HA' },
+      doubles: ['simulated', 'guests'],
     },
     {
       title: 'node-maintenance fails for an unknown node',
@@ -95,6 +95,37 @@ export const highAvailability: ContractSection = {
       call: 'ha-manager set ct:701 --state started',
       effect: ['wait_for is_listed 701 running started && echo managed', /managed/],
       doubles: [],
+    },
+    {
+      title: 'pct migrate of an HA guest exits 0 although the migration fails, and HA starts the guest again',
+      given: 'hold_migration_lock 701',
+      call: 'pct migrate 701 pve2 --restart',
+      effect: [
+        `wait_for prints 'lock file' ${newestMigration} && wait_for is_listed 701 pve1 running started && echo stayed`,
+        /stayed/,
+      ],
+      doubles: ['simulated'],
+      except: { guests: 'every migration of a guest of the node succeeds' },
+    },
+    {
+      title: 'the task of a failed HA migration has its error as its status',
+      given: 'release_migration_lock',
+      call: newestMigration,
+      json: { type: 'vzmigrate', upid: /^UPID:pve1:/, status: /^can't lock file .*pve-migrate-701/ },
+      doubles: ['simulated'],
+    },
+    {
+      title: 'pct migrate lets HA migrate its guest',
+      call: 'pct migrate 701 pve2 --restart',
+      effect: ['wait_for is_listed 701 pve2 running started && echo moved', /moved/],
+      doubles: ['simulated', 'guests'],
+    },
+    {
+      title: 'pct migrate lets HA migrate its guest back',
+      on: 'pve2',
+      call: 'pct migrate 701 pve1 --restart',
+      effect: ['wait_for is_listed 701 pve1 running started && echo moved', /moved/],
+      doubles: ['simulated', 'guests'],
     },
     {
       title: 'disarm-ha releases all watchdogs, after the command has returned',

@@ -34,7 +34,7 @@ export const nodeApi: ContractSection = {
       title: 'the status of a node has its memory in bytes',
       call: `pvesh get /nodes/pve1/status ${json}`,
       json: { memory: { total: Number, used: Number } },
-      doubles: ['guests'],
+      doubles: ['simulated', 'guests'],
     },
     {
       title: 'the options of the datacenter have the bandwidth limit as a property string',
@@ -112,6 +112,7 @@ export const nodeApi: ContractSection = {
       call: `pvesh get /nodes/pve1/tasks --vmid 404 --limit 1 ${json}`,
       json: { type: 'qmshutdown', status: /^VM quit\/powerdown failed/ },
       doubles: [],
+      except: { simulated: 'every shutdown succeeds' },
     },
   ],
 }

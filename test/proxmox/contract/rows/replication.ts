@@ -68,13 +68,13 @@ export const replication: ContractSection = {
       call: 'pct migrate 601 pve2',
       exit: 'nonzero',
       effect: ['conf_of 601', /nodes\/pve1\//],
-      doubles: ['guests'],
+      doubles: ['simulated', 'guests'],
     },
     {
       title: 'pct migrate --restart moves a container, and reverses its replication job',
       call: 'pct migrate 601 pve2 --restart --bwlimit 1024000',
       effect: [`conf_of 601; ${jobs}`, /nodes\/pve2\/[^]*^local: 601-0\n\ttarget pve1\n(?:\t.*\n)*\tsource pve2\n/m],
-      doubles: ['guests'],
+      doubles: ['simulated', 'guests'],
     },
     {
       title: 'qm migrate fails if its task does',
@@ -82,7 +82,7 @@ export const replication: ContractSection = {
       call: 'qm migrate 602 pve2 --online',
       exit: 'nonzero',
       effect: ['conf_of 602', /nodes\/pve1\//],
-      doubles: [],
+      doubles: ['simulated'],
       except: { guests: 'every migration of a guest of the node succeeds' },
     },
     {
@@ -91,7 +91,7 @@ export const replication: ContractSection = {
       given: String.raw`qm stop 602; edit_conf 602 '/^boot:/d; s/^scsi0:\(.*\),size=.*/unused0:\1/'; qm start 602`,
       call: 'qm migrate 602 pve2 --online --with-local-disks --bwlimit 1024000',
       effect: ['conf_of 602', /nodes\/pve2\//],
-      doubles: ['guests'],
+      doubles: ['simulated', 'guests'],
     },
     {
       title: 'pvesh delete only marks a job for removal',

@@ -4,10 +4,10 @@
 set -u
 pve=${QUORATE_ROOT-}/etc/pve
 root=${node_root-}
-path=$1 vmid='' content=''
+path=$1 vmid='' content='' task_type='' limit=50
 shift
 while [ $# -ge 2 ]; do
-  case $1 in --vmid) vmid=$2 ;; --content) content=$2 ;; esac
+  case $1 in --vmid) vmid=$2 ;; --content) content=$2 ;; --typefilter) task_type=$2 ;; --limit) limit=$2 ;; esac
   shift 2
 done
 node=${path#/nodes/}
@@ -65,7 +65,11 @@ list_guests() {
     home=${file%/*/*} id=${file##*/}
     case $file in */lxc/*) type=lxc ;; *) type=qemu ;; esac
     status_of "${root%/*}/${home##*/}" "${id%.conf}"
-    awk -v "fields=\"node\":\"${home##*/}\",\"status\":\"$status\",\"type\":\"$type\",\"vmid\":${id%.conf}" '
+    ha=$(show ha/resources.cfg | awk -v "id=${id%.conf}" '
+      /^[a-z]/ { is_own = $2 == id; if (is_own) state = "started" }
+      is_own && $1 == "state" { state = $2 }
+      END { if (state != "") printf "\"hastate\":\"%s\",", state }')
+    awk -v "fields=$ha\"node\":\"${home##*/}\",\"status\":\"$status\",\"type\":\"$type\",\"vmid\":${id%.conf}" '
       BEGIN { memory = 512 }
       /^\[/ { exit }
       $1 == "memory:" { memory = $2 }
@@ -74,12 +78,24 @@ list_guests() {
   done
 }
 
-# No job has ever run.
+# Every job has run, and fails only with run/sim/fails-to-replicate. migration.sh describes run/sim/replicating.
 list_jobs() {
+  failures=0 pid='' left=0
+  [ ! -e "$root/run/sim/fails-to-replicate" ] || failures=1
+  [ ! -s "$root/run/sim/replicating" ] || read -r left <"$root/run/sim/replicating"
+  [ "$left" -eq 0 ] || { pid=',"pid":1000' && echo $((left - 1)) >"$root/run/sim/replicating"; }
   show replication.cfg | awk '/^[a-z]+:/ { id = $2 } $1 == "target" { print id, $2 }' | while read -r id target; do
     [ -f "$pve/nodes/$node/lxc/${id%-*}.conf" ] || [ -f "$pve/nodes/$node/qemu-server/${id%-*}.conf" ] || continue
-    printf '{"fail_count":0,"guest":%s,"id":"%s","last_sync":0,"target":"%s"}\n' "${id%-*}" "$id" "$target"
+    printf '{"fail_count":%s,"guest":%s,"id":"%s","last_sync":%s%s,"target":"%s"}\n' "$failures" "${id%-*}" "$id" "$(date +%s)" "$pid" "$target"
   done
+}
+
+# Only migrations are recorded. The newest comes first.
+list_tasks() {
+  [ ! -f "$root/run/sim/tasks" ] || awk -v "node=$node" -v "vmid=$vmid" -v "type=$task_type" '
+    $1 == vmid && (type == "" || $2 == type) {
+      printf "{\"id\":\"%s\",\"status\":\"%s\",\"type\":\"%s\",\"upid\":\"UPID:%s:%08X:\"}\n", $1, substr($0, length($1 $2) + 3), $2, node, NR
+    }' "$root/run/sim/tasks" | tac | head -n "$limit"
 }
 
 list_backup_jobs() {
@@ -106,6 +122,8 @@ case $path in
   printf '{"mem":0,"status":"%s"}\n' "$status"
   ;;
 /nodes/*/replication) list_jobs | json_list ;;
+/nodes/*/tasks) list_tasks | json_list ;;
+"/nodes/$node/status") echo '{"memory":{"total":68719476736,"used":4294967296}}' ;;
 /cluster/backup) list_backup_jobs | json_list ;;
 /cluster/resources) list_guests | json_list ;;
 /cluster/options) printf '{%s}\n' "$(show datacenter.cfg | sed -n 's/^bwlimit: *\(.*\)/"bwlimit":"\1"/p')" ;;

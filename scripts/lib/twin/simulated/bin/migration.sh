@@ -1,0 +1,76 @@
+#!/bin/sh
+# Simulates pct | qm migrate VMID NODE [--restart] [--online] [--with-local-disks] [--bwlimit KIB]. Based on pve-container 6.1.10, qemu-server 9.2.6 and
+# pve-ha-manager 5.2.0. HA does its work before the command returns, and the command exits 0 whatever the result.
+#
+# Files in run/sim of the guest's node:
+#   fails-to-migrate  the task fails with this error, and the guest stays where it is
+#   replicating       the number of status queries for which the replication jobs keep running and hold the migration lock
+#   tasks             a line "VMID TYPE STATUS" for each migration
+#   migration-limit   the bandwidth limit of the last migration
+# shellcheck source=sim.sh
+. "${0%/*}/sim.sh"
+pve=$QUORATE_ROOT/etc/pve
+IFS=. read -r node _ <"$QUORATE_ROOT/etc/hostname"
+vmid=${2-} target=${3-} words=" $* "
+case ${guest_program:-pct} in
+pct) kind=lxc resource=ct task=vzmigrate ;;
+*) kind=qemu-server resource=vm task=qmigrate ;;
+esac
+conf=$pve/nodes/$node/$kind/$vmid.conf
+runs=$QUORATE_ROOT/run/guests/$vmid
+there=${QUORATE_ROOT%/*}/$target
+
+die() {
+  printf '%s\n' "$1" >&2
+  exit 255
+}
+
+fail_task() {
+  echo "$vmid $task $1" >>"$SIM/tasks"
+  [ -n "$is_ha" ] || die "$1"
+  exit 0
+}
+
+[ "$target" != "$node" ] || die 'target is local node.'
+if [ ! -e "$pve/corosync.conf" ] || [ ! -d "$pve/nodes/$target" ]; then die "no such cluster node '$target'"; fi
+[ -e "$there/run/sim/on" ] || die "Can't connect to destination address using public key"
+[ -f "$conf" ] || die "Configuration file 'nodes/$node/$kind/$vmid.conf' does not exist"
+is_ha=$(sed -n "/^$resource: *$vmid\$/,/^\$/p" "$pve/ha/resources.cfg" 2>/dev/null)
+case $is_ha in *'state ignored'*) is_ha= ;; esac
+
+if [ -n "$is_ha" ]; then
+  echo "Requesting HA migration for $resource $vmid to node $target"
+  sed -n 's/^bwlimit: *//p' "$pve/datacenter.cfg" >"$SIM/migration-limit" 2>/dev/null
+else
+  printf '%s\n' "$words" | sed -n 's/.* --bwlimit \([0-9]*\) .*/\1/p' >"$SIM/migration-limit"
+  [ ! -e "$runs" ] || case $kind:$words in
+  lxc:*' --restart '* | qemu-server:*' --online '*) ;;
+  lxc:*) fail_task 'running container can only be migrated in restart mode' ;;
+  *) die "can't migrate running VM without --online" ;;
+  esac
+  if [ "$kind" = qemu-server ] && [ -e "$runs" ] && grep -qE '^[a-z]+[0-9]+: [^ ]*-disk-' "$conf"; then
+    case $words in *' --with-local-disks '*) ;; *) fail_task "can't live migrate attached local disks without with-local-disks option" ;; esac
+  fi
+fi
+first_line "$SIM/replicating"
+[ "${line:-0}" -eq 0 ] || fail_task "can't lock file '/var/lock/pve-manager/pve-migrate-$vmid' - got timeout"
+locked=$(sed -n '/^\[/q;s/^lock: *//p' "$conf")
+[ -z "$locked" ] || fail_task "guest is locked ($locked)"
+[ ! -e "$SIM/fails-to-migrate" ] || fail_task "$(cat "$SIM/fails-to-migrate")"
+
+mkdir -p "$pve/nodes/$target/$kind" "$there/run/volumes" "$there/run/guests"
+for volume in "$QUORATE_ROOT/run/volumes/"*".vm-$vmid-"*; do [ ! -e "$volume" ] || mv "$volume" "$there/run/volumes/"; done
+mv "$conf" "$pve/nodes/$target/$kind/" || fail_task 'failed to move config to node'
+# The job to the target is reversed, and all jobs of the guest get the new source.
+if [ -f "$pve/replication.cfg" ]; then
+  sed "/^local: $vmid-/,/^\$/{s/target $target\$/target $node/;s/source .*/source $target/;}" "$pve/replication.cfg" >"$pve/replication.cfg.tmp.$$"
+  mv -f "$pve/replication.cfg.tmp.$$" "$pve/replication.cfg"
+fi
+# A VM keeps the ID of its start, because it keeps running.
+if [ -e "$runs" ] && [ "$kind" = lxc ]; then
+  rm "$runs"
+  QUORATE_ROOT=$there "$HERE/pct" start "$vmid" || fail_task 'migration problems'
+elif [ -e "$runs" ]; then
+  mv "$runs" "$there/run/guests/"
+fi
+echo "$vmid $task OK" >>"$SIM/tasks"
