@@ -82,7 +82,7 @@ test('where a host that was set up by hand is blocked, the others go on without 
   useAndClose(startTestBench(one, 20, [webRenderer], { configured: true }), async (bench) => {
     writeFileSync(hostFilePath(bench, 'n2'), 'mine\n')
     const refused = await bench.deploy(one)
-    assert.match(refused.failure?.now ?? '', /only n2 is blocked, .* --only n1 n3$/)
+    assert.match(refused.failure?.next ?? '', /only n2 is blocked, .* --only n1 n3$/)
     assert.is((await bench.deploy(one, { only: ['n1', 'n3'] })).exit, 0)
   }))
 

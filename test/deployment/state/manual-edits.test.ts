@@ -77,13 +77,10 @@ later('an edit blocks its host and is shown, line by line; the others can go on'
       why: null,
     },
   ])
-  assert.is(
-    refused.failure?.now,
-    'nothing was changed on any host; only n1 is blocked, so you can deploy the rest with --only n2 n3',
-  )
+  assert.is(refused.failure?.now, 'nothing was changed on any host')
   assert.match(
     refused.failure?.next ?? '',
-    `--override n1:${conf} (the old content is saved on the host in /var/lib/quorate/adopted/)`,
+    `--override n1:${conf} (the old content is saved on the host in /var/lib/quorate/adopted/); only n1 is blocked, so you can deploy the rest with --only n2 n3`,
   )
   assert.match(
     formatDeploymentOutcome(refused, true),
