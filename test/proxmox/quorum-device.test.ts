@@ -34,7 +34,7 @@ test('the first deployment forms the cluster and sets up its quorum device', asy
   const key = (await nodes.sh('pve3', 'ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')).split(' ')[1]
   await user.quorate(`trust ${device}=${key}`)
   user.commit()
-  assert.match((await user.quorate('deploy --adopt')).output, 'sets up corosync-qnetd')
+  assert.match((await user.quorate('deploy --adopt')).output, 'set up corosync-qnetd')
   await user.deploy('--adopt')
   assert.match(await nodes.sh('pve2', 'pvecm status'), votes)
   assert.match(await nodes.sh('pve3', 'corosync-qnetd-tool -lv'), /Cluster "bed":[^]*client certificate verified/)

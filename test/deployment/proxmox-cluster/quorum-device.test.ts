@@ -11,7 +11,6 @@ import { deviceAddress, renderPair, startPairWithDevice } from '../labs/quorum-d
 
 const database = '/etc/corosync/qdevice/net/nssdb'
 const pending = '/etc/corosync/qdevice/net/pending'
-const notes = ({ events }: TestBench) => events.flatMap((event) => (event.kind === 'waiting' ? event.detail : []))
 const assertDeployed = ({ exit, failure }: DeployOutcome) => assert.is(exit, 0, JSON.stringify(failure, null, 2))
 
 function assertStopped({ exit, failure, steps }: DeployOutcome, code: string, text: string): void {
@@ -27,8 +26,10 @@ function writeHostFile(bench: TestBench, host: string, path: string, content: st
 test('one deployment forms the cluster and sets up the device, and later ones leave the device alone', () =>
   useAndClose(startPairWithDevice('proxmox'), async (bench) => {
     const lab = renderPair('proxmox')
-    assertDeployed(await bench.deploy(lab, { apply: false }))
-    assert.match(notes(bench).join('\n'), `--apply sets up corosync-qnetd on the quorum device ${deviceAddress}`)
+    const planned = await bench.deploy(lab, { apply: false })
+    assertDeployed(planned)
+    const setup = planned.operations?.find(({ id }) => id === `quorum-device:${deviceAddress}`)
+    assert.match(setup?.title ?? '', 'set up corosync-qnetd')
     assert.not.ok(existsSync(hostFilePath(bench, 'device', '/usr/bin/corosync-qnetd')))
     assertDeployed(await bench.deploy(lab))
     assert.ok(existsSync(hostFilePath(bench, 'device', '/usr/bin/corosync-qnetd')))

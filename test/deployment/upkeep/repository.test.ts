@@ -61,11 +61,15 @@ test('a deployment sets the repository before it installs a package, and only if
     writeFileSync(source, paidPve)
     uninstallSimulatedPackage(bench.lab.folder('n1'), 'web')
     const chosen = { ...lab, repositories: { n1: 'no-subscription' } }
-    const isAnnounced = () => JSON.stringify(bench.events).includes('switches n1 to the no-subscription')
-    await bench.deploy(lab, { apply: false })
-    assert.not(isAnnounced())
-    await bench.deploy(chosen, { apply: false })
-    assert.equal([isAnnounced(), readFileSync(source, 'utf8')], [true, paidPve])
+    const planOperations = async (target: typeof lab) =>
+      (await bench.deploy(target, { apply: false })).operations?.filter(({ routine }) => routine !== true)
+    assert.equal(
+      (await planOperations(lab))?.map(({ id }) => id),
+      ['packages:n1'],
+    )
+    const [sources, packages] = (await planOperations(chosen)) ?? []
+    assert.match(sources?.title ?? '', 'switch to the no-subscription repositories')
+    assert.equal([packages?.needs, readFileSync(source, 'utf8')], [['apt-sources:n1'], paidPve])
     let wasFirst = false
     const report = (event: DeployEvent) => {
       if ('detail' in event && event.detail.includes('switched to the no-subscription'))
