@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import { collectChecks } from '../../../scripts/lib/deployment/operations/checks.ts'
 import { createOperationRunner } from '../../../scripts/lib/deployment/operations/runner.ts'
 import { buildDeploymentOutcome } from '../../../scripts/lib/deployment/run/outcome.ts'
-import type { DeploymentRunProgress, DeploymentRun } from '../../../scripts/lib/deployment/run/run.ts'
+import type { DeploymentRunProgress } from '../../../scripts/lib/deployment/run/run.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 import type { RolloutStepResult } from '../../../scripts/lib/deployment/step/step-result.ts'
@@ -24,7 +24,7 @@ function hostAfter(ends: Readonly<Record<number, 'confirmed' | 'reverted'>>) {
     operations: createOperationRunner(),
   }
   const run = { target: renderSmallLab({ body: 'one' }), commit: null, apply: true, only: [], without: [], progress }
-  return buildDeploymentOutcome(run as unknown as DeploymentRun, null).hosts['n1']
+  return buildDeploymentOutcome(run, null).hosts['n1']
 }
 
 test('of a host it is known which steps were not begun, so that nobody takes a part for the whole', () => {

@@ -40,15 +40,16 @@ export function collectChecks(): CollectedChecks {
     isStopped = error.exit === 5 || connectionFailures.has(code)
   }
   const attempt: Checks['attempt'] = async (check) => {
-    if (isStopped) return void addUnchecked('the remaining checks, which need the hosts')
     try {
-      return await check()
+      if (!isStopped) return await check()
+      addUnchecked('the remaining checks, which need the hosts')
     } catch (error) {
-      if (error instanceof FailureError) return void add(error)
+      if (error instanceof FailureError) add(error)
       // A check may rely on what an earlier check has just refused.
-      if (refusals.length === 0) throw error
-      return void addUnchecked('a check that relies on what was refused')
+      else if (refusals.length > 0) addUnchecked('a check that relies on what was refused')
+      else throw error
     }
+    return undefined
   }
   const finish = () => {
     const [first] = refusals
