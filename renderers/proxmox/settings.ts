@@ -11,7 +11,11 @@ import { pveStorageType, renderStorageCfgSection } from './storage.ts'
 import type { PveConfigSection } from './config-section.ts'
 import { renderRealmSection, renderRealmSyncJobs } from './realms/realm-sections.ts'
 import type { ProxmoxService } from './schema.ts'
-import { listHaGuests, addHaGuestsToPveDefinition } from './ha/replication-jobs-and-ha-guests.ts'
+import {
+  defaultReplicationRateMBps,
+  listHaGuests,
+  addHaGuestsToPveDefinition,
+} from './ha/replication-jobs-and-ha-guests.ts'
 import { listBackupAndReplicationTargets } from './health-and-rescue.ts'
 import type { BackupAndReplicationTargets } from '../shared/health/health-check.ts'
 
@@ -70,7 +74,7 @@ export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
   })
   const syncJobs = renderRealmSyncJobs(service)
   const shared: ProxmoxSettings = {
-    datacenter: service.datacenter === undefined ? [] : datacenterLines(lab, service.datacenter),
+    datacenter: datacenterLines(lab, service.datacenter ?? {}),
     storage: storages.flatMap(([id, storage]) => renderStorageCfgSection(lab, id, storage) ?? []),
     realms: realms.map(([name, realm]) => renderRealmSection(name, realm)),
     passwords: realms.filter(([, { bindDn }]) => bindDn !== undefined).map(([name]) => name),
@@ -96,8 +100,10 @@ export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
 /** Formats the options as pve-cluster writes them (DataCenterConfig.pm). */
 function datacenterLines(lab: Lab, { migration, ...all }: PveDatacenterOptions): readonly string[] {
   const subnet = migration === undefined ? undefined : lab.networks[migration.network]?.subnets[0]
+  // HA's migrations obey only this file. A limit that was set by hand is kept instead of this one.
+  const haLimit = listHaGuests(lab).length === 0 ? undefined : `migration=${defaultReplicationRateMBps * 1024}`
   const values = {
-    bwlimit: all.bandwidth === undefined ? undefined : `default=${all.bandwidth * 1024}`,
+    bwlimit: all.bandwidth === undefined ? haLimit : `default=${all.bandwidth * 1024}`,
     console: all.console,
     email_from: all.emailFrom,
     ha: all.shutdown === undefined ? undefined : `shutdown_policy=${all.shutdown}`,

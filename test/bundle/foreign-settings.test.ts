@@ -9,10 +9,15 @@ import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../.
 import { mergeIntoSharedConfigFile, revertSharedConfigFileChange } from '../../scripts/lib/bundle/entries/merge-file.ts'
 import { pveSectionConfigFormat } from '../../scripts/lib/bundle/entries/section-format.ts'
 import { pveKeyValueConfigFormat } from '../../scripts/lib/bundle/entries/key-value-format.ts'
-import { haveSameConfigFileEntries, isCoManagedFile } from '../../scripts/lib/deployment/state/shared-entries.ts'
+import {
+  findConflictingUnmanagedEntries,
+  haveSameConfigFileEntries,
+  isCoManagedFile,
+} from '../../scripts/lib/deployment/state/shared-entries.ts'
 import { buildSettingCase, locateAllSettings } from '../keys/courses.ts'
 import type { LabValues } from '../keys/lab-files.ts'
 import { renderLabValues } from '../keys/state.ts'
+import { everydayLab } from '../review/everyday-lab.ts'
 
 const sharedFilesOf = (lab: LabValues) =>
   Object.values(renderLabValues(lab).hosts).flatMap(({ parts }) =>
@@ -141,6 +146,27 @@ test('an option that leaves the lab leaves the other options of its line', () =>
     'bwlimit: restore=9\n',
   )
   assert.is(merge(pveKeyValueConfigFormat, 'startup: 2,up=30\n', '', 'startup: order=5\n'), 'startup: order=5,up=30\n')
+})
+
+test('the limit that "survives" implies is added only if there is none, and never replaces or removes another', () => {
+  const file = sharedFilesOf(everydayLab).find(({ path }) => path.endsWith('/datacenter.cfg'))!
+  const ours = file.entries?.['bwlimit'] ?? ''
+  assert.is(ours, 'bwlimit: migration=10240\n')
+  for (const [before, after] of [
+    ['', ours],
+    ['bwlimit: restore=9\n', 'bwlimit: migration=10240,restore=9\n'],
+    ['bwlimit: default=500000\n', 'bwlimit: default=500000\n'],
+    ['bwlimit: migration=500000\n', 'bwlimit: migration=500000\n'],
+  ] as const) {
+    assert.equal(findConflictingUnmanagedEntries(file, { text: before, names: new Set() }), [])
+    assert.is(merge(pveKeyValueConfigFormat, before, '', ours), after)
+    assert.is(merge(pveKeyValueConfigFormat, after, ours, ours), after)
+    assert.is(merge(pveKeyValueConfigFormat, after, ours, ''), before)
+    const isIntact = (text: string) =>
+      haveSameConfigFileEntries(file.own, text, ours, ['bwlimit'], new Map([['bwlimit', [ours]]]))
+    assert.equal([isIntact(after), isIntact(before)], [true, before === after])
+  }
+  assert.is(merge(pveKeyValueConfigFormat, ours, ours, 'bwlimit: default=51200\n'), 'bwlimit: default=51200\n')
 })
 
 test('a state that an earlier release wrote by default is neither removed nor enforced', () => {

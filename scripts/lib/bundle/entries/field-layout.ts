@@ -30,6 +30,11 @@ export interface ConfigListValueFormat {
    * these items.
    */
   readonly implied?: string
+  /**
+   * If the lab's whole value is `value`, it is only a default. It is not written while another writer has set one of the
+   * items in `unless`, and it never conflicts.
+   */
+  readonly fallback?: { readonly value: string; readonly unless: readonly string[] }
 }
 
 export const scalarConfigValueFormat: ConfigFieldValueFormat = { kind: 'scalar' }

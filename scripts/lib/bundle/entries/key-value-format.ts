@@ -18,7 +18,8 @@ const propertyString = { kind: 'list', assign: '=', keepsForeignItems: true } as
 const layouts = new Map<string, ConfigFieldValueFormat>([
   ['agent', { ...propertyString, defaultKey: 'enabled' }],
   ['audio', { kind: 'list', assign: '=' }],
-  ['bwlimit', propertyString],
+  // The limit that "survives" implies.
+  ['bwlimit', { ...propertyString, fallback: { value: 'migration=10240', unless: ['default', 'migration'] } }],
   ['card', { kind: 'list', assign: '=' }],
   ['cpu', { ...propertyString, defaultKey: 'cputype' }],
   ['features', { ...propertyString, implied: 'fuse=1,keyctl=1,nesting=1' }],

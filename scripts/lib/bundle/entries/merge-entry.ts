@@ -69,10 +69,23 @@ export function haveSameManagedFields(
         parseConfigListItems(layout, a.get(key) ?? ''),
         parseConfigListItems(layout, b.get(key) ?? ''),
       ]
+      if (value === layout.fallback?.value)
+        return (
+          layout.fallback.unless.some((name) => itemsA.has(name)) ===
+          layout.fallback.unless.some((name) => itemsB.has(name))
+        )
       return [...parseConfigListItems(layout, value).keys()].every(
         (name) => itemsA.get(name)?.value === itemsB.get(name)?.value,
       )
     }),
+  )
+}
+
+/** Whether the entry has only defaults, which overwrite nothing. */
+export function isFallbackEntry(format: SharedConfigFileFormat, text: string): boolean {
+  const fields = [...format.fields(text)].map(([key, value]) => ({ layout: format.layout(key), value }))
+  return (
+    fields.length > 0 && fields.every(({ layout, value }) => layout.kind === 'list' && value === layout.fallback?.value)
   )
 }
 
@@ -104,8 +117,13 @@ function mergeList(
   previous: readonly string[],
   wanted: string,
 ): string | undefined {
-  const [existing, desired] = [parseConfigListItems(layout, current), parseConfigListItems(layout, wanted)]
-  const ours = new Set(previous.flatMap((text) => [...parseConfigListItems(layout, text).keys()]))
+  const { fallback } = layout
+  const existing = parseConfigListItems(layout, current)
+  const written = previous.filter((text) => text !== fallback?.value || current.split(',').includes(text))
+  const ours = new Set(written.flatMap((text) => [...parseConfigListItems(layout, text).keys()]))
+  const isOverridden =
+    wanted === fallback?.value && fallback.unless.some((name) => existing.has(name) && !ours.has(name))
+  const desired = parseConfigListItems(layout, isOverridden ? '' : wanted)
   const others = [...existing].filter(([name]) => !ours.has(name) && !desired.has(name))
   if (others.length + desired.size === 0) return undefined
   const isSame = [...desired].every(([name, { value }]) => existing.get(name)?.value === value)

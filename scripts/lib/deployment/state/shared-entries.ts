@@ -9,7 +9,7 @@ import { isSecretFieldValue } from '../../bundle/entries/entry-secrets.ts'
 import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../../bundle/entries/format.ts'
 import { isSamePathIgnoringGuestNode } from '../../bundle/guests/guest-config.ts'
 import { removeManagedNicAliases } from '../../bundle/guests/guest-nics.ts'
-import { haveSameManagedFields } from '../../bundle/entries/merge-entry.ts'
+import { haveSameManagedFields, isFallbackEntry } from '../../bundle/entries/merge-entry.ts'
 import { mergeIntoSharedConfigFile, type DeployedConfigEntryVersions } from '../../bundle/entries/merge-file.ts'
 import type { HostConfigBundle, ManagedFileMetadata } from '../../bundle/rendering.ts'
 import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
@@ -131,7 +131,7 @@ export function findConflictingUnmanagedEntries(
   const [ours, existing] = [fileEntries(file), parseSharedConfigFileEntries(format, text)]
   const conflicting = [...ours].flatMap(([name, wanted]) => {
     const actual = existing.get(name)
-    if (actual === undefined || names.has(name)) return []
+    if (actual === undefined || names.has(name) || isFallbackEntry(format, wanted)) return []
     // Without its value, a secret must be assumed to differ.
     const hasSecret = [...format.fields(wanted).values()].some(isSecretFieldValue)
     return !hasSecret && haveSameManagedFields(format, actual, wanted, [wanted]) ? [] : [name]
