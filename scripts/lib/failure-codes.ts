@@ -168,6 +168,7 @@ export const failureCodeDescriptions = {
   'guest-unreachable': 'A guest does not answer after it was created or moved.',
   'guest-rename-refused': 'A guest cannot be renamed.',
   'guest-migration-blocked': 'A guest cannot migrate to its new node.',
+  'guest-migration-failed': 'Proxmox VE or HA gave up the migration of a guest.',
   'passthrough-unsafe': 'A PCI or USB device cannot be passed through, for example because the node uses it.',
   'guest-relocation-timeout': 'A guest did not stop or arrive in time for a migration or rename.',
   'bridge-missing': 'A node lacks a bridge that one of its guests needs.',

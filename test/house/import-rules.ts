@@ -33,6 +33,7 @@ const deploymentFolders = [
   'groups',
   'ceph',
   'trust',
+  'proxmox',
   'proxmox-cluster',
   'proxmox-guests',
   'step',
@@ -64,6 +65,7 @@ const rendererApiFiles = [
   'renderers/renderer.ts',
   'renderers/shared/model/lab.ts',
   'renderers/shared/model/guest-create-options.ts',
+  'renderers/shared/model/guest-placement.ts',
   'renderers/shared/model/guest-source-plan.ts',
   'renderers/shared/templates/template.ts',
   'renderers/shared/model/findings.ts',
@@ -78,6 +80,9 @@ const rendererApiFiles = [
   'renderers/shared/formats/normalize-interfaces.ts',
   'renderers/shared/formats/normalizers.ts',
   'renderers/shared/formats/parse-guest-config.ts',
+  'renderers/shared/formats/parse-property-string.ts',
+  'renderers/shared/formats/parse-pve-sections.ts',
+  'renderers/shared/formats/parse-storage-cfg.ts',
   'renderers/shared/formats/realm-usernames.ts',
 ]
 

@@ -37,7 +37,7 @@ test('a container migrates with a restart, and a VM live', async () => {
   })
   await user.deploy('--adopt')
   user.commit({ 'guests/wiki.yaml': container('pve2'), 'guests/app.yaml': vm('pve2') })
-  assert.match((await user.quorate('deploy')).output, 'Moves and restarts wiki (about 1 min). Moves app.')
+  assert.match((await user.quorate('deploy')).output, 'May move and restart wiki (about 1 min). May move app.')
   assert.is(await nodeOf(110), 'pve1')
   assert.match((await user.deploy()).output, /wiki +applied +migrated/)
   assert.equal(

@@ -1,6 +1,6 @@
 /** Describes guests that are created, changed, moved, renamed or no longer managed, and edits that have no effect. */
 import { isDeepStrictEqual } from 'node:util'
-import { defineEffect, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
+import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
 import { listGuestNodeTies } from '../../shared/model/node-ties.ts'
 import { resolveGuestHardwareSpec, type GuestWithCreateOptions, type GuestHardwareSpec } from '../guests/guest-spec.ts'
 import type { VmOrContainerHost } from '../guests/select-guests.ts'
@@ -17,6 +17,8 @@ const grown = defineEffect('disk-grown', 'info', 'Adds disk space to', 'guest', 
 const readdressed = defineEffect('guest-readdressed', 'info', 'Changes the network of', 'guest')
 const moved = defineEffect('guest-moved', 'info', 'Moves', 'guest', false)
 const movedOffline = defineEffect('guest-moved', 'outage', 'Moves and restarts', 'guest', false)
+const mayMove = defineEffect('guest-moved', 'notice', 'May move', 'guest', false)
+const mayMoveOffline = defineEffect('guest-moved', 'outage', 'May move and restart', 'guest', false)
 const moveBlocked = defineEffect('guest-moved', 'notice', 'Cannot move', 'guest', false)
 const renamed = defineEffect('guest-renamed', 'info', 'Renames', 'guest', false)
 const reused = defineEffect('guest-renamed', 'notice', 'Reuses the VMID of', 'guest', false)
@@ -43,7 +45,7 @@ export function describeGuestChangeImpact(
   const shapes = [resolveGuestHardwareSpec(before, old), resolveGuestHardwareSpec(after, next)] as const
   return [
     ...describeRename(old, next),
-    ...describeMove(old, next),
+    ...describeMove(after, old, next),
     ...describeSettings(next, ...shapes),
     ...describeCreationEdits(old, next, ...shapes),
     ...listIgnoredSourceEdits([before, old], [after, next]).map((detail) => ignored(next.name, detail)),
@@ -102,7 +104,7 @@ function describeRename(old: GuestWithCreateOptions, next: GuestWithCreateOption
   return [rename, rebooted(name, `${name} reboots to apply its new name, and keeps its SSH host keys.`, restartSeconds)]
 }
 
-function describeMove(old: GuestWithCreateOptions, next: GuestWithCreateOptions): readonly LabEffect[] {
+function describeMove(lab: Lab, old: GuestWithCreateOptions, next: GuestWithCreateOptions): readonly LabEffect[] {
   const { name, guest } = next
   if (old.guest.node === guest.node) return []
   const route = `from ${old.guest.node} to ${guest.node} before the first step`
@@ -112,9 +114,13 @@ function describeMove(old: GuestWithCreateOptions, next: GuestWithCreateOptions)
     return [moveBlocked(name, `${name} cannot migrate to ${guest.node} while it uses ${tie.what}. ${remedy}`)]
   }
   const condition = old.guest.create.cpu === 'host' ? ' With "cpu: host", that needs equal processors.' : ''
-  if (guest.type === 'vm') return [moved(name, `${name} is live-migrated ${route}.${condition}`)]
-  if (guest.create.restart === false)
+  if (guest.type === 'lxc' && guest.create.restart === false)
     return [ignored(name, `${name} has "restart: false", so it is not moved. Run: ${migrateCommand(next)}`)]
+  if (serviceDefinition(lab, 'corosync') === null) {
+    const detail = `The lab has no services/corosync.yaml, so ${name} can move to ${guest.node} only if you have joined the nodes to a cluster by hand. Otherwise the deployment is refused.`
+    return [guest.type === 'vm' ? mayMove(name, `${detail}${condition}`) : mayMoveOffline(name, detail, restartSeconds)]
+  }
+  if (guest.type === 'vm') return [moved(name, `${name} is live-migrated ${route}.${condition}`)]
   return [movedOffline(name, `${name} migrates ${route}. It is down while its disks are copied.`, restartSeconds)]
 }
 

@@ -1,5 +1,6 @@
 /** Hands out each key of a guest's configuration once, and collects what the lab cannot hold. */
-import { isPveTrue, parsePvePropertyString } from './property-string.ts'
+import { parseGuestVolume, type GuestConfigVolume } from '../../shared/formats/parse-guest-config.ts'
+import { isPveTrue } from '../../shared/formats/parse-property-string.ts'
 
 export interface GuestConfigReader {
   /** Returns the value, and marks the key as handled. */
@@ -48,27 +49,16 @@ export function trueIfSet(value: string | undefined): true | undefined {
   return isPveTrue(value) ? true : undefined
 }
 
-export interface ConfiguredVolume {
-  /** A volume ID such as "local-lvm:vm-100-disk-0", or a path on the node. */
-  readonly source: string
-  /** Undefined for a path. */
-  readonly storage: string | undefined
+export interface ConfiguredVolume extends GuestConfigVolume {
   /** Undefined unless the size is a whole number of GiB. */
   readonly diskGiB: number | undefined
-  readonly properties: ReadonlyMap<string, string>
 }
 
 /** Parses the value of a disk or mount point. */
-export function parseGuestVolume(value: string): ConfiguredVolume {
-  const properties = parsePvePropertyString(value, 'volume')
-  const source = properties.get('volume') ?? properties.get('file') ?? ''
-  const [, amount, unit] = /^([1-9]\d*)([GT])$/.exec(properties.get('size') ?? '') ?? []
-  return {
-    source,
-    storage: /^([A-Za-z][A-Za-z0-9._-]*):/.exec(source)?.[1],
-    diskGiB: amount === undefined ? undefined : Number(amount) * (unit === 'T' ? 1024 : 1),
-    properties,
-  }
+export function readGuestVolume(value: string): ConfiguredVolume {
+  const volume = parseGuestVolume(value)
+  const isWholeGiB = /^[1-9]\d*[GT]$/.test(volume.properties.get('size') ?? '')
+  return { ...volume, diskGiB: isWholeGiB ? volume.sizeBytes / 2 ** 30 : undefined }
 }
 
 /** Names a disk without `storage` or `diskGiB` in the report. */

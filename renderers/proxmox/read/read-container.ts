@@ -4,17 +4,17 @@ import type { BindMount, ContainerDevice, VmDisk } from '../../shared/model/gues
 import {
   describeUnsupportedVolume,
   omitEmptyValues,
-  parseGuestVolume,
+  readGuestVolume,
   parseWholeNumber,
   trueIfSet,
   type GuestConfigReader,
 } from './guest-config-reader.ts'
-import { isPveTrue, parsePvePropertyString } from './property-string.ts'
+import { parsePvePropertyString, isPveTrue } from '../../shared/formats/parse-property-string.ts'
 
 const supportedFeatures: readonly string[] = ['fuse', 'keyctl', 'nesting']
 
 export function importContainerKeys(config: GuestConfigReader): GuestCreateOptions {
-  const rootfs = parseGuestVolume(config.take('rootfs') ?? '')
+  const rootfs = readGuestVolume(config.take('rootfs') ?? '')
   const isRootSupported = rootfs.storage !== undefined && rootfs.diskGiB !== undefined
   if (!isRootSupported) config.leave(describeUnsupportedVolume('rootfs', rootfs))
   const swapMiB = parseWholeNumber(config.take('swap'))
@@ -40,7 +40,7 @@ function importMountPoints(config: GuestConfigReader): Pick<GuestCreateOptions, 
   const mounts: Record<string, VmDisk> = {}
   const bindMounts: Record<string, BindMount> = {}
   for (const [key, value] of config.takeAll(/^mp\d+$/)) {
-    const volume = parseGuestVolume(value)
+    const volume = readGuestVolume(value)
     const { source, storage, diskGiB, properties } = volume
     const folder = properties.get('mp') ?? ''
     if (!folder.startsWith('/')) config.leave(`${key} (its mount point is not an absolute path)`)

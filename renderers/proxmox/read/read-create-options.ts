@@ -8,7 +8,7 @@ import {
   parseWholeNumber,
   type GuestConfigReader,
 } from './guest-config-reader.ts'
-import { isPveTrue, parsePvePropertyString } from './property-string.ts'
+import { parsePvePropertyString, isPveTrue } from '../../shared/formats/parse-property-string.ts'
 import { importContainerKeys } from './read-container.ts'
 import { importVmKeys } from './read-vm.ts'
 
@@ -36,7 +36,7 @@ export function importGuestSettings(
     order: parseWholeNumber(parsePvePropertyString(config.take('startup') ?? '', 'order').get('order')),
     options: importOptions(type, config),
   })
-  const unmanaged = [...config.left, ...snapshots.map((name) => `the snapshot "${name}"`)]
+  const unmanaged = [...config.left, ...[...snapshots.keys()].map((name) => `the snapshot "${name}"`)]
   return { create, ...omitEmptyValues({ memoryMiB, unmanaged, pendingKeys }) }
 }
 

@@ -1,8 +1,8 @@
 /** Imports the datacenter options from datacenter.cfg. */
 import type { Lab } from '../../renderer.ts'
 import type { PveDatacenterOptions } from '../definition-types.ts'
-import { parsePvePropertyString } from './property-string.ts'
-import type { PveConfigFile } from './read-sections-and-realms.ts'
+import { parsePvePropertyString } from '../../shared/formats/parse-property-string.ts'
+import type { PveConfigFile } from './read-realms.ts'
 import type { ImportablePveConfigEntry } from './read.ts'
 
 export function importPveDatacenterOptions(

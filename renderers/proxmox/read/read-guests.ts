@@ -1,7 +1,7 @@
 /** Imports guests from their configuration files on the Proxmox VE nodes. */
 import type { ImportFact, GuestImportFact, RunningHost } from '../../renderer.ts'
 import { parseGuestConfig, type ParsedGuestConfig } from '../../shared/formats/parse-guest-config.ts'
-import { isPveTrue, parsePvePropertyString } from './property-string.ts'
+import { parsePvePropertyString, isPveTrue } from '../../shared/formats/parse-property-string.ts'
 import { importGuestSettings } from './read-create-options.ts'
 
 type GuestType = GuestImportFact['type']

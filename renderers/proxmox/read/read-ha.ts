@@ -2,7 +2,8 @@
 import type { Lab } from '../../renderer.ts'
 import type { PveHaDefinition, HaNodePlacementRule, PveHaResource } from '../definition-types.ts'
 import { splitCommaList } from './compare-entries.ts'
-import { parsePveSectionConfig, type ParsedPveSection, type PveConfigFile } from './read-sections-and-realms.ts'
+import type { PveConfigFile } from './read-realms.ts'
+import { parsePveSections, type PveConfigFileSection } from '../../shared/formats/parse-pve-sections.ts'
 import { findGuestNameByVmid } from './read-users.ts'
 import type { ImportablePveConfigEntry } from './read.ts'
 
@@ -15,11 +16,11 @@ export function importPveHaConfig(
   placementFiles: readonly PveConfigFile[],
   lab: Lab,
 ): readonly ImportablePveConfigEntry[] {
-  const resourceSections = parsePveSectionConfig(resources.text)
+  const resourceSections = parsePveSections(resources.text)
   const [first] = resourceSections
   if (first === undefined) return []
   const placementSections = placementFiles
-    .flatMap(({ text }) => parsePveSectionConfig(text))
+    .flatMap(({ text }) => parsePveSections(text))
     .filter(({ type }) => type !== 'resource-affinity')
   const entry: ImportablePveConfigEntry = {
     path: resources.path,
@@ -36,7 +37,7 @@ export function importPveHaConfig(
 
 /** A positive rule, or one with a guest outside the lab, stays unmanaged. */
 function importAntiAffinityRules({ path, text }: PveConfigFile, lab: Lab): readonly ImportablePveConfigEntry[] {
-  const rules = parsePveSectionConfig(text).filter(({ type }) => type === 'resource-affinity')
+  const rules = parsePveSections(text).filter(({ type }) => type === 'resource-affinity')
   return rules.map((section) => ({
     path,
     line: section.line,
@@ -52,8 +53,8 @@ function importAntiAffinityRules({ path, text }: PveConfigFile, lab: Lab): reado
 }
 
 function toHaDefinition(
-  resourceSections: readonly ParsedPveSection[],
-  placementSections: readonly ParsedPveSection[],
+  resourceSections: readonly PveConfigFileSection[],
+  placementSections: readonly PveConfigFileSection[],
   lab: Lab,
 ): PveHaDefinition | null {
   const named = resourceSections.map((section) => ({ section, name: findGuestNameByVmid(lab, section.id) }))
@@ -79,7 +80,7 @@ function toHaDefinition(
   }
 }
 
-function toHaResource({ value }: ParsedPveSection): PveHaResource {
+function toHaResource({ value }: PveConfigFileSection): PveHaResource {
   const state = value('state')
   return {
     ...(state === '' || state === 'started' ? {} : { state: state as NonNullable<PveHaResource['state']> }),
@@ -89,7 +90,10 @@ function toHaResource({ value }: ParsedPveSection): PveHaResource {
 }
 
 /** Parses nodes such as "pve1:2,pve2:1,pve3". A node without a number has the lowest priority. */
-function toHaPlacement({ value, isSet }: ParsedPveSection, guests: readonly (string | null)[]): HaNodePlacementRule {
+function toHaPlacement(
+  { value, isSet }: PveConfigFileSection,
+  guests: readonly (string | null)[],
+): HaNodePlacementRule {
   const nodes = splitCommaList(value('nodes')).map((node) => {
     const [name = '', priority = '0'] = node.split(':')
     return [name, Number(priority)] as const

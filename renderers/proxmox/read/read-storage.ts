@@ -3,7 +3,8 @@ import type { Lab } from '../../renderer.ts'
 import { isIpAddress, findContainingSubnet } from '../../shared/network/subnet.ts'
 import type { PveStorageDefinition } from '../definition-types.ts'
 import { splitCommaList } from './compare-entries.ts'
-import { parsePveSectionConfig, type ParsedPveSection, type PveConfigFile } from './read-sections-and-realms.ts'
+import type { PveConfigFile } from './read-realms.ts'
+import { parsePveSections, type PveConfigFileSection } from '../../shared/formats/parse-pve-sections.ts'
 import type { ImportablePveConfigEntry } from './read.ts'
 
 /**
@@ -11,7 +12,7 @@ import type { ImportablePveConfigEntry } from './read.ts'
  * still use it.
  */
 export function importPveStorages({ path, text }: PveConfigFile, lab: Lab): readonly ImportablePveConfigEntry[] {
-  return parsePveSectionConfig(text).map((section) => {
+  return parsePveSections(text).map((section) => {
     const addStorage =
       (storage: PveStorageDefinition | null): ImportablePveConfigEntry['into'] =>
       (service) =>
@@ -29,7 +30,7 @@ export function importPveStorages({ path, text }: PveConfigFile, lab: Lab): read
 }
 
 /** The values are not validated here, because the import drops anything that the schema rejects. */
-function commonKeys({ value }: ParsedPveSection): Pick<PveStorageDefinition, 'content' | 'nodes'> {
+function commonKeys({ value }: PveConfigFileSection): Pick<PveStorageDefinition, 'content' | 'nodes'> {
   const nodes = splitCommaList(value('nodes'))
   return {
     content: splitCommaList(value('content')) as PveStorageDefinition['content'],
@@ -41,7 +42,7 @@ function commonKeys({ value }: ParsedPveSection): Pick<PveStorageDefinition, 'co
  * Passwords and keys are not imported. The user of a CIFS share or Ceph storage is therefore omitted, and a Proxmox
  * Backup Server cannot be defined.
  */
-function toStorageDefinition(section: ParsedPveSection, lab: Lab): PveStorageDefinition | null {
+function toStorageDefinition(section: PveConfigFileSection, lab: Lab): PveStorageDefinition | null {
   const { type, value, isSet } = section
   const common = commonKeys(section)
   const shared = isSet('shared') ? { shared: true } : {}

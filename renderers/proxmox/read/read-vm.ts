@@ -4,16 +4,16 @@ import type { PciDevice, UsbDevice } from '../../shared/model/guest-create-optio
 import {
   describeUnsupportedVolume,
   omitEmptyValues,
-  parseGuestVolume,
+  readGuestVolume,
   trueIfSet,
   type GuestConfigReader,
 } from './guest-config-reader.ts'
-import { isPveTrue, parsePvePropertyString } from './property-string.ts'
+import { parsePvePropertyString, isPveTrue } from '../../shared/formats/parse-property-string.ts'
 
 /** `bootOrder` is the value of "boot", which is also imported as an option. */
 export function importVmKeys(config: GuestConfigReader, bootOrder: string): GuestCreateOptions {
   const isUefi = config.take('bios') === 'ovmf'
-  const efiDisk = parseGuestVolume(config.take('efidisk0') ?? '')
+  const efiDisk = readGuestVolume(config.take('efidisk0') ?? '')
   return omitEmptyValues({
     // The image or installer that the VM came from is unknown.
     existing: true as const,
@@ -31,7 +31,7 @@ export function importVmKeys(config: GuestConfigReader, bootOrder: string): Gues
 function importDisks(config: GuestConfigReader, bootOrder: string): GuestCreateOptions {
   const drives = ['scsi', 'virtio', 'sata', 'ide'].flatMap((bus) => config.takeAll(new RegExp(`^${bus}\\d+$`)))
   const disks = drives.flatMap(([slot, value]) => {
-    const volume = parseGuestVolume(value)
+    const volume = readGuestVolume(value)
     if (/[:/]vm-\d+-cloudinit(?:\.\w+)?$/.test(volume.source)) return []
     const isCdDrive = volume.properties.get('media') === 'cdrom'
     if (isCdDrive) config.leave(`${slot} (a CD drive)`)
@@ -59,7 +59,7 @@ function importDisks(config: GuestConfigReader, bootOrder: string): GuestCreateO
 function importTpm(config: GuestConfigReader): true | undefined {
   const state = config.take('tpmstate0')
   if (state === undefined) return undefined
-  if (parseGuestVolume(state).properties.get('version') === 'v2.0') return true
+  if (readGuestVolume(state).properties.get('version') === 'v2.0') return true
   config.leave('tpmstate0 (a TPM 1.2)')
   return undefined
 }

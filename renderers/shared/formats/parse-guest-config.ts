@@ -1,31 +1,97 @@
 /** Parses the configuration file of a Proxmox VE guest; see pct.conf(5) and qm.conf(5). */
+import { parsePvePropertyString } from './parse-property-string.ts'
+
+export interface GuestConfigSetting {
+  readonly key: string
+  readonly value: string
+  /** The setting as it is written. */
+  readonly line: string
+}
 
 export interface ParsedGuestConfig {
+  /** The settings that apply now, in the order of the file. A key may appear more than once. */
+  readonly current: readonly GuestConfigSetting[]
+  /** The lines of the guest's description, each with its "#". */
+  readonly comments: readonly string[]
   /** The settings that apply from the next start, so with pending changes. The host script compares the same ones. */
   readonly values: ReadonlyMap<string, string>
   readonly pendingKeys: readonly string[]
-  readonly snapshots: readonly string[]
+  /** The values that cloud-init had when the running VM started, for the keys that have changed since. */
+  readonly bootedWith: ReadonlyMap<string, string>
+  /** The settings of each snapshot, by name. */
+  readonly snapshots: ReadonlyMap<string, readonly GuestConfigSetting[]>
+}
+
+/** A disk, drive or mount point. */
+export interface GuestConfigVolume {
+  /** A volume ID, a path on the node, "cdrom" or "none". */
+  readonly source: string
+  /** Undefined unless `source` is a volume ID. */
+  readonly storage: string | undefined
+  /** NaN if no size is recorded. */
+  readonly sizeBytes: number
+  readonly properties: ReadonlyMap<string, string>
 }
 
 export function parseGuestConfig(text: string): ParsedGuestConfig {
-  const [main = '', ...sections] = text.split(/^(?=\[)/m)
-  const sectionName = (section: string) => /^\[([^\]]*)\]/.exec(section)?.[1] ?? ''
-  const isPending = (section: string) => ['PENDING', 'pve:pending'].includes(sectionName(section))
-  const values = new Map(parseLines(main))
+  const [main = '', ...rest] = `\n${text}`.split(/^(?=\[)/m)
+  const sections = rest.map((section) => [/^\[([^\]]*)\]/.exec(section)?.[1] ?? '', parseSettings(section)] as const)
+  const settingsIn = (...names: readonly string[]) =>
+    sections.flatMap(([name, settings]) => (names.includes(name) ? settings : []))
+  const [current, pending] = [parseSettings(main), settingsIn('PENDING', 'pve:pending')]
+  return {
+    current,
+    comments: main.split('\n').filter((line) => line.startsWith('#')),
+    ...applyPendingChanges(current, pending),
+    bootedWith: new Map(settingsIn('special:cloudinit').map(({ key, value }) => [key, value])),
+    snapshots: new Map(sections.filter(([name]) => name !== 'PENDING' && !name.includes(':'))),
+  }
+}
+
+export function isGuestVolumeKey(key: string): boolean {
+  return /^(?:rootfs|(?:mp|scsi|sata|ide|virtio|efidisk|tpmstate|unused)\d+)$/.test(key)
+}
+
+export function parseGuestVolume(value: string): GuestConfigVolume {
+  const properties = parsePvePropertyString(value, 'volume')
+  const source = properties.get('volume') ?? properties.get('file') ?? ''
+  const [, amount, unit = ''] = /^([\d.]+)([KMGT]?)$/.exec(properties.get('size') ?? '') ?? []
+  return {
+    source,
+    storage: /^([A-Za-z][\w.-]*):/.exec(source)?.[1],
+    sizeBytes: Number(amount) * 1024 ** ['', 'K', 'M', 'G', 'T'].indexOf(unit),
+    properties,
+  }
+}
+
+export function listConfiguredVolumes(
+  settings: readonly GuestConfigSetting[],
+): readonly (GuestConfigVolume & { readonly key: string })[] {
+  return settings.flatMap(({ key, value }) => (isGuestVolumeKey(key) ? [{ key, ...parseGuestVolume(value) }] : []))
+}
+
+/** Accepts more spellings than Proxmox VE does, so that a check for dangerous settings misses none. */
+function parseSettings(text: string): readonly GuestConfigSetting[] {
+  return text.split('\n').flatMap((line) => {
+    const [, key, value = ''] = /^[ \t]*([\w.-]+)[ \t]*[:=](.*)$/s.exec(line) ?? []
+    return key === undefined ? [] : [{ key, value: value.replaceAll(/^[ \t]+|[ \t\r]+$/g, ''), line }]
+  })
+}
+
+function applyPendingChanges(
+  current: readonly GuestConfigSetting[],
+  pending: readonly GuestConfigSetting[],
+): Pick<ParsedGuestConfig, 'values' | 'pendingKeys'> {
+  const isReadByProxmox = ({ line }: GuestConfigSetting) => /^[a-z]/.test(line)
+  const values = new Map(current.filter(isReadByProxmox).map(({ key, value }) => [key, value]))
   const pendingKeys: string[] = []
-  for (const [key, value] of sections.filter(isPending).flatMap(parseLines)) {
+  for (const { key, value } of pending.filter(isReadByProxmox)) {
     const keys = key === 'delete' ? (value.match(/[^\s,;!]+/g) ?? []) : [key]
     pendingKeys.push(...keys)
     if (key === 'delete') for (const deleted of keys) values.delete(deleted)
     else values.set(key, withCurrentSize(key, value, values.get(key) ?? ''))
   }
-  // A section such as "special:cloudinit" is not a snapshot.
-  const snapshots = sections.flatMap((section) => (isPending(section) ? [] : [sectionName(section)]))
-  return { values, pendingKeys, snapshots: snapshots.filter((name) => !name.includes(':')) }
-}
-
-function parseLines(text: string): readonly (readonly [string, string])[] {
-  return [...text.matchAll(/^([a-z][\w.-]*)[ \t]*[:=](.*)$/gm)].map(([, key = '', value = '']) => [key, value.trim()])
+  return { values, pendingKeys }
 }
 
 /** Resizing a container's disk updates only the main section (pve-container 6.1.10, LXC/Config.pm). */

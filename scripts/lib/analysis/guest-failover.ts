@@ -13,6 +13,7 @@ import {
 } from '../../../renderers/renderer.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
+import { findGuestPlacementObstacles } from '../../../renderers/shared/model/guest-placement.ts'
 
 /** A guest that another node has to start. */
 export interface GuestFailover {
@@ -104,9 +105,26 @@ function findObstacle(
   const [host, node] = [lab.hosts[guest], to === null ? undefined : lab.hosts[to]]
   if (host === undefined) return null
   const ties = listGuestNodeTies(host)
-  const tie = ties.find(({ isMapped }) => !isMapped)
-  if (tie !== undefined)
+  const others = Object.values(lab.hosts).filter(
+    ({ name, guest: facts }) => facts !== null && name !== guest && (placement.get(name) ?? facts.node) === to,
+  )
+  const taken = others.reduce((sum, { memoryMiB = Number.NaN }) => sum + memoryMiB, ownMemoryMiB)
+  const spare = Math.max(0, (node?.memoryMiB ?? Number.NaN) - taken)
+  const isConnected = (network: string) => {
+    const uplink = node === undefined ? null : findUplinkNetwork(lab, node, network)
+    return uplink !== null && !away.has(networkAttachmentId(uplink, to ?? ''))
+  }
+  const [obstacle] = findGuestPlacementObstacles({
+    ties,
+    isRunning: false,
+    storages: new Map([['disks', disks?.includes(to ?? '') === true]]),
+    networks: new Map(Object.keys(host.addresses).map((network) => [network, isConnected(network)])),
+    memory: { needed: host.memoryMiB ?? Number.NaN, spare },
+  })
+  if (obstacle?.kind === 'device') {
+    const [tie] = obstacle.ties
     return blocked(tie.at, `${guest} cannot fail over, because ${tie.what} ties it to ${host.guest?.node}`, tie.help)
+  }
   if (node === undefined && apartFrom !== undefined) {
     const message = `no other node is allowed to start ${guest}, which is kept apart from ${apartFrom.join(', ')}`
     return blocked(at, message, 'add a node, or remove the guest from "antiAffinity" in services/proxmox.yaml')
@@ -120,29 +138,22 @@ function findObstacle(
       fix: warningFinding(rule, disksAt, message, 'name the storage that has the disks:  storage: …'),
     }
   }
-  if (!disks.includes(node.name)) {
+  if (obstacle?.kind === 'storage') {
     const help = 'move the disks to shared storage'
     return blocked(disksAt, `${guest} would fail over to ${node.name}, which has no access to the guest's disks`, help)
   }
-  const missingNetwork = Object.keys(host.addresses).find((name) => {
-    const uplink = findUplinkNetwork(lab, node, name)
-    return uplink === null || away.has(networkAttachmentId(uplink, node.name))
-  })
-  if (missingNetwork !== undefined) {
-    const message = `${guest} would fail over to ${node.name}, which is not connected to the guest's network "${missingNetwork}"`
-    return blocked(hostLabPath(node, 'addresses'), message, `give ${node.name} an address in "${missingNetwork}"`)
+  if (obstacle?.kind === 'network') {
+    const message = `${guest} would fail over to ${node.name}, which is not connected to the guest's network "${obstacle.name}"`
+    return blocked(hostLabPath(node, 'addresses'), message, `give ${node.name} an address in "${obstacle.name}"`)
   }
-  const others = Object.values(lab.hosts).filter(
-    ({ name, guest: facts }) => facts !== null && name !== guest && (placement.get(name) ?? facts.node) === node.name,
-  )
-  const memory = checkMemory(host, node, others, ownMemoryMiB)
-  if (memory !== null || ties[0] === undefined || hasListedNodes === true) return memory
+  if (obstacle?.kind === 'memory') return describeMemoryObstacle(host, node, others, spare)
+  if (ties[0] === undefined || hasListedNodes === true) return null
   const message = `quorate cannot tell whether ${node.name} has ${ties[0].what}, which ${guest} needs`
   return { runs: 'unknown', fix: warningFinding(rule, ties[0].at, message, ties[0].help) }
 }
 
 /** `others` are the guests that already run on the node. */
-function checkMemory(guest: Host, node: Host, others: readonly Host[], ownMemoryMiB: number): FailoverObstacle | null {
+function describeMemoryObstacle(guest: Host, node: Host, others: readonly Host[], spareMiB: number): FailoverObstacle {
   const unsized = [node, guest, ...others].find(({ memoryMiB }) => memoryMiB === undefined)
   if (unsized !== undefined) {
     const what = unsized.kind === 'node' ? `${unsized.name} has` : `${unsized.name} uses`
@@ -150,10 +161,7 @@ function checkMemory(guest: Host, node: Host, others: readonly Host[], ownMemory
     const help = `add  memory: ${unsized.kind === 'node' ? '64GiB' : '4GiB'}`
     return { runs: 'unknown', fix: warningFinding(rule, hostLabPath(unsized, 'memory'), message, help) }
   }
-  const taken = others.reduce((sum, { memoryMiB = 0 }) => sum + memoryMiB, ownMemoryMiB)
-  const [left, needed] = [Math.max(0, (node.memoryMiB ?? 0) - taken), guest.memoryMiB ?? 0]
-  if (left >= needed) return null
-  const message = `${guest.name} needs ${formatMebibytes(needed)} of memory, but would fail over to ${node.name}, which has only ${formatMebibytes(left)} free`
+  const message = `${guest.name} needs ${formatMebibytes(guest.memoryMiB ?? 0)} of memory, but would fail over to ${node.name}, which has only ${formatMebibytes(spareMiB)} free`
   const help = `give ${node.name} more memory or fewer guests, or let ${guest.name} fail over to a node with more free memory`
   return { runs: 'no', fix: warningFinding(rule, hostLabPath(node, 'memory'), message, help) }
 }

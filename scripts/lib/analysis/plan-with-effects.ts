@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, type Lab, type LabEffect } from '../../../renderers/renderer.ts'
 import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
+import { findGuestRestartRefusals } from '../rollout/guest-restart-refusals.ts'
 import { addNeededAptPackagesToPlan } from '../rollout/needed-packages.ts'
 import { planRollout, type RolloutPlannerResult } from '../rollout/plan.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
@@ -18,6 +19,11 @@ export function planRolloutAndListChangeEffects(sides: Omit<BaseRevisionComparis
   const refusals = findGuestRenameRefusals(sides.renames, before.hosts, renderers)
   if (refusals.length > 0) return { result: { kind: 'refused', refusals }, effects: [] }
   const planned = planRollout(before, after, changes, renderers, { last: listJumpHosts(after) })
+  const outages = findGuestRestartRefusals(before, after, sides.renames)
+  if (outages.length > 0) {
+    const all = [...outages, ...(planned.kind === 'refused' ? planned.refusals : [])]
+    return { result: { kind: 'refused', refusals: all }, effects: [] }
+  }
   const result = addNeededAptPackagesToPlan(planned, before.hosts, after)
   if (result.kind === 'refused') return { result, effects: [] }
   const labs = { before: baseLab, after: sides.labs.at(-1) as Lab }

@@ -61,7 +61,7 @@ function secondNetworkHint(group: Id): string {
   return `avoid the outage by first deploying a second network for ${group}, if the service supports one ("quorate check" shows how)`
 }
 
-function acceptOutageHint(group: Id): string {
+export function acceptOutageHint(group: Id): string {
   return `accept the outage for this change with  deploy --accept-outage ${group}`
 }
 

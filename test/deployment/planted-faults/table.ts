@@ -32,9 +32,6 @@ export const table: GuardTable = {
     ['refuseStepsThatCephCannotSpare', 'deployment/ceph/deploy', 'a degraded Ceph refuses the run'],
     ['createCephStepScheduler', 'deployment/ceph/deploy', 'the time limit ends the wait'],
   ],
-  'proxmox-cluster/newest-backups.ts': [
-    ['listRunningVmids', 'deployment/refusals/cluster', 'a list of guests that is cut off'],
-  ],
   'proxmox-cluster/recover-cluster-jobs.ts': [
     ['recoverNode', 'deployment/refusals/cluster', 'a join of an earlier run that'],
   ],
@@ -100,9 +97,16 @@ export const table: GuardTable = {
     ['deployRun: run, state }', 'deployment/step/verify-ssh-access', 'a user whom a host does not'],
     ['deployRun: refuseStepClosingUsedPorts', 'deployment/traffic/deploy', 'a connection that appears during the run'],
   ],
-  'proxmox-cluster/pvesh-api.ts': [
-    ['parsePveApiRows', 'deployment/refusals/answers', 'output of pvesh that is not JSON'],
+  'proxmox/guests.ts': [
     ['listClusterGuests', 'deployment/refusals/answers', 'a guest without a node is refused'],
+  ],
+  'proxmox/migrate-guest.ts': [
+    ['migrateGuest', 'deployment/proxmox-guests/migrate-guest', 'HA gives up, the run stops at once'],
+    ['waitOrThrow', 'deployment/proxmox-guests/relocation', 'leaves the guest where it was'],
+  ],
+  'proxmox/pvesh.ts': [
+    ['queryPveList', 'deployment/refusals/answers', 'a reply that is not a list'],
+    ['parseJson', 'deployment/refusals/answers', 'output of pvesh that is not JSON'],
   ],
   'proxmox-guests/back-up-guest.ts': [
     ['backUpGuest', 'deployment/refusals/guests', '--backup-first is refused for a guest that'],
@@ -551,13 +555,14 @@ export const table: GuardTable = {
   ],
   'proxmox-migration/migrate-and-rename.ts': [
     ['migrateOrRenameGuest: refuseAfterTimeLimit', 'deployment/proxmox-guests/relocation', 'no guest is migrated after the time limit'],
-    ['waitOrFail', 'deployment/proxmox-guests/relocation', 'leaves the guest where it was'],
+    ['waitOrFail', 'deployment/proxmox-guests/relocation', 'a VM that does not start again'],
   ],
   'proxmox-migration/plan-relocations.ts': [
     ['planGuestMigrationsAndRenames: refusal.why', 'deployment/proxmox-guests/relocation', 'does not rename a member of etcd'],
     ['planGuestMigrationsAndRenames: node-excluded', 'deployment/proxmox-guests/relocation', 'to a node that is left out'],
     ['planGuestMigrationsAndRenames: refuseOutage', 'deployment/proxmox-guests/relocation', 'takes a group below its minimum'],
     ['planGuestMigrationsAndRenames: refuseObstacles', 'deployment/proxmox-guests/relocation', 'to a node that cannot take it'],
+    ['applyRestartPolicy', 'deployment/proxmox-guests/relocation', 'a VM with an unknown status is not renamed'],
     ['refuseOutage', 'deployment/proxmox-guests/relocation', 'takes a group below its minimum'],
   ],
   'proxmox-migration/refuse-obstacles.ts': [

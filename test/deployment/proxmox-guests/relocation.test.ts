@@ -4,17 +4,14 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import type { PveClusterGuestSummary } from '../../../scripts/lib/deployment/proxmox-cluster/pvesh-api.ts'
-import {
-  pveConfigFileNames,
-  type PveConfigFiles,
-} from '../../../scripts/lib/deployment/proxmox-cluster/config/config-files.ts'
-import {
-  findMigrationObstacles,
-  type GuestMigrationPrecheckFacts,
-} from '../../../scripts/lib/deployment/proxmox-migration/migration-obstacles.ts'
+import type { PveClusterGuestSummary } from '../../../scripts/lib/deployment/proxmox/guests.ts'
 import { migrateOrRenameGuest } from '../../../scripts/lib/deployment/proxmox-migration/migrate-and-rename.ts'
 import { planGuestMigrationsAndRenames } from '../../../scripts/lib/deployment/proxmox-migration/plan-relocations.ts'
+import {
+  queryMigrationObstacles,
+  refuseObstacles,
+} from '../../../scripts/lib/deployment/proxmox-migration/refuse-obstacles.ts'
+import { createHostCommandRunner } from '../../../scripts/lib/deployment/host/command-runner.ts'
 import type { DeploymentRun } from '../../../scripts/lib/deployment/run/run.ts'
 import {
   findRenamedOrMovedGuests,
@@ -23,7 +20,7 @@ import {
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { applyMergePatch, type LabValues } from '../../keys/lab-files.ts'
 import { renderLabValues } from '../../keys/state.ts'
-import { everydayLab, wiki } from '../../review/everyday-lab.ts'
+import { docker, everydayLab, planEdit, wiki } from '../../review/everyday-lab.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -64,52 +61,12 @@ const live: PveClusterGuestSummary = {
   lock: '',
   tags: [],
 }
-const config = Object.fromEntries(pveConfigFileNames.map((name) => [name, ''])) as PveConfigFiles
-const definition = 'rootfs: tank:subvol-110-disk-0,size=8G\nnet0: name=eth0,bridge=vmbr0\n'
-const target = {
-  name: 'pve2',
-  storages: [{ storage: 'tank', active: 1, avail: 2 ** 34 }],
-  interfaces: ['vmbr0'],
-  spareMemoryBytes: 2 ** 31,
-}
-
-test('each obstacle to a migration is found, and none where there is none', () => {
-  const rule = 'node-affinity: near\n\tresources ct:110\n\tnodes pve1:2,pve2:1\n'
-  const limit = { 'datacenter.cfg': 'bwlimit: default=10240\n' }
-  const cases: readonly (readonly [Partial<GuestMigrationPrecheckFacts>, RegExp])[] = [
-    [{}, /^$/],
-    [{ guest: { ...live, lock: 'backup' } }, /^it is locked/],
-    [{ target: { ...target, spareMemoryBytes: Number.NaN } }, /^pve2 does not have 1024 MiB/],
-    [{ target: { ...target, interfaces: [] } }, /^pve2 has no bridge vmbr0$/],
-    [{ target: { ...target, storages: [] } }, /^the storage tank is not active/],
-    [{ definition: `${definition}mp0: tank:subvol-110-disk-1,mp=/srv,size=9G\n` }, /does not have 17 GiB free$/],
-    [{ definition: `${definition}mp0: /media,mp=/media\ndev0: /dev/dri/card0\nserial0: socket\n` }, /\(mp0, dev0\)$/],
-    [{ definition: `${definition}hostpci0: mapping=gpu\n` }, /^it has mapped devices \(hostpci0\)[^;]*$/],
-    [{ definition: `${definition}hostpci0: mapping=gpu\n`, guest: { ...live, isRunning: false } }, /^$/],
-    [{ definition: `${definition}lxc.mount.entry: /dev/dri dev/dri none bind\n` }, /\(lxc.mount.entry\)$/],
-    [{ definition: `${definition}lxc.mount.entry: /dev/net/tun dev/net/tun none bind\n` }, /^$/],
-    [{ definition: `${definition}ide2: local:iso/a.iso,media=cdrom\n` }, /^it has an ISO/],
-    [{ processorDifference: 'pve2 lacks avx' }, /^it has "cpu: host" and pve2 lacks avx/],
-    [{ conflictingRules: ['dns'] }, /^the rule "dns" keeps it apart/],
-    [{ jobs: [{ id: '110-0', guest: 110, target: 'pve2', last_sync: 1, fail_count: 1 }] }, /110-0 is not healthy$/],
-    [{ guest: { ...live, ha: 'started' } }, /^HA would migrate it at full speed/],
-    [
-      { guest: { ...live, ha: 'started' }, config: { ...config, ...limit, 'ha/rules.cfg': rule } },
-      /^the HA rule "near"[^;]*$/,
-    ],
-  ]
-  for (const [more, expected] of cases)
-    assert.match(
-      findMigrationObstacles({ guest: live, definition, config, jobs: [], target, ...more }).join('; '),
-      expected,
-    )
-})
-
 /** Builds a run whose nodes report only that wiki runs on pve1. */
-function runFor(rendering: LabRendering, more: Partial<DeploymentRun> = {}): DeploymentRun {
-  const resources = JSON.stringify([{ vmid: 110, type: 'lxc', node: 'pve1', status: 'running' }])
+function runFor(rendering: LabRendering, more: Partial<DeploymentRun> = {}, status = 'running'): DeploymentRun {
+  const resources = JSON.stringify([{ vmid: 110, type: 'lxc', node: 'pve1', status }])
   const ask = (_host: string, _verb: string, _words: unknown, input: readonly (readonly string[])[]) => {
-    const text = JSON.stringify(input).includes('resources') ? resources : '[]'
+    const other = JSON.stringify(input).includes('110.conf') ? '\n==> nodes/pve1/lxc/110.conf\n' : '[]'
+    const text = JSON.stringify(input).includes('/cluster/resources') ? resources : other
     return Promise.resolve({ refused: null, records: [['ended', '0', Buffer.from(text).toString('base64'), '']] })
   }
   const asked = { only: [], without: [], acceptOutage: [], relocatesGuests: true, progress: {}, report() {} }
@@ -126,8 +83,98 @@ function runFor(rendering: LabRendering, more: Partial<DeploymentRun> = {}): Dep
 test('a guest does not migrate to a node that cannot take it', () =>
   assertRefused(planGuestMigrationsAndRenames(runFor(moved), factsOf(edited({}), moved)), 'guest-migration-blocked', [
     'wiki',
-    'pve2',
+    'pve2 does not have 0 MiB',
   ]))
+
+test('an obstacle that the run removes first does not stop it', async () => {
+  const run = runFor(moved)
+  const commands = createHostCommandRunner(run.session, run.clock, () => Promise.resolve())
+  const relocation = {
+    ...findRenamedOrMovedGuests(factsOf(edited({}), moved), moved)[0]!,
+    live: { ...live, ha: 'started' },
+    restarts: true,
+  }
+  const obstacles = await queryMigrationObstacles(run, commands, relocation, [], [])
+  assert.equal(
+    obstacles.map(({ kind }) => kind),
+    ['memory', 'bandwidth'],
+  )
+  await assertRefused(refuseObstacles(run, commands, relocation, [], [], ['bandwidth']), 'guest-migration-blocked', [
+    'memory',
+  ])
+  await refuseObstacles(run, commands, relocation, [], [], ['memory', 'bandwidth'])
+})
+
+test('between nodes without a cluster, the plan promises no migration and the deployment refuses it', () => {
+  const separate = applyMergePatch(everydayLab, { 'services/corosync.yaml': null, [wiki]: { survives: null } })
+  const next = applyMergePatch(separate, { [wiki]: { node: 'pve2' } })
+  const [effect] = planEdit(separate, next).effects
+  assert.equal([effect?.action, effect?.severity], ['May move and restart', 'outage'])
+  assert.match(effect?.detail ?? '', 'only if you have joined the nodes')
+  const [before, after] = [renderLabValues(separate), renderLabValues(next)]
+  return assertRefused(
+    planGuestMigrationsAndRenames(runFor(after), factsOf(before, after)),
+    'guest-migration-blocked',
+    ['not in the same cluster'],
+  )
+})
+
+test('a plan is refused if moving a container or renaming a VM takes a group below its minimum', () => {
+  const refusals = (guests: readonly string[], edit: LabValues) => {
+    const before = applyMergePatch(everydayLab, {
+      'services/groups.yaml': { web: { guests, minimum: 1, probe: { port: 80 } } },
+    })
+    const { result } = planEdit(before, applyMergePatch(before, edit))
+    return result.kind === 'refused' ? result.refusals.map(({ why }) => why) : []
+  }
+  assert.equal(refusals(['wiki'], { [wiki]: { node: 'pve2' } }), [
+    'moving wiki restarts it, which reduces groups.web from 1 to 0 (needs 1)',
+  ])
+  assert.equal(refusals(['wiki', 'docker'], { [wiki]: { node: 'pve3' } }), [])
+  assert.equal(refusals(['wiki'], { [wiki]: { node: 'pve2', create: { restart: false } } }), [])
+  assert.equal(refusals(['docker'], { [docker]: { node: 'pve3' } }), [])
+  const rename = {
+    [docker]: null,
+    'guests/apps.yaml': everydayLab[docker]!,
+    'services/groups.yaml': { web: { guests: ['apps'] } },
+  }
+  assert.match(refusals(['docker'], rename).join(), 'renaming apps restarts it')
+})
+
+const withVm = (name: string) =>
+  renderLabValues({
+    ...applyMergePatch(everydayLab, { [wiki]: null, [docker]: null }),
+    [`guests/${name}.yaml`]: { ...(everydayLab[docker] as object), vmid: 110, node: 'pve1' },
+  })
+const [oldVm, renamedVm] = [withVm('wiki'), withVm('docs')]
+
+test('a VM with an unknown status is not renamed, because it may need a reboot', () =>
+  assertRefused(
+    planGuestMigrationsAndRenames(runFor(renamedVm, {}, 'unknown'), factsOf(oldVm, renamedVm)),
+    'guest-status-unknown',
+    ['docs'],
+  ))
+
+test('a VM that does not start again after its rename is a failure', () => {
+  const facts = factsOf(oldVm, renamedVm)
+  // With this system, nothing is written in the guest.
+  const target = {
+    ...renamedVm,
+    hosts: { ...renamedVm.hosts, docs: { ...renamedVm.hosts['docs']!, os: 'other' as const } },
+  }
+  const stdout = '\n==> nodes/pve1/qemu-server/110.conf\nname: docs\n[special:cloudinit]\nname: wiki\n'
+  const answer = () => Promise.resolve({ exit: 0, stdout, stderr: '' })
+  const relocation = {
+    ...findRenamedOrMovedGuests(facts, renamedVm)[0]!,
+    live: { ...live, isRunning: false },
+    restarts: true,
+  }
+  return assertRefused(
+    migrateOrRenameGuest(runFor(target), { query: answer, run: answer }, facts, relocation),
+    'guest-relocation-timeout',
+    ['docs has not started again'],
+  )
+})
 
 test('a guest does not migrate to a node that is left out', () => {
   const facts = new Map([...factsOf(edited({}), moved)].filter(([host]) => host !== 'pve2'))

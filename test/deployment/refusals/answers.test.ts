@@ -3,7 +3,8 @@ import { test } from 'uvu'
 import type { TabSeparatedFields } from '../../../scripts/lib/deployment/host/script-call.ts'
 import * as assert from 'uvu/assert'
 import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'
-import { listClusterGuests, parsePveApiRows } from '../../../scripts/lib/deployment/proxmox-cluster/pvesh-api.ts'
+import { listClusterGuests } from '../../../scripts/lib/deployment/proxmox/guests.ts'
+import { parsePveObject } from '../../../scripts/lib/deployment/proxmox/pvesh.ts'
 import { createHostCommandRunner, requireCommandSuccess } from '../../../scripts/lib/deployment/host/command-runner.ts'
 import { runBatchedHostCommands } from '../../../scripts/lib/deployment/host/probe.ts'
 import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
@@ -94,7 +95,12 @@ test('a long command is given up after 12 hours', async () => {
 })
 
 test('output of pvesh that is not JSON is refused', () =>
-  assertRefused(() => parsePveApiRows('n1', 'ipcc_send_rec'), 'malformed-reply', ['JSON']))
+  assertRefused(() => parsePveObject('n1', 'ipcc_send_rec'), 'malformed-reply', ['JSON']))
+
+test('a reply that is not a list is not taken for an empty one', () => {
+  const commands = commandsOn({ ask: [['ended', '0', encodeBase64Text('null'), '']] })
+  return assertRefused(listClusterGuests(commands, 'n1'), 'malformed-reply', ['not a JSON list'])
+})
 
 test('a guest without a node is refused', () => {
   const commands = commandsOn({ ask: [['ended', '0', encodeBase64Text('[{"vmid":100,"type":"lxc"}]'), '']] })

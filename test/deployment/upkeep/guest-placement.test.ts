@@ -110,6 +110,13 @@ test('a replicated guest is shut down instead of migrated if a device or a rule 
     assert.equal(await listCallsForFirstNode(setup), [shutDown], JSON.stringify(setup))
 })
 
+test('a replicated guest is shut down if the node of its replica lacks its bridge or its storage', async () => {
+  const fits = 'net0: virtio=02:00:00:00:00:01,bridge=vmbr0\nscsi0: tank:vm-101-disk-0'
+  assert.equal(await listCallsForFirstNode({ config: fits }), ['qm migrate 101 pve2', 'qm migrate 101 pve1'])
+  for (const config of [fits.replace('vmbr0', 'vmbr9'), fits.replace('tank', 'other')])
+    assert.equal(await listCallsForFirstNode({ config }), [shutDown], config)
+})
+
 test('a guest on Ceph migrates live without a replica, to a node that has its storage and its bridge', async () => {
   const calls = (config: string) =>
     listCallsForFirstNode({ hasCeph: true, config: `scsi0: vms:vm-101-disk-0\n${config}` })
@@ -125,7 +132,12 @@ test('an HA guest that cannot migrate safely is taken out of HA for the update, 
   const left = await listCallsForFirstNode({ isHa: true, config: 'cpu: host' })
   assert.equal(left, [maintenance('enable'), maintenance('disable')])
   const rules = 'resource-affinity: talos\n\taffinity negative\n\tresources vm:101,vm:102,vm:103\n'
-  for (const setup of [{ config: 'cpu: host', flags: 'sse' }, { config: 'hostpci0: mapping=gpu' }, { rules }])
+  for (const setup of [
+    { config: 'cpu: host', flags: 'sse' },
+    { config: 'hostpci0: mapping=gpu' },
+    { config: 'net0: virtio,bridge=vmbr9' },
+    { rules },
+  ])
     assert.equal(await listCallsForFirstNode({ isHa: true, ...setup }), [
       'ha-manager set vm:101 --state ignored',
       maintenance('enable'),
@@ -133,6 +145,12 @@ test('an HA guest that cannot migrate safely is taken out of HA for the update, 
       maintenance('disable'),
       'ha-manager set vm:101 --state started',
     ])
+})
+
+test('an HA guest is left to HA if only a node that HA would not choose lacks its bridge', async () => {
+  const rules = 'node-affinity: near\n\tresources vm:101\n\tnodes pve1:2,pve3:1\n'
+  const calls = await listCallsForFirstNode({ isHa: true, config: 'net0: virtio,bridge=vmbr9', rules })
+  assert.equal(calls, [maintenance('enable'), maintenance('disable')])
 })
 
 test.run()

@@ -87,10 +87,13 @@ export function createFakeUpkeepHosts(archive: Versions) {
         guest.status = path.endsWith('stopall') ? 'stopped' : 'running'
     }
     if (verb === 'migrate') state.done.push(args.join(' '))
-    if (path === '/nodes/pve1/replication') return state.jobs
+    if (path.endsWith('/replication')) return path === '/nodes/pve1/replication' ? state.jobs : []
+    if (path.endsWith('/tasks')) return []
+    if (path.endsWith('/storage')) return ['vms', 'tank'].map((storage) => ({ storage, active: 1, avail: 2 ** 40 }))
     return path === '/cluster/resources' ? guests : { bwlimit: state.bwlimit, memory: { total: 2 ** 34, used: 0 } }
   }
   const respond = (host: string, args: readonly string[]) => {
+    if (args.includes('storage.cfg')) return `\n==> ${args.slice(4).join('\n\n==> ')}\n`
     if (args[0] !== 'program') return args[0] === 'sh' ? script(host, args.slice(4)) : JSON.stringify(proxmox(args))
     if (args[1] !== undefined) state.done.push(`${host} program ${(hosts[host]!.has['program'] = args[1])}`)
     return hosts[host]!.has['program'] ?? '1'

@@ -1,5 +1,5 @@
 /** The cases that the scan cannot decide by itself. Paths are suffixes of source paths. */
-import { listWords, shellWords } from './scan.ts'
+import { shellWords } from './scan.ts'
 
 /**
  * Resolves a call with a variable subcommand or path to the actual commands, by reading the callers in the same file.
@@ -37,12 +37,6 @@ const power: CallResolver = (code) =>
  */
 export const indirectCalls: Readonly<Record<string, Readonly<Record<string, CallResolver>>>> = {
   'ceph/touched-nodes.ts': { 'pve-firewall': none, 'proxmox-firewall': none },
-  'proxmox-cluster/newest-backups.ts': {
-    'pvesh get /nodes/*/storage*': (code) =>
-      [...code.matchAll(/queryStorage\(node(?=,)/g)].map(({ 0: start, index }) => {
-        return ['pvesh', 'get', `/nodes/*/storage${listWords(code.slice(index + start.length))[0]}`]
-      }),
-  },
   'proxmox-cluster/leave-cluster.ts': {
     'pvecm *': (code) =>
       [...code.matchAll(/\brunPvecmWithRetries\(\s*tools,\s+\w+,\s+\[(?:'(\w+)')?/g)].map(([, word = '*']) => [
@@ -50,8 +44,8 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
         word,
       ]),
   },
-  'proxmox-cluster/pvesh-api.ts': { 'pvesh get *': none },
-  'proxmox-guests/volumes.ts': {
+  'proxmox/pvesh.ts': { 'pvesh get *': none },
+  'proxmox/storages.ts': {
     'pvesh get /nodes/*/storage/*/content/*': () => [['pvesh', 'get', '/nodes/*/storage/*/content/*']],
   },
   // This is cluster_tell, which only leave-cluster.ts uses.
@@ -80,10 +74,6 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
   'node-image/read-node-image.ts': { 'pvecm sshd': none, 'pct pveam': none, 'pveam pvesh': none, 'pvesh qm *': none },
   'protocol/verbs.ts': { 'pct qm': none, 'pve-firewall': none },
   'state/inspect.ts': { 'pve-firewall': none },
-  'upkeep/drain-node.ts': {
-    'pct --restart': () => [['pct', 'migrate', '--restart']],
-    'qm --online': () => [['qm', 'migrate', '--online', '--with-local-disks']],
-  },
   'upkeep/kernel-trial-boot.sh': { 'proxmox-boot-tool': none },
   'boot-checks/boot-checks.ts': { 'proxmox-boot-tool': none },
   'boot/essential-units.ts': { 'pve-firewall': none },
@@ -126,6 +116,9 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'step/quorum-gate.ts': ['pvecm status'],
   'text/replacement-text.ts': ['ha-manager set', 'qmrestore'],
   'twin/limitations.ts': ['pvecm on'],
+  'mobility/migration-obstacles.ts': ['pvestatd'],
+  'proxmox/migrate-guest.ts': ['pvesr status'],
+  'proxmox-migration/plan-relocations.ts': ['pvestatd on'],
   'upkeep/guest-status.ts': ['pvestatd'],
   'upkeep/drain-node.ts': ['ha-manager set', 'pvesr status'],
 }

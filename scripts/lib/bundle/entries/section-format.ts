@@ -1,17 +1,14 @@
-/**
- * The section format of Proxmox VE (storage.cfg, domains.cfg, ha/*.cfg), parsed like pve-common does (SectionConfig.pm
- * parse_config). A "type: id" header is followed by indented properties. Only a completely empty line ends a section,
- * so a header without an empty line before it is swallowed by the previous section.
- */
-import type { SharedConfigFileFormat, SharedConfigFileTextSpan } from './format.ts'
+/** Edits files in the section format of Proxmox VE (storage.cfg, domains.cfg, ha/*.cfg). */
+import {
+  parsePveSections,
+  splitPveSectionConfig,
+  parsePveSectionProperty,
+} from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import type { SharedConfigFileFormat } from './format.ts'
 import { sortCommaList } from './sort-comma-list.ts'
 import { booleanConfigValueFormat, scalarConfigValueFormat, type ConfigFieldValueFormat } from './field-layout.ts'
 import { splitLinesKeepEnds } from './split-lines.ts'
 import { pveSectionTypeFieldName } from './merge-entry.ts'
-
-// The character classes match Perl's \s and \S on bytes.
-const header = /^([^ \t\r\f\v\n]+):[ \t\r\f\v]*([^ \t\r\f\v\n]+)[ \t\r\f\v]*\n?$/
-const property = /^[ \t\r\f\v]+([^ \t\r\f\v\n]+)(?:[ \t\r\f\v]+([^\n]*[^ \t\r\f\v\n]))?[ \t\r\f\v]*\n?$/
 
 const flags = ['default', 'disable', 'restricted', 'shared', 'sparse', 'strict', 'verify']
 
@@ -29,48 +26,24 @@ const layouts = new Map<string, ConfigFieldValueFormat>([
 ])
 
 export const pveSectionConfigFormat: SharedConfigFileFormat = {
-  split(text) {
-    const pieces: SharedConfigFileTextSpan[] = []
-    let section: { readonly id: string; raw: string } | null = null
-    const close = (end: string) => {
-      if (section === null) return
-      const written = section.raw.endsWith('\n') ? section.raw : `${section.raw}\n`
-      pieces.push({ raw: section.raw + end, entries: [[section.id, written]] })
-      section = null
-    }
-    for (const line of splitLinesKeepEnds(text)) {
-      const id = header.exec(line)?.[2]
-      if (section !== null && line === '\n') close(line)
-      else if (section !== null) section.raw += line
-      else if (id !== undefined && !isComment(line)) section = { id, raw: line }
-      else pieces.push({ raw: line, entries: [] })
-    }
-    close('')
-    return pieces
-  },
+  split: (text) =>
+    splitPveSectionConfig(text).map(({ raw, section }) => ({
+      raw,
+      entries: section === null ? [] : [[section.id, section.text]],
+    })),
   print: (entries) => entries.map(([, text]) => `${text}\n`).join(''),
   normalize(text) {
-    const [first = '', ...rest] = splitLinesKeepEnds(text).filter((line) => !isComment(line))
-    const properties = rest.flatMap((line) => {
-      const [, key, value = ''] = property.exec(line) ?? []
-      return key === undefined ? [] : [`${key} ${sortCommaList(value)}`]
-    })
-    const [, type, id] = header.exec(first) ?? []
-    return [`${type}: ${id}`, ...properties.toSorted()].join('\n')
+    const [section] = parsePveSections(text)
+    const properties = listProperties(text).map(([key, value]) => `${key} ${sortCommaList(value)}`)
+    return [`${section?.type}: ${section?.id}`, ...properties.toSorted()].join('\n')
   },
-  fields(text) {
-    const [first = '', ...rest] = splitLinesKeepEnds(text)
-    const properties = rest.flatMap((line) => {
-      const [, key, value = ''] = isComment(line) ? [] : (property.exec(line) ?? [])
-      return key === undefined ? [] : [[key, value] as const]
-    })
-    return new Map([[pveSectionTypeFieldName, header.exec(first)?.[1] ?? ''], ...properties])
-  },
+  fields: (text) =>
+    new Map([[pveSectionTypeFieldName, parsePveSections(text)[0]?.type ?? ''], ...listProperties(text)]),
   withFields(text, changes) {
     const formatProperty = (key: string) => (changes.get(key) === undefined ? '' : `\t${key} ${changes.get(key)}\n`)
     const unplaced = new Set(changes.keys())
     const lines = splitLinesKeepEnds(text).map((line) => {
-      const key = property.exec(line)?.[1] ?? ''
+      const key = parsePveSectionProperty(line)?.[0] ?? ''
       if (!changes.has(key)) return line
       return unplaced.delete(key) ? formatProperty(key) : ''
     })
@@ -81,6 +54,8 @@ export const pveSectionConfigFormat: SharedConfigFileFormat = {
   follows: () => false,
 }
 
-function isComment(line: string): boolean {
-  return /^[ \t\r\f\v]*#/.test(line)
+function listProperties(text: string): readonly (readonly [string, string])[] {
+  return splitLinesKeepEnds(text)
+    .map(parsePveSectionProperty)
+    .filter((pair) => pair !== null)
 }

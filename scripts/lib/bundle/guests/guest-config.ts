@@ -1,3 +1,4 @@
+import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { deriveNicLines, optionValue } from './guest-nics.ts'
 
 import { deriveHardwareLines } from './guest-hardware.ts'
@@ -24,14 +25,12 @@ export function wildcardNodeInGuestConfigPath(path: string): string {
  * keys such as net0 do not say which device they describe.
  */
 export function normalizeGuestConfig(text: string): string {
-  const mainLines = (text.split(/^\[/m)[0] ?? '').split('\n')
-  const configLines = mainLines.filter((line) => /^[a-z][a-z_-]*\d*:/.test(line))
-  const values = new Map(
-    configLines.map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 1).trim()]),
-  )
+  const { current, comments } = parseGuestConfig(text)
+  const settings = current.filter(({ line }) => /^[a-z][a-z_-]*\d*:/.test(line))
+  const values = new Map(settings.map(({ key, value }) => [key, value]))
   const derived = [...values].flatMap(([key, value]) => derivedLines(key, value, values))
-  const comments = mainLines.filter((line) => line.startsWith('#'))
-  return [...configLines, ...derived, ...deriveHardwareLines(values, comments)].map((line) => `${line}\n`).join('')
+  const lines = [...settings.map(({ line }) => line), ...derived, ...deriveHardwareLines(values, comments)]
+  return lines.map((line) => `${line}\n`).join('')
 }
 
 function derivedLines(key: string, value: string, values: ReadonlyMap<string, string>): readonly string[] {

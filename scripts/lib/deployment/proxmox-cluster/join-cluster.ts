@@ -4,7 +4,8 @@ import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
 import { inspectFilesOnHost } from '../state/inspect.ts'
 import type { Session } from '../host/session.ts'
-import { runReadOnlyPveCommand } from './run-pve-query.ts'
+import { runReadOnlyHostCommand } from '../host/client/commands.ts'
+import { describeTimeout } from '../host/probe-failure.ts'
 import {
   startPvecmCreateOrJoin,
   authorizeRootSshKey,
@@ -92,9 +93,9 @@ async function setUpRootLogin(
     if (attempt > 0) await clock.sleep(retryDelayMs)
     // Authorize the key on every attempt, because writes can be lost while the peer's /etc/pve is coming back.
     await authorizeRootSshKey(session, peer, key)
-    const result = await runReadOnlyPveCommand(session, node, [...login, 'pvecm', 'apiver'])
+    const result = await runReadOnlyHostCommand(session, node, [...login, 'pvecm', 'apiver'])
     if (result.exit === 0) return
-    output = result.stderr.trim().split('\n').at(-1) ?? ''
+    output = result.exit === 124 ? describeTimeout(result) : (result.stderr.trim().split('\n').at(-1) ?? '')
   }
   await clearJoinHostKeys(session, node)
   throw new FailureError(

@@ -2,20 +2,26 @@
  * Determines which settings a joining node carries over and which it loses. A join replaces the node's /etc/pve with
  * the cluster's (pve-cluster 9.1.6, Setup.pm finish_join).
  */
+import {
+  parsePveSectionsById,
+  splitPveListValue,
+  type PveConfigFileSection,
+} from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import {
+  parsePveStorageCfg,
+  isStorageOnNode,
+  storageDataLocationKey,
+} from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { pveSectionConfigFormat } from '../../bundle/entries/section-format.ts'
 import type { Session } from '../host/session.ts'
 import { inspectFilesOnHost } from '../state/inspect.ts'
 import {
   formatTruncatedList,
   parseUserCfgRecords,
-  parsePveSectionsById,
   readPveConfigFiles,
-  splitPveListValue,
   type PveConfigFiles,
   type PveConfigProblem,
-  type PveConfigFileSection,
 } from './config/config-files.ts'
-import { isStorageOnNode, parsePveStorageCfg, storageDataLocationKey } from './config/storages.ts'
 import { saveEtcPveOnJoiningNode } from '../host/client/proxmox-cluster.ts'
 
 /** The settings in a node's /etc/pve. */

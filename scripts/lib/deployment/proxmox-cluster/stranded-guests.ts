@@ -1,7 +1,11 @@
 /** Determines from the cluster-wide configuration what happens to the guests of a permanently dead node. Pure. */
-import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
-import { pveSectionConfigFormat } from '../../bundle/entries/section-format.ts'
-import { isSharedStorageSection, parsePveStorageCfg } from './config/storages.ts'
+import {
+  parseGuestConfig,
+  listConfiguredVolumes,
+  type GuestConfigSetting,
+} from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { parsePveSections, parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { parsePveStorageCfg, isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 
 export interface GuestOnDeadNode {
   /** The VMID. */
@@ -40,43 +44,31 @@ export function classifyDeadNodeGuestRecovery(
   clusterFiles: PveClusterConfigTexts,
   onlineNodes: readonly string[],
 ): GuestOnDeadNode {
-  // Snapshots and pending changes follow the first section header.
-  const currentConfig = text.split(/^\[/m)[0] ?? ''
-  const name = /^(?:hostname|name):[ \t]*(\S+)/m.exec(currentConfig)?.[1] ?? ''
-  return { ...guest, name, fate: determineFate(guest, currentConfig, clusterFiles, onlineNodes) }
+  const { current } = parseGuestConfig(text)
+  const name = current.find(({ key }) => key === 'hostname' || key === 'name')?.value ?? ''
+  return { ...guest, name, fate: determineFate(guest.id, current, clusterFiles, onlineNodes) }
 }
 
-const diskKeyPatterns = { lxc: /^(?:rootfs|mp\d+)$/, 'qemu-server': /^(?:ide|sata|scsi|virtio|efidisk|tpmstate)\d+$/ }
-
 function determineFate(
-  { id, kind }: Pick<GuestOnDeadNode, 'id' | 'kind'>,
-  text: string,
+  id: string,
+  settings: readonly GuestConfigSetting[],
   clusterFiles: PveClusterConfigTexts,
   onlineNodes: readonly string[],
 ): DeadNodeGuestRecoverability {
-  if (parseSharedConfigFileEntries(pveSectionConfigFormat, clusterFiles.resources).has(id)) return { kind: 'managed' }
-  const disks = text.split('\n').flatMap((line) => {
-    const [, key = '', value = ''] = /^([a-z]+\d*):[ \t]*(.+)$/.exec(line) ?? []
-    const [volume = '', ...options] = value.split(',')
-    return !diskKeyPatterns[kind].test(key) || volume === 'none' || options.includes('media=cdrom')
-      ? []
-      : [{ volume, options }]
-  })
+  if (parsePveSectionsById(clusterFiles.resources).has(id)) return { kind: 'managed' }
+  const disks = listConfiguredVolumes(settings).filter(
+    ({ key, source, properties }) =>
+      !key.startsWith('unused') && source !== 'none' && properties.get('media') !== 'cdrom',
+  )
   const storages = parsePveStorageCfg(clusterFiles.storages)
-  const isShared = (storage: string | null) => [storages.get(storage ?? '') ?? []].flat().some(isSharedStorageSection)
-  const local = disks.filter(({ volume }) => !isShared(parseStorageId(volume)))
+  const local = disks.filter(({ storage = '' }) => ![storages.get(storage) ?? []].flat().some(isSharedStorageSection))
   if (local.length === 0) return { kind: 'whole' }
-  const replicaNode = local.some(({ options }) => options.includes('replicate=0'))
+  const replicaNode = local.some(({ properties }) => properties.get('replicate') === '0')
     ? null
     : findReplicaNode(id, clusterFiles.jobs, onlineNodes)
   return replicaNode === null
-    ? { kind: 'lost', storage: parseStorageId(local[0]?.volume ?? '') }
+    ? { kind: 'lost', storage: local[0]?.storage ?? null }
     : { kind: 'copied', node: replicaNode }
-}
-
-/** Returns null if the volume is a path on the node. */
-function parseStorageId(volume: string): string | null {
-  return /^([A-Za-z][\w.-]*):/.exec(volume)?.[1] ?? null
 }
 
 /**
@@ -84,15 +76,8 @@ function parseStorageId(volume: string): string | null {
  * deletes their replicas.
  */
 function findReplicaNode(id: string, jobs: string, onlineNodes: readonly string[]): string | null {
-  const targets = [...parseSharedConfigFileEntries(pveSectionConfigFormat, jobs)].flatMap(([job, text]) =>
-    job.replace(/-\d+$/, '') === id && sectionProperty(text, 'remove_job') === null
-      ? [sectionProperty(text, 'target') ?? '']
-      : [],
-  )
+  const targets = parsePveSections(jobs)
+    .filter((job) => job.id.replace(/-\d+$/, '') === id && job.get('remove_job') === undefined)
+    .map(({ value }) => value('target'))
   return targets.find((target) => onlineNodes.includes(target)) ?? null
-}
-
-function sectionProperty(section: string, key: string): string | null {
-  const line = section.split('\n').find((each) => each.trim().split(/\s+/)[0] === key)
-  return line === undefined ? null : (line.trim().split(/\s+/)[1] ?? '')
 }

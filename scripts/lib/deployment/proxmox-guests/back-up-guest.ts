@@ -1,14 +1,9 @@
 /** Backs up a guest immediately, before a change that cannot be rolled back. */
 import { FailureError } from '../../failure.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
-import {
-  queryPveApi,
-  queryPveBwlimitArgs,
-  listClusterGuests,
-  pveApiValueToString,
-  type PveApiRow,
-  type PveClusterGuestSummary,
-} from '../proxmox-cluster/pvesh-api.ts'
+import { queryPveBwlimitArgs } from '../proxmox/limits.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { listBackupJobs, type PveBackupJob } from '../proxmox/jobs.ts'
 
 /**
  * Uses the storage of the guest's regular backup job, and prunes no existing backups. `node` is any node of the
@@ -16,14 +11,14 @@ import {
  */
 export async function backUpGuest(commands: HostCommandRunner, node: string, vmid: number): Promise<void> {
   const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
-  const jobs = await queryPveApi(commands, node, '/cluster/backup')
+  const jobs = await listBackupJobs(commands, node)
   const job = guest === undefined ? undefined : jobs.find((each) => coversGuest(each, guest))
   if (guest === undefined || job === undefined) {
     const what = `no backup job covers guest ${vmid}, so quorate does not know which storage to use`
     const next = "first deploy  backup: daily  in the guest's file, or omit --backup-first"
     throw new FailureError({ code: 'backup-job-missing', what, where: node, now: 'the guest was not changed', next }, 4)
   }
-  const options = ['--storage', pveApiValueToString(job['storage']) || 'local', '--mode', 'snapshot', '--remove', '0']
+  const options = ['--storage', job.storage, '--mode', 'snapshot', '--remove', '0']
   const args = ['vzdump', String(vmid), ...options, ...(await queryPveBwlimitArgs(commands, node))]
   const log = requireCommandSuccess(guest.node, `the backup of guest ${vmid}`, await commands.run(guest.node, args))
   // vzdump skips a guest that has just migrated, and still exits with 0.
@@ -35,8 +30,6 @@ export async function backUpGuest(commands: HostCommandRunner, node: string, vmi
     })
 }
 
-function coversGuest({ vmid, all, exclude, pool }: PveApiRow, guest: PveClusterGuestSummary): boolean {
-  if (typeof pool === 'string') return pool === guest.pool
-  const isListed = (list: unknown) => pveApiValueToString(list).split(',').includes(String(guest.vmid))
-  return Number(all) === 1 ? !isListed(exclude) : isListed(vmid)
+function coversGuest({ guests }: PveBackupJob, { vmid, pool }: PveClusterGuestSummary): boolean {
+  return guests.kind === 'pool' ? guests.pool === pool : guests.vmids.includes(vmid) === (guests.kind === 'listed')
 }

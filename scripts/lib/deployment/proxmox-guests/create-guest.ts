@@ -13,7 +13,8 @@ import { installGuestAgent } from './guest-agent.ts'
 import { disableSshSocket } from './ssh-socket.ts'
 import { writeNewVendorFile } from './vendor-files.ts'
 import { formatGuestLabel } from './missing-guests.ts'
-import { queryImageSizeBytes, listVmidVolumes } from './volumes.ts'
+import { listVmidVolumes } from './volumes.ts'
+import { queryImageSizeBytes } from '../proxmox/storages.ts'
 import {
   queryGuestCreation,
   shutDownNewGuest,

@@ -1,7 +1,7 @@
 /** Checks the storage for a guest's image, ISO or vendor file. */
 import { FailureError } from '../../failure.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
-import { pveApiValueToString, queryPveApi } from '../proxmox-cluster/pvesh-api.ts'
+import { listNodeStorages } from '../proxmox/storages.ts'
 
 /** The query also mounts a network storage, so that no file is written below its empty mount point. */
 export async function refuseUnsuitableStorage(
@@ -10,9 +10,8 @@ export async function refuseUnsuitableStorage(
   node: string,
   { storage, content }: { readonly storage: string; readonly content: string },
 ): Promise<void> {
-  const storages = await queryPveApi(commands, node, `/nodes/${node}/storage`, '--enabled', '1')
-  const found = storages.find((row) => row['storage'] === storage && pveApiValueToString(row['active']) !== '0')
-  const contents = pveApiValueToString(found?.['content']).split(',')
+  const found = (await listNodeStorages(commands, node)).find(({ id, isActive }) => id === storage && isActive)
+  const contents = found?.content ?? []
   if (contents.includes(content)) return
   const [problem, next] =
     found === undefined

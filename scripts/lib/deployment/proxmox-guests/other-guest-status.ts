@@ -3,7 +3,7 @@ import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox-cluster/pvesh-api.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 
 export interface OtherGuestStatus {
   /** The node that has the guest now or, if there is none, the node in the lab. */

@@ -6,7 +6,9 @@ import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
-import { queryPveBwlimitArgs, listClusterGuests, type PveClusterGuestSummary } from '../proxmox-cluster/pvesh-api.ts'
+import { findClusterGuestByVmid, type PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { migrateGuest, formatMigrateCommand } from '../proxmox/migrate-guest.ts'
+import { isRunningUnderOldName } from './unfinished-renames.ts'
 import { disableHostKeyRegeneration } from '../proxmox-guests/vm-host-keys.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
@@ -36,11 +38,11 @@ export async function findClusterGuest(
   node: string,
   { guest }: GuestRenameOrMove,
 ): Promise<PveClusterGuestSummary | undefined> {
-  return (await listClusterGuests(commands, node)).find(({ vmid }) => vmid === guest.vmid)
+  return await findClusterGuestByVmid(commands, node, guest.vmid)
 }
 
 export function migrateCommand({ guest: { tool, vmid, node } }: GuestRenameOrMove): readonly string[] {
-  return [tool, 'migrate', String(vmid), node, ...(tool === 'pct' ? ['--restart'] : ['--online', '--with-local-disks'])]
+  return formatMigrateCommand({ type: tool === 'pct' ? 'lxc' : 'qemu', vmid, isRunning: true }, node)
 }
 
 export function listGroupMargins(run: DeploymentRun, facts: AllFacts, { host, node }: GuestRenameOrMove) {
@@ -71,7 +73,7 @@ export function describeRelocation({
  * remaining work.
  */
 export async function migrateOrRenameGuest(
-  run: DeploymentRun,
+  run: MaybeLockedRun,
   commands: HostCommandRunner,
   facts: AllFacts,
   relocation: GuestMigrationOrRename,
@@ -98,27 +100,15 @@ export async function migrateOrRenameGuest(
     if (run.target.hosts[host]?.os !== 'other') await disableHostKeyRegeneration(run.session, host)
     await call('qm', 'set', vmid, '--name', host)
     if (restarts) await call('qm', 'reboot', vmid, '--timeout', String(60 * timeoutFactor(run.session, host)))
+    // The command returns before the VM is started again.
+    if (restarts)
+      await waitOrFail('guest-relocation-timeout', run, host, `${host} has not started again`, 120, async () =>
+        (await isRunningUnderOldName(commands, node, guest.vmid)) ? `check the task log of ${node}` : null,
+      )
   }
-  // A container with an unknown status counts as stopped. If it is running after all, pct refuses to migrate it without
-  // --restart.
-  const migration = migrateCommand(relocation).filter((word) => restarts || word !== '--restart')
-  if (needsMove) await call(...migration, ...(await queryPveBwlimitArgs(commands, node)))
+  const tools = { commands, clock: run.clock, keepLease: run.keepLease }
+  if (needsMove) await migrateGuest(tools, { guest: live, name: host, to: guest.node })
   const destination = needsMove ? guest.node : node
-  // For an HA guest the command only queues the migration.
-  await waitOrFail(
-    'guest-relocation-timeout',
-    run,
-    host,
-    `${host} has not finished migrating to ${destination}`,
-    live.ha === '' ? 120 : 3600,
-    async () => {
-      const now = await findClusterGuest(commands, destination, relocation)
-      const isSettled = now?.lock === '' && now.isRunning === live.isRunning && !/migrate|relocate/.test(now.ha)
-      return now?.node === destination && isSettled
-        ? null
-        : `it is on ${now?.node ?? 'no node'}; check the task log of ${node}`
-    },
-  )
   onRelocated()
   run.session.reconnect(host)
   if (facts.has(host) && live.isRunning) await waitForLogin(run, commands, host)

@@ -3,7 +3,8 @@ import { createRunRefusedError } from '../../failure.ts'
 import { findGuestRenameRefusals } from '../../rollout/rename-refusals.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { createHostCommandRunner } from '../host/command-runner.ts'
-import type { PveClusterGuestSummary } from '../proxmox-cluster/pvesh-api.ts'
+import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { addUnfinishedRenames } from './unfinished-renames.ts'
 import { reportDeploymentWarningsOnce } from '../run/report-warnings.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../run/run.ts'
 import type { HostFacts } from '../state/facts.ts'
@@ -32,8 +33,9 @@ export async function planGuestMigrationsAndRenames(
     renames.size === 0 ? [] : findGuestRenameRefusals(renames, deployedLab(run, facts).hosts, run.renderers)
   if (refusal !== undefined)
     throw createRunRefusedError('guest-rename-refused', refusal.why, refusal.host, refusal.waysOut.join('; or '))
-  const edits = run.relocatesGuests === true ? findRenamedOrMovedGuests(facts, run.target) : []
+  if (run.relocatesGuests !== true) return []
   const commands = createHostCommandRunner(run.session, run.clock, () => Promise.resolve())
+  const edits = await addUnfinishedRenames(commands, facts, run.target, findRenamedOrMovedGuests(facts, run.target))
   const relocations: GuestMigrationOrRename[] = []
   const selected = edits.filter(({ host, node, guest }) =>
     [host, node, guest.node].some((name) => isHostSelectedByOnlyOption(run, name)),
@@ -70,6 +72,13 @@ function applyRestartPolicy(
 ): GuestMigrationOrRename {
   const { host, guest, node } = edit
   const takesNewName = edit.needsRename && run.target.hosts[host]?.os !== 'other'
+  if (guest.tool === 'qm' && takesNewName && live.hasUnknownStatus === true)
+    throw createRunRefusedError(
+      'guest-status-unknown',
+      `Proxmox VE does not know whether ${host} is running, so quorate cannot reboot it for its new name`,
+      host,
+      `run "systemctl restart pvestatd" on ${node}, and deploy again`,
+    )
   const restarts = live.isRunning && (guest.tool === 'pct' ? edit.needsMove : takesNewName)
   if (!restarts || (run.postponeRestarts !== true && guest.keepsRunning !== true)) return { ...edit, live, restarts }
   const command = guest.tool === 'pct' ? migrateCommand(edit).join(' ') : `qm reboot ${guest.vmid}`

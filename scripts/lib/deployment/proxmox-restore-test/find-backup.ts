@@ -2,22 +2,19 @@
  * Finds the newest backup of a guest, and checks that its node has the memory and disk space to restore it. Changes
  * nothing.
  */
+import { parseGuestConfig, type GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import {
-  queryPveApi,
-  querySpareMemoryBytes,
-  pveApiValueToString,
-  type PveClusterGuestSummary,
-  type PveApiRow,
-} from '../proxmox-cluster/pvesh-api.ts'
+import { querySpareMemoryBytes } from '../proxmox/limits.ts'
+import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { listNodeStorages, listStorageVolumes, type PveStorageVolume } from '../proxmox/storages.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
-import { parseGuestConfigEntries, resourcesNeededToRestoreGuest, type GuestConfigEntries } from './guest-config.ts'
+import { resourcesNeededToRestoreGuest } from './guest-config.ts'
 
 export interface RestorableBackup {
   /** The volume ID, for example "safe:backup/ct/110/2026-01-04T02:30:00Z". */
   readonly volume: string
-  readonly config: GuestConfigEntries
+  readonly config: readonly GuestConfigSetting[]
   /** The storage to restore to. `diskGiB` is the total size of the guest's disks. */
   readonly storage: string
   readonly diskGiB: number
@@ -34,17 +31,13 @@ export async function findRestorableBackup(
 ): Promise<RestorableBackup> {
   const refusal = (code: FailureCode, what: string, next: string) =>
     new FailureError({ code, what, where: node, now: 'nothing was restored', next }, 4)
-  const storages = await queryPveApi(commands, node, `/nodes/${node}/storage`, '--enabled', '1')
-  const found: PveApiRow[] = []
-  const backupStorages = storages.filter(({ content }) => pveApiValueToString(content).includes('backup'))
-  const offline = backupStorages
-    .filter(({ active }) => pveApiValueToString(active) === '0')
-    .map(({ storage }) => pveApiValueToString(storage))
-  for (const { storage } of backupStorages.filter((each) => !offline.includes(pveApiValueToString(each['storage'])))) {
-    const path = `/nodes/${node}/storage/${pveApiValueToString(storage)}/content`
-    found.push(...(await queryPveApi(commands, node, path, '--content', 'backup', '--vmid', String(vmid))))
-  }
-  const volume = pveApiValueToString(found.toSorted((a, b) => Number(b['ctime']) - Number(a['ctime']))[0]?.['volid'])
+  const storages = await listNodeStorages(commands, node)
+  const found: PveStorageVolume[] = []
+  const backupStorages = storages.filter(({ content }) => content.includes('backup'))
+  const offline = backupStorages.filter(({ isActive }) => !isActive).map(({ id }) => id)
+  for (const { id } of backupStorages.filter(({ isActive }) => isActive))
+    found.push(...(await listStorageVolumes(commands, node, id, { content: 'backup', vmid })))
+  const volume = found.toSorted((a, b) => b.createdAt - a.createdAt)[0]?.id ?? ''
   if (volume === '' && offline.length > 0)
     throw refusal(
       'backup-not-found',
@@ -53,7 +46,7 @@ export async function findRestorableBackup(
     )
   if (volume === '')
     throw refusal('backup-not-found', `guest ${vmid} has no backup`, `create one: vzdump ${vmid} --storage STORAGE`)
-  const config = parseGuestConfigEntries(
+  const { current: config } = parseGuestConfig(
     requireCommandSuccess(node, `reading ${volume}`, await commands.query(node, ['pvesm', 'extractconfig', volume])),
   )
   const { diskBytes, memoryBytes, storage } = resourcesNeededToRestoreGuest(config)
@@ -63,10 +56,10 @@ export async function findRestorableBackup(
       `${volume} does not record the size of its disks`,
       'give each disk a size and create a new backup',
     )
-  const targetStorage = storages.find((each) => each['storage'] === storage) ?? {}
+  const { freeBytes = Number.NaN, totalBytes = 0 } = storages.find(({ id }) => id === storage) ?? {}
   const resources = [
     ['of memory', memoryBytes, await querySpareMemoryBytes(commands, node)],
-    [`on "${storage}"`, diskBytes, Number(targetStorage['avail']) - Number(targetStorage['total']) / 10],
+    [`on "${storage}"`, diskBytes, freeBytes - totalBytes / 10],
   ] as const
   for (const [what, needed, spare] of resources) {
     if (needed <= spare) continue

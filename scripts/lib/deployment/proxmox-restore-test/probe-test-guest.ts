@@ -5,7 +5,7 @@
 import type { Host, Probe } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
-import { parsePveApiRows, pveApiValueToString } from '../proxmox-cluster/pvesh-api.ts'
+import { runThroughGuestAgent } from '../proxmox/guests.ts'
 import { describeProbeFailure, type CommandResult } from '../host/probe-failure.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
@@ -46,17 +46,10 @@ export async function probeRestoredGuest(
   const { node, type } = testGuest
   const vmid = String(testGuest.vmid)
   const factor = timeoutFactor(commands, node, host.name)
-  const runInGuest = async (args: readonly string[]): Promise<CommandResult> => {
-    if (type === 'lxc') return await commands.query(node, ['pct', 'exec', vmid, '--', ...args])
-    const result = await commands.query(node, ['qm', 'guest', 'exec', vmid, '--', ...args])
-    if (result.exit !== 0) return result
-    const [execResult = {}] = parsePveApiRows(node, result.stdout)
-    return {
-      exit: Number(execResult['exitcode'] ?? 124),
-      stdout: pveApiValueToString(execResult['out-data']),
-      stderr: pveApiValueToString(execResult['err-data']),
-    }
-  }
+  const runInGuest = (args: readonly string[]): Promise<CommandResult> =>
+    type === 'lxc'
+      ? commands.query(node, ['pct', 'exec', vmid, '--', ...args])
+      : runThroughGuestAgent(commands, testGuest, args)
   const requireProbe = async (probe: Probe, runProbe: () => Promise<CommandResult>, next: string) => {
     const why = await pollUntilNoBlockerRemains(
       clock,

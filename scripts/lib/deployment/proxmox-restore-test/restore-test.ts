@@ -2,7 +2,7 @@
 import { isManagedHost, type Host } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { FailureError, type Failure } from '../../failure.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox-cluster/pvesh-api.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
 import {
   restoreTestTagPrefix,

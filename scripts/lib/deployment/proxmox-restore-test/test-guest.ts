@@ -2,10 +2,12 @@
  * Restores, isolates and destroys the temporary guest of a restore test. This is the only kind of guest that quorate
  * ever destroys.
  */
+import { parseGuestConfig, type GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { FailureError } from '../../failure.ts'
-import { queryPveBwlimitArgs, type PveClusterGuestSummary } from '../proxmox-cluster/pvesh-api.ts'
+import { queryPveBwlimitArgs } from '../proxmox/limits.ts'
+import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
-import { parseGuestConfigEntries, findGuestOptionsBreakingIsolation, type GuestConfigEntries } from './guest-config.ts'
+import { findGuestOptionsBreakingIsolation } from './guest-config.ts'
 import type { RestorableBackup } from './find-backup.ts'
 
 export interface RestoreTestGuest extends Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'> {
@@ -32,8 +34,8 @@ export async function restoreBackupAsTestGuest(
   const { node, type, vmid, tag } = testGuest
   const { volume, storage, diskGiB, config } = backup
   const nicArgs = config
-    .filter(([key]) => /^net\d+$/.test(key))
-    .flatMap(([key, value]) => {
+    .filter(({ key }) => /^net\d+$/.test(key))
+    .flatMap(({ key, value }) => {
       const nic = type === 'lxc' ? `name=eth${key.slice(3)}` : 'virtio'
       return [`--${key}`, [nic, ...(/bridge=[^,]+/.exec(value) ?? []), 'link_down=1'].join(',')]
     })
@@ -66,7 +68,7 @@ async function removeEmptyConfig(commands: HostCommandRunner, testGuest: Restore
   const { exit, stdout } = await commands.query(testGuest.node, ['cat', configPath(testGuest)])
   if (
     exit !== 0 ||
-    parseGuestConfigEntries(stdout).some(([key, value]) => key !== 'lock' && `${key}: ${value}` !== 'memory: 128')
+    parseGuestConfig(stdout).current.some(({ key, value }) => key !== 'lock' && `${key}: ${value}` !== 'memory: 128')
   )
     return
   await commands.run(testGuest.node, ['rm', '-f', configPath(testGuest)])
@@ -86,7 +88,7 @@ export async function isolateAndStartTestGuest(
   testGuest: RestoreTestGuest,
 ): Promise<void> {
   const { node, vmid } = testGuest
-  const config = parseGuestConfigEntries(await readTaggedConfig(commands, testGuest))
+  const config = await readTaggedConfig(commands, testGuest)
   await deleteCloudInitDrive(commands, testGuest, config)
   const keys = findGuestOptionsBreakingIsolation(config, vmid)
   const pattern = `^[[:space:]]*(${['parent', ...keys].join('|').replaceAll('.', '[.]')})[[:space:]]*[:=]`
@@ -95,10 +97,7 @@ export async function isolateAndStartTestGuest(
     'isolating the restored guest',
     await commands.run(node, ['sh', '-c', deleteLinesScript, 'sh', configPath(testGuest), pattern]),
   )
-  const remaining = findGuestOptionsBreakingIsolation(
-    parseGuestConfigEntries(await readTaggedConfig(commands, testGuest)),
-    vmid,
-  )
+  const remaining = findGuestOptionsBreakingIsolation(await readTaggedConfig(commands, testGuest), vmid)
   if (remaining.length > 0)
     throw testGuestError(
       testGuest,
@@ -119,10 +118,11 @@ export async function isolateAndStartTestGuest(
 async function deleteCloudInitDrive(
   commands: HostCommandRunner,
   { node, vmid }: RestoreTestGuest,
-  config: GuestConfigEntries,
+  config: readonly GuestConfigSetting[],
 ): Promise<void> {
-  const [drive] =
-    config.find(([key, value]) => /^(ide|sata|scsi)\d+$/.test(key) && value.includes(`vm-${vmid}-cloudinit`)) ?? []
+  const drive = config.find(
+    ({ key, value }) => /^(ide|sata|scsi)\d+$/.test(key) && value.includes(`vm-${vmid}-cloudinit`),
+  )?.key
   if (drive === undefined) return
   const args = ['qm', 'set', String(vmid), '--delete', drive]
   requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
@@ -139,13 +139,17 @@ export async function destroyRestoreTestGuest(commands: HostCommandRunner, testG
   requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
 }
 
-async function readTaggedConfig(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<string> {
+async function readTaggedConfig(
+  commands: HostCommandRunner,
+  testGuest: RestoreTestGuest,
+): Promise<readonly GuestConfigSetting[]> {
   const text = requireCommandSuccess(
     testGuest.node,
     "reading the restored guest's configuration",
     await commands.query(testGuest.node, ['cat', configPath(testGuest)]),
   )
-  if (parseGuestConfigEntries(text).some(([key, value]) => key === 'tags' && value === testGuest.tag)) return text
+  const { current } = parseGuestConfig(text)
+  if (current.some(({ key, value }) => key === 'tags' && value === testGuest.tag)) return current
   throw testGuestError(
     testGuest,
     `guest ${testGuest.vmid} does not have this run's tag`,

@@ -1,7 +1,7 @@
 /** Checks a restored guest with `os: other` from outside. No command is run in it, and its console is left alone. */
 import { FailureError } from '../../failure.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
-import { listClusterGuests } from '../proxmox-cluster/pvesh-api.ts'
+import { listClusterGuests } from '../proxmox/guests.ts'
 import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
 import type { RestoreTestGuest } from './test-guest.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'

@@ -1,25 +1,16 @@
 /** Moves guests off a node before its update, and returns them afterwards. Every operation is idempotent. */
-import {
-  queryPveApi,
-  queryPveBwlimitArgs,
-  listClusterGuests,
-  querySpareMemoryBytes,
-  pveApiValueToString,
-  type PveClusterGuestSummary,
-  type PveApiRow,
-} from '../proxmox-cluster/pvesh-api.ts'
+import { hasHaMigrationLimit } from '../proxmox/limits.ts'
+import { listClusterGuests, findClusterGuestByVmid, type PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { listReplicationJobs } from '../proxmox/jobs.ts'
+import { migrationTimeoutSeconds, migrateGuest } from '../proxmox/migrate-guest.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
 import { describeFailedGuestTasks, waitForKnownGuestStatus } from './guest-status.ts'
-import { findCephMigrationTarget } from './shared-storage-target.ts'
-import { createMigrationCheck, findUnmovableHaGuests } from './unmovable-guests.ts'
+import { canReturnToNode, findMigrationTarget, findUnmovableHaGuests, isAvailableNode } from './migration-targets.ts'
 import type { UnfinishedHostUpdate } from './upkeep-note.ts'
 import type { RollingUpdateRequest } from './request.ts'
-import { hostRunsProxmox } from './survey-updates.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-
-const migrationTimeoutSeconds = 3600
 
 /** Waits until no guest on the node is being backed up or migrated, and returns the running guests. */
 export async function listGuestsToDrain(
@@ -43,8 +34,7 @@ export async function listGuestsToDrain(
   const unmovable = await findUnmovableHaGuests(request, node, haGuests)
   const ids = (isManaged: boolean) =>
     running.filter((guest) => (guest.ha !== '' && !unmovable.includes(guest)) === isManaged).map(({ vmid }) => vmid)
-  const [{ bwlimit = '' } = {}] = await queryPveApi(request.commands, node, '/cluster/options')
-  if (ids(true).length > 0 && !/default|migration/.test(JSON.stringify(bwlimit))) {
+  if (ids(true).length > 0 && !(await hasHaMigrationLimit(request.commands, node))) {
     const next =
       'deploy  datacenter: { bandwidth: 50 }  in services/proxmox.yaml, using the MB/s that the link can spare, and run again'
     throw rollingUpdateAbortedError(
@@ -69,23 +59,14 @@ async function waitForReplication(
 ): Promise<void> {
   if (managed.length === 0) return
   await pollUpdateConditionOrThrow(request, `the HA guests on ${node} cannot be migrated`, 600, async () => {
-    const jobs = await queryPveApi(request.commands, node, `/nodes/${node}/replication`)
-    const unhealthyJobs = jobs.filter(
-      (job) => managed.includes(Number(job['guest'])) && isActiveJob(job) && !hasReplica(job),
+    const unhealthyJobs = (await listReplicationJobs(request.commands, node)).filter(
+      (job) => managed.includes(job.vmid) && !job.isDisabled && !job.isBeingRemoved && !job.hasReplica,
     )
-    const ids = unhealthyJobs.map((job) => pveApiValueToString(job['id'])).join(', ')
+    const ids = unhealthyJobs.map(({ id }) => id).join(', ')
     return unhealthyJobs.length === 0
       ? null
       : `replication has failed or never run; see ${ids} in "pvesr status" on ${node}`
   })
-}
-
-function isActiveJob(job: PveApiRow): boolean {
-  return Number(job['disable']) !== 1 && job['remove_job'] === undefined
-}
-
-function hasReplica(job: PveApiRow): boolean {
-  return Number(job['last_sync']) > 0 && Number(job['fail_count']) === 0
 }
 
 /**
@@ -174,9 +155,12 @@ export async function returnGuestsToNode(
       '--vms',
       stoppedVmids.join(','),
     )
-  for (const guest of nodeGuests)
-    if (guest.node !== node && isAvailableNode(request, guest.node) && (await canMigrate(request, guest, node)))
-      await migrate(request, guest, node)
+  for (const { vmid, node: from } of nodeGuests.filter((guest) => guest.node !== node)) {
+    if (!isAvailableNode(request, from)) continue
+    await waitForKnownGuestStatus(request, from)
+    const guest = await findClusterGuestByVmid(commands, node, vmid)
+    if (guest?.node === from && (await canReturnToNode(request, guest, node))) await migrate(request, guest, node)
+  }
   if (managed.length + unmovable.length > 0) {
     await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'disable', node)
     // The command is only queued, and the HA managers run every ten seconds.
@@ -196,65 +180,17 @@ export async function returnGuestsToNode(
   // A replication job that failed while the node was down is retried within half an hour.
   await pollUpdateConditionOrThrow(request, 'replication has not caught up', 2400, async () => {
     for (const source of Object.keys(request.lab.hosts).filter((host) => isAvailableNode(request, host))) {
-      const jobs = await queryPveApi(commands, source, `/nodes/${source}/replication`)
-      const job = jobs.find(
-        (each) => each['target'] === node && Number(each['fail_count']) > 0 && Number(each['disable']) !== 1,
-      )
-      if (job !== undefined) return `see job ${pveApiValueToString(job['id'])} in "pvesr status" on ${source}`
+      const jobs = await listReplicationJobs(commands, source)
+      const job = jobs.find(({ target, isFailing, isDisabled }) => target === node && isFailing && !isDisabled)
+      if (job !== undefined) return `see job ${job.id} in "pvesr status" on ${source}`
     }
     return null
   })
 }
 
-async function findMigrationTarget(
-  request: RollingUpdateRequest,
-  guest: PveClusterGuestSummary,
-  hasCephStorage: boolean,
-): Promise<string | null> {
-  const { node, vmid, memoryBytes } = guest
-  for (const job of await queryPveApi(request.commands, node, `/nodes/${node}/replication`)) {
-    const to = pveApiValueToString(job['target'])
-    const isGood = isActiveJob(job) && hasReplica(job)
-    if (
-      Number(job['guest']) === vmid &&
-      isGood &&
-      isAvailableNode(request, to) &&
-      memoryBytes <= (await querySpareMemoryBytes(request.commands, to)) &&
-      (await canMigrate(request, guest, to))
-    )
-      return to
-  }
-  const others = Object.keys(request.lab.hosts).filter((host) => host !== node && isAvailableNode(request, host))
-  return hasCephStorage ? await findCephMigrationTarget(request, guest, others) : null
-}
-
-async function canMigrate(request: RollingUpdateRequest, guest: PveClusterGuestSummary, to: string): Promise<boolean> {
-  const obstacle = await (await createMigrationCheck(request, guest.node, [guest])).findObstacle(guest, to)
-  if (obstacle !== null) request.reportProgress(guest.node, `${guest.vmid} cannot migrate to ${to}: ${obstacle}`)
-  return obstacle === null
-}
-
-async function migrate(
-  request: RollingUpdateRequest,
-  { type, vmid, node }: PveClusterGuestSummary,
-  to: string,
-): Promise<void> {
-  request.reportProgress(node, `migrating ${vmid} to ${to}`)
-  const [tool = '', ...options] = type === 'lxc' ? ['pct', '--restart'] : ['qm', '--online', '--with-local-disks']
-  await runOnNode(
-    request,
-    node,
-    tool,
-    'migrate',
-    String(vmid),
-    to,
-    ...options,
-    ...(await queryPveBwlimitArgs(request.commands, node)),
-  )
-}
-
-function isAvailableNode(request: RollingUpdateRequest, node: string): boolean {
-  return hostRunsProxmox(request, node) && !request.without.includes(node)
+async function migrate(request: RollingUpdateRequest, guest: PveClusterGuestSummary, to: string): Promise<void> {
+  request.reportProgress(guest.node, `migrating ${guest.vmid} to ${to}`)
+  await migrateGuest(request, { guest, name: `guest ${guest.vmid}`, to })
 }
 
 function shouldRun({ ha }: PveClusterGuestSummary): boolean {

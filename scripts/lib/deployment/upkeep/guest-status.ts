@@ -1,13 +1,12 @@
 /** Waits until the status of a node's guests is known, and explains why a guest did not start, stop or migrate. */
 import { FailureError } from '../../failure.ts'
-import { queryPveApi, pveApiValueToString, type PveClusterGuestSummary } from '../proxmox-cluster/pvesh-api.ts'
+import { listClusterGuests, queryNewestGuestTask, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { truncateOutput } from '../host/truncate-output.ts'
 import { pollUpdateConditionOrThrow } from './health-gates.ts'
 import type { RollingUpdateRequest } from './request.ts'
 
 const maxDescribedGuests = 3
 
-/** A guest's status is "unknown" while pvestatd is stopped or hangs, for example on an NFS storage. The guest may be running. */
 export function waitForKnownGuestStatus(request: RollingUpdateRequest, node: string): Promise<void> {
   const what = `Proxmox VE does not know whether the guests on ${node} are running (on ${node}: systemctl restart pvestatd)`
   return pollUpdateConditionOrThrow(
@@ -15,9 +14,9 @@ export function waitForKnownGuestStatus(request: RollingUpdateRequest, node: str
     what,
     120,
     async () => {
-      const rows = await queryPveApi(request.commands, node, '/cluster/resources', '--type', 'vm')
-      const unknown = rows.filter((row) => row['node'] === node && row['status'] === 'unknown')
-      return unknown.map(({ vmid }) => pveApiValueToString(vmid)).join(', ') || null
+      const guests = await listClusterGuests(request.commands, node)
+      const unknown = guests.filter((guest) => guest.node === node && guest.hasUnknownStatus === true)
+      return unknown.map(({ vmid }) => vmid).join(', ') || null
     },
     'guest-status-unknown',
   )
@@ -32,16 +31,12 @@ export async function describeFailedGuestTasks(
   guests: readonly PveClusterGuestSummary[],
 ): Promise<readonly string[]> {
   const errors: string[] = []
-  for (const { node, vmid } of guests.slice(0, maxDescribedGuests)) {
-    const tasks = queryPveApi(commands, node, `/nodes/${node}/tasks`, '--vmid', String(vmid), '--limit', '1')
-    const [{ type, status } = {}] = await tasks.catch((error: unknown) => {
+  for (const guest of guests.slice(0, maxDescribedGuests)) {
+    const task = await queryNewestGuestTask(commands, guest).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
-      return []
     })
-    if (/^(?:OK|WARNINGS.*|)$/.test(pveApiValueToString(status))) continue
-    errors.push(
-      `the task ${pveApiValueToString(type)} of ${vmid} failed: ${truncateOutput(pveApiValueToString(status), 200)}`,
-    )
+    if (task?.error != null)
+      errors.push(`the task ${task.type} of ${guest.vmid} failed: ${truncateOutput(task.error, 200)}`)
   }
   return errors
 }

@@ -3,7 +3,7 @@ import pLimit from 'p-limit'
 import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import type { Failure } from '../../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import { listClusterGuests } from '../proxmox-cluster/pvesh-api.ts'
+import { listClusterGuests } from '../proxmox/guests.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import {
   runUpdateScriptActionOnHost,

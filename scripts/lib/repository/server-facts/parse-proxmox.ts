@@ -1,11 +1,9 @@
 /** Reads a node's storages from /etc/pve/storage.cfg, and its VMIDs from /etc/pve/.vmlist. */
+import { parsePveStorageCfg, isStorageOnNode } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import type { ServerProxmoxFacts, ServerStorage } from './facts.ts'
 import { asJsonObject, parseUntrustedJson } from './json-values.ts'
 import { malformedReportError, serverError } from './server-failures.ts'
-
-/** Proxmox VE has this storage whenever storage.cfg has no section for it. */
-const implicitLocalSection = 'dir: local\n\tcontent backup,images,iso,rootdir,snippets,vztmpl'
 
 /** The installer's storages come first, then other local ones. */
 const preferredIds = ['local-zfs', 'local-lvm', 'local-btrfs']
@@ -31,7 +29,7 @@ export function parseServerProxmox(
   const vmids = Object.keys(asJsonObject(asJsonObject(vmlist)['ids']))
   if (vmlist === undefined || !vmids.every((vmid) => /^\d{1,9}$/.test(vmid)))
     throw malformedReportError(login, 'its VMIDs')
-  const storages = parseStorages(report.get('storage.cfg') ?? '', node)
+  const storages = listStorages(report.get('storage.cfg') ?? '', node)
   return {
     storages,
     containerStorage: chooseStorage(storages, 'rootdir'),
@@ -40,17 +38,13 @@ export function parseServerProxmox(
   }
 }
 
-function parseStorages(text: string, node: string): readonly ServerStorage[] {
-  const complete = /^dir:[ \t]*local[ \t]*$/m.test(text) ? text : `${text}\n${implicitLocalSection}`
-  return complete.split(/^(?=[^\s#])/m).flatMap((section) => {
-    const [, type, id] = /^([a-z]+):[ \t]*([A-Za-z][\w.-]*)[ \t]*(?:\n|$)/.exec(section) ?? []
-    if (type === undefined || id === undefined) return []
-    const options = new Map(
-      [...section.matchAll(/^[ \t]+(\S+)[ \t]*(.*)$/gm)].map(([, key, value = '']) => [key, value.trim()]),
-    )
-    const list = (key: string) => options.get(key)?.split(/[\s,;]+/)
-    if ((options.get('disable') ?? '0') !== '0' || list('nodes')?.includes(node) === false) return []
-    const content = list('content') ?? (typesWithRootdirByDefault.includes(type) ? ['images', 'rootdir'] : [])
+function listStorages(text: string, node: string): readonly ServerStorage[] {
+  return [...parsePveStorageCfg(text).values()].flatMap((storage) => {
+    const { id, type, get, list } = storage
+    const isWellFormed = /^[a-z]+$/.test(type) && /^[A-Za-z][\w.-]*$/.test(id)
+    if (!isWellFormed || (get('disable') ?? '0') !== '0' || !isStorageOnNode(storage, node)) return []
+    const byDefault = typesWithRootdirByDefault.includes(type) ? ['images', 'rootdir'] : []
+    const content = get('content') === undefined ? byDefault : list('content')
     return [{ id, type, content: content.filter((each) => /^[a-z]+$/.test(each) && each !== 'none').toSorted() }]
   })
 }

@@ -184,6 +184,13 @@ export const runningVm: ContractSection = {
       },
     },
     {
+      title: 'qm set keeps the old name of a running VM in [special:cloudinit], also if it is repeated',
+      given: 'qm set 210 --name later',
+      call: 'qm set 210 --name later',
+      effect: ['conf 210', /\nname: later\n[^]*\n\[special:cloudinit\]\n[^[]*^name: (?!later)/m],
+      doubles: shippedDoubles,
+    },
+    {
       title: 'qm reboot applies pending changes, possibly after it has returned',
       call: 'qm reboot 210 --timeout 60',
       effect: [

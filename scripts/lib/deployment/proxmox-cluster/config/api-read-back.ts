@@ -1,10 +1,10 @@
 /** Verifies through the API that Proxmox VE accepts the files that a step has written, before the step is confirmed. */
-import { queryPveApi, pveApiValueToString, type PveApiRow } from '../pvesh-api.ts'
-import { createHostCommandRunner, type HostCommandRunner } from '../../host/command-runner.ts'
+import type { PveConfigFileSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { listConfigEntries, listDatacenterOptions, type PveListedEntry } from '../../proxmox/config-entries.ts'
+import { createPveQueryRunner, type PveQueryRunner } from '../../proxmox/pvesh.ts'
 import type { Session } from '../../host/session.ts'
-import { wallClock } from '../../wall-clock.ts'
 import { findBackupsLostToRetention, listUnprotectedBackups, type BackupRetentionChange } from './backup-loss.ts'
-import type { PveConfigFileName, PveConfigFileSection } from './config-files.ts'
+import type { PveConfigFileName } from './config-files.ts'
 
 /** The checks to run after a file has been written. */
 export interface PveConfigReadBackCheck {
@@ -43,7 +43,7 @@ export async function verifyConfigThroughPveApi(
   { file, names, newStorages }: PveConfigReadBackCheck,
   now: number,
 ) {
-  const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
+  const commands = createPveQueryRunner(session)
   const failures =
     names.length === 0 ? [] : findIgnoredEntries(file, names, await listEntries(commands, node, file, names))
   for (const { storage, nodes, changes } of newStorages) {
@@ -58,15 +58,14 @@ export async function verifyConfigThroughPveApi(
 function findIgnoredEntries(
   file: PveConfigFileName,
   names: readonly string[],
-  listed: ReadonlyMap<string, PveApiRow>,
+  listed: readonly PveListedEntry[],
 ): string[] {
   // Group members and permissions are not verified, because the users that they refer to may be created later.
   const expected = file === 'user.cfg' ? names.filter((name) => /^(?:user|group|role|pool) \S+$/.test(name)) : names
   return expected.flatMap((name) => {
-    const row = listed.get(name)
-    if (row === undefined) return [`Proxmox VE does not list "${name}" from /etc/pve/${file}`]
-    const errors = row['errors']
-    return errors === undefined ? [] : [`Proxmox VE ignores "${name}" in /etc/pve/${file}: ${JSON.stringify(errors)}`]
+    const errors = listed.findLast((entry) => entry.name === name)?.errors
+    if (errors === undefined) return [`Proxmox VE does not list "${name}" from /etc/pve/${file}`]
+    return errors === null ? [] : [`Proxmox VE ignores "${name}" in /etc/pve/${file}: ${errors}`]
   })
 }
 
@@ -74,29 +73,23 @@ function hasUsers(names: readonly string[]): boolean {
   return names.some((name) => name.startsWith('user '))
 }
 
-/** Returns the API's entries, keyed by the names that they have in the file. */
 async function listEntries(
-  commands: HostCommandRunner,
+  commands: PveQueryRunner,
   node: string,
   file: PveConfigFileName,
   names: readonly string[],
-): Promise<ReadonlyMap<string, PveApiRow>> {
+): Promise<readonly PveListedEntry[]> {
   const list = async (path: string, key: string, prefix = '') =>
-    (await queryPveApi(commands, node, path)).map(
-      (row) => [`${prefix}${pveApiValueToString(row[key]).replace(/^\w+:/, '')}`, row] as const,
-    )
-  const readers: Readonly<Record<PveConfigFileName, () => Promise<readonly (readonly [string, PveApiRow])[]>>> = {
-    'datacenter.cfg': async () =>
-      (await queryPveApi(commands, node, '/cluster/options')).flatMap((row) =>
-        Object.keys(row).map((key) => [key, {}] as const),
-      ),
+    (await listConfigEntries(commands, node, path, key)).map(({ name, errors }) => ({ name: prefix + name, errors }))
+  const readers: Readonly<Record<PveConfigFileName, () => Promise<readonly PveListedEntry[]>>> = {
+    'datacenter.cfg': () => listDatacenterOptions(commands, node),
     'domains.cfg': () => list('/access/domains', 'realm'),
     'ha/groups.cfg': () => list('/cluster/ha/groups', 'group'),
     'ha/resources.cfg': () => list('/cluster/ha/resources', 'sid'),
     'ha/rules.cfg': () => list('/cluster/ha/rules', 'rule'),
     'jobs.cfg': async () => {
       const backups = await list('/cluster/backup', 'id')
-      const isComplete = names.every((name) => backups.some(([id]) => id === name))
+      const isComplete = names.every((name) => backups.some((job) => job.name === name))
       return isComplete ? backups : [...backups, ...(await list('/cluster/jobs/realm-sync', 'id'))]
     },
     'storage.cfg': () => list('/storage', 'storage'),
@@ -107,5 +100,5 @@ async function listEntries(
       ...(await list('/pools', 'poolid', 'pool ')),
     ],
   }
-  return new Map(await readers[file]())
+  return await readers[file]()
 }

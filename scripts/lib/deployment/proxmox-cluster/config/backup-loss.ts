@@ -2,14 +2,23 @@
  * Finds existing backups that the lab's backup jobs would prune. After each backup, Proxmox VE applies that job's
  * retention to all backups of the guest on the storage, no matter what created them (pve-manager 9.2.11, VZDump.pm).
  */
+import {
+  parsePveSectionsById,
+  splitPveListValue,
+  type PveConfigFileSection,
+} from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import {
+  parsePveStorageCfg,
+  isSharedStorageSection,
+  isStorageOnNode,
+} from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { FailureError } from '../../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import { parsePveApiRows, pveApiValueToString } from '../pvesh-api.ts'
-import { requireCommandSuccess } from '../../host/command-runner.ts'
+import { listStorageVolumes } from '../../proxmox/storages.ts'
+import { createPveQueryRunner } from '../../proxmox/pvesh.ts'
 import type { Session } from '../../host/session.ts'
-import { runReadOnlyPveCommand } from '../run-pve-query.ts'
-import { formatTruncatedList, parseUserCfgRecords, parsePveSectionsById, splitPveListValue } from './config-files.ts'
-import type { PveConfigFiles, PveConfigChange, PveConfigProblem, PveConfigFileSection } from './config-files.ts'
+import { formatTruncatedList, parseUserCfgRecords } from './config-files.ts'
+import type { PveConfigFiles, PveConfigChange, PveConfigProblem } from './config-files.ts'
 import {
   predictPrunedBackups,
   formatBackupRetention,
@@ -18,7 +27,6 @@ import {
   suggestBackupKeepSetting,
   type BackupRetention,
 } from './retention.ts'
-import { isStorageOnNode, isSharedStorageSection, parsePveStorageCfg } from './storages.ts'
 
 /** A guest whose backups on a storage get a new or shorter retention. */
 export interface BackupRetentionChange {
@@ -111,20 +119,12 @@ export async function listUnprotectedBackups(
   try {
     const lists = await mapConcurrently(
       isSharedStorageSection(storage) ? storageNodes.slice(0, 1) : storageNodes,
-      async (node) => {
-        const command = ['pvesh', 'get', `/nodes/${node}/storage/${storage.id}/content`, '--content', 'backup']
-        const result = await runReadOnlyPveCommand(session, node, [...command, '--output-format', 'json'])
-        return parsePveApiRows(node, requireCommandSuccess(node, `listing the backups on ${node}`, result))
-      },
+      (node) => listStorageVolumes(createPveQueryRunner(session), node, storage.id, { content: 'backup' }),
     )
     return lists
       .flat()
-      .filter((row) => !['1', 'true'].includes(JSON.stringify(row['protected'] ?? 0).replaceAll('"', '')))
-      .map((row) => ({
-        vmid: pveApiValueToString(row['vmid']),
-        volume: pveApiValueToString(row['volid']),
-        time: Number(row['ctime']) || 0,
-      }))
+      .filter(({ isProtected }) => !isProtected)
+      .map(({ vmid, id, createdAt }) => ({ vmid: String(vmid ?? ''), volume: id, time: createdAt }))
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
     return error.failure.what

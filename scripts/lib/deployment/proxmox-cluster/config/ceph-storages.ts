@@ -1,11 +1,15 @@
 /** Checks that the pool or file system of each new Ceph storage exists. quorate never creates one. */
+import type { PveConfigFileSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import {
+  parsePveStorageCfg,
+  storageDataLocationKey,
+} from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { describeCephCommandFailure, runCephOnAnyHost } from '../../ceph/run-ceph.ts'
 import { runReadOnlyHostCommand } from '../../host/client/commands.ts'
 import type { Session } from '../../host/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import type { PveConfigChange, PveConfigFileSection, PveConfigProblem } from './config-files.ts'
+import type { PveConfigChange, PveConfigProblem } from './config-files.ts'
 import type { PveConfigCheckResult } from './parser-check.ts'
-import { parsePveStorageCfg, storageDataLocationKey } from './storages.ts'
 
 type Nodes = readonly [string, ...string[]]
 

@@ -2,13 +2,8 @@
  * Finds entries of the lab that conflict with unmanaged entries. The API would reject them, and Proxmox VE's file
  * parsers ignore one or both. Pure.
  */
-import {
-  parseUserCfgRecords,
-  parsePveSectionsById,
-  splitPveListValue,
-  type PveConfigFiles,
-  type PveConfigChange,
-} from './config-files.ts'
+import { parsePveSectionsById, splitPveListValue } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { parseUserCfgRecords, type PveConfigFiles, type PveConfigChange } from './config-files.ts'
 import type { PveConfigProblem } from './config-files.ts'
 
 type ManagedEntries = PveConfigChange['ours']

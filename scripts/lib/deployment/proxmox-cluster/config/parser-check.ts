@@ -1,15 +1,15 @@
 /** Runs Proxmox VE's own parsers and HA rule checks on the merged files, before any is written. */
+import type { PveConfigFileSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import {
+  parsePveStorageCfg,
+  isStorageOnNode,
+  storageDataLocationKey,
+} from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { truncateOutput } from '../../host/truncate-output.ts'
 import { runBatchedHostCommands } from '../../host/probe.ts'
 import type { Session } from '../../host/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import {
-  pveConfigFileNames,
-  type PveConfigChange,
-  type PveConfigProblem,
-  type PveConfigFileSection,
-} from './config-files.ts'
-import { isStorageOnNode, parsePveStorageCfg, storageDataLocationKey } from './storages.ts'
+import { pveConfigFileNames, type PveConfigChange, type PveConfigProblem } from './config-files.ts'
 import { runPveConfigParsersOnNode } from '../../host/client/proxmox-cluster.ts'
 
 export interface PveConfigCheckResult {

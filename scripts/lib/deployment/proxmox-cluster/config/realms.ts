@@ -1,14 +1,13 @@
 /** Checks changes to realms, and synchronises LDAP realms after a deployment. */
 import { describeUsernameSource } from '../../../../../renderers/shared/formats/realm-usernames.ts'
+import {
+  parsePveSectionsById,
+  type PveConfigFileSection,
+} from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { FailureError } from '../../../failure.ts'
 import type { HostCommandRunner } from '../../host/command-runner.ts'
 import { truncateOutput } from '../../host/truncate-output.ts'
-import {
-  parsePveSectionsById,
-  type PveConfigChange,
-  type PveConfigFileSection,
-  type PveConfigProblem,
-} from './config-files.ts'
+import type { PveConfigChange, PveConfigProblem } from './config-files.ts'
 
 /** The API refuses these changes too (pve-access-control 9.1.1, Auth/OpenId.pm). */
 export function findRenamedRealmUsers({

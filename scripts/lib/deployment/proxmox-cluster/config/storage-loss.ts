@@ -1,13 +1,15 @@
 /** Finds guests and backup jobs that would lose their storage through a change to storage.cfg. */
-import type { Session } from '../../host/session.ts'
 import {
-  formatTruncatedList,
   parsePveSectionsById,
-  type PveConfigChange,
-  type PveConfigProblem,
   type PveConfigFileSection,
-} from './config-files.ts'
-import { isStorageOnNode, parsePveStorageCfg, storageDataLocationKey } from './storages.ts'
+} from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import {
+  parsePveStorageCfg,
+  isStorageOnNode,
+  storageDataLocationKey,
+} from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import type { Session } from '../../host/session.ts'
+import { formatTruncatedList, type PveConfigChange, type PveConfigProblem } from './config-files.ts'
 import { queryGuestVolumes } from '../../host/client/proxmox-guests.ts'
 
 /** A volume that a guest's configuration, or one of its snapshots, refers to. */

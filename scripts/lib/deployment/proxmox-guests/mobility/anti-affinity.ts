@@ -1,5 +1,5 @@
 /** Checks a migration against the rules that keep guests on different nodes. Pure. */
-import { parsePveSectionsById } from '../../proxmox-cluster/config/config-files.ts'
+import { parsePveSectionsById } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 
 /** VMIDs by rule name. */
 type AntiAffinityRules = Readonly<Record<string, readonly number[]>>

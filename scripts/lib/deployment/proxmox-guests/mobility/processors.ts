@@ -1,6 +1,7 @@
 /** Compares the nodes' processors. A VM with "cpu: host" may crash if it migrates live to a different one. */
-import { requireCommandSuccess, type HostCommandRunner } from '../../host/command-runner.ts'
-import type { GuestConfigSetting } from './hardware-obstacles.ts'
+import type { GuestConfigSetting } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
+import { requireCommandSuccess } from '../../host/command-runner.ts'
+import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 
 export function usesHostProcessor(settings: readonly GuestConfigSetting[]): boolean {
   return settings.some(({ key, value }) => key === 'cpu' && /(?:^|,)(?:cputype=)?(?:host|max)(?:,|$)/.test(value))
@@ -8,7 +9,7 @@ export function usesHostProcessor(settings: readonly GuestConfigSetting[]): bool
 
 /** Returns null if the processors are of the same model and `to` has every feature of `from`. */
 export async function queryProcessorDifference(
-  commands: HostCommandRunner,
+  commands: PveQueryRunner,
   from: string,
   to: string,
 ): Promise<string | null> {
@@ -20,7 +21,7 @@ export async function queryProcessorDifference(
   return missing.length === 0 ? null : `the processor of ${to} lacks ${missing.slice(0, 5).join(', ')}`
 }
 
-async function queryProcessor(commands: HostCommandRunner, node: string) {
+async function queryProcessor(commands: PveQueryRunner, node: string) {
   const result = await commands.query(node, ['sed', '/^$/q', '/proc/cpuinfo'])
   const text = requireCommandSuccess(node, 'reading /proc/cpuinfo', result)
   const field = (name: string) => new RegExp(String.raw`^${name}\s*: (.*)$`, 'm').exec(text)?.[1] ?? ''

@@ -20,7 +20,7 @@ import { checkStoragePoolsExist, checkWithPveParsers } from '../../proxmox-clust
 import type { NewBackupStorage, PveConfigReadBackCheck } from '../../proxmox-cluster/config/api-read-back.ts'
 import { findRenamedRealmUsers } from '../../proxmox-cluster/config/realms.ts'
 import { findGuestsAndJobsLosingStorage, listGuestVolumes } from '../../proxmox-cluster/config/storage-loss.ts'
-import { parsePveStorageCfg } from '../../proxmox-cluster/config/storages.ts'
+import { parsePveStorageCfg } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import {
   planSettingsKeptOnClusterJoin,
   readPveNodeSettings,

@@ -2,7 +2,7 @@ import { createRunRefusedError } from '../../../failure.ts'
 import { omitNewGuestsFromGroup } from '../../../rollout/probed-guest-groups.ts'
 import { findGroupsAtRiskOnAnyNode, isProbedMemberInterrupted } from '../../groups/moved-members.ts'
 import { createHostCommandRunner } from '../../host/command-runner.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox-cluster/pvesh-api.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
 import type { DeploymentRun } from '../run.ts'
 

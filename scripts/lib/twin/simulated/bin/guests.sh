@@ -2,7 +2,7 @@
 # A test double for configuring guests with qm and pct, based on qemu-server 9.2.6 and pve-container 6.1.10. The program name selects qm or pct.
 #   set VMID --KEY VALUE … [--delete KEY,…] [--revert KEY,…]
 # A guest is running while run/guests/VMID exists. Changes that cannot be hot-plugged go to [PENDING], or [pve:pending] for a container.
-# The old ipconfigN of a running VM is kept below [special:cloudinit]. With run/sim/fails-to-hotplug a new mount point stays pending, and the call fails.
+# The old name and ipconfigN of a running VM are kept below [special:cloudinit]. With run/sim/fails-to-hotplug a new mount point stays pending, and the call fails.
 set -fu
 # shellcheck source=container-nic.sh
 . "${0%/*}/container-nic.sh"
@@ -140,7 +140,7 @@ text=$(printf '%s' "$changes" | description=$description awk -v "runs=$runs" -v 
     delete leaves[key]
     if (is && (key in own) && own[key] == text) return
     if (runs && !at_once(key, is, text)) { if (is) waits[key] = text; else if (key in own) leaves[key]; return }
-    if (runs && key ~ /^ipconfig/) keep_booted(key, is, text)
+    if (runs && key ~ /^(ipconfig|name$)/) keep_booted(key, is, text)
     if (is) own[key] = text; else delete own[key]
   }
   function keep_booted(key, is, text) {

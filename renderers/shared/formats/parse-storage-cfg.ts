@@ -1,5 +1,5 @@
 /** Interprets the sections of storage.cfg. Source: pve-storage 9.1.7, Plugin.pm. */
-import { parsePveSectionsById, type PveConfigFileSection } from './config-files.ts'
+import { parsePveSectionsById, type PveConfigFileSection } from './parse-pve-sections.ts'
 
 const sharedTypes = ['iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'iscsidirect', 'zfs', 'drbd', 'pbs']
 
@@ -20,7 +20,8 @@ const locationKeys = [
 /** Returns the storages by ID. Adds "local" if the file does not define it, as Proxmox VE does. */
 export function parsePveStorageCfg(text: string): ReadonlyMap<string, PveConfigFileSection> {
   const local = 'dir: local\n\tpath /var/lib/vz\n\tcontent images,rootdir,iso,vztmpl,backup,snippets\n'
-  return new Map([...parsePveSectionsById(local), ...parsePveSectionsById(text)])
+  const storages = parsePveSectionsById(text)
+  return storages.has('local') ? storages : new Map([...storages, ...parsePveSectionsById(local)])
 }
 
 export function isSharedStorageSection({ type, isSet }: PveConfigFileSection): boolean {

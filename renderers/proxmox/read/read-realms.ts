@@ -1,43 +1,16 @@
-/** Parses Proxmox VE section config files, and imports the realms and their sync jobs. */
+/** Imports the realms and their sync jobs. */
 import type { PveRealmDefinition } from '../definition-types.ts'
 import type { ImportablePveConfigEntry } from './read.ts'
-import type { PveConfigSection } from '../config-section.ts'
+import { parsePveSections, type PveConfigFileSection } from '../../shared/formats/parse-pve-sections.ts'
 
 export interface PveConfigFile {
   readonly path: string
   readonly text: string
 }
 
-export interface ParsedPveSection extends PveConfigSection {
-  /** The 1-based line number of the section header. */
-  readonly line: number
-  /** Returns a property's value, or an empty string for a flag or a missing property. */
-  readonly value: (key: string) => string
-  /** Whether a flag is enabled. */
-  readonly isSet: (key: string) => boolean
-}
-
-/** An empty line ends a section (pve-common, SectionConfig.pm). */
-export function parsePveSectionConfig(text: string): readonly ParsedPveSection[] {
-  const sections: (ParsedPveSection & { readonly properties: string[] })[] = []
-  for (const [index, line] of text.split('\n').entries()) {
-    const [, type, id] = /^([^\s#:]+):\s*(\S+)\s*$/.exec(line) ?? []
-    if (type !== undefined && id !== undefined) {
-      const properties: string[] = []
-      const value = (key: string) =>
-        properties.find((property) => property.startsWith(`${key} `))?.slice(key.length + 1) ?? ''
-      const isSet = (key: string) => properties.includes(key) || value(key) === '1'
-      sections.push({ type, id, properties, line: index + 1, value, isSet })
-    } else if (/^\s+[^\s#]/.test(line)) {
-      sections.at(-1)?.properties.push(line.trim().replace(/\s+/, ' '))
-    }
-  }
-  return sections
-}
-
 /** Skips the built-in realms "pam" and "pve", which always exist. */
 export function importPveRealms({ path, text }: PveConfigFile): readonly ImportablePveConfigEntry[] {
-  return parsePveSectionConfig(text)
+  return parsePveSections(text)
     .filter(({ type }) => type !== 'pam' && type !== 'pve')
     .map((section) => ({
       path,
@@ -52,7 +25,7 @@ export function importPveRealms({ path, text }: PveConfigFile): readonly Importa
 }
 
 /** Passwords are not imported, so the bind DN is omitted and stays unchanged on the nodes. */
-function toRealmDefinition(section: ParsedPveSection): PveRealmDefinition | null {
+function toRealmDefinition(section: PveConfigFileSection): PveRealmDefinition | null {
   const { type, value, isSet } = section
   if (type === 'openid') return toOpenidRealm(section)
   if (type !== 'ldap') return null
@@ -70,7 +43,7 @@ function toRealmDefinition(section: ParsedPveSection): PveRealmDefinition | null
 }
 
 /** The client secret is not imported, so it stays unchanged on the nodes. */
-function toOpenidRealm(section: ParsedPveSection): PveRealmDefinition {
+function toOpenidRealm(section: PveConfigFileSection): PveRealmDefinition {
   const { value, isSet } = section
   // A list with other separators is left unmanaged, because a deployment would rewrite it.
   const list = (key: string, separator: string) => {
@@ -102,7 +75,7 @@ function toOpenidRealm(section: ParsedPveSection): PveRealmDefinition {
 
 /** The lab has one job per realm, so further jobs of a realm stay unmanaged. */
 export function importPveRealmSyncJobs({ path, text }: PveConfigFile): readonly ImportablePveConfigEntry[] {
-  return parsePveSectionConfig(text)
+  return parsePveSections(text)
     .filter(({ type }) => type === 'realm-sync')
     .map((section) => ({
       path,
@@ -129,7 +102,7 @@ export function importPveRealmSyncJobs({ path, text }: PveConfigFile): readonly 
 }
 
 /** Returns an empty string if the section does not have the flag. */
-function readFlag({ value, isSet }: ParsedPveSection, key: string): boolean | '' {
+function readFlag({ value, isSet }: PveConfigFileSection, key: string): boolean | '' {
   return isSet(key) || (value(key) === '' ? '' : false)
 }
 

@@ -1,0 +1,102 @@
+/** Asks the nodes what prevents a migration. */
+import { parseGuestConfig, listConfiguredVolumes } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
+import { requireCommandSuccess } from '../../host/command-runner.ts'
+import { querySpareMemoryBytes, hasHaMigrationLimit } from '../../proxmox/limits.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { readPmxcfsFiles, pmxcfsGuestPath } from '../../proxmox/read-files.ts'
+import { listReplicationJobs } from '../../proxmox/jobs.ts'
+import { listNodeStorages } from '../../proxmox/storages.ts'
+import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
+import type { GuestMigration } from '../../proxmox/migrate-guest.ts'
+import { parseAntiAffinityRules, findViolatedAntiAffinityRules } from './anti-affinity.ts'
+import { usesHostProcessor, queryProcessorDifference } from './processors.ts'
+import { findMigrationObstacles, listConfiguredBridges, type MigrationObstacle } from './migration-obstacles.ts'
+
+export interface MigrationCheckOptions {
+  /** The lab's anti-affinity rules, as VMIDs by rule name. */
+  readonly antiAffinity?: Readonly<Record<string, readonly number[]>> | undefined
+  /** The guests that migrate before this one. They count as arrived, and the running ones need memory. */
+  readonly earlier?: readonly Pick<GuestMigration, 'guest' | 'to'>[]
+  /** The new node of every guest that the run migrates, by VMID. */
+  readonly destinations?: ReadonlyMap<number, string>
+}
+
+export interface GuestMigrationCheck {
+  /** The contents of the cluster-wide files that the check uses, by their path below /etc/pve. */
+  readonly files: ReadonlyMap<string, string>
+  findObstacles(guest: PveClusterGuestSummary, to: string): Promise<readonly MigrationObstacle[]>
+}
+
+const clusterFiles = ['corosync.conf', 'storage.cfg', 'ha/rules.cfg', 'ha/groups.cfg', 'ha/resources.cfg']
+
+/** `guests` must be on `node`. Their configuration is read once, in one call. */
+export async function createMigrationCheck(
+  commands: PveQueryRunner,
+  node: string,
+  guests: readonly PveClusterGuestSummary[],
+  options: MigrationCheckOptions,
+): Promise<GuestMigrationCheck> {
+  const files = await readPmxcfsFiles(commands, node, [...clusterFiles, ...guests.map(pmxcfsGuestPath)])
+  return {
+    files,
+    async findObstacles(guest, to) {
+      const text = files.get(pmxcfsGuestPath(guest))
+      if (text === undefined) return [{ kind: 'status', what: `its configuration is no longer on ${node}` }]
+      const config = parseGuestConfig(text)
+      const hasVolumes = [config.current, ...config.snapshots.values()].some(
+        (each) => listConfiguredVolumes(each).length > 0,
+      )
+      const needsSameProcessor = guest.isRunning && usesHostProcessor(config.current)
+      const arriving = (options.earlier ?? []).filter((each) => each.to === to && each.guest.isRunning)
+      const reservedBytes = arriving.reduce((sum, each) => sum + each.guest.memoryBytes, 0)
+      return findMigrationObstacles({
+        guest,
+        config,
+        files,
+        jobs: await listReplicationJobs(commands, node),
+        isUnlimited: guest.ha !== '' && !(await hasHaMigrationLimit(commands, node)),
+        processorDifference: needsSameProcessor ? await queryProcessorDifference(commands, node, to) : null,
+        conflictingRules: await queryConflictingRules(commands, { guest, to }, files, options),
+        target: {
+          name: to,
+          storages: hasVolumes ? await listNodeStorages(commands, to) : [],
+          bridges: await listExistingBridges(commands, to, listConfiguredBridges(config)),
+          spareMemoryBytes: (await querySpareMemoryBytes(commands, to)) - reservedBytes,
+        },
+      })
+    },
+  }
+}
+
+/** Guests may swap nodes under the lab's rules, but HA checks its own rules at each migration. */
+async function queryConflictingRules(
+  commands: PveQueryRunner,
+  { guest, to }: Pick<GuestMigration, 'guest' | 'to'>,
+  files: ReadonlyMap<string, string>,
+  { antiAffinity = {}, earlier = [], destinations = new Map() }: MigrationCheckOptions,
+): Promise<readonly string[]> {
+  const haRules = parseAntiAffinityRules(files.get('ha/rules.cfg') ?? '')
+  if (![antiAffinity, haRules].flatMap((rules) => Object.values(rules).flat()).includes(guest.vmid)) return []
+  const guests = await listClusterGuests(commands, guest.node)
+  const findViolated = (rules: typeof haRules, moved: ReadonlyMap<number, string>) => {
+    const placement = guests.map(({ vmid, node }) => ({ vmid, node: moved.get(vmid) ?? node }))
+    return findViolatedAntiAffinityRules(rules, placement, guest.vmid, to)
+  }
+  const arrived = new Map(earlier.map((each) => [each.guest.vmid, each.to]))
+  return [...new Set([...findViolated(antiAffinity, destinations), ...findViolated(haRules, arrived)])]
+}
+
+async function listExistingBridges(
+  commands: PveQueryRunner,
+  node: string,
+  bridges: readonly string[],
+): Promise<readonly string[]> {
+  const existing: string[] = []
+  for (const bridge of bridges) {
+    const result = await commands.query(node, ['ip', 'link', 'show', 'dev', bridge])
+    if (result.exit === 1) continue
+    requireCommandSuccess(node, `looking for the bridge ${bridge}`, result)
+    existing.push(bridge)
+  }
+  return existing
+}

@@ -1,0 +1,99 @@
+/** Queries the guests of a cluster, their tasks and their guest agents. */
+import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
+import type { CommandResult } from '../host/probe-failure.ts'
+import { parsePveObject, queryPveList, type PveQueryRunner } from './pvesh.ts'
+
+export interface PveClusterGuestSummary {
+  readonly vmid: number
+  readonly type: 'lxc' | 'qemu'
+  readonly node: string
+  readonly isRunning: boolean
+  /** Set while the node's pvestatd is stopped or hangs, for example on an NFS storage. The guest may be running. */
+  readonly hasUnknownStatus?: true
+  readonly memoryBytes: number
+  /** The guest's HA state. Empty if HA does not manage the guest. */
+  readonly ha: string
+  /** The guest's lock, for example "backup". Empty if the guest is not locked. */
+  readonly lock: string
+  readonly tags: readonly string[]
+  /** The resource pool. Absent if the guest is in none. */
+  readonly pool?: string
+}
+
+export interface PveGuestTask {
+  /** The UPID. */
+  readonly id: string
+  /** For example "qmshutdown". */
+  readonly type: string
+  /** Null if the task has succeeded, with or without warnings. */
+  readonly error: string | null
+}
+
+/**
+ * Lists all guests in the node's cluster, including those outside the lab. `isRunning` can be up to ten seconds old.
+ */
+export async function listClusterGuests(
+  commands: PveQueryRunner,
+  queriedNode: string,
+): Promise<readonly PveClusterGuestSummary[]> {
+  const rows = await queryPveList(commands, queriedNode, '/cluster/resources', '--type', 'vm')
+  return rows.map(({ text, number }) => {
+    const [type, status] = [text('type'), text('status')]
+    if ((type !== 'lxc' && type !== 'qemu') || !/^\d+ \w[\w.-]*$/.test(`${text('vmid')} ${text('node')}`))
+      throw createMalformedHostReplyError(queriedNode, 'a guest has no VMID, type or node')
+    return {
+      vmid: number('vmid'),
+      type,
+      node: text('node'),
+      memoryBytes: number('maxmem') || 0,
+      isRunning: status === 'running',
+      ...(status === 'unknown' || status === '' ? { hasUnknownStatus: true } : {}),
+      ha: text('hastate') === 'ignored' ? '' : text('hastate'),
+      lock: text('lock'),
+      tags: text('tags').split(';'),
+      ...(text('pool') === '' ? {} : { pool: text('pool') }),
+    }
+  })
+}
+
+export async function findClusterGuestByVmid(
+  commands: PveQueryRunner,
+  queriedNode: string,
+  vmid: number,
+): Promise<PveClusterGuestSummary | undefined> {
+  return (await listClusterGuests(commands, queriedNode)).find((guest) => guest.vmid === vmid)
+}
+
+/** Returns the guest's newest finished task on its node, optionally of one type. */
+export async function queryNewestGuestTask(
+  commands: PveQueryRunner,
+  { node, vmid }: Pick<PveClusterGuestSummary, 'node' | 'vmid'>,
+  type?: string,
+): Promise<PveGuestTask | undefined> {
+  const filter = type === undefined ? [] : ['--typefilter', type]
+  const [task] = await queryPveList(
+    commands,
+    node,
+    `/nodes/${node}/tasks`,
+    '--vmid',
+    String(vmid),
+    '--limit',
+    '1',
+    ...filter,
+  )
+  if (task === undefined) return undefined
+  const status = task.text('status')
+  return { id: task.text('upid'), type: task.text('type'), error: /^(?:OK$|WARNINGS|$)/.test(status) ? null : status }
+}
+
+/** Runs a command through a VM's guest agent. A command that does not finish in time has the exit code 124. */
+export async function runThroughGuestAgent(
+  commands: PveQueryRunner,
+  { node, vmid }: Pick<PveClusterGuestSummary, 'node' | 'vmid'>,
+  args: readonly string[],
+): Promise<CommandResult> {
+  const result = await commands.query(node, ['qm', 'guest', 'exec', String(vmid), '--', ...args])
+  if (result.exit !== 0) return result
+  const { text } = parsePveObject(node, result.stdout)
+  return { exit: Number(text('exitcode') || 124), stdout: text('out-data'), stderr: text('err-data') }
+}

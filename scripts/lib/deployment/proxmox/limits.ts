@@ -1,0 +1,28 @@
+/** Queries how much memory and bandwidth a migration, backup or restore may use. */
+import { queryPveObject, type PveQueryRunner } from './pvesh.ts'
+
+/**
+ * Returns the memory that a node can give to another guest while keeping 1 GiB free. NaN if the node does not report
+ * its memory.
+ */
+export async function querySpareMemoryBytes(commands: PveQueryRunner, node: string): Promise<number> {
+  const { number } = (await queryPveObject(commands, node, `/nodes/${node}/status`)).object('memory')
+  return number('total') - number('used') - 2 ** 30
+}
+
+/**
+ * Returns the --bwlimit option that keeps a migration, backup or restore from saturating the link that corosync uses.
+ * The limit is the datacenter's default, or 10 MiB/s if none is set.
+ */
+export async function queryPveBwlimitArgs(commands: PveQueryRunner, node: string): Promise<readonly string[]> {
+  return ['--bwlimit', /default\W+([1-9]\d*)/.exec(await queryBandwidthLimits(commands, node))?.[1] ?? '10240']
+}
+
+/** HA's migrations obey only the datacenter's limit. */
+export async function hasHaMigrationLimit(commands: PveQueryRunner, node: string): Promise<boolean> {
+  return /default|migration/.test(await queryBandwidthLimits(commands, node))
+}
+
+async function queryBandwidthLimits(commands: PveQueryRunner, node: string): Promise<string> {
+  return (await queryPveObject(commands, node, '/cluster/options')).text('bwlimit')
+}

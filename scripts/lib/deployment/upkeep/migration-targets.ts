@@ -1,0 +1,146 @@
+/** Decides where the running guests of a node go during its update, and which of them cannot leave. */
+import { parseGuestConfig, listConfiguredVolumes } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { parsePveStorageCfg, isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import type { RollingUpdateRequest } from './request.ts'
+import { hostRunsProxmox } from './survey-updates.ts'
+import { querySpareMemoryBytes } from '../proxmox/limits.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { pmxcfsGuestPath } from '../proxmox/read-files.ts'
+import { listReplicationJobs } from '../proxmox/jobs.ts'
+import type { GuestMigration } from '../proxmox/migrate-guest.ts'
+import { listHaRulesOfGuest } from '../proxmox-guests/mobility/ha-rules.ts'
+import { parseAntiAffinityRules, findViolatedAntiAffinityRules } from '../proxmox-guests/mobility/anti-affinity.ts'
+import type { MigrationObstacleKind } from '../proxmox-guests/mobility/migration-obstacles.ts'
+import { createMigrationCheck, type GuestMigrationCheck } from '../proxmox-guests/mobility/migration-check.ts'
+
+/**
+ * These do not keep a guest from migrating during an update. A drain waits for locks and replicas, checks the bandwidth
+ * limit for the whole node, and copies no disks. HA's preferences do not count for a node in maintenance mode.
+ */
+const handledByDrain: readonly MigrationObstacleKind[] = ['lock', 'replication', 'bandwidth', 'space', 'ha-rule']
+/** HA does not consider memory, and a guest that returns has already fitted on its node. */
+const withoutMemory: readonly MigrationObstacleKind[] = [...handledByDrain, 'memory']
+
+export function isAvailableNode(request: RollingUpdateRequest, node: string): boolean {
+  return hostRunsProxmox(request, node) && !request.without.includes(node)
+}
+
+/** Returns a node that has the guest's replica, or else the one with its Ceph storage and the most free memory. */
+export async function findMigrationTarget(
+  request: RollingUpdateRequest,
+  guest: PveClusterGuestSummary,
+  hasCephStorage: boolean,
+): Promise<string | null> {
+  const replicaNodes = (await listReplicationJobs(request.commands, guest.node))
+    .filter((job) => job.vmid === guest.vmid && job.hasReplica && !job.isDisabled && !job.isBeingRemoved)
+    .map(({ target }) => target)
+    .filter((node) => isAvailableNode(request, node))
+  if (replicaNodes.length === 0 && !hasCephStorage) return null
+  const check = await createCheck(request, guest.node, [guest])
+  const cephNodes = hasCephStorage ? await listCephTargets(request, check, guest) : []
+  for (const to of new Set([...replicaNodes, ...cephNodes]))
+    if (await canMigrate(request, check, { guest, to }, handledByDrain)) return to
+  return null
+}
+
+export async function canReturnToNode(
+  request: RollingUpdateRequest,
+  guest: PveClusterGuestSummary,
+  to: string,
+): Promise<boolean> {
+  return await canMigrate(request, await createCheck(request, guest.node, [guest]), { guest, to }, withoutMemory)
+}
+
+/** HA chooses the target itself, so a guest is left to HA only if every possible target is safe. */
+export async function findUnmovableHaGuests(
+  request: RollingUpdateRequest,
+  node: string,
+  guests: readonly PveClusterGuestSummary[],
+): Promise<readonly PveClusterGuestSummary[]> {
+  if (guests.length === 0) return []
+  const check = await createCheck(request, node, guests)
+  const unmovable: PveClusterGuestSummary[] = []
+  for (const guest of guests.filter(({ ha }) => ha === 'started')) {
+    const targets = await listHaTargets(request, check, guest)
+    let obstacle = targets.length === 0 ? 'the HA rules allow no other node' : null
+    for (const to of targets) obstacle ??= await findObstacle(check, { guest, to }, withoutMemory)
+    if (obstacle === null) continue
+    request.reportProgress(node, `${guest.vmid} stays on ${node}, and HA ignores it during the update: ${obstacle}`)
+    unmovable.push(guest)
+  }
+  return unmovable
+}
+
+type Move = Pick<GuestMigration, 'guest' | 'to'>
+
+function createCheck(
+  { commands, target }: RollingUpdateRequest,
+  node: string,
+  guests: readonly PveClusterGuestSummary[],
+) {
+  return createMigrationCheck(commands, node, guests, { antiAffinity: target.antiAffinity })
+}
+
+async function findObstacle(
+  check: GuestMigrationCheck,
+  { guest, to }: Move,
+  ignoredKinds: readonly MigrationObstacleKind[],
+): Promise<string | null> {
+  return (await check.findObstacles(guest, to)).find(({ kind }) => !ignoredKinds.includes(kind))?.what ?? null
+}
+
+async function canMigrate(
+  request: RollingUpdateRequest,
+  check: GuestMigrationCheck,
+  move: Move,
+  ignoredKinds: readonly MigrationObstacleKind[],
+): Promise<boolean> {
+  const obstacle = await findObstacle(check, move, ignoredKinds)
+  if (obstacle !== null)
+    request.reportProgress(move.guest.node, `${move.guest.vmid} cannot migrate to ${move.to}: ${obstacle}`)
+  return obstacle === null
+}
+
+function listOtherNodes(request: RollingUpdateRequest, node: string): readonly string[] {
+  return Object.keys(request.lab.hosts).filter((host) => host !== node && isAvailableNode(request, host))
+}
+
+/** Empty unless the guest has a disk on Ceph, and none that a migration would have to copy. */
+async function listCephTargets(
+  request: RollingUpdateRequest,
+  { files }: GuestMigrationCheck,
+  guest: PveClusterGuestSummary,
+): Promise<readonly string[]> {
+  const storages = parsePveStorageCfg(files.get('storage.cfg') ?? '')
+  const disks = listConfiguredVolumes(parseGuestConfig(files.get(pmxcfsGuestPath(guest)) ?? '').current)
+    .filter(({ storage }) => storage !== undefined)
+    // Proxmox VE generates a cloud-init drive again on the target.
+    .map(({ source, storage = '' }) => ({ storage: storages.get(storage), isGenerated: /-cloudinit\b/.test(source) }))
+  const needsNoCopy = disks.every(
+    ({ storage, isGenerated }) => storage !== undefined && (isGenerated || isSharedStorageSection(storage)),
+  )
+  if (!needsNoCopy || !disks.some(({ storage }) => storage?.type === 'rbd')) return []
+  const candidates: { readonly to: string; readonly spareBytes: number }[] = []
+  for (const to of listOtherNodes(request, guest.node))
+    candidates.push({ to, spareBytes: await querySpareMemoryBytes(request.commands, to) })
+  return candidates.toSorted((a, b) => b.spareBytes - a.spareBytes).map(({ to }) => to)
+}
+
+/** Returns the other nodes that HA may choose for the guest. */
+async function listHaTargets(
+  request: RollingUpdateRequest,
+  { files }: GuestMigrationCheck,
+  { node, vmid }: PveClusterGuestSummary,
+): Promise<readonly string[]> {
+  const placement = listHaRulesOfGuest(files, vmid).find(({ type }) => type === 'node-affinity' || type === 'group')
+  const isRestricted = placement?.isSet('strict') === true || placement?.isSet('restricted') === true
+  const listed = placement?.list('nodes').map((entry) => entry.split(':')[0]) ?? []
+  const rules = parseAntiAffinityRules(files.get('ha/rules.cfg') ?? '')
+  const guests = Object.values(rules).flat().includes(vmid) ? await listClusterGuests(request.commands, node) : []
+  const allowed = listOtherNodes(request, node).filter(
+    (to) => findViolatedAntiAffinityRules(rules, guests, vmid, to).length === 0,
+  )
+  const preferred = allowed.filter((to) => listed.includes(to))
+  // HA uses a node that the rule does not list only if no listed one is left.
+  return isRestricted || preferred.length > 0 ? preferred : allowed
+}
