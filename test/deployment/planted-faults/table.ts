@@ -25,8 +25,7 @@ export const table: GuardTable = {
     ['number', 'deployment/ceph/gate', 'the state of an OSD is missing'],
   ],
   'ceph/step-guard.ts': [
-    ['createCephStepGuard', 'without this refusal the gate waits forever; the next row tests the gate'],
-    ['createCephStepGuard: «obstacles.length === 0» → true', 'deployment/ceph/deploy', 'a step is refused if Ceph has broken'],
+    ['createCephStepGuard', 'deployment/ceph/deploy', 'a step is refused if Ceph has broken'],
   ],
   'run/ceph-gate.ts': [
     ['refuseStepsThatCephCannotSpare', 'deployment/ceph/deploy', 'a degraded Ceph refuses the run'],

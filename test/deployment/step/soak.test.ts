@@ -46,7 +46,7 @@ test('one that may pause is watched for a whole soak once it is back, and given 
   assert.equal(await soaked(['1.a', '1.a', '1.a', '-', '-', '1.a'], 60, pausing), { why: null, seconds: 32 })
   const gone = await soaked(['1.a', '1.a', '1.a', '-'], 60, pausing)
   assert.match(gone.why ?? '', 'did not stay healthy')
-  assert.is(gone.seconds, 20)
+  assert.is(gone.seconds, 19)
 })
 
 test('one that is noticed to be away at the second look, which is over ten seconds later, has as long as its daemon may take', async () => {

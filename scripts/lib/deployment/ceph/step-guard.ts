@@ -14,6 +14,7 @@ import { testNewCephConnections } from './new-connections.ts'
 import { readCephCluster } from './read-cluster.ts'
 import { listCephRegressions, type CephSnapshot } from './regressions.ts'
 import { listCephMemberNodes, type CephReport } from './report.ts'
+import { pollUntil } from '../host/poll-until.ts'
 
 export interface CephStepGuard {
   /** Throws a FailureError if Ceph cannot spare the step's nodes. Returns a summary for the progress output. */
@@ -52,46 +53,56 @@ export function createCephStepGuard(
     const sources = peers.filter((host) => !lost.includes(host))
     return { report, connections: await testNewCephConnections(session, report, sources, touched) }
   }
+  const readObstacles = async () => {
+    const reading = await read()
+    const obstacles =
+      waitSeconds === null ? [] : await findObstaclesToStoppingCephNodes(session, reading, touched, context)
+    return { reading, obstacles }
+  }
+  const listFaultsSince = async (snapshot: CephSnapshot): Promise<readonly string[]> => {
+    const reading = await read()
+    if (reading.kind !== 'answered') return [reading.kind === 'no-answer' ? reading.why : 'Ceph does not answer']
+    return listCephRegressions(snapshot, await takeSnapshot(reading.report), context.acceptedChecks)
+  }
   let before: CephSnapshot | null = null
 
   return {
     async assertMayStart() {
       const deadline = clock.now() + (waitSeconds ?? 0) * 1000
       let reported = ''
-      for (;;) {
-        const reading = await read()
-        const obstacles =
-          waitSeconds === null ? [] : await findObstaclesToStoppingCephNodes(session, reading, touched, context)
-        if (obstacles.length === 0) {
-          before = reading.kind === 'answered' ? await takeSnapshot(reading.report) : null
-          const isAccepted = context.acceptOutage.some((id) => /^ceph(\.|$)/.test(id))
-          return isAccepted ? 'a Ceph outage is accepted' : `Ceph can spare ${touched.join(', ')}`
-        }
-        if (clock.now() >= deadline)
-          throw new FailureError(cephRefusal(touched, obstacles, 'the step was not started'), 4)
-        const why = obstacles.map((obstacle) => obstacle.why).join('; ')
-        const secondsLeft = Math.ceil((deadline - clock.now()) / 1000)
-        if (why !== reported)
-          context.report({ kind: 'waiting', detail: `waiting up to ${secondsLeft} s for Ceph: ${why}` })
-        reported = why
-        await context.onPoll()
-        await clock.sleep(gatePollMs)
-      }
+      const { reading, obstacles } = await pollUntil(clock, {
+        awaited: `Ceph to be able to spare ${touched.join(', ')}`,
+        poll: readObstacles,
+        isDone: (found) => found.obstacles.length === 0,
+        deadline,
+        pauseMs: gatePollMs,
+        async beforePause(found) {
+          const why = found.obstacles.map((obstacle) => obstacle.why).join('; ')
+          const secondsLeft = Math.ceil((deadline - clock.now()) / 1000)
+          if (why !== reported)
+            context.report({ kind: 'waiting', detail: `waiting up to ${secondsLeft} s for Ceph: ${why}` })
+          reported = why
+          await context.onPoll()
+        },
+      })
+      if (obstacles.length > 0) throw new FailureError(cephRefusal(touched, obstacles, 'the step was not started'), 4)
+      before = reading.kind === 'answered' ? await takeSnapshot(reading.report) : null
+      const isAccepted = context.acceptOutage.some((id) => /^ceph(\.|$)/.test(id))
+      return isAccepted ? 'a Ceph outage is accepted' : `Ceph can spare ${touched.join(', ')}`
     },
 
     async waitUntilBack(until) {
-      if (before === null) return null
-      for (;;) {
-        const reading = await read()
-        const faults =
-          reading.kind === 'answered'
-            ? listCephRegressions(before, await takeSnapshot(reading.report), context.acceptedChecks)
-            : [reading.kind === 'no-answer' ? reading.why : 'Ceph does not answer']
-        if (faults.length === 0) return null
-        const more = faults.length > 4 ? `; and ${faults.length - 4} more` : ''
-        if (clock.now() + returnPollMs >= until) return `Ceph did not recover: ${faults.slice(0, 4).join('; ')}${more}`
-        await clock.sleep(returnPollMs)
-      }
+      const snapshot = before
+      if (snapshot === null) return null
+      const faults = await pollUntil(clock, {
+        awaited: `Ceph to recover on ${touched.join(', ')}`,
+        poll: () => listFaultsSince(snapshot),
+        isDone: ({ length }) => length === 0,
+        deadline: until - returnPollMs,
+        pauseMs: returnPollMs,
+      })
+      const more = faults.length > 4 ? `; and ${faults.length - 4} more` : ''
+      return faults.length === 0 ? null : `Ceph did not recover: ${faults.slice(0, 4).join('; ')}${more}`
     },
   }
 }

@@ -1,6 +1,6 @@
 import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
-import { whileWaiting } from '../../waits.ts'
+import { pollUntil } from './poll-until.ts'
 
 /**
  * Polls `findBlocker` until it returns null or `seconds` have passed. Returns the remaining blocker, or null. An
@@ -21,14 +21,15 @@ export async function pollUntilNoBlockerRemains(
   }
   const subject = () =>
     `${describeAwaited()} (${blocker === null ? '' : `${blocker}; `}${Math.max(0, Math.ceil((end - clock.now()) / 1000))} s left)`
-  return await whileWaiting('condition', subject, async () => {
-    for (;;) {
-      blocker = await findBlocker().catch((error: unknown) => {
-        if (!(error instanceof FailureError) || error.exit === 5) throw error
-        return error.failure.what
-      })
-      if (blocker === null || clock.now() >= end) return blocker
-      await clock.sleep(2000)
-    }
+  const toBlocker = (error: unknown): string => {
+    if (!(error instanceof FailureError) || error.exit === 5) throw error
+    return error.failure.what
+  }
+  return await pollUntil(clock, {
+    awaited: subject,
+    poll: async () => (blocker = await findBlocker().catch(toBlocker)),
+    isDone: (found) => found === null,
+    deadline: end,
+    pauseMs: 2000,
   })
 }

@@ -6,6 +6,7 @@ import type { HostFacts } from '../state/facts.ts'
 import type { Session } from '../host/session.ts'
 import { hostsSharingPmxcfs } from '../state/pmxcfs-sharing.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { pollUntil } from '../host/poll-until.ts'
 
 /** pmxcfs starts before corosync and tries to connect to it every 6 s (loop.c, pve-cluster 9.1.6). */
 const timeoutMs = 15_000
@@ -30,18 +31,19 @@ export async function findReadOnlyPmxcfsNodes(
   { session, clock }: { readonly session: Session; readonly clock: Clock },
   nodes: readonly string[],
 ): Promise<ReadonlyMap<string, string>> {
-  const deadline = clock.now() + timeoutMs * timeoutFactor(session)
-  for (;;) {
-    const reasons = await mapConcurrently(
-      nodes,
-      async (node) => [node, await queryReadOnlyReason(session, node)] as const,
-    )
-    const readOnlyNodes = new Map(
-      reasons.flatMap(([node, reason]) => (reason === null ? [] : [[node, reason] as const])),
-    )
-    if (readOnlyNodes.size === 0 || clock.now() >= deadline) return readOnlyNodes
-    await clock.sleep(1000)
-  }
+  return await pollUntil(clock, {
+    awaited: '/etc/pve to be writable',
+    async poll() {
+      const reasons = await mapConcurrently(
+        nodes,
+        async (node) => [node, await queryReadOnlyReason(session, node)] as const,
+      )
+      return new Map(reasons.flatMap(([node, reason]) => (reason === null ? [] : [[node, reason] as const])))
+    },
+    isDone: (readOnlyNodes) => readOnlyNodes.size === 0,
+    deadline: clock.now() + timeoutMs * timeoutFactor(session),
+    pauseMs: 1000,
+  })
 }
 
 async function queryReadOnlyReason(session: Session, node: string): Promise<string | null> {

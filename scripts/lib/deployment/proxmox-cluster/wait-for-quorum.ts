@@ -4,6 +4,7 @@ import { inspectFilesOnHost } from '../state/inspect.ts'
 import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { pollUntil } from '../host/poll-until.ts'
 
 const pollIntervalMs = 1000
 /** The number of consecutive polls in which all nodes must be healthy and in the same ring. */
@@ -20,17 +21,20 @@ export async function waitForStableQuorum(
   otherNodeCount: number,
   timeoutMs: number,
 ): Promise<string | null> {
-  const deadline = clock.now() + timeoutMs * timeoutFactor(session)
   let [ring, stablePolls] = ['', 0]
-  for (;;) {
-    const statuses = await Promise.all(hosts.map((host) => queryQuorumStatus(session, host)))
-    const problem = findQuorumProblem(statuses, hosts.length + otherNodeCount)
-    stablePolls = problem !== null ? 0 : statuses[0]?.ring === ring ? stablePolls + 1 : 1
-    ring = statuses[0]?.ring ?? ''
-    if (stablePolls >= requiredStablePolls) return null
-    if (clock.now() > deadline) return problem ?? 'the corosync membership keeps changing'
-    await clock.sleep(pollIntervalMs)
-  }
+  return await pollUntil(clock, {
+    awaited: `a stable quorum of ${hosts.join(', ')}`,
+    async poll() {
+      const statuses = await Promise.all(hosts.map((host) => queryQuorumStatus(session, host)))
+      const problem = findQuorumProblem(statuses, hosts.length + otherNodeCount)
+      stablePolls = problem !== null ? 0 : statuses[0]?.ring === ring ? stablePolls + 1 : 1
+      ring = statuses[0]?.ring ?? ''
+      return stablePolls >= requiredStablePolls ? null : (problem ?? 'the corosync membership keeps changing')
+    },
+    isDone: (problem) => problem === null,
+    deadline: clock.now() + timeoutMs * timeoutFactor(session),
+    pauseMs: pollIntervalMs,
+  })
 }
 
 interface QuorumStatus {

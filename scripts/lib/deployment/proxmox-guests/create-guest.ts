@@ -22,6 +22,7 @@ import {
 } from '../host/client/proxmox-guests.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
+import { doublingPauses, pollUntil } from '../host/poll-until.ts'
 
 export interface GuestCreationContext {
   readonly session: Session
@@ -66,7 +67,6 @@ export async function createAndStartGuest(
     return
   }
   if (guest.installer !== undefined) throw notInstalledError(host, guest)
-  session.reconnect(host)
   await waitForSsh(tools, host, guest)
   await (guest.tool === 'qm' ? prepareNewVm(tools, host) : disableSshSocket(session, host))
   report({ kind: 'guest', host, detail: `reachable after ${Math.round((tools.clock.now() - startedAt) / 1000)} s` })
@@ -197,30 +197,29 @@ async function waitForSsh(
   host: string,
   guest: GuestCreationPlan,
 ): Promise<void> {
-  const startedAt = clock.now()
-  for (;;) {
+  const logIn = async (): Promise<FailureError | null> => {
+    session.reconnect(host)
     try {
       await runBatchedHostCommands(host, session, [['true']])
-      return
+      return null
     } catch (error) {
       if (!(error instanceof FailureError)) throw error
-      if (clock.now() > startedAt + bootTimeoutMs * timeoutFactor(session, host)) {
-        const now = `${formatGuestLabel(guest)} is running on ${guest.node}`
-        const pin = guest.tool === 'qm' ? `; if its host key is not known, pin it: quorate trust ${host}=SHA256:…` : ''
-        const next = `open the guest's console on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again; ${ifOnlyTooSlow}`
-        throw guestError(
-          'guest-unreachable',
-          host,
-          `${host} was created but is unreachable: ${error.failure.what}`,
-          now,
-          next,
-        )
-      }
+      return error
     }
-    await keepLease()
-    await clock.sleep(pollIntervalMs(clock.now() - startedAt))
-    session.reconnect(host)
   }
+  const error = await pollUntil(clock, {
+    awaited: `the new guest ${host} to accept SSH connections`,
+    poll: logIn,
+    isDone: (found) => found === null,
+    deadline: clock.now() + bootTimeoutMs * timeoutFactor(session, host),
+    pauseMs: doublingPauses(200, 1000),
+    beforePause: keepLease,
+  })
+  if (error === null) return
+  const now = `${formatGuestLabel(guest)} is running on ${guest.node}`
+  const pin = guest.tool === 'qm' ? `; if its host key is not known, pin it: quorate trust ${host}=SHA256:…` : ''
+  const next = `open the guest's console on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again; ${ifOnlyTooSlow}`
+  throw guestError('guest-unreachable', host, `${host} was created but is unreachable: ${error.failure.what}`, now, next)
 }
 
 /** The interval grows, because a container is ready within seconds, but a download takes minutes. */

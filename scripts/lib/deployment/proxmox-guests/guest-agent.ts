@@ -6,6 +6,7 @@ import type { Clock } from '../clock.ts'
 import type { Session } from '../host/session.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { runProbeCommands } from '../host/client/commands.ts'
+import { pollUntil } from '../host/poll-until.ts'
 
 const installScript = (factor: number): string =>
   [
@@ -39,17 +40,15 @@ export async function installGuestAgent(
   }: { readonly session: Session; readonly clock: Clock; readonly keepLease: () => Promise<void> },
   vm: string,
 ): Promise<boolean> {
-  const deadline = clock.now() + installTimeoutMs * timeoutFactor(session, vm)
-  for (;;) {
-    const [result] = await runProbeCommands(
-      session,
-      vm,
-      [['sh', '-c', statusScript, 'sh', installScript(timeoutFactor(session, vm))]],
-      { retry: false },
-    )
-    const state = result?.stdout.trim()
-    if (state !== 'running' || clock.now() > deadline) return state === 'ready'
-    await keepLease()
-    await clock.sleep(3000)
-  }
+  const factor = timeoutFactor(session, vm)
+  const command = ['sh', '-c', statusScript, 'sh', installScript(factor)]
+  const state = await pollUntil(clock, {
+    awaited: `${vm} to install its guest agent`,
+    poll: async () => (await runProbeCommands(session, vm, [command], { retry: false }))[0]?.stdout.trim(),
+    isDone: (found) => found !== 'running',
+    deadline: clock.now() + installTimeoutMs * factor,
+    pauseMs: 3000,
+    beforePause: keepLease,
+  })
+  return state === 'ready'
 }

@@ -18,6 +18,7 @@ import {
 import type { PreparedRolloutStep } from './job.ts'
 import type { RolloutStepContext } from './context.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { pollUntil } from '../host/poll-until.ts'
 
 /** Thrown if a step cannot start because a group is unhealthy. */
 export class UnhealthyAvailabilityGroupError extends FailureError {
@@ -59,26 +60,34 @@ export async function requireHealthyAvailabilityGroups(
   { session, clock, report }: RolloutStepContext,
   { gateViews, lost }: Pick<PreparedRolloutStep, 'gateViews' | 'lost'>,
 ): Promise<GroupResults> {
-  let since: number | null = null
-  for (;;) {
-    const results = await mapConcurrently(
-      gateViews,
-      async (view) => [view, await probeAvailabilityGroupHealth(view, session, lost)] as const,
-    )
-    const problem = diagnoseProbeFailures([], results, lost)
-    if (problem === null) return results
+  const toleratedSeconds = (results: GroupResults): number => {
     const unhealthy = results.filter(([view, health]) => describeUnhealthyGroup(view, health, lost) !== null)
-    const seconds =
-      unhealthy.length === 0
-        ? 0
-        : Math.min(...unhealthy.map(([, health]) => health.pausesSeconds ?? 0)) * timeoutFactor(session)
-    if (seconds === 0 || (since !== null && clock.now() >= since + seconds * 1000))
-      throw new UnhealthyAvailabilityGroupError(problem)
-    if (since === null)
-      report({ kind: 'waiting', detail: `waiting up to ${seconds} s for this to clear: ${problem.text}` })
-    since ??= clock.now()
-    await clock.sleep(pollIntervalMs)
+    if (unhealthy.length === 0) return 0
+    return Math.min(...unhealthy.map(([, health]) => health.pausesSeconds ?? 0)) * timeoutFactor(session)
   }
+  let since: number | null = null
+  let isReported = false
+  const last = await pollUntil(clock, {
+    awaited: 'the groups to be healthy before the step',
+    async poll() {
+      const results = await mapConcurrently(
+        gateViews,
+        async (view) => [view, await probeAvailabilityGroupHealth(view, session, lost)] as const,
+      )
+      return { results, problem: diagnoseProbeFailures([], results, lost) }
+    },
+    isDone: ({ problem }) => problem === null,
+    deadline: ({ results }) => (since ??= clock.now()) + toleratedSeconds(results) * 1000,
+    pauseMs: pollIntervalMs,
+    beforePause({ results, problem }) {
+      if (isReported) return
+      const detail = `waiting up to ${toleratedSeconds(results)} s for this to clear: ${problem?.text}`
+      report({ kind: 'waiting', detail })
+      isReported = true
+    },
+  })
+  if (last.problem !== null) throw new UnhealthyAvailabilityGroupError(last.problem)
+  return last.results
 }
 
 async function refuseReadOnly(context: RolloutStepContext, { nodes }: PreparedRolloutStep): Promise<void> {

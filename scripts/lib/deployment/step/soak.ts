@@ -8,6 +8,7 @@ import type { Session } from '../host/session.ts'
 import type { RolloutStepContext } from './context.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { doublingPauses, pollUntil } from '../host/poll-until.ts'
 
 export interface HealthSoakRequest {
   readonly groups: readonly GroupHealthCheckSpec[]
@@ -52,16 +53,14 @@ export async function waitUntilGroupsStayHealthy(
   const factor = timeoutFactor(session, ...request.groups.flatMap(({ members }) => members.map(({ host }) => host)))
   const timeoutMs = Math.max(0, ...limits) * 1000 * factor
   const deadline = Math.min(request.until, clock.now() + timeoutMs)
-  let snapshot = await checkAllGroups(session, request)
-  for (
-    let pause = firstPauseMs;
-    snapshot.why !== null;
-    pause = Math.min(2 * pause, clock.maxPollIntervalMs ?? pauseMs)
-  ) {
-    if (clock.now() >= deadline) return { code: 'group-unhealthy', why: snapshot.why }
-    await clock.sleep(Math.min(pause, deadline - clock.now()))
-    snapshot = await checkAllGroups(session, request)
-  }
+  let snapshot = await pollUntil(clock, {
+    awaited: 'the changed services to become healthy',
+    poll: () => checkAllGroups(session, request),
+    isDone: ({ why }) => why === null,
+    deadline,
+    pauseMs: doublingPauses(firstPauseMs, clock.maxPollIntervalMs ?? pauseMs),
+  })
+  if (snapshot.why !== null) return { code: 'group-unhealthy', why: snapshot.why }
   soaks?.()
   const watched = request.groups.filter((view) => !snapshot.over.has(view))
   const soakMs = Math.max(0, ...watched.map(({ group }) => group.soakSeconds)) * 1000
@@ -71,22 +70,28 @@ export async function waitUntilGroupsStayHealthy(
   let { common } = snapshot
   while (clock.now() < stableSince + soakMs) {
     await clock.sleep(Math.min(clock.soakPauseMs ?? soakPauseMs, stableSince + soakMs - clock.now()))
-    snapshot = await checkAllGroups(session, request)
     // The deadline for recovering from a failure since the last check. If the failure may be a late effect of the step,
     // the daemon gets as long as if the failure had been noticed immediately.
     const recoveryDeadline =
       lastHealthyAt < firstHealthyAt + failureDetectionMs
         ? Math.max(deadline, firstHealthyAt + failureDetectionMs)
         : lastHealthyAt
-    const noticedAt = clock.now()
-    while (snapshot.why !== null) {
-      const pauseDeadline = snapshot.pausesSeconds === 0 ? 0 : noticedAt + snapshot.pausesSeconds * 1000 * factor
-      if (clock.now() > Math.min(request.until, Math.max(recoveryDeadline, pauseDeadline)))
-        return { code: 'group-relapsed', why: describeGroupUnhealthyAgain(snapshot.why) }
-      await clock.sleep(pauseMs)
-      stableSince = clock.now()
-      snapshot = await checkAllGroups(session, request)
-    }
+    let noticedAt: number | null = null
+    snapshot = await pollUntil(clock, {
+      awaited: 'the changed services to stay healthy',
+      poll() {
+        if (noticedAt !== null) stableSince = clock.now()
+        return checkAllGroups(session, request)
+      },
+      isDone: ({ why }) => why === null,
+      deadline({ pausesSeconds }) {
+        noticedAt ??= clock.now()
+        const pauseDeadline = pausesSeconds === 0 ? 0 : noticedAt + pausesSeconds * 1000 * factor
+        return Math.min(request.until, Math.max(recoveryDeadline, pauseDeadline))
+      },
+      pauseMs,
+    })
+    if (snapshot.why !== null) return { code: 'group-relapsed', why: describeGroupUnhealthyAgain(snapshot.why) }
     lastHealthyAt = clock.now()
     const changed = findChangedValues(common, snapshot.common)
     if (changed.length === 0) continue

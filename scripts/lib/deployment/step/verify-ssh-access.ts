@@ -16,6 +16,7 @@ import type { Session } from '../host/session.ts'
 import { UntrustedSshHostKeyError } from '../ssh/connect-errors.ts'
 import type { RolloutStepContext } from './context.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { pollUntil } from '../host/poll-until.ts'
 
 /** The endpoints at which each host must accept the deployer after the step. */
 export type RequiredSshEndpoints = readonly { readonly host: string; readonly entries: readonly SshEndpoint[] }[]
@@ -64,12 +65,18 @@ export async function describeUnreachableSshEndpoints(
     clock.now() + loginTimeoutMs * timeoutFactor(session, ...required.map(({ host }) => host)),
   )
   const problems = await mapConcurrently(required, async ({ host, entries }) => {
-    let results = await testLogins(session, host, entries)
-    while (failedEndpoints(results).length > 0 && clock.now() < deadline) {
-      await clock.sleep(retryIntervalMs)
-      results = new Map([...results, ...(await testLogins(session, host, failedEndpoints(results)))])
-    }
-    const closed = failedEndpoints(results)
+    let results: LoginResults = new Map()
+    const closed = await pollUntil(clock, {
+      awaited: `${host} to accept new SSH connections`,
+      async poll() {
+        const untested = results.size === 0 ? entries : failedEndpoints(results)
+        results = new Map([...results, ...(await testLogins(session, host, untested))])
+        return failedEndpoints(results)
+      },
+      isDone: ({ length }) => length === 0,
+      deadline,
+      pauseMs: retryIntervalMs,
+    })
     return closed.length === 0 ? [] : [describeLoginFailure(host, closed, results)]
   })
   return problems.flat()

@@ -11,6 +11,7 @@ import type { CephDaemon, CephReport } from '../ceph/report.ts'
 import { hasRunEnded } from './maintenance-window.ts'
 import type { RollingUpdateRequest } from './request.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { pollUntil } from '../host/poll-until.ts'
 
 /** In the order in which Ceph's upgrade guides restart them. */
 export const cephDaemonTypes = [
@@ -88,39 +89,44 @@ export async function waitUntilCephCanSpareNode(
   const { clock } = request
   const factor = timeoutFactor(request.target)
   const startedAt = clock.now()
-  let [lastReason, changedAt, recoveringAt, reportedAt] = ['', startedAt, startedAt, -Infinity]
-  for (;;) {
-    const reading = await readCephFromMember(request, host)
-    const obstacles = await findCephObstaclesToUpdate(request, reading, host, options)
-    const now = clock.now()
-    if (obstacles.length === 0 || (options.endsWithRun === true && hasRunEnded(request, now))) return reading
-    const reason = obstacles.map(({ why }) => why).join('; ')
-    if (reason !== lastReason) [lastReason, changedAt] = [reason, now]
-    if (isRecovering(reading, obstacles)) recoveringAt = now
-    if (
-      now >=
+  let [reason, changedAt, recoveringAt, reportedAt] = ['', startedAt, startedAt, -Infinity]
+  const { reading, obstacles, isOver } = await pollUntil(clock, {
+    awaited: `Ceph to be able to spare ${host}`,
+    async poll() {
+      const current = await readCephFromMember(request, host)
+      const found = await findCephObstaclesToUpdate(request, current, host, options)
+      const now = clock.now()
+      const why = found.map((obstacle) => obstacle.why).join('; ')
+      if (why !== reason) [reason, changedAt] = [why, now]
+      if (isRecovering(current, found)) recoveringAt = now
+      const hasEnded = options.endsWithRun === true && hasRunEnded(request, now)
+      return { reading: current, obstacles: found, isOver: found.length === 0 || hasEnded }
+    },
+    isDone: (result) => result.isOver,
+    deadline: () =>
       Math.min(
         recoveringAt + disturbanceMs * factor,
         changedAt + stalledRecoveryMs * factor,
         startedAt + maxRecoveryMs * factor,
-      )
-    )
-      throw new FailureError(
-        {
-          code: 'ceph-not-ready',
-          what: `it is not safe to interrupt Ceph on ${host}: ${reason}`,
-          where: host,
-          now: 'the run stopped before it interrupted the node',
-          next: adviseOnCephObstacles(obstacles, 'upkeep'),
-        },
-        4,
-      )
-    if (now >= reportedAt + progressIntervalMs) {
+      ),
+    pauseMs: 2 * pollMs,
+    beforePause() {
+      if (clock.now() < reportedAt + progressIntervalMs) return
       request.reportProgress(host, `waiting for Ceph to recover: ${reason}`)
-      reportedAt = now
-    }
-    await clock.sleep(2 * pollMs)
-  }
+      reportedAt = clock.now()
+    },
+  })
+  if (isOver) return reading
+  throw new FailureError(
+    {
+      code: 'ceph-not-ready',
+      what: `it is not safe to interrupt Ceph on ${host}: ${reason}`,
+      where: host,
+      now: 'the run stopped before it interrupted the node',
+      next: adviseOnCephObstacles(obstacles, 'upkeep'),
+    },
+    4,
+  )
 }
 
 /**
@@ -133,19 +139,29 @@ export async function waitForCephDaemons(
   names: readonly string[],
   seconds: number,
 ): Promise<readonly string[]> {
-  const end = request.clock.now() + seconds * 1000 * timeoutFactor(request.target, host)
+  if (names.length === 0) return []
+  const { clock } = request
+  const end = clock.now() + seconds * 1000 * timeoutFactor(request.target, host)
   let [upCount, lastReported] = [0, '']
-  while (names.length > 0 && upCount < 2) {
-    await request.clock.sleep(pollMs)
-    const reading = await readCephFromMember(request, host)
-    const missing = names.filter((name) => isAwaited(reading, host, name))
-    upCount = missing.length === 0 ? upCount + 1 : 0
-    if (missing.length === 0) continue
-    if (request.clock.now() >= end) return missing
-    if (missing.join() !== lastReported) request.reportProgress(host, `waiting for ${missing.join(', ')} to come up`)
-    lastReported = missing.join()
-  }
-  return []
+  await clock.sleep(pollMs)
+  return await pollUntil(clock, {
+    awaited: `Ceph's daemons on ${host} to come up`,
+    async poll() {
+      const reading = await readCephFromMember(request, host)
+      const missing = names.filter((name) => isAwaited(reading, host, name))
+      upCount = missing.length === 0 ? upCount + 1 : 0
+      return missing
+    },
+    isDone: () => upCount >= 2,
+    // Daemons that were seen up once are always checked again.
+    deadline: (missing) => (missing.length === 0 ? Infinity : end),
+    pauseMs: pollMs,
+    beforePause(missing) {
+      if (missing.length === 0 || missing.join() === lastReported) return
+      request.reportProgress(host, `waiting for ${missing.join(', ')} to come up`)
+      lastReported = missing.join()
+    },
+  })
 }
 
 /** Throws a FailureError if a daemon stays down, unless the outage of its group is accepted. */

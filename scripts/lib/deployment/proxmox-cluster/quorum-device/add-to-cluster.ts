@@ -9,6 +9,7 @@ import { runBatchedHostCommands } from '../../host/probe.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { QuorumDeviceContext } from './certificates.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
+import { pollUntil } from '../../host/poll-until.ts'
 
 const quorumStatus = ['corosync-quorumtool', '-s']
 const timeoutMs = 60_000
@@ -89,12 +90,13 @@ async function waitForOutput(
   command: readonly string[],
   pattern: RegExp,
 ): Promise<readonly string[]> {
-  const deadline = run.clock.now() + timeoutMs * timeoutFactor(run.session)
-  for (;;) {
-    const waiting = await findNodesNotMatching(run, nodes, command, pattern)
-    if (waiting.length === 0 || run.clock.now() > deadline) return waiting
-    await run.clock.sleep(2000)
-  }
+  return await pollUntil(run.clock, {
+    awaited: 'corosync to use the quorum device',
+    poll: () => findNodesNotMatching(run, nodes, command, pattern),
+    isDone: (waiting) => waiting.length === 0,
+    deadline: run.clock.now() + timeoutMs * timeoutFactor(run.session),
+    pauseMs: 2000,
+  })
 }
 
 async function findNodesNotMatching(

@@ -12,6 +12,7 @@ import { nodeSshLoginCommand } from '../../proxmox-cluster/old-server-check.ts'
 import type { RolloutStepContext } from '../context.ts'
 import { manifestOfChangedFile } from '../files/staged-files.ts'
 import type { RolloutState } from '../rollout-state.ts'
+import { pollUntil } from '../../host/poll-until.ts'
 
 export interface NodeWithPeers {
   readonly host: string
@@ -77,13 +78,14 @@ export async function describeFailedPeerLogins(
   until: number,
 ): Promise<readonly string[]> {
   const faults = await mapConcurrently(logins, async (login) => {
-    const deadline = Math.min(until, clock.now() + retryForMs * timeoutFactor(session, login.host, login.peer))
-    let reason = await testPeerLogin(session, login)
-    // A rejection is final, and repeating it would make sshd or fail2ban block the peer.
-    while (reason !== null && !reason.includes('Permission denied') && clock.now() < deadline) {
-      await clock.sleep(1000)
-      reason = await testPeerLogin(session, login)
-    }
+    const reason = await pollUntil(clock, {
+      awaited: `${login.host} to accept root's login from ${login.peer}`,
+      poll: () => testPeerLogin(session, login),
+      // A rejection is final, and repeating it would make sshd or fail2ban block the peer.
+      isDone: (found) => found === null || found.includes('Permission denied'),
+      deadline: Math.min(until, clock.now() + retryForMs * timeoutFactor(session, login.host, login.peer)),
+      pauseMs: 1000,
+    })
     return reason === null ? [] : [`root can no longer log in to ${login.host} from ${login.peer} (${reason})`]
   })
   return faults.flat()

@@ -26,6 +26,7 @@ import { cancelHaRearm, requestHaDisarm, scheduleHaRearm } from '../../host/clie
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { raiseTimeoutFactor } from '../../ssh/too-slow.ts'
 import { stepTimeoutFactor } from '../slow-step.ts'
+import { pollUntil } from '../../host/poll-until.ts'
 
 export type HaRearmResult = { readonly kind: 'armed-again' } | { readonly kind: 'disarmed'; readonly failure: Failure }
 
@@ -191,14 +192,14 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
   }
 
   /** Returns the hosts on which HA is still not disarmed at the timeout. */
-  const waitUntilDisarmed = async (): Promise<readonly HostHaState[]> => {
-    const deadline = clock.now() + disarmSeconds * 1000
-    for (;;) {
-      const notDisarmed = (await readCurrentHaStates(session, haHosts)).filter(({ ha }) => ha !== 'disarmed')
-      if (notDisarmed.length === 0 || clock.now() > deadline) return notDisarmed
-      await clock.sleep(clock.maxPollIntervalMs ?? pollIntervalMs)
-    }
-  }
+  const waitUntilDisarmed = (): Promise<readonly HostHaState[]> =>
+    pollUntil(clock, {
+      awaited: 'HA to be disarmed',
+      poll: async () => (await readCurrentHaStates(session, haHosts)).filter(({ ha }) => ha !== 'disarmed'),
+      isDone: ({ length }) => length === 0,
+      deadline: clock.now() + disarmSeconds * 1000,
+      pauseMs: clock.maxPollIntervalMs ?? pollIntervalMs,
+    })
 
   return {
     isOpen: () => isDisarmRequested,

@@ -5,6 +5,7 @@ import type { HostFacts } from '../../state/facts.ts'
 import type { RolloutStepContext } from '../context.ts'
 import { completeHaRearm, requestHaArm } from '../../host/client/proxmox-ha.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
+import { pollUntil } from '../../host/poll-until.ts'
 
 /** The HA master reads its commands every 10 s (PVE/HA/CRM.pm). */
 const rearmTimeoutSeconds = 60
@@ -21,6 +22,7 @@ export async function rearmHa(
   step: string,
   hosts: readonly string[],
 ): Promise<string | null> {
+  if (hosts.length === 0) return null
   const startedAt = clock.now()
   const remaining = new Set(hosts)
   const faults = new Map<string, FailureError>()
@@ -36,28 +38,28 @@ export async function rearmHa(
       return false
     }
   }
-  for (;;) {
-    if (armedAt !== null || (await trySequentially(hosts, (host) => call(host, requestHaArm)))) {
+  const factor = timeoutFactor(session, ...hosts)
+  // Another run has taken over, and will rearm HA before anything else.
+  const isFenced = (): boolean => [...faults.values()].some(({ exit }) => exit === 5)
+  const isArmed = await pollUntil(clock, {
+    awaited: 'HA to be rearmed',
+    async poll() {
+      if (armedAt === null && !(await trySequentially(hosts, (host) => call(host, requestHaArm)))) return false
       await mapConcurrently([...remaining], async (host) => {
         if (!(await call(host, completeHaRearm))) return
         remaining.delete(host)
         armedAt ??= clock.now()
       })
-    }
-    if (remaining.size === 0) return null
-    if (armedAt !== null && clock.now() > armedAt + cleanupTimeoutSeconds * 1000 * timeoutFactor(session, ...hosts))
-      return null
-    const all = [...faults.values()]
-    // Another run has taken over, and will rearm HA before anything else.
-    const isFenced = all.some(({ exit }) => exit === 5)
-    if (
-      armedAt === null &&
-      (isFenced || clock.now() > startedAt + rearmTimeoutSeconds * 1000 * timeoutFactor(session, ...hosts))
-    ) {
-      return all.map(({ failure }) => failure.what).join('; ')
-    }
-    await clock.sleep(clock.maxPollIntervalMs ?? pollIntervalMs)
-  }
+      return armedAt !== null
+    },
+    isDone: (hasSeenArmed) => (hasSeenArmed ? remaining.size === 0 : isFenced()),
+    deadline: () =>
+      armedAt === null
+        ? startedAt + rearmTimeoutSeconds * 1000 * factor
+        : armedAt + cleanupTimeoutSeconds * 1000 * factor,
+    pauseMs: clock.maxPollIntervalMs ?? pollIntervalMs,
+  })
+  return isArmed ? null : [...faults.values()].map(({ failure }) => failure.what).join('; ')
 }
 
 /** The failure that a run reports if it leaves HA disarmed. */
