@@ -221,7 +221,6 @@ export const table: GuardTable = {
     ['cluster_move: this node is already joining or', 'deployment/host-script/refusals/cluster', 'a node does not start a second'],
     ['cluster_move: cannot write to /var/lib/quorate', 'deployment/host-script/refusals/cluster', 'a join does not start without the'],
     ['cluster_move: cannot record the start of the', 'deployment/host-script/refusals/cluster', 'a join does not start if it'],
-    ['cluster_move: systemd failed to start the task', 'deployment/host-script/refusals/cluster', 'a join that systemd does not start'],
     ['cluster_settled: cannot write to /var/lib/quorate', 'deployment/host-script/refusals/cluster', 'a join stays unfinished if the new'],
     ['cluster_settled: cannot remove the record of the', 'deployment/host-script/refusals/cluster', 'a join stays unfinished if its record'],
     ['cluster_tell', 'needs a host without a root folder'],
@@ -253,7 +252,6 @@ export const table: GuardTable = {
     ['verb_make: invalid VMID', 'deployment/host-script/refusals/tasks', 'a guest is not created without a'],
     ['verb_make: cannot write to /var/lib/quorate', 'deployment/host-script/refusals/tasks', 'a guest is not created without its'],
     ['verb_make: cannot record the start of the', 'deployment/host-script/refusals/tasks', 'a guest is not created if that'],
-    ['verb_make: systemd failed to start the task', 'deployment/host-script/refusals/tasks', 'the creation of a guest that systemd'],
     ['verb_seen: invalid VMID', 'deployment/host-script/refusals/tasks', 'a guest is not recorded without a'],
     ['verb_seen: cannot write to /etc/pve', 'deployment/host-script/refusals/tasks', 'a guest is not reported as recorded'],
     ['verb_stop: the guest tool must be pct', 'deployment/host-script/refusals/tasks', 'only pct and qm are run to'],
@@ -294,6 +292,9 @@ export const table: GuardTable = {
     ['show_files', 'deployment/host-script/refusals/inspect', 'a guest whose configuration cannot be read'],
     ['show_text', 'deployment/host-script/refusals/inspect', 'a file that cannot be read is'],
     ['answer_query', 'deployment/host-script/refusals/inspect', 'a question that inspect does not know'],
+  ],
+  'host-script/job.sh': [
+    ['start_job', 'deployment/host-script/refusals/tasks', 'a long command that systemd does not'],
   ],
   'host-script/keys.sh': [
     ['select_key', 'deployment/host-script/host-made-keys', 'is no name of a key'],
@@ -336,7 +337,6 @@ export const table: GuardTable = {
     ['verb_packages: cannot write the script', 'deployment/host-script/refusals/tasks', 'an installation does not start without its script'],
     ['verb_packages: the packages command accepts only package', 'deployment/host-script/refusals/tasks', 'a line that packages does not know'],
     ['verb_packages: $packages/ended', 'deployment/host-script/refusals/tasks', 'an installation does not start while the'],
-    ['verb_packages: systemd failed to start the installation', 'deployment/host-script/refusals/tasks', 'an installation that systemd does not start'],
     ['add_wanted_package: invalid package name', 'deployment/host-script/refusals/tasks', 'an option of apt is not accepted'],
     ['add_wanted_package: cannot write to /var/lib/quorate', 'deployment/host-script/refusals/tasks', 'an installation does not start if a'],
     ['hold_new_units', 'deployment/host-script/refusals/tasks', 'an installation does not start if new'],
@@ -471,7 +471,6 @@ export const table: GuardTable = {
   'host-script/task.sh': [
     ['verb_task: a command from an earlier run', 'deployment/host-script/refusals/tasks', 'a long command does not start while'],
     ['verb_task: cannot write to /var/lib/quorate', 'deployment/host-script/refusals/tasks', 'a long command does not start without'],
-    ['verb_task: systemd failed to start the task', 'deployment/host-script/refusals/tasks', 'a long command that systemd does not'],
     ['verb_task: «check_fence»', 'deployment/host-script/refusals/fence', 'every verb that writes'],
   ],
   'host-script/traffic.sh': [
@@ -510,6 +509,9 @@ export const table: GuardTable = {
     ['waitForHostTask', 'deployment/refusals/answers', 'a long command is given up after'],
     ['requireCommandSuccess', 'deployment/refusals/answers', 'a command that exits with an error fails'],
   ],
+  'host/wait-for-job.ts': [
+    ['waitForHostJob', 'deployment/refusals/packages', 'stops answering during an installation'],
+  ],
   'host/script-call.ts': [
     ['callHostScript', 'deployment/ssh/host-side', 'an answer that breaks off is never'],
     ['formatHostScriptCall: «throw new Error»', 'deployment/ssh/host-side', 'the word '],
@@ -534,7 +536,7 @@ export const table: GuardTable = {
     ['planAndInstall: planChangedExitCode', 'deployment/refusals/packages', 'an installation that apt fails is not'],
   ],
   'packages/apt-job.ts': [
-    ['waitForAptJob', 'deployment/refusals/packages', 'stops answering during an installation'],
+    ['waitForAptJob', 'deployment/host/wait-for-job', 'apt: a job that never ends'],
   ],
   'release.ts': [
     ['releaseHostsFromManagement: refuseOtherGuestNames', 'deployment/proxmox-guests/other-guests', 'a VM is created, changed'],

@@ -132,7 +132,7 @@ test('a host that loses its power while dpkg is at work is finished by the next 
     const lost = await bench.deploy(one, { report })
     await killed
     assert.is(lost.exit, 4, JSON.stringify(lost.failure))
-    assert.match(lost.failure?.what ?? '', 'n1 stopped responding while apt was running')
+    assert.match(lost.failure?.what ?? '', 'n1 stopped responding while quorate waited for it to install packages')
     assert.is(readFileSync(hostFilePath(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
     const description = hostFilePath(bench, 'n1', 'run/sim/archive/web')
     writeFileSync(description, readFileSync(description, 'utf8').replace('waits 600\n', ''))

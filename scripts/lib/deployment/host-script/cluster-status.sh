@@ -55,18 +55,6 @@ count_guests_by_node() {
 
 # Sets pvecm_status for the last "pvecm create" or "pvecm add": none, running, broken (started, but its process is gone), or the exit code.
 read_pvecm_status() {
-  pvecm_status=none
-  [ -f "$S/move" ] || return 0
-  pvecm_tries=0
-  while IFS= read -r pvecm_status <"$S/move" && [ "$pvecm_status" = begun ]; do
-    if ! flock -n "$S/lock.move" true || systemctl is-active quorate-cluster.timer >/dev/null 2>&1 </dev/null; then
-      pvecm_status=running
-      return 0
-    fi
-    # It looks dead for a moment after its timer has fired and before it takes the lock.
-    pvecm_tries=$((pvecm_tries + 1))
-    [ "$pvecm_tries" -lt 3 ] || break
-    sleep 1
-  done
-  [ "$pvecm_status" != begun ] || pvecm_status=broken
+  read_begun_job_status quorate-cluster "$S/move"
+  pvecm_status=$job_status
 }

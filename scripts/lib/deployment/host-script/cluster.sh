@@ -2,7 +2,7 @@
 #
 # Based on pve-cluster 9.1.6: PVE/CLI/pvecm.pm, PVE/API2/ClusterConfig.pm, PVE/Cluster/Setup.pm and pmxcfs.c.
 
-# Starts "pvecm create" or "pvecm add" in a unit of its own, which records the result. These commands restart services that this connection may depend on, and
+# Starts "pvecm create" or "pvecm add" as a background job. These commands restart services that this connection may depend on, and
 # an interrupted join costs the other nodes their quorum. Input: script SCRIPT (this script in base64); run ARGUMENT …
 cluster_move() {
   ensure_temp_dir
@@ -17,29 +17,21 @@ cluster_move() {
   set -- $line
   unset IFS
   shift
-  start_transient_timer quorate-cluster 1 '' "$S/host.sh" moving "$@" || {
-    rm -f "$S/move"
-    refuse timer "systemd failed to start the task: $(print_excerpt "$T/err")"
-  }
+  start_job quorate-cluster "$S/move" '' "$S/host.sh" moving "$@"
   record moving
 }
 
-# Runs in that unit. $1 … the command. pvecm refuses to run if the working directory is in /etc/pve.
+# The job. $1 … the command. pvecm refuses to run if the working directory is in /etc/pve.
 verb_moving() {
-  exec 4>"$S/lock.move"
-  flock 4
   cd "$R/" || return
-  "$@" >"$S/move.log" 2>&1 </dev/null 4>&-
+  "$@" >"$S/move.log" 2>&1 </dev/null
   write_line_atomically "$S/move" "$?"
-  exec 4>&-
 }
 
 # Reports the status of that command and its last output.
 cluster_moved() {
   read_pvecm_status
-  pvecm_output=
-  [ ! -f "$S/move.log" ] || pvecm_output=$(tail -n 3 "$S/move.log" | tr -d '\r' | tr '\t\n' '  ' | head -c 600)
-  record move "$pvecm_status" "$(printf '%s' "${pvecm_output:-nothing}" | base64 -w0)"
+  record move "$pvecm_status" "$(print_job_output "$S/move.log")"
 }
 
 # Finishes a create or join after the deployer has handled its result. Records the hash of corosync.conf, so that quorate may overwrite this version without

@@ -3,7 +3,7 @@
 # Each guest has a marker, /etc/pve/quorate/guests/VMID, which all nodes see. It says "making NAME" until the first start, "made NAME" after that, and "stopped
 # NAME" if a run rolled back everything that it had deployed to the guest. So a destroyed guest is never mistaken for one that is yet to be created.
 #
-# Creation takes minutes, and a half-created guest must not be removed. So it runs in a unit of its own, which outlives the deployer. Based on pve-container
+# Creation takes minutes, and a half-created guest must not be removed. So it runs as a background job. Based on pve-container
 # 6.1.10, qemu-server 9.2.6 and pve-manager 9.2.11 (CLI/pveam.pm).
 
 # $1 VMID, $2 making, made or stopped, $3 name.
@@ -29,31 +29,23 @@ write_guest_marker() {
 verb_make() {
   check_fence
   case $1 in '' | *[!0-9]*) refuse input 'invalid VMID' ;; esac
-  ensure_temp_dir
   IFS=$TAB read -r _ create_script
   read_creation_status "$1"
   if [ "$creation_status" != running ]; then
     ensure_state_dir
-    read_uptime
     # It gets its own copy of the script, because steps may write theirs at the same time.
     { mkdir -p "$S/making" && printf '%s' "$create_script" | base64 -d | write_atomically "$S/making/$1.sh"; } || refuse state 'cannot write to /var/lib/quorate'
-    { write_atomically "$S/making/$1.plan" && write_line_atomically "$S/making/$1" "begun $up_seconds"; } || refuse state 'cannot record the start of the task'
-    start_transient_timer "quorate-make-$1" 1 '' "$S/making/$1.sh" making "$1" || {
-      rm -f "$S/making/$1"
-      refuse timer "systemd failed to start the task: $(print_excerpt "$T/err")"
-    }
+    { write_atomically "$S/making/$1.plan" && write_line_atomically "$S/making/$1" begun; } || refuse state 'cannot record the start of the task'
+    start_job "quorate-make-$1" "$S/making/$1" '' "$S/making/$1.sh" making "$1"
   fi
   record making
 }
 
-# Runs in that unit. $1 VMID.
+# The job. $1 VMID.
 verb_making() {
-  exec 4>"$S/making/$1.lock"
-  flock 4
   # See run_pve for the umask. quorate's own files stay private, because only root can enter their folder.
-  (umask 022 && create_guest "$1") >"$S/making/$1.log" 2>&1 </dev/null 4>&-
+  (umask 022 && create_guest "$1") >"$S/making/$1.log" 2>&1 </dev/null
   write_line_atomically "$S/making/$1" "$?"
-  exec 4>&-
 }
 
 create_guest() {
@@ -222,9 +214,7 @@ capture_host_keys() {
 # $1 VMID. Reports the status of the creation, its last output, and after a failure what exists of the guest.
 verb_made() {
   read_creation_status "$1"
-  creation_output=
-  [ ! -f "$S/making/$1.log" ] || creation_output=$(tail -n 3 "$S/making/$1.log" | tr -d '\r' | tr '\t\n' '  ' | head -c 600)
-  record making "$creation_status" "$(printf '%s' "${creation_output:-nothing}" | base64 -w0)"
+  record making "$creation_status" "$(print_job_output "$S/making/$1.log")"
   case $creation_status in running | 0) ;; *) show_guest "$1" ;; esac
 }
 

@@ -27,15 +27,6 @@ show_unqueried_guests() {
 
 # $1 VMID. Sets creation_status to none, running, broken, or the exit code.
 read_creation_status() {
-  creation_status=none creation_since=0
-  [ -f "$S/making/$1" ] || return 0
-  IFS=' ' read -r creation_status creation_since <"$S/making/$1"
-  [ "$creation_status" = begun ] || return 0
-  creation_status=running
-  flock -n "$S/making/$1.lock" true || return 0
-  # The lock is free. Either the creation has just ended, or its unit has not started yet, which takes a while on a busy node.
-  IFS=' ' read -r creation_status creation_since <"$S/making/$1"
-  [ "$creation_status" = begun ] || return 0
-  read_uptime
-  if [ "$up_seconds" -ge "$creation_since" ] && [ $((up_seconds - creation_since)) -lt $((60 * timeout_factor)) ]; then creation_status=running; else creation_status=broken; fi
+  read_begun_job_status "quorate-make-$1" "$S/making/$1"
+  creation_status=$job_status
 }

@@ -1,5 +1,4 @@
-# Installs the packages that services need. apt runs in a unit of its own and outlives the deployer, because a half-installed package is worse than a missing
-# one.
+# Installs the packages that services need. apt runs as a background job, because a half-installed package is worse than a missing one.
 #
 # No daemon may start before its configuration is deployed. A preset keeps its unit disabled (deb-systemd-helper runs "systemctl preset" on first installation).
 # The unit is also masked, for packages that only have an init script (invoke-rc.d skips masked units). The step that deploys the files enables and starts it.
@@ -17,14 +16,14 @@
 #   held     units that no step has enabled
 
 preset=$R/etc/systemd/system-preset/00-quorate.preset
-packages_unit=quorate-packages.service
+packages_unit=quorate-packages
 units_folder=$R/etc/systemd/system
 
 # $1 plan or install. Input: package NAME, unit NAME (the lab has an action for it), path PATH (the lab writes it), starts NAME, script SCRIPT (this script in
 # base64).
 verb_packages() {
   check_fence
-  ! may_be_running "$packages_unit" || refuse busy 'a package installation is already running'
+  ! is_job_running "$packages_unit" || refuse busy 'a package installation is already running'
   { mkdir -p "$packages" && : >"$packages/wanted"; } || refuse state 'cannot write to /var/lib/quorate/packages'
   [ -e "$packages/begun" ] || rm -f "$packages/fresh"
   new_items=$NL
@@ -48,10 +47,7 @@ verb_packages() {
   unset IFS
   [ "$1" = plan ] || hold_new_units
   { rm -f "$packages/ended" && : >"$packages/log"; } || refuse state 'cannot write to /var/lib/quorate/packages'
-  ensure_temp_dir
-  # A shutdown waits for this unit, as it does for apt-daily-upgrade.service.
-  systemd-run --quiet --collect "--unit=$packages_unit" --property=KillMode=process --property=TimeoutStopSec=900 \
-    /bin/sh "$packages/host.sh" installer "$1" >"$T/err" 2>&1 </dev/null || refuse unit "systemd failed to start the installation: $(print_excerpt "$T/err")"
+  start_job "$packages_unit" "$packages/ended" "$dpkg_job_options" "$packages/host.sh" installer "$1"
   record begun
 }
 
@@ -93,11 +89,9 @@ unmask_new_units() {
 
 # $1 the number of log lines that the deployer already has. Reports progress or the result.
 verb_installing() {
-  installing=running
-  if ! may_be_running "$packages_unit"; then
-    installing='lost -'
-    [ ! -f "$packages/ended" ] || IFS= read -r installing <"$packages/ended"
-  fi
+  read_job_status "$packages_unit" "$packages/ended"
+  installing=$job_status
+  [ "$installing" != none ] || installing='lost -'
   # Word splitting is intended.
   # shellcheck disable=SC2086
   record installing $installing

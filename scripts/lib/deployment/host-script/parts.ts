@@ -29,6 +29,7 @@ import haStatus from './ha-status.sh'
 import highAvailability from './high-availability.sh'
 import inspect from './inspect.sh'
 import inspectFiles from './inspect-files.sh'
+import job from './job.sh'
 import journal from './journal.sh'
 import keys from './keys.sh'
 import lease from './lease.sh'
@@ -94,6 +95,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   // Helpers that many commands share.
   'managed-files': { file: managedFiles },
   'file-status': { file: fileStatus },
+  job: { file: job },
   serials: { file: serials },
   generations: { file: generations, requires: ['lease'] },
   lease: { file: lease, verbs: ['fence', 'lease'], requires: ['generations', 'managed-files'] },
@@ -102,13 +104,13 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'guest-config': { file: guestConfig, requires: ['guest-hardware', 'guest-nics'] },
   plan: { file: plan, requires: ['guest-config'] },
   'pmxcfs-locks': { file: pmxcfsLocks, requires: ['generations'] },
-  task: { file: task, verbs: ['ask', 'task', 'tasked'], requires: ['lease'] },
+  task: { file: task, verbs: ['ask', 'task', 'tasked'], requires: ['job', 'lease'] },
   // Parts that read the state of a host.
   'package-status': { file: packageStatus },
   'boot-units': { file: bootUnits },
-  'guest-status': { file: guestStatus, requires: ['guest-config'] },
+  'guest-status': { file: guestStatus, requires: ['guest-config', 'job'] },
   'ha-status': { file: haStatus, verbs: ['fencing'] },
-  'cluster-status': { file: clusterStatus },
+  'cluster-status': { file: clusterStatus, requires: ['job'] },
   'next-boot': { file: nextBoot, requires: ['file-status', 'plan'] },
   'inspect-files': { file: inspectFiles, verbs: ['look'], requires: ['boot-units', 'file-status', 'guest-config', 'guest-status', 'keys', 'managed-files', 'package-status', 'repository', 'serials'] },
   inspect: { file: inspect, verbs: ['inspect'], requires: ['cluster-status', 'file-status', 'generations', 'guest-config', 'guest-status', 'ha-status', 'inspect-files', 'lease', 'managed-files', 'next-boot', 'package-status', 'plan', 'task'] },
@@ -143,7 +145,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'state-differences': { file: stateDifferences },
   'state-restore': { file: stateRestore, requires: ['plan', 'rollback-units', 'state-differences', 'state-snapshot'] },
   // Parts that manage guests.
-  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'container-mtu', 'download-image', 'guest-config', 'guest-status', 'lease', 'rollback-timer', 'update-guest'] },
+  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'container-mtu', 'download-image', 'guest-config', 'guest-status', 'job', 'lease', 'update-guest'] },
   'clone-guest': { file: cloneGuest, requires: ['create-guest', 'guest-config'] },
   'download-image': { file: downloadImage },
   'vendor-file': { file: vendorFile, verbs: ['vendor'], requires: ['guest-config', 'lease'] },
@@ -154,7 +156,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'container-mtu': { file: containerMtu, requires: ['guest-config'] },
   // Parts that manage the Proxmox VE cluster.
   'high-availability': { file: highAvailability, verbs: ['note-ha', 'disarm-ha', 'arm-ha', 'drop-ha', 'forget-ha', 'timer-ha'], requires: ['boot-guard', 'ha-status', 'lease', 'rollback-timer'] },
-  cluster: { file: cluster, verbs: ['moving', 'cluster-*'], requires: ['boot-guard', 'cluster-leave', 'cluster-replace-node', 'cluster-settings', 'cluster-ssh-keys', 'cluster-status', 'lease', 'quorum-device', 'rollback-timer'] },
+  cluster: { file: cluster, verbs: ['moving', 'cluster-*'], requires: ['boot-guard', 'cluster-leave', 'cluster-replace-node', 'cluster-settings', 'cluster-ssh-keys', 'cluster-status', 'job', 'lease', 'quorum-device'] },
   'cluster-ssh-keys': { file: clusterSshKeys, requires: ['pmxcfs-locks'] },
   'cluster-settings': { file: clusterSettings, requires: ['lease', 'pmxcfs-locks'] },
   'cluster-leave': { file: clusterLeave, requires: ['cluster-settings', 'cluster-status', 'lease'] },
@@ -162,7 +164,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'quorum-device': { file: quorumDevice, requires: ['managed-files', 'serials'] },
   // Parts that change a host outside of a rollout step.
   keys: { file: keys, verbs: ['keys'], requires: ['file-status', 'lease'] },
-  packages: { file: packages, verbs: ['packages', 'installing', 'installer', 'holding', 'held'], requires: ['lease', 'package-status'] },
+  packages: { file: packages, verbs: ['packages', 'installing', 'installer', 'holding', 'held'], requires: ['job', 'lease', 'package-status'] },
   'enable-units': { file: enableUnits, verbs: ['enable'], requires: ['lease'] },
   qnetd: { file: qnetd, verbs: ['qnetd'], requires: ['packages'] },
   repository: { file: repository, verbs: ['repository'], requires: ['lease'] },

@@ -1,11 +1,11 @@
-# Commands outside of steps, such as updates, migrations and backups. A command that changes something is a task. Only one runs at a time, in a unit of its own
-# that outlives the deployer. /var/lib/quorate/task has "log", and "ended" with the task's name and exit code.
+# Commands outside of steps, such as updates, migrations and backups. A command that changes something is a task. Only one runs at a time, as a background
+# job. /var/lib/quorate/task has "log", and "ended" with the task's name and exit code.
 
 task=$S/task
-task_unit=quorate-task.service
+task_unit=quorate-task
 
 is_task_running() {
-  [ -f "$task/log" ] && may_be_running "$task_unit"
+  [ -f "$task/log" ] && is_job_running "$task_unit"
 }
 
 is_upkeep_open() {
@@ -23,14 +23,12 @@ verb_ask() {
 # $1 task name. Input: run ARGUMENT … The arguments go through a file, because systemd would expand anything that looks like a variable.
 verb_task() {
   check_fence
-  ! is_task_running || refuse busy "a command from an earlier run is still running ($task_unit)"
-  ensure_temp_dir
+  ! is_task_running || refuse busy "a command from an earlier run is still running ($task_unit.service)"
   IFS=$TAB read -r _ line
   {
     mkdir -p "$task" && rm -f "$task/ended" && : >"$task/log" && printf '%s\n' "$line" >"$task/words" && printf '%s\n' "export timeout_factor=$timeout_factor" "$task_script" >"$task/run"
   } || refuse state 'cannot write to /var/lib/quorate/task'
-  systemd-run --quiet --collect "--unit=$task_unit" --property=KillMode=process --property=TimeoutStopSec=900 \
-    /bin/sh "$task/run" "$1" >"$T/err" 2>&1 </dev/null || refuse unit "systemd failed to start the task: $(print_excerpt "$T/err")"
+  start_job "$task_unit" "$task/ended" "$dpkg_job_options" "$task/run" "$1"
 }
 
 # shellcheck disable=SC2016 # that shell's own
@@ -42,9 +40,10 @@ echo "$name $?" >"$task/ended"'
 
 # $1 task name. Reports its status, or nothing if it never started or a reboot ended it.
 verb_tasked() {
-  if is_task_running; then
-    record running
-  elif [ -f "$task/ended" ] && read -r task_name task_exit <"$task/ended" && [ "$task_name" = "$1" ]; then
-    record ended "$task_exit" "$(tail -c 65536 "$task/log" | base64 -w0)"
-  fi
+  [ -f "$task/log" ] || return 0
+  read_job_status "$task_unit" "$task/ended"
+  case $job_status in
+  running) record running ;;
+  "$1 "*) record ended "${job_status#* }" "$(tail -c 65536 "$task/log" | base64 -w0)" ;;
+  esac
 }

@@ -1,5 +1,5 @@
 /** Runs host commands that are not part of a step and may take hours. */
-import { FailureError } from '../../failure.ts'
+import { FailureError, type Failure } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Clock } from '../clock.ts'
 import { truncateOutput } from './truncate-output.ts'
@@ -13,9 +13,8 @@ import {
   runReadOnlyHostCommand,
   startHostBackgroundTask,
 } from './client/commands.ts'
-import { MalformedHostReplyError } from './malformed-reply.ts'
 import { timeoutFactor, type TimeoutFactors } from '../../bundle/timeout-factors.ts'
-import { whileWaiting } from '../../waits.ts'
+import { longJobHours, waitForHostJob, type HostJobContext } from './wait-for-job.ts'
 
 /** Both methods throw a FailureError if the host does not report the command's result. */
 export interface HostCommandRunner {
@@ -28,10 +27,6 @@ export interface HostCommandRunner {
    */
   run(host: string, argv: TabSeparatedFields): Promise<CommandResult>
 }
-
-const taskTimeoutMs = 12 * 3_600_000
-/** An update may restart the VPN through which its host is reached. */
-const maxUnreachableMs = 300_000
 
 /** `onPoll` is called repeatedly while a command runs. */
 export function createHostCommandRunner(
@@ -49,9 +44,7 @@ export function createHostCommandRunner(
         // The command may have started even if the response was lost.
         if (error instanceof HostRefusedCallError || !(error instanceof FailureError)) throw error
       })
-      const end = await whileWaiting('condition', `${host} to finish ${describeCommand(argv)}`, () =>
-        waitForHostTask(session, clock, onPoll, host, name),
-      )
+      const end = await waitForHostTask({ session, clock, keepLease: onPoll }, host, name, describeCommand(argv))
       if (end === undefined) throw unfinishedTaskError('command-unfinished', host, 'a command did not finish')
       return end
     },
@@ -62,28 +55,23 @@ export function createHostCommandRunner(
  * Waits until no task is running on the host. Returns the result of the named task, or undefined if it did not finish.
  */
 export async function waitForHostTask(
-  session: Session,
-  clock: Clock,
-  onPoll: () => Promise<void>,
+  context: HostJobContext,
   host: string,
   name: string,
+  title = 'a running command',
 ): Promise<CommandResult | undefined> {
-  const factor = timeoutFactor(session, host)
-  const startedAt = clock.now()
-  let lastResponseAt = startedAt
-  for (let pause = 100; clock.now() < startedAt + taskTimeoutMs * factor; pause = Math.min(2 * pause, 3000)) {
-    try {
-      const status = await queryHostBackgroundTask(session, host, name)
-      if (status.kind !== 'running') return status.kind === 'ended' ? status.result : undefined
-      lastResponseAt = clock.now()
-    } catch (error) {
-      if (error instanceof HostRefusedCallError || error instanceof MalformedHostReplyError) throw error
-      if (!(error instanceof FailureError) || clock.now() > lastResponseAt + maxUnreachableMs * factor) throw error
-    }
-    await onPoll()
-    await clock.sleep(pause)
-  }
-  throw unfinishedTaskError('command-timeout', host, `a command has been running for ${12 * factor} hours`)
+  const hours = longJobHours * timeoutFactor(context.session, host)
+  const status = await waitForHostJob(context, {
+    host,
+    activity: `finish ${title}`,
+    query: () => queryHostBackgroundTask(context.session, host, name),
+    isRunning: ({ kind }) => kind === 'running',
+    limitMs: hours * 3_600_000,
+    ifUnreachable: adviseOnUnfinishedTask(host),
+  })
+  if (status.kind === 'running')
+    throw unfinishedTaskError('command-timeout', host, `a command has been running for ${hours} hours`)
+  return status.kind === 'ended' ? status.result : undefined
 }
 
 /**
@@ -108,6 +96,12 @@ export function requireCommandSuccess(host: string, what: string, result: Comman
 }
 
 function unfinishedTaskError(code: FailureCode, host: string, what: string): FailureError {
-  const next = `check /var/lib/quorate/task/log on ${host} and run again`
-  return new FailureError({ code, what, where: host, now: 'it is not known how far the command got', next }, 4)
+  return new FailureError({ code, what, where: host, ...adviseOnUnfinishedTask(host) }, 4)
+}
+
+function adviseOnUnfinishedTask(host: string): Pick<Failure, 'now' | 'next'> {
+  return {
+    now: 'it is not known how far the command got',
+    next: `check /var/lib/quorate/task/log on ${host} and run again`,
+  }
 }

@@ -1,30 +1,22 @@
 /** Starts an apt job in its own systemd unit on a host, and follows its log until it ends. */
 import { FailureError, type Failure } from '../../failure.ts'
-import type { Clock } from '../clock.ts'
 import type { DeployEventListener } from '../event.ts'
 import { HostRefusedCallError } from '../host/host-refusal.ts'
-import type { Session } from '../host/session.ts'
 import { queryAptJob, startAptJob, type AptJob, type AptJobResult } from '../host/client/packages.ts'
-import { MalformedHostReplyError } from '../host/malformed-reply.ts'
+import { longJobHours, waitForHostJob, type HostJobContext } from '../host/wait-for-job.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
-export interface PackageInstallContext {
-  readonly session: Session
-  readonly clock: Clock
+export interface PackageInstallContext extends HostJobContext {
   readonly report: DeployEventListener
-  /** Called repeatedly while the job runs, which can take minutes. */
-  keepLease(): Promise<void>
 }
 
 export interface FinishedAptJob extends AptJobResult {
   readonly log: readonly string[]
 }
 
-const pollIntervalMs = 1000
-/** quorate gives up on a host that does not respond for this long. The installation continues on the host. */
-const unreachableTimeoutMs = 90_000
+const stillRunning = 'apt continues in the background; no file was changed on any host'
 
-/** Starts the job and waits for it to end. Throws a FailureError if the host stops responding. */
+/** Starts the job and waits for it to end. Throws a FailureError if it does not, or the host stops responding. */
 export async function runAptJob(tools: PackageInstallContext, host: string, job: AptJob): Promise<FinishedAptJob> {
   const start = () => startAptJob(tools.session, host, job)
   await start().catch(async (error: unknown) => {
@@ -37,37 +29,32 @@ export async function runAptJob(tools: PackageInstallContext, host: string, job:
 }
 
 /** Waits for the host's current apt job to end, even if another run started it. */
-export async function waitForAptJob(
-  { session, clock, report, keepLease }: PackageInstallContext,
-  host: string,
-): Promise<FinishedAptJob> {
+export async function waitForAptJob(tools: PackageInstallContext, host: string): Promise<FinishedAptJob> {
+  const { session, report } = tools
   const log: string[] = []
-  let lastResponseAt = clock.now()
-  for (;;) {
-    await keepLease()
-    const status = await queryAptJob(session, host, { skipLines: log.length }).catch((error: unknown) => {
-      if (
-        error instanceof HostRefusedCallError ||
-        error instanceof MalformedHostReplyError ||
-        !(error instanceof FailureError)
-      )
-        throw error
-      if (clock.now() > lastResponseAt + unreachableTimeoutMs * timeoutFactor(session, host))
-        throw hostUnreachableError(host, error)
-      return null
-    })
-    if (status !== null) {
-      lastResponseAt = clock.now()
-      const newLines = completeLines(status.log, status.result !== null)
-      log.push(...newLines)
-      for (const detail of newLines.filter(isWorthReporting)) report({ kind: 'installing', host, detail })
-      const finished = status.result === null ? null : { ...status.result, log }
-      // A long log arrives in chunks, so poll until no lines are left.
-      if (finished !== null && newLines.length === 0) return finished
-      if (finished !== null) continue
-    }
-    await clock.sleep(pollIntervalMs)
+  const readNewLines = async (): Promise<{ readonly result: AptJobResult | null }> => {
+    const status = await queryAptJob(session, host, { skipLines: log.length })
+    const newLines = completeLines(status.log, status.result !== null)
+    log.push(...newLines)
+    for (const detail of newLines.filter(isWorthReporting)) report({ kind: 'installing', host, detail })
+    // A long log arrives in chunks.
+    return status.result !== null && newLines.length > 0 ? await readNewLines() : status
   }
+  const hours = longJobHours * timeoutFactor(session, host)
+  const { result } = await waitForHostJob(tools, {
+    host,
+    activity: 'install packages',
+    query: readNewLines,
+    isRunning: (status) => status.result === null,
+    limitMs: hours * 3_600_000,
+    ifUnreachable: {
+      code: 'host-unreachable',
+      now: stillRunning,
+      next: `check that ${host} is reachable and deploy again; quorate first finishes the interrupted job`,
+    },
+  })
+  if (result === null) throw aptTimeoutError(host, hours)
+  return { ...result, log }
 }
 
 /** Drops the last line while it may still be incomplete. */
@@ -82,13 +69,13 @@ function isWorthReporting(line: string): boolean {
   return line.trim() !== '' && !/^(?:Reading |Building |\(Reading |Selecting |Hit:|Inst |Conf |source-file )/.test(line)
 }
 
-function hostUnreachableError(host: string, cause: FailureError): FailureError {
+function aptTimeoutError(host: string, hours: number): FailureError {
   const failure: Failure = {
-    code: 'host-unreachable',
-    what: `${host} stopped responding while apt was running: ${cause.failure.what}`,
+    code: 'command-timeout',
+    what: `apt has been running on ${host} for ${hours} hours`,
     where: host,
-    now: 'apt continues in the background; no file was changed on any host',
-    next: `check that ${host} is reachable and deploy again; quorate first finishes the interrupted job`,
+    now: stillRunning,
+    next: `check /var/lib/quorate/packages/log and "systemctl status quorate-packages" on ${host}, end the process that hangs, and deploy again`,
   }
-  return new FailureError(failure, 4, { cause })
+  return new FailureError(failure, 4)
 }

@@ -1,11 +1,9 @@
-/**
- * Waits for "pvecm create" or "pvecm add". They run in their own systemd unit on the host, which outlives the SSH
- * connection and this run.
- */
+/** Waits for "pvecm create" or "pvecm add", which run as a background job. */
 import type { Clock } from '../clock.ts'
 import type { Session } from '../host/session.ts'
 import type { PvecmCommandStatus } from '../state/pve-facts.ts'
 import { queryPvecmCreateOrJoin } from '../host/client/proxmox-cluster.ts'
+import { waitForHostJob } from '../host/wait-for-job.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** The last known state of the job and the end of its output. */
@@ -14,28 +12,29 @@ export interface PvecmCreateOrJoinResult {
   readonly output: string
 }
 
-const pollIntervalMs = 2000
 /**
  * Longer than a slow machine needs to generate its keys and certificates. pvecm itself waits for quorum indefinitely.
  */
 const timeoutMs = 300_000
 
-/**
- * Polls until the job has ended. Gives up after five minutes, times the timeout factor, and returns the state `running`. `onPoll` is called
- * between polls.
- */
+/** Returns the state `running` if the job has not ended after five minutes, times the timeout factor. */
 export async function waitForPvecmCreateOrJoin(
   session: Session,
   clock: Clock,
   host: string,
-  onPoll: () => Promise<void>,
+  keepLease: () => Promise<void>,
 ): Promise<PvecmCreateOrJoinResult> {
-  const deadline = clock.now() + timeoutMs * timeoutFactor(session)
-  for (;;) {
-    const { state, output } = await queryPvecmCreateOrJoin(session, host)
-    const result = { move: state, output: output.trim() }
-    if (result.move !== 'running' || clock.now() > deadline) return result
-    await onPoll()
-    await clock.sleep(pollIntervalMs)
-  }
+  const context = { session, clock, keepLease }
+  const { state, output } = await waitForHostJob(context, {
+    host,
+    activity: 'create or join the cluster',
+    query: () => queryPvecmCreateOrJoin(session, host),
+    isRunning: (status) => status.state === 'running',
+    limitMs: timeoutMs * timeoutFactor(session),
+    ifUnreachable: {
+      now: `pvecm may still be running on ${host} (quorate-cluster.service); the cluster may have no quorum until it finishes`,
+      next: `check that ${host} is reachable, then run quorate deploy again, which completes what pvecm began or rolls it back`,
+    },
+  })
+  return { move: state, output: output.trim() }
 }

@@ -23,6 +23,7 @@ import {
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 import { doublingPauses, pollUntil } from '../host/poll-until.ts'
+import { waitForHostJob } from '../host/wait-for-job.ts'
 
 export interface GuestCreationContext {
   readonly session: Session
@@ -101,30 +102,28 @@ export async function stopUnusedNewGuest(
   report({ kind: 'guest', host, detail })
 }
 
-async function waitForCreation(
-  { session, clock, keepLease }: GuestCreationContext,
-  host: string,
-  guest: GuestCreationPlan,
-): Promise<void> {
+async function waitForCreation(tools: GuestCreationContext, host: string, guest: GuestCreationPlan): Promise<void> {
   const { node, vmid } = guest
-  const startedAt = clock.now()
-  for (;;) {
-    const { state, output, guest: found } = await queryGuestCreation(session, guest)
-    if (state === 0) return
-    if (state !== 'running') throw creationFailedError(host, guest, output.trim(), found)
-    if (clock.now() > startedAt + creationTimeoutMs * timeoutFactor(session, node, host)) {
-      const next = `check /var/lib/quorate/making/${vmid}.log on ${node}, then deploy again; quorate waits for the creation to finish; ${ifOnlyTooSlow}`
-      throw guestError(
-        'guest-create-timeout',
-        host,
-        `${node} is still creating ${host} after ${30 * timeoutFactor(session, node, host)} minutes`,
-        'the creation continues in the background',
-        next,
-      )
-    }
-    await keepLease()
-    await clock.sleep(pollIntervalMs(clock.now() - startedAt))
+  const limitMs = creationTimeoutMs * timeoutFactor(tools.session, node, host)
+  const again = 'then deploy again; quorate waits for the creation to finish'
+  const status = await waitForHostJob(tools, {
+    host: node,
+    activity: `create ${host}`,
+    query: () => queryGuestCreation(tools.session, guest),
+    isRunning: ({ state }) => state === 'running',
+    limitMs,
+    ifUnreachable: {
+      now: `the creation may continue in the background; nothing was deployed to ${host}`,
+      next: `check that ${node} is reachable, ${again}`,
+    },
+  })
+  if (status.state === 'running') {
+    const what = `${node} is still creating ${host} after ${limitMs / 60_000} minutes`
+    const next = `check /var/lib/quorate/making/${vmid}.log on ${node}, ${again}; ${ifOnlyTooSlow}`
+    throw guestError('guest-create-timeout', host, what, 'the creation continues in the background', next)
   }
+  const interruption = status.state === 'broken' ? 'the job was killed, or the node rebooted; its last output: ' : ''
+  if (status.state !== 0) throw creationFailedError(host, guest, interruption + status.output.trim(), status.guest)
 }
 
 function creationFailedError(
@@ -219,12 +218,13 @@ async function waitForSsh(
   const now = `${formatGuestLabel(guest)} is running on ${guest.node}`
   const pin = guest.tool === 'qm' ? `; if its host key is not known, pin it: quorate trust ${host}=SHA256:…` : ''
   const next = `open the guest's console on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again; ${ifOnlyTooSlow}`
-  throw guestError('guest-unreachable', host, `${host} was created but is unreachable: ${error.failure.what}`, now, next)
-}
-
-/** The interval grows, because a container is ready within seconds, but a download takes minutes. */
-function pollIntervalMs(waitedMs: number): number {
-  return Math.min(2000, 200 + waitedMs / 20)
+  throw guestError(
+    'guest-unreachable',
+    host,
+    `${host} was created but is unreachable: ${error.failure.what}`,
+    now,
+    next,
+  )
 }
 
 function guestError(code: FailureCode, host: string, what: string, now: string, next: string): FailureError {

@@ -38,7 +38,7 @@ refuses('a join does not start if it cannot be recorded', {
 refuses('a join that systemd does not start is refused', {
   given: [givenFailingProgram('systemd-run')],
   call: move,
-  says: 'timer: systemd failed to start the task: broken',
+  says: 'unit: systemd failed to start quorate-cluster.service: broken',
 })
 
 refuses('a join stays unfinished if the new corosync.conf cannot be recorded', {

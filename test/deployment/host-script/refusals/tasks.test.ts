@@ -60,7 +60,7 @@ refuses('an installation does not start if new units cannot be kept from startin
 refuses('an installation that systemd does not start is refused', {
   given: [idle, givenFailingProgram('systemd-run')],
   call: ['packages plan', 'package tinc'],
-  says: 'unit: systemd failed to start the installation: broken',
+  says: 'unit: systemd failed to start quorate-packages.service: broken',
 })
 
 refuses('a new unit that cannot be disabled is reported', {
@@ -95,7 +95,7 @@ refuses('a guest is not created if that cannot be recorded', {
 refuses('the creation of a guest that systemd does not start is refused', {
   given: [givenFailingProgram('systemd-run')],
   call: ['make 100', script],
-  says: 'timer: systemd failed to start the task: broken',
+  says: 'unit: systemd failed to start quorate-make-100.service: broken',
 })
 
 refuses('a guest is not recorded without a numeric VMID', {
@@ -154,7 +154,7 @@ refuses('a long command does not start without its state folder', {
 refuses('a long command that systemd does not start is refused', {
   given: [givenFailingProgram('systemd-run')],
   call: task,
-  says: 'unit: systemd failed to start the task: broken',
+  says: 'unit: systemd failed to start quorate-task.service: broken',
 })
 
 refuses('a key that cannot be generated is reported', {

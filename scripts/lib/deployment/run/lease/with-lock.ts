@@ -49,7 +49,7 @@ export async function withDeploymentLock<T>(
   const lockHost = async (host: string) => {
     if (lockedHosts.has(host)) return
     await fenceOutOlderDeployRuns(session, host, lease.fence, holder)
-    await waitForHostTask(session, clock, tryRenewLease, host, 'none')
+    await waitForHostTask({ session, clock, keepLease: tryRenewLease }, host, 'none')
     if (describeKilledRunLeftovers([await inspectHost(host, session)]).length > 0) throw unfinishedDeploymentError(host)
     lockedHosts.add(host)
   }
