@@ -10,6 +10,7 @@ import {
   type Probe,
 } from '../../renderer.ts'
 import flushed from '../../shared/network/flushed.njk'
+import ipForwarding from '../../shared/network/ip-forwarding.sh'
 import { stopAndDisableUnitActions } from '../../shared/units/stop-and-disable.ts'
 import { systemdUnitActiveProbe } from '../../shared/units/unit-active-probe.ts'
 import script from './forwards.sh'
@@ -76,7 +77,7 @@ export function portForwardPart(host: string, settings: PortForwardSettings): Pa
     reach: 'host',
     files: [
       file(rulesPath, template(rules, { ...settings, fingerprint })),
-      file(scriptPath, [script.text]),
+      file(scriptPath, [ipForwarding.text + script.text]),
       file(`/etc/systemd/system/${unit}`, template(unitFile, { rulesPath, scriptPath })),
       file('/etc/systemd/system/nftables.service.d/quorate-forwards.conf', template(flushed, { rules: rulesPath })),
     ],

@@ -11,6 +11,7 @@ import {
 } from '../../renderer.ts'
 import { interfaceAddressProbe } from '../../shared/network/address-probe.ts'
 import flushed from '../../shared/network/flushed.njk'
+import ipForwarding from '../../shared/network/ip-forwarding.sh'
 import { peerInterfaceName as name } from '../../shared/network/peer-interface.ts'
 import { stopAndDisableUnitActions } from '../../shared/units/stop-and-disable.ts'
 import { systemdUnitActiveProbe } from '../../shared/units/unit-active-probe.ts'
@@ -86,8 +87,8 @@ function renderFiles(host: string, settings: PeerInterfaceSettings, fingerprint:
     file(`${peerFolder}/key`, [nodeKeyPlaceholder(host, settings.keys, 'private'), '\n']),
     file(rulesPath, template(rulesFile, { ...settings, subnets, name, mark, fingerprint, nodeOnlyPortMatches })),
     file(`${peerFolder}/variables`, template(variables, { ...settings, mark })),
-    file(`${peerFolder}/start.sh`, [start.text]),
-    file(`${peerFolder}/stop.sh`, [stop.text]),
+    file(`${peerFolder}/start.sh`, [ipForwarding.text + start.text]),
+    file(`${peerFolder}/stop.sh`, [ipForwarding.text + stop.text]),
     file(`/etc/systemd/system/${unit}`, template(unitFile, { start: `${peerFolder}/start.sh`, stop: stopCommand })),
     file('/etc/systemd/system/nftables.service.d/quorate-peers.conf', template(flushed, { rules: rulesPath })),
   ]

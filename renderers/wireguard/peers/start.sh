@@ -1,13 +1,11 @@
-#!/bin/sh
-# Written by quorate: edit the lab, not this file.
+# shellcheck shell=sh
+# Follows ip-forwarding.sh.
 # Starts the peers' interface or applies its changed files. Peers that did not change lose no packet.
 set -euf
 name=wg-peers
 conf=/etc/wireguard/$name.conf
 folder=/etc/wireguard/$name.d
 state=/run/quorate-peers
-# udev applies this file again when one of its interfaces is recreated.
-ipv4_record=/run/sysctl.d/90-quorate-peers.conf
 
 mark='' subnets='' reply_interfaces='' guarded_ipv4='' guarded_ipv6=''
 # shellcheck source=/dev/null
@@ -15,8 +13,7 @@ mark='' subnets='' reply_interfaces='' guarded_ipv4='' guarded_ipv6=''
 
 conf_values() { sed -n "s/^$1 = //p" "$conf" | tr -d ,; }
 has_interface() { ip link show dev "$name" >/dev/null 2>&1; }
-is_on() { grep -qsx 1 "/proc/sys/net/$1"; }
-set_variable() { [ ! -e "/proc/sys/net/$1" ] || echo "$2" >"/proc/sys/net/$1"; }
+has_ipv6() { case $subnets in *:*) ;; *) return 1 ;; esac }
 
 # stop.sh is copied, because it must also run after the files have been removed.
 create_state() {
@@ -24,8 +21,8 @@ create_state() {
     echo "quorate did not create the interface $name. Rename it, then run: systemctl restart quorate-peers" >&2
     exit 1
   fi
-  mkdir -p "$state" /run/sysctl.d
-  touch "$state/subnets" "$ipv4_record"
+  mkdir -p "$state"
+  touch "$state/subnets"
   cp "$folder/stop.sh" "$state/stop.sh"
 }
 
@@ -67,20 +64,11 @@ release_old_subnets() {
   echo "$subnets" | tr ' ' '\n' >"$state/subnets"
 }
 
-# Sets ipv4_switched to the interfaces that forward only because of the peers. If the whole node forwards, there are none.
-find_ipv4_interfaces() {
+# Sets ipv4_switched to the interfaces that need a claim. IPv6 forwards on all interfaces or on none.
+prepare_forwarding() {
   ipv4_switched=
-  ! is_on ipv4/ip_forward || return 0
-  for interface in $reply_interfaces; do
-    if grep -qF "/$interface/" "$ipv4_record" || ! is_on "ipv4/conf/$interface/forwarding"; then
-      ipv4_switched="$ipv4_switched $interface"
-    fi
-  done
-}
-
-# IPv6 forwards on all interfaces or on none.
-lacks_ipv6_forwarding() {
-  case $subnets in *:*) ! is_on ipv6/conf/all/forwarding ;; *) return 1 ;; esac
+  for interface in $reply_interfaces; do is_routing_unclaimed "$interface" || ipv4_switched="$ipv4_switched $interface"; done
+  ! has_ipv6 || claim_forwarding ipv6 "$state/ipv6"
 }
 
 # $1 family, $2 interface. Traffic that stays on the interface passes, because the guests' bridged traffic looks the same to nftables.
@@ -90,34 +78,16 @@ print_no_routing_rules() {
   for interface in $guarded_ipv4; do
     case "$ipv4_switched " in *" $interface "*) print_drop_rule ipv4 "$interface" ;; esac
   done
-  [ -e "$state/ipv6" ] || lacks_ipv6_forwarding || return 0
+  [ -e "$state/ipv6" ] || return 0
   for interface in $guarded_ipv6; do print_drop_rule ipv6 "$interface"; done
 }
 
-forward_ipv4() {
-  is_on ipv4/ip_forward || cut -d / -f 4 "$ipv4_record" | while read -r interface; do
-    case "$ipv4_switched " in *" $interface "*) ;; *) set_variable "ipv4/conf/$interface/forwarding" 0 ;; esac
-  done
-  for interface in $ipv4_switched; do
-    echo "-net/ipv4/conf/$interface/forwarding = 1"
-    set_variable "ipv4/conf/$interface/forwarding" 1
-  done >"$ipv4_record"
-  set_variable "ipv4/conf/$name/forwarding" 1
-}
-
-# With forwarding on, accept_ra=1 would make the node drop the default route that a router advertised. An interface
-# that already forwards, as ifupdown2's bridges do, must go on ignoring advertisements. stop.sh sets the listed variables to 1.
-forward_ipv6() {
-  lacks_ipv6_forwarding || return 0
-  find /proc/sys/net/ipv6/conf -mindepth 1 -type d | while read -r settings; do
-    if grep -qsx 1 "$settings/forwarding"; then
-      echo "$settings/forwarding"
-    elif grep -qsx 1 "$settings/accept_ra"; then
-      echo "$settings/accept_ra"
-      echo 2 >"$settings/accept_ra"
-    fi
-  done >>"$state/ipv6"
-  set_variable ipv6/conf/all/forwarding 1
+start_forwarding() {
+  # Word splitting is intended.
+  # shellcheck disable=SC2086
+  set_claimed_interfaces $ipv4_switched
+  echo "$name" | print_ipv4_variables | set_variables 1
+  if has_ipv6; then enable_forwarding ipv6; else release_forwarding ipv6 "$state/ipv6"; fi
 }
 
 configure_interface() {
@@ -135,12 +105,11 @@ configure_interface() {
 
 create_state
 if has_interface; then remove_old_peers; fi
-find_ipv4_interfaces
+prepare_forwarding
 print_no_routing_rules >"$state/no-routing.nft"
 nft -f "$folder/rules.nft"
 require_mark
 configure_interface
-forward_ipv4
-forward_ipv6
+start_forwarding
 add_new_peers
 release_old_subnets

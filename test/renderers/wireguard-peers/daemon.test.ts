@@ -17,6 +17,7 @@ const it = testUnlessSkipped(
   daemonSkipReason('wg-quick', 'wireguard-go', 'nft', 'python3', 'ping', 'dnsmasq', 'dig'),
   test,
 )
+const itWithForwards = testUnlessSkipped(daemonSkipReason('wireguard-go', 'nft', 'python3', 'conntrack'), test)
 const devices = { laptop: generateDeviceKeys(), phone: generateDeviceKeys() }
 const addresses = { laptop: '10.213.0.2', phone: '10.213.0.3' }
 
@@ -136,6 +137,57 @@ run_lines $unit ExecStopPost; cat /proc/sys/net/ipv4/conf/br-lan/forwarding /pro
     'still a router: 198.51.100.80/80',
     '1',
     '1',
+  ])
+})
+
+const withForwards: LabEdit = [
+  'services/firewall.yaml',
+  'docker: false',
+  'docker: false\nforwards: { web: { hosts: [nodes], tcp: [2200], guest: names1, port: 80 } }',
+]
+
+/** The scripts of both users of IP forwarding. `show` prints the state of IPv4 for the node and the LAN, and of IPv6. */
+const forwardingUsers = `
+mount -t tmpfs tmpfs /etc/sysctl.d
+files=$revisions/first/gate1/etc/quorate
+start_peers() { deploy first; }
+stop_peers() { run_lines $unit ExecStopPost; }
+start_forwards() { sh $files/forwards.sh start $files/forwards.nft; }
+stop_forwards() { sh $files/forwards.sh stop; }
+show() (
+  cd /proc/sys/net
+  guarded=$(nft list ruleset | sed -n 's/.*nfproto \\(ipv.\\) iifname "br-lan".*drop/\\1/p' | sort -u)
+  echo "$1:" $(cat ipv4/ip_forward ipv4/conf/br-lan/forwarding ipv6/conf/all/forwarding ipv6/conf/eno1/accept_ra) $guarded
+)
+print_variables() { print_kernel_state | grep -v ^/run/quorate-forwards; }`
+
+itWithForwards('peers and forwards keep their forwarding when the other stops, in every order', async () => {
+  const script = `${forwardingUsers}
+echo 1 >/proc/sys/net/ipv4/conf/to-laptop/forwarding
+print_variables >/run/before
+for starts in 'peers forwards' 'forwards peers'; do
+  for stops in 'peers forwards' 'forwards peers'; do
+    for user in $starts $starts; do start_$user; done
+    stop_\${stops% *}; show "only \${stops#* }"
+    [ ! -e /proc/sys/net/ipv4/conf/wg-peers ] || grep -qx 1 /proc/sys/net/ipv4/conf/wg-peers/forwarding
+    stop_\${stops#* }; print_variables | diff /run/before -
+  done
+done`
+  const expected = ['only forwards: 1 1 1 2 ipv4 ipv6', 'only peers: 0 1 1 2 ipv4 ipv6']
+  assert.equal(await run({ first: { laptop: '[names1]' } }, script, [withForwards]), [...expected, ...expected])
+})
+
+itWithForwards('forwarding stays on for a sysctl file or a container runtime that came later', async () => {
+  const script = `${forwardingUsers}
+start_peers; ip link add cni0 type bridge; stop_peers; stop_peers; show containers
+ip link del cni0; start_peers; stop_peers; show neither
+start_forwards; start_peers
+printf '%s\\n' 'net.ipv4.conf.all.forwarding = 1' '-net/ipv6/conf/all/forwarding=1' >/etc/sysctl.d/router.conf
+stop_forwards; stop_peers; show sysctl`
+  assert.equal(await run({ first: { laptop: '[names1]' } }, script, [withForwards]), [
+    'containers: 0 0 1 2 ipv6',
+    'neither: 0 0 0 1',
+    'sysctl: 1 1 1 2',
   ])
 })
 
