@@ -17,9 +17,10 @@ is_here() {
   [ -e "$pve/local/lxc/$vmid.conf" ] || [ -e "$pve/local/qemu-server/$vmid.conf" ]
 }
 
+list() { all=$(zfs list -H -o name,quorate:boot -t snapshot); }
 listed() { printf '%s\n' "$all"; }
 # $1 a pattern for a snapshot's name and property.
-snapshots() { listed | grep -E "/(vm|subvol)-[0-9]+-[^/@]+@$1" | cut -f 1; }
+snapshots() { listed | grep -E "/(vm|subvol)-[0-9]+-[^/@]+@$1"; }
 value() { zfs get -H -p -o value "$1" "$2"; }
 
 # $1 dataset.
@@ -43,23 +44,32 @@ copy_aside() {
   zfs send "$1" | zfs recv -u "$aside"
 }
 
-# $1 snapshot. One that is not held came with a copy from another node, or was released already.
-settle() {
-  holds=$(value userrefs "$1") || return 1
-  if [ "$holds" != 0 ]; then
-    { is_here "${1%@*}" || copy_aside "$1"; } && zfs release quorate "$1" || return 1
-  fi
-  ! zfs list "$1" >/dev/null 2>&1 || zfs destroy "$1"
+# $1 DATASET@BOOT. Sets $snapshot to its present name, or to nothing.
+# A receive that cannot destroy a snapshot renames it, and has it go with its hold: so ours are known by a property.
+look_up() {
+  list || return 1
+  snapshot=$(listed | awk -F '[@\t]' -v key="$1" '$1 "@" $3 == key { print $1 "@" $2; exit }')
 }
 
-# A receive that cannot destroy a snapshot renames it, and has it go with its hold: so ours are known by a property.
-all=$(zfs list -H -o name,quorate:boot -t snapshot) || exit 1
+# $1 DATASET@BOOT. A snapshot that is not held came with a copy from another node, or was released already.
+settle() {
+  look_up "$1" || return 1
+  [ -n "$snapshot" ] || return 0
+  holds=$(value userrefs "$snapshot") || return 1
+  if [ "$holds" != 0 ]; then
+    is_here "${1%@*}" || { copy_aside "$snapshot" && look_up "$1"; } || return 1
+    zfs release quorate "$snapshot" || return 1
+  fi
+  ! zfs list "$snapshot" >/dev/null 2>&1 || zfs destroy "$snapshot"
+}
+
+list || exit 1
 now=$(date +%s)
 failed=0
 case $1 in
 hold) for each in $(snapshots __replicate_ | cut -d@ -f1 | sort -u); do hold "$each" || failed=1; done ;;
 settle)
-  held=$(snapshots '.*[0-9]$')
+  held=$(snapshots '.*[0-9]$' | sed 's/@.*\t/@/')
   [ -n "$held" ] || exit 0
   # pmxcfs takes a write only once it has a quorum, and what the others wrote meanwhile.
   mark=$pve/local/quorate-rescue

@@ -111,7 +111,7 @@ testWithFakeCluster('a ring is stable where its log is 14 days old, and no node 
  * Guests 110 and 111 run on "dead", and wrote more data after their last replication to "other". Guest 110 fails over
  * to "other".
  */
-const returns = `
+const failedOver = `
 for folder in /run /var/lib /mnt; do mount -t tmpfs tmpfs $folder || exit; done
 mkdir -p /run/lock /mnt/etc/pve/local/lxc; cd /mnt; touch etc/pve/.version
 export QUORATE_ROOT=/mnt
@@ -127,6 +127,8 @@ done
 echo 'went on' >other/$disk/data; zfs snapshot other/$disk@__replicate_2__
 zfs send -R -I @__replicate_1__ other/$disk@__replicate_2__ >stream; zpool export other
 replicate() { zfs recv -F dead/$disk <stream >&2 && echo received || echo refused; }
+`
+const returns = `${failedOver}
 sh "$1" hold; replicate
 mv etc/pve etc/away; sh "$1" settle 0 || echo 'waits for the cluster'; mv etc/away etc/pve
 rm etc/pve/local/lxc/110.conf
@@ -134,18 +136,33 @@ sh "$1" settle 0 && replicate
 zfs mount -a; cat dead/*/data
 zfs list -H -o name -t snapshot | grep -vc __replicate_
 `
+/** The first refused receive renames the held snapshot. Here it comes right after the rescue's call of `command`. */
+const returnsWithReplicationAfter = (command: string) => `${failedOver}
+sh "$1" hold; rm etc/pve/local/lxc/110.conf
+mkdir bin; cat >bin/sleep <<END
+#!/bin/sh
+PATH=$PATH
+"\\\${0##*/}" "\\$@" || exit
+[ "\\\${0##*/} \\$1" != '${command}' ] || ! zfs recv -F dead/$disk </mnt/stream
+END
+chmod +x bin/sleep; ln bin/sleep bin/zfs
+PATH=/mnt/bin:$PATH sh "$1" settle 0 && replicate
+zfs mount -a; cat dead/*/data
+`
 const why = daemonSkipReason('zfs-fuse') ?? (process.getuid?.() === 0 ? null : 'not root')
+const rescueScript = join(import.meta.dirname, '../../../renderers/proxmox/rescue.sh')
 
-;(why === null ? test : test.skip)(
-  `what only a dead node had outlasts the replication to it${why === null ? '' : ` (skipped: ${why})`}`,
-  () => {
-    const { stdout, stderr } = inNamespaceAsRealRoot(
-      returns,
-      join(import.meta.dirname, '../../../renderers/proxmox/rescue.sh'),
-    )
-    assert.is(stdout, 'refused\nwaits for the cluster\nreceived\nonly here\nwent on\nonly here\n1\n', stderr)
-  },
-)
+testUnlessSkipped(why, test)('what only a dead node had outlasts the replication to it', () => {
+  const { stdout, stderr } = inNamespaceAsRealRoot(returns, rescueScript)
+  assert.is(stdout, 'refused\nwaits for the cluster\nreceived\nonly here\nwent on\nonly here\n1\n', stderr)
+})
+
+for (const command of ['sleep 0', 'zfs recv'])
+  testUnlessSkipped(why, test)(`the rescue finishes if replication is tried after its "${command}"`, () => {
+    const { stdout, stderr } = inNamespaceAsRealRoot(returnsWithReplicationAfter(command), rescueScript)
+    assert.match(stderr, 'cannot receive incremental stream')
+    assert.is(stdout, 'received\nonly here\nwent on\nonly here\n', stderr)
+  })
 
 testUnlessSkipped(daemonSkipReason('sh'), test)(
   'a rescued disk in a pool with a longer name does not count for another pool',
@@ -162,7 +179,7 @@ recv*) echo "$*" ;;
 esac
 END
 chmod +x /mnt/bin/zfs; QUORATE_ROOT=/mnt PATH=/mnt/bin:$PATH sh "$1" settle 0`
-    const { stdout, stderr } = inNamespace(script, join(import.meta.dirname, '../../../renderers/proxmox/rescue.sh'))
+    const { stdout, stderr } = inNamespace(script, rescueScript)
     assert.is(stdout, 'recv -u tank/quorate-rescued-1-vm-110-disk-0\n', stderr)
   },
 )
