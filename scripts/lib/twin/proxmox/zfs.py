@@ -489,12 +489,12 @@ def unpack_snapshot(snapshot, previous, stale):
 
 
 def remove_unsent_snapshots(name, dataset, sender_guids):
-    """A forced replication stream removes the snapshots that the sender lacks. Held ones are renamed and go on release."""
+    """A forced replication stream removes the snapshots that the sender lacks. Held ones are renamed once and go on release."""
     for number, snapshot in enumerate([each for each in dataset["snapshots"] if each["guid"] not in sender_guids], 1):
-        if snapshot["holds"]:
-            snapshot.update(name=f"recv-{os.getpid()}-{number}", defer_destroy=True)
-        else:
+        if not snapshot["holds"]:
             remove_snapshots(name, dataset, [snapshot])
+        elif not snapshot["name"].startswith("recv-"):
+            snapshot.update(name=f"recv-{os.getpid()}-{number}", defer_destroy=True)
 
 
 def find_receive_base(state, name, header, is_forced):
