@@ -9,6 +9,7 @@ import { runProcess } from '../../scripts/lib/twin/run-process.ts'
 import { firstDaySteps, initOptions, typeSteps } from '../support/first-day.ts'
 import { firstDayTasks, readPage } from '../support/manual.ts'
 import { samplePackageScript } from '../twin/machines/inside/sample-package.ts'
+import { waitUntil } from '../twin/machines/inside/wait-until.ts'
 import { archiveMountPoint, extraPackages } from './harness/extra-packages.ts'
 import { createWorkstation } from './harness/first-day.ts'
 import { bootLab, type ProxmoxNodes } from './harness/nodes.ts'
@@ -49,16 +50,24 @@ const units = [
 const readLabFile = (path: string): string => readFileSync(join(user.lab, path), 'utf8')
 const runningNodes = (): readonly string[] => nodes.names.filter((node) => nodes.twin.machine(node).on)
 
-/** Returns the node on which HA has started the guest. */
-function waitForWiki(): Promise<string> {
+/**
+ * Returns the node on which HA has started the guest. After a power cut, HA shows its old status until the locks of the
+ * previous boot expire, which takes two minutes.
+ */
+async function waitForWiki(): Promise<string> {
   const running = runningNodes()
   const script = `ha-manager status | grep -oP 'ct:110 \\(\\K(${running.join('|')})(?=, started)'`
-  return nodes.until(running[0]!, script, 420)
+  let node = ''
+  await waitUntil(async () => {
+    node = await nodes.until(running[0]!, script, 10)
+    return nodes.until(node, 'pct status 110 | grep running', 10)
+  }, 420)
+  return node
 }
 
 /** A visitor gets the file from each running node, through HAProxy and through the port forward. */
 async function assertFileIsServed(): Promise<void> {
-  await waitForWiki()
+  printProgress(`the guest runs on ${await waitForWiki()}`)
   const retry = ['--retry', '60', '--retry-delay', '2', '--retry-all-errors', '--max-time', '5']
   for (const { address } of servers.filter(({ name }) => runningNodes().includes(name))) {
     for (const url of [`http://${address}/note`, `http://${address}:8080/note`]) {
