@@ -559,7 +559,7 @@ export const table: GuardTable = {
     ['planGuestMigrationsAndRenames: refusal.why', 'deployment/proxmox-guests/relocation', 'does not rename a member of etcd'],
     ['planGuestMigrationsAndRenames: node-excluded', 'deployment/proxmox-guests/relocation', 'to a node that is left out'],
     ['planGuestMigrationsAndRenames: refuseOutage', 'deployment/proxmox-guests/relocation', 'takes a group below its minimum'],
-    ['planGuestMigrationsAndRenames: refuseObstacles', 'deployment/proxmox-guests/relocation', 'to a node that cannot take it'],
+    ['planGuestMigrationsAndRenames: «await refuseObstacles(run, commands, relocation, relocations, selected, removed)» → []', 'deployment/proxmox-guests/relocation', 'to a node that cannot take it'],
     ['applyRestartPolicy', 'deployment/proxmox-guests/relocation', 'a VM with an unknown status is not renamed'],
     ['refuseOutage', 'deployment/proxmox-guests/relocation', 'takes a group below its minimum'],
   ],
@@ -612,6 +612,9 @@ export const table: GuardTable = {
   ],
   'operations/runner.ts': [
     ['createOperationRunner', 'deployment/operations/runner', 'nothing starts after a failure'],
+  ],
+  'operation-kinds/relocations.ts': [
+    ['checkAgainAndMigrate', 'deployment/proxmox-guests/relocation-deployed', 'a migration waits for the step'],
   ],
   'operation-kinds/part-tasks.ts': [
     ['runPartTasks', 'deployment/operations/deploy', 'a task that fails'],

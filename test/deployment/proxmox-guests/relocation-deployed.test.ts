@@ -1,9 +1,10 @@
 /** Whole deployments that move or rename a guest, on simulated hosts. */
-import { appendFileSync, readFileSync, rmSync, writeFileSync, existsSync } from 'node:fs'
+import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync, existsSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -38,6 +39,37 @@ test('a container with "survives" moves in one commit with a limit, and a failed
     await expectSuccess(bench.deploy(lab('pve2'), { relocatesGuests }))
     assert.ok(existsSync(onNode('etc/pve/nodes/pve2/lxc/110.conf')))
     assert.is(readFileSync(onNode('run/sim/tasks'), 'utf8'), '110 vzmigrate migration aborted\n110 vzmigrate OK\n')
+    assert.is(readFileSync(onNode('run/sim/migration-limit'), 'utf8'), 'migration=10240\n')
+  })
+})
+
+test('a migration waits for the step that limits its bandwidth, and is not forgotten if it then fails', () => {
+  const lab = (node: string) => containerLab(node, 'create: { storage: tank }')
+  const withHa = (node: string) => containerLab(node, 'create: { storage: tank }\nsurvives: { node: 15m }')
+  const request = { acceptOutage: ['watchdog'], adopt: true, relocatesGuests }
+  return withNodes(lab('pve1'), async (bench) => {
+    const onNode = (path: string) => hostFilePath(bench, 'pve1', path)
+    await expectSuccess(bench.deploy(lab('pve1'), request))
+    writeFileSync(hostFilePath(bench, 'pve2', 'run/sim/bridges'), 'vmbr0\n')
+    mkdirSync(onNode('etc/pve/ha'), { recursive: true })
+    writeFileSync(onNode('etc/pve/ha/resources.cfg'), 'ct: 110\n\tstate started\n')
+    const planned = await expectSuccess(bench.deploy(withHa('pve2'), { ...request, apply: false }))
+    assert.is(planned.operations?.find(({ id }) => id === 'migrate-guest:wiki')?.when, 'after-rollout')
+    assert.match(planned.unchecked?.join('\n') ?? '', /^wiki: whether the steps remove .*full speed/)
+
+    const config = onNode('etc/pve/nodes/pve1/lxc/110.conf')
+    const unlocked = () => readFileSync(config, 'utf8').replace('lock: backup\n', '')
+    const lockAfterLastStep = (event: DeployEvent) => {
+      if (event.kind === 'phase' && event.phase === 'confirmed' && event.step === event.steps)
+        writeFileSync(config, `lock: backup\n${unlocked()}`)
+    }
+    const blocked = await bench.deploy(withHa('pve2'), { ...request, report: lockAfterLastStep })
+    assertFailure(blocked.failure, 'guest-migration-blocked', ['locked'])
+    assert.match(blocked.failure?.now ?? '', 'the confirmed steps remain applied')
+
+    writeFileSync(config, unlocked())
+    const moved = await expectSuccess(bench.deploy(withHa('pve2'), request))
+    assert.match(moved.hosts['wiki']?.detail ?? '', 'migrated from pve1 to pve2')
     assert.is(readFileSync(onNode('run/sim/migration-limit'), 'utf8'), 'migration=10240\n')
   })
 })

@@ -29,9 +29,9 @@ export const clusterMembership: OperationKind = {
         steps: steps.map(({ id }) => id),
         blocksAllSteps: true,
         pointOfNoReturn: 'this run has started to form the cluster, which depends on these changes',
-        async run({ run }, begins) {
+        async run({ run, state: planned }, begins) {
           await formProxmoxCluster({ ...run, begins }, formation)
-          const formed = await refreshStateAfterFormation(run.session, state, formation)
+          const formed = await refreshStateAfterFormation(run.session, planned, formation)
           return { update: (context) => ({ ...context, state: formed }) }
         },
       },

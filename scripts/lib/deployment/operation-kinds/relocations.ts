@@ -1,35 +1,98 @@
-/** Renames and migrates guests before the first step, one at a time. */
-import { migrateOrRenameGuest, type GuestMigrationOrRename } from '../proxmox-migration/migrate-and-rename.ts'
+/**
+ * Renames and migrates guests, one at a time. That happens before the first step, unless the steps provide something
+ * that a migration needs.
+ */
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { OperationEffect } from '../operations/operation.ts'
+import {
+  findClusterGuest,
+  migrateOrRenameGuest,
+  type GuestMigrationOrRename,
+} from '../proxmox-migration/migrate-and-rename.ts'
 import { planGuestMigrationsAndRenames } from '../proxmox-migration/plan-relocations.ts'
-import type { OperationKind } from '../run/operation-kind.ts'
+import { refuseObstacles } from '../proxmox-migration/refuse-obstacles.ts'
+import type { DeployContext, DeployOperation, OperationKind } from '../run/operation-kind.ts'
+import type { HostFacts } from '../state/facts.ts'
+
+type Facts = ReadonlyMap<string, HostFacts>
 
 export const relocations: OperationKind = {
-  async plan({ run, facts }) {
-    const planned = await planGuestMigrationsAndRenames(run, facts)
-    return planned
-      .filter(({ needsMove, needsRename }) => needsMove || needsRename)
-      .map((relocation) => ({
-        kind: 'relocate-guest',
-        subject: relocation.host,
-        title: `${describe(relocation, 'rename', 'migrate')}${relocation.restarts ? ', with a restart' : ''}`,
-        done: describe(relocation, 'renamed', 'migrated'),
-        hosts: [relocation.host],
-        when: 'before-rollout',
-        interrupts: relocation.restarts ? [relocation.host] : [],
-        queue: 'relocations',
-        needsFreshFacts: true,
-        run: (context) => migrateOrRenameGuest(context.run, context.commands, facts, relocation),
-      }))
+  async plan({ run, facts, state, checks }) {
+    const planned = await planGuestMigrationsAndRenames(run, facts, state?.rollout, checks)
+    return planned.flatMap((relocation) => {
+      const { needsMove, needsRename, restarts, guest, waitsFor } = relocation
+      if (waitsFor === undefined) return needsMove || needsRename ? [relocateBeforeRollout(facts, relocation)] : []
+      // A VM restarts for its name, and a container to migrate.
+      const rename = { ...relocation, needsMove: false, restarts: restarts && guest.tool === 'qm' }
+      const move = { ...relocation, needsRename: false, restarts: restarts && guest.tool === 'pct' }
+      return [
+        ...(needsRename ? [relocateBeforeRollout(facts, rename)] : []),
+        migrateAfterRollout(facts, move, waitsFor),
+      ]
+    })
   },
 }
 
-function describe(
-  { guest, node, needsMove, needsRename }: GuestMigrationOrRename,
-  rename: string,
-  migrate: string,
-): string {
-  return [
-    ...(needsRename ? [`${rename} in Proxmox VE`] : []),
-    ...(needsMove ? [`${migrate} from ${node} to ${guest.node}`] : []),
-  ].join(' and ')
+function relocateBeforeRollout(facts: Facts, relocation: GuestMigrationOrRename): DeployOperation {
+  return {
+    ...describeOperation(relocation),
+    kind: 'relocate-guest',
+    when: 'before-rollout',
+    needsFreshFacts: true,
+    run: ({ run, commands }) => migrateOrRenameGuest(run, commands, facts, relocation),
+  }
+}
+
+function migrateAfterRollout(facts: Facts, move: GuestMigrationOrRename, waitsFor: readonly string[]): DeployOperation {
+  return {
+    ...describeOperation(move),
+    kind: 'migrate-guest',
+    when: 'after-rollout',
+    unchecked: `whether the steps remove what prevents its migration: ${waitsFor.join('; ')}`,
+    whilePending: (context) => ({
+      ...context,
+      state: { ...context.state, target: recordPendingMove(context.state.target, move) },
+    }),
+    run: (context) => checkAgainAndMigrate(context, facts, move),
+  }
+}
+
+/** The steps record the guest under its new node. Without this note, the next run would not know that it must move. */
+function recordPendingMove(target: LabRendering, { host, guest, node }: GuestMigrationOrRename): LabRendering {
+  const bundle = target.hosts[node]
+  if (bundle === undefined) return target
+  const pendingMoves = [...(bundle.pendingMoves ?? []), { name: host, vmid: guest.vmid }]
+  return { ...target, hosts: { ...target.hosts, [node]: { ...bundle, pendingMoves } } }
+}
+
+async function checkAgainAndMigrate(
+  { run, commands, state }: DeployContext,
+  facts: Facts,
+  planned: GuestMigrationOrRename,
+): Promise<OperationEffect<DeployContext> | void> {
+  const live = (await findClusterGuest(commands, planned.node, planned)) ?? planned.live
+  if (live.node === planned.guest.node) return 'nothing-to-do'
+  const move = { ...planned, live, node: live.node }
+  await refuseObstacles(run, commands, move, [], [move])
+  // The steps may have changed the groups, and the probes that show their health. New guests may not exist yet.
+  const deployed = [...facts]
+    .filter(([, { unmade }]) => unmade !== true)
+    .map(([host, fact]) => [host, { ...fact, manifest: state.target.hosts[host] ?? null }] as const)
+  await migrateOrRenameGuest(run, commands, new Map(deployed), move)
+}
+
+function describeOperation({ host, guest, node, needsMove, needsRename, restarts }: GuestMigrationOrRename) {
+  const describe = (rename: string, migrate: string) =>
+    [
+      ...(needsRename ? [`${rename} in Proxmox VE`] : []),
+      ...(needsMove ? [`${migrate} from ${node} to ${guest.node}`] : []),
+    ].join(' and ')
+  return {
+    subject: host,
+    title: `${describe('rename', 'migrate')}${restarts ? ', with a restart' : ''}`,
+    done: describe('renamed', 'migrated'),
+    hosts: [host],
+    interrupts: restarts ? [host] : [],
+    queue: 'relocations',
+  }
 }

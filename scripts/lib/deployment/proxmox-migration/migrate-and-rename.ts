@@ -1,6 +1,5 @@
 /**
- * Renames and migrates guests before the first rollout step. These changes run without a rollback timer and are never
- * rolled back.
+ * Renames and migrates guests. These changes run without a rollback timer and are never rolled back.
  */
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import { FailureError } from '../../failure.ts'
@@ -23,6 +22,8 @@ import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 export interface GuestMigrationOrRename extends GuestRenameOrMove {
   readonly live: PveClusterGuestSummary
   readonly restarts: boolean
+  /** The obstacles that the rollout removes. The guest migrates after it. */
+  readonly waitsFor?: readonly string[]
 }
 
 /** A read-only run does not hold the lease. */
@@ -53,14 +54,7 @@ export function listGroupMargins(run: DeploymentRun, facts: AllFacts, { host, no
   )(host).groups
 }
 
-export function describeRelocation({
-  host,
-  guest,
-  node,
-  needsMove,
-  needsRename,
-  restarts,
-}: GuestMigrationOrRename): string {
+function describeRelocation({ host, guest, node, needsMove, needsRename, restarts }: GuestMigrationOrRename): string {
   const actions = [
     ...(needsRename ? [`is renamed to ${host} in Proxmox VE`] : []),
     ...(needsMove ? [`migrates from ${node} to ${guest.node}`] : []),
@@ -77,7 +71,6 @@ export async function migrateOrRenameGuest(
   commands: HostCommandRunner,
   facts: AllFacts,
   relocation: GuestMigrationOrRename,
-  onRelocated: () => void = () => {},
 ): Promise<void> {
   const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
   if (!needsMove && !needsRename) return
@@ -109,7 +102,6 @@ export async function migrateOrRenameGuest(
   const tools = { commands, clock: run.clock, keepLease: run.keepLease }
   if (needsMove) await migrateGuest(tools, { guest: live, name: host, to: guest.node })
   const destination = needsMove ? guest.node : node
-  onRelocated()
   run.session.reconnect(host)
   if (facts.has(host) && live.isRunning) await waitForLogin(run, commands, host)
   await waitForHealth(`the services of ${host} are not healthy on ${destination}`, 180)
@@ -146,7 +138,7 @@ async function waitOrFail(
     { problem: what },
   )
   if (reason === null) return
-  const now = 'no step was started; guests that have already migrated stay on their new nodes'
+  const now = `the run stopped at ${host}`
   throw new FailureError(
     { code, what: `${what}: ${reason}`, where: host, now, next: 'fix the problem and deploy again' },
     4,

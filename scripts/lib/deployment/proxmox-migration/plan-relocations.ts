@@ -1,6 +1,9 @@
 /** Decides which guests are migrated or renamed, and whether that is safe. */
 import { createRunRefusedError } from '../../failure.ts'
 import { findGuestRenameRefusals } from '../../rollout/rename-refusals.ts'
+import type { Rollout } from '../../rollout/rollout.ts'
+import { uncollectedChecks, type Checks } from '../operations/checks.ts'
+import type { MigrationObstacleKind } from '../proxmox-guests/mobility/migration-obstacles.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { createHostCommandRunner } from '../host/command-runner.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
@@ -22,10 +25,15 @@ import { refuseObstacles } from './refuse-obstacles.ts'
 type MaybeLockedRun = DeploymentRun & Partial<Pick<LockedDeploymentRun, 'keepLease'>>
 type AllFacts = ReadonlyMap<string, HostFacts>
 
-/** Changes nothing. Throws a FailureError (exit 4) if a migration or rename is not safe. */
+/**
+ * Changes nothing. Refuses (exit 4) each migration or rename that is not safe. `rollout` may remove obstacles, such as
+ * a missing bridge.
+ */
 export async function planGuestMigrationsAndRenames(
   run: MaybeLockedRun,
   facts: AllFacts,
+  rollout: Pick<Rollout, 'waves'> = { waves: [] },
+  checks: Checks = uncollectedChecks,
 ): Promise<readonly GuestMigrationOrRename[]> {
   const renames = collectGuestRenames(facts)
   const [refusal] =
@@ -39,8 +47,7 @@ export async function planGuestMigrationsAndRenames(
   const selected = edits.filter(({ host, node, guest }) =>
     [host, node, guest.node].some((name) => isHostSelectedByOnlyOption(run, name)),
   )
-  for (const edit of selected) {
-    await run.keepLease?.()
+  const planRelocation = async (edit: GuestRenameOrMove): Promise<GuestMigrationOrRename> => {
     const { host, guest, node } = edit
     const live = [node, guest.node].every((name) => facts.has(name))
       ? await findClusterGuest(commands, node, edit)
@@ -54,10 +61,26 @@ export async function planGuestMigrationsAndRenames(
       )
     const relocation = applyRestartPolicy(run, edit, live)
     refuseOutage(run, facts, relocation)
-    if (relocation.needsMove) await refuseObstacles(run, commands, relocation, relocations, selected)
-    relocations.push(relocation)
+    if (!relocation.needsMove) return relocation
+    const removed = listObstaclesThatStepsMayRemove(rollout, guest.node)
+    const waitsFor = await refuseObstacles(run, commands, relocation, relocations, selected, removed)
+    return waitsFor.length === 0 ? relocation : { ...relocation, waitsFor: waitsFor.map(({ what }) => what) }
+  }
+  for (const edit of selected) {
+    await run.keepLease?.()
+    const relocation = await checks.attempt(() => planRelocation(edit))
+    if (relocation !== undefined) relocations.push(relocation)
   }
   return relocations
+}
+
+function listObstaclesThatStepsMayRemove({ waves }: Pick<Rollout, 'waves'>, node: string): MigrationObstacleKind[] {
+  const changes = waves.flat().flatMap(({ writes }) => writes.flatMap((write) => write.changes))
+  return changes.flatMap(({ host, path }): MigrationObstacleKind[] => {
+    if (path === '/etc/pve/datacenter.cfg') return ['bandwidth']
+    if (path === '/etc/pve/storage.cfg') return ['storage']
+    return host === node && path.startsWith('/etc/network/interfaces') ? ['bridge'] : []
+  })
 }
 
 /**

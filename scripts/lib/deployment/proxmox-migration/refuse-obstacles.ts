@@ -30,7 +30,7 @@ export async function queryMigrationObstacles(
   return await check.findObstacles(live, guest.node)
 }
 
-/** `ignoredKinds` are the obstacles that the run removes before the migration. */
+/** `ignoredKinds` are the obstacles that the run removes before the migration. Returns those of them that exist. */
 export async function refuseObstacles(
   run: Pick<DeploymentRun, 'session' | 'target'>,
   commands: HostCommandRunner,
@@ -38,10 +38,10 @@ export async function refuseObstacles(
   earlier: readonly GuestMigrationOrRename[],
   all: readonly GuestRenameOrMove[],
   ignoredKinds: readonly MigrationObstacleKind[] = [],
-): Promise<void> {
+): Promise<readonly MigrationObstacle[]> {
   const found = await queryMigrationObstacles(run, commands, relocation, earlier, all)
   const obstacles = found.filter(({ kind }) => !ignoredKinds.includes(kind))
-  if (obstacles.length === 0) return
+  if (obstacles.length === 0) return found
   const { host, guest } = relocation
   const what = `${host} cannot migrate to ${guest.node}: ${obstacles.map((each) => each.what).join('; ')}`
   throw createRunRefusedError('guest-migration-blocked', what, host, adviseNextStep(relocation, obstacles))

@@ -65,7 +65,9 @@ export async function executePlan(
 ): Promise<RunEnding> {
   const { run } = locked
   const runner = run.progress.operations
-  const context = await runner.run(selectOperations(operations, 'before-rollout'), { ...locked, state })
+  const last = selectOperations(operations, 'after-rollout')
+  const prepared = await runner.run(selectOperations(operations, 'before-rollout'), { ...locked, state })
+  const context = last.reduce((current, operation) => operation.whilePending?.(current) ?? current, prepared)
   const failed = await executeRollout(run, context.state, async (step) => {
     await refuseStepClosingUsedPorts(run, state, step)
     return await runOperationsBeforeStep(context, selectOperations(operations, 'before-step'), step)
@@ -76,7 +78,6 @@ export async function executePlan(
     for (const kind of kinds.toReversed()) await kind.afterRollback?.(context)
     return { ending, hasRolloutFailed: true }
   }
-  const last = selectOperations(operations, 'after-rollout')
   const required = last.filter(({ isOptional }) => isOptional !== true)
   const optional = last.filter(({ isOptional }) => isOptional === true)
   const final = await runner.run(required, { ...locked, state })

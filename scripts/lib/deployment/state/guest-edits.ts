@@ -24,12 +24,16 @@ type AllFacts = ReadonlyMap<string, HostFacts>
  */
 function listDeployed(facts: AllFacts): ReadonlyMap<number, readonly { node: string; name: string }[]> {
   const found = new Map<number, { node: string; name: string }[]>()
+  const add = (vmid: number, node: string, name: string) =>
+    found.set(vmid, [...(found.get(vmid) ?? []), { node, name }])
   for (const { id, files } of [...facts.values()].flatMap(({ manifest }) => manifest?.parts ?? [])) {
     const [, name] = id.split('.guest.')
     const [, node, vmid] = /^\/etc\/pve\/nodes\/([^/]+)\/[^/]+\/(\d+)\.conf$/.exec(files[0]?.path ?? '') ?? []
     if (name === undefined || node === undefined) continue
-    found.set(Number(vmid), [...(found.get(Number(vmid)) ?? []), { node, name }])
+    add(Number(vmid), node, name)
   }
+  for (const { host, manifest } of facts.values())
+    for (const { vmid, name } of manifest?.pendingMoves ?? []) add(vmid, host, name)
   return found
 }
 
