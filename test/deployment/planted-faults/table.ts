@@ -972,6 +972,8 @@ export const table: GuardTable = {
   ],
   'upkeep/drain-node.ts': [
     ['listGuestsToDrain', 'deployment/upkeep/rolling-update', 'moves without a limit, another release, a'],
+  ],
+  'upkeep/guest-operations.ts': [
     ['waitUntilNoGuestMatches', 'deployment/refusals/upkeep', 'a guest that does not shut down'],
   ],
   'upkeep/upkeep-note.ts': [

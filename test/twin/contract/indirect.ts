@@ -121,6 +121,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'proxmox-migration/plan-relocations.ts': ['pvestatd on'],
   'upkeep/guest-status.ts': ['pvestatd'],
   'upkeep/drain-node.ts': ['ha-manager set', 'pvesr status'],
+  'upkeep/return-guests.ts': ['pvesr status'],
 }
 
 /** The paths in this file are examples of permissions, not API calls. */

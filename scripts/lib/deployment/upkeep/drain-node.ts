@@ -1,16 +1,22 @@
-/** Moves guests off a node before its update, and returns them afterwards. Every operation is idempotent. */
+/** Moves guests off a node before its update. Every operation is idempotent. */
 import { hasHaMigrationLimit } from '../proxmox/limits.ts'
-import { listClusterGuests, findClusterGuestByVmid, type PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
-import { migrationTimeoutSeconds, migrateGuest } from '../proxmox/migrate-guest.ts'
-import { requireCommandSuccess } from '../host/command-runner.ts'
-import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
+import { migrationTimeoutSeconds } from '../proxmox/migrate-guest.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
-import { describeFailedGuestTasks, waitForKnownGuestStatus } from './guest-status.ts'
-import { canReturnToNode, findMigrationTarget, findUnmovableHaGuests, isAvailableNode } from './migration-targets.ts'
+import { waitForKnownGuestStatus } from './guest-status.ts'
+import { findMigrationTarget, findUnmovableHaGuests } from './migration-targets.ts'
 import type { UnfinishedHostUpdate } from './upkeep-note.ts'
 import type { RollingUpdateRequest } from './request.ts'
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import {
+  isSettled,
+  migrate,
+  runGuestOperations,
+  runOnNode,
+  shouldRun,
+  waitUntilNoGuestMatches,
+  type GuestOperation,
+} from './guest-operations.ts'
 
 /** Waits until no guest on the node is being backed up or migrated, and returns the running guests. */
 export async function listGuestsToDrain(
@@ -78,23 +84,45 @@ export async function enterHaMaintenance(
   node: string,
   { managed, unmovable = [] }: UnfinishedHostUpdate,
 ): Promise<void> {
-  for (const id of unmovable) await runOnNode(request, node, 'ha-manager', 'set', id, '--state', 'ignored')
-  if (unmovable.length > 0) {
-    const isStillManaged = ({ vmid, ha }: PveClusterGuestSummary) =>
-      ha !== '' && unmovable.some((id) => id.endsWith(`:${vmid}`))
-    await waitUntilNoGuestMatches(request, node, 'HA has not released guests that cannot migrate', 120, isStillManaged)
+  await runGuestOperations(request, [
+    ...(unmovable.length === 0 ? [] : [releaseFromHa(node, unmovable)]),
+    ...(managed.length + unmovable.length === 0 ? [] : [evacuateHaGuests(node, managed)]),
+  ])
+}
+
+function releaseFromHa(node: string, ids: readonly string[]): GuestOperation {
+  const isStillManaged = ({ vmid, ha }: PveClusterGuestSummary) =>
+    ha !== '' && ids.some((id) => id.endsWith(`:${vmid}`))
+  return {
+    kind: 'release-from-ha',
+    subject: node,
+    title: `make HA ignore ${ids.join(', ')}`,
+    done: `made HA ignore ${ids.join(', ')}`,
+    when: 'before-rollout',
+    async run(request) {
+      for (const id of ids) await runOnNode(request, node, 'ha-manager', 'set', id, '--state', 'ignored')
+    },
+    verify: (request) =>
+      waitUntilNoGuestMatches(request, node, 'HA has not released guests that cannot migrate', 120, isStillManaged),
   }
-  if (managed.length + unmovable.length === 0) return
-  if (managed.length > 0) request.reportProgress(node, `HA is migrating ${managed.join(', ')} to other nodes`)
-  await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'enable', node)
-  const what = `HA has not migrated all guests off ${node} (run "ha-manager set ID --state stopped" for a guest that cannot run on another node)`
-  await waitUntilNoGuestMatches(
-    request,
-    node,
-    what,
-    migrationTimeoutSeconds,
-    (guest) => managed.includes(guest.vmid) && shouldRun(guest) && (guest.node === node || !isSettled(guest)),
-  )
+}
+
+function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperation {
+  const problem = `HA has not migrated all guests off ${node} (run "ha-manager set ID --state stopped" for a guest that cannot run on another node)`
+  const isLeft = (guest: PveClusterGuestSummary) =>
+    vmids.includes(guest.vmid) && shouldRun(guest) && (guest.node === node || !isSettled(guest))
+  return {
+    kind: 'enter-ha-maintenance',
+    subject: node,
+    title: 'let HA migrate its guests to other nodes',
+    done: 'let HA migrate its guests to other nodes',
+    when: 'before-rollout',
+    async run(request) {
+      if (vmids.length > 0) request.reportProgress(node, `HA is migrating ${vmids.join(', ')} to other nodes`)
+      await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'enable', node)
+    },
+    verify: (request) => waitUntilNoGuestMatches(request, node, problem, migrationTimeoutSeconds, isLeft),
+  }
 }
 
 /**
@@ -109,125 +137,48 @@ export async function drainNode(
 ): Promise<void> {
   const isStillRunningHere = (guest: PveClusterGuestSummary) =>
     guest.node === node && guest.isRunning && guests.includes(guest.vmid)
-  const toShutDown: number[] = []
   await waitForKnownGuestStatus(request, node)
-  for (const guest of (await listClusterGuests(request.commands, node)).filter(isStillRunningHere)) {
-    const isUnmovable = unmovable.some((id) => id.endsWith(`:${guest.vmid}`))
-    const to = isUnmovable ? null : await findMigrationTarget(request, guest, hasCephStorage)
-    if (to === null) toShutDown.push(guest.vmid)
-    else await migrate(request, guest, to)
-  }
-  if (toShutDown.length > 0) {
-    request.reportProgress(node, `shutting down ${toShutDown.join(', ')}`)
-    await runOnNode(
-      request,
-      node,
-      'pvesh',
-      'create',
-      `/nodes/${node}/stopall`,
-      '--force-stop',
-      '0',
-      '--vms',
-      toShutDown.join(','),
-    )
-  }
+  const running = (await listClusterGuests(request.commands, node)).filter(isStillRunningHere)
+  const staying = new Set(running.map(({ vmid }) => vmid))
+  const movable = running.filter(({ vmid }) => !unmovable.some((id) => id.endsWith(`:${vmid}`)))
+  await runGuestOperations(request, [
+    ...movable.map((guest) => migrateAway(guest, hasCephStorage, () => staying.delete(guest.vmid))),
+    shutDownGuests(node, staying),
+  ])
   await waitUntilNoGuestMatches(request, node, `guests are still running on ${node}`, 60, isStillRunningHere)
 }
 
-/** Starts the guests and migrates them back. At boot, Proxmox VE starts only the guests with "onboot". */
-export async function returnGuestsToNode(
-  request: RollingUpdateRequest,
-  node: string,
-  { guests, managed, unmovable = [] }: UnfinishedHostUpdate,
-): Promise<void> {
-  const { commands } = request
-  const nodeGuests = (await listClusterGuests(commands, node)).filter(({ vmid }) => guests.includes(vmid))
-  const stoppedVmids = nodeGuests.filter((guest) => guest.node === node && !guest.isRunning).map(({ vmid }) => vmid)
-  if (stoppedVmids.length > 0)
-    await runOnNode(
-      request,
-      node,
-      'pvesh',
-      'create',
-      `/nodes/${node}/startall`,
-      '--force',
-      '1',
-      '--vms',
-      stoppedVmids.join(','),
-    )
-  for (const { vmid, node: from } of nodeGuests.filter((guest) => guest.node !== node)) {
-    if (!isAvailableNode(request, from)) continue
-    await waitForKnownGuestStatus(request, from)
-    const guest = await findClusterGuestByVmid(commands, node, vmid)
-    if (guest?.node === from && (await canReturnToNode(request, guest, node))) await migrate(request, guest, node)
-  }
-  if (managed.length + unmovable.length > 0) {
-    await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'disable', node)
-    // The command is only queued, and the HA managers run every ten seconds.
-    await request.clock.sleep(30_000)
-  }
-  // HA would move these guests away if the node were still in maintenance mode.
-  for (const id of unmovable) await runOnNode(request, node, 'ha-manager', 'set', id, '--state', 'started')
-  const isNotRunningYet = (guest: PveClusterGuestSummary) =>
-    [...guests, ...managed].includes(guest.vmid) && shouldRun(guest) && !isSettled(guest)
-  await waitUntilNoGuestMatches(
-    request,
-    node,
-    `guests of ${node} are not running again`,
-    managed.length > 0 ? migrationTimeoutSeconds : 300,
-    isNotRunningYet,
-  )
-  // A replication job that failed while the node was down is retried within half an hour.
-  await pollUpdateConditionOrThrow(request, 'replication has not caught up', 2400, async () => {
-    for (const source of Object.keys(request.lab.hosts).filter((host) => isAvailableNode(request, host))) {
-      const jobs = await listReplicationJobs(commands, source)
-      const job = jobs.find(({ target, isFailing, isDisabled }) => target === node && isFailing && !isDisabled)
-      if (job !== undefined) return `see job ${job.id} in "pvesr status" on ${source}`
-    }
-    return null
-  })
-}
-
-async function migrate(request: RollingUpdateRequest, guest: PveClusterGuestSummary, to: string): Promise<void> {
-  request.reportProgress(guest.node, `migrating ${guest.vmid} to ${to}`)
-  await migrateGuest(request, { guest, name: `guest ${guest.vmid}`, to })
-}
-
-function shouldRun({ ha }: PveClusterGuestSummary): boolean {
-  return ha !== 'stopped' && ha !== 'disabled'
-}
-
-function isSettled({ isRunning, ha }: PveClusterGuestSummary): boolean {
-  return isRunning && (ha === '' || ha === 'started')
-}
-
-/**
- * Checks the state of the guests, because stopall, startall and ha-manager exit with 0 even if a guest's task fails.
- */
-async function waitUntilNoGuestMatches(
-  request: RollingUpdateRequest,
-  node: string,
-  what: string,
-  seconds: number,
-  isBlocking: (guest: PveClusterGuestSummary) => boolean,
-) {
-  let found: readonly PveClusterGuestSummary[] = []
-  const reason = await pollUntilNoBlockerRemains(
-    request.clock,
-    seconds * timeoutFactor(request.target),
-    async () => {
-      found = (await listClusterGuests(request.commands, node)).filter(isBlocking)
-      return found.map(({ vmid }) => vmid).join(', ') || null
+function migrateAway(guest: PveClusterGuestSummary, hasCephStorage: boolean, onMoved: () => void): GuestOperation {
+  return {
+    kind: 'drain-guest',
+    subject: String(guest.vmid),
+    title: `migrate away from ${guest.node}, if another node can take it`,
+    done: `migrated away from ${guest.node}`,
+    when: 'before-rollout',
+    async run(request) {
+      const to = await findMigrationTarget(request, guest, hasCephStorage)
+      if (to === null) return 'nothing-to-do'
+      await migrate(request, guest, to)
+      onMoved()
+      return { done: `migrated to ${to}` }
     },
-    { problem: what },
-  )
-  if (reason !== null)
-    throw rollingUpdateAbortedError(
-      'guests-still-running',
-      [`${what}: ${reason}`, ...(await describeFailedGuestTasks(request, found))].join('; '),
-    )
+  }
 }
 
-async function runOnNode({ commands }: RollingUpdateRequest, node: string, ...args: readonly string[]): Promise<void> {
-  requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
+/** `vmids` is read when the operation runs, after the migrations. */
+function shutDownGuests(node: string, vmids: ReadonlySet<number>): GuestOperation {
+  return {
+    kind: 'shut-down-guests',
+    subject: node,
+    title: 'shut down the guests that cannot migrate',
+    done: 'shut down the guests that cannot migrate',
+    when: 'before-rollout',
+    async run(request) {
+      const all = [...vmids]
+      if (all.length === 0) return 'nothing-to-do'
+      request.reportProgress(node, `shutting down ${all.join(', ')}`)
+      const options = ['--force-stop', '0', '--vms', all.join(',')]
+      return await runOnNode(request, node, 'pvesh', 'create', `/nodes/${node}/stopall`, ...options)
+    },
+  }
 }

@@ -23,7 +23,8 @@ import {
   requireHostCanGoDown,
   rollingUpdateAbortedError,
 } from './health-gates.ts'
-import { returnGuestsToNode, drainNode, enterHaMaintenance, listGuestsToDrain } from './drain-node.ts'
+import { drainNode, enterHaMaintenance, listGuestsToDrain } from './drain-node.ts'
+import { returnGuestsToNode } from './return-guests.ts'
 import { pinNicNames } from './nic-names.ts'
 import type { HostUpdateProgressRecord, UnfinishedHostUpdate } from './upkeep-note.ts'
 import {
