@@ -150,6 +150,14 @@ test("the README's container serves a file that was written in it", async () => 
   for (const node of ['pve2', 'pve3']) await nodes.until(node, 'cat /rpool/data/subvol-110-disk-0/srv/note', 300)
 })
 
+test('one commit moves the HA container to another node', async () => {
+  user.commit({ 'guests/wiki.yaml': readLabFile('guests/wiki.yaml').replace(/^node: pve1\b/m, 'node: pve2') })
+  assert.match((await user.quorate('deploy')).output, 'wiki: migrate from pve1 to pve2, with a restart')
+  await user.quorate('deploy --apply')
+  assert.is(await waitForWiki(), 'pve2')
+  await assertLabIsHealthy()
+})
+
 for (const { name: node } of servers.toReversed())
   test(`upkeep reboots ${node}`, async () => {
     const { twin } = nodes
