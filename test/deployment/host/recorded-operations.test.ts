@@ -92,7 +92,7 @@ test('creating a guest sends the recorded calls', () =>
     assertRecorded('create-guest', bench, renderGuestLab()),
   ))
 
-test('renaming and backing up a guest, and a realm sync, send the recorded calls', () => {
+test('renaming, backing up and migrating a guest, and a realm sync, send the recorded calls', () => {
   const labWith = (name: string, node: string, disk: number, proxmox = '') =>
     renderGuestLab({
       'guests/wiki.yaml': null,
@@ -114,6 +114,9 @@ test('renaming and backing up a guest, and a realm sync, send the recorded calls
     writeHostFile(bench, 'pve1', 'run/sim/api/access/domains.json', '[{"realm":"people"}]')
     writeHostFile(bench, 'pve1', 'run/sim/api/cluster/jobs/realm-sync.json', '[{"id":"quorate-sync-people"}]')
     await assertRecorded('sync-realm', bench, labWith('docs', 'pve1', 9, realm), { connect })
+
+    writeHostFile(bench, 'pve2', 'run/sim/bridges', 'vmbr0\n')
+    await assertRecorded('migrate-guest', bench, labWith('docs', 'pve2', 9, realm), { connect, relocatesGuests: true })
   })
 })
 
