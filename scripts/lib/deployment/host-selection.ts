@@ -12,7 +12,7 @@ export function isHostSelectedByOnlyOption({ only }: Pick<DeployRequest, 'only'>
  * name that is not in the lab.
  */
 export function limitTargetToSelectedHosts(
-  { only, target }: DeployRequest,
+  { only, target }: Pick<DeployRequest, 'target' | 'only'>,
   before: LabRendering,
   hosts: Iterable<string>,
 ): LabRendering {

@@ -100,7 +100,7 @@ function findGuestNode(facts: RolloutState['facts'], { vmid }: GuestCreationPlan
 }
 
 async function createAndInspectGuest(
-  run: LockedDeploymentRun,
+  run: Pick<LockedDeploymentRun, 'keepLease' | 'raiseFence' | 'progress' | 'stopAt' | 'clock' | 'report' | 'session'>,
   state: RolloutState,
   host: string,
   guest: GuestCreationPlan,

@@ -61,7 +61,10 @@ function findInterruptedHosts({ run, facts }: ResumeInput): readonly string[] {
     .map(({ host }) => host)
 }
 
-async function install(run: LockedDeploymentRun, host: string): Promise<'nothing-to-do' | void> {
+async function install(
+  run: Pick<LockedDeploymentRun, 'keepLease' | 'progress' | 'target' | 'clock' | 'report' | 'session'>,
+  host: string,
+): Promise<'nothing-to-do' | void> {
   const installed = await installMissingPackages(run, run.target, host)
   if (installed === null) return 'nothing-to-do'
   run.progress.installed.push(installed)

@@ -77,13 +77,19 @@ function listBundlesWithTasks(run: Pick<DeploymentRun, 'target' | 'without' | 'o
   )
 }
 
-function reportTaskProblems(run: DeploymentRun, statuses: readonly PartTaskStatus[]): void {
+function reportTaskProblems(
+  run: Pick<DeploymentRun, 'progress' | 'report'>,
+  statuses: readonly PartTaskStatus[],
+): void {
   const warnings = statuses.flatMap(({ host, problem }) => (problem === null ? [] : [`${host}: ${problem}`]))
   reportDeploymentWarningsOnce(run, warnings)
 }
 
 /** A task may rely on all hosts of its part, and --only leaves some of them running without it. */
-function findSkippedHostsWithoutPart(run: DeploymentRun, part: string): readonly string[] {
+function findSkippedHostsWithoutPart(
+  run: Pick<DeploymentRun, 'progress' | 'target' | 'only'>,
+  part: string,
+): readonly string[] {
   return [...run.progress.facts.values()]
     .filter(({ host }) => !isHostSelectedByOnlyOption(run, host))
     .filter(({ host }) => findBundleServicePartById(run.target.hosts[host], part) !== undefined)

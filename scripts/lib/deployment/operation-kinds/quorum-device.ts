@@ -77,7 +77,10 @@ async function checkSetup(run: ResumeInput['run'], setup: QuorumDeviceSetup): Pr
   if (setup.isAddition) await refuseIncompleteCluster(run, setup.device)
 }
 
-async function setUpQuorumDevice(run: LockedDeploymentRun, setup: QuorumDeviceSetup): Promise<void> {
+async function setUpQuorumDevice(
+  run: Pick<LockedDeploymentRun, 'keepLease' | 'target' | 'connect' | 'clock' | 'report' | 'token' | 'session'>,
+  setup: QuorumDeviceSetup,
+): Promise<void> {
   const { device, isAddition } = setup
   if (isAddition) await refuseIncompleteCluster(run, device)
   await run.keepLease()

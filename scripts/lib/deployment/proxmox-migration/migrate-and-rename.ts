@@ -26,11 +26,14 @@ export interface GuestMigrationOrRename extends GuestRenameOrMove {
   readonly waitsFor?: readonly string[]
 }
 
-/** A read-only run does not hold the lease. */
-type MaybeLockedRun = DeploymentRun & Partial<Pick<LockedDeploymentRun, 'keepLease'>>
+type RelocatingRun = Pick<
+  DeploymentRun,
+  'target' | 'without' | 'acceptOutage' | 'stopAt' | 'session' | 'clock' | 'report'
+> &
+  Partial<Pick<LockedDeploymentRun, 'keepLease'>>
 type AllFacts = ReadonlyMap<string, HostFacts>
 
-export function deployedLab({ target }: DeploymentRun, facts: AllFacts) {
+export function deployedLab({ target }: Pick<DeploymentRun, 'target'>, facts: AllFacts) {
   return rebuildDeployedStateFromManifests(target.lab, facts.values())
 }
 
@@ -46,7 +49,11 @@ export function migrateCommand({ guest: { tool, vmid, node } }: GuestRenameOrMov
   return formatMigrateCommand({ type: tool === 'pct' ? 'lxc' : 'qemu', vmid, isRunning: true }, node)
 }
 
-export function listGroupMargins(run: DeploymentRun, facts: AllFacts, { host, node }: GuestRenameOrMove) {
+export function listGroupMargins(
+  run: Pick<DeploymentRun, 'target' | 'without'>,
+  facts: AllFacts,
+  { host, node }: GuestRenameOrMove,
+) {
   return createHostDowntimeModel(
     listRenderedAvailabilityGroups(deployedLab(run, facts)),
     { [host]: node },
@@ -67,7 +74,7 @@ function describeRelocation({ host, guest, node, needsMove, needsRename, restart
  * remaining work.
  */
 export async function migrateOrRenameGuest(
-  run: MaybeLockedRun,
+  run: RelocatingRun,
   commands: HostCommandRunner,
   facts: AllFacts,
   relocation: GuestMigrationOrRename,
@@ -107,7 +114,7 @@ export async function migrateOrRenameGuest(
   await waitForHealth(`the services of ${host} are not healthy on ${destination}`, 180)
 }
 
-async function waitForLogin(run: DeploymentRun, commands: HostCommandRunner, host: string): Promise<void> {
+async function waitForLogin(run: RelocatingRun, commands: HostCommandRunner, host: string): Promise<void> {
   await waitOrFail('guest-unreachable', run, host, `${host} is unreachable`, 300, () =>
     commands.query(host, ['true']).then(
       () => null,
@@ -122,7 +129,7 @@ async function waitForLogin(run: DeploymentRun, commands: HostCommandRunner, hos
 
 async function waitOrFail(
   code: FailureCode,
-  run: MaybeLockedRun,
+  run: RelocatingRun,
   host: string,
   what: string,
   seconds: number,

@@ -22,7 +22,21 @@ import {
 import { refuseObstacles } from './refuse-obstacles.ts'
 
 /** A read-only run does not hold the lease. */
-type MaybeLockedRun = DeploymentRun & Partial<Pick<LockedDeploymentRun, 'keepLease'>>
+type MaybeLockedRun = Pick<
+  DeploymentRun,
+  | 'target'
+  | 'renderers'
+  | 'only'
+  | 'without'
+  | 'acceptOutage'
+  | 'postponeRestarts'
+  | 'relocatesGuests'
+  | 'session'
+  | 'clock'
+  | 'report'
+  | 'progress'
+> &
+  Partial<Pick<LockedDeploymentRun, 'keepLease'>>
 type AllFacts = ReadonlyMap<string, HostFacts>
 
 /**
@@ -88,7 +102,7 @@ function listObstaclesThatStepsMayRemove({ waves }: Pick<Rollout, 'waves'>, node
  * restart to migrate, and a managed VM needs one to get its new name.
  */
 function applyRestartPolicy(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'progress' | 'target' | 'postponeRestarts' | 'report'>,
   edit: GuestRenameOrMove,
   live: PveClusterGuestSummary,
 ): GuestMigrationOrRename {
@@ -111,7 +125,11 @@ function applyRestartPolicy(
   return { ...edit, live, restarts: false, needsMove: edit.needsMove && guest.tool === 'qm' }
 }
 
-function refuseOutage(run: DeploymentRun, facts: AllFacts, relocation: GuestMigrationOrRename): void {
+function refuseOutage(
+  run: Pick<DeploymentRun, 'target' | 'without' | 'acceptOutage'>,
+  facts: AllFacts,
+  relocation: GuestMigrationOrRename,
+): void {
   const { host, restarts } = relocation
   const margins = restarts ? listGroupMargins(run, facts, relocation) : []
   const belowMin = margins.filter(({ group, during, needs }) => during < needs && !run.acceptOutage.includes(group))

@@ -23,7 +23,13 @@ const firstStepSeconds = 45
  * Runs before the first step. Warns if the lab describes Ceph wrongly, and throws a FailureError (exit 4) if Ceph cannot
  * spare the nodes of one of the steps.
  */
-export async function refuseStepsThatCephCannotSpare(run: DeploymentRun, state: RolloutState): Promise<void> {
+export async function refuseStepsThatCephCannotSpare(
+  run: Pick<
+    DeploymentRun,
+    'progress' | 'target' | 'renderers' | 'acceptOutage' | 'acceptCephCheck' | 'isRollback' | 'report' | 'session'
+  >,
+  state: RolloutState,
+): Promise<void> {
   const nodes = listCephCandidates(run.target, state.facts)
   const reading = await readCephCluster(run.session, nodes)
   run.progress.ceph = reading
@@ -83,20 +89,31 @@ export function createCephStepScheduler(run: LockedDeploymentRun, state: Rollout
   }
 }
 
-function createTouchedNodeFinder(run: DeploymentRun, state: RolloutState, reading: CephReading) {
+function createTouchedNodeFinder(
+  run: Pick<DeploymentRun, 'target' | 'renderers'>,
+  state: RolloutState,
+  reading: CephReading,
+) {
   const footprint = findCephFootprint(reading, listCephCandidates(run.target, state.facts), run.target)
   return (step: MergedRolloutStep) =>
     findCephNodesTouchedByStep(step, footprint, { target: state.target, renderers: run.renderers })
 }
 
-function acceptance({ acceptOutage, acceptCephCheck = [], target }: DeploymentRun): CephAcceptance {
+function acceptance({
+  acceptOutage,
+  acceptCephCheck = [],
+  target,
+}: Pick<DeploymentRun, 'target' | 'acceptOutage' | 'acceptCephCheck'>): CephAcceptance {
   return {
     acceptOutage,
     acceptedChecks: [...acceptCephCheck, ...(findDeclaredCephCluster(target)?.acceptedChecks ?? [])],
   }
 }
 
-function reportDifferencesFromLab(run: DeploymentRun, reading: CephReading): void {
+function reportDifferencesFromLab(
+  run: Pick<DeploymentRun, 'progress' | 'target' | 'report'>,
+  reading: CephReading,
+): void {
   const { warnings, snippets } = compareCephWithLab(reading, run.target)
   reportDeploymentWarningsOnce(run, warnings)
   const { progress } = run

@@ -49,7 +49,7 @@ export interface TargetVsHostsComparison extends DeployedAndTargetState {
 }
 
 export function resolveDeployedAndTargetState(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'target' | 'renderers' | 'only'>,
   facts: ReadonlyMap<string, HostFacts>,
 ): DeployedAndTargetState {
   const deployed = rebuildDeployedStateFromManifests(run.target.lab, facts.values())
@@ -59,7 +59,7 @@ export function resolveDeployedAndTargetState(
 }
 
 export async function compareTargetWithHostFiles(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'renderers' | 'secrets' | 'without' | 'override' | 'session'>,
   inspected: ReadonlyMap<string, HostFacts>,
   scope: DeployedAndTargetState,
 ): Promise<TargetVsHostsComparison> {
@@ -103,7 +103,7 @@ function readSerials(facts: ReadonlyMap<string, HostFacts>, target: LabRendering
 }
 
 function assessFiles(
-  { session, secrets, override }: DeploymentRun,
+  { session, secrets, override }: Pick<DeploymentRun, 'secrets' | 'override' | 'session'>,
   { facts, target, allChanges, serials }: Pick<TargetVsHostsComparison, 'facts' | 'target' | 'allChanges' | 'serials'>,
 ): Promise<PendingFileChangeAssessment> {
   const live = Object.fromEntries(Object.entries(serials).map(([id, number]) => [id, Math.max(1, number)]))

@@ -54,7 +54,10 @@ export async function planDeployment(run: DeploymentRun, facts: ReadonlyMap<stri
 }
 
 /** If the planner refuses, the other checks get the rollout that would run with every outage accepted. */
-async function planRolloutToCheck(run: DeploymentRun, input: RolloutPlannerInput) {
+async function planRolloutToCheck(
+  run: Pick<DeploymentRun, 'progress' | 'renderers' | 'without' | 'acceptOutage' | 'postponeRestarts' | 'last'>,
+  input: RolloutPlannerInput,
+) {
   const safe = await run.progress.checks.attempt(() => planSafeRolloutOrThrow(run, input))
   if (safe !== undefined) return safe
   const groups = [input.before, input.after].flatMap((side) => listRenderedAvailabilityGroups(side))
@@ -68,7 +71,7 @@ async function planRolloutToCheck(run: DeploymentRun, input: RolloutPlannerInput
 }
 
 function toPlannerInput(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'target' | 'without'>,
   comparison: TargetVsHostsComparison,
   running: RolloutState['running'],
 ): RolloutPlannerInput {
@@ -91,13 +94,16 @@ function toPlannerInput(
  * A host whose update was interrupted is not deployed last, because its groups stay unhealthy until the host has the
  * corrected files.
  */
-function hostsToDeployLast({ last }: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): readonly string[] {
+function hostsToDeployLast(
+  { last }: Pick<DeploymentRun, 'last'>,
+  facts: ReadonlyMap<string, HostFacts>,
+): readonly string[] {
   const others = [...facts.values()].filter(({ isUpkeepOpen }) => isUpkeepOpen !== true).map(({ host }) => host)
   return others.length === facts.size ? last : others
 }
 
 function initialState(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'secrets' | 'commit' | 'without' | 'formerWays' | 'clock'>,
   { before, target, formation, facts, serials, assessment }: TargetVsHostsComparison,
   rollout: Rollout,
 ): Omit<RolloutState, 'strands' | 'running' | 'assumed'> {

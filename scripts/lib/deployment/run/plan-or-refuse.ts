@@ -18,7 +18,7 @@ export interface RolloutPlannerInput {
 
 /** Runs the planner. Throws a FailureError if no safe order exists. */
 export function planSafeRolloutOrThrow(
-  request: DeployRequest,
+  request: Pick<DeployRequest, 'renderers' | 'without' | 'acceptOutage' | 'postponeRestarts' | 'last'>,
   { before, after, changes, observed }: RolloutPlannerInput,
 ): Extract<RolloutPlannerResult, { readonly kind: 'rollout' }> {
   const { renderers, last, acceptOutage, without: lost, postponeRestarts = false } = request

@@ -21,7 +21,7 @@ import { pruneOldFileGenerations, recordUnchangedGeneration } from '../host/clie
  * to date are not touched. Returns the hosts' facts after the rollout.
  */
 export async function updateHostManifests(
-  { session, progress }: DeploymentRun,
+  { session, progress }: Pick<DeploymentRun, 'progress' | 'session'>,
   state: RolloutState,
 ): Promise<ReadonlyMap<string, HostFacts>> {
   const written = new Set(state.rollout.waves.flat().flatMap(({ writes }) => writes.map(({ host }) => host)))

@@ -35,7 +35,9 @@ interface PrestagedStep {
 /** The number of steps that are prestaged at the same time. */
 const maxConcurrentSteps = 16
 
-export function createNextStepFileUploader(run: LockedDeploymentRun): NextStepFileUploader {
+export function createNextStepFileUploader(
+  run: Pick<LockedDeploymentRun, 'clock' | 'report' | 'session' | 'soaks' | 'ceph' | 'timer'>,
+): NextStepFileUploader {
   const limit = pLimit(maxConcurrentSteps)
   const prestaged = new Map<number, Promise<PrestagedStep | null>>()
   let discarding: Promise<unknown> = Promise.resolve()

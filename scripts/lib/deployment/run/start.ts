@@ -102,7 +102,11 @@ function refuseBusy(facts: ReadonlyMap<string, HostFacts>): void {
   throw new FailureError({ code: 'host-busy', what, where: host, now: nothingChangedMessage, next }, 5)
 }
 
-function listRunHosts({ target, without, holding }: DeployRequest): readonly string[] {
+function listRunHosts({
+  target,
+  without,
+  holding,
+}: Pick<DeployRequest, 'target' | 'without' | 'holding'>): readonly string[] {
   return hostsToInspect(target, holding).filter((host) => !without.includes(host))
 }
 
@@ -139,13 +143,13 @@ async function inspectAndCheckHosts(
   return facts
 }
 
-function hasUnitDrift(run: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): boolean {
+function hasUnitDrift(run: Pick<DeploymentRun, 'target' | 'only'>, facts: ReadonlyMap<string, HostFacts>): boolean {
   return [...facts.values()].some((fact) => findSelectedUnitBootProblems(run, fact).some(({ isDrift }) => isDrift))
 }
 
 /** Queries every node, because a guest may have been backed up to another node's local storage. */
 function findLostGuestBackups(
-  { session, target }: DeploymentRun,
+  { session, target }: Pick<DeploymentRun, 'target' | 'session'>,
   facts: ReadonlyMap<string, HostFacts>,
   lost: PerHost<GuestCreationPlan>,
 ) {
@@ -158,7 +162,7 @@ function findLostGuestBackups(
 }
 
 async function acquireLease(
-  { session, clock, report }: DeploymentRun,
+  { session, clock, report }: Pick<DeploymentRun, 'clock' | 'report' | 'session'>,
   nodes: readonly string[],
   holder: DeployLeaseHolder,
 ) {

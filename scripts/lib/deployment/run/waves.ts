@@ -136,7 +136,7 @@ function createWaveSlots(
 }
 
 async function runStepWithRetry(
-  run: LockedDeploymentRun,
+  run: Pick<LockedDeploymentRun, 'keepLease' | 'stopAt' | 'clock' | 'report' | 'session' | 'soaks' | 'ceph' | 'timer'>,
   step: MergedRolloutStep,
   prestager: NextStepFileUploader,
   prepareState: () => Promise<RolloutState>,

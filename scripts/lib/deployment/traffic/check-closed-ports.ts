@@ -17,7 +17,9 @@ import { emptyFirewallCheckFindings, type BlockingFirewallFinding, type Firewall
 import { readHostSocketsAndAddresses, type HostSocketsAndAddresses } from './read-network.ts'
 import { markClosingUnusedPortsIntended } from './retired-ports.ts'
 
-type Request = DeployRequest & { readonly session: Session }
+type Request = Pick<DeployRequest, 'target' | 'renderers' | 'renderCommit' | 'acceptOutage' | 'own'> & {
+  readonly session: Session
+}
 
 export interface FirewallPortClosureCheck {
   readonly findings: FirewallCheckFindings

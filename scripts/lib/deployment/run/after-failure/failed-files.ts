@@ -50,7 +50,7 @@ export function readFileTimeLimits(target: LabRendering, host: string, path: str
  * - no host could store the record
  */
 export async function recordFilesOfFailedSteps(
-  { session, target, progress: { stepResults } }: DeploymentRun,
+  { session, target, progress: { stepResults } }: Pick<DeploymentRun, 'progress' | 'target' | 'session'>,
   state: RolloutState,
   deployed: PerHost<HostConfigBundle>,
 ): Promise<readonly string[]> {

@@ -24,7 +24,7 @@ export function isRollbackBlockedByGuestIpChange(
  * progress. Returns the updated failure.
  */
 export async function retryStuckGuestRollbacks(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'progress' | 'clock' | 'report' | 'session' | 'soaks' | 'ceph' | 'timer'>,
   state: RolloutState,
   confirmed: readonly Step[],
   failed: RolloutFailure,

@@ -114,7 +114,7 @@ function mayStillBeApplied(result: RolloutStepResult, confirmed: readonly Step[]
  * or null.
  */
 function waitForHealthyGroups(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'clock' | 'session' | 'soaks' | 'ceph' | 'timer'>,
   state: RolloutState,
   confirmed: readonly Step[],
 ): Promise<GroupHealthCheckFailure | null> {

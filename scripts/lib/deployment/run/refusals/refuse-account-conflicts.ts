@@ -28,7 +28,7 @@ const tokenCfg = '/etc/pve/priv/token.cfg'
 
 /** Throws a FailureError (exit 4). --adopt does not override it, because an adopted user could later be removed. */
 export async function refusePveAccountConflicts(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'progress' | 'secrets' | 'acceptLoss' | 'report' | 'session'>,
   comparison: TargetVsHostsComparison,
 ): Promise<void> {
   const { facts, target, before } = comparison
@@ -57,7 +57,7 @@ function findSharedFile(bundle: HostConfigBundle | undefined, path: string) {
 }
 
 async function planAccountChange(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'secrets' | 'session'>,
   comparison: TargetVsHostsComparison,
   node: string,
 ): Promise<PveAccountChange | null> {
@@ -85,7 +85,7 @@ async function planAccountChange(
 
 /** A token that has the value of the lab's secret belongs to the lab, even if the nodes have lost their manifests. */
 function listTokensWithLabValue(
-  { secrets }: DeploymentRun,
+  { secrets }: Pick<DeploymentRun, 'secrets'>,
   { facts, target }: TargetVsHostsComparison,
   node: string,
 ): readonly string[] {

@@ -17,7 +17,13 @@ const portChecks = new WeakMap<RolloutState, FirewallPortClosureCheck>()
  * Runs before the first step. Reports warnings, and throws a FailureError (exit 4) if the run closes a port that a host
  * of the lab uses, or introduces a flow that Proxmox VE's firewall drops.
  */
-export async function refuseFirewallBlockingLabTraffic(run: DeploymentRun, state: RolloutState): Promise<void> {
+export async function refuseFirewallBlockingLabTraffic(
+  run: Pick<
+    DeploymentRun,
+    'progress' | 'target' | 'renderers' | 'acceptOutage' | 'own' | 'report' | 'renderCommit' | 'session'
+  >,
+  state: RolloutState,
+): Promise<void> {
   const ports = await checkFirewallClosesPortsInUse(run, state)
   portChecks.set(state, ports)
   refuseFindings(run, [ports.findings, await checkFlowsPassPveFirewall(run, state)], 4)
@@ -29,7 +35,7 @@ export async function refuseFirewallBlockingLabTraffic(run: DeploymentRun, state
  * object that was passed to refuseFirewallBlockingLabTraffic.
  */
 export async function refuseStepClosingUsedPorts(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'progress' | 'report'>,
   state: RolloutState,
   { writes }: Pick<Step, 'writes'>,
 ): Promise<void> {
@@ -37,7 +43,11 @@ export async function refuseStepClosingUsedPorts(
   if (findings !== undefined) refuseFindings(run, [findings], 3)
 }
 
-function refuseFindings(run: DeploymentRun, all: readonly FirewallCheckFindings[], exit: ExitCode): void {
+function refuseFindings(
+  run: Pick<DeploymentRun, 'progress' | 'report'>,
+  all: readonly FirewallCheckFindings[],
+  exit: ExitCode,
+): void {
   for (const findings of all) recordNotices(run, findings)
   const blockers = all.flatMap((findings) => findings.blockers)
   if (blockers.length === 0) return
@@ -52,7 +62,7 @@ function refuseFindings(run: DeploymentRun, all: readonly FirewallCheckFindings[
   throw new FailureError(failure, exit)
 }
 
-function recordNotices(run: DeploymentRun, findings: FirewallCheckFindings): void {
+function recordNotices(run: Pick<DeploymentRun, 'progress' | 'report'>, findings: FirewallCheckFindings): void {
   const { progress } = run
   reportDeploymentWarningsOnce(run, findings.warnings)
   const existing = progress.notices?.snippets ?? []

@@ -25,7 +25,10 @@ interface ProviderState {
  * Throws a FailureError (exit 4) before the first step, because the step itself would succeed: the unit keeps running
  * until the next boot. Only hosts on which such a unit is turned off are queried.
  */
-export async function refuseLockoutAtNextBoot(run: DeploymentRun, { rollout, facts }: RolloutState): Promise<void> {
+export async function refuseLockoutAtNextBoot(
+  run: Pick<DeploymentRun, 'progress' | 'report' | 'session'>,
+  { rollout, facts }: RolloutState,
+): Promise<void> {
   const writes = rollout.waves.flat().flatMap((step) => step.writes)
   const candidates = [...groupByKey(writes, ({ host }) => host)]
     .map(([host, all]) => ({ host, all, calls: all.flatMap(listProviderCalls) }))

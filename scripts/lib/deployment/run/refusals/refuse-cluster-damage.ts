@@ -44,7 +44,10 @@ interface ConfigCheckResult {
  * Returns the rollout state extended with the join plan and the read-back checks for its steps. Throws a FailureError
  * (exit 4) unless --accept-loss names each loss.
  */
-export async function refuseDestructivePveConfigChange(run: DeploymentRun, state: RolloutState): Promise<RolloutState> {
+export async function refuseDestructivePveConfigChange(
+  run: Pick<DeploymentRun, 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>,
+  state: RolloutState,
+): Promise<RolloutState> {
   const changes = await planPveClusterConfigChanges(run.session, state)
   const checked = await mapConcurrently(changes, (change) => checkChange(run, change))
   const joins = await checkJoins(run, state, changes)
@@ -65,11 +68,14 @@ export async function refuseDestructivePveConfigChange(run: DeploymentRun, state
   }
 }
 
-function isAccepted({ acceptLoss = [] }: DeploymentRun, id: string | undefined): boolean {
+function isAccepted({ acceptLoss = [] }: Pick<DeploymentRun, 'acceptLoss'>, id: string | undefined): boolean {
   return id !== undefined && (acceptLoss === 'all' || acceptLoss.includes(id))
 }
 
-async function checkChange(run: DeploymentRun, change: PlannedPveConfigChange): Promise<ConfigCheckResult> {
+async function checkChange(
+  run: Pick<DeploymentRun, 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>,
+  change: PlannedPveConfigChange,
+): Promise<ConfigCheckResult> {
   const { session } = run
   const { before, after, ours, node, nodes, members } = change
   const changed = pveConfigFileNames.filter((name) => before[name] !== after[name])
@@ -114,7 +120,10 @@ function changesStorages({ before, after }: PveConfigChange): boolean {
   return [...parsePveStorageCfg(before['storage.cfg'])].some(([id, { text }]) => storages.get(id)?.text !== text)
 }
 
-async function checkBackups(run: DeploymentRun, change: PlannedPveConfigChange) {
+async function checkBackups(
+  run: Pick<DeploymentRun, 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>,
+  change: PlannedPveConfigChange,
+) {
   const { session, clock } = run
   const all = findBackupRetentionChanges(change, change.previousJobs)
   const [old, storages] = [
@@ -145,7 +154,7 @@ async function checkBackups(run: DeploymentRun, change: PlannedPveConfigChange) 
 }
 
 async function checkJoins(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'report' | 'session'>,
   { formation }: RolloutState,
   changes: readonly PveConfigChange[],
 ): Promise<SettingsKeptOnClusterJoin | null> {

@@ -32,7 +32,7 @@ interface RootChange {
  * first step, and warns of a root= that gets another value. Only hosts whose command line changes are queried.
  */
 export async function refuseLostRootParameter(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'progress' | 'report' | 'session'>,
   { rollout, target, facts }: RolloutState,
 ): Promise<void> {
   const changes = rollout.waves

@@ -12,7 +12,7 @@ import type { DeploymentRun } from '../run.ts'
  * probe fails on any host.
  */
 export async function refuseUnacceptedOutageRisks(
-  { session, acceptOutage, without }: DeploymentRun,
+  { session, acceptOutage, without }: Pick<DeploymentRun, 'without' | 'acceptOutage' | 'session'>,
   before: LabRendering,
   target: LabRendering,
 ): Promise<void> {

@@ -24,7 +24,7 @@ const backupDirectory = '/var/lib/quorate/adopted/'
  * never wrote ("foreign"). Records their content in the run's progress. With --only, files on other hosts are ignored.
  */
 export async function refuseOverwritingUnmanagedFiles(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'progress' | 'secrets' | 'only' | 'adopt' | 'override' | 'session'>,
   input: UnmanagedCheckInput,
   kind: 'edited' | 'foreign',
 ): Promise<void> {
@@ -107,7 +107,7 @@ export function refuseNeedlessOverrides(
 
 /** Returns an --only suggestion if the unblocked hosts can be deployed on their own, and otherwise an empty string. */
 async function suggestUnblockedHosts(
-  run: DeploymentRun,
+  run: Pick<DeploymentRun, 'only' | 'session'>,
   { facts, target, formation }: UnmanagedCheckInput,
   files: readonly ManuallyEditedFile[],
 ): Promise<string> {

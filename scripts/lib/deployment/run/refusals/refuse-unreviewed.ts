@@ -7,7 +7,7 @@ import { planSafeRolloutOrThrow, type RolloutPlannerInput } from '../plan-or-ref
 
 /** Throws a FailureError if --reviewed names another rollout. */
 export function refuseUnreviewedRollout(
-  request: DeployRequest,
+  request: Pick<DeployRequest, 'reviewed' | 'renderers' | 'last' | 'acceptOutage' | 'without'>,
   rollout: Rollout,
   input: RolloutPlannerInput,
   { before, target, facts }: TargetVsHostsComparison,

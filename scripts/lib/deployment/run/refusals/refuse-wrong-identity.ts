@@ -16,7 +16,7 @@ import type { DeploymentRun } from '../run.ts'
  * to set the name.
  */
 export async function refuseHostNameMismatch(
-  { session }: DeploymentRun,
+  { session }: Pick<DeploymentRun, 'session'>,
   formation: ClusterMembershipPlan | null,
 ): Promise<void> {
   if (formation === null) return
@@ -45,7 +45,7 @@ export async function refuseHostNameMismatch(
  * being removed.
  */
 export async function refuseNodeAddressChange(
-  { session, acceptOutage }: DeploymentRun,
+  { session, acceptOutage }: Pick<DeploymentRun, 'acceptOutage' | 'session'>,
   state: RolloutState,
 ): Promise<void> {
   const { rollout, facts, target } = state

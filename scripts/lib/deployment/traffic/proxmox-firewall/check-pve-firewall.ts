@@ -19,7 +19,9 @@ import { queryPveFirewall } from '../../host/client/traffic.ts'
 
 /** Queries only the nodes on which the Proxmox VE firewall is enabled. */
 export async function checkFlowsPassPveFirewall(
-  request: DeployRequest & { readonly session: Session },
+  request: Pick<DeployRequest, 'target' | 'renderers' | 'renderCommit' | 'acceptOutage'> & {
+    readonly session: Session
+  },
   state: RolloutState,
 ): Promise<FirewallCheckFindings> {
   const { session, renderers, acceptOutage, target } = request
