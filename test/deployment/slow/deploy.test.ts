@@ -10,6 +10,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { renderEdited, type LabEdit } from '../../twin/edited-lab.ts'
 import { startDeployedBench, type TestBench } from '../bench.ts'
+import { withFailingProbe } from '../labs/failing-parts.ts'
 import { simulateHa, withQuorumGroups } from '../labs/ha-lab.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { actionTakes, slowLabEdits, slowLabFolder, withLabFactor, withMaxSeconds, withNodeFactor } from './slow-lab.ts'
@@ -67,6 +68,12 @@ test('a slow action fails with advice that works, and its rollback gets as long 
   const bootScript = readFileSync(join(bench.lab.folder('n1'), 'var/lib/quorate/host.sh'), 'utf8')
   assert.ok(bootScript.includes('timeout_factor=12\n'))
   assert.equal((await bench.deploy(await render(withLabFactor(7), withMaxSeconds(90)))).steps, [])
+})
+
+test('a daemon that does not become healthy in time may be too slow, and the failure names the setting', async () => {
+  bench = await startDeployedBench(await render(), 1, renderers)
+  const { failure } = await bench.deploy(withFailingProbe(await render(actionTakes(0.01)), 'custom'))
+  assertFailure(failure, 'group-unhealthy', ['too slow', 'timeoutFactor'])
 })
 
 test('a confirmed step is undone with its own maxSeconds, which the previous commit lacks', async () => {

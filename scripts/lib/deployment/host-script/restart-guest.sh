@@ -22,7 +22,7 @@ wait_for_restart() {
   while has_pending_changes || ! is_guest_running "$1"; do
     read_uptime
     [ "$up_seconds" -lt "$restart_until" ] || {
-      echo "guest $1 was rebooted, but is not running with its new settings" >&2
+      echo "guest $1 was rebooted, but is not running with its new settings; if it is only too slow, raise timeoutFactor in lab.yaml" >&2
       return 1
     }
     sleep 1

@@ -16,6 +16,7 @@ import { waitForPvecmCreateOrJoin } from './wait-for-cluster-job.ts'
 import { findReadOnlyPmxcfsNodes } from './pmxcfs-read-only.ts'
 import { waitForStableQuorum } from './wait-for-quorum.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
 const quorumTimeoutMs = 300_000
 
@@ -67,7 +68,7 @@ async function createCluster(tools: ClusterJoinContext, { cluster, peer }: Clust
     cluster.name,
     ...addLinkPriorities(pvecmNodeArgs(peer), peer),
   ])
-  const { output } = await waitForPvecmCreateOrJoin(session, clock, peer.host, keepLease)
+  const { move, output } = await waitForPvecmCreateOrJoin(session, clock, peer.host, keepLease)
   // Check the result, because pvecm exits with 0 even if its task failed.
   const { pve } = await inspectHost(peer.host, session)
   if (pve === null || pve.cluster === null) {
@@ -77,7 +78,7 @@ async function createCluster(tools: ClusterJoinContext, { cluster, peer }: Clust
         what: `${peer.host} failed to create the cluster "${cluster.name}": ${output}`,
         where: peer.host,
         now: 'no other node has joined',
-        next: `fix the error that pvecm reported on ${peer.host}, then run quorate deploy again to resume`,
+        next: `fix the error that pvecm reported on ${peer.host}, then run quorate deploy again to resume${move === 'running' ? `; ${ifOnlyTooSlow}` : ''}`,
       },
       4,
     )
@@ -107,7 +108,7 @@ async function requireWritablePmxcfs(tools: ClusterJoinContext, members: readonl
       what: [...readOnlyNodes].map(([node, reason]) => `/etc/pve is not writable on ${node}: ${reason}`).join('; '),
       where: [...readOnlyNodes.keys()].join(', '),
       now: 'no further node was added',
-      next: 'check "pvecm status" and "systemctl status pve-cluster corosync" there, then run quorate deploy again to resume',
+      next: `check "pvecm status" and "systemctl status pve-cluster corosync" there, then run quorate deploy again to resume; ${ifOnlyTooSlow}`,
     },
     4,
   )
@@ -126,7 +127,7 @@ async function requireStableQuorum(
       what: `${members.join(', ')} are in one cluster but did not reach quorum within ${(quorumTimeoutMs * timeoutFactor(tools.session)) / 1000} s: ${reason}`,
       where: members.join(', '),
       now: 'no further node was added',
-      next: 'check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate deploy again to resume',
+      next: `check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate deploy again to resume; ${ifOnlyTooSlow}`,
     },
     4,
   )

@@ -18,6 +18,7 @@ import {
 import type { PreparedRolloutStep } from './job.ts'
 import type { RolloutStepContext } from './context.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
 /** Thrown if a step cannot start because a group is unhealthy. */
 export class UnhealthyAvailabilityGroupError extends FailureError {
@@ -85,7 +86,7 @@ async function refuseReadOnly(context: RolloutStepContext, { nodes }: PreparedRo
   const faults = await findReadOnlyPmxcfsNodes(context, nodes)
   if (faults.size === 0) return
   const names = [...faults.keys()]
-  const next = `check "pvecm status" and "systemctl status pve-cluster corosync" on ${names.join(', ')}, then deploy again; or use --without ${names.join(' ')} to continue with the other hosts if that is safe`
+  const next = `check "pvecm status" and "systemctl status pve-cluster corosync" on ${names.join(', ')}, then deploy again; or use --without ${names.join(' ')} to continue with the other hosts if that is safe; ${ifOnlyTooSlow}`
   const reasons = [...faults].map(([node, reason]) => `/etc/pve is not writable on ${node}: ${reason}`)
   throw gateError('pmxcfs-unavailable', `it is not safe to start: ${reasons.join('; ')}`, next)
 }

@@ -76,6 +76,7 @@ async function runPhases(
     disturbed = false,
   ): Promise<RolloutStepResult> => {
     const why = adviseOnSlowStep(reason, {
+      code,
       parts: job.step.parts,
       phase,
       seconds,

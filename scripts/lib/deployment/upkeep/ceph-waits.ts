@@ -11,6 +11,7 @@ import type { CephDaemon, CephReport } from '../ceph/report.ts'
 import { hasRunEnded } from './maintenance-window.ts'
 import type { RollingUpdateRequest } from './request.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
 /** In the order in which Ceph's upgrade guides restart them. */
 export const cephDaemonTypes = [
@@ -111,7 +112,7 @@ export async function waitUntilCephCanSpareNode(
           what: `it is not safe to interrupt Ceph on ${host}: ${reason}`,
           where: host,
           now: 'the run stopped before it interrupted the node',
-          next: adviseOnCephObstacles(obstacles, 'upkeep'),
+          next: `${adviseOnCephObstacles(obstacles, 'upkeep')}; ${ifOnlyTooSlow}`,
         },
         4,
       )
@@ -166,7 +167,7 @@ export async function requireCephDaemonsUp(
       what: `Ceph does not report ${missing.join(', ')} on ${host} as up after ${(daemonStartSeconds * timeoutFactor(request.target, host)) / 60} min${flag}`,
       where: host,
       now: 'no other node was interrupted',
-      next: `check "ceph status" and "journalctl -b -u 'ceph-*'" on ${host}, and run "quorate upkeep --apply" again; to give up a failed disk, first run "ceph osd out ID"; to continue without these daemons, add --accept-outage ${outages.join(' ')}`,
+      next: `check "ceph status" and "journalctl -b -u 'ceph-*'" on ${host}, and run "quorate upkeep --apply" again; to give up a failed disk, first run "ceph osd out ID"; to continue without these daemons, add --accept-outage ${outages.join(' ')}; ${ifOnlyTooSlow}`,
     },
     4,
   )

@@ -57,11 +57,7 @@ export async function pollUpdateConditionOrThrow(
     problem: what,
   })
   if (reason !== null)
-    throw rollingUpdateAbortedError(
-      code,
-      `${what}: ${reason}`,
-      code === 'upkeep-timeout' ? `${runUpkeepAgain}; ${ifOnlyTooSlow}` : runUpkeepAgain,
-    )
+    throw rollingUpdateAbortedError(code, `${what}: ${reason}`, `${runUpkeepAgain}; ${ifOnlyTooSlow}`)
 }
 
 export function rollingUpdateAbortedError(code: FailureCode, what: string, next = runUpkeepAgain): FailureError {

@@ -9,6 +9,7 @@ import { runBatchedHostCommands } from '../../host/probe.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { QuorumDeviceContext } from './certificates.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 
 const quorumStatus = ['corosync-quorumtool', '-s']
 const timeoutMs = 60_000
@@ -45,7 +46,7 @@ export async function addQuorumDeviceToCluster(run: QuorumDeviceContext, device:
       what: reason,
       where: host,
       now: `${hasEdited ? 'the device was removed from corosync.conf again' : 'the device is in corosync.conf'}; no step was started`,
-      next: `check that the nodes reach ${address} on TCP port 5403, and "journalctl -u corosync-qdevice" on a node; then deploy again`,
+      next: `check that the nodes reach ${address} on TCP port 5403, and "journalctl -u corosync-qdevice" on a node; then deploy again; ${ifOnlyTooSlow}`,
     },
     4,
   )

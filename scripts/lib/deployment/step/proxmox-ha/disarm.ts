@@ -24,7 +24,7 @@ import type { RolloutStepContext } from '../context.ts'
 import type { RunFailureWithExitCode } from '../../outcome.ts'
 import { cancelHaRearm, requestHaDisarm, scheduleHaRearm } from '../../host/client/proxmox-ha.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
-import { raiseTimeoutFactor } from '../../ssh/too-slow.ts'
+import { ifOnlyTooSlow, raiseTimeoutFactor } from '../../ssh/too-slow.ts'
 import { stepTimeoutFactor } from '../slow-step.ts'
 
 export type HaRearmResult = { readonly kind: 'armed-again' } | { readonly kind: 'disarmed'; readonly failure: Failure }
@@ -235,7 +235,7 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
         throw haArmedError(
           'ha-disarm-failed',
           `${why}; quorate tried to disarm HA, but after ${disarmSeconds} s it is still ${states}`,
-          notDisarmed.every(({ ha }) => ha === 'unknown') ? raiseTimeoutFactor : disarmByHand,
+          notDisarmed.every(({ ha }) => ha === 'unknown') ? raiseTimeoutFactor : `${disarmByHand}; ${ifOnlyTooSlow}`,
         )
       }
       reportHa(
