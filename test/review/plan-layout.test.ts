@@ -1,4 +1,4 @@
-import { cp } from 'node:fs/promises'
+import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
@@ -95,6 +95,22 @@ test('a note that applies to several services or hosts appears once', async ({ r
   const text = (await runPlan(repository)).replaceAll(/\s+/g, ' ')
   assert.is(text.match(/interrupted for up to/gi)?.length, 1)
   assert.is(text.match(/connects to other hosts/g)?.length, 1)
+})
+
+test('the command that removes a file which stays in effect is one line', async ({ repository }) => {
+  const path = '/etc/modprobe.d/lab.conf'
+  const item = (name: string, file: string) =>
+    `${name}: { title: An item, hosts: [nodes], layer: monitoring, files: [${file}] }\n`
+  await repository.commit({
+    'lab/services/custom.yaml': item('page', '/etc/page') + item('modules', path),
+    'lab/files/nodes/etc/page': 'a page\n',
+    [`lab/files/nodes${path}`]: 'blacklist pcspkr\n',
+  })
+  await repository.write({ 'lab/services/custom.yaml': item('page', '/etc/page') })
+  await rm(join(repository.folder, `lab/files/nodes${path}`))
+  assert.equal(linesOver(80, await runPlan(repository, 80)), [
+    `      rm ${path} && if command -v update-initramfs; then update-initramfs -u -k all; fi`,
+  ])
 })
 
 test.run()

@@ -1,7 +1,7 @@
 /** Describes what happens to a user's essential files when they leave the lab. */
 import { defineEffect, type LabEffect } from '../../../renderers/renderer.ts'
 import type { FileChange } from '../bundle/file-change.ts'
-import { describeLeftoverFile, leftoverFileAdvice } from '../bundle/leftover-files.ts'
+import { describeLeftoverFile, leftoverFileAdvice, leftoverFileCommand } from '../bundle/leftover-files.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
 import type { Step } from '../rollout/rollout.ts'
 
@@ -22,4 +22,10 @@ export function describeLeftoverFiles(
     const detail = `${path} is archived and removed on ${hosts} if the host has recorded that quorate created it. Otherwise it remains in effect.`
     return removed(path, `${detail} ${leftoverFileAdvice(path)}`)
   })
+}
+
+/** The shell command with which the effect's detail ends. Null for an effect that is not about such a file. */
+export function findLeftoverCommand({ subject, detail }: LabEffect): string | null {
+  const command = leftoverFileCommand(subject)
+  return detail.endsWith(`: ${command}`) ? command : null
 }

@@ -1,21 +1,32 @@
 /** One-line summaries of changes. */
-import type { FileDiff } from '../bundle/diff.ts'
+import { isRemovedFileLeftOnHost, type FileDiff } from '../bundle/diff.ts'
 import { pluralize } from '../plural.ts'
+
+const outcomes = ['new', 'changed', 'removed', 'no longer managed'] as const
+
+function classifyFileDiff(diff: FileDiff): (typeof outcomes)[number] {
+  return isRemovedFileLeftOnHost(diff) ? 'no longer managed' : diff.kind
+}
 
 /** For example "5 files on 3 hosts: 2 new, 3 changed", or "no changes". */
 export function summarizeFileChangeCounts(diffs: readonly FileDiff[]): string {
   if (diffs.length === 0) return 'no changes'
   const hosts = new Set(diffs.flatMap((diff) => diff.hosts)).size
   const files = diffs.reduce((sum, diff) => sum + diff.hosts.length, 0)
-  const kinds = (['new', 'changed', 'removed'] as const).flatMap((kind) => {
-    const count = diffs.filter((diff) => diff.kind === kind).reduce((sum, diff) => sum + diff.hosts.length, 0)
+  const kinds = outcomes.flatMap((kind) => {
+    const count = diffs
+      .filter((diff) => classifyFileDiff(diff) === kind)
+      .reduce((sum, diff) => sum + diff.hosts.length, 0)
     return count === 0 ? [] : [`${count} ${kind}`]
   })
   return `${pluralize(files, 'file')} on ${pluralize(hosts, 'host')}: ${kinds.join(', ')}`
 }
 
 /** For example "new, 14 lines", "+1 −2" or "removed". */
-export function summarizeFileDiff({ kind, added, removed, hunks }: FileDiff): string {
+export function summarizeFileDiff(diff: FileDiff): string {
+  const { added, removed, hunks } = diff
+  const kind = classifyFileDiff(diff)
+  if (kind === 'no longer managed') return kind
   if (kind === 'new') return `new, ${pluralize(added, 'line')}`
   if (kind === 'removed') return `removed, ${pluralize(removed, 'line')}`
   return hunks === '' ? 'content unchanged' : `+${added} −${removed}`

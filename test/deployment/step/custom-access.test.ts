@@ -6,12 +6,14 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { describeLeftoverFiles } from '../../../scripts/lib/analysis/leftover-effects.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
+import { buildLineDiffsForFileChanges } from '../../../scripts/lib/bundle/diff.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
+import { summarizeFileChangeCounts, summarizeFileDiff } from '../../../scripts/lib/review/changes-summary.ts'
 import { deployOutcomeMarkdownBlocks } from '../../../scripts/lib/review/markdown/outcome-markdown.ts'
 import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
@@ -161,6 +163,13 @@ test('the review says which files remain in effect, and never advises deleting a
       ['file-removed', dropIn, true],
     ],
   )
+})
+
+test('the review does not count a file that remains in effect as removed', () => {
+  const [before, after] = [render({ one: { files: { ...page, [modprobe]: 'blacklist pcspkr\n' } } }), render({})]
+  const diffs = buildLineDiffsForFileChanges(before, after, listRenderedFileChanges(before, after))
+  assert.is(summarizeFileChangeCounts(diffs), '2 files on 1 host: 1 removed, 1 no longer managed')
+  assert.equal(diffs.map(summarizeFileDiff), ['no longer managed', 'removed, 1 line'])
 })
 
 test.run()

@@ -1,6 +1,7 @@
 /** Formats a plan for a terminal: the steps and their safety notes, or the reasons for refusing it. */
 import { formatExternalGroupCounts } from '../external-group-counts.ts'
 import type { Id, LabEffect } from '../../../../renderers/renderer.ts'
+import { findLeftoverCommand } from '../../analysis/leftover-effects.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { estimateRolloutSeconds } from '../../rollout/duration.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
@@ -37,14 +38,13 @@ export interface RolloutTextOptions {
 const maxReasons = 12
 const maxGuests = 12
 
-/** No line is wider than `options.columns`. Ends with a newline. */
+/** No line is wider than `options.columns`, except for a command to paste. Ends with a newline. */
 export function formatRolloutPlan(plan: RolloutPlan, options: RolloutTextOptions): string {
   const paint = createTerminalColorizer(options.colour ?? false)
-  const text =
-    plan.kind === 'refused'
-      ? formatRolloutRefusals(plan.refusals, paint)
-      : `${formatChangeEffects(options.effects ?? [], plan.rollout, paint)}${formatSteps(plan.rollout, options, paint)}`
-  return wrapLines(text, options.columns)
+  const { effects = [], columns } = options
+  if (plan.kind === 'refused') return wrapLines(formatRolloutRefusals(plan.refusals, paint), columns)
+  const steps = wrapLines(formatSteps(plan.rollout, options, paint), columns)
+  return `${formatChangeEffects(effects, plan.rollout, columns, paint)}${steps}`
 }
 
 function formatSteps(rollout: Rollout, options: RolloutTextOptions, paint: Paint): string {
@@ -281,15 +281,22 @@ function describeIrreversibleSteps(steps: readonly Step[]): readonly string[] {
 const maxEffectLines = 20
 
 /** Empty if there are no effects. */
-function formatChangeEffects(all: readonly LabEffect[], rollout: Rollout, paint: Paint): string {
+function formatChangeEffects(all: readonly LabEffect[], rollout: Rollout, columns: number, paint: Paint): string {
   if (all.length === 0) return ''
   const effects = mergeInterruptions(all)
-  const lines = effects.slice(0, maxEffectLines).map((effect) => {
-    const text = `${effect.severity === 'info' ? '-' : '!'} ${sanitizeForDisplay(describeLabChangeEffect(effect))}`
-    return `  ${paint(effectStyle(effect), text)}`
-  })
+  const headline = wrapLines(paint('bold', formatLabChangeHeadline(all, rollout)), columns)
+  const lines = effects.slice(0, maxEffectLines).map((effect) => formatEffect(effect, columns, paint))
   const more = effects.length > maxEffectLines ? [`  … and ${effects.length - maxEffectLines} more (see --json)`] : []
-  return [paint('bold', formatLabChangeHeadline(all, rollout)), ...lines, ...more, '', ''].join('\n')
+  return [headline, ...lines, ...more.map((line) => wrapLines(line, columns)), '', ''].join('\n')
+}
+
+/** A command gets a line of its own and is never wrapped, so that it can be pasted. */
+function formatEffect(effect: LabEffect, columns: number, paint: Paint): string {
+  const command = findLeftoverCommand(effect)
+  const detail = command === null ? effect.detail : effect.detail.slice(0, -command.length).trimEnd()
+  const text = `${effect.severity === 'info' ? '-' : '!'} ${describeLabChangeEffect({ ...effect, detail })}`
+  const prose = wrapLines(`  ${paint(effectStyle(effect), sanitizeForDisplay(text))}`, columns)
+  return command === null ? prose : `${prose}\n      ${sanitizeForDisplay(command)}`
 }
 
 /** Services that are interrupted equally long share a line. The steps below name their hosts. */

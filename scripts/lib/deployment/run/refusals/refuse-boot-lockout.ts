@@ -74,7 +74,7 @@ async function queryProviders(
     const [, enablement = assumed, activity, configuration] = rows.find(([name]) => name === unit) ?? []
     return {
       unit,
-      // netplan's generator enables systemd-networkd anew at every boot.
+      // netplan's generator enables systemd-networkd at runtime, on every boot.
       isEnabled: enablement === 'enabled' || (enablement === 'enabled-runtime' && unit === 'systemd-networkd.service'),
       isMasked: enablement === 'masked',
       isActive: activity === 'active',
