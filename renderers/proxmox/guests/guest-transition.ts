@@ -21,8 +21,6 @@ export function guestConfigRolloutStrategy(
     const previous = old.get(guestKey(guest))
     return previous === undefined ? [] : [[previous, guest] as const]
   })
-  const shrinkRefusal = pairs.flatMap(([previous, current]) => refuseShrinkingDisks(previous, current))[0]
-  if (shrinkRefusal !== undefined) return shrinkRefusal
   const changed = pairs.filter(
     ([previous, current]) => previous.lines.join() !== current.lines.join() || previous.path !== current.path,
   )
@@ -34,7 +32,11 @@ export function guestConfigRolloutStrategy(
           : [],
       ),
     )
-  return { kind: 'rolling', effects: Object.fromEntries(Object.keys(after).map((node) => [node, nodeEffects(node)])) }
+  const effects = Object.fromEntries(Object.keys(after).map((node) => [node, nodeEffects(node)]))
+  const rolling = { kind: 'rolling', effects } as const
+  const shrinkRefusal = pairs.flatMap(([previous, current]) => refuseShrinkingDisks(previous, current))[0]
+  // A rollback leaves disks at their size.
+  return shrinkRefusal === undefined ? rolling : { ...shrinkRefusal, inRollback: rolling }
 }
 
 function changeEffect(previous: GuestEntry, current: GuestEntry): HostEffect {
@@ -55,10 +57,12 @@ function changeEffect(previous: GuestEntry, current: GuestEntry): HostEffect {
   }
 }
 
+type Refusal = Extract<RolloutTransition, { readonly kind: 'refuse' }>
+
 /** Proxmox VE cannot shrink a disk, and data that did not fit would be lost. */
-function refuseShrinkingDisks(previous: GuestEntry, current: GuestEntry): readonly RolloutTransition[] {
+function refuseShrinkingDisks(previous: GuestEntry, current: GuestEntry): readonly Refusal[] {
   const old = diskSizesGiB(previous)
-  return [...diskSizesGiB(current)].flatMap(([disk, size]): readonly RolloutTransition[] => {
+  return [...diskSizesGiB(current)].flatMap(([disk, size]): readonly Refusal[] => {
     const oldSize = old.get(disk) ?? 0
     if (size >= oldSize) return []
     const diskName = disk === 'disk' ? 'the disk' : describeHardwareKey(disk).replace(/^mount/, 'the disk at ')

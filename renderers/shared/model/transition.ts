@@ -35,7 +35,13 @@ export type RolloutTransition =
       readonly automatic?: true
     }
   /** There is no safe transition. `why` gives the reason, and `manual` what the administrator can do. */
-  | { readonly kind: 'refuse'; readonly why: string; readonly manual: string }
+  | {
+      readonly kind: 'refuse'
+      readonly why: string
+      readonly manual: string
+      /** The transition for a rollback, if that leaves out the part of the change that is refused. */
+      readonly inRollback?: RolloutTransition
+    }
 
 /**
  * A change that is applied to several hosts in one step. The standby hosts stop, the active host changes, and the

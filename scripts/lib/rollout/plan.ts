@@ -52,7 +52,7 @@ export function planRollout(
   const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
   const carrierRefusals = findNetworkCarrierChangeRefusals(before, after, carriers)
   if (carrierRefusals.length > 0) return { kind: 'refused', refusals: carrierRefusals }
-  const transitions = serviceTransitions(before, after, changes, renderers, options.lost)
+  const transitions = serviceTransitions(before, after, changes, renderers, options)
   const byHand = pendingManualTasks(transitions, options)
   const postponed = byHand.map(({ service }) => service)
   const guests = guestsToCreate(before, after, options)
@@ -89,11 +89,15 @@ function serviceTransitions(
   after: LabRendering,
   changes: readonly FileChange[],
   renderers: readonly Renderer[],
-  lost: readonly string[] = [],
+  { lost = [], undone }: RolloutPlannerOptions,
 ): ReadonlyMap<string, PlannedServiceRolloutStrategy> {
   const services = [...new Set(changes.map(({ service }) => service))].toSorted(compareStringsByCodeUnit)
   return new Map(
-    services.map((service) => [service, resolveServiceRolloutStrategy(before, after, service, renderers, lost)]),
+    services.map((service) => {
+      const transition = resolveServiceRolloutStrategy(before, after, service, renderers, lost)
+      const replacement = undone !== undefined && transition.kind === 'refuse' ? transition.inRollback : undefined
+      return [service, replacement ?? transition]
+    }),
   )
 }
 
@@ -192,6 +196,7 @@ function draftAllSteps(
       moves,
       first,
       spared: options.postponeRestarts === true,
+      undone: options.undone ?? [],
       ...(options.stores === undefined ? {} : { stores: options.stores }),
     }
     const drafted = draftRolloutStepsForService(

@@ -1,6 +1,7 @@
 /** The planner's inputs besides the two renderings. */
 import type { Id, PerHost } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
+import type { Step } from './rollout.ts'
 
 export interface RolloutPlannerOptions {
   /**
@@ -19,6 +20,8 @@ export interface RolloutPlannerOptions {
   readonly acceptOutage?: readonly Id[]
   /** Do not restart any guest; report the changes that wait for a restart instead. */
   readonly postponeRestarts?: boolean
+  /** For a rollback, the confirmed steps that it undoes. */
+  readonly undone?: readonly Step[]
 }
 
 /**

@@ -117,7 +117,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   traffic: { file: traffic, verbs: ['sockets', 'pvefirewall'], requires: ['guest-config'] },
   'cluster-config': { file: clusterConfig, verbs: ['volumes', 'parse'] },
   // Parts that carry out a rollout step.
-  stage: { file: stage, verbs: ['open', 'stage', 'discard'], requires: ['file-status', 'generations', 'guest-config', 'lease', 'plan', 'pmxcfs-locks', 'serials', 'task', 'unit-state'] },
+  stage: { file: stage, verbs: ['open', 'stage', 'discard'], requires: ['file-status', 'generations', 'guest-config', 'lease', 'managed-files', 'plan', 'pmxcfs-locks', 'serials', 'task', 'unit-state'] },
   validate: { file: validate, verbs: ['validate', 'inside', 'copied'], requires: ['generations', 'plan', 'probe'] },
   'boot-guard': { file: bootGuard },
   'rollback-timer': { file: rollbackTimer, verbs: ['arm'], requires: ['boot-guard', 'generations'] },

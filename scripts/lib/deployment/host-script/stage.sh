@@ -109,6 +109,11 @@ cache_input_access() {
 
 # refuse_hash_mismatch checks the hashes later, all at once. It checks the saved copies, which also reveals a live file that has changed since it was inspected.
 stage_file() {
+  case $f_op:$f_render:$f_from in
+  keep:*:-) ;;
+  keep:*) find_earlier_hash && return ;;
+  put:-:* | remove:*) save_managed_files ;;
+  esac
   ! is_guest_config "$f_path" || write_guest_views "$f_path" || refuse state "cannot process a guest configuration (is /run full?)"
   case $f_expect in
   absent | other) has_hash "$f_live" "$f_expect" || refuse_concurrent_write "$f_path" inspected ;;
@@ -133,6 +138,19 @@ stage_file() {
   [ "$f_op" = put ] || return 0
   [ "$f_from" = - ] || stage_from_host
   expect_hash "$G/new/$f_index" "$f_hash"
+}
+
+# Saves the list of managed files before a step removes one from it, so that a rollback can list that file again.
+save_managed_files() {
+  [ ! -f "$G/files.before" ] || return 0
+  find_state_file files
+  [ ! -f "$state_file" ] || cp "$state_file" "$G/files.before" 2>/dev/null || :
+}
+
+# Sets f_hash to the hash that was recorded for f_path before generation f_from. Without such a record, the file is left unrecorded, and the next run compares it.
+find_earlier_hash() {
+  f_hash=$(path=$f_path awk -F "$TAB" '$1 == ENVIRON["path"] { print $6 }' "$S/generations/${f_from##*/}/files.before" 2>/dev/null)
+  [ -n "$f_hash" ] || f_hash=- f_render=-
 }
 
 # Checks all saved and uploaded files with one run of sha256sum, and names the first that differs.

@@ -20,6 +20,7 @@ export function overwrittenUnmanagedFiles(
   const drifted = new Set(findDriftedFiles(facts).map(({ host, path }) => `${host}:${path}`))
   const changes = steps.flatMap(({ writes }) => writes.flatMap((write) => write.changes))
   return changes
+    .filter(({ stays }) => stays !== true)
     .filter(({ host, path }) => drifted.has(`${host}:${path}`) || isAdopted(facts, target[host], host, path))
     .map(({ host, path }) => `${host}:${path}`)
     .toSorted()

@@ -100,7 +100,9 @@ export async function prepareRolloutStep(
   const stages = await stageLocalCopiesOfPmxcfsFiles(session, state, written)
   const hosts = writes.map(({ host }) => host)
   const hostParts = (host: string) =>
-    step.parts.flatMap((part) => findBundleServicePartById(state.target.hosts[host], part) ?? [])
+    step.parts
+      .filter((part) => !isOnlyManagedAgain(state, writes, host, part))
+      .flatMap((part) => findBundleServicePartById(state.target.hosts[host], part) ?? [])
   const { lost } = state
   const shared = writes.flatMap((write, index) =>
     listSharedFileWrites(state, write, written[index] as FileStagingRequest),
@@ -167,6 +169,20 @@ export async function prepareRolloutStep(
       written.filter(({ files }) => files.some(isWrittenForAll)).map(({ host }) => host),
     ),
   }
+}
+
+/** Whether a rollback only records the part's files again. They are not written, so the part is not checked or probed. */
+function isOnlyManagedAgain(
+  { unmanagedBySteps }: RolloutState,
+  writes: readonly StepChangesOnHost[],
+  host: string,
+  part: string,
+): boolean {
+  if (unmanagedBySteps === undefined) return false
+  const changes = writes
+    .flatMap((write) => write.changes)
+    .filter((change) => change.host === host && change.part === part)
+  return changes.length > 0 && changes.every(({ path }) => unmanagedBySteps.has(`${host}:${path}`))
 }
 
 /** A rollback gets only the declared checks, because it must also restore a file that was invalid. */
@@ -238,7 +254,7 @@ function listSharedFileWrites(
   return changes.flatMap((change) => {
     const file = manifestOfChangedFile(state, change)
     const staged = files.find(({ path }) => path === change.path)
-    if (!isCoManagedFile(file) || file.store !== 'pmxcfs' || staged === undefined) return []
+    if (!isCoManagedFile(file) || file.store !== 'pmxcfs' || staged === undefined || staged.op === 'keep') return []
     const text = staged.op === 'put' && typeof staged.source !== 'string' ? staged.source.toString('latin1') : ''
     const live = currentCoManagedFileOnHost(state.facts, host, file)
     const [names, ours] = [

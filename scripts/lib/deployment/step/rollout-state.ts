@@ -49,6 +49,8 @@ export interface RolloutState {
    * In a rollback, the location on the host of each file's previous version, by "host:path". Null in a forward rollout.
    */
   readonly rollbackSources: ReadonlyMap<string, string> | null
+  /** In a rollback, the files that the confirmed steps stopped managing and left in place, as "host:path". */
+  readonly unmanagedBySteps?: ReadonlySet<string>
   /** In a rollback, what the confirmed steps wrote to shared files, in order. */
   readonly sharedWrites?: readonly CoManagedFileWrite[]
   /** The checks to run through Proxmox VE's API after a step has written one of its files. */

@@ -19,7 +19,7 @@ import {
   applyGuestRestartPolicy,
   groupMemberIdsOnGuests,
 } from './guest-restarts.ts'
-import type { StepChangesOnHost } from '../rollout.ts'
+import type { Step, StepChangesOnHost } from '../rollout.ts'
 import {
   requireChangedFileManifest,
   removalLeavesAllFilesOnHost,
@@ -29,6 +29,7 @@ import {
   type ServiceReloadEffectOverrides,
 } from './host-changes.ts'
 import { groupMemberIdsOfServicePart, type RolloutPlannerModel } from '../planner-model.ts'
+import { matchEffectsToUndoneSteps } from './undo-effects.ts'
 
 export interface DraftRolloutStep {
   readonly service: string
@@ -73,7 +74,8 @@ export function draftRolloutStepsForService(
     stores = {},
     first = null,
     spared = false,
-  }: Partial<Pick<ServiceStepOptions, 'stores' | 'first' | 'spared'>> & {
+    undone = [],
+  }: Partial<Pick<ServiceStepOptions, 'stores' | 'first' | 'spared' | 'undone'>> & {
     readonly moves?: readonly LockstepMove[]
   } = {},
 ): readonly DraftRolloutStep[] {
@@ -84,6 +86,7 @@ export function draftRolloutStepsForService(
   })
   const changed = new Set(changes.map((change) => change.part))
   const carriers = new Set([...changed].filter((part) => carriesQuorum(model, part)))
+  const undoneByPart = groupByKey(undone, ({ part }) => part)
   return [...parts.values()].map((partChanges) => {
     const move = findLockstepMove(moves, partChanges[0] as FileChange)
     return buildDraft(model, partChanges, last, move === null ? overrides : lockstepEffects(move), {
@@ -93,6 +96,7 @@ export function draftRolloutStepsForService(
       stores,
       first,
       spared,
+      undone: undoneByPart.get((partChanges[0] as FileChange).part) ?? [],
     })
   })
 }
@@ -114,6 +118,8 @@ interface ServiceStepOptions {
   readonly first: string | null
   /** Whether all guest restarts are postponed. */
   readonly spared: boolean
+  /** In a rollback, the confirmed steps that it undoes. */
+  readonly undone: readonly Step[]
 }
 
 /** Identifies each host's /etc/pve (see RolloutPlannerOptions). */
@@ -124,11 +130,11 @@ function buildDraft(
   changes: readonly FileChange[],
   last: readonly string[],
   overrides: ServiceReloadEffectOverrides,
-  { unknownTransition, carriers, move, stores, first, spared }: ServiceStepOptions,
+  { unknownTransition, carriers, move, stores, first, spared, undone }: ServiceStepOptions,
 ): DraftRolloutStep {
   const { service, part, host } = changes[0] as FileChange
   const all = splitFileChangesByHost(model, changes, last, overrides).map((hostChange) =>
-    applyGuestRestartPolicy(hostChange, spared),
+    applyGuestRestartPolicy(matchEffectsToUndoneSteps(hostChange, undone), spared),
   )
   const hostChanges = masterFirst(all, move)
   const restarts = collectGuestRestarts(hostChanges)

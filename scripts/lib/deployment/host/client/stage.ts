@@ -82,7 +82,13 @@ export type StagedFile = {
        */
       readonly serial: { readonly prefix: string; readonly onRevert: number } | null
     }
-  | { readonly op: 'keep'; readonly hash: string; readonly renderHash: string }
+  | {
+      readonly op: 'keep'
+      readonly hash: string
+      readonly renderHash: string
+      /** A generation. The file gets the hash that was recorded before it, and its content is not checked. */
+      readonly recordedBefore?: string
+    }
   | { readonly op: 'remove' }
   /** A local copy that pmxcfs writes itself. quorate does not install it, but restores it in a rollback. */
   | {
@@ -173,7 +179,8 @@ function stateLines({ rollback = {}, undoes = [] }: FileStagingRequest): readonl
 
 function fileLine(file: StagedFile, index: number): TabSeparatedFields {
   const serial = file.op === 'put' || file.op === 'copy' ? file.serial : null
-  const source = file.op === 'put' ? file.source : file.op === 'copy' ? file.of : null
+  const source =
+    file.op === 'put' ? file.source : file.op === 'copy' ? file.of : file.op === 'keep' ? file.recordedBefore : null
   return [
     'file',
     String(index),

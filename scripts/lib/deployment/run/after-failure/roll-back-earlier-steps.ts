@@ -152,12 +152,11 @@ async function planRollback(
     state,
     (host, target) => state.before[host] ?? { ...target, services: {}, parts: [], groups: [] },
   )
-  const touched = new Set(
-    confirmed.flatMap(({ writes }) =>
-      writes.flatMap(({ host, changes }) => changes.map(({ path }) => `${host}:${path}`)),
-    ),
-  )
-  const changes = listRenderedFileChanges(current, before)
+  const touched = new Set(listChangedFiles(confirmed))
+  // Each host is compared by itself, because a guest that has migrated is restored on the node that has it now.
+  const changes = Object.keys(current.hosts)
+    .toSorted()
+    .flatMap((host) => listRenderedFileChanges(selectHost(current, host), selectHost(before, host)))
     .filter(({ host, path }) => touched.has(`${host}:${path}`))
     .map(omitLeftoverMarks)
   const lost = [...state.lost]
@@ -169,6 +168,7 @@ async function planRollback(
     acceptOutage,
     lost,
     postponeRestarts,
+    undone: confirmed,
   })
   if (result.kind === 'refused')
     return `there is no safe order for a rollback (${result.refusals.map(({ why: reason }) => reason).join('; ')})`
@@ -191,6 +191,7 @@ async function planRollback(
     kept: {},
     done: new Map(),
     rollbackSources: locatePreviousFiles(state.rollout, run.progress.stepResults),
+    unmanagedBySteps: new Set(listChangedFiles(confirmed, ({ stays }) => stays === true)),
     sharedWrites: [...new Set(run.progress.stepResults.values())].flatMap((stepResult) =>
       stepResult.kind === 'confirmed' ? (stepResult.shared ?? []) : [],
     ),
@@ -214,6 +215,10 @@ function keepActionTimes({ rollout, strands }: PlannedSteps, confirmed: readonly
 function omitLeftoverMarks(change: FileChange): FileChange {
   const { stays: _, leftover, ...removed } = change
   return leftover !== undefined || isSshdPath(change.path) ? removed : change
+}
+
+function selectHost({ hosts }: LabRendering, host: string): Pick<LabRendering, 'hosts'> {
+  return { hosts: { [host]: hosts[host] as HostConfigBundle } }
 }
 
 function mapBundles(
@@ -266,8 +271,11 @@ function mayBePartlyRolledBack(
   return listChangedFiles([step]).some((file) => maybe.has(file))
 }
 
-function listChangedFiles(steps: readonly Step[]): readonly string[] {
+function listChangedFiles(
+  steps: readonly Step[],
+  isWanted: (change: FileChange) => boolean = () => true,
+): readonly string[] {
   return steps.flatMap(({ writes }) =>
-    writes.flatMap(({ changes }) => changes.map(({ host, path }) => `${host}:${path}`)),
+    writes.flatMap(({ changes }) => changes.filter(isWanted).map(({ host, path }) => `${host}:${path}`)),
   )
 }

@@ -25,6 +25,7 @@ import { canonicalJson } from '../../../bundle/canonical.ts'
 import { selectSharedConfigFileFormat } from '../../../bundle/entries/format.ts'
 import { revertSharedConfigFileChange } from '../../../bundle/entries/merge-file.ts'
 import type { FileChange } from '../../../bundle/file-change.ts'
+import { keepGuestDisks } from '../../../bundle/guests/keep-guest-disks.ts'
 import { buildDesiredFile, type DesiredFile } from '../../state/desired-file.ts'
 import type { ManagedFileMetadata } from '../../../bundle/rendering.ts'
 import { findBundleFileByPath, findBundleServicePartById } from '../../state/bundle-lookup.ts'
@@ -119,6 +120,7 @@ function undoneGenerations(
 function buildStagedFile(state: RolloutState, change: FileChange, fresh: InspectedHostFiles): StagedFile {
   const { host, path } = change
   const file = manifestOfChangedFile(state, change)
+  if (state.unmanagedBySteps?.has(`${host}:${path}`) === true) return stageManagedAgain(state, change, file)
   if (isCoManagedFile(file)) return buildStagedSharedFile(state, change, file, fresh)
   const expect = expectedContent(state, change, fresh)
   const base = { path, mode: file.mode, owner: file.owner, store: file.store, expect }
@@ -149,6 +151,19 @@ function buildStagedFile(state: RolloutState, change: FileChange, fresh: Inspect
       ? null
       : { prefix: wanted.serial.prefix, onRevert: (state.serials[wanted.serial.id] ?? 0) + 2 }
   return { ...base, op: 'put', hash: wanted.hash, renderHash: file.renderHash, source: wanted.source, serial }
+}
+
+/**
+ * Rolls back a step that only stopped managing the file. The file is recorded as it was before that step and is not
+ * written, so that a manual edit is drift again.
+ */
+function stageManagedAgain(
+  { rollbackSources }: RolloutState,
+  { host, path }: FileChange,
+  { mode, owner, store, renderHash }: ManagedFileMetadata,
+): StagedFile {
+  const [recordedBefore = ''] = rollbackSources?.get(`${host}:${path}`)?.split('/') ?? []
+  return { path, mode, owner, store, expect: '-', op: 'keep', hash: '-', renderHash, recordedBefore }
 }
 
 /** The manifest of the file after the change, or before it if the file is removed. */
@@ -202,8 +217,7 @@ function buildStagedSharedFile(
 
 /**
  * In a rollback, returns the file's text without the run's changes. A removed storage gets back even the keys that the
- * lab never set, and an entry that existed before quorate managed it remains. Returns null in a forward rollout, and
- * for a guest's configuration, because disks cannot shrink.
+ * lab never set, and an entry that existed before quorate managed it remains. Returns null in a forward rollout.
  */
 function undoSharedWrites(
   { sharedWrites = [] }: RolloutState,
@@ -212,12 +226,15 @@ function undoSharedWrites(
   text: string,
 ): string | null {
   const writes = sharedWrites.filter((write) => write.host === host && write.path === file.path)
-  if (writes.length === 0 || isFileCreatedByOtherProgram(file)) return null
-  return writes.reduceRight(
+  if (writes.length === 0) return null
+  const isGuestConfig = isFileCreatedByOtherProgram(file)
+  if (isGuestConfig && text === '') return text
+  const reverted = writes.reduceRight(
     (current, write) =>
       revertSharedConfigFileChange(selectSharedConfigFileFormat(file.own), current, write.before, write.text),
     text,
   )
+  return isGuestConfig ? keepGuestDisks(reverted, text) : reverted
 }
 
 /**

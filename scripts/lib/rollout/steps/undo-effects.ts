@@ -1,0 +1,49 @@
+/** Adapts the effects of a rollback to what the steps that it undoes really did. */
+import { noEffect, type HostEffect } from '../../../../renderers/renderer.ts'
+import type { Step } from '../rollout.ts'
+import { removalLeavesAllFilesOnHost, type ServicePartChangeOnHost } from './host-changes.ts'
+
+/** `undone` are the confirmed steps of the part that `hostChange` restores. */
+export function matchEffectsToUndoneSteps(
+  hostChange: ServicePartChangeOnHost,
+  undone: readonly Step[],
+): ServicePartChangeOnHost {
+  const isOnHost = ({ host }: Step['writes'][number]) => host === hostChange.host
+  const step = undone.find(({ writes }) => writes.some(isOnHost))
+  const write = step?.writes.find(isOnHost)
+  if (step === undefined || write === undefined) return hostChange
+  if (write.acts.length === 0 && removalLeavesAllFilesOnHost(write.changes)) return { ...hostChange, effects: [] }
+  const [, guest] = step.part.split('.guest.')
+  if (guest === undefined) return hostChange
+  const effects = hostChange.effects.map((effect) => renameGuest(effect, guest))
+  // The previous commit does not mention the settings that the step began to manage, so it cannot know their effects.
+  const restart = effects.some(({ restarts }) => restarts !== undefined) ? [] : repeatRestart(step, write)
+  const readdress = effects.some(({ readdresses }) => readdresses !== undefined) ? [] : reverseAddressChanges(step)
+  return { ...hostChange, effects: [...effects, ...restart, ...readdress] }
+}
+
+/** A guest that the run has renamed keeps its new name, while the previous commit has the old one. */
+function renameGuest({ restarts, readdresses, ...effect }: HostEffect, guest: string): HostEffect {
+  return {
+    ...effect,
+    ...(restarts === undefined ? {} : { restarts: { ...restarts, guest } }),
+    ...(readdresses === undefined ? {} : { readdresses: { ...readdresses, guest } }),
+  }
+}
+
+function repeatRestart({ restarts = [], maxSeconds }: Step, { acts }: Step['writes'][number]): readonly HostEffect[] {
+  const command = acts.flatMap((act) => ('run' in act ? act.run : [])).join(' ')
+  return restarts.map((guest) => ({
+    ...noEffect,
+    acts,
+    maxSeconds,
+    restarts: { guest, brings: 'its settings', command },
+  }))
+}
+
+function reverseAddressChanges({ readdresses = [] }: Step): readonly HostEffect[] {
+  return readdresses.map(({ guest, gains, loses }) => ({
+    ...noEffect,
+    readdresses: { guest, gains: loses, loses: gains },
+  }))
+}
