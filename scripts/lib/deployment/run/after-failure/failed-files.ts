@@ -5,10 +5,12 @@
 import type { PerHost } from '../../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../../bundle/canonical.ts'
 import { listRenderedFileChanges } from '../../../bundle/compare.ts'
+import type { FileChange } from '../../../bundle/file-change.ts'
 import { findFileInHostBundle } from '../../../bundle/file-index.ts'
 import type { HostConfigBundle, LabRendering, Sha256 } from '../../../bundle/rendering.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { FailureError } from '../../../failure.ts'
+import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { HostFacts } from '../../state/facts.ts'
 import type { DeploymentRun } from '../run.ts'
@@ -21,7 +23,7 @@ export interface FailedDeploymentRecord {
   readonly commit: string
   /** The run's fencing number. Anything that a later run deployed has a higher number. */
   readonly fence: number
-  /** For each failed step, the intended renderHash by "host:path", or null for a file that was to be removed. */
+  /** For each failure, the intended renderHash by "host:path", or null for a file that was to be removed. */
   readonly steps: readonly Readonly<Record<string, Sha256 | null>>[]
   /** By "host:path", the time settings with which the step ran. Absent in the records of older releases. */
   readonly limits?: Readonly<Record<string, FileTimeLimits>> | undefined
@@ -55,9 +57,11 @@ export async function recordFilesOfFailedSteps(
   deployed: PerHost<HostConfigBundle>,
 ): Promise<readonly string[]> {
   const { commit } = state
-  const failed = state.rollout.waves.flat().filter(({ id }) => isCausedByFiles(stepResults.get(id)))
-  if (failed.length === 0 || commit === null || !wereHostsAtDeployed(state, deployed)) return []
-  const changes = failed.map(({ writes }) => writes.flatMap((write) => write.changes))
+  const changes = state.rollout.waves.flatMap(mergeSameHostStepsInWave).flatMap((step) => {
+    const result = stepResults.get(step.id)
+    return isCausedByFiles(result) ? [listSuspectChanges(step, result.why)] : []
+  })
+  if (changes.length === 0 || commit === null || !wereHostsAtDeployed(state, deployed)) return []
   const steps = changes.map((stepChanges) =>
     Object.fromEntries(stepChanges.map(({ host, path, after }) => [`${host}:${path}`, after])),
   )
@@ -77,8 +81,17 @@ export async function recordFilesOfFailedSteps(
   return stored.includes(true) ? steps.flatMap((files) => Object.keys(files)).toSorted() : []
 }
 
+/** Merged steps fail together. If the reason names files, only the parts that have those files are suspected. */
+function listSuspectChanges({ writes }: MergedRolloutStep, why: string): readonly FileChange[] {
+  const changes = writes.flatMap((write) => write.changes)
+  const named = new Set(changes.filter(({ path }) => why.includes(path)).map(({ part }) => part))
+  return named.size === 0 ? changes : changes.filter(({ part }) => named.has(part))
+}
+
+type FailedStepResult = Exclude<RolloutStepResult, { readonly kind: 'confirmed' }>
+
 /** A step that did not start for another reason, such as an unhealthy group, did not fail because of its files. */
-function isCausedByFiles(result: RolloutStepResult | undefined): boolean {
+function isCausedByFiles(result: RolloutStepResult | undefined): result is FailedStepResult {
   return result?.kind === 'undone' || (result?.kind === 'not-started' && result.exit === 3)
 }
 

@@ -1,0 +1,50 @@
+/** Which commit counts as a fix after steps that were merged have failed together. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { checkCommitFixesFailure } from '../../../scripts/lib/deployment/run/after-failure/detect-fix.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { startDeployedBench } from '../bench.ts'
+import { withFailingProbe } from '../labs/failing-parts.ts'
+import { renderGuestLab } from '../labs/guest-lab.ts'
+
+function render(wiki: object, blog: object): LabRendering {
+  const file = (vmid: number, create: object) =>
+    JSON.stringify({ type: 'lxc', vmid, node: 'pve1', addresses: { public: `192.0.2.${vmid}` }, create })
+  return renderGuestLab({
+    'services/hosts.yaml': null,
+    'guests/wiki.yaml': file(110, wiki),
+    'guests/blog.yaml': file(111, blog),
+  })
+}
+
+const deployed = render({ cores: 1 }, { cores: 1 })
+
+/** Deploys `failing`, and returns the files that failed and the verdict on each of the `next` commits. */
+function judgeAfter(failing: LabRendering, next: readonly LabRendering[]) {
+  return useAndClose(startDeployedBench(deployed, 20, renderers, { proxmox: 'clustered' }), async (bench) => {
+    const outcome = await bench.deploy(failing, { lastDeployed: () => Promise.resolve(deployed.hosts) })
+    assert.match(outcome.failure?.where ?? '', 'steps 1, 2')
+    const connect = () => Promise.resolve(bench.connect)
+    const verdicts = await Promise.all(next.map((lab) => checkCommitFixesFailure(lab, connect, bench.lab.clock)))
+    return [outcome.failedFiles?.map((file) => file.split('/').at(-1)), verdicts.map(({ kind }) => kind)]
+  })
+}
+
+test('if the failure names the file of one guest, changing that guest is a fix, and changing another is not', async () => {
+  const invalid = { cores: 2, options: { cpuunits: 'many' } }
+  const next = [render({ cores: 1 }, { cores: 2 }), render(invalid, { cores: 3 })]
+  assert.equal(await judgeAfter(render(invalid, { cores: 2 }), next), [['110.conf'], ['fix', 'other']])
+})
+
+test('if the failure names no file, a change to any of the merged steps is a fix', async () => {
+  const failing = render({ cores: 2 }, { cores: 2 })
+  const next = [render({ cores: 1 }, { cores: 2 }), failing]
+  assert.equal(await judgeAfter(withFailingProbe(failing, 'proxmox.guest.wiki'), next), [
+    ['110.conf', '111.conf'],
+    ['fix', 'other'],
+  ])
+})
+
+test.run()
