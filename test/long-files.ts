@@ -11,6 +11,7 @@ export const longFiles: readonly string[] = [
   'deployment/proxmox-guests/guest-hardware',
   'deployment/proxmox-guests/guest-sources',
   'deployment/proxmox-guests/new-guest',
+  'deployment/proxmox-guests/unfinished-creation',
   'deployment/run/rollback-after-removal',
   'deployment/run/three-hundred',
   'deployment/step/disarm',

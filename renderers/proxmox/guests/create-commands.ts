@@ -10,7 +10,8 @@ import {
 } from '../ha/replication-jobs-and-ha-guests.ts'
 import { buildManagedPveGuestConfigs } from './guest-settings.ts'
 import { describeGuestSource, resolveContainerTemplate, resolveGuestSource, type GuestSource } from './guest-source.ts'
-import { bootDiskKey, hardwareCreateSettings } from './hardware-options.ts'
+import { formatDiskSize } from './hardware-lines.ts'
+import { bootDiskKey } from './hardware-options.ts'
 import { containerCommand, planClone, vmCommands, type NewGuest } from './new-guest-options.ts'
 import { listNicNeeds } from './nics.ts'
 import { planVendorData } from './vendor-data.ts'
@@ -22,9 +23,8 @@ export function planGuestCreation(lab: Lab): PerHost<GuestCreationPlan> {
     listHaGuests(lab).map((haGuest) => [haGuest.host.name, formatGuestReplicationJobs(haGuest)]),
   )
   const guests = listGuestsWithCreateOptions(lab)
-  const hasClones = service !== null && guests.some(({ guest }) => guest.create.clone !== undefined)
   const managed = new Map(
-    (hasClones ? buildManagedPveGuestConfigs(lab, service) : []).map(({ made, lines }) => [made, lines]),
+    (service === null ? [] : buildManagedPveGuestConfigs(lab, service)).map(({ made, lines }) => [made, lines]),
   )
   return Object.fromEntries(
     guests.map((guest) => [
@@ -36,7 +36,7 @@ export function planGuestCreation(lab: Lab): PerHost<GuestCreationPlan> {
 
 /**
  * `resources`: the HA resources, keyed by guest name. `replication`: the guest's replication jobs, which must exist
- * before HA manages the guest. `managedLines`: all that the lab says about the guest's configuration, for a clone.
+ * before HA manages the guest. `managedLines`: all that the lab says about the guest's configuration.
  */
 function planGuest(
   lab: Lab,
@@ -52,12 +52,9 @@ function planGuest(
   const guest = { host, spec, vendorVolume: vendorData?.volume ?? null }
   const creation = planCreation(guest, source)
   const isVm = type === 'vm'
-  const newSettings = [
-    ...(source.kind === 'image' ? [`${bootDiskKey(create)}: ${spec.diskGiB}G`] : []),
-    ...hardwareCreateSettings(lab, host),
-    ...(replication === null ? [] : [`copies: ${replication}`]),
-  ]
-  const settings = source.kind === 'existing' ? [] : source.kind === 'clone' ? managedLines : newSettings
+  const growsImage = source.kind === 'image' && create.diskGiB === undefined
+  const defaultDisk = growsImage ? [`${bootDiskKey(create)}: ${formatDiskSize(spec.diskGiB)}`] : []
+  const settings = source.kind === 'existing' ? [] : [...defaultDisk, ...managedLines]
   const isSelfContained = vendorData === null && (creation.template !== null || creation.image !== undefined)
   const size =
     source.kind === 'clone'

@@ -30,7 +30,7 @@ export function listOptionEntries({ options = {} }: GuestCreateOptions): readonl
 }
 
 /** A VM's additional disks and its TPM state. */
-export function listDiskEntries({ disks = {}, tpm }: GuestCreateOptions): readonly GuestConfigEntry[] {
+function listDiskEntries({ disks = {}, tpm }: GuestCreateOptions): readonly GuestConfigEntry[] {
   return [
     ...Object.entries(disks).flatMap(([slot, { diskGiB, storage, backup }]): readonly GuestConfigEntry[] => [
       [`drive/${slot}`, `${formatDiskSize(diskGiB)}${backup === false ? ',backup=0' : ''}`],

@@ -1,8 +1,7 @@
 /** Builds what a new guest gets for its hardware and its `create.options`. */
-import type { GuestCreateOptions, Lab } from '../../renderer.ts'
-import { listServiceOptionLines } from './service-options.ts'
+import type { GuestCreateOptions } from '../../renderer.ts'
 import type { GuestWithCreateOptions } from './guest-spec.ts'
-import { listDeviceEntries, listDiskEntries, listOptionEntries, type GuestConfigEntry } from './hardware-lines.ts'
+import { listOptionEntries, type GuestConfigEntry } from './hardware-lines.ts'
 
 /** The slot of a VM's first disk. */
 export function bootDiskSlot({ bootDisk = 'scsi0' }: GuestCreateOptions): string {
@@ -34,19 +33,9 @@ export function hardwareCreateOptions(
 }
 
 /**
- * Lines for `GuestCreationPlan.settings`, which the node applies before the first start: more disks, the TPM, bind
- * mounts, devices, and the options in services/proxmox.yaml. The node chooses free slots, so a clone keeps what its
- * template has.
+ * The other options are left to `GuestCreationPlan.settings`. Their values could be taken for an option or a placeholder,
+ * or are encoded. The boot order needs all disks, and a protected container cannot get mount points.
  */
-export function hardwareCreateSettings(lab: Lab, host: GuestWithCreateOptions): readonly string[] {
-  const { create } = host.guest
-  const options = listOptionEntries(create).filter((option) => !isSafeArgument(option))
-  const entries = [...listDiskEntries(create), ...listDeviceEntries(create), ...options]
-  // SPICE ports have fixed slots, so they must be set together with the USB devices.
-  return [...entries.map((entry) => entry.join(': ')), ...listServiceOptionLines(lab, host)]
-}
-
-/** Other values could be taken for an option or a placeholder, or are encoded. The boot order needs all disks. */
 function isSafeArgument([key, value]: GuestConfigEntry): boolean {
-  return key !== 'description' && key !== 'boot' && /^[\w/][^{]*$/.test(value)
+  return !['boot', 'description', 'protection'].includes(key) && /^[\w/][^{]*$/.test(value)
 }

@@ -203,7 +203,10 @@ export interface GuestCreationPlan extends GuestSourcePlan {
   readonly storage?: string
   /** For a VM: the volume that its disk is imported from, and the size to which the disk is then grown. */
   readonly image?: { readonly volume: string; readonly diskGiB: number }
-  /** "key: value" configuration lines that are applied and verified after the commands, before the guest starts. */
+  /**
+   * "key: value" configuration lines that are applied after the commands, before the guest starts. They are also applied
+   * when an unfinished creation continues, which skips the commands.
+   */
   readonly settings?: readonly string[]
   /** Dependencies that must be available on the node first. */
   readonly needs: readonly Id[]

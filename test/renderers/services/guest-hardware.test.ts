@@ -56,7 +56,11 @@ test('values are spelled as Proxmox VE stores them', () => {
 test('a value that looks like an option or a placeholder is not an argument of the create command', () => {
   const { guests = {} } = renderHardwareLab({ shop: { options: { acpi: '--force', keyboard: '{template}' } } })
   assert.not.match(JSON.stringify(guests['shop']?.commands), /force|template/)
-  assert.equal(guests['shop']?.settings?.slice(1), ['acpi: --force', 'keyboard: {template}'])
+  assert.equal(guests['shop']?.settings?.slice(1), [
+    'acpi: --force',
+    'card/vmbr0: ip=192.0.2.111/24',
+    'keyboard: {template}',
+  ])
 })
 
 const base = readLabValues('guests.yaml')
@@ -119,7 +123,7 @@ test("a rehearsal on the real Proxmox VE omits bind mounts and devices, which it
   const rendering = renderHardwareLab({ wiki: { ...bind('/tank'), devices: { '/dev/kfd': {} }, options: { tty: 1 } } })
   const { guests = {}, hosts } = adaptGuestsForRealPveRehearsal(rendering, [])
   const entries = hosts['pve1']?.parts.find(({ id }) => id === 'proxmox.guest.wiki')?.files[0]?.entries ?? {}
-  assert.equal(guests['wiki']?.settings, [])
+  assert.equal(guests['wiki']?.settings, ['card/vmbr0: ip=192.0.2.110/24', 'tty: 1'])
   assert.equal(
     Object.keys(entries).filter((key) => !key.startsWith('card/')),
     ['tty'],

@@ -33,6 +33,7 @@ verb_make() {
   IFS=$TAB read -r _ create_script
   read_creation_status "$1"
   if [ "$creation_status" != running ]; then
+    remember_creation_plan "$1"
     ensure_state_dir
     read_uptime
     # It gets its own copy of the script, because steps may write theirs at the same time.
@@ -122,7 +123,7 @@ claim_vmid() {
     echo "another guest with VMID $create_id was created on $guest_owner in the meantime"
     return 1
   }
-  [ ! -f "$clone_marker" ] || rm -f "$clone_marker"
+  rm -f "$clone_marker" "$S/making/$create_id.earlier"
 }
 
 # $1 … a command. Replaces "{template}" and "{download}" with their volumes, and "{keys}" with a file of SSH keys.
@@ -179,17 +180,6 @@ print_newest_template() {
   awk -v "name=$1_" -v "column=$2" -v "end=_$(dpkg --print-architecture).tar" '
     { file = $column; sub(/.*\//, "", file) }
     index(file, name) == 1 && index(file, end) > 0 { print $column }' | sort -V | tail -n 1
-}
-
-# $1 … lines "key: value" as in guest-config.sh, for what the create command does not set or check: the size of an imported disk, and replication jobs.
-apply_settings() {
-  case $create_tool in pct) f_path=lxc ;; *) f_path=qemu-server ;; esac
-  f_path=/etc/pve/nodes/-/$f_path/$create_id.conf
-  write_guest_views "$f_path" && printf '%s\n' "$@" >"$T/wanted" || return 1
-  awk -F: 'FNR == NR { wanted[$1]; next } $1 in wanted' "$T/wanted" "$T/guests/$create_id.conf" >"$T/current" || return 1
-  apply_guest_changes "$T/current" "$T/wanted" forth && return
-  cat "$T/err"
-  return 1
 }
 
 # $1 VMID of a VM that has just been started. cloud-init prints the host keys on the console once, after it has run the vendor data.

@@ -16,6 +16,7 @@ import clusterStatus from './cluster-status.sh'
 import confirm from './confirm.sh'
 import containerMtu from './container-mtu.sh'
 import createGuest from './create-guest.sh'
+import creationSettings from './creation-settings.sh'
 import downloadImage from './download-image.sh'
 import enableUnits from './enable-units.sh'
 import fileOrigins from './file-origins.sh'
@@ -143,7 +144,8 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'state-differences': { file: stateDifferences },
   'state-restore': { file: stateRestore, requires: ['plan', 'rollback-units', 'state-differences', 'state-snapshot'] },
   // Parts that manage guests.
-  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'container-mtu', 'download-image', 'guest-config', 'guest-status', 'lease', 'rollback-timer', 'update-guest'] },
+  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'lease', 'rollback-timer'] },
+  'creation-settings': { file: creationSettings, requires: ['guest-config', 'guest-nics', 'update-guest'] },
   'clone-guest': { file: cloneGuest, requires: ['create-guest', 'guest-config'] },
   'download-image': { file: downloadImage },
   'vendor-file': { file: vendorFile, verbs: ['vendor'], requires: ['guest-config', 'lease'] },

@@ -25,6 +25,12 @@ apply_guest_changes() {
   is_local_guest "$guest_at" || :
   case $guest_tool in pct) guest_kind=lxc ;; *) guest_kind=qemu ;; esac
   [ "$3" = back ] || { check_no_disk_shrinks && check_memory_fits; } || return 1
+  if must_unprotect_first "$2"; then
+    if grep -q '^protection:' "$2"; then guest_word='--protection 0'; else guest_word='--delete protection'; fi
+    # shellcheck disable=SC2086 # two words
+    run_guest_command set config $guest_word --digest "$guest_digest" && ! is_protected "$guest_at" && apply_guest_changes "$@"
+    return
+  fi
   if [ -n "$guest_args" ]; then
     IFS=$NL
     # shellcheck disable=SC2086
@@ -53,6 +59,17 @@ apply_guest_changes() {
   done
   case $guest_tool:$guest_node:$guest_args in "pct:$own_node:"*"$NL--net"*) sync_container_mtu "$guest_id" "$guest_at" 2>"$T/err" ;; esac
 }
+
+# $1 the new view. Proxmox VE refuses to change the mount points of a protected container, even in the call that turns protection off (LXC/Config.pm
+# update_pct_config).
+must_unprotect_first() {
+  case $guest_tool:$guest_args in pct:*"$NL--mp"[0-9]* | pct:*"$NL--delete$NL"*mp[0-9]*) ;; *) return 1 ;; esac
+  case $guest_args in *"$NL--protection$NL"* | *"$NL--delete$NL"*protection*) ;; *) return 1 ;; esac
+  is_protected "$guest_at" && ! is_protected "$1"
+}
+
+# $1 a configuration or a view.
+is_protected() { [ "$(sed -n '/^\[/q;s/^protection: *//p' "$1")" = 1 ]; }
 
 # Whether pct or qm refused a change because the file had changed since it was read.
 is_digest_error() {

@@ -51,6 +51,32 @@ export const guestHardware: ContractSection = {
       doubles: shippedDoubles,
     },
     {
+      title: 'pct set changes a mount point in the call that protects the container',
+      call: 'pct set 140 --mp0 /srv,mp=/media --protection 1',
+      effect: ['conf 140', /^mp0: \/srv,mp=\/media\n[^]*^protection: 1$/m],
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'pct set refuses a mount point for a protected container, even in the call that ends the protection',
+      call: 'pct set 140 --mp1 /srv,mp=/other --protection 0',
+      exit: 'nonzero',
+      stderr: /can't update CT 140 drive 'mp1' - protection mode enabled/,
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'pct set refuses to remove a mount point of a protected container',
+      call: 'pct set 140 --delete protection,mp0',
+      exit: 'nonzero',
+      stderr: /can't remove CT 140 drive 'mp0' - protection mode enabled/,
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'pct set removes the protection',
+      call: 'pct set 140 --delete protection',
+      effect: ['conf 140', /^(?![^]*protection)[^]*\nmp0: /],
+      doubles: shippedDoubles,
+    },
+    {
       title: 'pct set removes a bind mount, a device and the description',
       call: 'pct set 140 --delete mp0,dev0,description',
       effect: ['conf 140', /^(?![^]*(?:#|dev0|mp0|unused))[^]*rootfs/],

@@ -85,13 +85,20 @@ new_volume() {
   value=$storage:vm-$vmid-disk-$number${1#"${1%%,*}"},size=$size
 }
 
+# $1 is update or remove, $2 the key. Protection counts as it was before the call.
+check_protection() {
+  case $program:$2 in pct:mp[0-9]*) ;; *) return 0 ;; esac
+  [ "$(sed -n '/^\[/q;s/^protection: *//p' "$conf")" != 1 ] || refuse "can't $1 CT $vmid drive '$2' - protection mode enabled"
+}
+
 changes='' gone='' reverted='' digest='' description=
 while [ $# -gt 0 ]; do
   case $1 in --?*=*) option=$1 && shift && set -- "${option%%=*}" "${option#*=}" "$@" ;; esac
   case $1 in --?*) key=${1#--} ;; *) refuse '400 too many arguments' ;; esac
   [ $# -ge 2 ] || refuse "Option $key requires an argument"
   if [ "$key" = delete ]; then
-    gone=$2
+    gone=$2 rest=$2,
+    while [ -n "$rest" ]; do check_protection remove "${rest%%,*}" && rest=${rest#*,}; done
   elif [ "$key" = revert ]; then
     reverted=$2
   elif [ "$key" = digest ]; then
@@ -100,6 +107,7 @@ while [ $# -gt 0 ]; do
     description=$(print_comments "$2")
   else
     value=$2
+    check_protection update "$key"
     case $2 in *:cloudinit) value=${2%%:*}:vm-$vmid-cloudinit,media=cdrom ;; *) check "$key" "$2" ;; esac
     case $program:$key in pct:net*) value=$(container_nic "$vmid" "$key" "$2") ;; esac
     # "STORE:GIB" requests a new volume.

@@ -238,6 +238,7 @@ case $program:$command in
   [ ! -e "$runs" ] || die "$what $vmid already running"
   [ ! -e "$SIM/fails-to-boot" ] || die "startup for container '$vmid' failed"
   apply_pending
+  [ ! -e "$SIM/fails-to-start" ] || ! grep -q -f "$SIM/fails-to-start" "$conf" || die "startup for container '$vmid' failed"
   switch_on
   ;;
 *:reboot)
