@@ -12,6 +12,8 @@ export const longFiles: readonly string[] = [
   'deployment/proxmox-guests/guest-sources',
   'deployment/proxmox-guests/new-guest',
   'deployment/proxmox-guests/relocation-deployed',
+  'deployment/proxmox-guests/unfinished-creation',
+  'deployment/run/rollback-after-removal',
   'deployment/run/three-hundred',
   'deployment/step/disarm',
   'keys/every-deployed',

@@ -10,6 +10,7 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import type { QuorumDeviceContext } from './certificates.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../host/poll-until.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 
 const quorumStatus = ['corosync-quorumtool', '-s']
 const timeoutMs = 60_000
@@ -46,7 +47,7 @@ export async function addQuorumDeviceToCluster(run: QuorumDeviceContext, device:
       what: reason,
       where: host,
       now: `${hasEdited ? 'the device was removed from corosync.conf again' : 'the device is in corosync.conf'}; no step was started`,
-      next: `check that the nodes reach ${address} on TCP port 5403, and "journalctl -u corosync-qdevice" on a node; then deploy again`,
+      next: `check that the nodes reach ${address} on TCP port 5403, and "journalctl -u corosync-qdevice" on a node; then deploy again; ${ifOnlyTooSlow}`,
     },
     4,
   )
