@@ -146,7 +146,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'state-differences': { file: stateDifferences },
   'state-restore': { file: stateRestore, requires: ['plan', 'rollback-units', 'state-differences', 'state-snapshot'] },
   // Parts that manage guests.
-  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'job', 'lease', 'rollback-timer'] },
+  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'job', 'lease'] },
   'creation-settings': { file: creationSettings, requires: ['guest-config', 'guest-nics', 'update-guest'] },
   'clone-guest': { file: cloneGuest, requires: ['create-guest', 'guest-config'] },
   'download-image': { file: downloadImage },
