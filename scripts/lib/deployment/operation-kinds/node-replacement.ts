@@ -9,6 +9,7 @@ import { rescueGuestsFromDeadNode, type DeadNodeGuestRescuePlan } from '../proxm
 import { waitForStableQuorum } from '../proxmox-cluster/wait-for-quorum.ts'
 import type { LockedContext } from '../run/operation-kind.ts'
 import type { DeploymentRun } from '../run/run.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
 const quorumTimeoutMs = 120_000
 
@@ -65,7 +66,7 @@ async function requireQuorumWithoutNode(
       what: `${node} was removed from the cluster, but ${onlineNodes.join(', ')} did not reach quorum within ${(quorumTimeoutMs * timeoutFactor(run.session)) / 1000} s: ${reason}`,
       where: onlineNodes.join(', '),
       now: 'the new server has not joined',
-      next: 'check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate replace again to resume',
+      next: `check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate replace again to resume; ${ifOnlyTooSlow}`,
     },
     4,
   )

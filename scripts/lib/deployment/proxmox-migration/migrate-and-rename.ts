@@ -18,6 +18,7 @@ import { rebuildDeployedStateFromManifests } from '../state/deployed-rendering.t
 import type { HostFacts } from '../state/facts.ts'
 import { createGroupHealthCheck } from '../upkeep/health-gates.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
 export interface GuestMigrationOrRename extends GuestRenameOrMove {
   readonly live: PveClusterGuestSummary
@@ -147,7 +148,7 @@ async function waitOrFail(
   if (reason === null) return
   const now = `the run stopped at ${host}`
   throw new FailureError(
-    { code, what: `${what}: ${reason}`, where: host, now, next: 'fix the problem and deploy again' },
+    { code, what: `${what}: ${reason}`, where: host, now, next: `fix the problem and deploy again; ${ifOnlyTooSlow}` },
     4,
   )
 }

@@ -9,6 +9,7 @@ import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { findClusterGuestByVmid, queryNewestGuestTask, type PveClusterGuestSummary } from './guests.ts'
 import { listReplicationJobs } from './jobs.ts'
 import { queryPveBwlimitArgs } from './limits.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
 export interface GuestMigration {
   /** The guest before the migration. */
@@ -128,6 +129,6 @@ async function waitOrThrow(
 
 function migrationError(code: FailureCode, { guest, name }: GuestMigration, what: string): FailureError {
   const now = 'the run stopped at this migration; guests that have already migrated stay on their new nodes'
-  const next = `check the task log of ${guest.node}, fix the problem and run again`
+  const next = `check the task log of ${guest.node}, fix the problem and run again${code === 'guest-relocation-timeout' ? `; ${ifOnlyTooSlow}` : ''}`
   return new FailureError({ code, what, where: name, now, next }, 4)
 }

@@ -7,8 +7,9 @@ import { createOperationRunner } from '../operations/runner.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { migrateGuest } from '../proxmox/migrate-guest.ts'
 import { describeFailedGuestTasks } from './guest-status.ts'
-import { rollingUpdateAbortedError } from './health-gates.ts'
+import { rollingUpdateAbortedError, runUpkeepAgain } from './health-gates.ts'
 import type { RollingUpdateRequest } from './request.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
 export type GuestOperation = Omit<Operation<RollingUpdateRequest>, 'hosts' | 'queue'>
 
@@ -60,6 +61,7 @@ export async function waitUntilNoGuestMatches(
     throw rollingUpdateAbortedError(
       'guests-still-running',
       [`${what}: ${reason}`, ...(await describeFailedGuestTasks(request, found))].join('; '),
+      `${runUpkeepAgain}; ${ifOnlyTooSlow}`,
     )
 }
 

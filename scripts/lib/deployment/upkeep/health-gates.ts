@@ -14,7 +14,7 @@ import { queryCurrentNodeOfEachGuest } from './survey-updates.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
-const runUpkeepAgain = 'fix the problem and run "quorate upkeep --apply" again'
+export const runUpkeepAgain = 'fix the problem and run "quorate upkeep --apply" again'
 
 /**
  * Returns the same health check that follows a deployment step. The check uses new SSH connections, and waits to see
