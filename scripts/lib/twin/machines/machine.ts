@@ -110,6 +110,8 @@ export async function createRehearsalMachine(options: RehearsalMachineOptions): 
       `--machine=${name}`,
       '--register=no',
       '--keep-unit',
+      // By default, each boot replaces the machine's resolv.conf with that of the computer that runs the rehearsal.
+      '--resolv-conf=off',
       `--network-namespace-path=/run/netns/${name}`,
       ...(hypervisor === undefined
         ? ['--capability=CAP_NET_ADMIN,CAP_SYS_NICE,CAP_IPC_LOCK']
