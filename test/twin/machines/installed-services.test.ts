@@ -6,6 +6,9 @@ import {
   requiredServicePackages,
 } from '../../../scripts/lib/twin/machines/image.ts'
 import { ensureDebianArchive } from '../../tools/debian-archive.ts'
+import { findSystemProgram } from '../../tools/system-path.ts'
+import { pebblePrograms } from './acme/pebble.ts'
+import { withCertificate } from './installed/lab-edits.ts'
 import { runTwinProgram, twinTest } from './rehearse.ts'
 
 /**
@@ -14,11 +17,13 @@ import { runTwinProgram, twinTest } from './rehearse.ts'
  */
 const preinstalled = ['corosync-qnetd', 'ifupdown2', 'wireguard-go']
 
-twinTest(
-  'every service that quorate installs works after a reboot, and a disabled tinc.service is repaired',
-  async () => {
+const title = 'every service that quorate installs works after a reboot, and a disabled tinc.service is repaired'
+const missing = pebblePrograms.filter((program) => findSystemProgram(program) === null)
+if (missing.length > 0) twinTest.skip(`${title} (${missing.join(', ')} not installed)`, () => {})
+else {
+  twinTest(title, async () => {
     const lab = 'test/twin/machines/installed/lab'
-    const result = await runTwinProgram(lab, 'installed-services.ts', [], [], async (sides, cache) => {
+    const result = await runTwinProgram(lab, 'installed-services.ts', [], withCertificate, async (sides, cache) => {
       const bundles = sides.flatMap(({ hosts }) => Object.values(hosts))
       const debian = bundles[0]?.debian
       const base = [...rehearsalImageAptPackages([]), ...preinstalled].toSorted()
@@ -29,7 +34,7 @@ twinTest(
       return { ...Object.fromEntries(bundles.map(({ host }) => [host, { folder, packages }])), archive }
     })
     assert.is(result, 'passed')
-  },
-)
+  })
+}
 
 twinTest.run()

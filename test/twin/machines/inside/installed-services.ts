@@ -1,13 +1,19 @@
 /** A program for `runTwinProgram`. Deploys to nodes that lack the services' packages, and reboots them. */
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { describeProbeFailure } from '../../../../scripts/lib/deployment/host/probe-failure.ts'
 import { simulatedWanNetnsName } from '../../../../scripts/lib/twin/machines/network-commands.ts'
 import { runProcessOrThrow } from '../../../../scripts/lib/twin/run-process.ts'
 import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
 import { useOnlyArchiveScript } from '../../../tools/debian-archive.ts'
-import { startOperatedTwin } from './operator.ts'
+import { applyLabEdit } from '../../edited-lab.ts'
+import { requestVerified } from '../acme/https-client.ts'
+import { authorityAddress, trustAuthority } from '../acme/lab-edits.ts'
+import { startPebble } from '../acme/pebble.ts'
+import { withCertificate } from '../installed/lab-edits.ts'
+import { local, startOperatedTwin } from './operator.ts'
 import type { TestTwin, TwinProgramInput } from './own-stage.ts'
 import { waitUntil } from './wait-until.ts'
 
@@ -15,7 +21,7 @@ const { images } = JSON.parse(process.argv[2] ?? '') as TwinProgramInput
 
 async function prepareMachines(stage: TestTwin): Promise<void> {
   const present = new Set<string>()
-  for (const { host, parts } of Object.values(stage.base.hosts)) {
+  for (const { host, parts } of Object.values(stage.context.sides.after.rendering.hosts)) {
     const { root } = stage.context.twin.machine(host)
     for (const [name, path] of parts.flatMap(({ needs }) => Object.entries(needs.packages)))
       if (existsSync(`${root}${path}`)) present.add(name)
@@ -30,23 +36,41 @@ async function prepareMachines(stage: TestTwin): Promise<void> {
   spawn('ip', ['netns', 'exec', simulatedWanNetnsName, 'sh', '-ec', qnetd, images['n1']!.folder], { stdio: 'ignore' })
 }
 
-const { base, context, nodes, twin, sh, quorate, sideOf, pass } = await startOperatedTwin(prepareMachines)
+const operator = await startOperatedTwin(prepareMachines)
+const { context, folder, nodes, twin, sh, quorate, sideOf, pass } = operator
+const publicAddresses = { n1: '198.51.100.21', n3: '192.0.2.23' }
+const pebble = await startPebble({
+  folder: join(folder, 'pebble'),
+  address: authorityAddress,
+  enter: ['ip', 'netns', 'exec', simulatedWanNetnsName],
+  resolvesTo: publicAddresses.n1,
+})
+const certified = [...withCertificate, ...trustAuthority(pebble.directoryRoot)]
+const target = await operator.changed(certified)
 const onAll = (script: string) => Promise.all(nodes.map((node) => sh(node, script)))
 
 async function deployWithoutSteps() {
-  const options = { former: base, adopt: false, without: [] }
-  const outcome = await context.deploy(sideOf(base), options, context.reportEvent).outcome
+  const options = { former: target, adopt: false, without: [] }
+  const outcome = await context.deploy(sideOf(target), options, context.reportEvent).outcome
   assert.equal([outcome?.exit, outcome?.failure, outcome?.steps], [0, null, []])
   return outcome?.repairedUnits
 }
 
 async function findFailedProbes(node: string): Promise<readonly string[]> {
   const failures = []
-  for (const probe of base.hosts[node]!.parts.flatMap((part) => part.probe)) {
+  for (const probe of target.hosts[node]!.parts.flatMap((part) => part.probe)) {
     const result = await twin.machine(node).exec(['env', '--chdir=/', 'timeout', '20', ...probe.run])
     failures.push(describeProbeFailure(probe, { ...result, exit: result.exit ?? 255 }))
   }
   return failures.filter((failure) => failure !== null)
+}
+
+async function assertCertificateIsServed(): Promise<void> {
+  await waitUntil(() =>
+    requestVerified({ address: publicAddresses.n1, name: 'site.example.com', root: pebble.issuingRoot }),
+  )
+  await sh('n1', 'systemctl start quorate-acme.service')
+  assert.equal(pebble.counts(), { orders: 1, certificates: 1 })
 }
 
 async function assertEverythingWorks(): Promise<void> {
@@ -59,7 +83,11 @@ async function assertEverythingWorks(): Promise<void> {
   for (const address of ['10.7.0.11', '10.9.0.11'])
     await waitUntil(() => sh('n1', `curl -fsS http://${address}:81/-/ready`))
   await waitUntil(() => onAll("corosync-quorumtool -s | grep '^Total votes: *5'"))
-  assert.equal(await quorate('drift'), { exit: 0, out: 'no drift on 3 hosts\n' })
+  await assertCertificateIsServed()
+  for (const address of Object.values(publicAddresses))
+    await waitUntil(() => local(`socat -u tcp:${address}:2222,connect-timeout=5,readbytes=3 - | grep SSH`))
+  await waitUntil(() => sh('n2', "getent -s dns hosts n3 | grep '^10.7.0.13 '"))
+  assert.equal(await quorate('drift'), { exit: 0, out: 'no drift on 4 hosts\n' })
   assert.is(await deployWithoutSteps(), undefined)
 }
 
@@ -76,6 +104,11 @@ assert.equal(
   await onAll('systemctl is-enabled tinc babeld'),
   nodes.map(() => 'enabled\ndisabled'),
 )
+
+context.reportStage('a second commit installs dehydrated and orders a certificate')
+for (const edit of certified) applyLabEdit(join(folder, 'repository/lab'), edit)
+await operator.deploy(certified)
+await assertCertificateIsServed()
 
 context.reportStage('everything works after a reboot')
 await Promise.all(nodes.map(reboot))
@@ -117,4 +150,5 @@ assert.is(await sh('n3', 'systemctl show -P ActiveState tinc@retired'), 'inactiv
 
 context.reportStage('the actions that remove a VPN also remove the link of its repair')
 assert.is(await sh('n3', "systemctl disable tinc@inner; find /etc/systemd/system -type l -name 'tinc@inner*'"), '')
+pebble.stop()
 await pass()
