@@ -71,8 +71,8 @@ test('apt sources, packages, unit repairs and tasks send the recorded calls', ()
 test('setting up the quorum device and forming the cluster send the recorded calls', () =>
   useAndClose(startPairWithDevice('proxmox'), (bench) => assertRecorded('cluster', bench, renderPair('proxmox'))))
 
-/** Simulated nodes have neither Proxmox VE's parsers nor vzdump, so this test double answers for them. */
-function addParsersAndVzdump(connect: SshHostConnector): SshHostConnector {
+/** Simulated nodes lack Proxmox VE's parsers, so this test double answers for them. */
+function addParsers(connect: SshHostConnector): SshHostConnector {
   return async (host, ...route) => {
     const remote = await connect(host, ...route)
     return {
@@ -80,8 +80,7 @@ function addParsersAndVzdump(connect: SshHostConnector): SshHostConnector {
       exec(command, stdin, ...rest) {
         const { verb } = parseHostCall(host, stdin)
         if (verb === 'parse') return Promise.resolve({ exit: 0, stdout: 'parsed\nend\n', stderr: '' })
-        const input = stdin.replace(/^run\tvzdump\t(\d+).*/m, 'run\techo\tINFO: Finished Backup of VM $1 (00:00:01)')
-        return remote.exec(command, input, ...rest)
+        return remote.exec(command, stdin, ...rest)
       },
     }
   }
@@ -107,7 +106,7 @@ test('renaming, backing up and migrating a guest, and a realm sync, send the rec
     await assertRecorded('rename-guest', bench, labWith('docs', 'pve1', 8), { relocatesGuests: true })
 
     writeHostFile(bench, 'pve1', 'run/sim/api/cluster/backup.json', '[{"vmid":"110","storage":"local"}]')
-    const connect = addParsersAndVzdump(bench.connect)
+    const connect = addParsers(bench.connect)
     await assertRecorded('back-up-guest', bench, labWith('docs', 'pve1', 9), { backupFirst: true, connect })
 
     const realm = 'realms: { people: { servers: [192.0.2.55], baseDn: "dc=lab", userAttribute: uid, sync: {} } }\n'

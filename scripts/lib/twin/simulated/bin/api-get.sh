@@ -44,8 +44,20 @@ list_storages() {
   done
 }
 
+# $1 is the storage. A shared one has the backups of all nodes.
+list_backups() {
+  for file in "${root%/*}"/*/run/backups/"$1".vzdump-*-"${vmid:+$vmid-}"*; do
+    [ -f "$file" ] || continue
+    case $file in "$root"/*) ;; *) storages | grep -q "^$1 .* 1\$" || continue ;; esac
+    name=${file##*/"$1".}
+    owner=${name#vzdump-*-}
+    printf '{"content":"backup","ctime":%s,"vmid":%s,"volid":"%s:backup/%s"}\n' "$(date -r "$file" +%s)" "${owner%%-*}" "$1" "$name"
+  done
+}
+
 # $1 is the storage. Importable images are listed for every VMID.
 list_content() {
+  case $content in '' | backup) list_backups "$1" ;; esac
   [ "$content" != backup ] || return 0
   for file in "$root/run/volumes/$1.vm-${vmid:+$vmid-}"*; do
     owner=${file##*.vm-}
