@@ -65,7 +65,7 @@ export function findLeftovers(folder: string): readonly string[] {
 }
 
 /** An expired lease does not count, because it blocks nothing and a run with nothing to do does not remove it. */
-function isLeased(folder: string): boolean {
+export function isLeased(folder: string): boolean {
   const file = join(folder, 'var/lib/quorate/lease')
   if (!existsSync(file)) return false
   const [, expiry, boot] = readFileSync(file, 'utf8').split(' ')

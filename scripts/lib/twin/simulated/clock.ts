@@ -13,6 +13,8 @@ export interface SimulatedClock extends Clock {
   after(ms: number, callback: () => void): () => void
   /** Keeps the clock at real speed until the returned function is first called. */
   markBusy(): () => void
+  /** Like `sleep`, but the clock is sped up even while hosts are busy. For a program that is slow on purpose. */
+  sleepDespiteWork(ms: number): Promise<void>
 }
 
 interface PendingTimer {
@@ -34,7 +36,8 @@ export function createSimulatedClock(pace: number): SimulatedClock {
   if (!(pace > 0 && Number.isFinite(pace))) throw new RangeError(`pace must be a number greater than 0, not ${pace}`)
   const started = { lab: Date.now(), wall: performance.now() }
   const slow = Math.min(1, pace)
-  let [busyCount, skipped] = [0, 0]
+  let [busyCount, hurryCount, skipped] = [0, 0, 0]
+  const isBusy = () => busyCount > 0 && hurryCount === 0
   let timer: NodeJS.Timeout | undefined
   /** Sorted by due time. */
   let pending: readonly PendingTimer[] = []
@@ -45,9 +48,9 @@ export function createSimulatedClock(pace: number): SimulatedClock {
     const [next] = pending
     if (next === undefined) return
     const remainingMs = () => Math.max(0, next.due - now())
-    const ms = Math.ceil(busyCount > 0 ? remainingMs() / slow : Math.min(maxRealWaitMs, remainingMs() / pace))
+    const ms = Math.ceil(isBusy() ? remainingMs() / slow : Math.min(maxRealWaitMs, remainingMs() / pace))
     timer = setTimeout(() => {
-      if (busyCount === 0) skipped += Math.min(remainingMs(), ms * (pace - slow))
+      if (!isBusy()) skipped += Math.min(remainingMs(), ms * (pace - slow))
       if (remainingMs() > 0) return reschedule()
       cancel(next)
       next.callback()
@@ -77,6 +80,12 @@ export function createSimulatedClock(pace: number): SimulatedClock {
     maxPollIntervalMs: 8000,
     now,
     sleep: (ms) => new Promise((resolve) => void schedule(ms, true, resolve)),
+    async sleepDespiteWork(ms) {
+      hurryCount += 1
+      await new Promise<void>((resolve) => void schedule(ms, true, resolve))
+      hurryCount -= 1
+      reschedule()
+    },
     after(ms, callback) {
       const entry = schedule(ms, false, callback)
       return () => cancel(entry)

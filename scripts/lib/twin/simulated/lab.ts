@@ -12,8 +12,7 @@ import { listSshRouteEndpoints, type SshEndpoint } from '../../bundle/ssh-endpoi
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { HostConfigBundle, LabRendering, SshRoute } from '../../bundle/rendering.ts'
 import { quoratePackageRoot } from '../../roots.ts'
-import type { Clock } from '../../deployment/clock.ts'
-import { createSimulatedClock } from './clock.ts'
+import { createSimulatedClock, type SimulatedClock } from './clock.ts'
 import { preconfigureSimulatedHost } from './preconfigure-host.ts'
 import { createSimulatedCluster } from './preformed-cluster.ts'
 import { installSimulatedDebian, simulatedHostStateFolder } from './install-debian.ts'
@@ -65,7 +64,7 @@ export interface SimulatedLab {
   readonly knownHosts: string
   /** The only key that may log in, in OpenSSH format. It is generated at startup and never written to a file. */
   readonly privateKey: string
-  readonly clock: Clock
+  readonly clock: SimulatedClock
   /** The folder that serves as a host's root directory. */
   folder(host: string): string
   node(host: string): SimulatedHost

@@ -1,0 +1,243 @@
+/** What can happen in a history. Edits of the lab add up until the next deployment commits them. */
+import { appendFileSync, existsSync } from 'node:fs'
+import { join } from 'node:path'
+import fc from 'fast-check'
+import { readClusterState } from './cluster-state.ts'
+import { commitLab, deployAndCheck, settleAndCheck, type HistoryModel, type HistorySystem } from './history.ts'
+import {
+  findModelGuest,
+  guestSlots,
+  newModelGuest,
+  nodeNames,
+  otherNode,
+  vmids,
+  type ModelGuest,
+  type ModelLab,
+  type ModelNode,
+  type ModelVmid,
+} from './lab-model.ts'
+import { recover } from './recovery.ts'
+import type { DeployerFlags, RunFault } from './run-deployer.ts'
+
+export type HistoryCommand = fc.AsyncCommand<HistoryModel, HistorySystem>
+
+/** A command prints as the call that creates it, so that a failed history can be pasted into a test. */
+function command(
+  name: string,
+  args: readonly unknown[],
+  check: (model: Readonly<HistoryModel>) => boolean,
+  run: (model: HistoryModel, system: HistorySystem) => Promise<void> | void,
+): HistoryCommand {
+  const text = `${name}(${args.map((arg) => JSON.stringify(arg)).join(', ')})`
+  return {
+    check,
+    async run(model, system) {
+      system.count('commands', name)
+      system.note(text)
+      await run(model, system)
+    },
+    toString: () => text,
+  }
+}
+
+function editLab(
+  name: string,
+  args: readonly unknown[],
+  edit: (lab: ModelLab) => Partial<ModelLab>,
+  check: (lab: ModelLab) => boolean = () => true,
+): HistoryCommand {
+  return command(
+    name,
+    args,
+    ({ lab }) => check(lab),
+    (model) => void (model.lab = { ...model.lab, ...edit(model.lab) }),
+  )
+}
+
+function editGuest(
+  name: string,
+  args: readonly [ModelVmid, ...unknown[]],
+  edit: (guest: ModelGuest) => Partial<ModelGuest>,
+): HistoryCommand {
+  const [vmid] = args
+  return editLab(
+    name,
+    args,
+    (lab) => ({ guests: lab.guests.map((guest) => (guest.vmid === vmid ? { ...guest, ...edit(guest) } : guest)) }),
+    (lab) => findModelGuest(lab, vmid) !== undefined,
+  )
+}
+
+export const addGuest = (vmid: ModelVmid, node: ModelNode): HistoryCommand =>
+  editLab(
+    'addGuest',
+    [vmid, node],
+    ({ guests }) => ({ guests: [...guests, newModelGuest(vmid, node)] }),
+    (lab) => findModelGuest(lab, vmid) === undefined,
+  )
+
+export const removeGuest = (vmid: ModelVmid): HistoryCommand =>
+  editLab(
+    'removeGuest',
+    [vmid],
+    ({ guests }) => ({ guests: guests.filter((guest) => guest.vmid !== vmid) }),
+    (lab) => findModelGuest(lab, vmid) !== undefined,
+  )
+
+export const moveGuest = (vmid: ModelVmid): HistoryCommand =>
+  editGuest('moveGuest', [vmid], ({ node }) => ({ node: otherNode(node) }))
+
+export const renameGuest = (vmid: ModelVmid): HistoryCommand =>
+  editGuest('renameGuest', [vmid], ({ name }) => ({ name: guestSlots[vmid].names.find((each) => each !== name) ?? '' }))
+
+const guestChanges = {
+  memory: ({ memoryMiB }) => ({ memoryMiB: memoryMiB === 1024 ? 2048 : 1024 }),
+  'larger disk': ({ diskGiB }) => ({ diskGiB: diskGiB + 1 }),
+  'second disk': ({ hasSecondDisk }) => ({ hasSecondDisk: !hasSecondDisk }),
+  'with a restart': ({ hasExtra }) => ({ hasExtra: !hasExtra }),
+  'bad option': () => ({ hasBadOption: true }),
+} satisfies Record<string, (guest: ModelGuest) => Partial<ModelGuest>>
+
+export const changeGuest = (vmid: ModelVmid, change: keyof typeof guestChanges): HistoryCommand =>
+  editGuest('changeGuest', [vmid, change], guestChanges[change])
+
+const serviceChanges = {
+  'motd on nodes': ({ motd }) => ({ motd: { on: 'nodes', text: `${motd?.text ?? ''}welcome\n` } }),
+  'motd on all': ({ motd }) => ({ motd: { on: 'all', text: `${motd?.text ?? ''}welcome\n` } }),
+  'no motd': () => ({ motd: null }),
+  hosts: ({ hostsOn }) => ({ hostsOn: hostsOn === 'all' ? 'nodes' : 'all' }),
+} satisfies Record<string, (lab: ModelLab) => Partial<ModelLab>>
+
+export const changeService = (change: keyof typeof serviceChanges): HistoryCommand =>
+  editLab('changeService', [change], serviceChanges[change])
+
+const mistakes = {
+  'failing probe': { hasFailingProbe: true },
+  'closed port': { hasClosedPort: true },
+  'short retention': { hasShortRetention: true },
+} satisfies Record<string, Partial<ModelLab>>
+
+export const makeMistake = (mistake: keyof typeof mistakes): HistoryCommand =>
+  editLab('makeMistake', [mistake], () => mistakes[mistake])
+
+export const editFileByHand = (host: ModelNode | ModelVmid): HistoryCommand =>
+  command(
+    'editFileByHand',
+    [host],
+    () => true,
+    (_model, { bench }) => {
+      const path = join(bench.hosts.folder(typeof host === 'number' ? guestSlots[host].names[0] : host), 'etc/hosts')
+      if (existsSync(path)) appendFileSync(path, '192.0.2.99 printer\n')
+    },
+  )
+
+const manualChanges = ['memory', 'migrate', 'stop'] as const
+
+export const editGuestByHand = (vmid: ModelVmid, change: (typeof manualChanges)[number]): HistoryCommand =>
+  command(
+    'editGuestByHand',
+    [vmid, change],
+    ({ commits, deployed }) => commits.slice(0, deployed + 1).some((lab) => findModelGuest(lab, vmid) !== undefined),
+    async (model, system) => {
+      const node = readClusterState(system.bench.hosts).guests.get(vmid)?.node ?? 'pve1'
+      const { tool } = guestSlots[vmid]
+      const live = tool === 'pct' ? ['--restart'] : ['--online', '--with-local-disks']
+      const args = {
+        memory: ['set', vmid, '--memory', 3072],
+        migrate: ['migrate', vmid, otherNode(node), ...live],
+        stop: ['stop', vmid],
+      }[change]
+      if (system.bench.type(node, tool, ...args) && change === 'migrate') {
+        const committed = model.commits.slice(model.deployed).flatMap((lab) => findModelGuest(lab, vmid)?.node ?? [])
+        model.staysWith.set(vmid, committed)
+      }
+      await settleAndCheck(model, system)
+    },
+  )
+
+/**
+ * What the administrator does if the run fails. "retry" runs the same again without waiting, and "go on" leaves the
+ * recovery to a later command or to the end of the history.
+ */
+const reactions = ['recover', 'retry', 'revert', 'go on'] as const
+type Reaction = (typeof reactions)[number]
+
+export const deploy = (flags: DeployerFlags, fault: RunFault | null, reaction: Reaction): HistoryCommand =>
+  command(
+    'deploy',
+    [flags, fault, reaction],
+    (model) => model.failed !== null || model.lab !== model.commits.at(-1) || fault === null,
+    async (model, system) => {
+      await deployAndCheck(model, system, flags, fault)
+      if (model.failed !== null && reaction === 'retry') await deployAndCheck(model, system, flags, null)
+      await settleAndCheck(model, system)
+      const revert = revertCommit()
+      if (model.failed !== null && reaction === 'revert' && revert.check(model)) await revert.run(model, system)
+      if (reaction !== 'go on') await recover(model, system, flags)
+    },
+  )
+
+/** Discards uncommitted edits, reverts the last commit and deploys that. */
+export const revertCommit = (): HistoryCommand =>
+  command(
+    'revertCommit',
+    [],
+    ({ commits }) => commits.length > 1,
+    async (model, system) => {
+      model.lab = model.commits.at(-2) ?? model.lab
+      await commitLab(model, system)
+      await deployAndCheck(model, system, {}, null)
+      await settleAndCheck(model, system)
+    },
+  )
+
+const keysOf = <Key extends string>(values: Record<Key, unknown>) => fc.constantFrom(...(Object.keys(values) as Key[]))
+const anyVmid = fc.constantFrom(...vmids)
+const anyNode = fc.constantFrom(...nodeNames)
+const upTo = (max: number) => fc.integer({ min: 1, max })
+
+const anyCall = fc.oneof(
+  fc.record({ among: fc.constant('changing' as const), nth: fc.constantFrom(1, 1, 2, 3) }),
+  fc.record({ among: fc.constant('any' as const), nth: upTo(8) }),
+)
+const anyFault: fc.Arbitrary<RunFault | null> = fc.oneof(
+  fc.constant(null),
+  fc
+    .tuple(anyCall, fc.constantFrom('fails', 'keeps-failing', 'fails-afterwards'))
+    .map(([call, how]) => ({ ...call, how })),
+  fc
+    .tuple(anyCall, fc.constantFrom(10, 45, 150))
+    .map(([call, seconds]) => ({ ...call, how: 'slow', seconds }) as const),
+  fc.record({ how: fc.constant('killed' as const), nth: upTo(16), when: fc.constantFrom('before', 'during') }),
+)
+const anyFlags = fc.constantFrom<DeployerFlags[]>({}, {}, {}, { backupFirst: true }, { postponeRestarts: true })
+
+const weighted = (weight: number, arbitrary: fc.Arbitrary<HistoryCommand>) =>
+  Array.from({ length: weight }, () => arbitrary)
+
+/** fast-check chooses among these with equal chances. */
+export const commandArbitraries: fc.Arbitrary<HistoryCommand>[] = [
+  ...weighted(
+    3,
+    fc.tuple(anyVmid, anyNode).map((args) => addGuest(...args)),
+  ),
+  ...weighted(
+    4,
+    fc.tuple(anyVmid, keysOf(guestChanges)).map((args) => changeGuest(...args)),
+  ),
+  ...weighted(3, anyVmid.map(moveGuest)),
+  ...weighted(3, anyVmid.map(renameGuest)),
+  ...weighted(2, anyVmid.map(removeGuest)),
+  ...weighted(2, keysOf(serviceChanges).map(changeService)),
+  ...weighted(
+    2,
+    fc.constantFrom('failing probe', 'failing probe', 'closed port', 'closed port', 'short retention').map(makeMistake),
+  ),
+  fc.oneof(anyNode, anyVmid).map(editFileByHand),
+  fc.tuple(anyVmid, fc.constantFrom(...manualChanges)).map((args) => editGuestByHand(...args)),
+  fc.constant(null).map(revertCommit),
+  ...weighted(
+    6,
+    fc.tuple(anyFlags, anyFault, fc.constantFrom(...reactions)).map((args) => deploy(...args)),
+  ),
+]

@@ -1,0 +1,109 @@
+/** The model of a history, and the deployment after which its invariants are asserted. */
+import { readClusterState } from './cluster-state.ts'
+import type { HistoryBench } from './history-bench.ts'
+import { findLosses, findViolations, isMoveReportedAsPending } from './invariants.ts'
+import { findModelGuest, initialLab, type ModelLab, type ModelNode, type ModelVmid } from './lab-model.ts'
+import { runDeployer, type DeployerFlags, type DeployerRun, type RunFault } from './run-deployer.ts'
+
+export interface HistoryModel {
+  /** The working tree. */
+  lab: ModelLab
+  /** Oldest first. */
+  readonly commits: ModelLab[]
+  /** The index of the commit whose run last ended with 0. */
+  deployed: number
+  /**
+   * For a guest that an administrator has moved, or was told to move, the values of `node` that leave it where it is:
+   * quorate moves it "only when you next change node" (docs/guests.md).
+   */
+  readonly staysWith: Map<ModelVmid, readonly ModelNode[]>
+  /** The last run, if it did not end with 0. */
+  failed: DeployerRun | null
+  /** False while a killed run's timers and jobs may still be working. */
+  isQuiet: boolean
+}
+
+export interface HistorySystem {
+  readonly bench: HistoryBench
+  /** Counts an event for the summary. */
+  count(group: 'commands' | 'faults' | 'exit codes' | 'failure codes', name: string): void
+  /** Adds a line to the account that a failed test prints. */
+  note(line: string): void
+}
+
+export function createHistoryModel(): HistoryModel {
+  return { lab: initialLab, commits: [initialLab], deployed: 0, staysWith: new Map(), failed: null, isQuiet: true }
+}
+
+/** Does nothing if the working tree is unchanged. */
+export async function commitLab(model: HistoryModel, { bench }: HistorySystem): Promise<void> {
+  if (JSON.stringify(model.lab) === JSON.stringify(model.commits.at(-1))) return
+  model.commits.push(model.lab)
+  await bench.commit(model.lab)
+}
+
+/** Commits and deploys. Throws if an invariant is violated. */
+export async function deployAndCheck(
+  model: HistoryModel,
+  system: HistorySystem,
+  flags: DeployerFlags,
+  fault: RunFault | null,
+): Promise<DeployerRun> {
+  const { bench } = system
+  await commitLab(model, system)
+  const before = readClusterState(bench.hosts)
+  const run = await runDeployer(bench, flags, fault)
+  const after = readClusterState(bench.hosts)
+  account(system, flags, fault, run)
+  const { lab } = model
+  const deployed = model.commits[model.deployed] ?? initialLab
+  // "First deployments never migrate guests", which includes that of a guest that exists already.
+  const isAdopted = (vmid: ModelVmid) =>
+    before.guests.has(vmid) && model.commits.slice(model.deployed).some((each) => !findModelGuest(each, vmid))
+  const staying = lab.guests.filter(
+    ({ vmid, node }) =>
+      isAdopted(vmid) || model.staysWith.get(vmid)?.includes(node) === true || isFailedMoveReverted(model, vmid),
+  )
+  const mayStay = new Set(staying.map(({ vmid }) => vmid))
+  const violations = findViolations({ ...run, lab, deployed, mayStay, before, after, wasAlone: model.isQuiet })
+  if (violations.length > 0) throw new Error(`${violations.join('\n')}\n\nThe run printed:\n${run.printed}`)
+  model.failed = run.outcome?.exit === 0 ? null : run
+  model.isQuiet &&= run.outcome !== null
+  for (const guest of lab.guests) {
+    const isAway = after.guests.get(guest.vmid)?.node !== guest.node
+    if (isAway && (model.failed === null || isMoveReportedAsPending(run, guest)))
+      model.staysWith.set(guest.vmid, [guest.node])
+    else if (model.failed === null) model.staysWith.delete(guest.vmid)
+  }
+  if (model.failed === null) model.deployed = model.commits.length - 1
+  return run
+}
+
+/**
+ * A known fault, which is excluded here: if a run migrates a guest and then fails, reverting its commit exits with 0,
+ * leaves the guest on the new node, and does not say so. The hosts have no record that tells this from a move by hand.
+ */
+function isFailedMoveReverted({ commits, deployed }: HistoryModel, vmid: ModelVmid): boolean {
+  const nodes = commits.slice(deployed).map((lab) => findModelGuest(lab, vmid)?.node)
+  return nodes.slice(nodes.indexOf(nodes.at(-1))).some((node) => node !== nodes.at(-1))
+}
+
+/** Lets timers and background jobs finish, which must not lose anything either. */
+export async function settleAndCheck(model: HistoryModel, { bench }: HistorySystem): Promise<void> {
+  const before = readClusterState(bench.hosts)
+  await bench.settle()
+  model.isQuiet = true
+  const losses = findLosses(before, readClusterState(bench.hosts))
+  if (losses.length > 0) throw new Error(losses.join('\n'))
+}
+
+function account(system: HistorySystem, flags: DeployerFlags, fault: RunFault | null, run: DeployerRun): void {
+  const { outcome, wasDisturbed } = run
+  const ending = outcome === null ? 'killed' : `exit ${outcome.exit}`
+  const { code, what, now, next } = outcome?.failure ?? {}
+  system.count('exit codes', ending)
+  if (code !== undefined) system.count('failure codes', code)
+  if (fault !== null) system.count('faults', wasDisturbed ? fault.how : 'not reached')
+  const failure = code === undefined ? '' : `, ${code}: ${what} | ${now} | ${next}`
+  system.note(`  run ${JSON.stringify(flags)}${wasDisturbed ? ' with the fault' : ''}: ${ending}${failure}`)
+}

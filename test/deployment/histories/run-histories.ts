@@ -1,0 +1,60 @@
+/** Runs histories on fresh copies of the hosts, and counts what happened in them. */
+import fc from 'fast-check'
+import { useAndClose } from '../../tools/closing.ts'
+import { commandArbitraries, deploy, type HistoryCommand } from './commands.ts'
+import { startHistoryBench } from './history-bench.ts'
+import { createHistoryModel, type HistorySystem } from './history.ts'
+
+/** By group, such as "exit codes", and name. */
+export type HistoryCounts = Map<string, Map<string, number>>
+
+/** Every history ends with a deployment that leads to exit 0. Throws with an account of it if an invariant is violated. */
+export function runHistory(commands: Iterable<HistoryCommand>, counts: HistoryCounts = new Map()): Promise<void> {
+  return useAndClose(startHistoryBench(), async (bench) => {
+    const account: string[] = []
+    const model = createHistoryModel()
+    const real: HistorySystem = {
+      bench,
+      count(group, name) {
+        const names = counts.get(group) ?? new Map<string, number>()
+        counts.set(group, names.set(name, (names.get(name) ?? 0) + 1))
+      },
+      note: (line) => void account.push(line),
+    }
+    try {
+      await fc.asyncModelRun(() => ({ model, real }), commands)
+      if (model.failed !== null || model.lab !== model.commits.at(-1))
+        await deploy({}, null, 'recover').run(model, real)
+    } catch (error) {
+      const { message } = error as Error
+      throw new Error(`${account.join('\n')}\n\n${message}`, { cause: error })
+    }
+  })
+}
+
+export interface RandomHistoryOptions {
+  readonly seed: number
+  readonly maxCommands: number
+  /** For how long fast-check may look for a shorter history that fails too. */
+  readonly shrinkMs?: number
+}
+
+/** Runs the one history that the seed generates. Returns the account of its failure, or null. */
+export async function runRandomHistory(
+  { seed, maxCommands, shrinkMs = 0 }: RandomHistoryOptions,
+  counts: HistoryCounts,
+): Promise<string | null> {
+  let deadline = Infinity
+  const property = fc.asyncProperty(fc.commands(commandArbitraries, { maxCommands, size: 'max' }), async (commands) => {
+    if (Date.now() > deadline) return
+    await runHistory(commands, counts).finally(() => (deadline = Math.min(deadline, Date.now() + shrinkMs)))
+  })
+  const result = await fc.check(property, { seed, numRuns: 1, unbiased: true, endOnFailure: shrinkMs === 0 })
+  return result.failed ? `The history with the seed ${seed} failed:\n${(result.errorInstance as Error).message}` : null
+}
+
+export function formatHistoryCounts(counts: HistoryCounts): string {
+  const formatGroup = (names: ReadonlyMap<string, number>) =>
+    [...names.keys()].toSorted().map((name) => `${name} ${names.get(name)}`)
+  return [...counts].map(([group, names]) => `${group}: ${formatGroup(names).join(', ')}\n`).join('')
+}
