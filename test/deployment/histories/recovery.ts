@@ -30,7 +30,10 @@ const adviceByCode: Readonly<Partial<Record<FailureCode, Advice>>> = {
   'guest-create-failed': fixAndRetry,
   'guest-migration-failed': fixAndRetry,
   'guest-relocation-timeout': fixAndRetry,
-  'no-safe-order': { says: /write {2}disk: \d+GiB/, follow: (_, lab, bench) => keepDiskSizes(lab, bench) },
+  'no-safe-order': {
+    says: /write {2}disk: \d+GiB|use both ports/,
+    follow: ({ what }, lab, bench) => (what.includes('port 2222') ? correctPort(lab) : keepDiskSizes(lab, bench)),
+  },
   'deployment-held': {
     says: /--at \w+/,
     follow: ({ next }) => ({ flags: { at: /--at (\w+)/.exec(next)?.[1] ?? '' } }),
@@ -40,11 +43,7 @@ const adviceByCode: Readonly<Partial<Record<FailureCode, Advice>>> = {
     follow: ({ next }) => ({ flags: { override: next.match(/(?<=--override )\S+/g) ?? [] } }),
   },
   'unmanaged-files': { says: /--adopt/, follow: () => ({ flags: { adopt: true } }) },
-  // The advice is to open the port that the lab names. Here that port is the fault, so it is corrected instead.
-  'ssh-lockout': {
-    says: /Port 2222|restore the old settings in the lab/,
-    follow: (_, lab) => (lab.hasClosedPort ? { lab: { ...lab, hasClosedPort: false } } : null),
-  },
+  'ssh-lockout': { says: /Port 2222|restore the old settings in the lab/, follow: (_, lab) => correctPort(lab) },
   'cluster-config-unsafe': {
     says: /--accept-loss backups@/,
     follow: ({ next }, lab) =>
@@ -61,6 +60,11 @@ function fixMistake({ what, where }: Failure, lab: ModelLab, bench: HistoryBench
   if (what.includes('bogus') && lab.guests.some(({ hasBadOption }) => hasBadOption))
     return { lab: { ...lab, guests: lab.guests.map((guest) => ({ ...guest, hasBadOption: false })) } }
   return /shrink/.test(what) ? keepDiskSizes(lab, bench) : null
+}
+
+/** The advice is to open the port that the lab names. Here that port is the fault, so it is corrected instead. */
+function correctPort(lab: ModelLab): Remedy {
+  return lab.hasClosedPort ? { lab: { ...lab, hasClosedPort: false } } : null
 }
 
 function keepDiskSizes(lab: ModelLab, { hosts }: HistoryBench): Remedy {
