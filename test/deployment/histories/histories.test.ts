@@ -10,7 +10,8 @@ const givenSeed = process.env['QUORATE_HISTORY_SEED']
 const longHistory = 30
 
 async function assertShortHistories(): Promise<void> {
-  for (const seed of [1, 2, 3]) {
+  // Between them, these have a kill, a revert, a rollback, a call that keeps failing and a slow one.
+  for (const seed of [26, 35, 331]) {
     const failure = await runRandomHistory({ seed, maxCommands: 5 }, new Map())
     assert.ok(failure === null, failure ?? '')
   }
