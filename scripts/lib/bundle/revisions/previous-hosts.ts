@@ -1,6 +1,7 @@
 /** Finds the hosts of earlier revisions that may still be deployed, because their files have to be removed. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import { FailureError } from '../../failure.ts'
+import { findGuestRenames, renameGuestsInAllBundles } from '../guests/guest-renames.ts'
 import type { HostConfigBundle } from '../rendering.ts'
 import type { GitRepository } from './git.ts'
 import { renderLabAtGitRevision, type RevisionRenderRequest } from './render-revision.ts'
@@ -21,14 +22,19 @@ export interface TargetHeadAndDeployedCommits {
  * - HEAD's parent, unless the last deployed commit is being deployed again. The parent's run may have stopped halfway,
  * and the parent is the best guess if no deployed commit is known.
  * - HEAD, if another commit is being deployed.
+ * A renamed guest has the name that it has in `target`.
  * Throws a FailureError if the deployed commit cannot be rendered.
  */
 export async function loadHostsFromEarlierRevisions(
   request: Omit<RevisionRenderRequest, 'revision'>,
   git: GitRepository,
   { commit, head, deployed }: TargetHeadAndDeployedCommits,
+  target: PerHost<HostConfigBundle>,
 ): Promise<PerHost<HostConfigBundle>> {
-  const hostsAt = async (revision: string) => (await renderLabAtGitRevision({ ...request, revision })).rendering.hosts
+  const hostsAt = async (revision: string) => {
+    const { hosts } = (await renderLabAtGitRevision({ ...request, revision })).rendering
+    return renameGuestsInAllBundles(hosts, findGuestRenames(hosts, target))
+  }
   const hostsIfRenderable = async (revision: string | null): Promise<PerHost<HostConfigBundle>> => {
     if (revision === null || revision === deployed) return {}
     try {

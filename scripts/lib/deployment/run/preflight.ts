@@ -180,14 +180,13 @@ const preflightChecks: PreflightChecks = {
   },
 
   access: {
-    async newUsersAndPortsGetOpened({ run, state: { rollout, before, target } }) {
+    async newUsersAndPortsGetOpened({ run, state: { rollout, before, target, facts } }) {
       const deployedRoutes = Object.fromEntries(Object.values(before).map(({ host, way }) => [host, way]))
-      await refuseLoginsThatSshdWouldReject(
-        run.session,
-        rollout,
-        { ...run.formerWays, ...deployedRoutes },
-        target.hosts,
+      // An earlier commit may list a guest that was never created, and that has no sshd to ask.
+      const routes = Object.entries({ ...run.formerWays, ...deployedRoutes }).filter(
+        ([host]) => facts.get(host)?.unmade !== true,
       )
+      await refuseLoginsThatSshdWouldReject(run.session, rollout, Object.fromEntries(routes), target.hosts)
     },
     async newEndpointsHavePinnedKeys({ run, state }) {
       await refuseEndpointsWithoutPinnedKeys(run.session, state.rollout)

@@ -1,4 +1,3 @@
-import { findGuestRenames, renameGuestsInAllBundles } from '../../bundle/guests/guest-renames.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { loadHostsFromEarlierRevisions } from '../../bundle/revisions/previous-hosts.ts'
 import type { DeployRequest } from '../request.ts'
@@ -21,15 +20,9 @@ export async function selectHostsToDeploy(
 ): Promise<DeploymentHostSelection> {
   const { deployed, head } = refs
   const { rendering, git, commit, uncommitted, renderers, revisionRequest } = refs.target
-  const earlier =
-    git === null
-      ? {}
-      : await loadHostsFromEarlierRevisions(revisionRequest, git, {
-          commit: uncommitted ? null : commit,
-          head,
-          deployed,
-        })
-  const previous = renameGuestsInAllBundles(earlier, findGuestRenames(earlier, rendering.hosts))
+  const commits = { commit: uncommitted ? null : commit, head, deployed }
+  const previous =
+    git === null ? {} : await loadHostsFromEarlierRevisions(revisionRequest, git, commits, rendering.hosts)
   const wholeLab = addEmptyBundlesForRemovedNodes(rendering, previous)
   const unfinished = refs.unfinished === commit ? null : refs.unfinished
   return {
