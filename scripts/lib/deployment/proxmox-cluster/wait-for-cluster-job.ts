@@ -32,8 +32,8 @@ export async function waitForPvecmCreateOrJoin(
     isRunning: (status) => status.state === 'running',
     limitMs: timeoutMs * timeoutFactor(session),
     ifUnreachable: {
-      now: `pvecm may still be running on ${host} (quorate-cluster.service); the cluster may have no quorum until it finishes`,
-      next: `check that ${host} is reachable, then run quorate deploy again, which completes what pvecm began or rolls it back`,
+      now: `the job may still be running on ${host} (quorate-cluster.service); the cluster may have no quorum until it finishes`,
+      next: `check that ${host} is reachable, then run quorate deploy again, which completes the job or rolls it back`,
     },
   })
   return { move: state, output: output.trim() }
