@@ -50,7 +50,7 @@ test('a new server with another address takes the place of a dead one, and its g
     assert.equal([report.vacancy.place, report.guests.map(({ id }) => id)], ['joined', ['110', '111', '120']])
     const resources = join(bench.lab.folder('pve1'), 'run/sim/api/cluster/resources.json')
     mkdirSync(dirname(resources), { recursive: true })
-    writeFileSync(resources, JSON.stringify([{ vmid: 111, status: 'running' }]))
+    writeFileSync(resources, JSON.stringify([{ vmid: 111, type: 'lxc', node: 'pve3', status: 'running' }]))
     const { guests } = await runReplacePreparation(lab, { apply: false })
     const left = guests.map(({ id, name, fate }) => [id, name, fate.kind])
     assert.equal(left, [
