@@ -80,5 +80,27 @@ test('a renamed container keeps running, with its files', async () => {
   await assertServed()
 })
 
+test('a revert gives a container its node and its name back after the run that changed them has failed', async () => {
+  await nodes.sh('pve2', 'pct set 110 --delete mp0; pct reboot 110')
+  await assertServed()
+  const { service } = webServerService('blog', '192.0.2.110')
+  const failing = `late: { title: A mistake, layer: access, hosts: [pve1], files: [/etc/late], probe: [{ title: fails, run: ['false'], withinSeconds: 0 }] }\n`
+  user.shell('git mv lab/files/docs lab/files/blog')
+  user.commit({
+    'guests/docs.yaml': null,
+    'guests/blog.yaml': container('pve1'),
+    'services/custom.yaml': service + failing,
+    'files/pve1/etc/late': 'late\n',
+  })
+  await user.quorate('deploy --apply', 3)
+  assert.match(await nodes.sh('pve1', 'pct config 110'), /^hostname: blog$/m)
+  user.shell('git revert --no-edit HEAD')
+  await user.deploy()
+  assert.match(await nodes.sh('pve2', 'pct config 110'), /^hostname: docs$/m)
+  assert.is(await nodes.sh('pve1', 'ls /etc/pve/quorate/relocations'), '')
+  await assertServed()
+})
+
 test.after(() => nodes.twin.close())
+
 test.run()

@@ -83,8 +83,6 @@ export interface HostConfigBundle {
   readonly way: SshRoute
   /** The host has been removed from the lab, and this bundle is its final state. */
   readonly leaves?: true
-  /** Only in a node's manifest during a run: the guests that have yet to migrate away from it. */
-  readonly pendingMoves?: readonly { readonly name: string; readonly vmid: number }[]
   /** The settings of each service, against which a later change is evaluated. */
   readonly services: Readonly<Record<string, { readonly version: number; readonly settings: Json }>>
   readonly parts: readonly ServicePartManifest[]

@@ -11,6 +11,8 @@ export interface ObservedGuest {
   readonly isRunning: boolean
   readonly settings: Settings
   readonly pending: Settings
+  /** The name that a running VM still has, if it was renamed after its start. */
+  readonly bootName: string | undefined
   /** The random content of each volume on the guest's node, by volume ID. */
   readonly volumes: Settings
 }
@@ -56,6 +58,7 @@ function readGuest(hosts: SimulatedLab, node: ModelNode, vmid: ModelVmid): (read
     isRunning: existsSync(join(root, 'run/guests', String(vmid))),
     settings: parseSettings(main),
     pending: parseSettings(sections.find((section) => /^\[(PENDING|pve:pending)\]/.test(section)) ?? ''),
+    bootName: parseSettings(sections.find((section) => section.startsWith('[special:cloudinit]')) ?? '')['name'],
     volumes: Object.fromEntries(volumes.map(([name, content]) => [name.replace('.', ':'), content])),
   }
   return [[vmid, guest]]

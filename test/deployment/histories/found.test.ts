@@ -1,6 +1,6 @@
 /** The shortest histories that showed a fault. */
 import { test } from 'uvu'
-import { addGuest, changeService, deploy, makeMistake, renameGuest } from './commands.ts'
+import { addGuest, changeService, deploy, makeMistake, moveGuest, renameGuest } from './commands.ts'
 import { runHistory } from './run-histories.ts'
 
 test('a wrong SSH port can be corrected if its refused commit also renamed a guest', () =>
@@ -8,5 +8,14 @@ test('a wrong SSH port can be corrected if its refused commit also renamed a gue
 
 test('a wrong SSH port can be corrected if its refused commit also added a guest', () =>
   runHistory([addGuest(130, 'pve1'), makeMistake('closed port'), deploy({}, null, 'recover')]))
+
+test('a revert migrates a guest back after its run has failed', () =>
+  runHistory([moveGuest(110), makeMistake('failing probe'), deploy({}, null, 'revert')]))
+
+// The calls record the rename, set the name, and reboot the VM.
+for (const reaction of ['revert', 'recover'] as const)
+  for (const nth of [1, 2, 3])
+    test(`a VM has the lab's name after a kill at call ${nth} of its rename and "${reaction}"`, () =>
+      runHistory([renameGuest(120), deploy({}, { how: 'killed', nth, when: 'before' }, reaction)]))
 
 test.run()

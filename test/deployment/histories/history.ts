@@ -1,5 +1,5 @@
 /** The model of a history, and the deployment after which its invariants are asserted. */
-import { nameKey, readClusterState } from './cluster-state.ts'
+import { readClusterState } from './cluster-state.ts'
 import type { HistoryBench } from './history-bench.ts'
 import { findLosses, findViolations, isMoveReportedAsPending } from './invariants.ts'
 import { findModelGuest, initialLab, type ModelLab, type ModelNode, type ModelVmid } from './lab-model.ts'
@@ -17,10 +17,8 @@ export interface HistoryModel {
    * quorate moves it "only when you next change node" (docs/guests.md).
    */
   readonly staysWith: Map<ModelVmid, readonly ModelNode[]>
-  /** The guests whose name is not compared, because of a known fault (see `isReverted`). */
-  readonly misnamed: Set<ModelVmid>
-  /** Whether a run was killed or left changes behind since the last exit 0. */
-  isHalfway: boolean
+  /** The VMs that the administrator was told to reboot for their new name. */
+  readonly mayKeepName: Set<ModelVmid>
   /** The last run, if it did not end with 0. */
   failed: DeployerRun | null
   /** False while a killed run's timers and jobs may still be working. */
@@ -41,8 +39,7 @@ export function createHistoryModel(): HistoryModel {
     commits: [initialLab],
     deployed: 0,
     staysWith: new Map(),
-    misnamed: new Set(),
-    isHalfway: false,
+    mayKeepName: new Set(),
     failed: null,
     isQuiet: true,
   }
@@ -74,18 +71,20 @@ export async function deployAndCheck(
   const isAdopted = (vmid: ModelVmid) =>
     before.guests.has(vmid) && model.commits.slice(model.deployed).some((each) => !findModelGuest(each, vmid))
   const staying = lab.guests.filter(
-    ({ vmid, node }) =>
-      isAdopted(vmid) || model.staysWith.get(vmid)?.includes(node) === true || isReverted(model, vmid, 'node'),
+    ({ vmid, node }) => isAdopted(vmid) || model.staysWith.get(vmid)?.includes(node) === true,
   )
   const mayStay = new Set(staying.map(({ vmid }) => vmid))
-  const { misnamed } = model
-  for (const { vmid } of lab.guests) if (model.isHalfway && isReverted(model, vmid, 'name')) misnamed.add(vmid)
+  const { mayKeepName } = model
+  for (const { vmid } of lab.guests) {
+    if (after.guests.get(vmid)?.bootName === undefined) mayKeepName.delete(vmid)
+    else if (run.printed.includes(`qm reboot ${vmid}`)) mayKeepName.add(vmid)
+  }
   const violations = findViolations({
     ...run,
     lab,
     deployed,
     mayStay,
-    misnamed,
+    mayKeepName,
     before,
     after,
     wasAlone: model.isQuiet,
@@ -93,9 +92,7 @@ export async function deployAndCheck(
   if (violations.length > 0) throw new Error(`${violations.join('\n')}\n\nThe run printed:\n${run.printed}`)
   model.failed = run.outcome?.exit === 0 ? null : run
   model.isQuiet &&= run.outcome !== null
-  model.isHalfway = model.failed !== null && (model.isHalfway || (run.outcome?.exit !== 3 && run.calls.length > 0))
   for (const guest of lab.guests) {
-    if (after.guests.get(guest.vmid)?.settings[nameKey(guest.vmid)] === guest.name) misnamed.delete(guest.vmid)
     const isAway = after.guests.get(guest.vmid)?.node !== guest.node
     if (isAway && (model.failed === null || isMoveReportedAsPending(run, guest)))
       model.staysWith.set(guest.vmid, [guest.node])
@@ -103,15 +100,6 @@ export async function deployAndCheck(
   }
   if (model.failed === null) model.deployed = model.commits.length - 1
   return run
-}
-
-/**
- * Two known faults are excluded with this. Reverting a commit exits with 0, and silently leaves a guest on its new node
- * if the commit's run migrated it and then failed, or under its new name if that run was not rolled back.
- */
-function isReverted({ commits, deployed }: HistoryModel, vmid: ModelVmid, key: 'node' | 'name'): boolean {
-  const values = commits.slice(deployed).map((lab) => findModelGuest(lab, vmid)?.[key])
-  return values.slice(values.indexOf(values.at(-1))).some((value) => value !== values.at(-1))
 }
 
 /** Lets timers and background jobs finish, which must not lose anything either. */

@@ -19,7 +19,7 @@ export interface ObservedRun extends DeployerRun {
   readonly deployed: ModelLab
   /** The guests that the manual lets stay on another node than the lab's. */
   readonly mayStay: ReadonlySet<ModelVmid>
-  readonly misnamed: ReadonlySet<ModelVmid>
+  readonly mayKeepName: ReadonlySet<ModelVmid>
   readonly before: ClusterState
   readonly after: ClusterState
   /** False if the work of a killed run was still going on, and may have changed the hosts. */
@@ -82,7 +82,8 @@ function compareGuest(run: ObservedRun, wanted: ModelGuest): readonly string[] {
   // The lab does not say whether a guest runs, and stopped guests stay stopped.
   const mustRun = run.before.guests.get(vmid)?.isRunning !== false
   return [
-    ...(run.misnamed.has(vmid) ? [] : differ('name', settings[nameKey(vmid)], name)),
+    ...differ('name', settings[nameKey(vmid)], name),
+    ...(run.mayKeepName.has(vmid) || !guest.isRunning ? [] : differ('name since boot', guest.bootName ?? name, name)),
     ...(mayStay ? [] : differ('node', guest.node, wanted.node)),
     ...(mustRun ? differ('running', guest.isRunning, true) : []),
     ...differ('memory', Number(settings['memory']), wanted.memoryMiB),

@@ -19,7 +19,16 @@ import { parseHostCall, recordChangingCalls, type ChangingCall } from './changin
 
 /** recorded-calls.test.ts has the details of steps, so only their activation is listed. */
 const stepVerbs = new Set(['open', 'stage', 'discard', 'arm', 'confirm', 'settle', 'prune'])
-const verbsWithStableInput = new Set(['task', 'packages', 'enable', 'make', 'seen', 'held', 'cluster-device'])
+const verbsWithStableInput = new Set([
+  'task',
+  'packages',
+  'enable',
+  'make',
+  'seen',
+  'relocations',
+  'held',
+  'cluster-device',
+])
 
 function formatCall({ verb, args, input }: ChangingCall): string {
   const lines = verbsWithStableInput.has(verb)

@@ -248,6 +248,11 @@ export const table: GuardTable = {
     ['verb_vendor: invalid VMID', 'deployment/host-script/refusals/tasks', 'a vendor file is not written without a'],
     ['verb_vendor: cannot write', 'deployment/host-script/refusals/tasks', 'a vendor file that cannot be written'],
   ],
+  'host-script/relocations.sh': [
+    ['verb_relocations: invalid VMID', 'deployment/host-script/refusals/tasks', 'a migration is not recorded without a'],
+    ['verb_relocations: cannot write to /etc/pve', 'deployment/host-script/refusals/tasks', 'a migration is not reported as recorded'],
+    ['verb_relocations: «check_fence»', 'deployment/host-script/refusals/fence', 'every verb that writes'],
+  ],
   'host-script/create-guest.sh': [
     ['verb_make: invalid VMID', 'deployment/host-script/refusals/tasks', 'a guest is not created without a'],
     ['verb_make: cannot write to /var/lib/quorate', 'deployment/host-script/refusals/tasks', 'a guest is not created without its'],

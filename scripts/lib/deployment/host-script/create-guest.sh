@@ -7,12 +7,7 @@
 # 6.1.10, qemu-server 9.2.6 and pve-manager 9.2.11 (CLI/pveam.pm).
 
 # $1 VMID, $2 making, made or stopped, $3 name.
-write_guest_marker() {
-  check_pmxcfs_mounted || return
-  # The write hangs if pmxcfs does. The inner shell expands the variables.
-  # shellcheck disable=SC2016
-  timeout -k 2 $((30 * timeout_factor)) /bin/sh -c 'mkdir -p "${1%/*}" && printf "%s\n" "$2" >"$1.new" && mv -f "$1.new" "$1"' sh "$R/etc/pve/quorate/guests/$1" "$2 $3" </dev/null
-}
+write_guest_marker() { write_cluster_record "guests/$1" "$2 $3"; }
 
 # $1 VMID. Starts the creation. Input:
 #   script SCRIPT          this script in base64

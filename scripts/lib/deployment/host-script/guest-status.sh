@@ -25,6 +25,18 @@ show_unqueried_guests() {
   set -f
 }
 
+# Reports the records of relocations.sh.
+show_relocations() {
+  set +f
+  set -- "$R/etc/pve/quorate/relocations/"*
+  set -f
+  for relocation_file; do
+    case ${relocation_file##*/} in *[!0-9]*) continue ;; esac
+    { IFS=' ' read -r relocation_kind relocation_names <"$relocation_file"; } 2>/dev/null || continue
+    record relocation "${relocation_file##*/}" "${relocation_kind:-stay}" "${relocation_names:--}"
+  done
+}
+
 # $1 VMID. Sets creation_status to none, running, broken, or the exit code.
 read_creation_status() {
   read_begun_job_status "quorate-make-$1" "$S/making/$1"

@@ -43,6 +43,7 @@ verb_inspect() {
   show_next_boot_changes
   show_health
   [ ! -d "$R/etc/pve/quorate/guests" ] || show_unqueried_guests
+  show_relocations
   answer_queries
 }
 

@@ -9,6 +9,7 @@ import cloneGuest from './clone-guest.sh'
 import cluster from './cluster.sh'
 import clusterConfig from './cluster-config.sh'
 import clusterLeave from './cluster-leave.sh'
+import clusterRecord from './cluster-record.sh'
 import clusterReplaceNode from './cluster-replace-node.sh'
 import clusterSettings from './cluster-settings.sh'
 import clusterSshKeys from './cluster-ssh-keys.sh'
@@ -47,6 +48,7 @@ import qnetd from './qnetd.sh'
 import quorumDevice from './quorum-device.sh'
 import record from './record.sh'
 import release from './release.sh'
+import relocations from './relocations.sh'
 import replication from './replication.sh'
 import repository from './repository.sh'
 import restartGuest from './restart-guest.sh'
@@ -146,7 +148,9 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'state-differences': { file: stateDifferences },
   'state-restore': { file: stateRestore, requires: ['plan', 'rollback-units', 'state-differences', 'state-snapshot'] },
   // Parts that manage guests.
-  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'job', 'lease'] },
+  'cluster-record': { file: clusterRecord },
+  relocations: { file: relocations, verbs: ['relocations'], requires: ['cluster-record', 'lease'] },
+  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'cluster-record', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'job', 'lease'] },
   'creation-settings': { file: creationSettings, requires: ['guest-config', 'guest-nics', 'update-guest'] },
   'clone-guest': { file: cloneGuest, requires: ['create-guest', 'guest-config'] },
   'download-image': { file: downloadImage },

@@ -13,6 +13,7 @@ import { packages } from './packages.ts'
 import { partTasks } from './part-tasks.ts'
 import { quorumDevice } from './quorum-device.ts'
 import { realmSync } from './realm-sync.ts'
+import { finishedRelocations } from './relocation-records.ts'
 import { relocations } from './relocations.ts'
 import { vendorFiles } from './vendor-files.ts'
 
@@ -31,6 +32,7 @@ export const operationKinds: readonly OperationKind[] = [
   newGuests,
   vendorFiles,
   hostRecords,
+  finishedRelocations,
   bootUnitsAfterRollout,
   heldBackUnits,
   realmSync,

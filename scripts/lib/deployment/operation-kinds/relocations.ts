@@ -2,7 +2,6 @@
  * Renames and migrates guests, one at a time. That happens before the first step, unless the steps provide something
  * that a migration needs.
  */
-import type { LabRendering } from '../../bundle/rendering.ts'
 import type { OperationEffect } from '../operations/operation.ts'
 import {
   findClusterGuest,
@@ -13,13 +12,14 @@ import { planGuestMigrationsAndRenames } from '../proxmox-migration/plan-relocat
 import { refuseObstacles } from '../proxmox-migration/refuse-obstacles.ts'
 import type { DeployContext, DeployOperation, OperationKind } from '../run/operation-kind.ts'
 import type { HostFacts } from '../state/facts.ts'
+import { planRelocationRecords } from './relocation-records.ts'
 
 type Facts = ReadonlyMap<string, HostFacts>
 
 export const relocations: OperationKind = {
   async plan({ run, facts, state, checks }) {
     const planned = await planGuestMigrationsAndRenames(run, facts, state?.rollout, checks)
-    return planned.flatMap((relocation) => {
+    const changes = planned.flatMap((relocation) => {
       const { needsMove, needsRename, restarts, guest, waitsFor } = relocation
       if (waitsFor === undefined) return needsMove || needsRename ? [relocateBeforeRollout(facts, relocation)] : []
       // A VM restarts for its name, and a container to migrate.
@@ -30,6 +30,7 @@ export const relocations: OperationKind = {
         migrateAfterRollout(facts, move, waitsFor),
       ]
     })
+    return [...planRelocationRecords(facts, planned), ...changes]
   },
 }
 
@@ -49,20 +50,8 @@ function migrateAfterRollout(facts: Facts, move: GuestMigrationOrRename, waitsFo
     kind: 'migrate-guest',
     when: 'after-rollout',
     unchecked: `whether the steps remove what prevents its migration: ${waitsFor.join('; ')}`,
-    whilePending: (context) => ({
-      ...context,
-      state: { ...context.state, target: recordPendingMove(context.state.target, move) },
-    }),
     run: (context) => checkAgainAndMigrate(context, facts, move),
   }
-}
-
-/** The steps record the guest under its new node. Without this note, the next run would not know that it must move. */
-function recordPendingMove(target: LabRendering, { host, guest, node }: GuestMigrationOrRename): LabRendering {
-  const bundle = target.hosts[node]
-  if (bundle === undefined) return target
-  const pendingMoves = [...(bundle.pendingMoves ?? []), { name: host, vmid: guest.vmid }]
-  return { ...target, hosts: { ...target.hosts, [node]: { ...bundle, pendingMoves } } }
 }
 
 async function checkAgainAndMigrate(

@@ -46,8 +46,6 @@ export interface Operation<Context> extends OperationDescription {
   readonly supersedesReview?: boolean
   /** Even if it fails, the hosts have everything that the lab describes. */
   readonly isOptional?: boolean
-  /** For "after-rollout": adjusts what the steps are given, because the operation has not run yet. */
-  whilePending?(context: Context): Context
   /** Runs before the first change, and in a dry run. Changes nothing. Throws a FailureError to refuse the run. */
   check?(): Promise<void> | void
   /** Throws a FailureError on failure. The next run must be able to continue from any point. */

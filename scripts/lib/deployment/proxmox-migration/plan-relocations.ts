@@ -56,7 +56,7 @@ export async function planGuestMigrationsAndRenames(
     throw createRunRefusedError('guest-rename-refused', refusal.why, refusal.host, refusal.waysOut.join('; or '))
   if (run.relocatesGuests !== true) return []
   const commands = createHostCommandRunner(run.session, run.clock, () => Promise.resolve())
-  const edits = await addUnfinishedRenames(commands, facts, run.target, findRenamedOrMovedGuests(facts, run.target))
+  const edits = await addUnfinishedRenames(commands, facts, run, findRenamedOrMovedGuests(facts, run.target))
   const relocations: GuestMigrationOrRename[] = []
   const selected = edits.filter(({ host, node, guest }) =>
     [host, node, guest.node].some((name) => isHostSelectedByOnlyOption(run, name)),

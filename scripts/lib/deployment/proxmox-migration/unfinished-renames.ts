@@ -3,9 +3,9 @@
  * VM in the section "special:cloudinit" until its next start (qemu-server 9.2.6, QemuServer.pm).
  */
 import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
-import type { LabRendering } from '../../bundle/rendering.ts'
+import type { DeployRequest } from '../request.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { collectGuestRenames, type GuestRenameOrMove } from '../state/guest-edits.ts'
+import { collectBegunRelocations, collectGuestRenames, type GuestRenameOrMove } from '../state/guest-edits.ts'
 import { readPmxcfsFiles, pmxcfsGuestPath } from '../proxmox/read-files.ts'
 import type { PveQueryRunner } from '../proxmox/pvesh.ts'
 
@@ -13,14 +13,18 @@ import type { PveQueryRunner } from '../proxmox/pvesh.ts'
 export async function addUnfinishedRenames(
   commands: PveQueryRunner,
   facts: ReadonlyMap<string, HostFacts>,
-  { guests = {}, hosts }: LabRendering,
+  { target: { guests = {}, hosts }, without }: Pick<DeployRequest, 'target' | 'without'>,
   edits: readonly GuestRenameOrMove[],
 ): Promise<readonly GuestRenameOrMove[]> {
   const byHost = new Map(edits.map((edit) => [edit.host, edit]))
   const reported = [...facts.values()].flatMap((fact) => fact.guests ?? [])
-  for (const host of collectGuestRenames(facts).values()) {
-    const [guest, edit] = [guests[host], byHost.get(host)]
-    if (guest?.tool !== 'qm' || hosts[host]?.os === 'other' || !facts.has(host) || edit?.needsRename === true) continue
+  const newNames = new Set(collectGuestRenames(facts).values())
+  const begun = collectBegunRelocations(facts)
+  for (const [host, guest] of Object.entries(guests)) {
+    const edit = byHost.get(host)
+    const wasRenamed = newNames.has(host) || begun.get(guest.vmid)?.names.includes(host) === true
+    if (!wasRenamed || without.includes(host)) continue
+    if (guest.tool !== 'qm' || hosts[host]?.os === 'other' || edit?.needsRename === true) continue
     const node = reported.find((each) => each.vmid === guest.vmid && each.node !== null)?.node
     if (node == null || !facts.has(node) || !(await isRunningUnderOldName(commands, node, guest.vmid))) continue
     byHost.set(host, { host, guest, node, needsMove: edit?.needsMove === true, needsRename: true })

@@ -66,8 +66,7 @@ export async function executePlan(
   const { run } = locked
   const runner = run.progress.operations
   const last = selectOperations(operations, 'after-rollout')
-  const prepared = await runner.run(selectOperations(operations, 'before-rollout'), { ...locked, state })
-  const context = last.reduce((current, operation) => operation.whilePending?.(current) ?? current, prepared)
+  const context = await runner.run(selectOperations(operations, 'before-rollout'), { ...locked, state })
   const failed = await executeRollout(run, context.state, async (step) => {
     await refuseStepClosingUsedPorts(run, state, step)
     return await runOperationsBeforeStep(context, selectOperations(operations, 'before-step'), step)

@@ -4,6 +4,7 @@ import type { GuestRenames } from '../../bundle/guests/guest-renames.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { HostStatusReply } from '../host/client/inspection.ts'
 import type { UnitGraph } from './boot-units/unit-graph.ts'
+import type { BegunRelocation } from '../host/client/proxmox-guests.ts'
 import type { GuestCreationStatus } from './guest-facts.ts'
 import type { PveNodeClusterFacts } from './pve-facts.ts'
 
@@ -81,6 +82,8 @@ export interface HostFacts {
   readonly keys: Readonly<Record<Id, KeyPairGeneratedOnHost>>
   /** What a node knows about the requested guests. Absent if none were requested. */
   readonly guests?: readonly GuestCreationStatus[]
+  /** Absent if there are none in the node's cluster. */
+  readonly relocations?: readonly BegunRelocation[]
   /**
    * Set for a guest that does not exist or is only partly created. It is created before the first step that writes to
    * it.

@@ -1,10 +1,11 @@
 /**
  * Finds guests that were renamed or assigned to another node in the lab since the last deployment, based on the nodes'
- * manifests.
+ * manifests and on the records of unfinished runs.
  */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { renameGuestsInBundle, type GuestRenames } from '../../bundle/guests/guest-renames.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
+import type { BegunRelocation } from '../host/client/proxmox-guests.ts'
 import type { HostFacts } from './facts.ts'
 
 export interface GuestRenameOrMove {
@@ -24,16 +25,12 @@ type AllFacts = ReadonlyMap<string, HostFacts>
  */
 function listDeployed(facts: AllFacts): ReadonlyMap<number, readonly { node: string; name: string }[]> {
   const found = new Map<number, { node: string; name: string }[]>()
-  const add = (vmid: number, node: string, name: string) =>
-    found.set(vmid, [...(found.get(vmid) ?? []), { node, name }])
   for (const { id, files } of [...facts.values()].flatMap(({ manifest }) => manifest?.parts ?? [])) {
     const [, name] = id.split('.guest.')
     const [, node, vmid] = /^\/etc\/pve\/nodes\/([^/]+)\/[^/]+\/(\d+)\.conf$/.exec(files[0]?.path ?? '') ?? []
     if (name === undefined || node === undefined) continue
-    add(Number(vmid), node, name)
+    found.set(Number(vmid), [...(found.get(Number(vmid)) ?? []), { node, name }])
   }
-  for (const { host, manifest } of facts.values())
-    for (const { vmid, name } of manifest?.pendingMoves ?? []) add(vmid, host, name)
   return found
 }
 
@@ -58,18 +55,25 @@ export function collectGuestRenames(facts: AllFacts): GuestRenames {
   return [...facts.values()].find(({ renames }) => renames !== undefined)?.renames ?? new Map()
 }
 
+/** By VMID. */
+export function collectBegunRelocations(facts: AllFacts): ReadonlyMap<number, BegunRelocation> {
+  return new Map([...facts.values()].flatMap(({ relocations = [] }) => relocations.map((each) => [each.vmid, each])))
+}
+
 /** Ignores guests that HA or an administrator migrated, as long as their "node" in the lab is unchanged. */
 export function findRenamedOrMovedGuests(facts: AllFacts, { guests = {} }: LabRendering): readonly GuestRenameOrMove[] {
   const deployed = listDeployed(facts)
   const newNames = new Set(collectGuestRenames(facts).values())
+  const begun = collectBegunRelocations(facts)
   const all = [...facts.values()].flatMap((fact) => fact.guests ?? [])
   return Object.entries(guests).flatMap(([host, guest]) => {
-    const isMoved = deployed.get(guest.vmid)?.some(({ node }) => node !== guest.node) === true
-    if (!isMoved && !newNames.has(host)) return []
+    const { isMove = false, names = [] } = begun.get(guest.vmid) ?? {}
+    const isMoved = isMove || deployed.get(guest.vmid)?.some(({ node }) => node !== guest.node) === true
+    if (!isMoved && !newNames.has(host) && names.length === 0) return []
     const fact = all.find(({ vmid, node, note }) => vmid === guest.vmid && node !== null && note !== 'making')
     if (fact?.node == null) return []
     const needs = {
-      needsRename: newNames.has(host) && fact.name !== host,
+      needsRename: (newNames.has(host) || names.includes(fact.name ?? '')) && fact.name !== host,
       needsMove: isMoved && fact.node !== guest.node,
     }
     return needs.needsMove || needs.needsRename ? [{ host, guest, node: fact.node, ...needs }] : []

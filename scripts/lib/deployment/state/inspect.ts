@@ -109,6 +109,9 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
       },
     }),
     ...(guest.length > 0 && { guests: guest.map(toGuestCreationStatus) }),
+    ...(status.relocation.length > 0 && {
+      relocations: status.relocation.map(({ vmid, kind, names }) => ({ vmid, isMove: kind === 'move', names })),
+    }),
   }
 }
 

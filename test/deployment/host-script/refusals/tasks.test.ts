@@ -109,6 +109,17 @@ refuses('a guest is not reported as recorded while /etc/pve is not mounted', {
   says: 'pmxcfs: cannot write to /etc/pve',
 })
 
+refuses('a migration is not recorded without a numeric VMID', {
+  given: [givenFile('/etc/pve/.version')],
+  call: ['relocations', 'finished ../guests/100'],
+  says: 'input: invalid VMID',
+})
+
+refuses('a migration is not reported as recorded while /etc/pve is not mounted', {
+  call: ['relocations', 'begun 100 move -'],
+  says: 'pmxcfs: cannot write to /etc/pve',
+})
+
 refuses('a vendor file is not written without a numeric VMID', {
   call: ['vendor', 'known ../100 local:snippets/a.yaml YQ=='],
   says: 'input: invalid VMID',

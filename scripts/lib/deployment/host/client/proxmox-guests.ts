@@ -1,4 +1,4 @@
-/** Creates and stops guests on a Proxmox VE node. */
+/** Creates and stops guests on a Proxmox VE node, and keeps records of them. */
 import type { GuestCreationPlan } from '../../../../../renderers/renderer.ts'
 import type { GuestClonePlan, GuestFileDownload } from '../../../../../renderers/shared/model/guest-source-plan.ts'
 import { callHostScriptVerb, hostScriptUploadInputLine, type HostScriptVerbReply } from '../protocol/call.ts'
@@ -71,6 +71,28 @@ export async function markGuestsAsCreated(
 ): Promise<void> {
   const input = guests.map(([vmid, name]) => ['seen', String(vmid), name])
   await callHostScriptVerb(session, node, 'seen', { input, timeoutMs: 60_000 })
+}
+
+/** A migration or rename that a run has begun. It stays recorded until a deployment is complete. */
+export interface BegunRelocation {
+  readonly vmid: number
+  readonly isMove: boolean
+  /** The names that runs have given the guest, or were about to. */
+  readonly names: readonly string[]
+}
+
+export async function recordBegunRelocation(
+  session: Session,
+  node: string,
+  { vmid, isMove, names }: BegunRelocation,
+): Promise<void> {
+  const input = [['begun', String(vmid), isMove ? 'move' : 'stay', names.join(',') || '-']]
+  await callHostScriptVerb(session, node, 'relocations', { input, timeoutMs: 60_000 })
+}
+
+export async function removeRelocationRecords(session: Session, node: string, vmids: readonly number[]): Promise<void> {
+  const input = vmids.map((vmid) => ['finished', String(vmid)])
+  await callHostScriptVerb(session, node, 'relocations', { input, timeoutMs: 60_000 })
 }
 
 /** Shuts down a guest that this run created, and records that the next run may start it. */

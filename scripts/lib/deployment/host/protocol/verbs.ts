@@ -187,6 +187,7 @@ const hostStatus = {
   serial: repeatedRecord({ path: nonEmptyField, number: integerField }),
   key: keyPairs,
   guest: guests,
+  relocation: repeatedRecord({ vmid: integerField, kind: nonEmptyField, names: commaListField(anyTextField) }),
   'other-repository': repeatedRecord({ path: nonEmptyField }),
 }
 
@@ -295,6 +296,7 @@ export const hostScriptVerbs = {
   make: fenced({ making: done }),
   made: fenced({ making: requiredRecord({ state: jobState, output: base64TextField }), guest: guests }),
   seen: fenced({ seen: done }),
+  relocations: fenced({ relocations: done }),
   stop: fenced({ stopped: done }),
   vendor: fenced({ vendor: done }),
   volumes: unfenced("list the guests' volumes", {
