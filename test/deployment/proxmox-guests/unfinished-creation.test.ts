@@ -91,7 +91,9 @@ test('a guest that was stopped after a rollback starts with the settings of the 
   return withoutGuests(first, async (bench) => {
     const obstacle = hostFilePath(bench, 'wiki', 'etc/hosts')
     mkdirSync(obstacle, { recursive: true })
-    await bench.deploy(first)
+    const { operations, hosts } = await bench.deploy(first)
+    assert.is(operations?.find(({ id }) => id === 'stop-new-guest:wiki')?.outcome, 'done')
+    assert.match(hosts['wiki']?.detail ?? '', 'created on pve1; shut down')
     assert.is(readHostFile(bench, 'pve1', 'etc/pve/quorate/guests/110'), 'stopped wiki\n')
     rmSync(obstacle, { recursive: true })
     await expectSuccess(bench.deploy(render({ wiki: { memory: '2GiB' } })))

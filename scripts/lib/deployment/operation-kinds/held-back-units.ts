@@ -26,7 +26,21 @@ export const heldBackUnits: OperationKind = {
       },
     ]
   },
-  afterRollback: async ({ run, state }) => void (await reconcileNewlyInstalledUnits(run, state)),
+  planCleanup({ run, state }) {
+    if (listHostsWithHeldBackUnits(run, state).length === 0) return []
+    return [
+      {
+        kind: 'hold-back-units',
+        subject: 'all hosts',
+        title: 'disable the units of new packages whose steps were rolled back',
+        done: 'disabled the units of new packages whose steps were rolled back',
+        hosts: [],
+        when: 'after-rollback',
+        isRoutine: true,
+        run: async () => void (await reconcileNewlyInstalledUnits(run, state)),
+      },
+    ]
+  },
 }
 
 /**
@@ -36,16 +50,24 @@ export const heldBackUnits: OperationKind = {
  */
 async function reconcileNewlyInstalledUnits(
   { session, progress }: Pick<DeploymentRun, 'session' | 'progress'>,
-  { facts }: RolloutState,
+  state: RolloutState,
 ): Promise<boolean> {
-  // Includes `progress.installed`, because guests created by this run did not exist at the inspection.
-  const withHeldBack = [...facts.values(), ...progress.installed].filter(({ heldBack = [] }) => heldBack.length > 0)
-  await mapConcurrently([...new Set(withHeldBack.map(({ host }) => host))], async (host) => {
+  const hosts = listHostsWithHeldBackUnits({ progress }, state)
+  await mapConcurrently(hosts, async (host) => {
     const installedUnits = progress.installed.flatMap((entry) => (entry.host === host ? entry.heldBack : []))
     const disable = findUnitsNotStartedByRollout(host, installedUnits, progress)
     await updateUnitsDisabledUntilDeployed(session, host, { disable }).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
     })
   })
-  return withHeldBack.length > 0
+  return hosts.length > 0
+}
+
+/** Includes `progress.installed`, because guests created by this run did not exist at the inspection. */
+function listHostsWithHeldBackUnits(
+  { progress }: Pick<DeploymentRun, 'progress'>,
+  { facts }: RolloutState,
+): readonly string[] {
+  const all = [...facts.values(), ...progress.installed]
+  return [...new Set(all.flatMap(({ host, heldBack = [] }) => (heldBack.length > 0 ? [host] : [])))]
 }

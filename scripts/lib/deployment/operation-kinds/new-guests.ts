@@ -3,10 +3,9 @@
  * after the rollout.
  */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { createRunRefusedError, FailureError } from '../../failure.ts'
+import { createRunRefusedError } from '../../failure.ts'
 import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-guests.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
-import { mapConcurrently } from '../map-concurrently.ts'
 import { installMissingPackages } from '../packages/install-packages.ts'
 import { createAndStartGuest, stopUnusedNewGuest } from '../proxmox-guests/create-guest.ts'
 import type { DeployOperation, OperationKind } from '../run/operation-kind.ts'
@@ -33,19 +32,23 @@ export const newGuests: OperationKind = {
   },
 
   /** Stops the guests that were created for a step but ended up with no files. */
-  async afterRollback({ run, state }) {
+  planCleanup({ run, state }) {
     const empty = run.progress.operations
       .listRecords()
       .filter(({ kind, status }) => kind === 'create-guest' && status === 'done')
       .map(({ subject }) => subject)
       // A guest with `os: other` is complete without files, and its installer may be running.
       .filter((host) => state.target.hosts[host]?.os !== 'other' && !hasConfirmedStepOnHost(run.progress, host))
-    await mapConcurrently(empty, (host) =>
-      // If the guest cannot be stopped, the next run detects its state.
-      stopUnusedNewGuest(run, host, resolveGuestNode(state, host)).catch((error: unknown) => {
-        if (!(error instanceof FailureError)) throw error
-      }),
-    )
+    return empty.map((host) => ({
+      kind: 'stop-new-guest',
+      subject: host,
+      title: 'shut down until it has its files',
+      done: 'shut down until it has its files',
+      notDone: 'could not be shut down',
+      hosts: [host],
+      when: 'after-rollback',
+      run: () => stopUnusedNewGuest(run, host, resolveGuestNode(state, host)),
+    }))
   },
 }
 

@@ -1,8 +1,11 @@
 /** A change to the hosts that is not a step of the rollout, such as installing packages or creating a guest. */
 import type { FailureCode } from '../../failure-codes.ts'
 
-/** "first" finishes what an earlier run left behind, before anything else is planned. */
-export type OperationTiming = 'first' | 'before-rollout' | 'before-step' | 'after-rollout'
+/**
+ * "first" finishes what an earlier run left behind, before anything else is planned. "after-rollback" cleans up after a
+ * failed rollout.
+ */
+export type OperationTiming = 'first' | 'before-rollout' | 'before-step' | 'after-rollout' | 'after-rollback'
 
 /** The plain data of an operation, which the dry run and the outcome show. */
 export interface OperationDescription {

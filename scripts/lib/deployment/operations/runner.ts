@@ -1,4 +1,4 @@
-/** Runs operations, each at most once, and records how they ended. None starts after the first failure. */
+/** Runs operations, each at most once, and records how they ended. Only a cleanup starts after a failure. */
 import pLimit, { type LimitFunction } from 'p-limit'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
@@ -35,7 +35,7 @@ export function createOperationRunner(): OperationRunner {
   let blocker: string | null = null
 
   const execute = async <Context>(operation: Operation<Context>, context: Context) => {
-    if (errors.length > 0) throw errors[0]
+    if (errors.length > 0 && operation.when !== 'after-rollback') throw errors[0]
     const id = operationId(operation)
     try {
       const effect = (await operation.run(context, () => void (blocker ??= operation.pointOfNoReturn ?? null))) ?? {}

@@ -74,7 +74,8 @@ export async function executePlan(
   if (failed !== null) {
     const hold = failed.hold ?? runner.rollbackBlocker()
     const ending = await rollBackConfirmedSteps(run, context.state, { ...failed, ...(hold !== null && { hold }) })
-    for (const kind of kinds.toReversed()) await kind.afterRollback?.(context)
+    for (const kind of kinds.toReversed())
+      await runner.run(kind.planCleanup?.(context) ?? [], context).catch(toRunFailure)
     return { ending, hasRolloutFailed: true }
   }
   const required = last.filter(({ isOptional }) => isOptional !== true)

@@ -42,6 +42,6 @@ export interface OperationKind {
   resume?(input: ResumeInput): Promise<readonly ResumeOperation[]> | readonly ResumeOperation[]
   /** Lists what the hosts still need. Called again whenever there are fresh facts. */
   plan?(input: PlanInput): Promise<readonly DeployOperation[]> | readonly DeployOperation[]
-  /** Called after a failed rollout and its rollback, for the last kind first. Must not throw a FailureError. */
-  afterRollback?(context: DeployContext): Promise<void>
+  /** Lists the cleanup after a failed rollout and its rollback. The last kind goes first, and no failure stops it. */
+  planCleanup?(context: DeployContext): readonly DeployOperation[]
 }

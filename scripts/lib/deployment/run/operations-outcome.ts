@@ -7,7 +7,13 @@ import { operationId, type OperationRecord, type OperationTiming } from '../oper
 import type { DeployOutcome, HostDeployOutcome, OperationOutcome } from '../outcome.ts'
 import type { DeploymentRunProgress } from './run.ts'
 
-const timings: readonly OperationTiming[] = ['first', 'before-rollout', 'before-step', 'after-rollout']
+const timings: readonly OperationTiming[] = [
+  'first',
+  'before-rollout',
+  'before-step',
+  'after-rollout',
+  'after-rollback',
+]
 
 export function buildOperationsOutcome(
   progress: DeploymentRunProgress,

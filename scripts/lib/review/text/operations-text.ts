@@ -13,6 +13,7 @@ export function describeOperationTiming({ when, steps = [] }: OperationOutcome):
     'before-rollout': 'before the steps',
     'before-step': `before step ${Math.min(...steps)}`,
     'after-rollout': 'after the steps',
+    'after-rollback': 'after the rollback',
   }
   return words[when]
 }
