@@ -79,6 +79,50 @@ test('a guest whose creation failed is not called up to date', () => {
   })
 })
 
+const installer = `type: vm\nvmid: 130\nnode: pve1\nos: other\naddresses: { public: 192.0.2.130 }\ncreate: { iso: { url: 'https://example.org/a.iso', sha256: ${'a'.repeat(64)} } }\n`
+const withoutIsoContent = 'dir: local\n\tpath /var/lib/vz\n\tcontent import,vztmpl\n'
+
+test('the dry run reports every obstacle to new guests, and the run changes nothing', () => {
+  const nas = `type: vm\nvmid: 120\nnode: pve1\naddresses: { public: 192.0.2.120 }\ncreate: { image: 'local:import/nas.qcow2' }\n`
+  const lab = renderGuestLab({ 'guests/nas.yaml': nas, 'guests/router.yaml': installer })
+  const options = { proxmox: 'clustered', unmade: ['nas', 'router', 'wiki'] } as const
+  return useAndClose(startTestBench(lab, 20, renderers, options), async (bench) => {
+    const image = 'run/sim/api/nodes/pve1/storage/local/content/local:import/nas.qcow2.json'
+    writeHostFile(bench, 'pve1', image, `{ "size": ${2 ** 40} }`)
+    writeHostFile(bench, 'pve1', 'run/volumes/local-lvm.vm-110-disk-0', 'data')
+    writeHostFile(bench, 'pve1', 'etc/pve/storage.cfg', withoutIsoContent)
+    const { connect, calls } = recordChangingCalls(bench.connect)
+    for (const apply of [false, true])
+      assert.equal(
+        (await bench.deploy(lab, { apply, connect })).refusals?.map(({ code, where }) => `${code} ${where}`),
+        ['guest-create-failed nas', 'guest-create-failed router', 'guest-conflict wiki'],
+      )
+    assert.equal(calls, [])
+  })
+})
+
+test('a storage that the steps may provide is checked after them', () => {
+  const withStorage = (content: string) =>
+    renderGuestLab({
+      'services/hosts.yaml': null,
+      'services/proxmox.yaml': `version: 9\nstorage: { more: { dir: /srv, content: [${content}] } }\n`,
+      'guests/wiki.yaml': null,
+      'guests/router.yaml': installer,
+    })
+  const lab = withStorage('vztmpl')
+  return useAndClose(
+    startTestBench(lab, 20, renderers, { proxmox: 'clustered', unmade: ['router'] }),
+    async (bench) => {
+      writeHostFile(bench, 'pve1', 'etc/pve/storage.cfg', withoutIsoContent)
+      const planned = await expectSuccess(bench.deploy(lab, { apply: false }))
+      assert.match(planned.unchecked?.join() ?? '', 'content type iso, but the steps may resolve that')
+      const { failure } = await bench.deploy(lab)
+      assert.equal([failure?.code, failure?.now.includes('nothing was changed')], ['guest-create-failed', false])
+      await expectSuccess(bench.deploy(withStorage('vztmpl, iso')))
+    },
+  )
+})
+
 test('no backup starts after the time limit', () => {
   const nas = withVm('disk: 10GiB')
   return useAndClose(startTestBench(nas, 20, renderers, { proxmox: 'clustered', unmade: ['nas'] }), async (bench) => {

@@ -107,22 +107,17 @@ export const table: GuardTable = {
     ['findBackupJob', 'deployment/refusals/guests', '--backup-first is refused for a guest that'],
   ],
   'proxmox-guests/create-guest.ts': [
-    ['createAndStartGuest: refuseLeftoverVolumes', 'deployment/proxmox-guests/new-guest', 'the number of somebody else’s guest is'],
-    ['createAndStartGuest: refuseLargeImage', 'deployment/proxmox-guests/new-guest', 'an image is no leftover of an earlier guest'],
-    ['createAndStartGuest: refuseUnsuitableStorage', 'deployment/proxmox-guests/guest-sources', 'a download needs a suitable storage'],
+    ['createAndStartGuest: «await check()»', 'deployment/operations/deploy', 'a storage that the steps may provide'],
     ['createAndStartGuest: notInstalledError', 'deployment/proxmox-guests/guest-sources', 'a managed VM from an ISO is started'],
-    ['refuseLargeImage', 'deployment/proxmox-guests/new-guest', 'an image is no leftover of an earlier guest'],
     ['waitForCreation: creationFailedError', 'deployment/proxmox-guests/new-guest', 'who is quicker to take the number'],
     ['waitForCreation: guest-create-timeout', 'deployment/refusals/guests', 'the creation of a guest is given'],
-    ['refuseLeftoverVolumes', 'deployment/proxmox-guests/new-guest', 'the number of somebody else’s guest is'],
     ['waitForSsh', 'deployment/refusals/guests', 'a new guest that does not answer'],
   ],
-  'proxmox-guests/file-storage.ts': [
-    ['refuseUnsuitableStorage', 'deployment/proxmox-guests/guest-sources', 'a download needs a suitable storage'],
-  ],
-  'proxmox-guests/vendor-files.ts': [
-    ['writeNewVendorFile: node-excluded', 'deployment/proxmox-guests/guest-sources', 'a VM with cloud-init data is created only once'],
-    ['writeNewVendorFile: refuseUnsuitableStorage', 'deployment/proxmox-guests/guest-sources', 'a VM with cloud-init data is created only once'],
+  'proxmox-guests/creation-checks.ts': [
+    ['refuseLeftoverVolumes', 'deployment/operations/deploy', 'the dry run reports every obstacle'],
+    ['refuseLargeImage', 'deployment/operations/deploy', 'the dry run reports every obstacle'],
+    ['refuseUnsuitableStorage', 'deployment/operations/deploy', 'the dry run reports every obstacle'],
+    ['refuseExcludedVendorNodes', 'deployment/proxmox-guests/guest-sources', 'a VM with cloud-init data is created only once'],
   ],
   'proxmox-guests/missing-guests.ts': [
     ['addUncreatedGuestsToHostSurvey: missingExistingGuestsError', 'deployment/proxmox-guests/guest-sources', 'a guest with existing: true is never created'],

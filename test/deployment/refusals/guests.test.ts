@@ -7,6 +7,7 @@ import { backUpGuest } from '../../../scripts/lib/deployment/proxmox-guests/back
 import { createAndStartGuest } from '../../../scripts/lib/deployment/proxmox-guests/create-guest.ts'
 import type { HostCommandRunner } from '../../../scripts/lib/deployment/host/command-runner.ts'
 import { runRestoreTest } from '../../../scripts/lib/deployment/proxmox-restore-test/restore-test.ts'
+import { collectChecks } from '../../../scripts/lib/deployment/operations/checks.ts'
 import { newGuests } from '../../../scripts/lib/deployment/operation-kinds/new-guests.ts'
 import type { DeployContext, PlanInput } from '../../../scripts/lib/deployment/run/operation-kind.ts'
 import type { RolloutState } from '../../../scripts/lib/deployment/step/rollout-state.ts'
@@ -39,7 +40,11 @@ test('a new guest that does not answer stops the run', () => {
 })
 
 async function checkAndCreateGuests(run: object, withoutSteps: RolloutState): Promise<void> {
-  const context = { run, state: { ...withoutSteps, rollout: { waves: [] } } } as unknown as PlanInput & DeployContext
+  const context = {
+    run,
+    checks: collectChecks(),
+    state: { ...withoutSteps, rollout: { waves: [] } },
+  } as unknown as PlanInput & DeployContext
   for (const operation of await newGuests.plan!(context)) {
     await operation.check?.()
     await operation.run(context, () => {})

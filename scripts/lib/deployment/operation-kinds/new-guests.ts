@@ -7,6 +7,7 @@ import { createRunRefusedError } from '../../failure.ts'
 import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-guests.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { installMissingPackages } from '../packages/install-packages.ts'
+import { checkNewGuests } from '../run/refusals/check-new-guests.ts'
 import { createAndStartGuest, stopUnusedNewGuest } from '../proxmox-guests/create-guest.ts'
 import type { DeployOperation, OperationKind } from '../run/operation-kind.ts'
 import { hasConfirmedStepOnHost } from '../run/outcome.ts'
@@ -17,12 +18,16 @@ import { inspectHostsConcurrently, refuseHostsNotReadyToDeploy } from '../state/
 import type { RolloutState } from '../step/rollout-state.ts'
 
 export const newGuests: OperationKind = {
-  plan({ run, state }) {
+  async plan({ run, state, checks }) {
     if (state === null) return []
     const missing = [...state.facts.values()].filter(
       ({ host, unmade }) => unmade === true && isHostSelectedByOnlyOption(run, host),
     )
     if (missing.length === 0) return []
+    const absent = missing
+      .map(({ host }) => [host, resolveGuestNode(state, host)] as const)
+      .filter(([, guest]) => state.facts.has(guest.node) && findGuestNode(state.facts, guest) === null)
+    await checkNewGuests(run, state, new Map(absent), checks)
     const findNeededGuests = createLookupOfGuestsNeededByWrites(state.target.guests ?? {})
     const needs = state.rollout.waves.flat().map(({ id, writes }) => ({ id, guests: findNeededGuests(writes) }))
     return missing.map(({ host }) => {

@@ -4,17 +4,15 @@ import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Clock } from '../clock.ts'
 import type { DeployEventListener } from '../event.ts'
-import { createHostCommandRunner, type HostCommandRunner } from '../host/command-runner.ts'
 import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import { disableHostKeyRegeneration } from './vm-host-keys.ts'
-import { refuseUnsuitableStorage } from './file-storage.ts'
+import { listCreationChecks } from './creation-checks.ts'
 import { installGuestAgent } from './guest-agent.ts'
 import { disableSshSocket } from './ssh-socket.ts'
 import { writeNewVendorFile } from './vendor-files.ts'
 import { formatGuestLabel } from './missing-guests.ts'
-import { listVmidVolumes } from './volumes.ts'
-import { queryImageSizeBytes } from '../proxmox/storages.ts'
+import { cacheQueries, createPveQueryRunner } from '../proxmox/pvesh.ts'
 import {
   queryGuestCreation,
   shutDownNewGuest,
@@ -53,11 +51,10 @@ export async function createAndStartGuest(
   const { node } = guest
   const startedAt = tools.clock.now()
   if (!exists) {
-    const commands = createHostCommandRunner(session, tools.clock, tools.keepLease)
-    await refuseLeftoverVolumes(commands, host, guest)
-    await refuseLargeImage(commands, host, guest)
-    if (guest.download !== undefined) await refuseUnsuitableStorage(commands, host, node, guest.download)
-    await writeNewVendorFile(session, commands, hostsInRun, host, guest)
+    // The steps and operations since the plan may have changed the storages.
+    const queries = cacheQueries(createPveQueryRunner(session))
+    for (const { check } of listCreationChecks(queries, host, guest, hostsInRun)) await check()
+    await writeNewVendorFile(session, guest)
     await tools.keepLease()
   }
   report({ kind: 'guest', host, detail: exists ? `starting on ${node}` : `creating ${guest.title}` })
@@ -144,51 +141,6 @@ function describeGuestState(guest: GuestCreationPlan, fact: GuestCreationRecord 
   if (fact.node === null) return `${formatGuestLabel(guest)} does not exist`
   const lock = fact.lock === null ? '' : ` and is locked (${fact.lock})`
   return `${formatGuestLabel(guest)} exists on ${fact.node}${lock}`
-}
-
-/**
- * Refuses an image that is larger than the disk, because Proxmox VE would create the VM, fail to shrink the disk, and
- * exit with 0.
- */
-async function refuseLargeImage(
-  commands: HostCommandRunner,
-  host: string,
-  { node, image }: GuestCreationPlan,
-): Promise<void> {
-  if (image === undefined) return
-  const gibibytes = Math.ceil((await queryImageSizeBytes(commands, node, image.volume)) / 2 ** 30)
-  if (gibibytes <= image.diskGiB) return
-  const what = `the image ${image.volume} needs ${gibibytes} GiB, but the disk of ${host} has only ${image.diskGiB} GiB`
-  throw guestError(
-    'guest-create-failed',
-    host,
-    what,
-    'nothing was created',
-    `write  disk: ${gibibytes}GiB  or more under "create" in guests/${host}.yaml`,
-  )
-}
-
-/**
- * Refuses if an earlier guest with the same VMID left volumes behind. Restoring or deleting the new guest would treat
- * those volumes as the new guest's.
- */
-async function refuseLeftoverVolumes(
-  commands: HostCommandRunner,
-  host: string,
-  guest: GuestCreationPlan,
-): Promise<void> {
-  const { node, vmid } = guest
-  const volumes = await listVmidVolumes(commands, node, vmid)
-  if (volumes.length === 0) return
-  const volumeList =
-    volumes.length > 3 ? `${volumes.slice(0, 3).join(', ')} and ${volumes.length - 3} more` : volumes.join(', ')
-  throw guestError(
-    'guest-conflict',
-    host,
-    `${host} would get VMID ${vmid}, but an earlier guest with that VMID left ${volumeList} behind`,
-    'nothing was created',
-    `give ${host} another VMID in guests/${host}.yaml (quorate next vmid), restore the earlier guest, or remove its volumes on ${node}: pvesm free VOLUME`,
-  )
 }
 
 /** Retries, because the guest's sshd generates its keys at the first boot. */

@@ -22,6 +22,19 @@ export function createPveQueryRunner(session: Session): PveQueryRunner {
   return { query: (node, argv) => runReadOnlyHostCommand(session, node, argv) }
 }
 
+/** Runs each query once, for checks that ask the same about many guests while nothing changes. */
+export function cacheQueries(commands: PveQueryRunner): PveQueryRunner {
+  const replies = new Map<string, ReturnType<PveQueryRunner['query']>>()
+  return {
+    query(node, argv) {
+      const key = JSON.stringify([node, argv])
+      const reply = replies.get(key) ?? commands.query(node, argv)
+      replies.set(key, reply)
+      return reply
+    },
+  }
+}
+
 export async function queryPveList(
   commands: PveQueryRunner,
   node: string,

@@ -1,6 +1,6 @@
 /** How a kind of operation takes part in a deployment. The kinds are listed in operation-kinds/index.ts. */
 import type { HostCommandRunner } from '../host/command-runner.ts'
-import type { Checks } from '../operations/checks.ts'
+import type { CollectedChecks } from '../operations/checks.ts'
 import type { Operation, OperationDescription } from '../operations/operation.ts'
 import type { HostFacts } from '../state/facts.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
@@ -33,7 +33,7 @@ export interface PlanInput extends ResumeInput {
   /** Whether the run writes to any host, judging by the rollout and the earlier operations. */
   readonly hasWork: boolean
   /** For a kind that finds several refusals while it plans. */
-  readonly checks: Checks
+  readonly checks: Pick<CollectedChecks, 'attempt' | 'addUnchecked'>
 }
 
 /** `resume` and `plan` change nothing, and may throw a FailureError to refuse the run. */

@@ -1,0 +1,107 @@
+/** What must hold before a guest is created. The checks run with the plan, and again right before the creation. */
+import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import { createRunRefusedError } from '../../failure.ts'
+import type { PveQueryRunner } from '../proxmox/pvesh.ts'
+import { listNodeStorages, queryImageSizeBytes } from '../proxmox/storages.ts'
+import { listVmidVolumes } from './volumes.ts'
+
+export interface GuestCreationCheck {
+  /** Throws a FailureError to refuse. */
+  readonly check: () => Promise<void> | void
+  /** A step that sets up a storage may resolve its refusal. */
+  readonly needsStorage?: true
+}
+
+type RunHosts = Pick<ReadonlySet<string>, 'has'>
+
+/** With `isOneOfMany`, the queries are the same for all guests of a node, so that `commands` can cache them. */
+export function listCreationChecks(
+  commands: PveQueryRunner,
+  host: string,
+  guest: GuestCreationPlan,
+  hostsInRun: RunHosts,
+  { isOneOfMany = false }: { readonly isOneOfMany?: boolean } = {},
+): readonly GuestCreationCheck[] {
+  const { node, download, vendorData } = guest
+  const snippets = { storage: vendorData?.volume.split(':')[0] ?? '', content: 'snippets' }
+  const files = [
+    ...(download === undefined ? [] : [{ ...download, node }]),
+    ...(vendorData?.nodes ?? []).filter((each) => hostsInRun.has(each)).map((each) => ({ ...snippets, node: each })),
+  ]
+  return [
+    { check: () => refuseLeftoverVolumes(commands, host, guest, isOneOfMany) },
+    { check: () => refuseLargeImage(commands, host, guest) },
+    { check: () => refuseExcludedVendorNodes(host, guest, hostsInRun) },
+    ...files.map((file) => ({
+      check: () => refuseUnsuitableStorage(commands, host, file),
+      needsStorage: true as const,
+    })),
+  ]
+}
+
+/** Restoring or deleting the new guest would treat the volumes of an earlier guest with its VMID as its own. */
+async function refuseLeftoverVolumes(
+  commands: PveQueryRunner,
+  host: string,
+  { node, vmid }: GuestCreationPlan,
+  isOneOfMany: boolean,
+): Promise<void> {
+  const volumes = await listVmidVolumes(commands, node, vmid, isOneOfMany ? {} : { vmid })
+  if (volumes.length === 0) return
+  const volumeList =
+    volumes.length > 3 ? `${volumes.slice(0, 3).join(', ')} and ${volumes.length - 3} more` : volumes.join(', ')
+  throw createRunRefusedError(
+    'guest-conflict',
+    `${host} would get VMID ${vmid}, but an earlier guest with that VMID left ${volumeList} behind`,
+    host,
+    `give ${host} another VMID in guests/${host}.yaml (quorate next vmid), or restore the earlier guest on ${node}`,
+  )
+}
+
+/** Proxmox VE would create the VM, fail to shrink the disk, and exit with 0. */
+async function refuseLargeImage(
+  commands: PveQueryRunner,
+  host: string,
+  { node, image }: GuestCreationPlan,
+): Promise<void> {
+  if (image === undefined) return
+  const gibibytes = Math.ceil((await queryImageSizeBytes(commands, node, image.volume)) / 2 ** 30)
+  if (gibibytes <= image.diskGiB) return
+  throw createRunRefusedError(
+    'guest-create-failed',
+    `the image ${image.volume} needs ${gibibytes} GiB, but the disk of ${host} has only ${image.diskGiB} GiB`,
+    host,
+    `write  disk: ${gibibytes}GiB  or more under "create" in guests/${host}.yaml`,
+  )
+}
+
+function refuseExcludedVendorNodes(host: string, { vendorData }: GuestCreationPlan, hostsInRun: RunHosts): void {
+  const excluded = (vendorData?.nodes ?? []).filter((node) => !hostsInRun.has(node)).join(', ')
+  if (excluded === '') return
+  throw createRunRefusedError(
+    'node-excluded',
+    `${host} needs its cloud-init data on every node, but this run does not include ${excluded}`,
+    host,
+    `deploy again once ${excluded} can be included, or remove "cloudInit" from guests/${host}.yaml`,
+  )
+}
+
+/** The query also mounts a network storage, so that no file is written below its empty mount point. */
+async function refuseUnsuitableStorage(
+  commands: PveQueryRunner,
+  host: string,
+  { node, storage, content }: { readonly node: string; readonly storage: string; readonly content: string },
+): Promise<void> {
+  const found = (await listNodeStorages(commands, node)).find(({ id, isActive }) => id === storage && isActive)
+  const contents = found?.content ?? []
+  if (contents.includes(content)) return
+  const [problem, next] =
+    found === undefined
+      ? ['is not available', `check the storage on ${node} (pvesm status), or use another one, then deploy again`]
+      : [
+          `does not have the content type ${content}`,
+          `run on ${node}, then deploy again: pvesm set ${storage} --content ${[...contents, content].join(',')}`,
+        ]
+  const what = `${host} needs the storage "${storage}" on ${node}, which ${problem}`
+  throw createRunRefusedError('guest-create-failed', what, host, next)
+}
