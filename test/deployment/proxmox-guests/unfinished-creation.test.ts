@@ -1,9 +1,10 @@
 /** A creation that failed continues with the lab's current settings, and protection never prevents a change of the lab. */
-import { appendFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -125,5 +126,25 @@ test('a step that protects a container and changes its bind mount can be rolled 
     assert.is(readConfig(bench, 'wiki'), before)
   })
 })
+
+for (const guest of ['wiki', 'shop'] as const)
+  test(`${guest} gets its corrected address after it has started but was unreachable`, () => {
+    const right = render({ [guest]: {} })
+    return withoutGuests(right, async (bench) => {
+      const timeout = new FailureError(
+        { code: 'host-unreachable', what: 'timeout', where: guest, now: '', next: '' },
+        4,
+      )
+      const path = hostFilePath(bench, 'pve1', newGuestConfigPaths[guest])
+      const isCutOff = () => !existsSync(path) || readConfig(bench, guest).includes('192.0.2.99')
+      const connect: TestBench['connect'] = (host, ...route) =>
+        host === guest && isCutOff() ? Promise.reject(timeout) : bench.connect(host, ...route)
+      const wrong = render({ [guest]: { addresses: { public: '192.0.2.99' } } })
+      assertFailure((await bench.deploy(wrong, { connect })).failure, 'guest-unreachable')
+      const volumes = readVolumes(bench)
+      await expectSuccess(bench.deploy(right, { connect }))
+      assert.equal(readVolumes(bench), volumes)
+    })
+  })
 
 test.run()

@@ -57,6 +57,7 @@ create_guest() {
       return 1
     }
   fi
+  [ "$guest_exists" = no ] || create_addresses=$(print_cloud_init_network)
   # pvesh runs ssh for another node, which would read the rest of the plan.
   while IFS= read -r create_line; do with_fields "$create_line" run_creation_line </dev/null || return; done <"$S/making/$create_id.plan"
   if [ -f "$clone_marker" ] && [ "$clone_is_configured" = no ]; then
@@ -66,6 +67,7 @@ create_guest() {
   # Each call of pct or qm takes a second, and a guest that was just created is known to be stopped.
   create_guest_status=stopped
   [ "$guest_exists" = no ] || create_guest_status=$("$create_tool" status "$create_id")
+  [ "$guest_exists:$create_is_managed" != yes:yes ] || prepare_corrected_start || return
   case $create_guest_status in
   *running*) ;;
   *) "$create_tool" start "$create_id" || return ;;
@@ -80,6 +82,17 @@ create_guest() {
   esac
   write_guest_marker "$create_id" made "$create_name"
 }
+
+# An earlier attempt may have started the guest with settings that have been corrected since.
+prepare_corrected_start() {
+  find_guest_by_vmid "$create_id"
+  # cloud-init generates new host keys, and prints them at the next start.
+  [ "$(print_cloud_init_network)" = "$create_addresses" ] || rm -f "$R/etc/pve/quorate/guests/$create_id.keys"
+  case $create_guest_status in *running*) has_pending_changes || return 0 ;; *) return 0 ;; esac
+  "$create_tool" shutdown "$create_id" --timeout $((60 * timeout_factor)) --forceStop 1 && create_guest_status=stopped
+}
+
+print_cloud_init_network() { sed -En '/^\[/q; /^(ipconfig[0-9]+|nameserver|searchdomain):/p' "$guest_at"; }
 
 # $1 … the fields of one input line of verb_make.
 run_creation_line() {
@@ -203,12 +216,15 @@ verb_made() {
   case $creation_status in running | 0) ;; *) show_guest "$1" ;; esac
 }
 
-# Input: seen VMID NAME. Writes the marker for guests that quorate did not create, so that it never recreates those either.
+# Writes markers. Input:
+#   seen VMID NAME        for a guest that quorate did not create, so that it never recreates that either
+#   unfinished VMID NAME  for a new guest that has started, but is unreachable
 verb_seen() {
   check_fence
-  while IFS=$TAB read -r _ seen_id seen_name; do
+  while IFS=$TAB read -r seen_state seen_id seen_name; do
     case $seen_id in '' | *[!0-9]*) refuse input 'invalid VMID' ;; esac
-    write_guest_marker "$seen_id" made "$seen_name" || refuse pmxcfs 'cannot write to /etc/pve'
+    case $seen_state in unfinished) seen_state=making ;; *) seen_state=made ;; esac
+    write_guest_marker "$seen_id" "$seen_state" "$seen_name" || refuse pmxcfs 'cannot write to /etc/pve'
   done
   record seen
 }

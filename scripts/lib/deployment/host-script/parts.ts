@@ -150,7 +150,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   // Parts that manage guests.
   'cluster-record': { file: clusterRecord },
   relocations: { file: relocations, verbs: ['relocations'], requires: ['cluster-record', 'lease'] },
-  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'cluster-record', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'job', 'lease'] },
+  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'cluster-record', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'job', 'lease', 'restart-guest'] },
   'creation-settings': { file: creationSettings, requires: ['guest-config', 'guest-nics', 'update-guest'] },
   'clone-guest': { file: cloneGuest, requires: ['create-guest', 'guest-config'] },
   'download-image': { file: downloadImage },

@@ -3,9 +3,10 @@
  * after the rollout.
  */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { createRunRefusedError, FailureError } from '../../failure.ts'
 import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-guests.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
+import { markCreationAsUnfinished } from '../host/client/proxmox-guests.ts'
 import { installMissingPackages } from '../packages/install-packages.ts'
 import { checkNewGuests } from '../run/refusals/check-new-guests.ts'
 import { createAndStartGuest, stopUnusedNewGuest } from '../proxmox-guests/create-guest.ts'
@@ -114,7 +115,15 @@ async function createAndInspectGuest(
   guest: GuestCreationPlan,
 ): Promise<HostFacts> {
   refuseAfterTimeLimit(run, `creating ${host}`)
-  await createAndStartGuest(run, host, guest, findGuestNode(state.facts, guest) !== null, state.facts)
+  try {
+    await createAndStartGuest(run, host, guest, findGuestNode(state.facts, guest) !== null, state.facts)
+  } catch (error) {
+    // Later runs need a login to a guest with files, so no step could correct its network settings.
+    const hasFiles = (state.target.hosts[host]?.parts ?? []).length > 0
+    if (hasFiles && error instanceof FailureError && error.failure.code === 'guest-unreachable')
+      await markCreationAsUnfinished(run.session, host, guest)
+    throw error
+  }
   if (state.target.hosts[host]?.os === 'other') return state.facts.get(host) as HostFacts
   // Prevents older runs from writing to the newly added host.
   await run.raiseFence(host)

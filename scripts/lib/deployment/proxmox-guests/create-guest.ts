@@ -170,7 +170,7 @@ async function waitForSsh(
   if (error === null) return
   const now = `${formatGuestLabel(guest)} is running on ${guest.node}`
   const pin = guest.tool === 'qm' ? `; if its host key is not known, pin it: quorate trust ${host}=SHA256:…` : ''
-  const next = `open the guest's console on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again; ${ifOnlyTooSlow}`
+  const next = `correct the network settings in guests/${host}.yaml, or open the guest's console on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again; ${ifOnlyTooSlow}`
   throw guestError(
     'guest-unreachable',
     host,

@@ -5,7 +5,7 @@ export interface GuestCreationStatus {
   readonly vmid: number
   /**
    * The recorded state, or null if there is no record.
-   * - making: creation began, and the guest has not been started yet.
+   * - making: creation began, and the guest has not been started yet or was unreachable.
    * - made: the guest has been started.
    * - stopped: a run rolled back everything that it deployed to the guest.
    */

@@ -73,6 +73,15 @@ export async function markGuestsAsCreated(
   await callHostScriptVerb(session, node, 'seen', { input, timeoutMs: 60_000 })
 }
 
+/** Lets the next run continue the creation, with the settings that the lab has by then. */
+export async function markCreationAsUnfinished(
+  session: Session,
+  name: string,
+  { node, vmid }: GuestCreationPlan,
+): Promise<void> {
+  await callHostScriptVerb(session, node, 'seen', { input: [['unfinished', String(vmid), name]], timeoutMs: 60_000 })
+}
+
 /** A migration or rename that a run has begun. It stays recorded until a deployment is complete. */
 export interface BegunRelocation {
   readonly vmid: number
