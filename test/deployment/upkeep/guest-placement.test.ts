@@ -17,6 +17,8 @@ interface ClusterSetup {
   readonly isHa?: boolean
   /** The processor flags of pve3. */
   readonly flags?: string
+  /** HA's first attempt to migrate guest 101 fails with this. It succeeds after ten queries of the tasks. */
+  readonly migrationError?: string
 }
 
 /** Guest 101 has a replica on pve2. A stopped guest responds again at the third health check after its start. */
@@ -27,6 +29,7 @@ function createCluster({
   isHa = false,
   hasCeph = false,
   flags = 'sse avx',
+  migrationError,
 }: ClusterSetup = {}) {
   const fake = createFakeUpkeepHosts({ 'linux-image-2': '2' })
   const { lab, rendering } = renderGuestGroupLab(edit)
@@ -45,6 +48,7 @@ function createCluster({
   const booting = new Map<number, number>()
   const isUp = ({ vmid, status }: (typeof members)[number]) => status === 'running' && (booting.get(vmid) ?? 0) <= 0
   const seen = { fewestUp: 3, calls: [] as string[] }
+  let taskQueries = 0
   const call: HostCommandRunner['run'] = async (host, args) => {
     assert.match(host, /^pve/, 'logged in to a guest')
     const reply = (stdout: string) => ({ exit: 0, stdout, stderr: '' })
@@ -56,6 +60,13 @@ function createCluster({
     if (args[0] === 'ip') return { ...reply(''), exit: Number(args.at(-1) === 'vmbr9' && host === 'pve2') }
     const line = args.join(' ')
     if (/^(?:qm|ha-manager)|stopall.*101/.test(line)) seen.calls.push(line.replace(/ --(?:online|force).*/, ''))
+    if (migrationError !== undefined && seen.calls.at(-1) === maintenance('enable')) {
+      if (args[1] === 'crm-command') return reply('')
+      if (line.includes('/tasks')) {
+        if ((taskQueries += 1) === 10) members[0]!.node = 'pve2'
+        return reply(JSON.stringify([{ upid: 'UPID:1', type: 'qmigrate', status: migrationError }]))
+      }
+    }
     if (args[1] === 'set') members[0]!.hastate = args[4]!
     if (args[1] === 'crm-command' && args[4] === 'pve1' && members[0]!.hastate === 'started')
       members[0]!.node = args[3] === 'enable' ? 'pve2' : 'pve1'
@@ -151,6 +162,17 @@ test('an HA guest is left to HA if only a node that HA would not choose lacks it
   const rules = 'node-affinity: near\n\tresources vm:101\n\tnodes pve1:2,pve3:1\n'
   const calls = await listCallsForFirstNode({ isHa: true, config: 'net0: virtio,bridge=vmbr9', rules })
   assert.equal(calls, [maintenance('enable'), maintenance('disable')])
+})
+
+test('a migration that HA fails stops the update at once, unless only a replication job was in the way', async () => {
+  const { run, boots } = createCluster({ isHa: true, migrationError: 'migration aborted' })
+  assertFailure((await run({ only: ['pve1'] })).failure, 'guests-still-running', ['101 (migration aborted)'])
+  assert.equal(boots(), [0, 0, 0])
+  const migrationError = "can't lock file '/var/lock/pve-manager/pve-migrate-101' - got timeout"
+  assert.equal(await listCallsForFirstNode({ isHa: true, migrationError }), [
+    maintenance('enable'),
+    maintenance('disable'),
+  ])
 })
 
 test.run()

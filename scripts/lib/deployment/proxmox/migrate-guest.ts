@@ -29,7 +29,7 @@ interface MigrationTools {
 export const migrationTimeoutSeconds = 3600
 /** Enough for the HA managers and pvestatd, which run every ten seconds. */
 const settleSeconds = 120
-const lockedByReplication = /can't lock file '[^']*pve-migrate-/
+export const lockedByReplication: RegExp = /can't lock file '[^']*pve-migrate-/
 
 /** Throws a FailureError as soon as the migration has failed. A running container is restarted. */
 export async function migrateGuest(tools: MigrationTools, migration: GuestMigration): Promise<void> {
@@ -93,18 +93,30 @@ async function waitForRunningReplication(tools: MigrationTools, migration: Guest
  * function takes the guest's current state, and tells why HA has given up, or null if it has not.
  */
 async function watchHaMigration({ commands, clock }: MigrationTools, guest: PveClusterGuestSummary) {
-  const queryTask = () => queryNewestGuestTask(commands, guest, guest.type === 'lxc' ? 'vzmigrate' : 'qmigrate')
-  const earlier = await queryTask()
+  const findTaskError = await watchMigrationTasks(commands, guest)
   let [hasStarted, startDeadline] = [false, Infinity]
   return async (now: PveClusterGuestSummary): Promise<string | null> => {
     startDeadline = Math.min(startDeadline, clock.now() + settleSeconds * 1000 * timeoutFactor(commands))
     hasStarted ||= isMovedByHa(now) || now.node !== guest.node
     if (now.ha === 'error') return `HA has put it into the error state on ${now.node}`
     if (isMovedByHa(now) || now.node !== guest.node) return null
-    const task = await queryTask()
-    if (task?.error != null && task.id !== earlier?.id) return truncateOutput(task.error, 300)
+    const error = await findTaskError()
+    if (error !== null) return error
     if (hasStarted) return `HA has returned it to ${guest.node}`
     return clock.now() < startDeadline ? null : 'HA has not started the migration'
+  }
+}
+
+/** The returned function gives the error of a migration that has failed on the guest's node since this call, or null. */
+export async function watchMigrationTasks(
+  commands: HostCommandRunner,
+  guest: PveClusterGuestSummary,
+): Promise<() => Promise<string | null>> {
+  const queryTask = () => queryNewestGuestTask(commands, guest, guest.type === 'lxc' ? 'vzmigrate' : 'qmigrate')
+  const earlier = await queryTask()
+  return async () => {
+    const task = await queryTask()
+    return task?.error != null && task.id !== earlier?.id ? truncateOutput(task.error, 300) : null
   }
 }
 

@@ -2,13 +2,14 @@
 import { hasHaMigrationLimit } from '../proxmox/limits.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
-import { migrationTimeoutSeconds } from '../proxmox/migrate-guest.ts'
+import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../proxmox/migrate-guest.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
 import { waitForKnownGuestStatus } from './guest-status.ts'
 import { findMigrationTarget, findUnmovableHaGuests } from './migration-targets.ts'
 import type { UnfinishedHostUpdate } from './upkeep-note.ts'
 import type { RollingUpdateRequest } from './request.ts'
 import {
+  describeHaError,
   isSettled,
   migrate,
   runGuestOperations,
@@ -111,6 +112,12 @@ function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperatio
   const problem = `HA has not migrated all guests off ${node} (run "ha-manager set ID --state stopped" for a guest that cannot run on another node)`
   const isLeft = (guest: PveClusterGuestSummary) =>
     vmids.includes(guest.vmid) && shouldRun(guest) && (guest.node === node || !isSettled(guest))
+  const taskWatchers = new Map<number, () => Promise<string | null>>()
+  const findFailure = async (guest: PveClusterGuestSummary) => {
+    const error = guest.node === node ? await taskWatchers.get(guest.vmid)?.() : null
+    // HA tries again, which succeeds once the replication job has ended.
+    return error == null || lockedByReplication.test(error) ? describeHaError(guest) : error
+  }
   return {
     kind: 'enter-ha-maintenance',
     subject: node,
@@ -118,10 +125,12 @@ function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperatio
     done: 'let HA migrate its guests to other nodes',
     when: 'before-rollout',
     async run(request) {
+      for (const guest of (await listClusterGuests(request.commands, node)).filter(isLeft))
+        if (guest.node === node) taskWatchers.set(guest.vmid, await watchMigrationTasks(request.commands, guest))
       if (vmids.length > 0) request.reportProgress(node, `HA is migrating ${vmids.join(', ')} to other nodes`)
       await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'enable', node)
     },
-    verify: (request) => waitUntilNoGuestMatches(request, node, problem, migrationTimeoutSeconds, isLeft),
+    verify: (request) => waitUntilNoGuestMatches(request, node, problem, migrationTimeoutSeconds, isLeft, findFailure),
   }
 }
 

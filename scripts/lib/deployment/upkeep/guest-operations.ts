@@ -39,6 +39,7 @@ export function isSettled({ isRunning, ha }: PveClusterGuestSummary): boolean {
 
 /**
  * Checks the state of the guests, because stopall, startall and ha-manager exit with 0 even if a guest's task fails.
+ * Ends at once if `findFailure` says why a blocking guest will not get there.
  */
 export async function waitUntilNoGuestMatches(
   request: RollingUpdateRequest,
@@ -46,23 +47,35 @@ export async function waitUntilNoGuestMatches(
   what: string,
   seconds: number,
   isBlocking: (guest: PveClusterGuestSummary) => boolean,
-) {
+  findFailure: (guest: PveClusterGuestSummary) => Promise<string | null> | string | null = () => null,
+): Promise<void> {
   let found: readonly PveClusterGuestSummary[] = []
-  const reason = await pollUntilNoBlockerRemains(
+  const failures: string[] = []
+  const blocker = await pollUntilNoBlockerRemains(
     request.clock,
     seconds * timeoutFactor(request.target),
     async () => {
       found = (await listClusterGuests(request.commands, node)).filter(isBlocking)
-      return found.map(({ vmid }) => vmid).join(', ') || null
+      for (const guest of found) {
+        const failure = await findFailure(guest)
+        if (failure !== null) failures.push(`${guest.vmid} (${failure})`)
+      }
+      return failures.length > 0 ? null : found.map(({ vmid }) => vmid).join(', ') || null
     },
     { problem: what },
   )
+  const reason = failures.join(', ') || blocker
   if (reason !== null)
     throw rollingUpdateAbortedError(
       'guests-still-running',
       [`${what}: ${reason}`, ...(await describeFailedGuestTasks(request, found))].join('; '),
-      `${runUpkeepAgain}; ${ifOnlyTooSlow}`,
+      failures.length > 0 ? runUpkeepAgain : `${runUpkeepAgain}; ${ifOnlyTooSlow}`,
     )
+}
+
+/** HA leaves such a guest alone until an administrator has disabled it. */
+export function describeHaError({ ha, node }: PveClusterGuestSummary): string | null {
+  return ha === 'error' ? `HA has put it into the error state on ${node}` : null
 }
 
 export async function runOnNode(

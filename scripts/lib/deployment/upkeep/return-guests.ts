@@ -3,6 +3,7 @@ import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary 
 import { listReplicationJobs } from '../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../proxmox/migrate-guest.ts'
 import {
+  describeHaError,
   isSettled,
   migrate,
   runGuestOperations,
@@ -93,6 +94,7 @@ async function waitUntilGuestsAreBack(
     `guests of ${node} are not running again`,
     managed.length > 0 ? migrationTimeoutSeconds : 300,
     isNotRunningYet,
+    describeHaError,
   )
   // A replication job that failed while the node was down is retried within half an hour.
   await pollUpdateConditionOrThrow(request, 'replication has not caught up', 2400, async () => {
