@@ -84,7 +84,7 @@ test('the key on a dead server’s disks opens no other one any more, and the de
 test('a dead node is forgotten where pvecm says that it could not end it, and not where it is still listed', () =>
   useAndClose(member(), async (host) => {
     const list = (...nodes: readonly string[]) => nodes.map((node) => `  node {\n    name: ${node}\n  }\n`).join('')
-    const clock = { sleep: () => Promise.resolve() }
+    const clock = { now: () => 0, sleep: () => Promise.resolve() }
     const forget = () => removeDeadNodeFromCluster({ session: host.session, clock }, 'gone', 'host')
     mkdirSync(join(host.root, 'etc/pve'), { recursive: true })
     host.write('/etc/corosync/corosync.conf', list('host', 'gone'))

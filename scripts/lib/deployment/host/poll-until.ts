@@ -40,3 +40,9 @@ export function pollUntil<Result>(
 export function doublingPauses(firstMs: number, maxMs: number): (count: number) => number {
   return (count) => Math.min(firstMs * 2 ** count, maxMs)
 }
+
+/** A deadline for a retry that is limited by its number of attempts, however long each one takes. */
+export function afterAttempts(maxAttempts: number): () => number {
+  let attempts = 0
+  return () => ((attempts += 1) < maxAttempts ? Infinity : -Infinity)
+}

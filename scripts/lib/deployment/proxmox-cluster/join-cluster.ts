@@ -3,6 +3,7 @@ import type { ProxmoxClusterMember } from '../../../../renderers/renderer.ts'
 import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
 import { inspectFilesOnHost } from '../state/inspect.ts'
+import { afterAttempts, pollUntil } from '../host/poll-until.ts'
 import type { Session } from '../host/session.ts'
 import { runReadOnlyHostCommand } from '../host/client/commands.ts'
 import { describeTimeout } from '../host/probe-failure.ts'
@@ -88,15 +89,19 @@ async function setUpRootLogin(
   await setKnownHostsForClusterJoin(session, node, hostKeys)
   const timeout = `ConnectTimeout=${8 * timeoutFactor(session, node)}`
   const login = ['ssh', '-o', 'BatchMode=yes', '-o', timeout, '-i', '/root/.ssh/id_rsa', `root@${address}`]
-  let output = ''
-  for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
-    if (attempt > 0) await clock.sleep(retryDelayMs)
-    // Authorize the key on every attempt, because writes can be lost while the peer's /etc/pve is coming back.
-    await authorizeRootSshKey(session, peer, key)
-    const result = await runReadOnlyHostCommand(session, node, [...login, 'pvecm', 'apiver'])
-    if (result.exit === 0) return
-    output = result.exit === 124 ? describeTimeout(result) : (result.stderr.trim().split('\n').at(-1) ?? '')
-  }
+  const result = await pollUntil(clock, {
+    awaited: `${peer} to accept a login from ${node}`,
+    async poll() {
+      // Authorize the key on every attempt, because writes can be lost while the peer's /etc/pve is coming back.
+      await authorizeRootSshKey(session, peer, key)
+      return await runReadOnlyHostCommand(session, node, [...login, 'pvecm', 'apiver'])
+    },
+    isDone: ({ exit }) => exit === 0,
+    deadline: afterAttempts(maxAttempts),
+    pauseMs: retryDelayMs,
+  })
+  if (result.exit === 0) return
+  const output = result.exit === 124 ? describeTimeout(result) : (result.stderr.trim().split('\n').at(-1) ?? '')
   await clearJoinHostKeys(session, node)
   throw new FailureError(
     {

@@ -5,6 +5,7 @@
 import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
 import { inspectHost, inspectFilesOnHost } from '../state/inspect.ts'
+import { afterAttempts, pollUntil } from '../host/poll-until.ts'
 import type { Session } from '../host/session.ts'
 import {
   finalizePvecmCreateOrJoin,
@@ -15,7 +16,7 @@ import {
 
 export interface ClusterLeaveContext {
   readonly session: Session
-  readonly clock: Pick<Clock, 'sleep'>
+  readonly clock: Pick<Clock, 'now' | 'sleep'>
 }
 
 export interface ClusterLeaveOptions {
@@ -99,13 +100,17 @@ async function runPvecmWithRetries(
   now: string,
   isDone: () => Promise<boolean> = () => Promise.resolve(false),
 ): Promise<void> {
-  let lastOutput = ''
-  for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
-    if (attempt > 0) await clock.sleep(retryDelayMs)
-    const { exit, output } = await runPvecm(session, peer, args)
-    if (exit === 0 || (await isDone())) return
-    lastOutput = output
-  }
+  const lastOutput = await pollUntil(clock, {
+    awaited: `${peer} to change the cluster's members`,
+    async poll() {
+      const { exit, output } = await runPvecm(session, peer, args)
+      return exit === 0 || (await isDone()) ? null : output
+    },
+    isDone: (error) => error === null,
+    deadline: afterAttempts(maxAttempts),
+    pauseMs: retryDelayMs,
+  })
+  if (lastOutput === null) return
   throw new FailureError(
     {
       code: 'cluster-leave-failed',
