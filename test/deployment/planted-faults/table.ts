@@ -886,10 +886,12 @@ export const table: GuardTable = {
   'step/rollback-timers.ts': [
     ['armLockstepRollbackTimers', 'deployment/refusals/step', 'hosts that change in lockstep have to'],
   ],
-  'step/step.ts': [
+  'step/prepare-step.ts': [
     ['prepareStep', 'deployment/step/disarm', 'a step is not begun that HA'],
     ['prepareStep: «await assertStepSafeToStart» #1', 'deployment/deploy', 'a group that is unhealthy forbids the step'],
     ['prepareStep: if (ha.isOpen()) «await assertStepSafeToStart»', 'deployment/step/disarm', 'a member goes away while HA'],
+  ],
+  'step/step.ts': [
     ['runPhases: «return rollBack(problem»', 'deployment/deploy', 'a change that fails its probe comes back'],
   ],
   'step/sshd-prerequisites.ts': [
