@@ -69,12 +69,15 @@ export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S
    * `secrets`: the secrets whose value changes.
    * `found`: hosts with a changing file whose old or new version was not rendered by quorate. quorate cannot tell what
    * such a change does, so a "rolling" transition changes one host at a time.
+   * `live`: by path, the "key: value" lines that changing guest configurations have on the hosts. Only a deployment
+   * knows them.
    */
   transition(
     before: PerHost<S>,
     after: PerHost<S>,
     secrets?: ReadonlySet<Id>,
     found?: ReadonlySet<string>,
+    live?: Readonly<Record<string, readonly string[]>>,
   ): RolloutTransition
   /**
    * Declares what a step changes on a host besides files and units, and what a rollback cannot undo. Without this

@@ -78,10 +78,10 @@ export const proxmox: Renderer<ProxmoxSettings> = {
       .map(({ certificate }) => renderWebCertificatePart(certificate)),
   ],
   groups,
-  transition: (before, after) =>
+  transition: (before, after, _secrets, _found, live) =>
     refuseUnsafePveStorageChange(before, after) ??
     refuseRenamingRealmUsers(before, after) ??
-    guestConfigRolloutStrategy(before, after),
+    guestConfigRolloutStrategy(before, after, live),
   rollback: guestConfigRollbackScope,
   effects: describeProxmoxChangeImpact,
   secretProblems: validateBackupEncryptionKeys,

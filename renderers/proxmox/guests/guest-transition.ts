@@ -15,21 +15,23 @@ import type { ProxmoxSettings } from '../settings.ts'
 export function guestConfigRolloutStrategy(
   before: PerHost<ProxmoxSettings>,
   after: PerHost<ProxmoxSettings>,
+  live: Readonly<Record<string, readonly string[]>> = {},
 ): RolloutTransition {
   const old = new Map(createdGuests(before).map((guest) => [guestKey(guest), guest]))
   const pairs = createdGuests(after).flatMap((guest) => {
     const previous = old.get(guestKey(guest))
     return previous === undefined ? [] : [[previous, guest] as const]
   })
-  const changed = pairs.filter(
-    ([previous, current]) => previous.lines.join() !== current.lines.join() || previous.path !== current.path,
-  )
+  const changed = createdGuests(after).flatMap((current) => {
+    const [previous, lines] = [old.get(guestKey(current)), live[current.path]]
+    if (lines !== undefined) return [{ current, effect: observedChangeEffect(previous, current, lines) }]
+    const isSame = previous?.lines.join() === current.lines.join() && previous.path === current.path
+    return previous === undefined || isSame ? [] : [{ current, effect: changeEffect(previous, current) }]
+  })
   const nodeEffects = (node: string) =>
     Object.fromEntries(
-      changed.flatMap(([previous, current]) =>
-        guestHomeNode(current) === node
-          ? [[guestConfigServicePartId(current), changeEffect(previous, current)] as const]
-          : [],
+      changed.flatMap(({ current, effect }) =>
+        guestHomeNode(current) === node ? [[guestConfigServicePartId(current), effect] as const] : [],
       ),
     )
   const effects = Object.fromEntries(Object.keys(after).map((node) => [node, nodeEffects(node)]))
@@ -37,6 +39,23 @@ export function guestConfigRolloutStrategy(
   const shrinkRefusal = pairs.flatMap(([previous, current]) => refuseShrinkingDisks(previous, current))[0]
   // A rollback leaves disks at their size.
   return shrinkRefusal === undefined ? rolling : { ...shrinkRefusal, inRollback: rolling }
+}
+
+/** Restarts the guest only for settings that differ from the `live` ones, and that the guest reads. */
+function observedChangeEffect(
+  previous: GuestEntry | undefined,
+  current: GuestEntry,
+  live: readonly string[],
+): HostEffect {
+  const [old, next] = [parseConfig(previous ?? current), parseConfig(current)]
+  // A VM gets its addresses from its cloud-init drive.
+  const readsAddresses = current.path.includes('/lxc/') || live.some((line) => /vm-\d+-cloudinit\b/.test(line))
+  const lines = [...parseConfig({ lines: live })]
+    .filter(([key]) => old.has(key) || next.has(key))
+    .map(([key, value]) => `${key}: ${key.startsWith('card/') && !readsAddresses ? (next.get(key) ?? value) : value}`)
+  const { readdresses: _, ...effect } = changeEffect({ ...current, lines }, current)
+  const readdresses = readsAddresses ? diffGuestIpAddresses(current.made ?? '', old, next) : null
+  return readdresses === null ? effect : { ...effect, readdresses }
 }
 
 function changeEffect(previous: GuestEntry, current: GuestEntry): HostEffect {
@@ -90,7 +109,7 @@ function hasBackup(disk: string): boolean {
   return disk.endsWith(',backup=1')
 }
 
-function parseConfig({ lines }: GuestEntry): ReadonlyMap<string, string> {
+function parseConfig({ lines }: Pick<GuestEntry, 'lines'>): ReadonlyMap<string, string> {
   return new Map(lines.map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 2)]))
 }
 

@@ -89,12 +89,12 @@ function serviceTransitions(
   after: LabRendering,
   changes: readonly FileChange[],
   renderers: readonly Renderer[],
-  { lost = [], undone }: RolloutPlannerOptions,
+  { lost = [], undone, live }: RolloutPlannerOptions,
 ): ReadonlyMap<string, PlannedServiceRolloutStrategy> {
   const services = [...new Set(changes.map(({ service }) => service))].toSorted(compareStringsByCodeUnit)
   return new Map(
     services.map((service) => {
-      const transition = resolveServiceRolloutStrategy(before, after, service, renderers, lost)
+      const transition = resolveServiceRolloutStrategy(before, after, service, renderers, lost, live)
       const replacement = undone !== undefined && transition.kind === 'refuse' ? transition.inRollback : undefined
       return [service, replacement ?? transition]
     }),

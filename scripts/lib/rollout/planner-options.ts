@@ -16,6 +16,8 @@ export interface RolloutPlannerOptions {
   readonly stores?: PerHost<string>
   /** Hosts that exist even if the old rendering does not have them. */
   readonly existing?: readonly string[]
+  /** By path, the "key: value" lines that changing guest configurations have on the hosts. */
+  readonly live?: Readonly<Record<string, readonly string[]>>
   /** Groups that may fall below their minimum in this rollout. */
   readonly acceptOutage?: readonly Id[]
   /** Do not restart any guest; report the changes that wait for a restart instead. */

@@ -2,6 +2,7 @@
  * Renames and migrates guests, one at a time. That happens before the first step, unless the steps provide something
  * that a migration needs.
  */
+import { runBatchedHostCommands } from '../host/probe.ts'
 import type { OperationEffect } from '../operations/operation.ts'
 import {
   findClusterGuest,
@@ -19,6 +20,10 @@ type Facts = ReadonlyMap<string, HostFacts>
 export const relocations: OperationKind = {
   async plan({ run, facts, state, checks }) {
     const planned = await planGuestMigrationsAndRenames(run, facts, state?.rollout, checks)
+    for (const { host, guest, needsRename } of planned)
+      if (needsRename && guest.tool === 'qm' && guest.unmanaged !== true && !facts.has(host))
+        // The rename logs in to keep the VM's host keys.
+        await checks.attempt(() => runBatchedHostCommands(host, run.session, [['true']]))
     const changes = planned.flatMap((relocation) => {
       const { needsMove, needsRename, restarts, guest, waitsFor } = relocation
       if (waitsFor === undefined) return needsMove || needsRename ? [relocateBeforeRollout(facts, relocation)] : []

@@ -11,6 +11,7 @@ import {
   markKeptFileSecretsUpToDate,
 } from '../state/assumed-state.ts'
 import type { HostFacts } from '../state/facts.ts'
+import { readLiveGuestSettings } from '../state/live-guest-settings.ts'
 import { findUnmanagedRunningServiceParts } from '../state/running-parts.ts'
 import { pmxcfsInstanceIdsByHost } from '../state/pmxcfs-sharing.ts'
 import { fileSerialNumbersByPath } from '../state/survey.ts'
@@ -84,6 +85,7 @@ function toPlannerInput(
     changes: assessment.changes,
     observed: {
       settled,
+      live: readLiveGuestSettings(facts, target, assessment.changes),
       stores: pmxcfsInstanceIdsByHost(facts),
       existing: [...inspected, ...listExistingGuests(facts, target)],
     },

@@ -16,8 +16,8 @@ export interface RestartedOrReaddressedGuest {
   readonly host: string
   readonly vmid: number
   /**
-   * The endpoints that must accept SSH connections after the step. Empty if they do not change, or if the guest is not
-   * known to be running.
+   * The endpoints that must accept SSH connections after the step. Empty if they do not change, or if the run has not
+   * logged in to the guest.
    */
   readonly opens: readonly SshEndpoint[]
   /** The systemd units that the lab runs on the guest. */
@@ -34,8 +34,7 @@ export function findRestartedOrReaddressedGuests(
     const gains = readdresses.flatMap((change) =>
       change.guest === host && change.loses.length > 0 ? change.gains : [],
     )
-    const isRunning = restarts.includes(host) || facts.has(host)
-    const opens = isRunning ? listSshRouteEndpoints(route).filter(({ address }) => gains.includes(address)) : []
+    const opens = facts.has(host) ? listSshRouteEndpoints(route).filter(({ address }) => gains.includes(address)) : []
     // One endpoint is enough, because the node may have no IPv6 address in that network.
     return { host, vmid: route.guest.vmid, opens: opens.slice(0, 1), units: listGuestUnits(target.hosts[host]) }
   })

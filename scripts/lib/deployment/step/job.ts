@@ -131,8 +131,9 @@ export async function prepareRolloutStep(
         const probes = hostParts(host).flatMap(({ probe }) => probe)
         return buildHostHealthCheckSpec(host, probes, acts, isFreshHost(state, host, step.parts))
       }),
+      // For a guest without files, it is enough that its node has seen it start.
       ...(step.restarts ?? [])
-        .filter((guest) => state.target.hosts[guest]?.os !== 'other')
+        .filter((guest) => (state.target.hosts[guest]?.parts ?? []).length > 0)
         .map((guest) =>
           buildRestartedGuestHealthCheck(
             guest,

@@ -2,6 +2,7 @@
 import type { Json, PerHost, Renderer, RolloutTransition } from '../../../../renderers/renderer.ts'
 import { sortedEntries } from '../../bundle/canonical.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
+import type { RolloutPlannerOptions } from '../planner-options.ts'
 import { changedSecretIds } from './shared-secret.ts'
 
 /**
@@ -21,6 +22,7 @@ export function resolveServiceRolloutStrategy(
   service: string,
   renderers: readonly Renderer[],
   lost: readonly string[],
+  live: RolloutPlannerOptions['live'] = {},
 ): PlannedServiceRolloutStrategy {
   const renderer = renderers.find((candidate) => candidate.service === service)
   if (renderer === undefined) return { kind: 'rolling' }
@@ -30,7 +32,13 @@ export function resolveServiceRolloutStrategy(
   if (versions.some((version) => version !== renderer.version))
     return { kind: 'unlike', because: `${service} was rendered by another version of quorate` }
   const found = hostsWithAsFoundChanges(before, after, service)
-  const transition = renderer.transition(old.settings, next.settings, changedSecretIds(before, after, service), found)
+  const transition = renderer.transition(
+    old.settings,
+    next.settings,
+    changedSecretIds(before, after, service),
+    found,
+    live,
+  )
   if (found.size === 0 || transition.kind !== 'rolling') return transition
   return { kind: 'unlike', because: `${service} has as-found files` }
 }

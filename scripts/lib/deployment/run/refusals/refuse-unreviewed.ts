@@ -17,11 +17,12 @@ export function refuseUnreviewedRollout(
   // The review could not know which files are already up to date, or which ones quorate created.
   const changes = listRenderedFileChanges(before, target).filter(({ host }) => facts.has(host))
   const asReviewed = { ...request, postponeRestarts: false }
-  // The reviewed plan was made without contacting the nodes, so it could not know whether they share /etc/pve or which
-  // guests exist.
+  // The reviewed plan was made without contacting the nodes, so it could not know whether they share /etc/pve, which
+  // guests exist, or what settings they have.
   const { stores, existing, settled } = input.observed
   const variants = [
     input.observed,
+    { settled, existing, stores },
     { settled, existing },
     { settled, stores },
     { settled },

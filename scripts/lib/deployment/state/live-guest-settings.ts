@@ -1,0 +1,37 @@
+/** Tells the planner what settings the changing guests really have. Pure. */
+import type { FileChange } from '../../bundle/file-change.ts'
+import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../../bundle/entries/format.ts'
+import { haveSameManagedFields } from '../../bundle/entries/merge-entry.ts'
+import { findFileInHostBundle } from '../../bundle/file-index.ts'
+import { removeManagedNicAliases } from '../../bundle/guests/guest-nics.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { HostFacts } from './facts.ts'
+import {
+  currentCoManagedFileOnHost,
+  deployedAndDesiredEntryTexts,
+  isFileCreatedByOtherProgram,
+} from './shared-entries.ts'
+
+/** Returns "key: value" lines by path. A value that means the same as the lab's is spelled as in the lab. */
+export function readLiveGuestSettings(
+  facts: ReadonlyMap<string, HostFacts>,
+  { hosts }: Pick<LabRendering, 'hosts'>,
+  changes: readonly FileChange[],
+): Readonly<Record<string, readonly string[]>> {
+  const configs = changes.flatMap(({ host, path }) => {
+    const file = path.startsWith('/etc/pve/nodes/') ? findFileInHostBundle(hosts[host], path)?.file : undefined
+    if (file?.own === undefined || !isFileCreatedByOtherProgram(file)) return []
+    const live = currentCoManagedFileOnHost(facts, host, file)
+    if (live.text === '') return []
+    const format = selectSharedConfigFileFormat(file.own)
+    const versions = deployedAndDesiredEntryTexts(file, live)
+    const entries = parseSharedConfigFileEntries(format, removeManagedNicAliases(live.text, new Set(versions.keys())))
+    const lines = [...entries].map(([key, line]) => {
+      const wanted = file.entries?.[key]
+      const isSame = wanted !== undefined && haveSameManagedFields(format, line, wanted, versions.get(key) ?? [])
+      return (isSame ? wanted : line).replace(/\n$/, '')
+    })
+    return [[path, lines] as const]
+  })
+  return Object.fromEntries(configs)
+}
