@@ -2,6 +2,7 @@
  * `quorate restore-test`: restores each guest's latest backup next to the original, tests the restored guest and
  * removes it.
  */
+import { findBackupInterval } from '../renderers/shared/model/backup-interval.ts'
 import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from './cli/maintenance-context.ts'
 import { sanitizeForDisplay } from './lib/definition/display-value.ts'
 import { runRestoreTest, type RestoreTestResult } from './lib/deployment/proxmox-restore-test/restore-test.ts'
@@ -22,8 +23,8 @@ export async function runBackupRestoreTestCommand(
   const limit = { clock: transport.clock, ...parseTimeLimit(options, transport.clock) }
   const { lab, onHosts, ...work } = await loadHostMaintenanceContext(options, terminal, transport)
   refuseUnknownHostNames(work.target, words, 'quorate restore-test')
-  const hosts = Object.values(lab.hosts).filter(({ name, guest }) =>
-    words.length === 0 ? guest?.backup !== undefined : words.includes(name),
+  const hosts = Object.values(lab.hosts).filter((host) =>
+    words.length === 0 ? findBackupInterval(lab, host) !== undefined : words.includes(host.name),
   )
   const node = hosts.find(({ guest }) => guest === null)
   if (hosts.length === 0 || node !== undefined) {

@@ -3,6 +3,7 @@
  * unreplicated data when a failed node returns.
  */
 import { serviceDefinition, serviceLabPath, type Lab, type Part } from '../renderer.ts'
+import { findBackupInterval } from '../shared/model/backup-interval.ts'
 import {
   isWatchedByProxmoxService,
   renderHealthCheckPart,
@@ -17,7 +18,7 @@ import { formatGuestReplicationJobs, listHaGuests } from './ha/replication-jobs-
 const origin = serviceLabPath('proxmox')
 
 /** The backup interval, plus half a day for the backup itself and those queued before it. */
-const maxBackupAgeHours = { daily: 36, weekly: 180 }
+export const maxBackupAgeHours = { daily: 36, weekly: 180 }
 
 /** Returns null if the nodes have nothing to monitor. */
 export function listBackupAndReplicationTargets(
@@ -28,8 +29,9 @@ export function listBackupAndReplicationTargets(
   const replicated = listHaGuests(lab).filter((haGuest) => formatGuestReplicationJobs(haGuest) !== null)
   const replicaNodes = new Map(replicated.map(({ host, nodes }) => [host.name, nodes]))
   const guests = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))
-    .filter(({ guest }) => guest.lossMinutes !== undefined || guest.backup !== undefined)
-    .map(({ name, guest: { vmid, lossMinutes = null, backup } }) => ({
+    .map((host) => ({ ...host.guest, name: host.name, backup: findBackupInterval(lab, host) }))
+    .filter(({ lossMinutes, backup }) => lossMinutes !== undefined || backup !== undefined)
+    .map(({ name, vmid, lossMinutes = null, backup }) => ({
       name,
       vmid,
       copies: replicaNodes.get(name) ?? [],

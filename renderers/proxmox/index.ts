@@ -22,6 +22,8 @@ import { listGuestPassthrough } from './ha/passthrough.ts'
 import { listCephGroupsByGuest } from './ha/ceph-disks.ts'
 import { haFailoverPolicy } from './ha/failover.ts'
 import { renderPveGuestConfigFile, renderPveHaConfigFiles, renderClusterWidePveFiles } from './etc-pve-files.ts'
+import { findGuestDependencies } from './guests/guest-dependencies.ts'
+import { orderGuests } from './guests/guest-order.ts'
 import { guestHomeNode, guestConfigServicePartId } from './guests/guest-part.ts'
 import { guestConfigRollbackScope } from './guests/guest-rollback.ts'
 import { guestConfigRolloutStrategy } from './guests/guest-transition.ts'
@@ -54,6 +56,7 @@ export const proxmox: Renderer<ProxmoxSettings> = {
       ? { version: debian === 12 ? 8 : 9, ...(repository === undefined ? {} : { repository }) }
       : null,
   making: planGuestCreation,
+  guestOrder: orderGuests,
   repositories,
   flows: httpChallengeFlows,
   settings: proxmoxSettingsByHost,
@@ -100,7 +103,12 @@ function repositories(lab: Lab): PerHost<string> {
 
 /** Validates the keys in each guest's lab file that only work on Proxmox VE. */
 function guestFileProblems(lab: Lab): readonly Finding[] {
-  return [...validateGuestCreateOptions(lab), ...validateGuestsCanFailOver(lab), ...validateGuestBackupSettings(lab)]
+  return [
+    ...validateGuestCreateOptions(lab),
+    ...validateGuestsCanFailOver(lab),
+    ...validateGuestBackupSettings(lab),
+    ...findGuestDependencies(lab).findings,
+  ]
 }
 
 function optionalPart(id: string, reach: Part['reach'], files: readonly ManagedFile[]): readonly Part[] {

@@ -15,6 +15,7 @@ export type ProxmoxService = {
   readonly storage?: {
     readonly [name: string]: {
       readonly dir?: string
+      readonly mountpoint?: boolean
       readonly shared?: boolean
       readonly btrfs?: string
       readonly lvm?: string
@@ -136,6 +137,8 @@ export type ProxmoxService = {
   readonly watch?: boolean
   readonly backups?: {
     readonly storage: string
+    readonly all?: boolean
+    readonly exclude?: readonly (string | number)[]
     readonly at?: string
     readonly keep?: {
       readonly days?: number

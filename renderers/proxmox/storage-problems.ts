@@ -47,6 +47,17 @@ function kindProblems(id: string, storage: PveStorageDefinition): readonly Findi
       ),
     ]
   }
+  if (storage.mountpoint !== undefined && storage.dir === undefined) {
+    const message = `"mountpoint" applies only to dir, but the storage "${id}" has the type ${given[0]}`
+    return [
+      errorFinding(
+        'mountpoint-without-dir',
+        serviceLabPath('proxmox', 'storage', id, 'mountpoint'),
+        message,
+        'remove "mountpoint"',
+      ),
+    ]
+  }
   if (storage.shared === undefined || (storage.dir ?? storage.lvm ?? storage.existing) !== undefined) return []
   const message = `"shared" does not apply to the storage "${id}", because its type already determines whether it is shared`
   return [

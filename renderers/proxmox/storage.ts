@@ -76,7 +76,12 @@ export function renderStorageCfgSection(lab: Lab, id: string, storage: PveStorag
   if (btrfs !== undefined) return createPveConfigSection('btrfs', id, { path: btrfs, ...common })
   if (zfspool !== undefined)
     return createPveConfigSection('zfspool', id, { pool: zfspool, ...common, sparse: booleanToPveFlag(storage.sparse) })
-  return createPveConfigSection('dir', id, { path: dir ?? '', ...common, shared })
+  return createPveConfigSection('dir', id, {
+    path: dir ?? '',
+    ...common,
+    is_mountpoint: booleanToPveFlag(storage.mountpoint),
+    shared,
+  })
 }
 
 type CephConnection = Pick<NonNullable<PveStorageDefinition['rbd']>, 'monitors' | 'username'>

@@ -45,7 +45,7 @@ guests/wiki.yaml:
     template: debian-13-standard
     features: [keyctl, nesting]
     mounts: { /srv: { disk: 6GiB } }
-guests/shop.yaml: { create: { image: 'local:import/other.qcow2' }, survives: { node: 2h } }
+guests/shop.yaml: { create: { image: 'local:import/other.qcow2' }, survives: { node: 2h }, after: [media] }
 guests/media.yaml: { os: other }
 services/groups.yaml:
   web: { guests: [wiki, shop, media], minimum: 2, probe: { port: 8080, http: /healthz, status: 204 } }
@@ -66,4 +66,4 @@ services/proxmox.yaml:
         namespace: lab/vms
         username: pve@pbs!lab
         fingerprint: 01:11:22:33:44:55:66:77:88:99:aa:bb:cc:dd:ee:ff:00:11:22:33:44:55:66:77:88:99:aa:bb:cc:dd:ee:ff
-  backups: { storage: share, at: '02:15', keep: { days: 4, weeks: 3, months: 2, years: 2 } }
+  backups: { storage: share, exclude: [901], at: '02:15', keep: { days: 4, weeks: 3, months: 2, years: 2 } }

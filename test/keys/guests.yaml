@@ -123,6 +123,7 @@ guests/shop.yaml:
   create: { image: 'local:import/debian-13-genericcloud-amd64.qcow2' }
   survives: { node: 15m }
   backup: daily
+  after: [wiki]
 guests/media.yaml: { type: vm, vmid: 119, node: n2, os: ubuntu, addresses: { lan: 192.0.2.119 } }
 services/groups.yaml:
   web: { guests: [wiki, media], minimum: 1, probe: { port: 80, http: /, status: 200 } }
@@ -155,7 +156,7 @@ services/proxmox.yaml:
     smb:
       cifs: { server: nas.example.com, share: pve, subdir: /lab, username: pve, domain: HOME }
       content: [iso]
-    share: { dir: /mnt/share, shared: true, content: [backup] }
+    share: { dir: /mnt/share, shared: true, mountpoint: true, content: [backup] }
   watch: true
   antiAffinity: { apps: [wiki, media] }
-  backups: { storage: safe, at: '01:15', keep: { days: 3, weeks: 2, months: 1, years: 1 } }
+  backups: { storage: safe, all: true, exclude: [900], at: '01:15', keep: { days: 3, weeks: 2, months: 1, years: 1 } }

@@ -134,6 +134,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   failover: 'no',
   diskGroups: 'no',
   antiAffinity: 'no',
+  guestOrder: 'no',
   passthrough: 'no',
   making: 'no',
   carried: 'no',

@@ -4,6 +4,7 @@ import type { ProxmoxService } from '../schema.ts'
 import { describeAccessChanges } from './access-effects.ts'
 import { describeGuestChangeImpact } from './guest-effects.ts'
 import { matchOldAndNewGuests } from './guest-pairs.ts'
+import { describePoolChanges } from './pool-effects.ts'
 import { describeBackupAndHaChanges } from './protection-effects.ts'
 
 const storageAdded = defineEffect('storage-added', 'info', 'Adds the storage', 'storage')
@@ -21,6 +22,7 @@ export function describeProxmoxChangeImpact(before: Lab, after: Lab): readonly L
   const changed = pairs.filter((pair) => !hasSameDefaults || JSON.stringify(pair.old) !== JSON.stringify(pair.next))
   return [
     ...changed.flatMap((pair) => describeGuestChangeImpact(before, after, pair)),
+    ...changed.flatMap((pair) => describePoolChanges(before, after, pair)),
     ...describeBackupAndHaChanges(before, after, pairs),
     ...setDifference(storages, oldStorages).map((id) => storageAdded(id, `The storage ${id} is added.`)),
     ...setDifference(oldStorages, storages).map((id) =>

@@ -1,7 +1,9 @@
 /** Describes backups, replication and HA that start, stop or are reduced. */
 import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
+import { findBackupInterval } from '../../shared/model/backup-interval.ts'
 import { defaultBackupRetention } from '../ha/backup-jobs.ts'
 import {
+  defaultReplicationRateMBps,
   formatGuestReplicationJobs,
   listHaGuests,
   addHaGuestsToPveDefinition,
@@ -29,10 +31,11 @@ export function describeBackupAndHaChanges(
   const [old, next] = [readProtection(before), readProtection(after)]
   return [
     ...describeRetention(old.service, next.service, pairs),
+    ...describeJobForAllGuests(old.service, next.service),
     ...pairs.flatMap((pair) => {
       const names = [pair.old?.name ?? '', pair.next?.name ?? ''] as const
       return [
-        ...describeBackup(pair),
+        ...describeBackup(before, after, pair),
         ...describeReplication(pair, old.replicas.get(names[0]) ?? [], next.replicas.get(names[1]) ?? []),
         ...describeHa(pair.name, old.haStates.get(names[0]), next.haStates.get(names[1])),
       ]
@@ -72,7 +75,10 @@ function describeRetention(
   pairs: readonly GuestBeforeAndAfter[],
 ): readonly LabEffect[] {
   const [old, next] = [before?.backups, after?.backups]
-  const isInUse = pairs.some((pair) => pair.old?.guest.backup !== undefined && pair.next?.guest.backup !== undefined)
+  const isInUse =
+    old?.all === true ||
+    next?.all === true ||
+    pairs.some((pair) => pair.old?.guest.backup !== undefined && pair.next?.guest.backup !== undefined)
   if (old === undefined || next === undefined || !isInUse) return []
   if (old.storage !== next.storage)
     return [
@@ -89,8 +95,26 @@ function describeRetention(
   return shorter.length === 0 ? [] : [retentionShortened(next.storage, detail)]
 }
 
-function describeBackup({ name, old, next }: GuestBeforeAndAfter): readonly LabEffect[] {
-  const [previous, current] = [old?.guest.backup, next?.guest.backup]
+function describeJobForAllGuests(before: ProxmoxService | null, after: ProxmoxService | null): readonly LabEffect[] {
+  const [hadAll, hasAll] = [before?.backups?.all === true, after?.backups?.all === true]
+  const subject = 'guests outside the lab'
+  if (!hasAll)
+    return hadAll ? [backupStopped(subject, 'Guests that the lab does not have are no longer backed up.')] : []
+  if (!hadAll)
+    return [backupStarted(subject, `Guests that the lab does not have are backed up daily${describeSpeed(after)}.`)]
+  return setDifference(after?.backups?.exclude ?? [], before?.backups?.exclude ?? [])
+    .filter((each) => typeof each === 'number')
+    .map((vmid) => backupStopped(String(vmid), `Guest ${vmid} is excluded from the job for all guests.`))
+}
+
+function describeSpeed(service: ProxmoxService | null): string {
+  return `, at up to ${service?.datacenter?.bandwidth ?? defaultReplicationRateMBps} MB/s (datacenter.bandwidth)`
+}
+
+function describeBackup(before: Lab, after: Lab, { name, old, next }: GuestBeforeAndAfter): readonly LabEffect[] {
+  const service = serviceDefinition<ProxmoxService>(after, 'proxmox')
+  if (next === undefined && service?.backups?.all === true) return []
+  const [previous, current] = [old && findBackupInterval(before, old), next && findBackupInterval(after, next)]
   if (current === undefined)
     return previous === undefined
       ? []
@@ -101,7 +125,9 @@ function describeBackup({ name, old, next }: GuestBeforeAndAfter): readonly LabE
   })
   const effect = previous === 'daily' ? backupReduced : backupStarted
   return [
-    ...(previous === current ? [] : [effect(name, `${name} is backed up ${current}.`)]),
+    ...(previous === current
+      ? []
+      : [effect(name, `${name} is backed up ${current}${previous === undefined ? describeSpeed(service) : ''}.`)]),
     ...excluded.map((folder) => backupReduced(name, `${folder} in ${name} is no longer backed up.`)),
   ]
 }

@@ -1,5 +1,6 @@
-/** Renders the vzdump jobs for the guests that set `backup`. */
-import type { Lab } from '../../renderer.ts'
+/** Renders the vzdump jobs of the lab. */
+import { setDifference, type Lab } from '../../renderer.ts'
+import { findBackupInterval } from '../../shared/model/backup-interval.ts'
 import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { createPveConfigSection, type PveConfigSection } from '../config-section.ts'
@@ -27,8 +28,8 @@ export function renderVzdumpJobs(
   }
   const prune = Object.entries(retention).flatMap(([key, count]) => (count === undefined ? [] : [`${key}=${count}`]))
   return (['daily', 'weekly'] as const).flatMap((interval) => {
-    const guests = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts)).filter(({ guest }) => guest.backup === interval)
-    if (guests.length === 0) return []
+    const selection = selectJobGuests(lab, backups, interval)
+    if (selection === null) return []
     const job = createPveConfigSection('vzdump', `quorate-${interval}`, {
       bwlimit: (datacenter?.bandwidth ?? defaultReplicationRateMBps) * 1024,
       // Proxmox Backup Server compresses backups itself.
@@ -40,11 +41,22 @@ export function renderVzdumpJobs(
       'repeat-missed': 1,
       schedule: interval === 'daily' ? at : `sun ${at}`,
       storage: backups.storage,
-      vmid: guests
-        .map(({ guest }) => guest.vmid)
-        .toSorted((a, b) => a - b)
-        .join(','),
+      ...selection,
     })
     return [job]
   })
+}
+
+/** Returns the job's properties that say which guests it covers, or null if there are none. */
+function selectJobGuests(
+  lab: Lab,
+  { all = false, exclude = [] }: NonNullable<ProxmoxService['backups']>,
+  interval: 'daily' | 'weekly',
+): Readonly<Record<string, string | number | null>> | null {
+  const guests = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))
+  const covered = guests.filter((host) => findBackupInterval(lab, host) === interval).map(({ guest }) => guest.vmid)
+  const format = (vmids: readonly number[]) => vmids.toSorted((a, b) => a - b).join(',')
+  if (!all || interval === 'weekly') return covered.length === 0 ? null : { vmid: format(covered) }
+  const known = [...guests.map(({ guest }) => guest.vmid), ...exclude.filter((each) => typeof each === 'number')]
+  return { all: 1, exclude: format(setDifference(known, covered)) || null }
 }

@@ -9,6 +9,7 @@ import {
   type Finding,
   type Lab,
 } from '../../renderer.ts'
+import { findBackupInterval } from '../../shared/model/backup-interval.ts'
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
@@ -42,16 +43,54 @@ export function validateGuestBackupSettings(lab: Lab): readonly Finding[] {
       ),
     ]
   }
-  if (isSharedStorage(target)) return []
+  const selection = validateBackupSelection(lab, backups)
+  if (isSharedStorage(target)) return selection
   const message = `"${backups.storage}" is local to each node, so losing a node also loses the backups of its guests`
-  return [warningFinding('backups-on-the-node', at, message, 'use a storage on another machine:  pbs:  or  nfs:')]
+  return [
+    ...selection,
+    warningFinding('backups-on-the-node', at, message, 'use a storage on another machine:  pbs:  or  nfs:'),
+  ]
+}
+
+function validateBackupSelection(
+  lab: Lab,
+  { all = false, exclude = [] }: NonNullable<ProxmoxService['backups']>,
+): readonly Finding[] {
+  const at = (...path: readonly (string | number)[]) => serviceLabPath('proxmox', 'backups', ...path)
+  const guests = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))
+  if (!all && exclude.length > 0)
+    return [
+      warningFinding(
+        'exclude-without-all',
+        at('exclude'),
+        '"exclude" has no effect without "all"',
+        'add  all: true  or remove "exclude"',
+      ),
+    ]
+  if (!all && guests.every(({ guest }) => guest.backup === undefined)) {
+    const help = 'add  all: true  here, or  backup: daily  to the files of some guests'
+    return [warningFinding('backups-unused', at('storage'), 'no guest is backed up, so there is no backup job', help)]
+  }
+  const names = [...new Set(guests.flatMap(({ name, tags }) => [name, ...tags]))]
+  return exclude.flatMap((name, index) =>
+    typeof name === 'number' || names.includes(name)
+      ? []
+      : [
+          errorFinding(
+            'unknown-guest',
+            at('exclude', index),
+            `there is no guest or tag "${name}"`,
+            formatDidYouMeanHelp(name, names, 'guest'),
+          ),
+        ],
+  )
 }
 
 /** Recommends a backup for every HA guest, and keeping the encryption key outside the nodes. */
 export function suggestGuestBackupImprovements(lab: Lab): readonly Finding[] {
   const { storage = {}, backups } = serviceDefinition<ProxmoxService>(lab, 'proxmox') ?? {}
   const missingBackups = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))
-    .filter(({ guest }) => guest.lossMinutes !== undefined && guest.backup === undefined)
+    .filter((host) => host.guest.lossMinutes !== undefined && findBackupInterval(lab, host) === undefined)
     .map((host) => {
       const message = `${host.name} has no backup, and HA does not protect against deleted or damaged data`
       return warningFinding('survives-without-backup', hostLabPath(host, 'survives'), message, 'add  backup: daily')

@@ -52,7 +52,12 @@ function toStorageDefinition(section: PveConfigFileSection, lab: Lab): PveStorag
   const monitors = value('monhost') === '' ? {} : { monitors: value('monhost').split(/[\s,;]+/) }
   switch (type) {
     case 'dir':
-      return { dir: value('path'), ...shared, ...common }
+      return {
+        dir: value('path'),
+        ...(/^(?:1|yes|on|true)$/.test(value('is_mountpoint')) ? { mountpoint: true } : {}),
+        ...shared,
+        ...common,
+      }
     case 'btrfs':
       return { btrfs: value('path'), ...common }
     case 'lvm':

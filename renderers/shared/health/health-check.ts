@@ -1,5 +1,6 @@
 /** Renders the nodes' health check, which the proxmox service or else "notify" deploys. */
 import { serviceDefinition, type HostAction, type Lab, type LabPath, type Part } from '../../renderer.ts'
+import { findBackupInterval } from '../model/backup-interval.ts'
 import { hostPart, plainFile, unitFile } from '../units/script-part.ts'
 import { stopAndDisableUnitActions } from '../units/stop-and-disable.ts'
 import cephHealth from './health-ceph.py'
@@ -29,7 +30,9 @@ export function isWatchedByProxmoxService(lab: Lab): boolean {
   return (
     service.watch ??
     (hasCephAlerts ||
-      Object.values(lab.hosts).some(({ guest }) => guest?.lossMinutes !== undefined || guest?.backup !== undefined))
+      Object.values(lab.hosts).some(
+        (host) => host.guest?.lossMinutes !== undefined || findBackupInterval(lab, host) !== undefined,
+      ))
   )
 }
 

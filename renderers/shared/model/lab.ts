@@ -163,6 +163,8 @@ export interface Guest {
   readonly lossMinutes?: number
   /** The backup interval. If absent, quorate does not manage the guest's backups. */
   readonly backup?: 'daily' | 'weekly'
+  /** The guests that it needs, as its file lists them. */
+  readonly after?: readonly string[]
 }
 
 /** A host's attachment to a network. */

@@ -2,6 +2,7 @@
  * Hooks that only some services implement: VPNs, clustering, routing, packet filtering, guest failover and requirement
  * checks.
  */
+import type { OrderedGuest } from './ordered-guest.ts'
 import type { Flow, FlowSnippet, PacketFilter, SuggestedFlow } from './flow.ts'
 import type { PciDevice, UsbDevice } from './guest-create-options.ts'
 import type { GuestSourcePlan } from './guest-source-plan.ts'
@@ -96,6 +97,8 @@ export interface OptionalRendererHooks<S extends Json> {
   diskGroups?(lab: Lab): PerHost<readonly Id[]>
   /** Returns the VMIDs of the guests that must run on different nodes, keyed by rule name. */
   antiAffinity?(lab: Lab): Readonly<Record<string, readonly number[]>>
+  /** Returns the guests in the order in which they are created and restored. */
+  guestOrder?(lab: Lab): readonly OrderedGuest[]
   /** Returns the guests that get PCI or USB devices of their node. */
   passthrough?(lab: Lab): PerHost<GuestPassthrough>
   /**
@@ -210,6 +213,8 @@ export interface GuestCreationPlan extends GuestSourcePlan {
   readonly settings?: readonly string[]
   /** Dependencies that must be available on the node first. */
   readonly needs: readonly Id[]
+  /** The guests that must exist first, as in `OrderedGuest`. */
+  readonly after?: readonly string[]
   /** Files that may refer to the guest only after it exists. Absent if there are none. */
   readonly namedIn?: readonly string[]
   /** Set if a deployment must not restart the guest. */

@@ -104,13 +104,21 @@ function staysOnHost(
   after: HostConfigBundle | undefined,
   services: ReadonlySet<string>,
 ): boolean {
-  if (after?.os === 'other') return true
+  if (after?.os === 'other' || isStorageKeyStillNeeded(file.path, after)) return true
   if (file.own?.by === 'keys' && file.own.goes !== undefined) return true
   if (file.stays === true && file.removal === 'manual') return true
   // If the service part still exists, the service itself is not being removed. Only one of its items is, such as a key
   // or an address.
   if (file.stays === undefined || after?.parts.some(({ id }) => id === part) === true) return false
   return file.stays === true || after === undefined || after.leaves === true || !services.has(service)
+}
+
+/** A storage needs its key or password for as long as it is defined, and backups need their encryption key for longer. */
+function isStorageKeyStillNeeded(path: string, after: HostConfigBundle | undefined): boolean {
+  const [, id, extension] = /^\/etc\/pve\/priv\/(?:ceph|storage)\/(.+)\.(\w+)$/.exec(path) ?? []
+  if (id === undefined) return false
+  const storages = indexHostBundleFilesByPath(after).get('/etc/pve/storage.cfg')?.file.entries ?? {}
+  return extension === 'enc' || Object.hasOwn(storages, id)
 }
 
 function compareFile(

@@ -51,10 +51,13 @@ export function renderLab(
     .toSorted((a, b) => compareStringsByCodeUnit(a.service, b.service))
     .map((renderer) => ({ renderer, settings: settingsByHost(renderer, sorted) }))
   const groups = groupsByHost(sorted, collectGroups(sorted, rendered))
-  const guests = Object.assign(
-    {},
-    ...renderers.map(({ making }) => making?.(sorted) ?? {}),
-  ) as PerHost<GuestCreationPlan>
+  const guests = Object.assign({}, ...renderers.map(({ making }) => making?.(sorted) ?? {})) as Record<
+    string,
+    GuestCreationPlan
+  >
+  const [guestOrder] = rendered.flatMap(({ renderer }) => (renderer.guestOrder ? [renderer.guestOrder(sorted)] : []))
+  for (const { name, after } of guestOrder ?? [])
+    if (after !== undefined && Object.hasOwn(guests, name)) guests[name] = { ...guests[name]!, after }
   const store = createRenderedFileContentStore(fingerprints)
   const overlay = createImportedFilesOverlay(lab)
   const reuseParts = createRenderedServicePartCache(before, lab, fingerprints)
@@ -93,6 +96,7 @@ export function renderLab(
       contents,
       secrets,
       ...(Object.keys(guests).length === 0 ? {} : { guests }),
+      ...(guestOrder === undefined ? {} : { guestOrder }),
       ...(guestBridges.length === 0 ? {} : { guestBridges }),
       ...(quorumDevice === undefined ? {} : { quorumDevice }),
       ...(antiAffinity.length === 0 ? {} : { antiAffinity: Object.fromEntries(antiAffinity) }),

@@ -18,6 +18,7 @@ import type {
   SecretKind,
   FileContent,
 } from '../../../renderers/renderer.ts'
+import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
 import type { LabAddressesAndNetworkFlows } from './lab-traffic.ts'
 import type { GuestBridge } from './guests/guest-bridges.ts'
 import type { TimeoutFactors } from './timeout-factors.ts'
@@ -37,6 +38,8 @@ export interface LabRendering {
   readonly secrets: Readonly<Record<Id, RenderedSecretMetadata>>
   /** Guests that a deployment creates if they do not exist yet. Absent if there are none. */
   readonly guests?: PerHost<GuestCreationPlan>
+  /** Absent if the lab has no services/proxmox.yaml, and in renderings by older releases. */
+  readonly guestOrder?: readonly OrderedGuest[]
   /** The bridges that guests need, but on which their node has no address. Absent if there are none. */
   readonly guestBridges?: readonly GuestBridge[]
   /** Absent if the lab has none, and in renderings by older releases. */

@@ -174,11 +174,18 @@ function routerFiles(answers: InitWizardAnswers, renderers: readonly Renderer[])
 function platformFiles(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<object> {
   const { platform, repository, guests, storage } = answers
   if (guests === null && repository === undefined && storage === undefined) return {}
+  // Leaves more than half of a gigabit link to corosync and the guests.
+  const bandwidth = answers.shape === 'lan' ? { datacenter: { bandwidth: 50 } } : {}
   const files = renderers.flatMap(({ service, hosting }) => {
     const content = hosting?.(platform as Platform, repository, chooseLabDebianRelease(answers)) ?? null
     return content === null
       ? []
-      : [[`services/${service}.yaml`, { ...(content as object), ...storageDefinitions(answers) }] as const]
+      : [
+          [
+            `services/${service}.yaml`,
+            { ...(content as object), ...bandwidth, ...storageDefinitions(answers) },
+          ] as const,
+        ]
   })
   return Object.fromEntries(files)
 }

@@ -10,11 +10,12 @@ import { booleanConfigValueFormat, scalarConfigValueFormat, type ConfigFieldValu
 import { splitLinesKeepEnds } from './split-lines.ts'
 import { pveSectionTypeFieldName } from './merge-entry.ts'
 
-const flags = ['default', 'disable', 'restricted', 'shared', 'sparse', 'strict', 'verify']
+const flags = ['default', 'disable', 'is_mountpoint', 'restricted', 'shared', 'sparse', 'strict', 'verify']
 
 const layouts = new Map<string, ConfigFieldValueFormat>([
   ...flags.map((key) => [key, booleanConfigValueFormat] as const),
   ['content', { kind: 'list' }],
+  ['exclude', { kind: 'list' }],
   ['mountpoint', { kind: 'scalar', derivedFrom: 'pool' }],
   // keepsForeignItems is not set here. A storage without "nodes" is available on all nodes, so keeping only another
   // writer's item would restrict the storage to that one node.
@@ -58,4 +59,5 @@ function listProperties(text: string): readonly (readonly [string, string])[] {
   return splitLinesKeepEnds(text)
     .map(parsePveSectionProperty)
     .filter((pair) => pair !== null)
+    .map(([key, value]) => [key, key === 'is_mountpoint' ? value.replace(/^(?:yes|on|true)$/, '1') : value])
 }

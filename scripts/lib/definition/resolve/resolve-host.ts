@@ -34,6 +34,7 @@ export interface RawHostDefinition {
   readonly create?: RawGuestCreateSection
   readonly survives?: { readonly node: string }
   readonly backup?: 'daily' | 'weekly'
+  readonly after?: readonly string[]
   readonly memory?: string
   readonly tags?: readonly string[]
   readonly reachedAt?: string
@@ -139,7 +140,7 @@ function addVlanPort(
 
 function resolveGuest(identity: Pick<Host, 'name' | 'kind'>, raw: RawHostDefinition): Host['guest'] {
   if (identity.kind === 'node') return null
-  const { type, vmid, node, os = 'debian', work, create, survives, backup } = raw
+  const { type, vmid, node, os = 'debian', work, create, survives, backup, after } = raw
   if (type === undefined || vmid === undefined || node === undefined) {
     throw new Error(`${hostDefinitionFile(identity)} passed schema validation without type, vmid or node`)
   }
@@ -152,6 +153,7 @@ function resolveGuest(identity: Pick<Host, 'name' | 'kind'>, raw: RawHostDefinit
     ...(create === undefined ? {} : { create: resolveGuestCreateOptions(create) }),
     ...(survives === undefined ? {} : { lossMinutes: parseMinutes(survives.node) }),
     ...(backup === undefined ? {} : { backup }),
+    ...(after === undefined ? {} : { after }),
   }
 }
 

@@ -7,6 +7,7 @@ import { createRunRefusedError, FailureError } from '../../failure.ts'
 import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-guests.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { markCreationAsUnfinished } from '../host/client/proxmox-guests.ts'
+import { operationId } from '../operations/operation.ts'
 import { installMissingPackages } from '../packages/install-packages.ts'
 import { checkNewGuests } from '../run/refusals/check-new-guests.ts'
 import { createAndStartGuest, stopUnusedNewGuest } from '../proxmox-guests/create-guest.ts'
@@ -31,10 +32,14 @@ export const newGuests: OperationKind = {
     await checkNewGuests(run, state, new Map(absent), checks)
     const findNeededGuests = createLookupOfGuestsNeededByWrites(state.target.guests ?? {})
     const needs = state.rollout.waves.flat().map(({ id, writes }) => ({ id, guests: findNeededGuests(writes) }))
-    return missing.map(({ host }) => {
-      const steps = needs.filter(({ guests }) => guests.includes(host)).map(({ id }) => id)
-      return planCreation(state, host, steps)
-    })
+    const positions = new Map(state.target.guestOrder?.map(({ name }, index) => [name, index]))
+    const position = ({ host }: HostFacts) => positions.get(host) ?? 0
+    return missing
+      .toSorted((a, b) => position(a) - position(b))
+      .map(({ host }) => {
+        const steps = needs.filter(({ guests }) => guests.includes(host)).map(({ id }) => id)
+        return planCreation(state, host, steps)
+      })
   },
 
   /** Stops the guests that were created for a step but ended up with no files. */
@@ -69,6 +74,9 @@ function planCreation(state: RolloutState, host: string, steps: readonly number[
     notDone: exists ? 'creation not finished' : 'not created',
     hosts: [host],
     ...(steps.length === 0 ? { when: 'after-rollout' } : { when: 'before-step', steps }),
+    needs: (guest.after ?? [])
+      .filter((name) => state.facts.get(name)?.unmade === true)
+      .map((subject) => operationId({ kind: 'create-guest', subject })),
     // Proxmox VE unpacks a template at full speed. Two at once would be slower and would affect running guests.
     queue: `guests of ${guest.node}`,
     check: () => requireNodeInRun(state, host, guest),

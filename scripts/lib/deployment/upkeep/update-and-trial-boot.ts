@@ -3,6 +3,7 @@
  * healthy. An update cannot be rolled back, so every step is idempotent, and a run that finds an unfinished update
  * repeats it.
  */
+import { findBackupInterval } from '../../../../renderers/shared/model/backup-interval.ts'
 import { FailureError, type Failure } from '../../failure.ts'
 import { backUpGuest } from '../proxmox-guests/back-up-guest.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
@@ -57,8 +58,9 @@ export async function beginHostUpdate(
   host: string,
   cephDaemons: readonly string[] = [],
 ): Promise<void> {
-  const guest = request.lab.hosts[host]?.guest
-  if (request.backupFirst && guest?.backup !== undefined) {
+  const definition = request.lab.hosts[host]
+  if (request.backupFirst && definition?.guest != null && findBackupInterval(request.lab, definition) !== undefined) {
+    const { guest } = definition
     request.reportProgress(host, 'backing up')
     await backUpGuest(request.commands, (await queryCurrentNodeOfEachGuest(request))[host] ?? guest.node, guest.vmid)
   }

@@ -26,7 +26,9 @@ export function formatPlannedOperations(outcome: DeployOutcome): string {
   const lines = operations.map((operation) => {
     const { subject, title, needs = [], pointOfNoReturn } = operation
     const notes = [
-      ...operations.filter(({ id }) => needs.includes(id)).map((needed) => `needs "${needed.title}"`),
+      ...operations
+        .filter(({ id }) => needs.includes(id))
+        .map((needed) => (needed.subject === subject ? `needs "${needed.title}"` : `after ${needed.subject}`)),
       ...(pointOfNoReturn === true ? ['earlier steps cannot be rolled back after this'] : []),
     ]
     const text = [`${subject}: ${title}`, ...notes].join('; ')

@@ -29,7 +29,7 @@ export function isNewGuestConfig(
 
 /**
  * Returns a function that lists the `guests` that must exist before the given writes. A guest must exist before a write
- * to the guest itself, or to a file that refers to it.
+ * to the guest itself, or to a file that refers to it. So must the guests that it needs.
  */
 export function createLookupOfGuestsNeededByWrites(
   guests: PerHost<GuestCreationPlan>,
@@ -37,11 +37,15 @@ export function createLookupOfGuestsNeededByWrites(
   const guestsByFile = new Map<string, string[]>()
   for (const [name, { namedIn = [] }] of Object.entries(guests))
     for (const file of namedIn) guestsByFile.set(file, [...(guestsByFile.get(file) ?? []), name])
+  const addDependencies = (names: readonly string[]) =>
+    [...new Set(names.flatMap((name) => [...(guests[name]?.after ?? []), name]))].filter((name) =>
+      Object.hasOwn(guests, name),
+    )
   return (writes) => {
     const written = writes.map(({ host }) => host).filter((host) => Object.hasOwn(guests, host))
-    if (guestsByFile.size === 0) return written
+    if (guestsByFile.size === 0) return addDependencies(written)
     const others = writes.flatMap(({ changes }) => changes.flatMap(({ path }) => guestsByFile.get(path) ?? []))
-    return [...new Set([...written, ...others])]
+    return addDependencies([...written, ...others])
   }
 }
 

@@ -1,0 +1,111 @@
+/** Finds the guests that each guest needs: those under its "after", and the servers of its storages. */
+import {
+  errorFinding,
+  hostLabPath,
+  serviceDefinition,
+  warningFinding,
+  type Finding,
+  type Host,
+  type Lab,
+} from '../../renderer.ts'
+import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
+import type { ProxmoxService } from '../schema.ts'
+import { listGuestsWithCreateOptions, resolveGuestHardwareSpec } from './guest-spec.ts'
+import { selectGuestsByNameOrTag } from './select-guests.ts'
+
+export interface GuestDependencies {
+  /** The guests that each guest needs directly. A dependency that would close a cycle is left out. */
+  readonly needs: ReadonlyMap<string, readonly string[]>
+  /** The guest that serves each storage, by storage ID. */
+  readonly servers: ReadonlyMap<string, string>
+  readonly findings: readonly Finding[]
+}
+
+export function findGuestDependencies(lab: Lab): GuestDependencies {
+  const guests = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))
+  const needs = new Map(guests.map(({ name }) => [name, [] as string[]]))
+  const findings: Finding[] = []
+  /** Returns the cycle in words instead, if there would be one. */
+  const addDependency = (guest: string, needed: string): string | null => {
+    const path = findPath(needs, needed, guest)
+    if (path === null) needs.get(guest)?.push(needed)
+    return path && [guest, ...path].join(' → ')
+  }
+  for (const host of guests)
+    for (const [index, name] of (host.guest.after ?? []).entries()) {
+      const at = hostLabPath(host, 'after', index)
+      const cycle = needs.has(name) ? addDependency(host.name, name) : null
+      if (!needs.has(name))
+        findings.push(
+          errorFinding(
+            'unknown-guest',
+            at,
+            `there is no guest "${name}"`,
+            formatDidYouMeanHelp(name, [...needs.keys()], 'guest'),
+          ),
+        )
+      else if (cycle !== null)
+        findings.push(
+          errorFinding(
+            'dependency-cycle',
+            at,
+            `these guests wait for each other: ${cycle}`,
+            `remove "${name}" from "after"`,
+          ),
+        )
+    }
+  const servers = findStorageServers(lab, guests)
+  for (const { host, storage } of servers.size === 0 ? [] : listStorageUses(lab)) {
+    const server = servers.get(storage)
+    const cycle = server === undefined ? null : addDependency(host.name, server)
+    if (cycle === null) continue
+    const message = `${host.name} uses the storage "${storage}", which ${server} serves, so these guests wait for each other: ${cycle}`
+    findings.push(
+      warningFinding(
+        'storage-cycle',
+        hostLabPath(host, 'create'),
+        message,
+        `use a storage that ${server} does not serve`,
+      ),
+    )
+  }
+  return { needs, servers, findings }
+}
+
+export function listHostIps({ addresses }: Host): readonly string[] {
+  return Object.values(addresses).flatMap((attachment) => attachment.addresses.map(({ ip }) => ip))
+}
+
+function findStorageServers(lab: Lab, guests: readonly Host[]): ReadonlyMap<string, string> {
+  const storages = Object.entries(serviceDefinition<ProxmoxService>(lab, 'proxmox')?.storage ?? {})
+  return new Map(
+    storages.flatMap(([id, { nfs, cifs, pbs }]) => {
+      const server = (nfs ?? cifs ?? pbs)?.server.toLowerCase()
+      if (server === undefined) return []
+      const guest = guests.find((host) =>
+        [host.name, `${host.name}.${lab.domain}`, ...listHostIps(host)].includes(server),
+      )
+      return guest === undefined ? [] : [[id, guest.name] as const]
+    }),
+  )
+}
+
+function listStorageUses(lab: Lab): readonly { readonly host: Host; readonly storage: string }[] {
+  return listGuestsWithCreateOptions(lab).flatMap((host) => {
+    const { existing, storage: given, disks = {}, bindMounts = {} } = host.guest.create
+    const storages = [
+      existing === true ? given : resolveGuestHardwareSpec(lab, host).storage,
+      ...Object.values(disks).map((disk) => disk.storage),
+      ...Object.values(bindMounts).map(({ source }) => /^\/mnt\/pve\/([^/]+)/.exec(source)?.[1]),
+    ]
+    return [...new Set(storages)].flatMap((storage) => (storage === undefined ? [] : [{ host, storage }]))
+  })
+}
+
+/** Returns a shortest chain of dependencies, with both ends. */
+function findPath(needs: GuestDependencies['needs'], from: string, to: string): readonly string[] | null {
+  const paths = new Map([[from, [from]]])
+  for (const [guest, path] of paths)
+    for (const next of needs.get(guest) ?? []) if (!paths.has(next)) paths.set(next, [...path, next])
+  return paths.get(to) ?? null
+}

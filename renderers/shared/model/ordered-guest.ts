@@ -1,0 +1,15 @@
+/** A guest on Proxmox VE, with or without `create`, in the order in which guests are created and restored. */
+export interface OrderedGuest {
+  readonly name: string
+  readonly vmid: number
+  readonly tool: 'pct' | 'qm'
+  readonly node: string
+  /** Its static addresses, without prefix length. */
+  readonly addresses: readonly string[]
+  /** The guests that it needs, directly or indirectly. They all come earlier. Absent if there are none. */
+  readonly after?: readonly string[]
+  /** The IDs of the storages that it serves. Absent if there are none. */
+  readonly serves?: readonly string[]
+  /** Absent if no job of the lab backs it up. A backup older than `maxAgeHours` is overdue. */
+  readonly backup?: { readonly storage: string; readonly maxAgeHours: number }
+}
