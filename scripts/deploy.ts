@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import { createRedactingTerminal } from './cli/redacting-terminal.ts'
 import { loadRevisionToDeploy } from './lib/bundle/revisions/deploy-target.ts'
 import type { LabRendering } from './lib/bundle/rendering.ts'
+import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
 import { checkAllHostsReachedCommit } from './lib/deployment/run/deployment-coverage.ts'
 import { runDeployment as rollOut } from './lib/deployment/deploy.ts'
 import { checkCommitFixesFailure } from './lib/deployment/run/after-failure/detect-fix.ts'
@@ -53,6 +54,9 @@ export interface DeployCommandOptions extends HostCommandOptions, TimeLimitOptio
   /** Do not reboot any guest in this run. If absent, guests reboot as planned. */
   readonly postponeRestarts?: boolean
   readonly backupFirst?: boolean
+  readonly createEmpty?: readonly string[]
+  /** The guests that `restore` or `rebuild` has yet to bring back. */
+  readonly unrestoredVmids?: readonly number[]
   readonly keep: boolean
   readonly reviewed?: string
   /** A node that `quorate replace` will remove from the cluster right before the real deployment. Only for dry runs. */
@@ -70,6 +74,7 @@ export async function runDeployCommand(
   const terminal = createRedactingTerminal(output)
   const options = { ...given, lab: resolve(given.lab), ...parseTimeLimit(given, transport.clock) }
   const target = await loadRevisionToDeploy(given, terminal)
+  refuseUnknownHostNames(target.rendering, given.createEmpty ?? [], '--create-empty')
   const refs = await readDeploymentGitRefs(options.lab, target, options.at)
   terminal.note(
     formatDeploymentCommitRange(refs.since, target.commit, target.uncommitted) + (await describeMissingHistory(refs)),

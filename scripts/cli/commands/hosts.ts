@@ -30,12 +30,17 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
     .option('--accept-ceph-check <name...>', 'continue despite these Ceph health checks, such as OSD_NEARFULL', [])
     .option(
       '--accept-loss <what...>',
-      'allow data loss: backups@VMID (the new retention prunes existing backups), storage@ID (remove or move a storage that is in use) or settings@NODE (a joining node loses its users and keys)',
+      'allow data loss: backups@VMID (existing backups are pruned, or the guest loses its last backup job), storage@ID (remove or move a storage that is in use) or settings@NODE (a joining node loses its users and keys)',
       [],
     )
     .option('--accept-key <name...>', 'accept that these host-generated keys have changed since they were deployed', [])
     .option('--postpone-restarts', 'do not reboot guests; list the changes that need a reboot instead', false)
     .option('--backup-first', 'back up guests whose disks change, before the first step', false)
+    .option(
+      '--create-empty <guest...>',
+      'create these guests without their data, although they are lost or may have backups',
+      [],
+    )
     .option('--keep', 'if a step fails, do not roll back the earlier steps', false)
     .addOption(timeLimitOption('start no further step after this time; the next run continues'))
     .option('--reviewed <digest>', 'deploy only if the rollout matches this digest from "plan"')

@@ -45,6 +45,12 @@ export interface DeployRequest {
   readonly relocatesGuests?: boolean
   /** Guests whose disks change are backed up before the first step. */
   readonly backupFirst?: boolean
+  /** Guests that are created empty even if they are lost, or may have backups. */
+  readonly createEmpty?: readonly string[]
+  /** The VMIDs of the guests in the commit that last reached all hosts. */
+  readonly deployedVmids?: readonly number[]
+  /** The VMIDs of guests that have yet to be restored, besides those that the cluster has recorded. */
+  readonly unrestoredVmids?: readonly number[]
   /** Key pairs, generated on the hosts, that are allowed to differ from the ones last deployed. */
   readonly acceptKey: readonly Id[]
   /** After a failure, keep the earlier steps instead of rolling them back. */

@@ -22,7 +22,7 @@ export interface TargetHeadAndDeployedCommits {
  * - HEAD's parent, unless the last deployed commit is being deployed again. The parent's run may have stopped halfway,
  * and the parent is the best guess if no deployed commit is known.
  * - HEAD, if another commit is being deployed.
- * A renamed guest has the name that it has in `target`.
+ * `deployed` has only the hosts of the first kind. A renamed guest has the name that it has in `target`.
  * Throws a FailureError if the deployed commit cannot be rendered.
  */
 export async function loadHostsFromEarlierRevisions(
@@ -30,7 +30,7 @@ export async function loadHostsFromEarlierRevisions(
   git: GitRepository,
   { commit, head, deployed }: TargetHeadAndDeployedCommits,
   target: PerHost<HostConfigBundle>,
-): Promise<PerHost<HostConfigBundle>> {
+): Promise<{ readonly all: PerHost<HostConfigBundle>; readonly deployed: PerHost<HostConfigBundle> }> {
   const hostsAt = async (revision: string) => {
     const { hosts } = (await renderLabAtGitRevision({ ...request, revision })).rendering
     return renameGuestsInAllBundles(hosts, findGuestRenames(hosts, target))
@@ -46,11 +46,13 @@ export async function loadHostsFromEarlierRevisions(
     }
   }
   const isAlreadyDeployed = deployed !== null && deployed === commit
-  return mergeHosts([
+  const last = deployed === null || isAlreadyDeployed ? {} : await hostsAt(deployed)
+  const all = mergeHosts([
     isAlreadyDeployed ? {} : await hostsIfRenderable(await git.parent()),
     head === commit ? {} : await hostsIfRenderable(head),
-    deployed === null || isAlreadyDeployed ? {} : await hostsAt(deployed),
+    last,
   ])
+  return { all, deployed: isAlreadyDeployed ? target : last }
 }
 
 /** Later definitions take precedence. Addresses are combined, with the later ones first. */

@@ -46,7 +46,7 @@ verb_making() {
 
 create_guest() {
   create_id=$1 create_name='' create_tool=pct create_template='' guest_exists=no create_is_managed=yes downloaded_volume=''
-  clone_marker=$R/etc/pve/quorate/guests/$1.clone clone_is_configured=no
+  clone_marker=$R/etc/pve/quorate/guests/$1.clone clone_is_configured=no creation_files=$S/making/$1
   cd "$R/" || return
   find_guest_by_vmid "$1"
   # An existing guest is never created again. If it has no marker, another user has taken the VMID.
@@ -59,7 +59,7 @@ create_guest() {
   fi
   [ "$guest_exists" = no ] || create_addresses=$(print_cloud_init_network)
   # pvesh runs ssh for another node, which would read the rest of the plan.
-  while IFS= read -r create_line; do with_fields "$create_line" run_creation_line </dev/null || return; done <"$S/making/$create_id.plan"
+  while IFS= read -r create_line; do with_fields "$create_line" run_creation_line </dev/null || return; done <"$creation_files.plan"
   if [ -f "$clone_marker" ] && [ "$clone_is_configured" = no ]; then
     echo "the guest is an unfinished clone that still has its template's addresses: write  clone: $(cat "$clone_marker")  under \"create\" again"
     return 1
@@ -116,14 +116,14 @@ run_creation_line() {
   esac
 }
 
-# Checks the VMID again, because a download takes minutes, and removes what an earlier clone with this VMID left.
+# Checks the VMID again, because a download takes minutes, and removes what an earlier guest with this VMID left.
 claim_vmid() {
   find_guest_by_vmid "$create_id"
   [ "$guest_owner" = - ] || {
     echo "another guest with VMID $create_id was created on $guest_owner in the meantime"
     return 1
   }
-  rm -f "$clone_marker" "$S/making/$create_id.earlier"
+  rm -f "$clone_marker" "${clone_marker%.clone}.keys" "$S/making/$create_id.earlier"
 }
 
 # $1 … a command. Replaces "{template}" and "{download}" with their volumes, and "{keys}" with a file of SSH keys.

@@ -8,22 +8,22 @@ remember_creation_plan() {
   [ ! -f "$S/making/$1.plan" ] || cat "$S/making/$1.plan" >>"$S/making/$1.earlier"
 }
 
-# $1 … lines "key: value" as in guest-config.sh.
+# $1 … lines "key: value" as in guest-config.sh. creation_files is the path of the plans, without ".plan" or ".earlier".
 apply_settings() {
   case $create_tool in pct) f_path=lxc ;; *) f_path=qemu-server ;; esac
   f_path=/etc/pve/nodes/-/$f_path/$create_id.conf
   # Protection comes last, because Proxmox VE refuses to change the mount points of a protected container.
   case $create_tool:$NL$(printf '%s\n' "$@")$NL in pct:*"${NL}protection: 1$NL"*) apply_planned_settings 0 || return ;; esac
-  apply_planned_settings '' && rm -f "$S/making/$create_id.earlier"
+  apply_planned_settings '' && rm -f "$creation_files.earlier"
 }
 
 # $1 a value that replaces the lab's "protection", or empty.
 apply_planned_settings() {
-  earlier_plans=$S/making/$create_id.earlier
+  earlier_plans=$creation_files.earlier
   [ -f "$earlier_plans" ] || earlier_plans=/dev/null
   write_guest_views "$f_path" || return 1
   awk -F "$TAB" -v "from=$T/current" -v "to=$T/wanted" -v "protection=$1" "$creation_changes" \
-    part=earlier "$earlier_plans" part=plan "$S/making/$create_id.plan" part=now "$T/guests/$create_id.conf" || return 1
+    part=earlier "$earlier_plans" part=plan "$creation_files.plan" part=now "$T/guests/$create_id.conf" || return 1
   apply_guest_changes "$T/current" "$T/wanted" forth && return
   cat "$T/err"
   return 1

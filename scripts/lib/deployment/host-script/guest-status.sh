@@ -37,6 +37,19 @@ show_relocations() {
   done
 }
 
+# Reports the records of recovery.sh, each with the node that has the guest.
+show_recoveries() {
+  set +f
+  set -- "$R/etc/pve/quorate/recovery/"*
+  set -f
+  for recovery_file; do
+    case ${recovery_file##*/} in *[!0-9]*) continue ;; esac
+    { IFS=$TAB read -r recovery_text _ <"$recovery_file"; } 2>/dev/null || recovery_text=-
+    find_guest_by_vmid "${recovery_file##*/}"
+    record recovery "${recovery_file##*/}" "$guest_owner" "${recovery_text:--}"
+  done
+}
+
 # $1 VMID. Sets creation_status to none, running, broken, or the exit code.
 read_creation_status() {
   read_begun_job_status "quorate-make-$1" "$S/making/$1"

@@ -44,6 +44,7 @@ verb_inspect() {
   show_health
   [ ! -d "$R/etc/pve/quorate/guests" ] || show_unqueried_guests
   show_relocations
+  show_recoveries
   answer_queries
 }
 

@@ -47,6 +47,7 @@ import probe from './probe.sh'
 import qnetd from './qnetd.sh'
 import quorumDevice from './quorum-device.sh'
 import record from './record.sh'
+import recovery from './recovery.sh'
 import release from './release.sh'
 import relocations from './relocations.sh'
 import replication from './replication.sh'
@@ -152,6 +153,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   relocations: { file: relocations, verbs: ['relocations'], requires: ['cluster-record', 'lease'] },
   'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'cluster-record', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'job', 'lease', 'restart-guest'] },
   'creation-settings': { file: creationSettings, requires: ['guest-config', 'guest-nics', 'update-guest'] },
+  recovery: { file: recovery, verbs: ['recovery', 'configure'], requires: ['cluster-record', 'creation-settings', 'lease'] },
   'clone-guest': { file: cloneGuest, requires: ['create-guest', 'guest-config'] },
   'download-image': { file: downloadImage },
   'vendor-file': { file: vendorFile, verbs: ['vendor'], requires: ['guest-config', 'lease'] },

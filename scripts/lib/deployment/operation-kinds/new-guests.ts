@@ -11,6 +11,10 @@ import { operationId } from '../operations/operation.ts'
 import { installMissingPackages } from '../packages/install-packages.ts'
 import { checkNewGuests } from '../run/refusals/check-new-guests.ts'
 import { createAndStartGuest, stopUnusedNewGuest } from '../proxmox-guests/create-guest.ts'
+import { findBackupPolicy } from '../proxmox-guests/creation-checks.ts'
+import { prepareEmptyGuest } from '../proxmox-guests/empty-guest.ts'
+import { reportDeploymentWarningsOnce } from '../run/report-warnings.ts'
+import { collectRecoveries } from '../state/recovery-records.ts'
 import type { DeployOperation, OperationKind } from '../run/operation-kind.ts'
 import { hasConfirmedStepOnHost } from '../run/outcome.ts'
 import type { LockedDeploymentRun } from '../run/run.ts'
@@ -38,7 +42,8 @@ export const newGuests: OperationKind = {
       .toSorted((a, b) => position(a) - position(b))
       .map(({ host }) => {
         const steps = needs.filter(({ guests }) => guests.includes(host)).map(({ id }) => id)
-        return planCreation(state, host, steps)
+        const creation = planCreation(state, host, steps)
+        return run.createEmpty?.includes(host) === true ? protectEarlierBackups(state, creation) : creation
       })
   },
 
@@ -93,6 +98,23 @@ function planCreation(state: RolloutState, host: string, steps: readonly number[
   }
 }
 
+function protectEarlierBackups(state: RolloutState, creation: DeployOperation): DeployOperation {
+  const host = creation.subject
+  const guest = resolveGuestNode(state, host)
+  return {
+    ...creation,
+    pointOfNoReturn: `a rollback could put the empty ${host} into a backup job`,
+    async run(context, passPointOfNoReturn) {
+      const { run } = context
+      const isHeld = run.progress.heldVmids?.includes(guest.vmid) === true
+      const earlier = collectRecoveries(state.facts).get(guest.vmid)?.record
+      reportDeploymentWarningsOnce(run, await prepareEmptyGuest(run.session, host, guest, { ...earlier, isHeld }))
+      passPointOfNoReturn()
+      return await creation.run(context, passPointOfNoReturn)
+    },
+  }
+}
+
 function requireNodeInRun({ facts }: RolloutState, host: string, { node }: GuestCreationPlan): void {
   if (facts.has(node)) return
   const what = `${host} should be created on ${node}, which is not part of this run`
@@ -117,14 +139,24 @@ function findGuestNode(facts: RolloutState['facts'], { vmid }: GuestCreationPlan
 }
 
 async function createAndInspectGuest(
-  run: Pick<LockedDeploymentRun, 'keepLease' | 'raiseFence' | 'progress' | 'stopAt' | 'clock' | 'report' | 'session'>,
+  run: Pick<
+    LockedDeploymentRun,
+    'createEmpty' | 'keepLease' | 'raiseFence' | 'progress' | 'stopAt' | 'clock' | 'report' | 'session'
+  >,
   state: RolloutState,
   host: string,
   guest: GuestCreationPlan,
 ): Promise<HostFacts> {
   refuseAfterTimeLimit(run, `creating ${host}`)
   try {
-    await createAndStartGuest(run, host, guest, findGuestNode(state.facts, guest) !== null, state.facts)
+    await createAndStartGuest(
+      run,
+      host,
+      guest,
+      findGuestNode(state.facts, guest) !== null,
+      state.facts,
+      findBackupPolicy(state.target, run.createEmpty, host),
+    )
   } catch (error) {
     // Later runs need a login to a guest with files, so no step could correct its network settings.
     const hasFiles = (state.target.hosts[host]?.parts ?? []).length > 0

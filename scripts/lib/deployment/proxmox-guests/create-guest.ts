@@ -7,7 +7,7 @@ import type { DeployEventListener } from '../event.ts'
 import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import { disableHostKeyRegeneration } from './vm-host-keys.ts'
-import { listCreationChecks } from './creation-checks.ts'
+import { listCreationChecks, type NewGuestBackupPolicy } from './creation-checks.ts'
 import { installGuestAgent } from './guest-agent.ts'
 import { disableSshSocket } from './ssh-socket.ts'
 import { writeNewVendorFile } from './vendor-files.ts'
@@ -46,6 +46,7 @@ export async function createAndStartGuest(
   guest: GuestCreationPlan,
   exists: boolean,
   hostsInRun: Pick<ReadonlySet<string>, 'has'>,
+  policy: NewGuestBackupPolicy = {},
 ): Promise<void> {
   const { session, report } = tools
   const { node } = guest
@@ -53,7 +54,7 @@ export async function createAndStartGuest(
   if (!exists) {
     // The steps and operations since the plan may have changed the storages.
     const queries = cacheQueries(createPveQueryRunner(session))
-    for (const { check } of listCreationChecks(queries, host, guest, hostsInRun)) await check()
+    for (const { check } of listCreationChecks(queries, host, guest, hostsInRun, policy)) await check()
     await writeNewVendorFile(session, guest)
     await tools.keepLease()
   }

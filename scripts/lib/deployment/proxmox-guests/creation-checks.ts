@@ -1,8 +1,11 @@
 /** What must hold before a guest is created. The checks run with the plan, and again right before the creation. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import { createRunRefusedError } from '../../failure.ts'
+import { isBackupVolume } from '../proxmox/backups.ts'
 import type { PveQueryRunner } from '../proxmox/pvesh.ts'
 import { listNodeStorages, queryImageSizeBytes } from '../proxmox/storages.ts'
+import { adviseOnLostGuests } from './recovery-advice.ts'
 import { listVmidVolumes } from './volumes.ts'
 
 export interface GuestCreationCheck {
@@ -10,6 +13,24 @@ export interface GuestCreationCheck {
   readonly check: () => Promise<void> | void
   /** A step that sets up a storage may resolve its refusal. */
   readonly needsStorage?: true
+}
+
+/** What protects the backups of an earlier guest with the same VMID. */
+export interface NewGuestBackupPolicy {
+  /** The storage of the guest's backup job. */
+  readonly backupStorage?: string | undefined
+  /** The user has asked for an empty guest, whatever backups there are. */
+  readonly isEmptyWanted?: boolean
+}
+
+export function findBackupPolicy(
+  { guestOrder, isRehearsal }: LabRendering,
+  createEmpty: readonly string[] | undefined,
+  host: string,
+): NewGuestBackupPolicy {
+  const backupStorage =
+    isRehearsal === true ? undefined : guestOrder?.find(({ name }) => name === host)?.backup?.storage
+  return { backupStorage, isEmptyWanted: createEmpty?.includes(host) === true }
 }
 
 type RunHosts = Pick<ReadonlySet<string>, 'has'>
@@ -20,7 +41,11 @@ export function listCreationChecks(
   host: string,
   guest: GuestCreationPlan,
   hostsInRun: RunHosts,
-  { isOneOfMany = false }: { readonly isOneOfMany?: boolean } = {},
+  {
+    isOneOfMany = false,
+    isEmptyWanted = false,
+    backupStorage,
+  }: NewGuestBackupPolicy & { readonly isOneOfMany?: boolean } = {},
 ): readonly GuestCreationCheck[] {
   const { node, download, vendorData } = guest
   const snippets = { storage: vendorData?.volume.split(':')[0] ?? '', content: 'snippets' }
@@ -29,7 +54,10 @@ export function listCreationChecks(
     ...(vendorData?.nodes ?? []).filter((each) => hostsInRun.has(each)).map((each) => ({ ...snippets, node: each })),
   ]
   return [
-    { check: () => refuseLeftoverVolumes(commands, host, guest, isOneOfMany) },
+    { check: () => refuseLeftoverVolumes(commands, host, guest, { isOneOfMany, isEmptyWanted }) },
+    ...(isEmptyWanted || backupStorage === undefined
+      ? []
+      : [{ check: () => refuseUnreadableBackups(commands, host, node, backupStorage), needsStorage: true as const }]),
     { check: () => refuseLargeImage(commands, host, guest) },
     { check: () => refuseExcludedVendorNodes(host, guest, hostsInRun) },
     ...files.map((file) => ({
@@ -44,9 +72,10 @@ async function refuseLeftoverVolumes(
   commands: PveQueryRunner,
   host: string,
   { node, vmid }: GuestCreationPlan,
-  isOneOfMany: boolean,
+  { isOneOfMany, isEmptyWanted }: { readonly isOneOfMany: boolean; readonly isEmptyWanted: boolean },
 ): Promise<void> {
-  const volumes = await listVmidVolumes(commands, node, vmid, isOneOfMany ? {} : { vmid })
+  const all = await listVmidVolumes(commands, node, vmid, isOneOfMany ? {} : { vmid })
+  const volumes = all.filter((id) => !isEmptyWanted || !isBackupVolume(id))
   if (volumes.length === 0) return
   const volumeList =
     volumes.length > 3 ? `${volumes.slice(0, 3).join(', ')} and ${volumes.length - 3} more` : volumes.join(', ')
@@ -54,7 +83,22 @@ async function refuseLeftoverVolumes(
     'guest-conflict',
     `${host} would get VMID ${vmid}, but an earlier guest with that VMID left ${volumeList} behind`,
     host,
-    `give ${host} another VMID in guests/${host}.yaml (quorate next vmid), or restore the earlier guest on ${node}`,
+    `if ${host} is new, give it another VMID in guests/${host}.yaml (quorate next vmid); if it is lost, ${adviseOnLostGuests([host], { canCreate: volumes.every(isBackupVolume) })}`,
+  )
+}
+
+async function refuseUnreadableBackups(
+  commands: PveQueryRunner,
+  host: string,
+  node: string,
+  storage: string,
+): Promise<void> {
+  if ((await listNodeStorages(commands, node)).some(({ id, isActive }) => id === storage && isActive)) return
+  throw createRunRefusedError(
+    'backup-storage-unreadable',
+    `${node} cannot read the backup storage "${storage}", so quorate cannot tell whether ${host} is new or lost`,
+    host,
+    `bring the storage online (pvesm status) and deploy again; if ${host} is lost, ${adviseOnLostGuests([host])}`,
   )
 }
 

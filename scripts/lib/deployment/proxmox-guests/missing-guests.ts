@@ -2,9 +2,10 @@
 import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
 import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
 import { createRunRefusedError, FailureError } from '../../failure.ts'
-import type { NewestGuestBackups } from '../proxmox-cluster/newest-backups.ts'
 import type { GuestCreationStatus } from '../state/guest-facts.ts'
 import type { HostFacts } from '../state/facts.ts'
+import { listVmidsInState, unfinishedStates } from '../state/recovery-records.ts'
+import { adviseOnLostGuests } from './recovery-advice.ts'
 import type { HostInspectionResults } from '../state/survey.ts'
 
 /** A guest that the lab can create, with what the cluster reports about it. */
@@ -24,8 +25,9 @@ export interface GuestExistenceCheckInput {
   readonly without: readonly string[]
   /** The SSH routes of the hosts before this run. */
   readonly former: PerHost<SshRoute>
-  /** The newest backups of lost guests. Absent if no node was queried. */
-  readonly backups?: NewestGuestBackups
+  /** The VMIDs of the guests in the commit that last reached all hosts. */
+  readonly deployedVmids?: readonly number[]
+  readonly createEmpty?: readonly string[]
 }
 
 /**
@@ -46,11 +48,11 @@ export function addUncreatedGuestsToHostSurvey(
   if (undetermined.length > 0) throw existenceUnknownError(undetermined)
   const changed = declared.filter((each) => hasChangedIdentity(each, survey, input))
   if (changed.length > 0) throw identityChangedError(changed, input.former)
-  const backups = input.backups ?? { newest: new Map(), queryErrors: [] }
-  const lost = declared.filter((each) => isLost(each, input.former))
+  const existedBefore = new Set([...(input.deployedVmids ?? []), ...listVmidsInState(survey.facts, unfinishedStates)])
+  const lost = declared.filter((each) => isLost(each, input, existedBefore))
   const uncreatable = lost.filter(({ guest }) => guest.existing === true)
-  if (uncreatable.length > 0) throw missingExistingGuestsError(uncreatable, backups)
-  if (lost.length > 0) throw lostGuestsError(lost, backups)
+  if (uncreatable.length > 0) throw missingExistingGuestsError(uncreatable)
+  if (lost.length > 0) throw lostGuestsError(lost)
   const taken = declared.filter(isVmidTaken)
   if (taken.length > 0) throw vmidTakenError(taken)
   const halfCreated = declared.filter(
@@ -73,15 +75,6 @@ export function addUncreatedGuestsToHostSurvey(
   }
 }
 
-/** Returns the guests that once existed and that no node has any more. */
-export function findGuestsMissingFromCluster(
-  survey: HostInspectionResults,
-  input: GuestExistenceCheckInput,
-): PerHost<GuestCreationPlan> {
-  const lost = declaredGuests(survey, input).filter((each) => isLost(each, input.former))
-  return Object.fromEntries(lost.map(({ host, guest }) => [host, guest]))
-}
-
 function declaredGuests(
   { facts }: HostInspectionResults,
   { target, without }: GuestExistenceCheckInput,
@@ -101,14 +94,19 @@ function isCreationUnfinished({ note }: GuestCreationStatus): boolean {
 }
 
 /**
- * A missing guest is lost if it once existed. Either quorate recorded its creation, or the previous lab listed it as a
- * guest that was created by hand, or its file says that it exists.
+ * A missing guest is lost if it once existed. Either the cluster or git has a record of it, or the previous lab listed it
+ * as a guest that was created by hand, or its file says that it exists.
  */
-function isLost({ host, guest, fact }: DeclaredGuest, former: PerHost<SshRoute>): boolean {
-  if (guest.existing === true) return fact !== null && fact.node === null
-  const previous = former[host]
-  const mustExist = previous !== undefined && previous.guest === undefined
-  return fact !== null && fact.node === null && (fact.note === 'made' || (fact.note === null && mustExist))
+function isLost(
+  { host, guest, fact }: DeclaredGuest,
+  { former, createEmpty = [] }: GuestExistenceCheckInput,
+  existedBefore: ReadonlySet<number>,
+): boolean {
+  if (fact === null || fact.node !== null) return false
+  if (guest.existing === true) return true
+  const wasCreatedByHand = former[host] !== undefined && former[host].guest === undefined
+  const existed = fact.note === 'made' || (fact.note === null && (wasCreatedByHand || existedBefore.has(guest.vmid)))
+  return existed && !createEmpty.includes(host)
 }
 
 /** Whether the lab changes the guest's VMID or type. Either change would create a second guest next to the old one. */
@@ -149,9 +147,12 @@ function identityChangedError(changed: readonly DeclaredGuest[], former: PerHost
  */
 function isVmidTaken({ host, fact }: DeclaredGuest): boolean {
   if (fact === null || fact.node === null || fact.note !== null) return false
-  // Derive the name as an import does, from the first label of the guest's name, or from the VMID if it has no name.
-  const importedName = fact.name?.split('.')[0]?.toLowerCase() ?? `guest-${fact.vmid}`
-  return importedName !== host
+  return toLabGuestName(fact.name, fact.vmid) !== host
+}
+
+/** Derives the name as an import does, from the first label of the guest's name, or from the VMID if it has no name. */
+export function toLabGuestName(name: string | null | undefined, vmid: number): string {
+  return name?.split('.')[0]?.toLowerCase() ?? `guest-${vmid}`
 }
 
 /** A node reports no guests while its /etc/pve is not mounted. */
@@ -166,49 +167,30 @@ function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureE
   )
 }
 
-function missingExistingGuestsError(missing: readonly DeclaredGuest[], backups: NewestGuestBackups): FailureError {
+function missingExistingGuestsError(missing: readonly DeclaredGuest[]): FailureError {
   const messages = missing.map(
     ({ host, guest }) => `${host} has "existing: true", but no node has ${formatGuestLabel(guest)}`,
   )
-  const restore = missing.map(({ guest }) => restoreInstructions(guest, backups))
+  const restore = adviseOnLostGuests(
+    missing.map(({ host }) => host),
+    { canCreate: false },
+  )
   return createRunRefusedError(
     'guest-missing',
     `${messages.join('; ')}, and quorate never creates such a guest`,
     missing.map(({ host }) => host).join(', '),
-    `check "vmid" and "type", or replace "existing" with a source to create it from; if it was lost: ${restore.join('; ')}`,
+    `check "vmid" and "type", or replace "existing" with a source to create it from; if it was lost, ${restore}`,
   )
 }
 
-function lostGuestsError(lost: readonly DeclaredGuest[], backups: NewestGuestBackups): FailureError {
+function lostGuestsError(lost: readonly DeclaredGuest[]): FailureError {
   const names = lost.map(({ host }) => host).join(', ')
-  const ids = lost.map(({ guest }) => guest.vmid)
-  const restore = lost.map(({ guest }) => restoreInstructions(guest, backups))
   return createRunRefusedError(
     'guest-missing',
     `${lost.map(({ host, guest }) => `${host} (${formatGuestLabel(guest)})`).join(', ')} no longer ${lost.length === 1 ? 'exists' : 'exist'} on any node, and quorate does not replace a lost guest with an empty one`,
     names,
-    `${restore.join('; ')}; then deploy again. To get a new, empty guest instead, run on any node: rm -f ${ids.map((id) => `/etc/pve/quorate/guests/${id}`).join(' ')}`,
+    adviseOnLostGuests(lost.map(({ host }) => host)),
   )
-}
-
-/**
- * Passes --storage, because pct would otherwise restore to "local", which does not allow containers on a default
- * installation.
- */
-function restoreInstructions(
-  { tool, vmid, node, storage }: GuestCreationPlan,
-  { newest, queryErrors }: NewestGuestBackups,
-): string {
-  const backup = newest.get(String(vmid))
-  const queryErrorNote =
-    queryErrors.length === 0
-      ? ''
-      : ` (these could not be queried and may have a newer backup: ${queryErrors.join('; ')})`
-  if (backup === undefined)
-    return `no backup was found${queryErrorNote}, so look for one and restore it: pvesm list STORAGE --vmid ${vmid}`
-  const command = tool === 'pct' ? `pct restore ${vmid} ${backup.volume}` : `qmrestore ${backup.volume} ${vmid}`
-  const target = storage === undefined ? '' : ` --storage ${storage}`
-  return `restore the newest backup${queryErrorNote} on ${backup.on ?? node}: ${command}${target} && ${tool} start ${vmid}`
 }
 
 /**

@@ -2,13 +2,14 @@
  * Finds the newest backup of a guest, and checks that its node has the memory and disk space to restore it. Changes
  * nothing.
  */
-import { parseGuestConfig, type GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
+import { readBackupConfig } from '../proxmox/backups.ts'
 import { querySpareMemoryBytes } from '../proxmox/limits.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { listNodeStorages, listStorageVolumes, type PveStorageVolume } from '../proxmox/storages.ts'
-import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
+import type { HostCommandRunner } from '../host/command-runner.ts'
 import { resourcesNeededToRestoreGuest } from './guest-config.ts'
 
 export interface RestorableBackup {
@@ -46,9 +47,7 @@ export async function findRestorableBackup(
     )
   if (volume === '')
     throw refusal('backup-not-found', `guest ${vmid} has no backup`, `create one: vzdump ${vmid} --storage STORAGE`)
-  const { current: config } = parseGuestConfig(
-    requireCommandSuccess(node, `reading ${volume}`, await commands.query(node, ['pvesm', 'extractconfig', volume])),
-  )
+  const config = await readBackupConfig(commands, node, volume)
   const { diskBytes, memoryBytes, storage } = resourcesNeededToRestoreGuest(config)
   if (Number.isNaN(diskBytes))
     throw refusal(

@@ -1,3 +1,5 @@
+import type { PveConfigFileSection } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { parsePveStorageCfg } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import type { PveClusterGuestSummary } from './guests.ts'
 import type { PveQueryRunner } from './pvesh.ts'
@@ -25,4 +27,12 @@ export async function readPmxcfsFiles(
 /** Relative to /etc/pve. */
 export function pmxcfsGuestPath({ node, type, vmid }: Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'>): string {
   return `nodes/${node}/${type === 'lxc' ? 'lxc' : 'qemu-server'}/${vmid}.conf`
+}
+
+/** Returns the storages by ID. */
+export async function readStorageConfig(
+  commands: PveQueryRunner,
+  node: string,
+): Promise<ReadonlyMap<string, PveConfigFileSection>> {
+  return parsePveStorageCfg((await readPmxcfsFiles(commands, node, ['storage.cfg'])).get('storage.cfg') ?? '')
 }

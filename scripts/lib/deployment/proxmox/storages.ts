@@ -22,6 +22,10 @@ export interface PveStorageVolume {
   /** Unix time in seconds, or 0 if it is unknown. */
   readonly createdAt: number
   readonly isProtected: boolean
+  /** 0 if it is unknown. */
+  readonly sizeBytes: number
+  /** Only Proxmox Backup Server verifies backups. */
+  readonly hasFailedVerification: boolean
 }
 
 interface ContentFilter {
@@ -55,11 +59,13 @@ export async function listStorageVolumes(
   filter: ContentFilter,
 ): Promise<readonly PveStorageVolume[]> {
   const rows = await queryPveList(commands, node, `/nodes/${node}/storage/${storage}/content`, ...toArgs(filter))
-  return rows.map(({ text, number, isSet }) => ({
+  return rows.map(({ text, number, isSet, object }) => ({
     id: text('volid'),
     vmid: number('vmid') || null,
     createdAt: number('ctime') || 0,
     isProtected: isSet('protected'),
+    sizeBytes: number('size') || 0,
+    hasFailedVerification: object('verification').text('state') === 'failed',
   }))
 }
 

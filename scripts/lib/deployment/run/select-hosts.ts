@@ -5,7 +5,9 @@ import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../st
 import type { DeploymentGitRefs } from './git-refs.ts'
 import { restrictToIndependentHostCells } from './select-cells.ts'
 
-export interface DeploymentHostSelection extends Required<Pick<DeployRequest, 'target' | 'formerWays' | 'holding'>> {
+export interface DeploymentHostSelection extends Required<
+  Pick<DeployRequest, 'target' | 'formerWays' | 'holding' | 'deployedVmids'>
+> {
   /** All hosts of the lab, including those that are not selected. Any host may be needed as a jump host. */
   readonly wholeLab: LabRendering
 }
@@ -21,8 +23,10 @@ export async function selectHostsToDeploy(
   const { deployed, head } = refs
   const { rendering, git, commit, uncommitted, renderers, revisionRequest } = refs.target
   const commits = { commit: uncommitted ? null : commit, head, deployed }
-  const previous =
-    git === null ? {} : await loadHostsFromEarlierRevisions(revisionRequest, git, commits, rendering.hosts)
+  const { all: previous, deployed: deployedHosts } =
+    git === null
+      ? { all: {}, deployed: {} }
+      : await loadHostsFromEarlierRevisions(revisionRequest, git, commits, rendering.hosts)
   const wholeLab = addEmptyBundlesForRemovedNodes(rendering, previous)
   const unfinished = refs.unfinished === commit ? null : refs.unfinished
   return {
@@ -38,6 +42,7 @@ export async function selectHostsToDeploy(
             renderRequest: revisionRequest,
           }),
     formerWays: Object.fromEntries(Object.values(previous).map(({ host, way }) => [host, way])),
+    deployedVmids: Object.values(deployedHosts).flatMap(({ way }) => way.guest?.vmid ?? []),
     holding: listHostsWithManagedFiles(previous),
   }
 }

@@ -3,7 +3,6 @@
  * fencing number.
  */
 import pLimit from 'p-limit'
-import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
 import { FailureError, nothingChangedMessage } from '../../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { findDriftedFiles } from '../state/assess.ts'
@@ -27,8 +26,8 @@ import {
   refuseUnreachableHosts,
   inspectHostsConcurrently,
 } from '../state/survey.ts'
-import { findGuestsMissingFromCluster, addUncreatedGuestsToHostSurvey } from '../proxmox-guests/missing-guests.ts'
-import { findNewestGuestBackups } from '../proxmox-cluster/newest-backups.ts'
+import { addUncreatedGuestsToHostSurvey } from '../proxmox-guests/missing-guests.ts'
+import { excuseRecreatedGuests, refuseUnreachableRestoredGuests } from './guest-holds.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
@@ -73,7 +72,9 @@ export async function lockHostsAndStartDeployment(run: DeploymentRun): Promise<L
   const nodes = Object.values(run.target.hosts)
     .filter(({ kind }) => kind === 'node')
     .map(({ host }) => host)
-  const { held, fence } = await acquireLease(run, nodes.length > 0 ? nodes : hosts, holder)
+  const { held, fence: next } = await acquireLease(run, nodes.length > 0 ? nodes : hosts, holder)
+  // A restored guest may bring a higher number from an earlier cluster.
+  const fence = Math.max(next, ...[...progress.facts.values()].map((fact) => fact.fence + 1))
   const { keep, release } = keepDeployLeaseAlive(session, clock, held, nodes.length, holder)
   try {
     session.setFence(fence)
@@ -118,11 +119,11 @@ async function inspectAndCheckHosts(
 ): Promise<ReadonlyMap<string, HostFacts>> {
   const { session, target, without, formerWays: former = {}, progress, report } = run
   const all = await inspectHostsConcurrently(session, target, listRunHosts(run))
-  const scope = { target, without, former }
-  const inspection = addUncreatedGuestsToHostSurvey(all, {
-    ...scope,
-    backups: await findLostGuestBackups(run, all.facts, findGuestsMissingFromCluster(all, scope)),
-  })
+  refuseUnreachableRestoredGuests(run, all)
+  const inspection = addUncreatedGuestsToHostSurvey(
+    { ...all, facts: excuseRecreatedGuests(run, all.facts) },
+    { ...run, former },
+  )
   const count = (facts: ReadonlyMap<string, HostFacts>) =>
     dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length
   const drifted = count(inspection.facts)
@@ -145,20 +146,6 @@ async function inspectAndCheckHosts(
 
 function hasUnitDrift(run: Pick<DeploymentRun, 'target' | 'only'>, facts: ReadonlyMap<string, HostFacts>): boolean {
   return [...facts.values()].some((fact) => findSelectedUnitBootProblems(run, fact).some(({ isDrift }) => isDrift))
-}
-
-/** Queries every node, because a guest may have been backed up to another node's local storage. */
-function findLostGuestBackups(
-  { session, target }: Pick<DeploymentRun, 'target' | 'session'>,
-  facts: ReadonlyMap<string, HostFacts>,
-  lost: PerHost<GuestCreationPlan>,
-) {
-  const nodes = [...facts.keys()].filter((host) => target.hosts[host]?.kind === 'node')
-  return findNewestGuestBackups(
-    session,
-    nodes,
-    Object.values(lost).map(({ vmid }) => String(vmid)),
-  )
 }
 
 async function acquireLease(

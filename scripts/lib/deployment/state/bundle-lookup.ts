@@ -14,3 +14,10 @@ export function findBundleServicePartById(
 ): ServicePartManifest | undefined {
   return bundle?.parts.find((part) => part.id === id)
 }
+
+export function mapBundleFiles(
+  bundle: HostConfigBundle,
+  map: (file: ManagedFileMetadata) => ManagedFileMetadata,
+): HostConfigBundle {
+  return { ...bundle, parts: bundle.parts.map((part) => ({ ...part, files: part.files.map(map) })) }
+}

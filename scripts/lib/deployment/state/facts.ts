@@ -5,6 +5,7 @@ import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { HostStatusReply } from '../host/client/inspection.ts'
 import type { UnitGraph } from './boot-units/unit-graph.ts'
 import type { BegunRelocation } from '../host/client/proxmox-guests.ts'
+import type { GuestRecovery } from './recovery-records.ts'
 import type { GuestCreationStatus } from './guest-facts.ts'
 import type { PveNodeClusterFacts } from './pve-facts.ts'
 
@@ -84,6 +85,8 @@ export interface HostFacts {
   readonly guests?: readonly GuestCreationStatus[]
   /** Absent if there are none in the node's cluster. */
   readonly relocations?: readonly BegunRelocation[]
+  /** Absent if there are none in the node's cluster. */
+  readonly recoveries?: readonly GuestRecovery[]
   /**
    * Set for a guest that does not exist or is only partly created. It is created before the first step that writes to
    * it.

@@ -14,6 +14,7 @@ import { toGuestCreationStatus } from './guest-facts.ts'
 import { describeGuestChangeNeedingRestart } from './guest-options.ts'
 import { parseHostKeyPairRecords } from './key-pairs.ts'
 import { toPveNodeClusterFacts } from './pve-facts.ts'
+import { toGuestRecovery } from './recovery-records.ts'
 import { parseHostManifest, parseHostStateJsonFile } from './state-files.ts'
 import { describeHostProblems } from './host-problems.ts'
 import { timeoutAdvice } from '../ssh/too-slow.ts'
@@ -109,6 +110,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
       },
     }),
     ...(guest.length > 0 && { guests: guest.map(toGuestCreationStatus) }),
+    ...(status.recovery.length > 0 && { recoveries: status.recovery.map(toGuestRecovery) }),
     ...(status.relocation.length > 0 && {
       relocations: status.relocation.map(({ vmid, kind, names }) => ({ vmid, isMove: kind === 'move', names })),
     }),

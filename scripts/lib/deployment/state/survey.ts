@@ -7,6 +7,8 @@ import type { FailureCode } from '../../failure-codes.ts'
 import { isCoManagedFile, recheckDriftInCoManagedFiles } from './shared-entries.ts'
 import { HostRespondedButUnusableError } from '../ssh/reachable-host-error.ts'
 import { listLabUnits } from './boot-units/lab-units.ts'
+import { releaseDepartedPoolMembers } from './departed-pool-members.ts'
+import { applyRecoveriesToFacts } from './recovering-guests.ts'
 import { applyGuestRenamesToFacts } from './guest-edits.ts'
 import { emptyHostInspectionQuery, inspectHost, type HostInspectionQuery } from './inspect.ts'
 import type { HostFacts } from './facts.ts'
@@ -63,10 +65,8 @@ export async function inspectHostsConcurrently(
     hosts.map((host) =>
       limit(async () => {
         try {
-          facts.set(
-            host,
-            await recheckDriftInCoManagedFiles(session, await inspectHost(host, session, buildQuery(host))),
-          )
+          const fact = releaseDepartedPoolMembers(await inspectHost(host, session, buildQuery(host)), target)
+          facts.set(host, applyRecoveriesToFacts(await recheckDriftInCoManagedFiles(session, fact)))
         } catch (error) {
           if (!(error instanceof FailureError) || error.exit === 5) throw error
           unreachable.set(host, error.failure.what)

@@ -187,6 +187,7 @@ const hostStatus = {
   serial: repeatedRecord({ path: nonEmptyField, number: integerField }),
   key: keyPairs,
   guest: guests,
+  recovery: repeatedRecord({ vmid: integerField, node: nullableField(nonEmptyField), json: nonEmptyField }),
   relocation: repeatedRecord({ vmid: integerField, kind: nonEmptyField, names: commaListField(anyTextField) }),
   'other-repository': repeatedRecord({ path: nonEmptyField }),
 }
@@ -297,6 +298,8 @@ export const hostScriptVerbs = {
   made: fenced({ making: requiredRecord({ state: jobState, output: base64TextField }), guest: guests }),
   seen: fenced({ seen: done }),
   relocations: fenced({ relocations: done }),
+  recovery: fenced({ recovered: done }),
+  configure: fenced({ configured: done }),
   stop: fenced({ stopped: done }),
   vendor: fenced({ vendor: done }),
   volumes: unfenced("list the guests' volumes", {

@@ -4,7 +4,6 @@
  */
 import {
   parsePveSectionsById,
-  splitPveListValue,
   type PveConfigFileSection,
 } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import {
@@ -17,8 +16,9 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import { listStorageVolumes } from '../../proxmox/storages.ts'
 import { createPveQueryRunner } from '../../proxmox/pvesh.ts'
 import type { Session } from '../../host/session.ts'
-import { formatTruncatedList, parseUserCfgRecords } from './config-files.ts'
-import type { PveConfigFiles, PveConfigChange, PveConfigProblem } from './config-files.ts'
+import { coversGuest } from './backup-coverage.ts'
+import { formatTruncatedList } from './config-files.ts'
+import type { PveConfigChange, PveConfigProblem } from './config-files.ts'
 import {
   predictPrunedBackups,
   formatBackupRetention,
@@ -36,6 +36,10 @@ export interface BackupRetentionChange {
   readonly retention: BackupRetention
   /** The retention rules that have applied to these backups until now. */
   readonly rules: readonly RetentionRule[]
+  /** The guest has just been restored, so the backups may be those of this very job on an earlier cluster. */
+  readonly isRestored?: boolean
+  /** Replaces the usual advice. */
+  readonly fix?: string
 }
 
 interface RetentionRule {
@@ -55,10 +59,11 @@ export interface ExistingBackup {
   readonly time: number
 }
 
-/** `previousJobs` are the IDs of the jobs that the lab had before this run. */
+/** `previousJobs` are the IDs of the jobs that the lab had before this run. `allVmids` are for a job that covers all guests. */
 export function findBackupRetentionChanges(
   { before, after, ours }: PveConfigChange,
   previousJobs: readonly string[],
+  allVmids: readonly string[],
 ): readonly BackupRetentionChange[] {
   const labJobs = new Set([...previousJobs, ...(ours['jobs.cfg'] ?? [])])
   const oldJobs = [...parsePveSectionsById(before['jobs.cfg']).values()].filter(({ type }) => type === 'vzdump')
@@ -69,7 +74,8 @@ export function findBackupRetentionChanges(
   return jobs.flatMap((job) => {
     const [storage, retention] = [jobStorage(job), parseBackupRetention(job.get('prune-backups'))]
     const storageRetention = storages.get(storage)?.get('prune-backups')
-    return job.list('vmid').flatMap((vmid): readonly BackupRetentionChange[] => {
+    const vmids = job.isSet('all') ? allVmids.filter((vmid) => coversGuest(job, vmid, after)) : job.list('vmid')
+    return vmids.flatMap((vmid): readonly BackupRetentionChange[] => {
       const covering = oldJobs.filter((old) => jobStorage(old) === storage && coversGuest(old, vmid, before))
       const rules = covering.map(({ id, get }): RetentionRule => {
         const kept = get('remove') === '0' ? null : parseBackupRetention(get('prune-backups') ?? storageRetention)
@@ -98,12 +104,6 @@ export function findBackupRetentionChanges(
 
 function jobStorage(job: PveConfigFileSection): string {
   return job.get('storage') ?? 'local'
-}
-
-function coversGuest({ get, isSet, list }: PveConfigFileSection, vmid: string, config: PveConfigFiles): boolean {
-  if (isSet('all')) return !list('exclude').includes(vmid)
-  const pools = parseUserCfgRecords(config['user.cfg'], 'pool').filter(([name]) => name === get('pool'))
-  return [...list('vmid'), ...pools.flatMap(([, , members = '']) => splitPveListValue(members))].includes(vmid)
 }
 
 /**
@@ -136,15 +136,18 @@ export async function listUnprotectedBackups(
  * null if no backup is lost.
  */
 export function findBackupsLostToRetention(
-  { vmid, storage, job, retention, rules }: BackupRetentionChange,
+  { vmid, storage, job, retention, rules, isRestored, fix }: BackupRetentionChange,
   backups: readonly ExistingBackup[] | null,
   now: number,
 ): PveConfigProblem | null {
   const guestBackups = backups?.filter((backup) => backup.vmid === vmid).toSorted((a, b) => a.time - b.time)
-  const pruned = predictPrunedBackups(
-    [...(guestBackups ?? []).map(({ time }) => time), Math.floor(now / 1000)],
-    retention,
-  )
+  const times = (guestBackups ?? []).map(({ time }) => time)
+  if (isRestored === true && backups !== null && predictPrunedBackups(times, retention).length === 0) return null
+  // The job runs within a day. What an earlier job would prune by then is not lost to this one.
+  const pruneAtNextRun = (kept: BackupRetention) =>
+    predictPrunedBackups([...times, Math.floor(now / 1000) + 86_400], kept)
+  const prunedAnyway = rules.flatMap((rule) => (rule.kind === 'job' ? pruneAtNextRun(rule.retention) : []))
+  const pruned = pruneAtNextRun(retention).filter((time) => !prunedAnyway.includes(time))
   const prunedNextRun = guestBackups?.filter(({ time }) => pruned.includes(time)) ?? []
   const longer = rules.filter((rule) => retentionKeepsMoreBackups(rule.retention, retention))
   // Backups of a job outside the lab are always at risk, because that job keeps creating them. A storage's keep-all
@@ -167,7 +170,7 @@ export function findBackupsLostToRetention(
     'protect the backups that you want to keep (Backup, Change Protection)',
     'back up to another storage',
   ]
-  return { what: what.join('; '), fix: fixes.join(', or '), accept: `backups@${vmid}` }
+  return { what: what.join('; '), fix: fix ?? fixes.join(', or '), accept: `backups@${vmid}` }
 }
 
 function describeRule({ kind, id, retention }: RetentionRule): string {

@@ -1,16 +1,16 @@
 /** Runs the checks of a run's new guests before the first change. */
 import type { GuestCreationPlan } from '../../../../../renderers/renderer.ts'
 import { FailureError } from '../../../failure.ts'
-import type { Session } from '../../host/session.ts'
 import type { CollectedChecks } from '../../operations/checks.ts'
 import { cacheQueries, createPveQueryRunner } from '../../proxmox/pvesh.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
-import { listCreationChecks } from '../../proxmox-guests/creation-checks.ts'
+import type { ResumeInput } from '../operation-kind.ts'
+import { findBackupPolicy, listCreationChecks } from '../../proxmox-guests/creation-checks.ts'
 
 /** A problem that the steps may resolve is reported as unchecked. */
 export async function checkNewGuests(
-  { session, keepLease }: { readonly session: Session; readonly keepLease?: () => Promise<void> },
-  state: Pick<RolloutState, 'facts' | 'formation' | 'rollout'>,
+  { session, keepLease, createEmpty }: Pick<ResumeInput['run'], 'session' | 'keepLease' | 'createEmpty'>,
+  state: Pick<RolloutState, 'facts' | 'target' | 'formation' | 'rollout'>,
   guests: ReadonlyMap<string, GuestCreationPlan>,
   checks: Pick<CollectedChecks, 'attempt' | 'addUnchecked'>,
 ): Promise<void> {
@@ -18,7 +18,10 @@ export async function checkNewGuests(
   const mayResolve = mayChangeStorages(state)
   for (const [host, guest] of guests) {
     await keepLease?.()
-    const all = listCreationChecks(queries, host, guest, state.facts, { isOneOfMany: guests.size > 1 })
+    const all = listCreationChecks(queries, host, guest, state.facts, {
+      ...findBackupPolicy(state.target, createEmpty, host),
+      isOneOfMany: guests.size > 1,
+    })
     for (const { check, needsStorage = false } of all)
       await checks.attempt(async () => {
         try {

@@ -5,11 +5,6 @@
 import { FailureError, type Failure } from '../../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import {
-  findBackupsLostToRetention,
-  findBackupRetentionChanges,
-  listUnprotectedBackups,
-} from '../../proxmox-cluster/config/backup-loss.ts'
-import {
   pveConfigFileNames,
   type PveConfigChange,
   type PveConfigProblem,
@@ -17,7 +12,7 @@ import {
 import { checkNewCephStorages } from '../../proxmox-cluster/config/ceph-storages.ts'
 import { findPveConfigConflicts } from '../../proxmox-cluster/config/conflicts.ts'
 import { checkStoragePoolsExist, checkWithPveParsers } from '../../proxmox-cluster/config/parser-check.ts'
-import type { NewBackupStorage, PveConfigReadBackCheck } from '../../proxmox-cluster/config/api-read-back.ts'
+import type { PveConfigReadBackCheck } from '../../proxmox-cluster/config/api-read-back.ts'
 import { findRenamedRealmUsers } from '../../proxmox-cluster/config/realms.ts'
 import { findGuestsAndJobsLosingStorage, listGuestVolumes } from '../../proxmox-cluster/config/storage-loss.ts'
 import { parsePveStorageCfg } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
@@ -32,6 +27,7 @@ import {
   planPveClusterConfigChanges,
   type PlannedPveConfigChange,
 } from '../config-changes.ts'
+import { checkBackups, isLossAccepted, warnAboutUnmountedFolders } from './check-backups.ts'
 import { reportDeploymentWarningsOnce } from '../report-warnings.ts'
 import type { DeploymentRun } from '../run.ts'
 
@@ -45,14 +41,14 @@ interface ConfigCheckResult {
  * (exit 4) unless --accept-loss names each loss.
  */
 export async function refuseDestructivePveConfigChange(
-  run: Pick<DeploymentRun, 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>,
+  run: Pick<DeploymentRun, 'target' | 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>,
   state: RolloutState,
 ): Promise<RolloutState> {
   const changes = await planPveClusterConfigChanges(run.session, state)
   const checked = await mapConcurrently(changes, (change) => checkChange(run, change))
   const joins = await checkJoins(run, state, changes)
   const all = [...checked.flatMap(({ objections }) => objections), ...(joins?.objections ?? [])]
-  const unaccepted = all.filter(({ accept }) => !isAccepted(run, accept))
+  const unaccepted = all.filter(({ accept }) => !isLossAccepted(run, accept))
   reportDeploymentWarningsOnce(run, [
     ...findDeployedPveConfigConflicts(state).map(({ what, fix }) => `${what}; ${fix}`),
     ...all.filter((item) => !unaccepted.includes(item)).map(({ what }) => `${what} (accepted with --accept-loss)`),
@@ -68,12 +64,8 @@ export async function refuseDestructivePveConfigChange(
   }
 }
 
-function isAccepted({ acceptLoss = [] }: Pick<DeploymentRun, 'acceptLoss'>, id: string | undefined): boolean {
-  return id !== undefined && (acceptLoss === 'all' || acceptLoss.includes(id))
-}
-
 async function checkChange(
-  run: Pick<DeploymentRun, 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>,
+  run: Pick<DeploymentRun, 'target' | 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>,
   change: PlannedPveConfigChange,
 ): Promise<ConfigCheckResult> {
   const { session } = run
@@ -96,6 +88,7 @@ async function checkChange(
   const cutOff = changesStorages(change)
     ? findGuestsAndJobsLosingStorage(change, await listGuestVolumes(session, node))
     : []
+  await warnAboutUnmountedFolders(run, change)
   const { losses, newStorages } = await checkBackups(run, change)
   const readBacks = changed.map((file) => ({
     file,
@@ -118,39 +111,6 @@ async function checkChange(
 function changesStorages({ before, after }: PveConfigChange): boolean {
   const storages = parsePveStorageCfg(after['storage.cfg'])
   return [...parsePveStorageCfg(before['storage.cfg'])].some(([id, { text }]) => storages.get(id)?.text !== text)
-}
-
-async function checkBackups(
-  run: Pick<DeploymentRun, 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>,
-  change: PlannedPveConfigChange,
-) {
-  const { session, clock } = run
-  const all = findBackupRetentionChanges(change, change.previousJobs)
-  const [old, storages] = [
-    parsePveStorageCfg(change.before['storage.cfg']),
-    parsePveStorageCfg(change.after['storage.cfg']),
-  ]
-  const losses: PveConfigProblem[] = []
-  const newStorages: NewBackupStorage[] = []
-  for (const [id, storage] of storages) {
-    const changes = all.filter((item) => item.storage === id)
-    if (changes.length === 0) continue
-    const previous = old.get(id)
-    const isNew = previous?.text !== storage.text
-    const listed =
-      previous?.list('content').includes('backup') === true
-        ? await listUnprotectedBackups(session, change.joined, previous)
-        : []
-    const backups = typeof listed === 'string' ? null : listed
-    if (typeof listed === 'string')
-      reportDeploymentWarningsOnce(run, [
-        `cannot determine which backups on "${id}" the lab's job would prune, because ${listed}`,
-      ])
-    losses.push(...changes.flatMap((item) => findBackupsLostToRetention(item, backups, clock.now()) ?? []))
-    const unaccepted = changes.filter(({ vmid }) => !isAccepted(run, `backups@${vmid}`))
-    if (isNew && unaccepted.length > 0) newStorages.push({ storage, nodes: change.joined, changes: unaccepted })
-  }
-  return { losses, newStorages }
 }
 
 async function checkJoins(

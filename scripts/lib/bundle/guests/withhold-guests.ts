@@ -1,0 +1,75 @@
+/** Takes guests out of the cluster-wide files that refer to them: backup jobs, HA, pools and permissions. Pure. */
+import { parsePveSections } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { createRenderedFileContentStore } from '../content-store.ts'
+import { selectSharedConfigFileFormat, type SharedConfigFileEntry } from '../entries/format.ts'
+import { pveSectionConfigFormat } from '../entries/section-format.ts'
+import type { LabRendering, ManagedFileMetadata, ServicePartManifest } from '../rendering.ts'
+
+/** Returns the entry's text without the guests, or null if nothing of it remains. */
+type EntryFilter = (name: string, text: string, vmids: readonly string[]) => string | null
+
+export const backupJobsPath = '/etc/pve/jobs.cfg'
+
+const filters: Readonly<Record<string, EntryFilter>> = {
+  [backupJobsPath](_name, text, vmids) {
+    const [job] = parsePveSections(text)
+    if (job?.isSet('all') !== true) return removeFromList(text, 'vmid', vmids, 1)
+    const exclude = [...new Set([...job.list('exclude'), ...vmids])].toSorted().join(',')
+    return pveSectionConfigFormat.withFields(text, new Map([['exclude', exclude]]))
+  },
+  '/etc/pve/ha/resources.cfg': (name, text, vmids) => (vmids.includes(name) ? null : text),
+  '/etc/pve/ha/rules.cfg': (_name, text, vmids) =>
+    removeFromList(text, 'resources', vmids, text.startsWith('resource-affinity') ? 2 : 1),
+  '/etc/pve/user.cfg': (name, text, vmids) =>
+    vmids.includes(/^(?:pool \S+ |acl \/vms\/)(\d+)\b/.exec(name)?.[1] ?? '') ? null : text,
+}
+
+export const filesThatNameGuests: readonly string[] = Object.keys(filters)
+
+function removeFromList(text: string, key: string, vmids: readonly string[], minimum: number): string | null {
+  const all = parsePveSections(text)[0]?.list(key) ?? []
+  const rest = all.filter((item) => !vmids.includes(item.replace(/^(?:ct|vm):/, '')))
+  if (rest.length === all.length) return text
+  return rest.length < minimum ? null : pveSectionConfigFormat.withFields(text, new Map([[key, rest.join(',')]]))
+}
+
+export function removeGuestsFromEntries(
+  path: string,
+  entries: Iterable<SharedConfigFileEntry>,
+  vmids: readonly number[],
+): readonly SharedConfigFileEntry[] {
+  const [filter, ids] = [filters[path], vmids.map(String)]
+  return [...entries].flatMap(([name, text]) => {
+    const rest = filter === undefined ? text : filter(name, text, ids)
+    return rest === null ? [] : [[name, rest] as const]
+  })
+}
+
+/** Returns the rendering as if the files in `paths` did not name the guests. */
+export function withholdGuests(
+  rendering: LabRendering,
+  vmids: readonly number[],
+  paths: readonly string[] = filesThatNameGuests,
+): LabRendering {
+  if (vmids.length === 0) return rendering
+  const store = createRenderedFileContentStore({})
+  const filterFile = (part: ServicePartManifest, file: ManagedFileMetadata): readonly ManagedFileMetadata[] => {
+    if (file.own === undefined || !paths.includes(file.path)) return [file]
+    const entries = removeGuestsFromEntries(file.path, Object.entries(file.entries ?? {}), vmids)
+    if (entries.length === 0) return []
+    const text = [selectSharedConfigFileFormat(file.own).print(entries)]
+    return store.add({ ...part, files: [{ ...file, text }] }).files
+  }
+  const filterPart = (part: ServicePartManifest): readonly ServicePartManifest[] => {
+    const files = part.files.flatMap((file) => filterFile(part, file))
+    return files.length === 0 && part.files.length > 0 ? [] : [{ ...part, files }]
+  }
+  const hosts = Object.values(rendering.hosts).map(
+    (bundle) => [bundle.host, { ...bundle, parts: bundle.parts.flatMap(filterPart) }] as const,
+  )
+  return {
+    ...rendering,
+    hosts: Object.fromEntries(hosts),
+    contents: { ...rendering.contents, ...store.all().contents },
+  }
+}
