@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { createRedactingTerminal } from './cli/redacting-terminal.ts'
 import { loadRevisionToDeploy } from './lib/bundle/revisions/deploy-target.ts'
 import type { LabRendering } from './lib/bundle/rendering.ts'
-import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
+import { refuseUncreatableGuests } from './lib/bundle/unknown-hosts.ts'
 import { checkAllHostsReachedCommit } from './lib/deployment/run/deployment-coverage.ts'
 import { runDeployment as rollOut } from './lib/deployment/deploy.ts'
 import { checkCommitFixesFailure } from './lib/deployment/run/after-failure/detect-fix.ts'
@@ -74,7 +74,7 @@ export async function runDeployCommand(
   const terminal = createRedactingTerminal(output)
   const options = { ...given, lab: resolve(given.lab), ...parseTimeLimit(given, transport.clock) }
   const target = await loadRevisionToDeploy(given, terminal)
-  refuseUnknownHostNames(target.rendering, given.createEmpty ?? [], '--create-empty')
+  refuseUncreatableGuests(target.rendering, given.createEmpty ?? [])
   const refs = await readDeploymentGitRefs(options.lab, target, options.at)
   terminal.note(
     formatDeploymentCommitRange(refs.since, target.commit, target.uncommitted) + (await describeMissingHistory(refs)),

@@ -30,12 +30,6 @@ To update the workflows and lab format, run "quorate upgrade".`,
 To back up the nodes, run "quorate keep --to DIR".`,
   },
   {
-    words: ['restore'],
-    hint: `To restore a guest, run "pct restore" or "qmrestore" on its node.
-To test a guest's backup, run "quorate restore-test GUEST --apply".
-To replace a dead node, run "quorate replace NODE".`,
-  },
-  {
     words: ['destroy', 'delete', 'remove', 'rm'],
     hint: `quorate never destroys your guests. Delete the guest's file and deploy, then
 destroy the guest in Proxmox VE.

@@ -44,6 +44,7 @@ export async function loadHostMaintenanceContext(
     )
   const onHosts = async <T>(
     work: (context: DeploymentLockContext, session: Session, facts: ReadonlyMap<string, HostFacts>) => Promise<T>,
+    { apply, without }: Pick<HostMaintenanceCommandOptions, 'apply' | 'without'> = options,
   ): Promise<T> => {
     const routes = mergeOldAndNewSshRoutes(target, {})
     const session = openMultiHostSshSession(
@@ -54,13 +55,13 @@ export async function loadHostMaintenanceContext(
     )
     try {
       // Unreachable hosts need no ownership check, because they cannot be changed either.
-      const hosts = hostsToInspect(target).filter((host) => options.without?.includes(host) !== true)
+      const hosts = hostsToInspect(target).filter((host) => without?.includes(host) !== true)
       const { facts } = await inspectHostsConcurrently(session, { ...target, hosts: {} }, hosts)
       const warn = (event: DeployEvent) =>
         terminal.note('detail' in event ? `${sanitizeForDisplay(event.detail)}\n` : '')
       const ownership = {
         target,
-        apply: options.apply,
+        apply,
         report: warn,
         ...(await createGitAncestryCheck(folder, terminal)),
       }
@@ -69,7 +70,7 @@ export async function loadHostMaintenanceContext(
         facts,
         pullAdvice: 'run "git pull" and try again',
       })
-      if (options.apply)
+      if (apply)
         return await withDeploymentLock({ session, clock, target, holder }, (context) => work(context, session, facts))
       return await work(
         { commands: createHostCommandRunner(session, clock, () => Promise.resolve()), clock },

@@ -41,6 +41,7 @@ const deploymentFolders = [
   'traffic',
   'run',
   'proxmox-restore-test',
+  'proxmox-recovery',
   'upkeep',
   'proxmox-migration',
   'operation-kinds',

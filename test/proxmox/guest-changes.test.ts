@@ -131,9 +131,9 @@ test('a setting or a disk that is no longer named stays, and tags go', async () 
 test('a guest that is gone is not created again, and the printed command restores it', async () => {
   await sh('pct stop 110; vzdump 110 --storage local --compress zstd; pct destroy 110')
   const { output } = await user.quorate('deploy --apply', 4)
-  const [command] = /pct restore 110 \S+ --storage [\w-]+/.exec(output.replaceAll(/\s+/g, ' ')) ?? ['false']
+  const [, command] = /"quorate (restore \w+)"/.exec(output.replaceAll(/\s+/g, ' ')) ?? []
   assert.is(await sh('ls /etc/pve/lxc'), '')
-  await sh(`${command}; pct start 110`)
+  await user.quorate(`${command} --apply`)
   assert.is(await nodes.until('pve1', 'curl -sS 192.0.2.111:3000', 60), 'hello from wiki')
   await user.deploy()
 })

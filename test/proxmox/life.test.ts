@@ -1,6 +1,7 @@
 /**
- * The README's rented lab, from newly installed servers through reboots, a power cut and a lost node. The user types
- * only commands from the manual. Everything else here observes, or acts as the provider or the package server.
+ * The README's rented lab, from newly installed servers through reboots, a power cut, a lost node and a replaced one.
+ * The user types only commands from the manual. Everything else here observes, or acts as the provider or the package
+ * server.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,7 +12,7 @@ import { firstDayTasks, readPage } from '../support/manual.ts'
 import { samplePackageScript } from '../twin/machines/inside/sample-package.ts'
 import { waitUntil } from '../twin/machines/inside/wait-until.ts'
 import { archiveMountPoint, extraPackages } from './harness/extra-packages.ts'
-import { createWorkstation } from './harness/first-day.ts'
+import { createWorkstation, readFingerprint } from './harness/first-day.ts'
 import { bootLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { installerSourcesScript } from './harness/package-servers.ts'
 import { printProgress, sequentialSuite } from './harness/story.ts'
@@ -104,6 +105,11 @@ async function assertLabIsHealthy(): Promise<void> {
   await assertNothingToDo()
 }
 
+async function connectPackageServers(node: string): Promise<void> {
+  await nodes.sh(node, installerSourcesScript)
+  await nodes.sh(node, `echo 'deb [trusted=yes] copy:${archiveMountPoint} ./' >/etc/apt/sources.list`)
+}
+
 test('three new servers lack the packages that a Proxmox VE installation lacks', async () => {
   user = await createLabUser(`${initOptions('Rented')} --storage local-zfs`)
   nodes = await bootLab(user.lab, { preinstall: false })
@@ -114,8 +120,7 @@ test('three new servers lack the packages that a Proxmox VE installation lacks',
     // The package server offers one update, which asks for a reboot.
     await nodes.sh(node, `${samplePackageScript()}; dpkg --install sample.deb`)
     await nodes.sh(node, samplePackageScript({ version: '2.0', after: 'touch /run/reboot-required' }))
-    await nodes.sh(node, installerSourcesScript)
-    await nodes.sh(node, `echo 'deb [trusted=yes] copy:${archiveMountPoint} ./' >/etc/apt/sources.list`)
+    await connectPackageServers(node)
   }
 })
 
@@ -197,6 +202,27 @@ test('the lost node comes back', async () => {
   await nodes.twin.powerOn(lostNode)
   await assertLabIsHealthy()
   await user.quorate('status')
+})
+
+test('a node is lost for good and replaced, and its container is restored', async () => {
+  user.commit({
+    'guests/blog.yaml':
+      'type: lxc\nvmid: 120\nnode: pve3\naddresses: { services: 10.1.0.21 }\ncreate: { disk: 1GiB }\nbackup: daily\n',
+  })
+  await user.quorate('deploy --apply')
+  await nodes.sh(
+    'pve3',
+    `echo 'echo ${note} >/srv/note' | pct enter 120; vzdump 120 --storage safe --mode stop --compress zstd`,
+  )
+  await nodes.reinstall(['pve3'])
+  await nodes.sh('pve3', samplePackageScript())
+  await connectPackageServers('pve3')
+  await user.quorate(`trust pve3=${await readFingerprint(nodes, 'pve3')} --replace pve3`)
+  user.commit()
+  const { stdout } = await user.quorate('replace pve3 --adopt --off-for-good --apply')
+  await user.quorate(/next, run: quorate (restore blog --apply)\n$/.exec(stdout)?.[1] ?? 'no command')
+  assert.is(await nodes.sh('pve3', 'pct exec 120 -- cat /srv/note'), note)
+  await assertLabIsHealthy()
 })
 
 test.after(() => nodes.twin.close())

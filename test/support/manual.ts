@@ -40,7 +40,7 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   'npm test': 'test/house/ci-run.test.ts',
   'npx --no-install quorate rehearse': 'test/twin',
   'npx --no-install quorate demo --lab lab': 'test/demo/own-lab.test.ts',
-  'pct restore 110 BACKUP --storage local-zfs': 'test/proxmox/guest-changes.test.ts',
-  'pct start 110': 'test/proxmox/guest-changes.test.ts',
+  'npx --no-install quorate restore wiki': 'test/deployment/recovery/restore.test.ts',
+  'npx --no-install quorate restore wiki --apply': 'test/proxmox/guest-changes.test.ts',
   'ssh -L 9090:10.1.0.4:9090 root@192.0.2.13': 'test/support/examples.test.ts',
 }

@@ -8,7 +8,19 @@ const commandGroups: Readonly<Record<string, readonly string[]>> = {
   Start: ['demo', 'init', 'import', 'trust', 'explain', 'next', 'completion'],
   Preview: ['check', 'render', 'diff', 'plan', 'failures', 'rehearse', 'site'],
   Deploy: ['deploy', 'status', 'drift', 'secrets'],
-  Operate: ['peer', 'upkeep', 'restore-test', 'notify', 'keep', 'replace', 'release', 'upgrade', 'bench'],
+  Operate: [
+    'peer',
+    'upkeep',
+    'restore-test',
+    'notify',
+    'keep',
+    'restore',
+    'replace',
+    'rebuild',
+    'release',
+    'upgrade',
+    'bench',
+  ],
   CI: ['comment', 'announce'],
 }
 

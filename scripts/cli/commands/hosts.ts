@@ -1,5 +1,6 @@
 import { Option } from 'commander'
 import { type RegisterCliCommand, addSshAccessCliOptions } from './add-command.ts'
+import { registerRecoveryCliCommands } from './recovery.ts'
 
 /** Registers the commands that connect to hosts. `onDeploy` is called when a deployment begins. */
 export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () => void): void {
@@ -90,6 +91,7 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
     .option('--apply', 'make the changes', false)
 
   addReplace(add, onDeploy)
+  registerRecoveryCliCommands(add, onDeploy)
   addRestoreTest(add)
   addUpkeep(add)
   addNotify(add)

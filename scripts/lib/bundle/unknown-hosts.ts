@@ -1,5 +1,5 @@
 import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
-import { FailureError } from '../failure.ts'
+import { createCliUsageError, FailureError } from '../failure.ts'
 import type { LabRendering } from './rendering.ts'
 
 /**
@@ -29,4 +29,16 @@ export function refuseOtherGuestNames(
   const what = `${guest} has "os: other", so quorate never connects to it`
   const next = `omit ${guest} or, if it runs Debian or Ubuntu, change "os" in guests/${guest}.yaml first`
   throw new FailureError({ code: 'guest-not-managed', what, where: command, now: 'no host was contacted', next }, 2)
+}
+
+/** Throws a FailureError (exit 2) for the first name of --create-empty that quorate cannot create. */
+export function refuseUncreatableGuests(
+  { hosts, guests = {} }: Pick<LabRendering, 'hosts' | 'guests'>,
+  names: readonly string[],
+): void {
+  refuseUnknownHostNames({ hosts }, names, '--create-empty')
+  const name = names.find((each) => guests[each] === undefined || guests[each].existing === true)
+  if (name === undefined) return
+  const next = 'give the guest a source under "create" in its file, or create it by hand'
+  throw createCliUsageError('usage', `the lab does not say how to create ${name}`, '--create-empty', next)
 }

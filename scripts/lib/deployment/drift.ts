@@ -29,6 +29,7 @@ import { queryPartTasks } from './task-status.ts'
 import { wallClock } from './wall-clock.ts'
 import { createHostCommandRunner } from './host/command-runner.ts'
 import { queryOtherGuestStatus, type OtherGuestStatus } from './proxmox-guests/other-guest-status.ts'
+import { queryRebuildReadiness, type RebuildReadiness } from './proxmox-recovery/rebuild-readiness.ts'
 import { mergeOldAndNewSshRoutes } from './ssh/routes.ts'
 
 export interface HostDriftStatus {
@@ -75,6 +76,8 @@ export interface LabDriftStatus {
   readonly groups?: Readonly<Record<string, GuestGroupStatus>>
   /** Absent if no node is a member of a Ceph cluster, or if groups were not probed. */
   readonly ceph?: CephStatus
+  /** Absent if the lab has no guests on Proxmox VE, or if groups were not probed. */
+  readonly rebuild?: RebuildReadiness
 }
 
 /**
@@ -114,15 +117,18 @@ export async function queryLabDriftStatus(
     const nodes = hosts.filter((host) => rendering.hosts[host]?.kind === 'node')
     const candidates = nodes.map((host) => inspected.facts.get(host) ?? { host })
     const ceph = probesGroups ? await queryCephStatus(session, candidates) : null
+    const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
+    const pveNodes = nodes.filter((host) => inspected.facts.get(host)?.pve != null)
+    const rebuild = probesGroups ? await queryRebuildReadiness(commands, rendering, pveNodes, wallClock.now()) : null
     const status = {
       format: 1,
       lab: rendering.lab,
       hosts: Object.fromEntries(states),
       ...(Object.keys(groups).length === 0 ? {} : { groups }),
       ...(ceph === null ? {} : { ceph }),
+      ...(rebuild === null ? {} : { rebuild }),
     } as const
     if (others.length === 0) return status
-    const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
     return { ...status, otherGuests: await queryOtherGuestStatus(commands, rendering, others) }
   } finally {
     session.close()

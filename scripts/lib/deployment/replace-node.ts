@@ -37,6 +37,8 @@ export interface NodeReplacementPlan extends DeadNodeGuestRescuePlan {
   readonly without: readonly string[]
   /** Key pairs that the old server generated. The new server generates different ones. */
   readonly otherKeys: readonly Id[]
+  /** The names of the lab's guests by VMID. `quorate restore` knows only these. */
+  readonly labGuests: ReadonlyMap<string, string>
 }
 
 /**
@@ -54,7 +56,8 @@ export async function planNodeReplacement(request: NodeReplacementRequest): Prom
     await refuseIfPreflightCheckFails('ownership', { request, facts, pullAdvice: 'run "git pull" and try again' })
     const found = await inspectReplacement(session, node, facts, request)
     if (apply && found.vacancy.place === 'taken' && !isOff) throw notConfirmedOffError(node)
-    return { ...found, without, otherKeys: findChangedKeyPairs(node, run, facts) }
+    const labGuests = new Map(request.target.guestOrder?.map(({ vmid, name }) => [String(vmid), name]))
+    return { ...found, without, labGuests, otherKeys: findChangedKeyPairs(node, run, facts) }
   } finally {
     session.close()
   }
@@ -133,20 +136,33 @@ async function listReplacedEntries(session: Session, host: string): Promise<read
   return replaced.map(({ path }) => path)
 }
 
-/** The lab's guests on the replaced node that do not respond. */
+/** The guests that were lost with the node or do not respond on it, wherever the lab puts them. */
 async function findUnreachableGuests(
   session: Session,
-  { node, target }: NodeReplacementRequest,
+  { node, target, without }: NodeReplacementRequest,
 ): Promise<readonly string[]> {
-  const guests = Object.values(target.hosts).filter(
-    ({ kind, way, parts }) => kind === 'guest' && way.via[0] === node && parts.length > 0,
-  )
-  const { unreachable } = await inspectHostsConcurrently(
+  const bundles = Object.values(target.hosts)
+  const peers = bundles.filter(({ host, kind }) => kind === 'node' && host !== node && !without.includes(host))
+  const { facts } = await inspectHostsConcurrently(
     session,
     target,
-    guests.map(({ host }) => host),
+    peers.map(({ host }) => host),
   )
-  return [...unreachable.keys()]
+  const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
+  const isStranded = (vmid: number | undefined) =>
+    statuses.some((each) => each.vmid === vmid && (each.node === node || (each.node === null && each.note === 'made')))
+  const affected = bundles.filter(
+    ({ kind, way }) => kind === 'guest' && (way.via[0] === node || isStranded(way.guest?.vmid)),
+  )
+  const withFiles = affected.filter(({ parts }) => parts.length > 0).map(({ host }) => host)
+  const { unreachable } = await inspectHostsConcurrently(session, target, withFiles)
+  const hasJoined = (await inspectHost(node, session)).pve?.cluster != null
+  const isBack = (vmid: number | undefined) =>
+    hasJoined && statuses.some((each) => each.vmid === vmid && each.node === node)
+  const withoutFiles = affected.filter(
+    ({ parts, way: { guest } }) => parts.length === 0 && isStranded(guest?.vmid) && !isBack(guest?.vmid),
+  )
+  return [...unreachable.keys(), ...withoutFiles.map(({ host }) => host)]
 }
 
 async function refuseUnreachable(session: Session, node: string): Promise<void> {

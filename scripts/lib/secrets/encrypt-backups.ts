@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { secretsFileName } from '../definition/secrets-file.ts'
 import { FailureError } from '../failure.ts'
 import { findSopsCreationRule, type SopsCreationRule } from './creation-rule.ts'
+import type { AgeIdentity } from './data-key.ts'
 
 /** The file name, within the lab, by which a rule in .sops.yaml can match node backups. */
 const backupRulePath = 'keep.age'
@@ -61,4 +62,19 @@ function noRecipientsError(file: string, reason: string): FailureError {
     },
     2,
   )
+}
+
+/** Returns null if no identity fits or the file is damaged. The library's error is dropped, because it may quote an identity. */
+export async function decryptNodeBackup(
+  bytes: Uint8Array,
+  identities: readonly AgeIdentity[],
+): Promise<Uint8Array | null> {
+  const { Decrypter } = await import('age-encryption')
+  const decrypter = new Decrypter()
+  try {
+    for (const { text } of identities) decrypter.addIdentity(text)
+    return await decrypter.decrypt(bytes)
+  } catch {
+    return null
+  }
 }

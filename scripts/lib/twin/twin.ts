@@ -83,6 +83,8 @@ export interface RehearsalEnvironment {
   powerOff(node: string): Promise<void>
   /** `onUp` is called for the node and for each of its guests as soon as that host is up. */
   powerOn(node: string, onUp?: (host: string) => void): Promise<void>
+  /** Replaces the disk of a node that is off with a new installation, which has new host keys. */
+  reinstall(node: string): Promise<void>
   setUplinks(node: string, state: 'down' | 'up'): Promise<void>
   /** Changes the link between two nodes without affecting their links to other nodes. */
   setLinkState(ends: readonly [string, string], from: RehearsalNodeLinkState, to: RehearsalNodeLinkState): Promise<void>
@@ -287,6 +289,10 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
           if (!plugged.has(testClient) && [testClient.node, ...testClient.elsewhere].includes(node))
             await plug(testClient, node)
       })
+    },
+    async reinstall(node) {
+      await runProcessOrThrow(['umount', '--recursive', '--lazy', join(folder, node)])
+      await prepareMachine(node, (install) => freshlyInstalledNodeFiles(nodeWiring(node), install))
     },
     setUplinks: (node, state) => runIpBatch(nodeUplinkUpDownIpCommands(nodeWiring(node), state)),
     setLinkState: ([one, other], from, to) =>

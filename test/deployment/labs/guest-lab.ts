@@ -6,7 +6,7 @@ import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.
 
 export const guestLabYaml = 'name: guests\nplatform: proxmox\ndebian: 13\nmanagement: { network: public }\n'
 
-const files = {
+export const guestLabFiles = {
   'lab.yaml': guestLabYaml,
   'networks.yaml': 'public: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0 }\n',
   'nodes/pve1.yaml': 'id: 1\naddresses: { public: { port: eno1, address: 192.0.2.11, gateway: 192.0.2.1 } }\n',
@@ -18,7 +18,7 @@ const files = {
 
 /** `changed` overrides files by path. Null removes a file. */
 export function renderGuestLab(changed: Readonly<Record<string, string | null>> = {}): LabRendering {
-  const sources = Object.entries({ ...files, ...changed }).flatMap(([path, text]) =>
+  const sources = Object.entries({ ...guestLabFiles, ...changed }).flatMap(([path, text]) =>
     text === null ? [] : [{ path, text }],
   )
   const { lab, problems, secrets } = parseAndValidateLab(sources, 'lab', renderers)

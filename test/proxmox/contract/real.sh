@@ -60,7 +60,7 @@ serve_templates() {
 break_start() { echo 'lxc.hook.pre-start: /bin/false' | append "$(conf_of "$1")"; }
 repair_start() { edit_conf "$1" '/^lxc.hook/d'; }
 
-backup_of() { for file in /var/lib/vz/dump/vzdump-*-"$1"-*; do case $file in *.log) ;; *) echo "local:backup/${file##*/}" ;; esac done; }
+backup_of() { for file in /var/lib/vz/dump/vzdump-*-"$1"-*; do case $file in *.log | *.protected) ;; *) echo "local:backup/${file##*/}" ;; esac done; }
 
 break_resize() { :; }
 repair_resize() { :; }
@@ -82,3 +82,11 @@ hold_migration_lock() {
   systemd-run --quiet --unit=migration-lock flock "/var/lock/pve-manager/pve-migrate-$1" sleep 900
 }
 release_migration_lock() { systemctl stop migration-lock; }
+
+# Debian's QEMU cannot back disks up, so this writes an archive for harness/vma.sh.
+back_up_vm() (
+  cd "$(mktemp -d)" || exit
+  { conf "$1" && echo '#qmdump#map:scsi0:drive-scsi0:disks:raw:'; } >qemu-server.conf
+  truncate -s 1M drive-scsi0
+  tar -cf "/var/lib/vz/dump/vzdump-qemu-$1-2026_01_01-00_00_00.vma" .
+)

@@ -109,3 +109,6 @@ ha_guest() { :; }
 # $1 VMID: its migration lock is held, as it is by a running replication job.
 hold_migration_lock() { echo 1 | write "$sim/replicating"; }
 release_migration_lock() { rm -f "$sim/replicating"; }
+
+# $1 VMID of a VM from "vm".
+back_up_vm() { vzdump "$1" --storage local; }

@@ -15,6 +15,7 @@ import { mountRehearsalTmpfsFolders } from '../../../scripts/lib/twin/rehearsal-
 import { createRehearsalEnvironment, type RehearsalEnvironment } from '../../../scripts/lib/twin/twin.ts'
 import { archiveMountPoint, preinstallExtraPackages } from './extra-packages.ts'
 import { readTestBedSettings } from './settings.ts'
+import vma from './vma.sh'
 
 export const templateVolume = 'local:vztmpl/debian-13-standard_99.0-1_amd64.tar.gz'
 
@@ -35,6 +36,8 @@ export interface ProxmoxNodes {
   run(node: string, script: string, input?: string): Promise<ProcessResult>
   /** Like `run`, but the script must succeed. Returns its trimmed output. */
   sh(node: string, script: string): Promise<string>
+  /** Discards the nodes with their disks, and boots new installations in their place. */
+  reinstall(nodes: readonly string[]): Promise<void>
   /** Repeats the script until it succeeds. */
   until(node: string, script: string, seconds: number): Promise<string>
 }
@@ -87,9 +90,24 @@ export async function bootLab(
       await sleep(3000)
     }
   }
-  // A bridge without a fixed MAC address may take that of a new VM's port, which interrupts the deployer's connection.
-  for (const name of names) await run(name, 'ip link set vmbr0 address "$(cat /sys/class/net/vmbr0/address)"')
-  return { twin, names, run, until, sh: (node, script) => until(node, script, 0) }
+  const prepare = async (node: string) => {
+    // A bridge without a fixed MAC address may take that of a new VM's port, which interrupts the deployer's connection.
+    await run(node, 'ip link set vmbr0 address "$(cat /sys/class/net/vmbr0/address)"')
+    await run(node, 'cat >/usr/bin/vma; chmod 755 /usr/bin/vma', vma.text)
+  }
+  const reinstall = async (nodes: readonly string[]) => {
+    await Promise.all(nodes.filter((node) => twin.machine(node).on).map((node) => twin.powerOff(node)))
+    await Promise.all(
+      nodes.map((node) =>
+        twin
+          .reinstall(node)
+          .then(() => twin.powerOn(node))
+          .then(() => prepare(node)),
+      ),
+    )
+  }
+  for (const name of names) await prepare(name)
+  return { twin, names, run, until, reinstall, sh: (node, script) => until(node, script, 0) }
 }
 
 /**

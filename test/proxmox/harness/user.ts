@@ -31,7 +31,18 @@ export interface LabUser {
   deploy(options?: string): Promise<QuorateResult>
 }
 
-const commandsThatLogIn = ['deploy', 'drift', 'import', 'replace', 'restore-test', 'status', 'upkeep']
+const commandsThatLogIn = [
+  'deploy',
+  'drift',
+  'import',
+  'keep',
+  'rebuild',
+  'replace',
+  'restore',
+  'restore-test',
+  'status',
+  'upkeep',
+]
 
 /**
  * `init` has the options for "quorate init". With null, the repository starts empty. `servers` are the nodes that

@@ -5,6 +5,7 @@ import { smallNodeAddress, withSmallLab } from '../simulated/small-lab.ts'
 
 const prelude = `address1=${smallNodeAddress('pve1')} address2=${smallNodeAddress('pve2')}
 give_host_keys() { echo 'ssh-ed25519 AAAA root@guest' | write "$R/../guest$1/etc/ssh/ssh_host_ed25519_key.pub"; }
+break_backup() { for file in "$R"/run/backups/*-"$1"-*; do echo 'not an archive' >"$file"; done; }
 ha_guest() { container "$1" && pct start "$1" && echo "ct: $1" | write "$pve/ha/resources.cfg"; }`
 
 export function withSimulatedHosts(use: (target: ContractTarget) => Promise<void>): Promise<void> {

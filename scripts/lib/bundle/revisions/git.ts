@@ -50,6 +50,8 @@ export interface GitRepository {
    */
   isInHistory(commit: string, to: string): Promise<boolean>
   isShallow(): Promise<boolean>
+  /** The patches of the commits that added or deleted files below `path`, newest first. */
+  addedAndDeletedFiles(path: string): Promise<readonly string[]>
   /** Whether two commits contain identical files outside .github, which a revert branch cannot change. */
   haveSameTree(one: string, other: string): Promise<boolean>
   /**
@@ -152,6 +154,18 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       return result
     },
     isShallow: () => isShallow(git),
+    addedAndDeletedFiles: async (path) => {
+      const patches = [
+        '--first-parent',
+        '-m',
+        '--patch',
+        '--no-renames',
+        '--no-color',
+        '--no-ext-diff',
+        '--no-textconv',
+      ]
+      return (await git.raw('log', ...patches, '--diff-filter=AD', '--format=%x00', '--', path)).split('\0')
+    },
     haveSameTree: async (one, other) => {
       const trees = await Promise.all([one, other].map((commit) => git.raw('ls-tree', '--full-tree', commit)))
       return new Set(trees.map((tree) => tree.replace(/^.*\t\.github\n/m, ''))).size === 1

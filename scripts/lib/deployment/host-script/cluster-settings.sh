@@ -30,18 +30,32 @@ merge_saved_storages() {
   set -- "$S"/joining/storages/*
   set -f
   if [ -f "$1" ] && [ -f "$R/etc/pve/corosync.conf" ]; then
-    require_cfs_lock /etc/pve/storage.cfg
-    { [ ! -f "$R/etc/pve/storage.cfg" ] || cat "$R/etc/pve/storage.cfg"; } >"$T/storage.cfg" || refuse pmxcfs 'cannot read /etc/pve/storage.cfg'
+    open_storage_config
     for carry_file; do
-      ! list_storage_ids "$T/storage.cfg" | grep -qxF -e "${carry_file##*/}" || continue
+      ! has_storage "${carry_file##*/}" || continue
       copy_credentials "$carry_from" "${carry_file##*/}"
-      { echo && cat "$carry_file" && echo; } >>"$T/storage.cfg"
+      append_storage "$carry_file"
     done
-    change_pmxcfs cp "$T/storage.cfg" "$R/etc/pve/storage.cfg.new"
-    change_pmxcfs mv -f "$R/etc/pve/storage.cfg.new" "$R/etc/pve/storage.cfg"
-    release_cfs_lock
+    close_storage_config
   fi
   rm -rf "$S/joining"
+}
+
+# Locks storage.cfg, and copies it for has_storage and append_storage.
+open_storage_config() {
+  require_cfs_lock /etc/pve/storage.cfg
+  { [ ! -f "$R/etc/pve/storage.cfg" ] || cat "$R/etc/pve/storage.cfg"; } >"$T/storage.cfg" || refuse pmxcfs 'cannot read /etc/pve/storage.cfg'
+}
+
+has_storage() { list_storage_ids "$T/storage.cfg" | grep -qxF -e "$1"; }
+
+# $1 a file with one section.
+append_storage() { { echo && cat "$1" && echo; } >>"$T/storage.cfg"; }
+
+close_storage_config() {
+  change_pmxcfs cp "$T/storage.cfg" "$R/etc/pve/storage.cfg.new"
+  change_pmxcfs mv -f "$R/etc/pve/storage.cfg.new" "$R/etc/pve/storage.cfg"
+  release_cfs_lock
 }
 
 # $1 a storage.cfg.

@@ -70,6 +70,7 @@ import stateSnapshot from './state-snapshot.sh'
 import swapFiles from './swap-files.sh'
 import task from './task.sh'
 import traffic from './traffic.sh'
+import unarchive from './unarchive.sh'
 import unitState from './unit-state.sh'
 import updateGuest from './update-guest.sh'
 import updateHardware from './update-hardware.sh'
@@ -174,6 +175,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   keys: { file: keys, verbs: ['keys'], requires: ['file-status', 'lease'] },
   packages: { file: packages, verbs: ['packages', 'installing', 'installer', 'holding', 'held'], requires: ['job', 'lease', 'package-status'] },
   'enable-units': { file: enableUnits, verbs: ['enable'], requires: ['lease'] },
+  unarchive: { file: unarchive, verbs: ['unarchive'], requires: ['cluster-settings', 'lease'] },
   qnetd: { file: qnetd, verbs: ['qnetd'], requires: ['packages'] },
   repository: { file: repository, verbs: ['repository'], requires: ['lease'] },
   release: { file: release, verbs: ['release'], requires: ['boot-guard', 'ha-status', 'lease', 'stage'] },

@@ -23,9 +23,9 @@ export interface HostCommandRunner {
   query(host: string, argv: TabSeparatedFields): Promise<CommandResult>
   /**
    * Runs a command that changes the host. It requires the lease, and keeps running if the connection breaks or this run
-   * is killed. All its output is in `stdout`.
+   * is killed. All its output is in `stdout`. `whileRunning` is called repeatedly.
    */
-  run(host: string, argv: TabSeparatedFields): Promise<CommandResult>
+  run(host: string, argv: TabSeparatedFields, whileRunning?: () => Promise<void>): Promise<CommandResult>
 }
 
 /** `onPoll` is called repeatedly while a command runs. */
@@ -38,13 +38,18 @@ export function createHostCommandRunner(
   return {
     timeoutFactors: session.timeoutFactors,
     query: (host, argv) => runReadOnlyHostCommand(session, host, argv),
-    async run(host, argv) {
+    async run(host, argv, whileRunning) {
       const name = `${session.fence}-${(count += 1)}`
       await startHostBackgroundTask(session, host, { name, command: argv }).catch((error: unknown) => {
         // The command may have started even if the response was lost.
         if (error instanceof HostRefusedCallError || !(error instanceof FailureError)) throw error
       })
-      const end = await waitForHostTask({ session, clock, keepLease: onPoll }, host, name, describeCommand(argv))
+      const end = await waitForHostTask(
+        { session, clock, keepLease: () => onPoll().then(whileRunning) },
+        host,
+        name,
+        describeCommand(argv),
+      )
       if (end === undefined) throw unfinishedTaskError('command-unfinished', host, 'a command did not finish')
       return end
     },

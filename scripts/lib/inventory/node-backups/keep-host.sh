@@ -5,7 +5,7 @@
 # consists of lines of tab-separated fields, and its last line is "end".
 #
 # The archive contains etc, root/.ssh and var/lib/quorate/keys unchanged. On Proxmox VE it also contains pve (the files of /etc/pve, readable without pmxcfs) and
-# config.db (the pmxcfs database).
+# config.db (the pmxcfs database), and the snippets of its dir storages.
 
 set -u
 umask 077
@@ -22,6 +22,13 @@ export PATH
 refuse() {
   printf 'refused%s%s\nend\n' "$TAB" "$(printf '%s: %s' "$1" "$(tail -n 2 "$T/err" 2>/dev/null | head -c 300)" | base64 -w0)"
   exit 3
+}
+
+# The folders of "local" and of the other dir storages for snippets.
+list_storage_folders() {
+  echo /var/lib/vz
+  [ ! -f "$R/etc/pve/storage.cfg" ] || awk -v RS= '/(^|\n)dir:/ && /snippets/ && match($0, /path[ \t]+\/[^\n]*/) {
+    path = substr($0, RSTART, RLENGTH); sub(/^path[ \t]+/, "", path); if (path != "/var/lib/vz") print path }' "$R/etc/pve/storage.cfg"
 }
 
 main() {
@@ -41,6 +48,12 @@ main() {
   for path in etc root/.ssh var/lib/quorate/keys; do
     [ ! -e "$R/$path" ] || set -- "$@" "$path"
   done
+  # Guests do not start without their hook scripts and cloud-init files.
+  while IFS= read -r path; do
+    [ ! -d "$R$path/snippets" ] || set -- "$@" "${path#/}/snippets"
+  done <<FOLDERS
+$(list_storage_folders)
+FOLDERS
   # Exit code 1 means that a file, such as a log or a lease, changed while it was read.
   tar -czf "$T/archive" --one-file-system --exclude=etc/pve -C "$R/" "$@" -C "$T/own" . 2>"$T/err" </dev/null ||
     [ $? -eq 1 ] || refuse 'tar failed'

@@ -49,7 +49,10 @@ function driftSummary(states: readonly HostDriftStatus[]): string {
  * Shows one line per host with its commit, deployment time, drift, pending changes and lease holder. `now` is in
  * milliseconds since 1970.
  */
-export function formatLabStatus({ hosts, otherGuests = {}, groups = {}, ceph }: LabDriftStatus, now: number): string {
+export function formatLabStatus(
+  { hosts, otherGuests = {}, groups = {}, ceph, rebuild }: LabDriftStatus,
+  now: number,
+): string {
   const width = Math.max(0, ...Object.keys({ ...hosts, ...otherGuests }).map((host) => host.length))
   const lines = Object.entries(hosts).flatMap(([host, state]) => [
     `${host.padEnd(width)}  ${formatHostStatus(state, now)}`,
@@ -66,8 +69,23 @@ export function formatLabStatus({ hosts, otherGuests = {}, groups = {}, ceph }: 
     ...others,
     ...Object.entries(groups).flatMap(formatGroupStatus),
     ...(ceph === undefined ? [] : formatCephStatus(ceph)),
+    ...(rebuild === undefined ? [] : formatRebuildReadiness(rebuild)),
     '',
   ].join('\n')
+}
+
+function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']>): readonly string[] {
+  const line = (items: readonly string[], problem: string, help: string) =>
+    items.length === 0 ? [] : [sanitizeForDisplay(`  ! ${problem}: ${items.join(', ')}; ${help}`)]
+  const problems = [
+    ...line(readiness.withoutRecentBackup, 'no recent backup', 'set "backup", or check the job in the web interface'),
+    ...line(readiness.backedUpOnlyInLab, 'backups only inside the lab', 'keep a copy elsewhere'),
+    ...line(readiness.keysOnlyOnNodes, 'backup key not in the repository', 'make sure that "quorate keep" runs'),
+    ...line(readiness.unreadable, 'backups unknown', 'bring the storage online'),
+  ]
+  return problems.length === 0
+    ? ['rebuild: every guest has a recent backup outside the lab']
+    : ['rebuild: data could be lost with the nodes', ...problems]
 }
 
 export function formatOtherGuestStatus({ node, state }: OtherGuestStatus): string {
@@ -120,7 +138,7 @@ function formatHostStatus(state: HostDriftStatus, now: number): string {
   return sanitizeForDisplay([deployed, drift, ...release, ...state.pending, ...lease, ...ha].join(' · '))
 }
 
-function formatAge(ms: number): string {
+export function formatAge(ms: number): string {
   const minutes = Math.max(0, Math.round(ms / 60_000))
   if (minutes < 120) return `${minutes} min`
   return minutes < 2880 ? `${Math.round(minutes / 60)} h` : `${Math.round(minutes / 1440)} days`

@@ -10,10 +10,11 @@ import type { ExitCode } from '../../failure.ts'
 /** Builds the --json output. `deployment` is the exit code of the subsequent deployment, or null for a dry run. */
 export function buildNodeReplacementJsonOutput(
   lab: string,
-  { vacancy, guests, queryErrors, without }: NodeReplacementPlan,
+  { vacancy, guests, queryErrors, without, labGuests }: NodeReplacementPlan,
   deployment: ExitCode | null,
 ) {
   const { node, place, onlineNodes } = vacancy
+  const lost = guests.flatMap(({ id, fate }) => (fate.kind === 'lost' ? (labGuests.get(id) ?? []) : []))
   return {
     format: 1,
     lab,
@@ -29,14 +30,15 @@ export function buildNodeReplacementJsonOutput(
       disks: guest.fate.kind,
       definition: `/etc/pve/${deployment === null ? guest.from : guest.to}`,
       backup: guest.backup?.volume ?? null,
-      next: recoveryInstructions(guest, node),
+      next: recoveryInstructions(guest, node, labGuests.get(guest.id)),
     })),
     silent: queryErrors,
+    ...(lost.length > 0 && { restore: lost }),
   } as const
 }
 
 export function formatNodeReplacementReport(document: ReturnType<typeof buildNodeReplacementJsonOutput>): string {
-  const { node, place, living, without, guests, silent, deployment } = document
+  const { node, place, living, without, guests, silent, deployment, restore } = document
   const others = living.join(', ')
   const steps = {
     taken: [
@@ -54,20 +56,47 @@ export function formatNodeReplacementReport(document: ReturnType<typeof buildNod
     ({ id, kind, name, definition, next }) =>
       `  ${kind} ${id}${name === '' ? '' : ` ${name}`}: ${next} (${definition})`,
   )
-  return `${[...plan, ...(guests.length === 0 ? [`no guests of the old ${node} are missing`] : [`guests of the old ${node}:`]), ...guestLines, ...(silent.length === 0 ? [] : [`there may be more backups: ${silent.join('; ')}`]), ...(deployment === null ? [`nothing was changed; to proceed, add --apply${place === 'taken' ? ' and --off-for-good, which confirms that the old server will never boot from its old disks again' : ''}`] : []), ...(deployment === null || deployment === 0 ? [] : [`${node} is not up to date yet; follow the instructions above, then run "quorate replace ${node}" again to resume`])].map(sanitizeForDisplay).join('\n')}\n`
+  const confirmation =
+    place === 'taken'
+      ? ' and --off-for-good, which confirms that the old server will never boot from its old disks again'
+      : ''
+  const lines = [
+    ...plan,
+    guests.length === 0 ? `no guests of the old ${node} are missing` : `guests of the old ${node}:`,
+    ...guestLines,
+    ...(silent.length === 0 ? [] : [`there may be more backups: ${silent.join('; ')}`]),
+    ...(deployment === null ? [`nothing was changed; to proceed, add --apply${confirmation}`] : []),
+    ...(deployment === null || deployment === 0
+      ? []
+      : [
+          `${node} is not up to date yet; follow the instructions above, then run "quorate replace ${node}" again to resume`,
+        ]),
+    ...(deployment === 0 && restore !== undefined ? [`next, run: quorate restore ${restore.join(' ')} --apply`] : []),
+  ]
+  return `${lines.map(sanitizeForDisplay).join('\n')}\n`
 }
 
 /** Tells the user how to recover a guest. The values that come from hosts are restricted to safe characters. */
-function recoveryInstructions({ id, kind, fate, backup, to }: StrandedGuestConfigMove, node: string): string {
+function recoveryInstructions(
+  { id, kind, fate, backup, to }: StrandedGuestConfigMove,
+  node: string,
+  labName: string | undefined,
+): string {
   const program = kind === 'lxc' ? 'pct' : 'qm'
   if (fate.kind === 'whole') return `its disks are not on the old server; on ${node}, run: ${program} start ${id}`
   if (fate.kind === 'copied')
     return `${fate.node} has a replica of its disks; on ${fate.node}, run: ${program} start ${id}`
   if (fate.kind === 'managed') {
     const type = kind === 'lxc' ? 'ct' : 'vm'
-    return `HA starts it if possible; if its disks are lost, run on ${node}: ha-manager set ${type}:${id} --state disabled; mv /etc/pve/${to} /root/; restore its backup; ha-manager set ${type}:${id} --state started`
+    const then =
+      labName === undefined
+        ? `restore its backup; ha-manager set ${type}:${id} --state started`
+        : `then run here: quorate restore ${labName} --apply`
+    return `HA starts it if possible; if its disks are lost, run on ${node}: ha-manager set ${type}:${id} --state disabled; mv /etc/pve/${to} /root/; ${then}`
   }
   if (backup === null) return 'its disks are lost, and no backup was found'
+  if (labName !== undefined)
+    return `its disks are lost; to restore it from ${backup.volume}, run: quorate restore ${labName} --apply`
   const storage = fate.storage === null ? '' : ` --storage ${fate.storage}`
   const restore = kind === 'lxc' ? `pct restore ${id} ${backup.volume}${storage}` : `qmrestore ${backup.volume} ${id}`
   return `to restore it, run on ${backup.on ?? node}: ${restore}`

@@ -101,14 +101,14 @@ export const backups: ContractSection = {
       title: 'pvesm extractconfig prints the configuration in a backup',
       call: 'pvesm extractconfig "$(backup_of 310)"',
       stdout: /^hostname: guest310\n[^]*^rootfs: disks:\S+,size=1G$/m,
-      doubles: ['guests'],
+      doubles: ['simulated', 'guests'],
     },
     {
       title: 'pct restore refuses a VMID that is taken',
       call: 'pct restore 310 "$(backup_of 310)" --rootfs disks:1',
       exit: 'nonzero',
       stderr: /CT 310 already exists on node 'pve1'/,
-      doubles: ['guests'],
+      doubles: ['simulated', 'guests'],
     },
     {
       title: 'pct restore prefers the given options to those in the backup',
@@ -117,17 +117,32 @@ export const backups: ContractSection = {
         'conf 312',
         /^(?=[^]*\nnet0: .*link_down=1)(?=[^]*\ntags: restored\n)[^]*\nrootfs: disks:\S*vm-312-disk-0/,
       ],
-      doubles: ['guests'],
+      doubles: ['simulated', 'guests'],
     },
     {
       title: 'qm create --archive prefers the given options to those in the backup',
-      given: 'vzdump 311 --storage local',
+      given: 'back_up_vm 311',
       call: `qm create 313 --archive "$(backup_of 311)" --storage disks --unique 1 --net0 virtio,bridge=vmbr0,link_down=1 ${isolated}`,
       effect: [
         'conf 313',
         /^(?=[^]*\nnet0: .*link_down=1)(?=[^]*\ntags: restored\n)[^]*\nscsi0: disks:\S*vm-313-disk-0/,
       ],
-      doubles: ['guests'],
+      doubles: ['simulated', 'guests'],
+    },
+    {
+      title: 'a backup can be protected, and then is listed as such with its size',
+      call: 'pvesh set "/nodes/pve1/storage/local/content/$(backup_of 310)" --protected 1',
+      effect: [
+        `pvesh get /nodes/pve1/storage/local/content --content backup --vmid 310 ${json}`,
+        /"protected":1,"size":[1-9]/,
+      ],
+      doubles: ['simulated'],
+    },
+    {
+      title: 'pvesm free removes a volume',
+      call: `pvesm free "$(conf 312 | sed -n 's/^rootfs: \\([^,]*\\).*/\\1/p')"`,
+      effect: [`pvesh get /nodes/pve1/storage/disks/content --vmid 312 ${json}`, /^\[\]$/m],
+      doubles: ['simulated'],
     },
     {
       title: 'a failed pct restore leaves no configuration',
@@ -135,7 +150,7 @@ export const backups: ContractSection = {
       call: 'pct restore 314 "$(backup_of 310)" --rootfs disks:1',
       exit: 'nonzero',
       effect: ['conf 314', /^absent$/m],
-      doubles: ['guests'],
+      doubles: ['simulated', 'guests'],
     },
     {
       title: 'a failed qm create --archive leaves a configuration without disks or tags',
@@ -143,7 +158,7 @@ export const backups: ContractSection = {
       call: 'qm create 315 --archive "$(backup_of 311)" --storage disks --unique 1 --tags restored',
       exit: 'nonzero',
       effect: ['conf 315', /^(?:lock: create\n|memory: 128\n)*\n*$/],
-      doubles: ['guests'],
+      doubles: ['simulated', 'guests'],
     },
   ],
 }

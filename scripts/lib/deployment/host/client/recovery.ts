@@ -1,6 +1,7 @@
-/** Records the recovery of lost guests, and configures restored ones. */
+/** Records the recovery of lost guests, configures restored ones, and restores the files that they need. */
 import type { OrderedGuest } from '../../../../../renderers/shared/model/ordered-guest.ts'
 import { callHostScriptVerb } from '../protocol/call.ts'
+import { encodeBase64 } from '../protocol/fields.ts'
 import type { Session } from '../session.ts'
 
 export const recoveryStates = ['missing', 'restoring', 'stopped', 'started', 'empty', 'done'] as const
@@ -17,8 +18,8 @@ export interface RecoveryRecord {
   readonly isRebuild?: boolean
   /** The volume ID of the backup. */
   readonly backup?: string
-  /** The state that HA had for the guest before it was set to "ignored". */
-  readonly haState?: string
+  /** HA had the guest, and ignores it until it has started. */
+  readonly pausesHa?: boolean
   /** Where the restore writes. Its own volumes are those with the VMID that are not among `others`. */
   readonly target?: { readonly node: string; readonly storages: readonly string[]; readonly others: readonly string[] }
 }
@@ -43,4 +44,26 @@ export async function configureRestoredGuest(
     input: [['set', ...settings]],
     timeoutMs: 1_000_000,
   })
+}
+
+export interface ArchivedFile {
+  readonly path: string
+  /** Three octal digits. */
+  readonly mode: string
+  readonly content: Buffer
+}
+
+/** Writes the files and adds the storages that the node lacks. Returns their paths and descriptions. */
+export async function addMissingNodeFiles(
+  session: Session,
+  node: string,
+  files: readonly ArchivedFile[],
+  storages: readonly { readonly id: string; readonly text: string }[],
+): Promise<readonly string[]> {
+  const input = [
+    ...files.map(({ path, mode, content }) => ['file', path, mode, content.toString('base64') || '-']),
+    ...storages.map(({ id, text }) => ['storage', id, '-', encodeBase64(text, 'latin1')]),
+  ]
+  const { added } = await callHostScriptVerb(session, node, 'unarchive', { input, timeoutMs: 300_000 })
+  return added.map(({ kind, name }) => (kind === 'file' ? name : `the storage ${name}`))
 }

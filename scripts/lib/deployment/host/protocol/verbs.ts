@@ -300,6 +300,7 @@ export const hostScriptVerbs = {
   relocations: fenced({ relocations: done }),
   recovery: fenced({ recovered: done }),
   configure: fenced({ configured: done }),
+  unarchive: fenced({ added: repeatedRecord({ kind: enumField('file', 'storage'), name: nonEmptyField }) }),
   stop: fenced({ stopped: done }),
   vendor: fenced({ vendor: done }),
   volumes: unfenced("list the guests' volumes", {

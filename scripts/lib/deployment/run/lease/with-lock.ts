@@ -59,10 +59,10 @@ export async function withDeploymentLock<T>(
       lockHost(host)
         .then(tryRenewLease)
         .then(() => rawCommands.query(host, args)),
-    run: (host, args) =>
+    run: (host, args, whileRunning) =>
       lockHost(host)
         .then(keep)
-        .then(() => rawCommands.run(host, args)),
+        .then(() => rawCommands.run(host, args, whileRunning)),
   }
   try {
     for (const node of lease.hosts) await lockHost(node)

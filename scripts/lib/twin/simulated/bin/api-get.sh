@@ -35,10 +35,14 @@ storages() {
     END { for (id in type) if (!(id in absent)) print id, type[id], (id in has ? has[id] : "images"), shared[id] + 0 }' | sort
 }
 
+# $1 is the storage.
+is_offline() { [ -e "$root/run/sim/offline-$1" ]; }
+
 list_storages() {
   storages | while read -r id type has shared; do
+    if is_offline "$id"; then active=0; else active=1; fi
     case $has in *"$content"*)
-      printf '{"active":1,"avail":68719476736,"content":"%s","enabled":1,"shared":%s,"storage":"%s","total":137438953472,"type":"%s"}\n' "$has" "$shared" "$id" "$type"
+      printf '{"active":%s,"avail":68719476736,"content":"%s","enabled":1,"shared":%s,"storage":"%s","total":137438953472,"type":"%s"}\n' "$active" "$has" "$shared" "$id" "$type"
       ;;
     esac
   done
@@ -51,7 +55,9 @@ list_backups() {
     case $file in "$root"/*) ;; *) storages | grep -q "^$1 .* 1\$" || continue ;; esac
     name=${file##*/"$1".}
     owner=${name#vzdump-*-}
-    printf '{"content":"backup","ctime":%s,"vmid":%s,"volid":"%s:backup/%s"}\n' "$(date -r "$file" +%s)" "${owner%%-*}" "$1" "$name"
+    protected=
+    [ ! -e "${file%/*/*}/protected/${file##*/}" ] || protected='"protected":1,'
+    printf '{"content":"backup","ctime":%s,%s"size":%s,"vmid":%s,"volid":"%s:backup/%s"}\n' "$(date -r "$file" +%s)" "$protected" "$(wc -c <"$file")" "${owner%%-*}" "$1" "$name"
   done
 }
 
@@ -124,6 +130,7 @@ case $path in
   storage=${path%/content}
   storage=${storage##*/}
   storages | grep -q "^$storage " || die "storage '$storage' does not exist"
+  ! is_offline "$storage" || die "unable to activate storage '$storage'"
   list_content "$storage" | json_list
   ;;
 # Every image exists and has the minimum disk size.

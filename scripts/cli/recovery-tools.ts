@@ -1,0 +1,134 @@
+/** Connects `restore` and `rebuild` to the lab, its git history, the nodes and the terminal. */
+import { resolve } from 'node:path'
+import { formatDidYouMeanHelp } from '../../renderers/shared/did-you-mean.ts'
+import { runDeployCommand, type DeployCommandOptions } from '../deploy.ts'
+import { sortKeysDeep } from '../lib/bundle/canonical.ts'
+import type { LabRendering } from '../lib/bundle/rendering.ts'
+import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
+import { listEarlierGuestNames } from '../lib/bundle/revisions/earlier-guest-names.ts'
+import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
+import {
+  toRecoveryExitCode,
+  type RecoveryOutcome,
+  type RecoveryTools,
+} from '../lib/deployment/proxmox-recovery/recovery.ts'
+import type { RestoreChoices } from '../lib/deployment/proxmox-recovery/restore-context.ts'
+import { surveyGuests } from '../lib/deployment/proxmox-recovery/survey-guests.ts'
+import { createCliUsageError, type ExitCode } from '../lib/failure.ts'
+import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
+import type { HostConnectorAndClock } from './host-transport.ts'
+import { loadHostMaintenanceContext } from './maintenance-context.ts'
+import type { HostCommandOptions } from './options.ts'
+import type { TerminalOutput } from './terminal.ts'
+
+export interface RecoveryCommandOptions
+  extends
+    HostCommandOptions,
+    Omit<RestoreChoices, 'beforeMs'>,
+    Pick<DeployCommandOptions, 'apply' | 'acceptOutage' | 'acceptLoss'> {
+  readonly before?: string
+  readonly without?: readonly string[]
+}
+
+export interface CommandRecoveryTools extends RecoveryTools {
+  readonly target: LabRendering
+  finish(outcome: RecoveryOutcome): ExitCode
+}
+
+/** Contacts no host. Throws a FailureError for invalid options, and with --apply for uncommitted changes. */
+export async function loadRecoveryTools(
+  command: 'restore' | 'rebuild',
+  options: RecoveryCommandOptions,
+  terminal: TerminalOutput,
+  transport: HostConnectorAndClock,
+): Promise<CommandRecoveryTools> {
+  const { without = [], before } = options
+  const choices = { ...options, ...(before !== undefined && { beforeMs: parseTime(before) }) }
+  const { git, commit, revisionRequest } = await loadRevisionToDeploy(
+    { ...options, lab: resolve(options.lab) },
+    terminal,
+  )
+  const { target, onHosts, reportProgress } = await loadHostMaintenanceContext(options, terminal, transport)
+  refuseUnknownHostNames(target, without, '--without')
+  refuseUnknownGuests(target, [...options.beside, ...options.acceptIncomplete], `quorate ${command}`)
+  const patches =
+    git === null || commit === null ? [] : await git.addedAndDeletedFiles(`${revisionRequest.labPath || '.'}/guests`)
+  const guests = (target.guestOrder ?? []).map(({ name }) => name)
+  const onNodes: RecoveryTools['onNodes'] = (work, { apply } = options) =>
+    onHosts(
+      async (lock, session) => {
+        const context = { ...choices, ...lock, session, target, apply, reportProgress }
+        const survey = await surveyGuests(context, without)
+        return await work(
+          { ...context, nodes: survey.nodes, listEarlierNames: (guest) => listEarlierGuestNames(patches, guest) },
+          survey,
+        )
+      },
+      { apply, without: [...without, ...guests] },
+    )
+  return {
+    target,
+    onNodes,
+    survey: () => onNodes((_context, survey) => Promise.resolve(survey), { apply: false }),
+    deploy: (unrestored, createEmpty) =>
+      runDeployCommand(
+        {
+          ...wholeLab,
+          ...options,
+          // A deployment without some guests counts as unfinished, which must not hold back a corrected commit.
+          ...(options.apply && commit !== null && { at: commit }),
+          adopt: command === 'rebuild',
+          without: [...without, ...unrestored.map(({ name }) => name)],
+          unrestoredVmids: command === 'rebuild' ? unrestored.map(({ vmid }) => vmid) : [],
+          createEmpty,
+          json: false,
+        },
+        { ...terminal, out: (text) => terminal.note(text) },
+        transport,
+      ),
+    finish(outcome) {
+      const exit = toRecoveryExitCode(outcome)
+      const document = sortKeysDeep({ format: 1, lab: target.lab, exit, ...outcome })
+      terminal.out(
+        options.json
+          ? `${JSON.stringify(document, null, 2)}\n`
+          : formatRecoveryOutcome(outcome, { command, apply: options.apply, now: Date.now() }),
+      )
+      return exit
+    },
+  }
+}
+
+const wholeLab = { only: [], cells: [], override: [], acceptKey: [], keep: false, artifacts: [] }
+
+export function refuseUnknownGuests({ guestOrder }: LabRendering, names: readonly string[], where: string): void {
+  if (guestOrder === undefined)
+    throw createCliUsageError(
+      'usage',
+      'the lab has no services/proxmox.yaml',
+      where,
+      'add that file, with the storage that has the backups',
+    )
+  const known = guestOrder.map(({ name }) => name)
+  const unknown = names.find((name) => !known.includes(name))
+  if (unknown !== undefined)
+    throw createCliUsageError(
+      'unknown-host',
+      `"${unknown}" is not a Proxmox VE guest of the lab`,
+      where,
+      formatDidYouMeanHelp(unknown, known, 'guest'),
+    )
+}
+
+/** A time without a zone is local, even if it is only a date. */
+function parseTime(text: string): number {
+  const [, date, time = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d.*))?$/.exec(text) ?? []
+  const ms = Date.parse(`${date}T${time}`)
+  if (date !== undefined && !Number.isNaN(ms) && new Date(date).toISOString().startsWith(date)) return ms
+  throw createCliUsageError(
+    'usage',
+    `"${text}" is not a time`,
+    '--before',
+    'write it as 2026-12-24, 2026-12-24T18:00 or 2026-12-24T18:00Z',
+  )
+}

@@ -1,0 +1,46 @@
+/** Restores lost guests and then deploys, so that they get their files, pools, HA and backups. */
+import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import type { ExitCode } from '../../failure.ts'
+import type { RestoreContext } from './restore-context.ts'
+import { restoreGuests, type GuestRestoreOutcome } from './restore-guests.ts'
+import { needsRestore, type GuestSurvey } from './survey-guests.ts'
+
+export interface RecoveryTools {
+  /** Takes no lease. */
+  survey(): Promise<GuestSurvey>
+  /** Holds the lease if the context has `apply`. */
+  onNodes<T>(
+    work: (context: RestoreContext, survey: GuestSurvey) => Promise<T>,
+    options?: { readonly apply: boolean },
+  ): Promise<T>
+  /** Deploys the lab without the `unrestored` guests, and prints the outcome. */
+  deploy(unrestored: readonly OrderedGuest[], createEmpty: readonly string[]): Promise<ExitCode>
+}
+
+export interface RecoveryOutcome {
+  readonly guests: readonly GuestRestoreOutcome[]
+  /** The exit code of the last deployment, or null if there was none. */
+  readonly deployment: ExitCode | null
+  readonly nodeFiles?: readonly string[]
+  readonly otherBackups?: readonly string[]
+}
+
+export async function restoreAndDeploy(
+  tools: RecoveryTools,
+  names: readonly string[],
+  { apply }: { readonly apply: boolean },
+): Promise<RecoveryOutcome> {
+  const guests = await tools.onNodes((context, survey) => restoreGuests(context, survey.guests, names))
+  const hasWork = guests.some(({ failure, operations }) => failure === null || operations.length > 0)
+  return { guests, deployment: apply && hasWork ? await tools.deploy(listUnrestored(await tools.survey()), []) : null }
+}
+
+export function listUnrestored({ guests }: GuestSurvey): readonly OrderedGuest[] {
+  return guests.filter(needsRestore).map(({ guest }) => guest)
+}
+
+/** A deployment's exit code 3 would say that everything is as before. */
+export function toRecoveryExitCode({ guests, deployment }: RecoveryOutcome): ExitCode {
+  if (guests.some(({ failure }) => failure !== null)) return 4
+  return deployment === 3 && guests.length > 0 ? 4 : (deployment ?? 0)
+}

@@ -1,0 +1,88 @@
+/**
+ * Works out where a backup's volumes go, and what it lacks. Based on pve-container 6.1.10 (API2/LXC.pm) and qemu-server
+ * 9.2.6 (QemuServer.pm). Pure.
+ */
+import {
+  listConfiguredVolumes,
+  type GuestConfigSetting,
+} from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+
+type Config = readonly GuestConfigSetting[]
+type Volume = ReturnType<typeof listConfiguredVolumes>[number]
+
+export function listDisks(config: Config): readonly Volume[] {
+  return listConfiguredVolumes(config).filter(
+    (volume) => !volume.key.startsWith('unused') && volume.properties.get('media') !== 'cdrom' && !isBindMount(volume),
+  )
+}
+
+export function listBindMounts(config: Config): readonly Volume[] {
+  return listConfiguredVolumes(config).filter(isBindMount)
+}
+
+function isBindMount({ key, storage }: Volume): boolean {
+  return key.startsWith('mp') && storage === undefined
+}
+
+/** A container's mount points are excluded by default, and all other disks are included. */
+function isExcluded({ key, properties }: Volume): boolean {
+  return /^(?:0|no|off|false)$/.test(properties.get('backup') ?? (key.startsWith('mp') ? '0' : '1'))
+}
+
+/** A VM's physical disk returns as a virtual one, for which Proxmox VE needs one storage for all disks. */
+function findCommonStorage(config: Config, chosen: string | undefined): string | undefined {
+  const disks = listDisks(config).filter((disk) => !isExcluded(disk))
+  if (chosen !== undefined || disks.every(({ storage }) => storage !== undefined)) return chosen
+  return disks.find(({ storage }) => storage !== undefined)?.storage ?? 'local'
+}
+
+/** The full size of the restored volumes in bytes, by storage. `chosen` is the value of --storage. */
+export function sumVolumesByStorage(config: Config, chosen: string | undefined): ReadonlyMap<string, number> {
+  const common = findCommonStorage(config, chosen)
+  const sizes = new Map<string, number>()
+  for (const disk of listDisks(config).filter((each) => each.key.startsWith('mp') || !isExcluded(each))) {
+    const storage = common ?? disk.storage ?? ''
+    sizes.set(storage, (sizes.get(storage) ?? 0) + (disk.sizeBytes || 0))
+  }
+  return sizes
+}
+
+export function describeMissingDisks(config: Config): readonly string[] {
+  return listDisks(config).flatMap((disk) => {
+    const name = disk.properties.has('mp') ? `the disk at ${disk.properties.get('mp')}` : `the disk ${disk.key}`
+    if (isExcluded(disk)) return [`${name} is not in the backup`]
+    return disk.storage === undefined ? [`${name} was ${disk.source}, and returns as a virtual disk`] : []
+  })
+}
+
+/**
+ * Without --force, the command fails if the VMID is taken. Bind mounts are left out, because the restore would write
+ * into their folders.
+ */
+export function formatRestoreCommand(
+  { tool, vmid }: Pick<OrderedGuest, 'tool' | 'vmid'>,
+  volume: string,
+  config: Config,
+  chosen: string | undefined,
+): readonly string[] {
+  const common = findCommonStorage(config, chosen)
+  const idle = ['--onboot', '0', '--protection', '0']
+  if (tool === 'qm')
+    return [
+      'qm',
+      'create',
+      String(vmid),
+      '--archive',
+      volume,
+      ...(common === undefined ? [] : ['--storage', common]),
+      ...idle,
+    ]
+  const disks = listDisks(config).flatMap(({ key, storage, sizeBytes, properties }) => {
+    const options = [...properties]
+      .filter(([name]) => name !== 'volume' && name !== 'size')
+      .map((option) => option.join('='))
+    return [`--${key}`, [`${common ?? storage}:${(sizeBytes || 0) / 2 ** 30}`, ...options].join(',')]
+  })
+  return ['pct', 'restore', String(vmid), volume, ...disks, ...idle]
+}

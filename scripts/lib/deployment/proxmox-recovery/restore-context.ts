@@ -1,0 +1,35 @@
+/** What the restore of a guest is given. */
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { Clock } from '../clock.ts'
+import type { HostCommandRunner } from '../host/command-runner.ts'
+import type { Session } from '../host/session.ts'
+
+export interface RestoreChoices {
+  /** Use the newest backup before this time, in milliseconds. */
+  readonly beforeMs?: number
+  /** Use the backup with this volume ID. */
+  readonly backup?: string
+  /** Put all volumes on this storage. */
+  readonly storage?: string
+  /** The guests to restore although volumes with their VMID exist. */
+  readonly beside: readonly string[]
+  /** The guests to start although they lack something. */
+  readonly acceptIncomplete: readonly string[]
+}
+
+export interface RestoreContext extends RestoreChoices {
+  readonly target: LabRendering
+  readonly apply: boolean
+  readonly session: Session
+  readonly commands: HostCommandRunner
+  readonly clock: Clock
+  /** The nodes that have answered. */
+  readonly nodes: readonly string[]
+  /** The names that a guest had in earlier commits. */
+  readonly listEarlierNames: (guest: { readonly name: string; readonly vmid: number }) => readonly string[]
+  readonly reportProgress: (host: string, detail: string) => void
+}
+
+export function formatGibibytes(bytes: number): string {
+  return bytes < 2 ** 30 ? `${Math.ceil(bytes / 2 ** 20)} MiB` : `${(bytes / 2 ** 30).toFixed(1)} GiB`
+}

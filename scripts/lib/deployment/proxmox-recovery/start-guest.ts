@@ -1,0 +1,162 @@
+/** The operations that take a guest from its restored disks to running, if it is complete. */
+import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { createRunRefusedError } from '../../failure.ts'
+import { markGuestsAsCreated, writeVendorFiles } from '../host/client/proxmox-guests.ts'
+import { configureRestoredGuest, writeRecoveryRecords, type RecoveryRecord } from '../host/client/recovery.ts'
+import { requireCommandSuccess } from '../host/command-runner.ts'
+import { runBatchedHostCommands } from '../host/probe.ts'
+import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
+import { toLabGuestName } from '../proxmox-guests/missing-guests.ts'
+import { readPmxcfsFiles } from '../proxmox/read-files.ts'
+import { listNodeStorages } from '../proxmox/storages.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
+import { setHaState, type RestoreOperation } from './restore-backup.ts'
+import { describeMissingDisks, listBindMounts } from './restore-command.ts'
+import type { RestoreContext } from './restore-context.ts'
+
+type Config = readonly GuestConfigSetting[]
+
+const bootSeconds = 300
+const hasDataScript = 'path=${QUORATE_ROOT-}$1; [ -e "$path" ] && [ -n "$(ls -A "$path" | head -n 1)" ]'
+
+/** Says what the guest would miss if it started now. `config` is that of its backup. */
+export async function listGaps(
+  { commands }: Pick<RestoreContext, 'commands'>,
+  { node, vmid }: OrderedGuest,
+  config: Config,
+  { isRebuild = false }: RecoveryRecord,
+): Promise<readonly string[]> {
+  const gaps = [...describeMissingDisks(config)]
+  for (const { source } of listBindMounts(config))
+    if ((await commands.query(node, ['sh', '-c', hasDataScript, 'sh', source])).exit !== 0)
+      gaps.push(`the bind-mounted ${source} is not in the backup, and is missing or empty on ${node}`)
+  if (!isRebuild || !config.some(({ key, value }) => key.startsWith('net') && /\bfirewall=1/.test(value))) return gaps
+  const paths = [`firewall/${vmid}.fw`, 'firewall/cluster.fw']
+  const files = await readPmxcfsFiles(commands, node, paths)
+  const [own, cluster] = paths.map((path) => /^\s*enable:\s*[1-9]/im.test(files.get(path) ?? ''))
+  return own && !cluster
+    ? [...gaps, "its firewall rules have no effect until you enable the datacenter's firewall"]
+    : gaps
+}
+
+/** Adds what the restore command has left out, except "onboot" and "protection". */
+export function completeConfig(guest: OrderedGuest, config: Config, record: RecoveryRecord): RestoreOperation {
+  const { name, node, tool, vmid } = guest
+  const nameKey = tool === 'pct' ? 'hostname' : 'name'
+  const hasOldName = toLabGuestName(config.find(({ key }) => key === nameKey)?.value, vmid) !== name
+  return {
+    kind: 'complete-restored-config',
+    title: 'set its name and its bind mounts',
+    done: 'set its name and its bind mounts',
+    isRoutine: true,
+    async run(context) {
+      const mounts = listBindMounts(config).map(({ key }) => key)
+      await setOptions(context, guest, [
+        ...config.filter(({ key }) => mounts.includes(key)),
+        ...(hasOldName ? [{ key: nameKey, value: name }] : []),
+      ])
+      if (context.target.guests?.[name] !== undefined) await markGuestsAsCreated(context.session, node, [[vmid, name]])
+      await writeRecoveryRecords(context.session, node, [[vmid, { ...record, state: 'stopped' }]])
+    },
+  }
+}
+
+export function startGuest(guest: OrderedGuest, config: Config, record: RecoveryRecord): RestoreOperation {
+  const { name, node, tool, vmid } = guest
+  return {
+    kind: 'start-restored-guest',
+    title: "start with the lab's settings",
+    done: "started with the lab's settings",
+    async run(context) {
+      const { commands, session } = context
+      const isRunning = (await commands.query(node, [tool, 'status', String(vmid)])).stdout.includes('running')
+      if (!context.acceptIncomplete.includes(name)) refuseGaps(guest, await listGaps(context, guest, config, record))
+      if (!isRunning && record.isRebuild === true) await refuseAddressInUse(context, guest)
+      await applyLabSettings(context, guest, config)
+      const isTemplate = config.some(({ key, value }) => key === 'template' && value === '1')
+      context.reportProgress(name, `starting on ${node}`)
+      if (!isRunning && !isTemplate)
+        requireCommandSuccess(node, `starting ${name}`, await commands.run(node, [tool, 'start', String(vmid)]))
+      await waitUntilUsable(context, guest)
+      if (record.pausesHa === true) await setHaState(context, guest, 'started')
+      await writeRecoveryRecords(session, node, [[vmid, { ...record, state: 'started' }]])
+    },
+  }
+}
+
+function refuseGaps({ name }: OrderedGuest, gaps: readonly string[]): void {
+  if (gaps.length === 0) return
+  const what = `${name} stays stopped, without onboot, HA or backups: ${gaps.join('; ')}`
+  const next = `provide what is missing and run again; to start it as it is, or once you have filled its disks, add --accept-incomplete ${name}`
+  throw createRunRefusedError('guest-incomplete', what, name, next)
+}
+
+async function refuseAddressInUse(
+  { commands }: RestoreContext,
+  { name, node, addresses }: OrderedGuest,
+): Promise<void> {
+  for (const address of addresses) {
+    if ((await commands.query(node, ['ping', '-c', '1', '-W', '2', address])).exit !== 0) continue
+    const next = `switch off the machine that has this address, which may be the old ${name}, and run again`
+    throw createRunRefusedError(
+      'address-in-use',
+      `${name} was not started, because ${address} already answers`,
+      name,
+      next,
+    )
+  }
+}
+
+async function applyLabSettings(context: RestoreContext, guest: OrderedGuest, config: Config): Promise<void> {
+  const { session, target } = context
+  const { name, node, vmid } = guest
+  const files = Object.values(target.hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
+  const { entries = {} } =
+    files.find(({ path }) => path.startsWith('/etc/pve/nodes/') && path.endsWith(`/${vmid}.conf`)) ?? {}
+  const lines = Object.values(entries).map((line) => line.replace(/\n$/, ''))
+  if (lines.length > 0) await configureRestoredGuest(session, guest, lines)
+  await setOptions(
+    context,
+    guest,
+    config.filter(({ key }) => ['onboot', 'protection'].includes(key) && entries[key] === undefined),
+  )
+  const vendorData = target.guests?.[name]?.vendorData
+  if (vendorData !== undefined) await writeVendorFiles(session, node, 'known', [{ vmid, ...vendorData }])
+}
+
+async function setOptions(
+  { commands }: RestoreContext,
+  { name, node, tool, vmid }: OrderedGuest,
+  options: readonly Pick<GuestConfigSetting, 'key' | 'value'>[],
+): Promise<void> {
+  if (options.length === 0) return
+  const args = [tool, 'set', String(vmid), ...options.flatMap(({ key, value }) => [`--${key}`, value])]
+  requireCommandSuccess(node, `configuring ${name}`, await commands.run(node, args))
+}
+
+/** Logs in only if the lab has files for the guest. A storage that stays offline stops only the guests that use it. */
+async function waitUntilUsable(
+  { session, commands, clock, target }: RestoreContext,
+  { name, node, serves = [] }: OrderedGuest,
+): Promise<void> {
+  const wait = (awaited: string, findBlocker: () => Promise<string | null>) =>
+    pollUntilNoBlockerRemains(clock, bootSeconds * timeoutFactor(session, name), findBlocker, awaited)
+  const logIn = async () => {
+    session.reconnect(name)
+    await runBatchedHostCommands(name, session, [['true']])
+    return null
+  }
+  const problem = target.hosts[name]?.parts.length === 0 ? null : await wait(`${name} to accept SSH connections`, logIn)
+  if (problem !== null) {
+    const next = `check its console on ${node}; if its host key is not known, pin it with "quorate trust ${name}"; then run again; ${ifOnlyTooSlow}`
+    throw createRunRefusedError('guest-unreachable', `${name} is running, but unreachable: ${problem}`, name, next)
+  }
+  if (serves.length === 0) return
+  await wait(
+    `the storages that ${name} serves`,
+    async () =>
+      (await listNodeStorages(commands, node)).find(({ id, isActive }) => serves.includes(id) && !isActive)?.id ?? null,
+  )
+}

@@ -1,0 +1,110 @@
+/** A deployment loses no backup and no backup job without a word, on simulated hosts. */
+import type { LabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
+import { runStatusCommand, type StatusCommandOptions } from '../../../scripts/status.ts'
+import { assertContract } from '../../contracts/contract.ts'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { assertFailure } from '../../tools/assert-refused.ts'
+import { proxmoxFile, shopFile, wikiFile, withBackedUpLab, withNewNodes } from './recovery-bench.ts'
+
+const handMadeJob = (selection: string) =>
+  `vzdump: nightly\n\t${selection}\n\tprune-backups keep-daily=7,keep-weekly=4\n\tstorage safe\n\n`
+
+test('an empty guest is not backed up to the storage that has the backups of the lost one', () =>
+  withBackedUpLab(async (bench) => {
+    await bench.loseWiki()
+    bench.sh('wiki', 'rm -r var/lib/quorate etc/hosts')
+    const created = await bench.deploy({ createEmpty: ['wiki'] })
+    assert.equal([created.failure, bench.listJobVmids()], [null, '120'])
+    assert.match(created.warnings?.join() ?? '', 'has earlier backups of VMID 110')
+    await bench.assertIdle()
+    bench.write('pve1', 'run/sim/offline-safe', '')
+    await bench.assertIdle()
+    bench.sh('pve1', 'rm run/sim/offline-safe')
+    assert.is((await bench.deploy({ acceptLoss: ['backups@110'] })).failure, null)
+    await bench.assertIdle()
+    assert.match(bench.listJobVmids() ?? '', '110')
+  }))
+
+test('an empty guest is not created while the job still covers it', () =>
+  withBackedUpLab(async (bench) => {
+    await bench.loseWiki()
+    assertFailure((await bench.deploy({ createEmpty: ['wiki'], only: ['wiki'] })).failure, 'cluster-config-unsafe')
+    assert.equal(bench.readVolumes(), [])
+  }))
+
+test('from a fresh clone, no guest is created while its backup storage cannot be read or has its backups', () =>
+  withNewNodes(async (bench) => {
+    bench.sh(
+      'pve1',
+      `git -C ${bench.folders.repository} update-ref -d refs/quorate/deployed; touch run/sim/offline-safe`,
+    )
+    assertFailure((await bench.deploy()).failure, 'backup-storage-unreadable', ['wiki'])
+    bench.sh('pve1', 'rm run/sim/offline-safe')
+    assert.match(JSON.stringify((await bench.deploy()).failure), 'quorate rebuild')
+    assert.equal([bench.readVolumes('pve1'), bench.readVolumes('pve2')], [[], []])
+  }))
+
+test('a guest that leaves the lab stays in its pool, and one that would lose its last job stops the run', () =>
+  withBackedUpLab(async (bench) => {
+    bench.write('pve1', 'etc/pve/jobs.cfg', handMadeJob('pool apps') + bench.read('pve1', 'etc/pve/jobs.cfg'))
+    await bench.commit({
+      'guests/wiki.yaml': wikiFile({ backup: undefined }),
+      'services/proxmox.yaml': proxmoxFile({ pools: { apps: {} } }),
+    })
+    assertFailure((await bench.deploy({ apply: false })).failure, 'cluster-config-unsafe', ['only backup job, nightly'])
+    await bench.commit({
+      'guests/wiki.yaml': null,
+      'services/hosts.yaml': null,
+      'guests/shop.yaml': shopFile({ after: [] }),
+    })
+    assert.is((await bench.deploy()).failure, null)
+    assert.match(bench.read('pve1', 'etc/pve/user.cfg'), /^pool:apps:.*110/m)
+    await bench.assertIdle()
+  }))
+
+test("a job for all guests is checked against their backups, and today's backup of an equal job is not lost", () =>
+  withBackedUpLab(async (bench) => {
+    bench.write('pve1', 'etc/pve/nodes/pve1/lxc/500.conf', 'hostname: other\n')
+    bench.sh('pve1', 'vzdump 500 --storage safe')
+    await bench.commit({
+      'services/proxmox.yaml': proxmoxFile({ backups: { storage: 'safe', all: true, exclude: [900] } }),
+      'guests/shop.yaml': shopFile({ backup: 'weekly' }),
+    })
+    assertFailure((await bench.deploy({ apply: false })).failure, 'cluster-config-unsafe', ['guest 500'])
+    bench.write('pve1', 'etc/pve/jobs.cfg', handMadeJob('vmid 500') + bench.read('pve1', 'etc/pve/jobs.cfg'))
+    const { failure, warnings } = await bench.deploy()
+    assert.equal(
+      [failure, warnings],
+      [null, ['the job nightly already backs guest 500 up, and will run besides quorate-daily']],
+    )
+    const daily = /quorate-daily\n(?:\t.*\n)*/.exec(bench.read('pve1', 'etc/pve/jobs.cfg'))?.[0]
+    assert.equal(daily?.match(/\t(?:all|exclude|vmid) .*/g), ['\tall 1', '\texclude 120,900'])
+  }))
+
+test('status says what a rebuild would lose, and a backup folder on the root file system gets a warning', () =>
+  withBackedUpLab(async (bench) => {
+    const query = async () => {
+      const { document } = await bench.run<StatusCommandOptions, LabDriftStatus>(runStatusCommand, { host: [] })
+      assertContract('status', document)
+      return document.rebuild
+    }
+    const fine = { withoutRecentBackup: [], backedUpOnlyInLab: [], keysOnlyOnNodes: [], unreadable: [] }
+    assert.equal(await query(), fine)
+    bench.sh('pve2', 'touch -d "2 days ago" run/backups/*')
+    bench.write(
+      'pve1',
+      'etc/pve/storage.cfg',
+      `pbs: far\n\tcontent backup\n\tencryption-key 1\n\n${bench.read('pve1', 'etc/pve/storage.cfg')}`,
+    )
+    await bench.commit({ 'services/proxmox.yaml': proxmoxFile().replace('"mountpoint":true,', '') })
+    assert.match((await bench.deploy()).warnings?.join() ?? '', '"safe" is on the root file system of pve1, pve2')
+    assert.equal(await query(), {
+      ...fine,
+      withoutRecentBackup: ['shop'],
+      backedUpOnlyInLab: ['wiki'],
+      keysOnlyOnNodes: ['far'],
+    })
+  }))
+
+test.run()

@@ -1,0 +1,126 @@
+/** `quorate restore` on simulated hosts. */
+import { symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
+import { assertRecovered, shopFile, wikiConfig, wikiFile, withBackedUpLab } from './recovery-bench.ts'
+
+test('a lost guest returns with its data, its pool and the name and settings that the lab has now', () =>
+  withBackedUpLab(async (bench) => {
+    const volumes = bench.readVolumes()
+    assert.equal((await bench.restore()).results, ['wiki guest-exists'])
+    await bench.loseWiki()
+    assert.match(
+      (await bench.deploy()).failure?.next ?? '',
+      /quorate restore wiki.*quorate rebuild.*--create-empty wiki/,
+    )
+    symlinkSync('wiki', join(bench.folders.hosts, 'docs'))
+    await bench.commit({
+      'guests/wiki.yaml': null,
+      'guests/docs.yaml': wikiFile({ memory: '2GiB' }),
+      'guests/shop.yaml': shopFile({ after: ['docs'] }),
+    })
+    const words = ['docs']
+    const planned = await bench.restore({ words, apply: false })
+    assert.equal(planned.guests[0]?.space, [{ storage: 'fast', neededBytes: 10 * 2 ** 30, freeBytes: 64 * 2 ** 30 }])
+    assert.equal([bench.readVolumes(), bench.list('pve1', 'run/protected')], [[], []])
+
+    assertRecovered(await bench.restore({ words }), ['docs restored'])
+    assert.equal(
+      [bench.readVolumes(), bench.list('pve1', 'run/protected')],
+      [volumes, bench.list('pve1', 'run/backups')],
+    )
+    assert.match(bench.read('pve1', wikiConfig), /hostname: docs\n[^]*memory: 2048\n[^]*onboot: 1\n/)
+    assert.match(bench.read('pve1', 'etc/pve/user.cfg'), /^pool:apps:.*110/m)
+    await bench.assertIdle()
+    assertRecovered(await bench.restore({ words }), ['docs already-restored'])
+    bench.sh('pve1', 'pct set 110 --memory 512')
+    assertFailure((await bench.deploy()).failure, 'files-drifted')
+  }))
+
+test('a backup of another guest is skipped, and one that is damaged or much smaller stops the restore', () =>
+  withBackedUpLab(async (bench) => {
+    await bench.loseWiki()
+    const [name = ''] = bench.list('pve1', 'run/backups')
+    const good = `safe:backup/${name.slice('safe.'.length)}`
+    bench.sh('pve1', 'touch -d 2020-01-01 run/backups/*')
+    const choose = async (flags: object = {}) => {
+      const [guest] = (await bench.restore({ apply: false, ...flags })).guests
+      return guest?.failure?.code ?? guest?.backup?.volume
+    }
+    const writeNewer = (text: string) => bench.write('pve1', 'run/backups/safe.vzdump-lxc-110-new.tar.zst', text)
+    writeNewer('hostname: other\n')
+    bench.write('pve1', 'run/backups/safe.vzdump-qemu-110-new.vma.zst', 'name: wiki\n')
+    assert.is(await choose(), good)
+    for (const text of ['hostname: wiki\n', 'garbage'.repeat(200)]) {
+      writeNewer(text)
+      assert.is(await choose(), 'backup-unusable')
+    }
+    assert.equal([await choose({ backup: good }), await choose({ before: '2020-06-01' })], [good, good])
+    assert.is(await choose({ before: '2019-06-01' }), 'backup-not-found')
+    const supply = (fields: object) =>
+      bench.write(
+        'pve1',
+        'run/sim/api/nodes/pve1/storage/safe/content/110.json',
+        JSON.stringify([{ volid: good, ...fields }]),
+      )
+    supply({ verification: { state: 'failed' } })
+    assert.is(await choose(), 'backup-unusable')
+    supply({ size: 2 ** 40 })
+    assert.equal([await choose(), await choose({ storage: 'nowhere' })], ['restore-no-capacity', 'storage-unavailable'])
+  }))
+
+test('surviving volumes stop the restore, and outlast a failed and an interrupted attempt beside them', () =>
+  withBackedUpLab(async (bench) => {
+    const volumes = bench.readVolumes()
+    await bench.loseWiki()
+    bench.write('pve1', 'run/volumes/fast.vm-110-disk-0', 'survivor')
+    assertFailure((await bench.restore()).guests[0]?.failure, 'guest-conflict', ['fast:vm-110-disk-0 on pve1'])
+    assert.equal((await bench.restore({ before: '2019-06-01' })).results, ['wiki guest-conflict'])
+    bench.write('pve1', 'run/sim/fails-to-restore', 'killed')
+    assert.equal((await bench.restore({ beside: ['wiki'] })).results, ['wiki command-failed'])
+    assert.equal([bench.readVolumes(), bench.read('pve1', wikiConfig), bench.listJobVmids()], [['survivor'], '', '120'])
+
+    // This is what a power cut leaves.
+    const record = 'etc/pve/quorate/recovery/110'
+    bench.write('pve1', record, bench.read('pve1', record).replace('missing', 'restoring'))
+    bench.write('pve1', wikiConfig, 'lock: create\n')
+    bench.write('pve1', 'run/volumes/fast.vm-110-disk-1', 'partial')
+    bench.sh('pve1', 'rm run/sim/fails-to-restore')
+    assertRecovered(await bench.restore({ beside: ['wiki'] }), ['wiki restored'])
+    assert.equal([bench.readVolumes(), bench.listJobVmids()?.includes('110')], [[...volumes, 'survivor'], true])
+  }))
+
+test('a guest that lacks data stays stopped and out of its job and pool until the user accepts that', () =>
+  withBackedUpLab(async (bench) => {
+    bench.sh(
+      'pve1',
+      'pct set 110 --mp1 local-lvm:1,mp=/cache --mp2 /tank,mp=/media; rm run/backups/*; vzdump 110 --storage safe',
+    )
+    await bench.loseWiki()
+    const stopped = await bench.restore()
+    assertFailure(stopped.guests[0]?.failure, 'guest-incomplete', ['/cache', '/tank'])
+    assert.equal(
+      [stopped.exit, stopped.deployment, bench.read('pve1', 'run/guests/110'), bench.listJobVmids()],
+      [4, 0, '', '120'],
+    )
+    assert.match(bench.read('pve1', wikiConfig), /mp1: local-lvm:[^]*mp2: \/tank[^]*onboot: 0/)
+    assert.not.match(bench.read('pve1', 'etc/pve/user.cfg'), '110')
+    assertFailure((await bench.deploy()).failure, 'guest-incomplete')
+    bench.write('pve1', 'tank/film', '')
+    assert.equal((await bench.restore({ apply: false })).guests[0]?.lacks, ['the disk at /cache is not in the backup'])
+    assertRecovered(await bench.restore({ acceptIncomplete: ['wiki'] }), ['wiki restored'])
+    assert.match(bench.listJobVmids() ?? '', '110')
+    await bench.assertIdle()
+  }))
+
+test('a guest on a node that is down is not missing', () =>
+  withBackedUpLab(async (bench) => {
+    await bench.hosts.node('pve2').kill()
+    await assertRefused(bench.restore({ words: ['shop'], apply: false }), 'host-unreachable', ['pve2'])
+    const { guests } = await bench.restore({ words: ['shop'], apply: false, without: ['pve2'] })
+    assertFailure(guests[0]?.failure, 'host-unreachable', ['not missing'])
+  }))
+
+test.run()
