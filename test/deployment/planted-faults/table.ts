@@ -113,7 +113,67 @@ export const table: GuardTable = {
     ['waitForCreation: guest-create-timeout', 'deployment/refusals/guests', 'the creation of a guest is given'],
     ['waitForSsh', 'deployment/refusals/guests', 'a new guest that does not answer'],
   ],
+  'host-script/recovery.sh': [
+    ['verb_recovery: invalid VMID', 'deployment/host-script/refusals/recovery', 'a recovery is not recorded'],
+    ['verb_recovery: cannot write', 'deployment/host-script/refusals/recovery', 'a recovery is not reported'],
+    ['verb_configure', 'deployment/host-script/refusals/recovery', 'a guest that rejects'],
+    ['verb_recovery: «check_fence»', 'deployment/host-script/refusals/fence', 'every verb that writes'],
+    ['verb_configure: «check_fence»', 'deployment/host-script/refusals/fence', 'every verb that writes'],
+  ],
+  'host-script/unarchive.sh': [
+    ['verb_unarchive: not mounted', 'deployment/host-script/refusals/recovery', 'no file is restored while'],
+    ['verb_unarchive: cannot decode', 'deployment/host-script/refusals/recovery', 'a damaged file'],
+    ['add_archived_file', 'deployment/host-script/refusals/recovery', 'a file that cannot be written'],
+    ['verb_unarchive: «check_fence»', 'deployment/host-script/refusals/fence', 'every verb that writes'],
+  ],
+  'proxmox-guests/empty-guest.ts': [
+    ['prepareEmptyGuest', 'deployment/recovery/backup-safety', 'an empty guest is not created while'],
+  ],
+  'proxmox-recovery/choose-backup.ts': [
+    ['chooseBackup: refuseUnreadableStorage', 'deployment/recovery/rebuild', 'one rebuild brings'],
+    ['chooseBackup: refuseShrunkenBackup', 'deployment/recovery/restore', 'a backup of another guest'],
+    ['chooseBackup: backupNotFoundError', 'deployment/recovery/restore', 'a backup of another guest'],
+    ['refuseUnreadableStorage', 'deployment/recovery/rebuild', 'one rebuild brings'],
+    ['readConfigIfIntact', 'deployment/recovery/restore', 'a backup of another guest'],
+    ['refuseShrunkenBackup', 'deployment/recovery/restore', 'a backup of another guest'],
+  ],
+  'proxmox-recovery/plan-restore.ts': [
+    ['planGuestRestore: refuseUnreachableNode', 'deployment/recovery/restore', 'a guest on a node that is down'],
+    ['planGuestRestore: guest-exists', 'deployment/recovery/restore', 'a lost guest returns'],
+    ['refuseUnreachableNode', 'deployment/recovery/restore', 'a guest on a node that is down'],
+    ['planFromBackup: backup-not-found', 'deployment/recovery/restore', 'surviving volumes'],
+    ['planFromBackup: beside', 'deployment/recovery/restore', 'surviving volumes'],
+  ],
+  'proxmox-recovery/rebuild.ts': [
+    ['rebuildLab: refuseForeignGuests', 'deployment/recovery/rebuild', 'nodes that have guests'],
+    ['rebuildLab: replace-unconfirmed', 'deployment/recovery/rebuild', 'one rebuild brings'],
+  ],
+  'proxmox-recovery/restore-guests.ts': [
+    ['restoreGuest', 'deployment/recovery/rebuild', 'one rebuild brings'],
+    ['refuseMissingDependencies', 'deployment/recovery/rebuild', 'one rebuild brings'],
+  ],
+  'proxmox-recovery/restore-volumes.ts': [
+    ['checkRestoreStorages: storage-unavailable', 'deployment/recovery/restore', 'a backup of another guest'],
+    ['checkRestoreStorages: restore-no-capacity', 'deployment/recovery/restore', 'a backup of another guest'],
+    ['refuseSurvivingVolumes', 'deployment/recovery/restore', 'surviving volumes'],
+    ['isPartialVolume: «!target.others.includes(id)» → true', 'deployment/recovery/restore', 'surviving volumes'],
+  ],
+  'proxmox-recovery/start-guest.ts': [
+    ['startGuest: refuseGaps', 'deployment/recovery/restore', 'a guest that lacks data'],
+    ['startGuest: refuseAddressInUse', 'deployment/recovery/rebuild', 'a guest without a backup'],
+    ['refuseGaps', 'deployment/recovery/restore', 'a guest that lacks data'],
+    ['refuseAddressInUse', 'deployment/recovery/rebuild', 'a guest without a backup'],
+    ['waitUntilUsable', 'deployment/recovery/restore', 'a restored guest that refuses the login'],
+  ],
+  'proxmox-recovery/survey-guests.ts': [
+    ['surveyGuests', 'deployment/recovery/restore', 'a guest on a node that is down'],
+    ['refuseForeignGuests', 'deployment/recovery/rebuild', 'nodes that have guests'],
+  ],
+  'run/guest-holds.ts': [
+    ['refuseUnreachableRestoredGuests', 'deployment/recovery/restore', 'a guest that lacks data'],
+  ],
   'proxmox-guests/creation-checks.ts': [
+    ['refuseUnreadableBackups', 'deployment/recovery/backup-safety', 'from a fresh clone'],
     ['refuseLeftoverVolumes', 'deployment/operations/deploy', 'the dry run reports every obstacle'],
     ['refuseLargeImage', 'deployment/operations/deploy', 'the dry run reports every obstacle'],
     ['refuseUnsuitableStorage', 'deployment/operations/deploy', 'the dry run reports every obstacle'],
@@ -198,7 +258,7 @@ export const table: GuardTable = {
     ['cluster_save: invalid storage ID', 'deployment/host-script/refusals/cluster-settings', 'whose ID is a path'],
     ['cluster_save: cannot record the storage', 'deployment/host-script/refusals/cluster-settings', 'a storage cannot be noted'],
     ['cluster_save: cannot write to /var/lib/quorate', 'deployment/host-script/refusals/cluster-settings', 'the saved folder cannot be noted'],
-    ['merge_saved_storages', 'deployment/host-script/refusals/cluster-settings', 'storage.cfg is not replaced'],
+    ['open_storage_config', 'deployment/host-script/refusals/cluster-settings', 'storage.cfg is not replaced'],
     ['restore_after_leave', 'deployment/host-script/refusals/cluster-settings', 'cannot restore its storage'],
   ],
   'host-script/cluster-ssh-keys.sh': [
@@ -747,7 +807,8 @@ export const table: GuardTable = {
   'run/start.ts': [
     ['lockHostsAndStartDeployment', 'deployment/refusals/run', 'a deployment is refused while an update'],
     ['refuseBusy', 'deployment/refusals/run', 'a deployment is refused while an update'],
-    ['inspectAndCheckHosts', 'deployment/operations/deploy', 'a host that does not answer'],
+    ['inspectAndCheckHosts: refuseUnreachableRestoredGuests', 'deployment/recovery/restore', 'a guest that lacks data'],
+    ['inspectAndCheckHosts: refuseUnreachableHosts', 'deployment/operations/deploy', 'a host that does not answer'],
     ['inspectAndCheckHosts: «await checks.attempt»', 'deployment/refusals/run', 'a deployment is refused while a network'],
   ],
   'run/time-limit.ts': [

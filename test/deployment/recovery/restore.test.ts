@@ -118,9 +118,18 @@ test('a guest that lacks data stays stopped and out of its job and pool until th
 test('a guest on a node that is down is not missing', () =>
   withBackedUpLab(async (bench) => {
     await bench.hosts.node('pve2').kill()
-    await assertRefused(bench.restore({ words: ['shop'], apply: false }), 'host-unreachable', ['pve2'])
+    await assertRefused(bench.restore({ apply: false }), 'host-unreachable', ['pve2'])
     const { guests } = await bench.restore({ words: ['shop'], apply: false, without: ['pve2'] })
     assertFailure(guests[0]?.failure, 'host-unreachable', ['not missing'])
+  }))
+
+test('a restored guest that refuses the login is not backed up, and the next run continues', () =>
+  withBackedUpLab(async (bench) => {
+    await bench.loseWiki()
+    bench.sh('wiki', 'mv root/.ssh/authorized_keys keys; touch root/.ssh/authorized_keys')
+    assert.equal([(await bench.restore()).results, bench.listJobVmids()], [['wiki guest-unreachable'], '120'])
+    bench.sh('wiki', 'mv keys root/.ssh/authorized_keys')
+    assertRecovered(await bench.restore(), ['wiki restored'])
   }))
 
 test.run()

@@ -139,7 +139,7 @@ const planted: readonly (readonly [path: string, text: string])[] = [
   ['a.sh', 'pvesm "$1" local'],
   ['a.sh', 'pct start "$1" --debug 1'],
   ['a.sh', 'x=qm\n"$x" snapshot "$1" before'],
-  ['a.sh', `sh -c 'pvesm free "$1"'`],
+  ['a.sh', `sh -c 'pvesm alloc "$1"'`],
   ['a.sh', 'pmxcfs -l'],
   ['host-script/high-availability.sh', 'ha-manager crm-command "$@"\nsend_crm_command migrate ct:100 pve2'],
   ['a.ts', "await commands.run(node, [\n  'pvesh',\n  'delete',\n  `/nodes/${node}/lxc/${vmid}`,\n])"],

@@ -48,6 +48,9 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
   'proxmox/storages.ts': {
     'pvesh get /nodes/*/storage/*/content/*': () => [['pvesh', 'get', '/nodes/*/storage/*/content/*']],
   },
+  'proxmox-recovery/restore-backup.ts': {
+    'pvesh set /nodes/*/storage/*/content/*': () => [['pvesh', 'set', '/nodes/*/storage/*/content/*', '--protected']],
+  },
   // This is cluster_tell, which only leave-cluster.ts uses.
   'host-script/cluster.sh': { 'pvecm *': none },
   'host-script/cluster-leave.sh': { pveproxy: none },
@@ -77,7 +80,6 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
   'upkeep/kernel-trial-boot.sh': { 'proxmox-boot-tool': none },
   'boot-checks/boot-checks.ts': { 'proxmox-boot-tool': none },
   'boot/essential-units.ts': { 'pve-firewall': none },
-  'cli/command-hints.ts': { qmrestore: none },
   'haproxy/listen-problems.ts': { pveproxy: none },
   'health/health.py': { 'pvesh get *': none, 'pct move-volume': none, 'qm disk move': none },
 }
@@ -103,7 +105,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'ha/backup-problems.ts': ['proxmox-backup-client key'],
   'accounts/review-accounts.ts': ['pveum passwd', 'pveum user'],
   'proxmox-guests/creation-checks.ts': ['pvesm set', 'pvesm status'],
-  'proxmox-guests/missing-guests.ts': ['pvesm list', 'qmrestore', 'tool unlock'],
+  'proxmox-guests/missing-guests.ts': ['tool unlock'],
   'host-script/create-guest.sh': ['pct or'],
   'host-script/update-guest.sh': ['qm resize'],
   'host-script/high-availability.sh': ['ha-manager failed'],
@@ -111,6 +113,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'proxmox-firewall/check-pve-firewall.ts': ['pve-firewall compile'],
   'proxmox-firewall/dropped-flow-findings.ts': ['pve-firewall @*'],
   'proxmox-restore-test/find-backup.ts': ['pvesm status'],
+  'proxmox-recovery/choose-backup.ts': ['pvesm status'],
   'repository/questions.ts': ['pvesm status'],
   'step/quorum-gate.ts': ['pvecm status'],
   'text/replacement-text.ts': ['ha-manager set', 'qmrestore'],
@@ -128,4 +131,4 @@ export const withoutApiCalls = 'renderers/proxmox/acl-path-problems.ts'
 
 /** Below /etc/pve: folders, patterns, files that only quorate writes, and files of which only the existence matters. */
 export const notProxmoxFiles =
-  /^priv\/quorate-|^(?:\*|\*\.cfg|ha\/\*\.cfg|priv|nodes(?:\/(?:\*+|NODE|lxc|qemu-server)){0,2}|nodes\/-\/.*|storage\.cfg\.new|notifications\.cfg|nodes\/\*\/pveproxy-ssl\.pem|(?:quorate|replaced)(?:\/.*)?)$/
+  /^priv\/quorate-|^priv\/storage\/\*\.enc$|^(?:\*|\*\.cfg|ha\/\*\.cfg|priv|nodes(?:\/(?:\*+|NODE|lxc|qemu-server)){0,2}|nodes\/-\/.*|storage\.cfg\.new|notifications\.cfg|nodes\/\*\/pveproxy-ssl\.pem|(?:quorate|replaced)(?:\/.*)?)$/

@@ -26,7 +26,7 @@ export function formatRecoveryOutcome(outcome: RecoveryOutcome, options: Recover
   const { guests, nodeFiles = [], otherBackups = [] } = outcome
   const lines = [
     ...nodeFiles,
-    ...(nodeFiles.some((line) => line.includes('/cluster.fw'))
+    ...(nodeFiles.some((line) => line.includes('firewall/cluster.fw'))
       ? ["Proxmox VE's firewall returns disabled; check its rules, and enable it under Datacenter, Firewall, Options"]
       : []),
     ...guests.flatMap((guest) => formatGuest(guest, options)),
