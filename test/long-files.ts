@@ -14,6 +14,7 @@ export const longFiles: readonly string[] = [
   'deployment/proxmox-guests/new-guest',
   'deployment/proxmox-guests/relocation-deployed',
   'deployment/proxmox-guests/unfinished-creation',
+  'deployment/recovery/example-lab',
   'deployment/run/rollback-after-removal',
   'deployment/run/three-hundred',
   'deployment/step/disarm',

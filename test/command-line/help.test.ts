@@ -53,7 +53,6 @@ const suggestions = {
   apply: 'quorate deploy --apply',
   rollback: 'quorate deploy --apply --at COMMIT',
   backup: 'quorate explain guests.backup',
-  restore: 'pct restore',
   destroy: 'quorate release HOST --apply',
   migrate: 'node',
 }

@@ -16,6 +16,10 @@ storage:
   local-zfs: { zfspool: rpool/data, content: [images, rootdir] }
   safe: { dir: /mnt/rehearsal, shared: true, mountpoint: true, content: [backup] }
 `
+const haproxy = `hosts: [pve2]
+frontends: { web: { listen: [{ network: lan, port: 80 }], backend: wiki } }
+backends: { wiki: { network: lan, port: 3000, needed: true, servers: { wiki: {} } } }
+`
 const container = (vmid: number, node: string, keys: object) =>
   JSON.stringify({ type: 'lxc', vmid, node, addresses: { lan: `192.0.2.${vmid}` }, backup: 'daily', ...keys })
 const notes = [
@@ -27,7 +31,7 @@ const notes = [
 async function assertNotes(): Promise<void> {
   for (const [node, vmid, path] of notes)
     assert.is(await nodes.until(node, `pct exec ${vmid} -- cat ${path}`, 240), `written in ${vmid}`)
-  assert.is(await nodes.until('pve2', 'curl -fsS 192.0.2.110:3000/note', 60), 'written in 110')
+  assert.is(await nodes.until('pve2', 'curl -fsS 192.0.2.12/note', 60), 'written in 110')
 }
 
 test('three containers are backed up; one was created by hand, and one has a second volume', async () => {
@@ -48,6 +52,7 @@ test('three containers are backed up; one was created by hand, and one has a sec
   user.commit({
     'services/proxmox.yaml': `${proxmox}backups: { storage: safe }\npools: { apps: { guests: [wiki, old] } }\n`,
     'services/custom.yaml': web.service,
+    'services/haproxy.yaml': haproxy,
     ...web.files,
     'guests/wiki.yaml': container(110, 'pve1', { after: ['db'], create: { disk: '1GiB' } }),
     'guests/db.yaml': container(120, 'pve2', { create: { disk: '1GiB', mounts: { '/data': { disk: '1GiB' } } } }),

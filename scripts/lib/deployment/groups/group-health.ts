@@ -171,7 +171,12 @@ export async function probeAvailabilityGroupHealth(
   lost: ReadonlySet<string>,
 ): Promise<AvailabilityGroupHealth> {
   const agreementChecks = ({ host }: GroupMember) => view.agree?.[host] ?? view.group.agree
-  const members = view.members.filter(({ host }) => host !== '')
+  // A proxy must be deployable while all servers of one of its backends have yet to be restored.
+  const isLostServer = (peer: string) => lost.has(peer) && view.group.members.every(({ host }) => host !== peer)
+  const canPass = ({ peers = [] }: GroupMember['up'][number]) => peers.length === 0 || !peers.every(isLostServer)
+  const members = view.members
+    .filter(({ host }) => host !== '')
+    .map((member) => ({ ...member, up: member.up.filter(canPass) }))
   const results = await Promise.all(
     members.map(async (member) => {
       const agreements = agreementChecks(member)

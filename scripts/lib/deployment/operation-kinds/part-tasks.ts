@@ -18,7 +18,8 @@ export const partTasks: OperationKind = {
   /** Without steps, the hosts can say in advance whether a task is due. */
   async plan({ run, state }) {
     const bundles = listBundlesWithTasks(run)
-    if (state === null || bundles.length === 0) return []
+    // A task may need a guest, such as a DNS server. The last deployment of a rebuild runs it.
+    if (state === null || bundles.length === 0 || (run.unrestoredVmids ?? []).length > 0) return []
     const hasSteps = state.rollout.waves.length > 0
     const statuses = hasSteps ? [] : await queryPartTasks(run.session, bundles)
     const due = statuses.filter(({ isDone }) => !isDone).map(({ task }) => task)
