@@ -37,16 +37,25 @@ export function findViolations(run: ObservedRun): readonly string[] {
       run.outcome?.exit === 3 ? listUnlistedChanges(run, run.outcome) : [],
     ),
     ...label('"nothing was changed" is not true', saysUnchanged || saysIdle ? listAnyChanges(run) : []),
+    ...label('a refused run made a change that it does not list', isRefusedAtOnce(run) ? listAnyChanges(run) : []),
     ...label('a rollback failed although nothing disturbed it', listUndisturbedRollbackFailures(run)),
     ...findLosses(run.before, run.after),
   ]
+}
+
+/** Refusals word the state of the hosts in several ways, such as "no step was started". */
+function isRefusedAtOnce({ outcome }: ObservedRun): boolean {
+  const { refusals = [], operations = [] } = outcome ?? {}
+  return refusals.length > 0 && !operations.some((each) => each.outcome === 'done' || each.outcome === 'failed')
 }
 
 /** Exit 4 promises nothing about the hosts, so a run that always gave up would satisfy the other invariants. */
 function listUndisturbedRollbackFailures({ outcome, wasDisturbed, wasAlone }: ObservedRun): readonly string[] {
   const now = outcome?.failure?.now ?? ''
   const hasFailed = /the rollback failed|could not be rolled back|no safe order for a rollback/.test(now)
-  return hasFailed && wasAlone && !wasDisturbed ? [now] : []
+  // A fault makes a call fail or wait, but edits no file.
+  const isExcused = wasDisturbed && !now.includes('the rollback failed: someone changed')
+  return hasFailed && wasAlone && !isExcused ? [now] : []
 }
 
 function compareWithLab(run: ObservedRun): readonly string[] {
