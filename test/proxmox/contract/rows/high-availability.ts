@@ -93,7 +93,11 @@ export const highAvailability: ContractSection = {
     {
       title: 'HA takes an ignored guest back',
       call: 'ha-manager set ct:701 --state started',
-      effect: ['wait_for is_listed 701 running started && echo managed', /managed/],
+      // The guest is listed as started at once, but HA drops a migration request until its manager has added the guest.
+      effect: [
+        `wait_for is_listed 701 running started && ${until('^service ct:701 .pve1, started')} && echo managed`,
+        /managed/,
+      ],
       doubles: [],
     },
     {
