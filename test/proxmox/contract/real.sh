@@ -58,7 +58,15 @@ serve_templates() {
 }
 
 break_start() { echo 'lxc.hook.pre-start: /bin/false' | append "$(conf_of "$1")"; }
-repair_start() { edit_conf "$1" '/^lxc.hook/d'; }
+
+# A failed start returns while the container's unit is still active, and starting an active unit does nothing.
+# The container is on pve1.
+repair_start() {
+  edit_conf "$1" '/^lxc.hook/d'
+  wait_for prints '^(inactive|failed)$' on_pve1 systemctl is-active "pve-container@$1"
+}
+
+on_pve1() { if [ "$(hostname)" = pve1 ]; then "$@"; else ssh -o BatchMode=yes "$address1" "$@"; fi; }
 
 backup_of() { for file in /var/lib/vz/dump/vzdump-*-"$1"-*; do case $file in *.log) ;; *) echo "local:backup/${file##*/}" ;; esac done; }
 
