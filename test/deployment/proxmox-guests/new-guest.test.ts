@@ -71,7 +71,7 @@ test('a guest that does not exist is made when its first step comes, and the nex
   onHosts(async (bench, { read }) => {
     const whole = withNodeFiles()
     const looked = await bench.deploy(whole, { apply: false })
-    assert.equal([looked.exit, looked.hosts['wiki']?.detail], [0, 'step 3 would run'])
+    assert.equal([looked.exit, looked.hosts['wiki']?.detail], [0, 'not created; step 3 would run'])
     assert.not(existsSync(join(bench.lab.folder('pve1'), definition)), 'a run that only looks makes nothing')
     const outcome = await expectSuccess(bench.deploy(whole))
     assert.is(outcome.hosts['wiki']?.outcome, 'applied')
@@ -228,43 +228,20 @@ test('a guest without any files is made, too', () => {
 })
 
 test('a guest that existed and is gone is never made anew and empty', () =>
-  onHosts(async (bench, { read, write }) => {
+  onHosts(async (bench, { read }) => {
     assert.is((await bench.deploy(lab)).exit, 0)
     rmSync(join(bench.lab.folder('pve1'), definition))
     const outcome = await bench.deploy(lab)
     assert.is(outcome.exit, 4)
     assertFailure(outcome.failure, 'guest-missing', ['wiki', '110'])
-    const backups = ['22', '24', '23'].map((day) => ({
-      volid: `local:backup/vzdump-lxc-110-2026_12_${day}-01_00_02.tar.zst`,
-      ctime: Number(day),
-    }))
-    write('run/sim/api/nodes/pve1/storage.json', '[{ "storage": "local" }]')
-    write('run/sim/api/nodes/pve1/storage/local/content/110.json', JSON.stringify(backups))
-    const named = await bench.deploy(lab)
-    assert.match(
-      named.failure?.next ?? '',
-      /on pve1: pct restore 110 local:backup\/vzdump-lxc-110-2026_12_24-01_00_02\.tar\.zst --storage local-lvm && pct start 110;/,
-    )
-    const onServer = 'safe:backup/ct/110/2026-12-25T02:30:00Z'
-    write(
-      'run/sim/api/nodes/pve1/storage.json',
-      '[{ "storage": "local" }, { "storage": "safe" }, { "storage": "nas" }]',
-    )
-    write('run/sim/api/nodes/pve1/storage/safe/content/110.json', JSON.stringify([{ volid: onServer, ctime: 25 }]))
-    write('run/sim/api/nodes/pve1/storage/nas/content/110.json', 'no answer')
-    const next = (await bench.deploy(lab)).failure?.next ?? ''
-    assert.match(next, `pct restore 110 ${onServer} --storage`)
-    assert.match(next, 'newer backup: pve1, nas')
-    rmSync(join(bench.lab.folder('pve1'), 'run/sim/api/nodes/pve1/storage.json'))
-    // Follows the message's instructions for getting a new, empty guest.
-    const way = /rm -f \/(\S+)$/.exec(outcome.failure?.next ?? '')?.[1] ?? ''
-    assert.is(read(way), 'made wiki\n')
-    rmSync(join(bench.lab.folder('pve1'), way))
+    assert.match(outcome.failure?.next ?? '', /"quorate restore wiki".* --create-empty wiki"$/)
+    assert.is(read(note), 'made wiki\n')
     rmSync(join(bench.lab.folder('pve1'), 'run/guests/110'))
     await bench.lab.clock.sleep(5000)
-    assertFailure((await bench.deploy(lab)).failure, 'guest-conflict', ['local-lvm:vm-110-disk-0'])
+    const createEmpty = () => bench.deploy(lab, { createEmpty: ['wiki'] })
+    assertFailure((await createEmpty()).failure, 'guest-conflict', ['local-lvm:vm-110-disk-0'])
     rmSync(join(bench.lab.folder('pve1'), 'run/volumes'), { recursive: true })
-    assert.is((await bench.deploy(lab)).exit, 0)
+    await expectSuccess(createEmpty())
   }))
 
 test('a guest that somebody else made is taken over as it is, and not made anew either once it is gone', () =>

@@ -69,6 +69,14 @@ test('a backup of another guest is skipped, and one that is damaged or much smal
     assert.is(await choose(), 'backup-unusable')
     supply({ size: 2 ** 40 })
     assert.equal([await choose(), await choose({ storage: 'nowhere' })], ['restore-no-capacity', 'storage-unavailable'])
+    const days = [22, 24, 23].map((ctime) => ({
+      ctime,
+      volid: ctime === 24 ? good : good.replace('.tar', `${ctime}.tar`),
+    }))
+    bench.write('pve1', 'run/sim/api/nodes/pve1/storage/safe/content/110.json', JSON.stringify(days))
+    assert.is(await choose(), good, 'the newest')
+    bench.write('pve1', 'run/sim/api/nodes/pve1/storage/safe/content/110.json', 'no answer')
+    assert.is(await choose(), 'backup-storage-unreadable')
   }))
 
 test('surviving volumes stop the restore, and outlast a failed and an interrupted attempt beside them', () =>
