@@ -14,6 +14,8 @@ import { createDeploymentRun, type DeploymentRun, type LockedDeploymentRun } fro
 import { inspectHostsBeforeLocking, lockHostsAndStartDeployment } from './run/start.ts'
 import { trackDeploymentTimeByActivity } from './run/time-spent.ts'
 
+const nothingToDo = 'nothing to do, so nothing was written'
+
 /**
  * Deploys, or only plans if `apply` is false, in which case nothing is written on any host. Host errors are never
  * thrown. They are reported in the outcome, per host, step and operation.
@@ -41,7 +43,7 @@ async function deployRun(run: DeploymentRun, describeTime: () => string): Promis
   const plan = await tryPlanWithoutDeployLease(run, facts, operationKinds)
   if (plan !== null) {
     reportPlan(run, plan.state.rollout)
-    if (run.apply) run.report({ kind: 'done', detail: 'nothing to do, so nothing was written' })
+    if (run.apply) run.report({ kind: 'done', detail: nothingToDo })
     return buildDeploymentOutcome(run, run.apply ? exitInfoForPendingManualSteps(plan.state.rollout) : null)
   }
   await run.begins?.()
@@ -64,7 +66,10 @@ async function deployWithLease(run: LockedDeploymentRun, describeTime: () => str
   const { ending, hasRolloutFailed } = await executePlan(context, plan, operationKinds)
   const outcome = buildDeploymentOutcome(run, ending)
   if (!hasRolloutFailed) {
-    report({ kind: 'done', detail: `${progress.stepResults.size} steps confirmed in ${describeTime()}` })
+    // After a failover, a guest's replica can have an older fencing number, so even an idle run takes the lease.
+    const steps = progress.stepResults.size
+    const isIdle = steps + progress.operations.listRecords().length === 0
+    report({ kind: 'done', detail: isIdle ? nothingToDo : `${steps} steps confirmed in ${describeTime()}` })
     return outcome
   }
   report({ kind: 'waiting', detail: `the run took ${describeTime()}` })

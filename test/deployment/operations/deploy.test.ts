@@ -1,4 +1,5 @@
 /** The dry run, the refusals and the outcome of deployments with operations, on simulated hosts. */
+import { execFileSync } from 'node:child_process'
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { test } from 'uvu'
@@ -180,6 +181,23 @@ test('a task that fails leaves the steps applied, and the failure names what els
     assert.equal(listOperations(outcome), ['packages:n1 before-rollout done', 'tasks:services after-rollout failed'])
     assert.equal([outcome.failure?.code, outcome.hosts['n1']?.outcome], ['task-failed', 'applied'])
     assert.match(outcome.failure?.now ?? '', /^all files are deployed.*not undone: installed web \(n1\)$/)
+  })
+})
+
+test('a run has nothing to do after a guest has failed over to a replica with an older fencing number', () => {
+  const lab = renderGuestLab({ 'guests/wiki.yaml': container })
+  return useAndClose(startTestBench(lab, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
+    await expectSuccess(bench.deploy(lab))
+    const env = {
+      PATH: `${hostFilePath(bench, 'pve1', '../.lab/bin')}:/usr/bin:/bin`,
+      QUORATE_ROOT: bench.lab.folder('pve1'),
+    }
+    execFileSync('pct', ['migrate', '110', 'pve2', '--restart'], { env })
+    await bench.lab.clock.sleep(20_000)
+    writeHostFile(bench, 'wiki', 'var/lib/quorate/fence', '0 old\n')
+    const { connect, calls } = recordChangingCalls(bench.connect)
+    await expectSuccess(bench.deploy(lab, { connect }))
+    assert.equal([calls, bench.events.at(-1)], [[], { kind: 'done', detail: 'nothing to do, so nothing was written' }])
   })
 })
 
