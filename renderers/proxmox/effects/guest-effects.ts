@@ -141,10 +141,14 @@ function describeSettings(
     ...next.mounts.flatMap(({ folder, diskGiB }) => (diskGiB > oldSize(folder) ? [`${diskGiB} GiB at ${folder}`] : [])),
   ]
   const networks = next.nics.map(({ network, at }) => `${network} (${at.join(' ').replaceAll('=', ' ')})`).join(', ')
+  const mayLackDrive = guest.type === 'vm' && (guest.create.image ?? guest.create.imageDownload) === undefined
+  const condition = mayLackDrive ? ' Without a cloud-init drive it sets its own addresses, and is not rebooted.' : ''
   return [
     ...(sizes.length === 0 ? [] : [resized(name, `${name} gets ${sizes.join(' and ')}.`)]),
     ...(disks.length === 0 ? [] : [grown(name, `${name} gets ${disks.join(' and ')}. Disks cannot be shrunk later.`)]),
-    ...(isDeepStrictEqual(old.nics, next.nics) ? [] : [readdressed(name, `${name} is connected to ${networks}.`)]),
+    ...(isDeepStrictEqual(old.nics, next.nics)
+      ? []
+      : [readdressed(name, `${name} is connected to ${networks}.${condition}`)]),
   ]
 }
 

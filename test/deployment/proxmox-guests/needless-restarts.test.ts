@@ -48,12 +48,15 @@ test('a container restarts only for a setting that it lacks, and its node says t
     assert.is.not(readHostFile(bench, 'pve1', 'run/guests/110'), 'first boot')
   }))
 
-test('a new address restarts a VM only if it has a cloud-init drive', () =>
+test('a new address changes a VM only if it has a cloud-init drive', () =>
   useAndClose(startTestBench(vm('dhcp'), 20, renderers, { proxmox: 'clustered' }), async (bench) => {
     const config = 'name: wiki\nnet0: virtio=BC:24:11:00:00:01,bridge=vmbr0\n'
     writeGuest(bench, 'qemu-server', config)
     await expectSuccess(bench.deploy(vm('dhcp')))
-    assert.equal(await listRestarts(bench, bench.deploy(vm('192.0.2.1'), { apply: false })), [])
+    for (const address of ['192.0.2.1', '192.0.2.1', 'dhcp']) {
+      const { failure, steps } = await bench.deploy(vm(address))
+      assert.equal([failure, steps], [null, []])
+    }
     writeGuest(bench, 'qemu-server', `ide2: local-lvm:vm-110-cloudinit,media=cdrom\n${config}`)
     assert.equal(await listRestarts(bench, bench.deploy(vm('192.0.2.1'), { apply: false })), ['wiki'])
   }))

@@ -21,6 +21,7 @@ test('a lost guest returns with its data, its pool and the name and settings tha
       'guests/docs.yaml': wikiFile({ memory: '2GiB' }),
       'guests/shop.yaml': shopFile({ after: ['docs'] }),
     })
+    bench.sh('pve1', "sed -i '/^net0/{s/bridge=[^,]*/bridge=old/;p;s/.*/net1: name=eth1,bridge=extra/}' run/backups/*")
     const words = ['docs']
     const planned = await bench.restore({ words, apply: false })
     assert.equal(planned.guests[0]?.space, [{ storage: 'fast', neededBytes: 10 * 2 ** 30, freeBytes: 64 * 2 ** 30 }])
@@ -32,6 +33,7 @@ test('a lost guest returns with its data, its pool and the name and settings tha
       [volumes, bench.list('pve1', 'run/backups')],
     )
     assert.match(bench.read('pve1', wikiConfig), /hostname: docs\n[^]*memory: 2048\n[^]*onboot: 1\n/)
+    assert.equal(bench.read('pve1', wikiConfig).match(/bridge=\w+/g), ['bridge=vmbr0', 'bridge=extra'])
     assert.match(bench.read('pve1', 'etc/pve/user.cfg'), /^pool:apps:.*110/m)
     await bench.assertIdle()
     assertRecovered(await bench.restore({ words }), ['docs already-restored'])
@@ -107,7 +109,9 @@ test('a guest that lacks data stays stopped and out of its job and pool until th
       'pct set 110 --mp1 local-lvm:1,mp=/cache --mp2 /tank,mp=/media; rm run/backups/*; vzdump 110 --storage safe',
     )
     await bench.loseWiki()
+    bench.sh('pve1', "printf 'vzdump: nightly\\n\\tall 1\\n\\n' >>etc/pve/jobs.cfg")
     const stopped = await bench.restore()
+    assert.match(stopped.guests[0]?.failure?.next ?? '', 'keep 110 out of the backup job nightly')
     assertFailure(stopped.guests[0]?.failure, 'guest-incomplete', ['/cache', '/tank'])
     assert.equal(
       [stopped.exit, stopped.deployment, bench.read('pve1', 'run/guests/110'), bench.listJobVmids()],

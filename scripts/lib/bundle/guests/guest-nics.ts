@@ -48,6 +48,18 @@ export function removeManagedNicAliases(view: string, names: ReadonlySet<string>
     .reduce((text, { bridge }) => removeAlias(text, bridge), view)
 }
 
+/** Gives the NICs in `entries` the addresses of `view`, if that is a VM without a cloud-init drive to read them from. */
+export function keepUnreadAddresses(entries: GuestConfigValues, view: string): GuestConfigValues {
+  if (!/^net\d+: (?!.*\bname=)/m.test(view) || /vm-\d+-cloudinit\b/.test(view)) return entries
+  const kept = [...view.matchAll(/^(card\/\S+): (.*)$/gm)].flatMap(([, key = '', actual = '']) => {
+    const wanted = entries.get(key)
+    if (wanted === undefined) return []
+    const addresses = actual.split(',').filter((option) => !option.startsWith('mtu='))
+    return [[key, `${key}: ${[...addresses, ...(/mtu=\d+/.exec(wanted) ?? [])].join(',')}\n`] as const]
+  })
+  return new Map([...entries, ...kept])
+}
+
 /** Returns the view without aliases. Each NIC that had one gets the lines of its alias, as in the host script. */
 export function resolveNicAliases(view: string): string {
   return listAliases(view).reduce((text, { bridge, id }) => {

@@ -12,13 +12,16 @@ verb_recovery() {
   record recovered
 }
 
-# $1 pct or qm, $2 VMID. Input: set LINE …. Gives a restored guest the lab's settings before its first start.
+# $1 pct or qm, $2 VMID. Gives a restored guest the lab's settings before its first start. Input:
+#   set LINE …  the settings
+#   set LINE …  the NICs of the backup that the lab has moved to another network
 verb_configure() {
   check_fence
   ensure_temp_dir
   # shellcheck disable=SC2034 # for apply_settings
   create_tool=$1 create_id=$2 creation_files=$T/restored
   IFS= read -r configure_line
+  cat >"$creation_files.earlier"
   { printf '%s\n' "$configure_line" >"$creation_files.plan" && with_fields "$configure_line" apply_settings; } >"$T/configure" 2>&1 </dev/null ||
     refuse guests "guest $2 cannot get the settings of the lab: $(print_excerpt "$T/configure")"
   record configured

@@ -7,6 +7,8 @@ import {
   type GuestConfigSetting,
 } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import { normalizeGuestConfig } from '../../bundle/guests/guest-config.ts'
+import { resolveNicAliases } from '../../bundle/guests/guest-nics.ts'
 
 type Config = readonly GuestConfigSetting[]
 type Volume = ReturnType<typeof listConfiguredVolumes>[number]
@@ -54,6 +56,20 @@ export function describeMissingDisks(config: Config): readonly string[] {
     if (isExcluded(disk)) return [`${name} is not in the backup`]
     return disk.storage === undefined ? [`${name} was ${disk.source}, and returns as a virtual disk`] : []
   })
+}
+
+/**
+ * The "card/" lines of the backup's NICs whose place a NIC of the lab takes. Any further NIC may have been added by
+ * hand, and stays. `keys` are those that the lab manages.
+ */
+export function listMovedNics(config: Config, keys: readonly string[]): readonly string[] {
+  const view = normalizeGuestConfig(config.map(({ line }) => line).join('\n'))
+  const added = keys.filter((key) => key.startsWith('card/') && !view.includes(`\n${key}:`))
+  const isManaged = (id: string) =>
+    keys.some((key) => key === `card/${id}` || view.includes(`${key.replace('card/', 'alias/')}: ${id}\n`))
+  return [...resolveNicAliases(view).matchAll(/^card\/(\S+):.*/gm)]
+    .flatMap(([line, id = '']) => (isManaged(id) ? [] : [line]))
+    .slice(0, added.length)
 }
 
 /**

@@ -8,12 +8,14 @@ import { configureRestoredGuest, writeRecoveryRecords, type RecoveryRecord } fro
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import { runBatchedHostCommands } from '../host/probe.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
+import { isLabBackupJob, listJobsCoveringGuest } from '../proxmox-cluster/config/backup-coverage.ts'
+import { readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
 import { toLabGuestName } from '../proxmox-guests/missing-guests.ts'
 import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { listNodeStorages } from '../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 import { setHaState, type RestoreOperation } from './restore-backup.ts'
-import { describeMissingDisks, listBindMounts } from './restore-command.ts'
+import { describeMissingDisks, listBindMounts, listMovedNics } from './restore-command.ts'
 import type { RestoreContext } from './restore-context.ts'
 
 type Config = readonly GuestConfigSetting[]
@@ -72,7 +74,8 @@ export function startGuest(guest: OrderedGuest, config: Config, record: Recovery
     async run(context) {
       const { commands, session } = context
       const isRunning = (await commands.query(node, [tool, 'status', String(vmid)])).stdout.includes('running')
-      if (!context.acceptIncomplete.includes(name)) refuseGaps(guest, await listGaps(context, guest, config, record))
+      if (!context.acceptIncomplete.includes(name))
+        await refuseGaps(context, guest, await listGaps(context, guest, config, record))
       if (!isRunning && record.isRebuild === true) await refuseAddressInUse(context, guest)
       await applyLabSettings(context, guest, config)
       const isTemplate = config.some(({ key, value }) => key === 'template' && value === '1')
@@ -86,10 +89,17 @@ export function startGuest(guest: OrderedGuest, config: Config, record: Recovery
   }
 }
 
-function refuseGaps({ name }: OrderedGuest, gaps: readonly string[]): void {
+async function refuseGaps(
+  { session }: RestoreContext,
+  { name, node, vmid }: OrderedGuest,
+  gaps: readonly string[],
+): Promise<void> {
   if (gaps.length === 0) return
+  const otherJobs = listJobsCoveringGuest(await readPveConfigFiles(session, node), String(vmid))
+    .filter((job) => !isLabBackupJob(job))
+    .map(({ id }) => `; until then, keep ${vmid} out of the backup job ${id}, which is not part of the lab`)
   const what = `${name} stays stopped, without onboot, HA or backups: ${gaps.join('; ')}`
-  const next = `provide what is missing and run again; to start it as it is, or once you have filled its disks, add --accept-incomplete ${name}`
+  const next = `provide what is missing and run again; to start it as it is, or once you have filled its disks, add --accept-incomplete ${name}${otherJobs.join('')}`
   throw createRunRefusedError('guest-incomplete', what, name, next)
 }
 
@@ -116,7 +126,7 @@ async function applyLabSettings(context: RestoreContext, guest: OrderedGuest, co
   const { entries = {} } =
     files.find(({ path }) => path.startsWith('/etc/pve/nodes/') && path.endsWith(`/${vmid}.conf`)) ?? {}
   const lines = Object.values(entries).map((line) => line.replace(/\n$/, ''))
-  if (lines.length > 0) await configureRestoredGuest(session, guest, lines)
+  if (lines.length > 0) await configureRestoredGuest(session, guest, lines, listMovedNics(config, Object.keys(entries)))
   await setOptions(
     context,
     guest,

@@ -8,7 +8,7 @@ import { removeReferencesToRemovedAccounts } from '../../bundle/entries/accounts
 import { isSecretFieldValue } from '../../bundle/entries/entry-secrets.ts'
 import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../../bundle/entries/format.ts'
 import { isSamePathIgnoringGuestNode } from '../../bundle/guests/guest-config.ts'
-import { removeManagedNicAliases } from '../../bundle/guests/guest-nics.ts'
+import { keepUnreadAddresses, removeManagedNicAliases } from '../../bundle/guests/guest-nics.ts'
 import { haveSameManagedFields, isFallbackEntry } from '../../bundle/entries/merge-entry.ts'
 import { mergeIntoSharedConfigFile, type DeployedConfigEntryVersions } from '../../bundle/entries/merge-file.ts'
 import type { HostConfigBundle, ManagedFileMetadata } from '../../bundle/rendering.ts'
@@ -60,7 +60,7 @@ export function mergeEntriesIntoCoManagedFile(
   const previous = leaves === null ? live.previous : deployedAndDesiredEntryTexts(file, live)
   const text = file.own.by === 'keys' ? removeManagedNicAliases(live.text, names) : live.text
   const format = selectSharedConfigFileFormat(file.own)
-  const withOurs = mergeIntoSharedConfigFile(format, text, names, ours, previous)
+  const withOurs = mergeIntoSharedConfigFile(format, text, names, keepUnreadAddresses(ours, text), previous)
   const merged = file.own.by === 'records' ? removeReferencesToRemovedAccounts(format, text, withOurs, ours) : withOurs
   return Buffer.from(merged === text ? live.text : merged, 'latin1')
 }
@@ -176,7 +176,7 @@ export function haveSameConfigFileEntries(
   const managed = new Set(names)
   const parse = (text: string) =>
     parseSharedConfigFileEntries(format, own.by === 'keys' ? removeManagedNicAliases(text, managed) : text)
-  const [a, b] = [parse(textA), parse(textB)]
+  const [a, b] = [parse(textA), keepUnreadAddresses(parse(textB), textA)]
   return [...managed].every((name) => {
     const [first, second] = [a.get(name), b.get(name)]
     if (first === undefined || second === undefined) return first === second

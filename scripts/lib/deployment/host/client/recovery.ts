@@ -38,10 +38,14 @@ export async function configureRestoredGuest(
   session: Session,
   { node, tool, vmid }: Pick<OrderedGuest, 'node' | 'tool' | 'vmid'>,
   settings: readonly string[],
+  movedNics: readonly string[],
 ): Promise<void> {
   await callHostScriptVerb(session, node, 'configure', {
     args: [tool, vmid],
-    input: [['set', ...settings]],
+    input: [
+      ['set', ...settings],
+      ['set', ...movedNics],
+    ],
     timeoutMs: 1_000_000,
   })
 }
