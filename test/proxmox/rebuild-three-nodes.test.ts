@@ -58,7 +58,8 @@ test('three containers are backed up; one was created by hand, and one has a sec
     'guests/db.yaml': container(120, 'pve2', { create: { disk: '1GiB', mounts: { '/data': { disk: '1GiB' } } } }),
     'guests/old.yaml': container(130, 'pve3', { memory: '1GiB', create: { features: ['nesting'] } }),
   })
-  assert.not.match((await user.deploy()).output, 'reboot')
+  // HAProxy is preinstalled on these nodes.
+  assert.not.match((await user.deploy('--adopt')).output, 'reboot')
   for (const [node, vmid, path] of notes)
     await nodes.sh(
       node,
