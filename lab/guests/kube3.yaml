@@ -6,13 +6,4 @@ node: pve3
 tags: [kubernetes]
 addresses:
   services: 10.0.1.43
-memory: 8GiB
-create:
-  # A placeholder: use a dated Debian cloud image and its published checksum.
-  image:
-    url: https://images.example.com/debian-13-genericcloud-amd64-20261201.qcow2
-    sha256: '0000000000000000000000000000000000000000000000000000000000000000'
-  disk: 40GiB
-  cores: 4
-  cpu: x86-64-v3
-  options: { balloon: 0 }
+create: {}

@@ -8,8 +8,9 @@ import { generateSchemaTypeModule } from '../lib/definition/schema/schema-to-typ
 import { serviceReferenceMarkdown } from '../lib/review/markdown/reference-markdown.ts'
 import { quoratePackageRoot } from '../lib/roots.ts'
 import { builtInSchema } from './built-in-schema.ts'
+import { toEditorSchema } from './editor-schema.ts'
 
-await writeFormatted('lab.schema.json', JSON.stringify(builtInSchema, null, 2))
+await writeFormatted('lab.schema.json', JSON.stringify(toEditorSchema(builtInSchema), null, 2))
 writeFileSync(join(quoratePackageRoot, 'docs/services.md'), serviceReferenceMarkdown(buildSchemaDocs(builtInSchema)))
 for (const { service, schema, isDefinedInLabFile } of renderers) {
   const place = isDefinedInLabFile === true ? `"${service}" in lab/lab.yaml` : undefined

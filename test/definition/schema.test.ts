@@ -9,6 +9,7 @@ import { getSchemaValidator } from '../../scripts/lib/definition/schema/schema-v
 import { generateSchemaTypeModule } from '../../scripts/lib/definition/schema/schema-to-typescript.ts'
 import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
+import { toEditorSchema } from '../../scripts/build/editor-schema.ts'
 
 const kinds = ['lab', 'networks', 'requirements', 'node', 'guest']
 
@@ -18,7 +19,7 @@ const servicesWithFile = renderers.flatMap(({ service, isDefinedInLabFile }) =>
 
 test('lab.schema.json is what the base kinds and the services make of it (npm run schema)', () => {
   const kept = JSON.parse(readFileSync(join(quoratePackageRoot, 'lab.schema.json'), 'utf8')) as object
-  assert.is(JSON.stringify(kept), JSON.stringify(assembleLabJsonSchema(renderers)))
+  assert.is(JSON.stringify(kept), JSON.stringify(toEditorSchema(assembleLabJsonSchema(renderers))))
 })
 
 test('each renderer reads what its schema lets through (npm run schema)', async () => {

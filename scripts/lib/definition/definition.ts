@@ -23,6 +23,7 @@ import {
 import { sortKeysDeep } from './sort-keys.ts'
 import type { LabSourceFile } from './read-sources.ts'
 import { findServicesOnOtherGuests, tryFindServicesOnOtherGuests } from './services-on-other-guests.ts'
+import { findUnusedTagDefaults, traceInheritedFindings } from './guest-defaults/default-findings.ts'
 
 export interface LabDefinitionWithProblems {
   /** The title from lab.yaml, or null if it has none. */
@@ -69,7 +70,13 @@ export function parseAndValidateLab(
   )
   const valueAt = (location: LabPath) => valueAtPath(files.byPath.get(location.file)?.value, location.path)
   const secrets = readSecretsMetadata(files.byPath.get(secretsFileName)?.value)
-  const general = [...files.findings, ...findings, ...secrets.findings, ...runLabValidationRules(draft)]
+  const general = [
+    ...files.findings,
+    ...findUnusedTagDefaults(files),
+    ...findings,
+    ...secrets.findings,
+    ...runLabValidationRules(draft),
+  ]
   // If the lab is in another format or too large to read completely, the other findings may be wrong.
   const unreadable = sizeError ?? checkLabFormatVersion(files.byPath.get(labFile)?.value)
   const found =
@@ -77,7 +84,7 @@ export function parseAndValidateLab(
       ? [...general, ...collectServiceConfigProblems(draft, renderers, general, valueAt)]
       : [unreadable]
   const lab = found.some(isError) ? null : sortKeysDeep(addServiceNetworkFlowsToLab(draft.lab, renderers))
-  const locate = (finding: Finding) => toProblem(finding, files.byPath, labPath)
+  const locate = (finding: Finding) => toProblem(traceInheritedFindings([finding], files)[0]!, files.byPath, labPath)
   const late =
     lab === null
       ? general.some(isError) || unreadable !== null
@@ -93,7 +100,7 @@ export function parseAndValidateLab(
     title: labTitle(files.definitions),
     lab: reported.some(isError) ? null : lab,
     draft,
-    problems: sortAndLimitLabProblems(reported, locate),
+    problems: sortAndLimitLabProblems(traceInheritedFindings(reported, files), locate),
     errors: reported.filter(isError),
     files: allSources.length,
     requirements: parseLabRequirementsFile(files.definitions),

@@ -4,13 +4,12 @@ import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mea
 
 export type LabFileKind =
   /**
-   * Validated against a schema definition. `def` is "lab", "networks", "requirements", "node", "guest" or a service's
-   * name.
+   * Validated against a schema definition. `def` is the name of the service, and otherwise the same as `of`.
    */
   | {
       readonly kind: 'definition'
       readonly def: string
-      readonly of: 'lab' | 'networks' | 'requirements' | 'node' | 'guest' | 'service'
+      readonly of: 'lab' | 'networks' | 'requirements' | 'guest-defaults' | 'node' | 'guest' | 'service'
     }
   | { readonly kind: 'secrets' }
   /** A custom file, an as-found file or the pinned host keys. */
@@ -23,7 +22,8 @@ const folders: Readonly<Record<string, 'node' | 'guest' | 'service'>> = {
   services: 'service',
 }
 
-const topLevelFiles: Readonly<Record<string, 'lab' | 'networks' | 'requirements'>> = {
+const topLevelFiles: Readonly<Record<string, 'lab' | 'networks' | 'requirements' | 'guest-defaults'>> = {
+  'guest-defaults.yaml': 'guest-defaults',
   'lab.yaml': 'lab',
   'networks.yaml': 'networks',
   'requirements.yaml': 'requirements',

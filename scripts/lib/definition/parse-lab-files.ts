@@ -12,6 +12,8 @@ import { unknownServiceFileError } from './service-findings.ts'
 import type { LabSourceFile } from './read-sources.ts'
 import type { TextSpan, YamlProblem } from './yaml/yaml-errors.ts'
 import { parseYaml, type ParsedYaml } from './yaml/parse-yaml.ts'
+import { applyGuestDefaults, type GuestWithDefaults } from './guest-defaults/apply-defaults.ts'
+import { guestDefaultsFile, readGuestDefaults, type GuestDefaults } from './guest-defaults/read-defaults.ts'
 
 export interface ParsedLabFiles {
   readonly definitions: readonly ParsedLabYamlFile[]
@@ -24,22 +26,29 @@ export interface LabFileWithLineLocator {
   readonly text: string
   readonly value: unknown
   span(finding: Finding): TextSpan
+  /** Set for a guest whose `value` includes defaults. */
+  readonly findOrigin?: GuestWithDefaults['findOrigin']
 }
 
 /** Parses all files. An error in one file does not stop the others. */
 export function parseLabFiles(sources: readonly LabSourceFile[], renderers: readonly Renderer[]): ParsedLabFiles {
   const check = getSchemaValidator(renderers)
-  const cache = lastResults.get(renderers)
+  const defaultsSource = sources.find(({ path }) => path === guestDefaultsFile)
+  const { defaults, findings: defaultFindings } = parseDefaults(defaultsSource, renderers, check)
+  const last = lastResults.get(renderers)
+  const cache = last?.get(guestDefaultsFile)?.file.text === defaultsSource?.text ? last : undefined
   const results = sources.map((source) => {
     const cached = source.fault === undefined ? cache?.get(source.path) : undefined
-    return cached !== undefined && cached.file.text === source.text ? cached : parseFile(source, renderers, check)
+    return cached !== undefined && cached.file.text === source.text
+      ? cached
+      : parseFile(source, renderers, check, defaults)
   })
-  const readable = results.filter((_, index) => sources[index]!.fault === undefined)
+  const readable = results.filter((_, index) => (sources[index]!.fault ?? defaultsSource?.fault) === undefined)
   lastResults.set(renderers, new Map(readable.map((result) => [result.path, result])))
   return {
     definitions: results.flatMap(({ definition }) => (definition === null ? [] : [definition])),
     byPath: new Map(results.map(({ path, file }) => [path, file])),
-    findings: [...missingFileErrors(sources), ...results.flatMap(({ findings }) => findings)],
+    findings: [...missingFileErrors(sources), ...defaultFindings, ...results.flatMap(({ findings }) => findings)],
   }
 }
 
@@ -55,10 +64,26 @@ interface ParseResult {
   readonly findings: readonly Finding[]
 }
 
+/** With "invalid", nothing can be said about the guests. */
+type ParsedDefaults = GuestDefaults | 'none' | 'invalid'
+
+function parseDefaults(
+  source: LabSourceFile | undefined,
+  renderers: readonly Renderer[],
+  check: SchemaValidator,
+): { readonly defaults: ParsedDefaults; readonly findings: readonly Finding[] } {
+  if (source === undefined) return { defaults: 'none', findings: [] }
+  const { file, findings } = parseFile(source, renderers, check, 'none')
+  if (findings.length > 0) return { defaults: 'invalid', findings: [] }
+  const defaults = readGuestDefaults(file.value, check)
+  return { defaults: defaults.findings.length > 0 ? 'invalid' : defaults, findings: defaults.findings }
+}
+
 function parseFile(
   { path, text, fault }: LabSourceFile,
   renderers: readonly Renderer[],
   check: SchemaValidator,
+  defaults: ParsedDefaults,
 ): ParseResult {
   const kind = classifyLabFile(path)
   if (fault !== undefined) {
@@ -85,9 +110,15 @@ function parseFile(
   }
   if (faults.length > 0)
     return { path, file, definition: { path, kind, value: undefined, invalidKeys: null }, findings: faults }
-  if (kind.of === 'guest' && isCommentedOut(text)) return { path, file, definition: null, findings: [] }
-  const { findings, all } = validateValue(path, file.value, kind.def, check)
-  return { path, file, definition: { path, kind, value: file.value, invalidKeys: findInvalidKeys(all) }, findings }
+  if (kind.of.startsWith('guest') && isCommentedOut(text)) return { path, file, definition: null, findings: [] }
+  const inherited = kind.of === 'guest' ? defaults : 'none'
+  if (inherited === 'invalid')
+    return { path, file, definition: { path, kind, value: file.value, invalidKeys: new Set(['create']) }, findings: [] }
+  const { findings: conflicts, ...merged } =
+    inherited === 'none' ? { value: file.value, findings: [] } : applyGuestDefaults(path, file.value, inherited)
+  const { findings, all } = validateValue(path, merged.value, kind.def, check)
+  const definition = { path, kind, value: merged.value, invalidKeys: findInvalidKeys(all) }
+  return { path, file: { ...file, ...merged }, definition, findings: [...conflicts, ...findings] }
 }
 
 /**
@@ -159,7 +190,7 @@ function unexpectedFileWarning(path: string, suggestion: string | null): Finding
 function misplacedFileHelp(path: string): string {
   if (/^[^/]+\.yaml$/.test(path))
     return 'put nodes in nodes/, guests in guests/ and services in services/; move everything else out of the lab'
-  return 'move it out of the lab, which may contain only lab.yaml, networks.yaml, requirements.yaml, secrets.yaml, known_hosts, nodes/, guests/, services/, files/ and as-found/'
+  return 'move it out of the lab, which may contain only lab.yaml, networks.yaml, guest-defaults.yaml, requirements.yaml, secrets.yaml, known_hosts, nodes/, guests/, services/, files/ and as-found/'
 }
 
 function missingFileErrors(sources: readonly LabSourceFile[]): readonly Finding[] {

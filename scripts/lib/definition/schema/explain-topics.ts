@@ -6,6 +6,7 @@ const fileTopics: Readonly<Record<string, { readonly def: string; readonly file:
   networks: { def: 'networks', file: 'networks.yaml' },
   nodes: { def: 'node', file: 'nodes/NAME.yaml' },
   guests: { def: 'guest', file: 'guests/NAME.yaml' },
+  'guest-defaults': { def: 'guest-defaults', file: 'guest-defaults.yaml' },
   requirements: { def: 'requirements', file: 'requirements.yaml' },
 }
 

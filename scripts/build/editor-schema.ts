@@ -1,0 +1,50 @@
+/** Adapts the schema for editors, which see a guest's file without its defaults. */
+import { asMap } from '../lib/definition/guest-defaults/read-defaults.ts'
+import { isRecord } from '../lib/definition/is-record.ts'
+import type { LabJsonSchema } from '../lib/definition/schema/schema.ts'
+
+export function toEditorSchema(schema: LabJsonSchema): LabJsonSchema {
+  const { $defs } = schema
+  const guest = allowInheritance($defs['guest'])
+  const properties = Object.keys(asMap(guest['properties']))
+    .filter((key) => !['type', 'tags', 'vmid'].includes(key))
+    .map((key) => [key, { $ref: `#/$defs/guest/properties/${key}` }] as const)
+  return {
+    ...schema,
+    $defs: {
+      ...$defs,
+      guest: { ...guest, required: ['type', 'vmid', 'addresses'] },
+      'base.guestAttachment': allowInheritance($defs['base.guestAttachment']),
+      'base.subOptions': allowInheritance($defs['base.subOptions']),
+      'base.guestDefaults': {
+        ...asMap($defs['base.guestDefaults']),
+        additionalProperties: false,
+        properties: Object.fromEntries(properties),
+      },
+    },
+  }
+}
+
+/** Any key of a map may come from a default, or be null to remove one. */
+function allowInheritance(schema: unknown): Readonly<Record<string, unknown>> {
+  const { required: _, ...rest } = asMap(schema)
+  const { properties, additionalProperties } = rest
+  return {
+    ...rest,
+    ...(isRecord(properties) && {
+      properties: Object.fromEntries(Object.entries(properties).map(([key, inner]) => [key, allowNull(inner)])),
+    }),
+    ...(isRecord(additionalProperties) && { additionalProperties: allowNull(additionalProperties) }),
+  }
+}
+
+function allowNull(schema: unknown): object {
+  const { title, description, ...rest } = allowInheritance(schema)
+  return {
+    title,
+    description,
+    ...(typeof rest['type'] === 'string'
+      ? { ...rest, type: [rest['type'], 'null'] }
+      : { anyOf: [rest, { type: 'null' }] }),
+  }
+}
