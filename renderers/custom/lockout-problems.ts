@@ -23,6 +23,7 @@ import {
   type CustomFileSetDefinition,
 } from './settings.ts'
 import type { CustomService } from './schema.ts'
+import { findLoginUser } from '../shared/model/login-user.ts'
 
 /** A rendered file that affects access to a host, with the lab path that declares it. */
 interface AccessFile {
@@ -114,7 +115,8 @@ function layerProblems(lab: Lab, service: CustomService): readonly Finding[] {
  * Detects only an authorized_keys file without any key. The deployer's public key is not in the lab, so its presence
  * cannot be checked.
  */
-function keyProblems({ management: { user } }: Lab, host: Host, files: readonly AccessFile[]): readonly Finding[] {
+function keyProblems(lab: Lab, host: Host, files: readonly AccessFile[]): readonly Finding[] {
+  const user = findLoginUser(lab, host)
   const home = user === 'root' ? '/root' : `/home/${user}`
   return files.flatMap(({ path, text, at }) => {
     const publicKeyPattern = /^[^#\n]*\b(?:ssh-|ecdsa-sha2-|sk-ssh-|sk-ecdsa-)\S+ [A-Za-z0-9+/]{40}/m

@@ -5,7 +5,7 @@
 import { noEffect, serviceLabPath, template, type ManagedFile, type EntryOwnership } from '../renderer.ts'
 import { planGuestRestartForChanges } from './guests/guest-restart.ts'
 import { guestConfigYamlLocations, type ManagedPveGuestConfig } from './guests/guest-settings.ts'
-import { deviceKeyPrefixes, isDeviceKey } from './guests/hardware-lines.ts'
+import { attachedDrivePrefixes, deviceKeyPrefixes } from './guests/hardware-lines.ts'
 import lines from './lines.njk'
 import type { PveConfigSection } from './config-section.ts'
 import { addClientSecrets } from './realms/realm-files.ts'
@@ -96,11 +96,13 @@ export function renderPveGuestConfigFile(guest: ManagedPveGuestConfig): ManagedF
   const isCreated = guest.made !== undefined
   // Mount points are excluded, because their backup flag does not affect the running guest.
   const keys = guest.lines.map((line) => line.slice(0, line.indexOf(':'))).filter((key) => !key.startsWith('mount/'))
-  const devices = keys.some(isDeviceKey) ? deviceKeyPrefixes : []
+  const devices = [deviceKeyPrefixes, attachedDrivePrefixes, ['option/']]
+    .filter((prefixes) => prefixes.some((prefix) => keys.some((key) => key.startsWith(prefix))))
+    .flat()
   return {
     ...pveFile(guest.path.replace('/etc/pve/', ''), ['guests']),
     from: guestConfigYamlLocations(guest),
-    // NICs, tags, replicas and devices are removed from the guest when they are removed from the lab.
+    // NICs, tags, replicas, devices and sub-options are removed from the guest when they are removed from the lab.
     own: { by: 'keys', waits: true, ...(isCreated ? { goes: ['card/', 'copies', 'tags', ...devices] } : {}) },
     text: template(lines, { lines: guest.lines }),
     onChange: isCreated ? planGuestRestartForChanges(guest, keys) : noEffect,

@@ -9,6 +9,7 @@ import {
 } from './formats/parse-sshd-config.ts'
 import { findNodeToNodeSshLockouts } from './node-to-node-ssh.ts'
 import { chooseGuestAccess } from './network/guest-networks.ts'
+import { findLoginUser } from './model/login-user.ts'
 
 export interface SshdLockout {
   readonly rule: string
@@ -28,7 +29,7 @@ export function findSshdLockouts(lab: Lab, host: Host, lines: readonly SshdDirec
   const deployerLockouts = [
     ...portLockouts(lab, lines),
     ...addressLockouts(lab, host, lines),
-    ...userLockouts(lab, lines),
+    ...userLockouts(findLoginUser(lab, host), lines),
   ]
   return deployerLockouts.length > 0 ? deployerLockouts : findNodeToNodeSshLockouts(lab, host, lines)
 }
@@ -81,7 +82,7 @@ function managementAddresses(lab: Lab, host: Host): readonly string[] {
   return networks.flatMap((network) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])
 }
 
-function userLockouts({ management: { user } }: Lab, lines: readonly SshdDirective[]): readonly SshdLockout[] {
+function userLockouts(user: string, lines: readonly SshdDirective[]): readonly SshdLockout[] {
   const root = firstSshdDirective(lines, 'permitrootlogin')
   const keys = firstSshdDirective(lines, 'pubkeyauthentication')
   const allowed = sshdDirectivesWithKeyword(lines, 'allowusers')

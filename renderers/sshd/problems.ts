@@ -14,6 +14,7 @@ import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unkn
 import { sshdDropInPath, renderSshdConfig } from './render-config.ts'
 import { isProxmoxNode, buildSshdSettingsForHost } from './settings.ts'
 import type { SshdService } from './schema.ts'
+import { findLoginUser } from '../shared/model/login-user.ts'
 
 /** Reports settings that `sshd -t` accepts but that would prevent logins. */
 export function validateSshdService(lab: Lab): readonly Finding[] {
@@ -58,7 +59,7 @@ function lockoutProblems(lab: Lab, service: SshdService, host: Host): readonly F
   }
   const text = renderSshdConfig(settings).map(String).join('')
   return findSshdLockouts(lab, host, parseSshdConfig([{ path: sshdDropInPath, text }])).map((lockout) => {
-    const { at, help } = locateLockout(lab, lockout)
+    const { at, help } = locateLockout(lab, findLoginUser(lab, host), lockout)
     return {
       ...errorFinding(lockout.rule, at, `sshd on ${host.name} ${lockout.what}`, help),
       severity: lockout.severity ?? 'error',
@@ -69,10 +70,11 @@ function lockoutProblems(lab: Lab, service: SshdService, host: Host): readonly F
 /** Maps the offending sshd directive to its lab path and a help text. */
 function locateLockout(
   lab: Lab,
+  user: string,
   { line, help, network: missing }: SshdLockout,
 ): { readonly at: LabPath; readonly help: string } {
   if (missing !== undefined) return { at: serviceLabPath('sshd', 'listen'), help: `add ${missing}` }
-  const { user, network } = lab.management
+  const { network } = lab.management
   switch (line.keyword) {
     case 'listenaddress':
       return {
@@ -84,7 +86,7 @@ function locateLockout(
     case 'permitrootlogin':
       return {
         at: serviceLabPath('sshd', 'rootLogin'),
-        help: 'remove "rootLogin", or set management.user in lab.yaml to another user',
+        help: `remove "rootLogin"${user === lab.management.user ? ', or set management.user in lab.yaml to another user' : ''}`,
       }
     default:
       return { at: serviceLabPath('sshd'), help }

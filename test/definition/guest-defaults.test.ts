@@ -24,7 +24,11 @@ function load(defaults: string | null, ...guests: readonly string[]) {
     ['services/proxmox.yaml', 'version: 9'],
     ...(defaults === null ? [] : [['guest-defaults.yaml', defaults]]),
   ]
-  return parseAndValidateLab([...[...base, ...more].map(([path, text]) => ({ path, text })), ...files], '', renderers)
+  return parseAndValidateLab(
+    [...[...base, ...more].map(([path = '', text = '']) => ({ path, text })), ...files],
+    '',
+    renderers,
+  )
 }
 
 const listProblems = (...files: Parameters<typeof load>) =>

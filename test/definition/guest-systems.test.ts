@@ -129,7 +129,7 @@ test('"os: debian" renders the same as no "os"', () => {
   assert.equal(render({ ...files, 'guests/web.yaml': guest(110, 'os: debian\n') }).rendering, render(files).rendering)
 })
 
-test('a lab that logs in as another user can create other guests only', () => {
+test('a lab that logs in as another user can create guests', () => {
   const create = 'create: { image: "local:import/system.qcow2" }\n'
   const files = {
     'lab.yaml': base['lab.yaml']!.replace('network: lan', 'network: lan, user: anna'),
@@ -137,7 +137,7 @@ test('a lab that logs in as another user can create other guests only', () => {
     'guests/talos.yaml': guest(120, `os: other\n${create}`),
   }
   assert.equal(errors(files), [])
-  assert.equal(errors({ ...files, 'guests/web.yaml': guest(110, create) }), ['create-for-root create'])
+  assert.equal(errors({ ...files, 'guests/web.yaml': guest(110, create) }), [])
 })
 
 test('a change to or from "os: other" is explained, and the files stay', () => {

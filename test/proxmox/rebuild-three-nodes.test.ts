@@ -52,14 +52,15 @@ test('three containers are backed up; one was created by hand, and one has a sec
   user.commit({
     'services/proxmox.yaml': `${proxmox}backups: { storage: safe }\npools: { apps: { guests: [wiki, old] } }\n`,
     'services/custom.yaml': web.service,
-    'services/haproxy.yaml': haproxy,
     ...web.files,
     'guests/wiki.yaml': container(110, 'pve1', { after: ['db'], create: { disk: '1GiB' } }),
     'guests/db.yaml': container(120, 'pve2', { create: { disk: '1GiB', mounts: { '/data': { disk: '1GiB' } } } }),
     'guests/old.yaml': container(130, 'pve3', { memory: '1GiB', create: { features: ['nesting'] } }),
   })
-  // HAProxy is preinstalled on these nodes.
-  assert.not.match((await user.deploy('--adopt')).output, 'reboot')
+  assert.not.match((await user.deploy()).output, 'reboot')
+  // HAProxy is preinstalled, and its backend must be running.
+  user.commit({ 'services/haproxy.yaml': haproxy })
+  await user.deploy('--adopt')
   for (const [node, vmid, path] of notes)
     await nodes.sh(
       node,

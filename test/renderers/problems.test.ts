@@ -1232,7 +1232,6 @@ const planted: readonly Planted[] = [
   ['no-proxmox-node', 'proxmox', duo, pve(), { version: 8 }, /no node in the lab runs Proxmox VE/],
   ['create-without-service', 'proxmox', making, pve(), undefined, /"create", which requires the proxmox service/],
   ['create-without-proxmox', 'proxmox', making, ['hosts', 'rack2', 'platform'], 'debian', /does not run Proxmox VE/],
-  ['create-for-root', 'proxmox', making, ['management', 'user'], 'anna', /log in as anna/],
   ['image-of-a-container', 'proxmox', making, madeOf('files1', 'image'), 'local:import/x.qcow2', /from a template/],
   [
     'container-only',

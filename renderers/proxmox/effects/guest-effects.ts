@@ -8,6 +8,7 @@ import { bootDiskSlot } from '../guests/hardware-options.ts'
 import type { GuestBeforeAndAfter } from './guest-pairs.ts'
 import { describeNewGuestSource, listIgnoredSourceEdits } from './source-effects.ts'
 import { describeHardwareChanges, describeNewHardware } from './hardware-effects.ts'
+import { describeOptionChanges } from './option-effects.ts'
 
 const created = defineEffect('guest-created', 'info', 'Creates', 'guest', false)
 const listed = defineEffect('guest-listed', 'info', 'Adds', 'guest')
@@ -34,14 +35,17 @@ export function describeGuestChangeImpact(
 ): readonly LabEffect[] {
   if (next === undefined)
     return [unmanaged(name, `${name} is no longer managed. It keeps running, with its disks and files.`)]
+  const previous = old !== undefined && isCreated(old) ? ([before, old] as const) : null
+  const options = isCreated(next) ? describeOptionChanges(previous, [after, next]) : []
   if (old === undefined)
     return [
       isCreated(next) && next.guest.create.existing !== true
         ? describeNew(after, next)
         : listed(name, `${name} must already exist.`),
+      ...options,
     ]
   if (!isCreated(next)) return describeUnmanagedEdits(old, next)
-  if (!isCreated(old)) return [listed(name, `quorate manages the settings of ${name} from now on.`)]
+  if (!isCreated(old)) return [listed(name, `quorate manages the settings of ${name} from now on.`), ...options]
   const shapes = [resolveGuestHardwareSpec(before, old), resolveGuestHardwareSpec(after, next)] as const
   return [
     ...describeRename(old, next),
@@ -50,6 +54,7 @@ export function describeGuestChangeImpact(
     ...describeCreationEdits(old, next, ...shapes),
     ...listIgnoredSourceEdits([before, old], [after, next]).map((detail) => ignored(next.name, detail)),
     ...describeHardwareChanges(old.guest.create, next, shapes[1].storage),
+    ...options,
   ]
 }
 

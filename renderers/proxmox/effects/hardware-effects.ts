@@ -21,6 +21,7 @@ export function describeNewHardware(create: GuestCreateOptions): string {
     ...(create.firmware === 'uefi' ? [create.secureBoot === true ? 'UEFI with Secure Boot' : 'UEFI'] : []),
     ...listAddedDisks({}, create),
     ...listChanges({}, create),
+    ...(create.idmap === undefined ? [] : [`the ID map ${create.idmap.join('; ')}`]),
   ]
   const privileged = create.privileged === true ? ' It is privileged, so its root user is root on the node.' : ''
   return `${parts.length === 0 ? '' : ` It gets ${parts.join(', ')}.`}${privileged}`
@@ -66,7 +67,7 @@ function listSettings(create: GuestCreateOptions): readonly GuestConfigEntry[] {
 }
 
 function describeProperties(key: string, value: string): string {
-  const properties = value.split(',').slice(key.startsWith('bind/') ? 0 : 1)
+  const properties = value.split(',').slice(/^(?:bind|cdrom|nodedisk)\//.test(key) ? 0 : 1)
   return properties.length === 0 ? '' : ` (${properties.join(' ')})`
 }
 
@@ -110,14 +111,16 @@ function listCreationEdits(
       `${name} keeps its Secure Boot keys. To replace its EFI disk, and so its boot entries, run: qm set ${vmid} ${efiDisk}`,
     (old.privileged === true) !== (create.privileged === true) &&
       `${name} stays ${old.privileged === true ? 'privileged' : 'unprivileged'}. To change that, stop it, back it up, and run: pct restore ${vmid} BACKUP --force 1 --storage ${storage} --unprivileged ${create.privileged === true ? 0 : 1}`,
+    old.idmap?.toSorted().join() !== create.idmap?.toSorted().join() &&
+      `${name} keeps its lxc.idmap, because its files would change owners. Use the option "idmap" of a bind mount instead.`,
     bootDiskSlot(old) !== slot &&
       `The first disk of ${name} is not moved. Stop the VM, and run: qm set ${vmid} --delete ${bootDiskSlot(old)} && qm set ${vmid} --${slot} VOLUME --boot order=${slot}`,
-    ...Object.entries(create.disks ?? {}).map(([disk, { storage: target }]) => {
-      const previous = old.disks?.[disk]
+    ...Object.entries({ ...create.disks, ...create.mounts }).map(([disk, { storage: target }]) => {
+      const previous = old.disks?.[disk] ?? old.mounts?.[disk]
+      const move = disk.startsWith('/') ? `pct move-volume ${vmid} mpN` : `qm disk move ${vmid} ${disk}`
       const isMoved = previous !== undefined && target !== undefined && target !== (previous.storage ?? storage)
       return (
-        isMoved &&
-        `The disk ${disk} of ${name} is not moved. Before the deployment, run: qm disk move ${vmid} ${disk} ${target} --delete 1`
+        isMoved && `The disk ${disk} of ${name} is not moved. Before the deployment, run: ${move} ${target} --delete 1`
       )
     }),
   ].filter((text) => text !== false)

@@ -15,6 +15,8 @@ import { bootDiskKey } from './hardware-options.ts'
 import { containerCommand, planClone, vmCommands, type NewGuest } from './new-guest-options.ts'
 import { listNicNeeds } from './nics.ts'
 import { planVendorData } from './vendor-data.ts'
+import { completeIdMap } from './id-map.ts'
+import { pveStorageType } from '../storage.ts'
 
 export function planGuestCreation(lab: Lab): PerHost<GuestCreationPlan> {
   const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
@@ -49,7 +51,7 @@ function planGuest(
   const spec = resolveGuestHardwareSpec(lab, host)
   const source = resolveGuestSource(lab, host)
   const vendorData = planVendorData(lab, host)
-  const guest = { host, spec, vendorVolume: vendorData?.volume ?? null }
+  const guest = { host, spec, isThin: mayBeThin(lab, spec.storage), vendorVolume: vendorData?.volume ?? null }
   const creation = planCreation(guest, source)
   const isVm = type === 'vm'
   const growsImage = source.kind === 'image' && create.diskGiB === undefined
@@ -72,12 +74,20 @@ function planGuest(
     ...(vendorData === null ? {} : { vendorData }),
     ...(isSelfContained ? {} : { substitute: planSubstitute(lab, guest) }),
     ...(settings.length === 0 ? {} : { settings }),
+    ...(create.idmap === undefined ? {} : { idMap: completeIdMap(create.idmap) }),
+    ...(lab.management.user === 'root' ? {} : { keyUser: lab.management.user }),
     // The guest is added to the HA resources only once it exists. HA would otherwise look for a guest that is on no
     // node (pve-ha-manager 5.2.0, Manager.pm).
     ...(Object.hasOwn(resources, host.name) ? { namedIn: ['/etc/pve/ha/resources.cfg'] } : {}),
     needs: [...listNicNeeds(lab, node, spec.nics), `proxmox@${node}`],
     title: `${isVm ? 'VM' : 'container'} ${vmid} on ${node}: ${size}, ${describeGuestSource(source)}${extras.length === 0 ? '' : `, with ${extras.join(' and ')}`}`,
   }
+}
+
+/** On a storage that the lab does not define, a needless "discard" does no harm. */
+function mayBeThin(lab: Lab, id: string): boolean {
+  const storage = serviceDefinition<ProxmoxService>(lab, 'proxmox')?.storage?.[id]
+  return storage === undefined || !/^(?:lvm|iscsi.*)$/.test(pveStorageType(storage))
 }
 
 function planCreation(

@@ -13,6 +13,9 @@ import { findIneffectiveGuestSettings } from './ineffective-settings.ts'
 import { storageAcceptsContentOnNode } from './guest-spec.ts'
 import { findGuestSourceProblems } from './source-problems.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { findNicProblems } from './nic-problems.ts'
+import { findSubOptionProblems } from './sub-option-problems.ts'
+import { findIdMapProblems } from './id-map.ts'
 
 const containerOnlyKeys = ['template', 'features', 'mounts', 'swapMiB'] as const
 const yamlKeys = { template: 'template', features: 'features', mounts: 'mounts', swapMiB: 'swap' } as const
@@ -26,7 +29,10 @@ export function validateGuestCreateOptions(lab: Lab): readonly Finding[] {
         ...prerequisiteProblems(lab, host),
         ...guestTypeProblems(host),
         ...findGuestSourceProblems(lab, { ...host, guest: { ...host.guest, create: host.guest.create } }),
-        ...diskStorageProblems(lab, host),
+        ...listNamedStorages(host).flatMap((named) => diskStorageProblems(lab, host, named)),
+        ...findNicProblems(lab, host),
+        ...findSubOptionProblems(lab, host),
+        ...findIdMapProblems(host),
         ...findIneffectiveGuestSettings(lab, host),
         ...validateGuestHardware(lab, host),
       ]
@@ -43,10 +49,7 @@ function prerequisiteProblems(lab: Lab, host: VmOrContainerHost): readonly Findi
     const message = `${node.name} does not run Proxmox VE, and quorate can only create guests on Proxmox VE nodes`
     return [keyErrorFinding('create-without-proxmox', at, message, `remove "create", and create ${host.name} yourself`)]
   }
-  if (lab.management.user === 'root' || host.guest.os === 'other' || host.guest.create?.existing === true) return []
-  const message = `a new guest has only the root account, but quorate would log in as ${lab.management.user}`
-  const help = `remove "create" and create ${host.name} yourself, or set management.user to root in lab.yaml`
-  return [keyErrorFinding('create-for-root', at, message, help)]
+  return []
 }
 
 function guestTypeProblems(host: VmOrContainerHost): readonly Finding[] {
@@ -58,15 +61,23 @@ function guestTypeProblems(host: VmOrContainerHost): readonly Finding[] {
   })
 }
 
+type NamedStorage = readonly [id: string | undefined, ...path: readonly string[]]
+
+function listNamedStorages({ guest: { create = {} } }: VmOrContainerHost): readonly NamedStorage[] {
+  return [
+    [create.storage],
+    ...Object.entries(create.mounts ?? {}).map(([folder, { storage }]): NamedStorage => [storage, 'mounts', folder]),
+  ]
+}
+
 /** Checks only storages that the lab defines, because the others are known only to Proxmox VE. */
-function diskStorageProblems(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
-  const { type, node, create = {} } = host.guest
+function diskStorageProblems(lab: Lab, host: VmOrContainerHost, [id, ...path]: NamedStorage): readonly Finding[] {
+  const { type, node } = host.guest
   const storages = serviceDefinition<ProxmoxService>(lab, 'proxmox')?.storage ?? {}
   const content = type === 'vm' ? 'images' : 'rootdir'
-  const id = create.storage
   const storage = id === undefined || !Object.hasOwn(storages, id) ? undefined : storages[id]
   if (storage === undefined || storageAcceptsContentOnNode(storage, node, content)) return []
-  const at = hostLabPath(host, 'create', 'storage')
+  const at = hostLabPath(host, 'create', ...path, 'storage')
   const suitable = Object.keys(storages).filter((candidate) =>
     storageAcceptsContentOnNode(storages[candidate]!, node, content),
   )

@@ -92,10 +92,11 @@ function findStorageServers(lab: Lab, guests: readonly Host[]): ReadonlyMap<stri
 
 function listStorageUses(lab: Lab): readonly { readonly host: Host; readonly storage: string }[] {
   return listGuestsWithCreateOptions(lab).flatMap((host) => {
-    const { existing, storage: given, disks = {}, bindMounts = {} } = host.guest.create
+    const { existing, storage: given, disks, mounts, cdroms = {}, bindMounts = {} } = host.guest.create
     const storages = [
       existing === true ? given : resolveGuestHardwareSpec(lab, host).storage,
-      ...Object.values(disks).map((disk) => disk.storage),
+      ...Object.values({ ...disks, ...mounts }).map((disk) => disk.storage),
+      ...Object.values(cdroms).map((volume) => /^([^:]+):/.exec(volume)?.[1]),
       ...Object.values(bindMounts).map(({ source }) => /^\/mnt\/pve\/([^/]+)/.exec(source)?.[1]),
     ]
     return [...new Set(storages)].flatMap((storage) => (storage === undefined ? [] : [{ host, storage }]))

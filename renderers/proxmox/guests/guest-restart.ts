@@ -40,10 +40,11 @@ export function planGuestRestartForChanges(guest: ManagedPveGuestConfig, keys: r
   const tool = folder === 'lxc' ? 'pct' : 'qm'
   const vmid = /(\d+)\.conf$/.exec(guest.path)?.[1] ?? ''
   const isManual = guest.byHand === true || pendingKeys.every((key) => key.startsWith('mount/'))
+  const timeout = Math.max(stopSeconds, Number(/^startup: .*down=(\d+)/m.exec(guest.lines.join('\n'))?.[1] ?? 0))
   return {
-    acts: [{ run: [tool, 'reboot', vmid] }],
+    acts: [{ run: [tool, 'reboot', vmid, ...(timeout > stopSeconds ? ['--timeout', String(timeout)] : [])] }],
     interrupts: [],
-    maxSeconds: stopSeconds + bootSeconds[folder],
+    maxSeconds: timeout + bootSeconds[folder],
     restarts: {
       guest: guest.made ?? '',
       brings: pendingKeys

@@ -12,6 +12,7 @@ import { formatOptionLines } from './service-options.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { formatGuestReplicationJobs, listHaGuests } from '../ha/replication-jobs-and-ha-guests.ts'
+import { listSubOptionEntries } from './sub-options.ts'
 
 /**
  * The configuration keys that quorate manages for a guest. Disks, NICs and snapshots are left to Proxmox VE and the
@@ -61,9 +62,10 @@ export function buildManagedPveGuestConfigs(
     for (const guest of selectGuestsByNameOrTag(lab, [named])) add(guest, formatOptionLines(options), { named })
   for (const guest of listGuestsWithCreateOptions(lab)) {
     const configured = (all.get(guest.name)?.lines ?? []).map(lineKey)
-    const specLines = formatSpecLines(guest, resolveGuestHardwareSpec(lab, guest)).filter(
-      (line) => !configured.includes(lineKey(line)),
-    )
+    const specLines = [
+      ...formatSpecLines(guest, resolveGuestHardwareSpec(lab, guest)),
+      ...listSubOptionEntries(lab, guest).map((entry) => entry.join(': ')),
+    ].filter((line) => !configured.includes(lineKey(line)))
     const { restart, options } = guest.guest.create
     add(guest, specLines, {
       made: guest.name,
@@ -115,6 +117,7 @@ function formatSpecLines(
     ...mounts.map(
       ({ folder, diskGiB: size, backup }) => `mount${folder}: ${formatDiskSize(size)}${backup ? ',backup=1' : ''}`,
     ),
+    ...mounts.flatMap(({ folder, storage }) => line(`storage/mount${folder}`, storage)),
     ...line('onboot', create.boot === undefined ? undefined : onboot),
     ...line('startup', startup ?? undefined),
     ...line('swap', create.swapMiB),

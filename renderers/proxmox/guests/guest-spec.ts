@@ -16,10 +16,15 @@ export interface GuestHardwareSpec {
   readonly swapMiB: number | null
   /** For example "nesting=1". Empty if there are no features, and always for a VM. */
   readonly features: string
-  readonly mounts: readonly { readonly folder: string; readonly diskGiB: number; readonly backup: boolean }[]
+  readonly mounts: readonly {
+    readonly folder: string
+    readonly diskGiB: number
+    readonly backup: boolean
+    readonly storage?: string
+  }[]
   readonly nics: readonly GuestNic[]
   readonly onboot: 0 | 1
-  /** For example "order=2". Null if no start order is set. */
+  /** For example "order=2,up=30". Null if nothing of it is set. */
   readonly startup: string | null
   /** The guest's lab tags, such as "front;web". Empty if there are none. */
   readonly tags: string
@@ -44,7 +49,10 @@ export function listGuestsWithCreateOptions(lab: Lab): readonly GuestWithCreateO
 
 export function resolveGuestHardwareSpec(lab: Lab, host: GuestWithCreateOptions): GuestHardwareSpec {
   const { type, node, create } = host.guest
-  const { features = ['nesting'], mounts = {}, order } = create
+  const { features = ['nesting'], mounts = {}, order, startDelay, shutdownTimeout } = create
+  const startup = Object.entries({ order, up: startDelay, down: shutdownTimeout }).filter(
+    ([, value]) => value !== undefined,
+  )
   return {
     storage:
       create.storage ??
@@ -54,11 +62,12 @@ export function resolveGuestHardwareSpec(lab: Lab, host: GuestWithCreateOptions)
     memoryMiB: host.memoryMiB ?? defaultMemoryMiB[type],
     cores: create.cores ?? (type === 'vm' ? 1 : null),
     swapMiB: create.swapMiB ?? null,
-    features: type === 'vm' ? '' : features.map((feature) => `${feature}=1`).join(','),
-    mounts: Object.entries(mounts).map(([folder, { diskGiB, backup = true }]) => ({ folder, diskGiB, backup })),
+    features:
+      type === 'vm' ? '' : features.map((feature) => (feature.includes('=') ? feature : `${feature}=1`)).join(','),
+    mounts: Object.entries(mounts).map(([folder, mount]) => ({ folder, backup: true, ...mount })),
     nics: buildGuestNics(lab, host),
     onboot: create.boot === false ? 0 : 1,
-    startup: order === undefined ? null : `order=${order}`,
+    startup: startup.map((entry) => entry.join('=')).join(',') || null,
     tags: host.tags.join(';'),
   }
 }

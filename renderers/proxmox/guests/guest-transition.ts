@@ -11,6 +11,7 @@ import { planGuestRestartForChanges } from './guest-restart.ts'
 import { describeHardwareKey, isDeviceKey } from './hardware-lines.ts'
 import { isLiveHardwareChange } from './hardware-restart.ts'
 import type { ProxmoxSettings } from '../settings.ts'
+import { isPermanentSubOption } from '../../shared/formats/guest-sub-options.ts'
 
 export function guestConfigRolloutStrategy(
   before: PerHost<ProxmoxSettings>,
@@ -84,25 +85,28 @@ function refuseShrinkingDisks(previous: GuestEntry, current: GuestEntry): readon
   return [...diskSizesGiB(current)].flatMap(([disk, size]): readonly Refusal[] => {
     const oldSize = old.get(disk) ?? 0
     if (size >= oldSize) return []
-    const diskName = disk === 'disk' ? 'the disk' : describeHardwareKey(disk).replace(/^mount/, 'the disk at ')
+    const diskName = disk === 'disk' ? 'the disk' : describeHardwareKey(disk)
     const why = `${diskName} of ${current.made} would shrink from ${oldSize} to ${size} GiB, but Proxmox VE cannot shrink disks`
     return [{ kind: 'refuse', why, manual: `write  disk: ${oldSize}GiB  for that disk in guests/${current.made}.yaml` }]
   })
 }
 
 /**
- * Returns the keys whose change may need a restart, except NICs. Except for devices, keys that are removed from the lab
- * keep their value on the guest.
+ * Returns the keys whose change may need a restart, except NICs. Except for devices and sub-options, keys that are removed
+ * from the lab keep their value on the guest.
  */
 function changedKeys(previous: GuestEntry, current: GuestEntry): readonly string[] {
   const [old, next] = [parseConfig(previous), parseConfig(current)]
   const removed = [...old.keys()].filter((key) => isDeviceKey(key) && !next.has(key))
+  const unset = [...old.keys()].filter(
+    (key) => key.startsWith('option/') && !next.has(key) && !isPermanentSubOption(key),
+  )
   const changed = [...next].flatMap(([key, value]) => {
     // Only a changed backup flag counts for a mount point, because adding or growing a disk takes effect immediately.
     const isSame = key.startsWith('mount/') && hasBackup(old.get(key) ?? value) === hasBackup(value)
     return isSame || key.startsWith('card/') || old.get(key) === value ? [] : [key]
   })
-  return [...changed.filter((key) => !isLiveHardwareChange(key, old, next)), ...removed]
+  return [...[...changed, ...unset].filter((key) => !isLiveHardwareChange(key, old, next)), ...removed]
 }
 
 function hasBackup(disk: string): boolean {

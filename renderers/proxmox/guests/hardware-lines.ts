@@ -2,14 +2,18 @@
 import type { GuestCreateOptions } from '../../renderer.ts'
 import type { PciDevice, UsbDevice } from '../../shared/model/guest-create-options.ts'
 import { formatOptionValue } from './pass-through-options.ts'
+import { parseSubOptionKey } from '../../shared/formats/guest-sub-options.ts'
 
 export type GuestConfigEntry = readonly [key: string, value: string]
 
 /** The keys that are removed from the guest when they are removed from the lab. None of them holds data. */
 export const deviceKeyPrefixes = ['bind/', 'device/', 'pci/', 'usb/'] as const
 
+/** Like devices, but listed apart, so that guests without them keep their manifest. */
+export const attachedDrivePrefixes = ['cdrom/', 'nodedisk/'] as const
+
 export function isDeviceKey(key: string): boolean {
-  return deviceKeyPrefixes.some((prefix) => key.startsWith(prefix))
+  return [...deviceKeyPrefixes, ...attachedDrivePrefixes].some((prefix) => key.startsWith(prefix))
 }
 
 /** Omits the firmware and `privileged`, which are only set at creation. */
@@ -41,7 +45,7 @@ function listDiskEntries({ disks = {}, tpm }: GuestCreateOptions): readonly Gues
 }
 
 export function listDeviceEntries(create: GuestCreateOptions): readonly GuestConfigEntry[] {
-  const { bindMounts = {}, devices = {}, pci = [], usb = [] } = create
+  const { bindMounts = {}, devices = {}, pci = [], usb = [], cdroms = {}, nodeDisks = {} } = create
   return [
     ...Object.entries(bindMounts).map(([folder, { source, readOnly, shared }]): GuestConfigEntry => {
       return [`bind${escapePath(folder)}`, joinProperties(source, readOnly && 'ro=1', shared && 'shared=1')]
@@ -52,6 +56,8 @@ export function listDeviceEntries(create: GuestCreateOptions): readonly GuestCon
     }),
     ...pci.map(formatPciEntry),
     ...usb.map(formatUsbEntry),
+    ...Object.entries(cdroms).map(([slot, volume]) => [`cdrom/${slot}`, volume] as const),
+    ...Object.entries(nodeDisks).map(([slot, { device }]) => [`nodedisk/${slot}`, device] as const),
   ]
 }
 
@@ -69,8 +75,15 @@ export function formatUsbEntry({ id, port, mapping, usb3 }: UsbDevice): GuestCon
 
 /** Names the hardware behind a key, as in "the PCI device 0000:01:00". Other keys are returned unchanged. */
 export function describeHardwareKey(key: string): string {
+  const option = parseSubOptionKey(key)
+  if (option !== null) return `${option.name} of ${describeHardwareKey(option.owner)}`
+  if (key === 'rootfs') return 'the root disk'
   const [, kind, name = ''] = /^([a-z]+)\/(.*)/.exec(key.replaceAll('%3A', ':').replace('mapping=', '')) ?? []
   if (kind === 'bind') return `the bind mount at /${name}`
+  if (kind === 'mount') return `the disk at /${name}`
+  if (kind === 'card') return `the NIC on ${name}`
+  if (kind === 'cdrom') return `the CD drive ${name}`
+  if (kind === 'nodedisk') return `the physical disk ${name}`
   if (kind === 'device') return `the device /${name}`
   if (kind === 'pci') return `the PCI device ${key.includes('=') ? name : name.replaceAll('-', ':')}`
   if (kind === 'usb') return `the USB device ${name.replace(/^(\w{4})-(\w{4})$/, '$1:$2')}`
@@ -84,7 +97,7 @@ export function formatDiskSize(gibibytes: number): string {
 }
 
 /** A key ends at the first colon. */
-function escapePath(path: string): string {
+export function escapePath(path: string): string {
   return path.replaceAll(':', '%3A')
 }
 

@@ -15,8 +15,8 @@ import type { VmOrContainerHost } from './select-guests.ts'
 import { listServiceOptionLines } from './service-options.ts'
 
 const keysByType = {
-  vm: ['cpu', 'machine', 'firmware', 'secureBoot', 'tpm', 'bootDisk', 'disks', 'pci', 'usb'],
-  lxc: ['privileged', 'bindMounts', 'devices'],
+  vm: ['cpu', 'machine', 'firmware', 'secureBoot', 'tpm', 'bootDisk', 'disks', 'nodeDisks', 'cdroms', 'pci', 'usb'],
+  lxc: ['privileged', 'idmap', 'bindMounts', 'devices'],
 } as const
 
 /** qemu-server 9.2.6, USB.pm. */
@@ -26,8 +26,13 @@ export function validateGuestHardware(lab: Lab, host: VmOrContainerHost): readon
   const { type, create = {} } = host.guest
   const problems =
     type === 'vm'
-      ? [...firmwareProblems(host, create), ...slotProblems(host, create), ...passthroughProblems(lab, host, create)]
-      : bindMountProblems(host, create)
+      ? [
+          ...firmwareProblems(host, create),
+          ...slotProblems(host, create),
+          ...nodeDiskProblems(lab, host, create),
+          ...passthroughProblems(lab, host, create),
+        ]
+      : [...bindMountProblems(host, create), ...featureProblems(host, create)]
   return [
     ...wrongTypeProblems(host, create),
     ...problems,
@@ -64,10 +69,57 @@ function cloneProblems(host: VmOrContainerHost, create: GuestCreateOptions): rea
 }
 
 function slotProblems(host: VmOrContainerHost, create: GuestCreateOptions): readonly Finding[] {
-  const slot = bootDiskSlot(create)
-  if (create.disks?.[slot] === undefined) return []
-  const at = hostLabPath(host, 'create', 'disks', slot)
-  return [keyErrorFinding('disk-slot-taken', at, `${slot} is the first disk`, 'use "disk" for it, or a free slot')]
+  const owners = new Map([[bootDiskSlot(create), 'disk']])
+  return (['disks', 'nodeDisks', 'cdroms'] as const).flatMap((key) =>
+    Object.keys(create[key] ?? {}).flatMap((slot) => {
+      const owner = owners.get(slot)
+      owners.set(slot, key)
+      if (owner === undefined) return []
+      const message = owner === 'disk' ? `${slot} is the first disk` : `"${owner}" already uses ${slot}`
+      const help = key === 'disks' ? 'use "disk" and "diskOptions" for it, or a free slot' : 'use a free slot'
+      return [keyErrorFinding('disk-slot-taken', hostLabPath(host, 'create', key, slot), message, help)]
+    }),
+  )
+}
+
+function nodeDiskProblems(
+  lab: Lab,
+  host: VmOrContainerHost,
+  { nodeDisks = {} }: GuestCreateOptions,
+): readonly Finding[] {
+  return Object.entries(nodeDisks).flatMap(([slot, { device }]) => {
+    const other = Object.values(lab.hosts).find(
+      ({ name, guest }) =>
+        guest?.node === host.guest.node &&
+        Object.entries(guest.create?.nodeDisks ?? {}).some(
+          ([key, disk]) => disk.device === device && (name !== host.name || key !== slot),
+        ),
+    )
+    const at = hostLabPath(host, 'create', 'nodeDisks', slot, 'device')
+    return other === undefined
+      ? []
+      : [
+          errorFinding(
+            'device-listed-twice',
+            at,
+            `${other.name} has this disk too, and two writers would corrupt it`,
+            'remove one of the two entries',
+          ),
+        ]
+  })
+}
+
+function featureProblems(host: VmOrContainerHost, { features = [] }: GuestCreateOptions): readonly Finding[] {
+  const types = features.flatMap((feature) => feature.split('=').slice(1))
+  if (types.length < 2) return []
+  return [
+    errorFinding(
+      'option-set-twice',
+      hostLabPath(host, 'create', 'features'),
+      '"mount" is listed twice',
+      `write  mount=${types.join(';')}`,
+    ),
+  ]
 }
 
 function passthroughProblems(lab: Lab, host: VmOrContainerHost, create: GuestCreateOptions): readonly Finding[] {
@@ -130,8 +182,8 @@ function optionProblems(lab: Lab, host: VmOrContainerHost, { options }: GuestCre
   const serviceLines = listServiceOptionLines(lab, host)
   return Object.entries(options).flatMap(([key, value]) => {
     const at = hostLabPath(host, 'create', 'options', key)
-    // quorate never logs in to such a guest, so its account can have any name.
-    const isAccount = key === 'ciuser' && host.guest.os === 'other'
+    const isUserName = host.guest.type === 'vm' && /^[a-z_][\w.-]{0,31}$/.test(String(value))
+    const isAccount = key === 'ciuser' && (host.guest.os === 'other' || isUserName)
     const refusal = isAccount ? null : findOptionKeyRefusal(host.guest.type, key, value)
     if (refusal !== null) return [keyErrorFinding('option-refused', at, `"${key}" ${refusal.reason}`, refusal.help)]
     if (serviceLines.some((line) => line.startsWith(`${key}: `))) {

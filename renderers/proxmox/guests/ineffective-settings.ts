@@ -37,7 +37,10 @@ function findBadMounts(host: VmOrContainerHost): readonly Finding[] {
 
 function findIgnoredByHa(host: VmOrContainerHost): readonly Finding[] {
   const { create, lossMinutes } = host.guest
-  const keys = [...(create?.boot === false ? ['boot'] : []), ...(create?.order === undefined ? [] : ['order'])]
+  const keys = [
+    ...(create?.boot === false ? ['boot'] : []),
+    ...(['order', 'startDelay'] as const).filter((key) => create?.[key] !== undefined),
+  ]
   return (lossMinutes === undefined ? [] : keys).map((key) => {
     const message = `"${key}" has no effect, because HA decides when ${host.name} starts`
     return warningFinding('no-effect', hostLabPath(host, 'create', key), message, `remove "${key}" or "survives"`)

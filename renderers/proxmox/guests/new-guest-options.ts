@@ -14,6 +14,8 @@ type CommandOptions = Readonly<Record<string, string | number | null>>
 export interface NewGuest {
   readonly host: GuestWithCreateOptions
   readonly spec: GuestHardwareSpec
+  /** Whether the storage of the first disk can take back the space that a VM frees. */
+  readonly isThin: boolean
   /** The volume of the VM's vendor file. */
   readonly vendorVolume: string | null
 }
@@ -22,7 +24,7 @@ export function containerCommand({ host, spec }: NewGuest): readonly string[] {
   const { storage, diskGiB, mounts, nics, swapMiB, features } = spec
   const disks = mounts.map((mount, index) => {
     const backup = mount.backup ? ',backup=1' : ''
-    return [`mp${index}`, `${storage}:${mount.diskGiB},mp=${mount.folder}${backup}`] as const
+    return [`mp${index}`, `${mount.storage ?? storage}:${mount.diskGiB},mp=${mount.folder}${backup}`] as const
   })
   const options = {
     hostname: host.name,
@@ -52,13 +54,14 @@ export function vmCommands(
   const [drive = 'scsi30'] = listCloudInitSlots(host).filter((slot) => isImage || slot !== cdrom)
   // Most installers ignore a cloud-init drive. Talos's "nocloud" ISO reads its address from it.
   const hasDrive = isImage || guest.vendorVolume !== null || /nocloud/i.test(download?.url ?? volume)
+  const discard = guest.isThin ? ',discard=on' : ''
   const options: CommandOptions = {
     name: host.name,
     ostype: 'l26',
     cpu: 'x86-64-v2-AES',
     agent: os === 'other' ? null : 1,
     scsihw: 'virtio-scsi-single',
-    [disk]: isImage ? `${storage}:0,import-from=${volume}` : `${storage}:${diskGiB}`,
+    [disk]: isImage ? `${storage}:0${discard},import-from=${volume}` : `${storage}:${diskGiB}${discard}`,
     // The firmware skips the disk while it is empty, and boots the installed system afterwards.
     boot: isImage ? `order=${disk}` : `order=${disk};${cdrom}`,
     ...(isImage ? {} : { [cdrom]: `${volume},media=cdrom` }),
@@ -86,11 +89,15 @@ export function planClone(guest: NewGuest, source: number): GuestClonePlan {
     onboot: spec.onboot,
     ...hardwareCreateOptions(host, spec.storage),
   }
-  const needsDrive = type === 'vm' && (isManaged || guest.vendorVolume !== null)
+  const isStatic = Object.values(host.addresses).some(({ byDhcp }) => byDhcp !== true)
+  const needsDrive = type === 'vm' && (isManaged || isStatic || guest.vendorVolume !== null)
   return {
     source,
     options: Object.fromEntries(listOptions(options)),
     ...(type === 'lxc' ? { privileged: create.privileged === true } : {}),
+    ...(type === 'vm' && (create.diskGiB ?? create.diskOptions) !== undefined
+      ? { bootDisk: bootDiskSlot(create) }
+      : {}),
     // The template's machine type is not known, so SCSI comes first.
     ...(needsDrive ? { cloudInitSlots: listFreeSlots(host, ['scsi30', 'scsi29', 'ide2']) } : {}),
   }
@@ -116,7 +123,10 @@ function listCloudInitSlots(host: GuestWithCreateOptions): readonly string[] {
 }
 
 function listFreeSlots({ guest: { create } }: GuestWithCreateOptions, slots: readonly string[]): readonly string[] {
-  return slots.filter((slot) => slot !== bootDiskSlot(create) && !Object.hasOwn(create.disks ?? {}, slot))
+  return slots.filter(
+    (slot) =>
+      slot !== bootDiskSlot(create) && !Object.hasOwn({ ...create.disks, ...create.nodeDisks, ...create.cdroms }, slot),
+  )
 }
 
 function commonOptions({ memoryMiB, cores, onboot, startup, tags }: GuestHardwareSpec): CommandOptions {

@@ -1,7 +1,7 @@
 /** Builds the NICs of a new guest, one for each of its networks, in network order. */
-import { findUplinkNetwork } from '../../shared/network/guest-networks.ts'
+import { findUplinkNetwork, locateGuestNic } from '../../shared/network/guest-networks.ts'
 import { findContainingSubnet } from '../../shared/network/subnet.ts'
-import { networkAttachmentId, type Id, type InterfaceAddress, type Lab } from '../../renderer.ts'
+import { networkAttachmentId, type Id, type InterfaceAddress, type Lab, type Network } from '../../renderer.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
 
 export interface GuestNic {
@@ -17,13 +17,15 @@ export interface GuestNic {
 
 export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly GuestNic[] {
   const defaultRoutes = { 4: findGateway(lab, host, 4), 6: findGateway(lab, host, 6) }
-  return Object.values(host.addresses).map(({ network, addresses, byDhcp, mac, inherit }) => {
-    const { bridge, vlan, mtu } = lab.networks[network]!
+  return Object.values(host.addresses).map((attachment) => {
+    const { network, addresses, byDhcp, mac, inherit, options = {} } = attachment
+    const { bridge, vlan, mtu: networkMtu } = locateGuestNic(lab, attachment)
+    const { ip6, mtu = inherit === false ? null : networkMtu } = options
     const ip = ([4, 6] as const).flatMap((family) => {
       if (family === 4 && byDhcp === true) return ['ip=dhcp']
       // Proxmox VE supports one address per family on a NIC.
       const address = addresses.find((candidate) => candidate.family === family)
-      if (address === undefined) return []
+      if (address === undefined) return family === 6 && ip6 !== undefined ? [`ip6=${ip6}`] : []
       const route = defaultRoutes[family]
       const suffix = family === 4 ? '' : '6'
       return [
@@ -31,7 +33,7 @@ export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly Gues
         ...(route?.network === network ? [`gw${suffix}=${route.address}`] : []),
       ]
     })
-    const at = [...ip, ...(mtu === null || inherit === false ? [] : [`mtu=${mtu}`])].toSorted()
+    const at = [...ip, ...(mtu === null ? [] : [`mtu=${mtu}`])].toSorted()
     return {
       network,
       bridge: bridge ?? '',
@@ -71,10 +73,14 @@ export function vmNicOptions(nics: readonly GuestNic[]): Readonly<Record<string,
 
 /** The lines of the guest's managed configuration that describe its NICs. guest-nics.sh explains the keys. */
 export function formatNicLines(nics: readonly GuestNic[]): readonly string[] {
-  return nics.flatMap(({ bridge, vlan, mac, at }) => {
-    const id = vlan === undefined ? bridge : `${bridge}/${vlan}`
+  return nics.flatMap((nic) => {
+    const [{ mac, at }, id] = [nic, formatNicId(nic)]
     return [`card/${id}: ${at.join(',')}`, ...(mac === undefined ? [] : [`mac/${id}: ${mac}`])]
   })
+}
+
+export function formatNicId({ bridge, vlan }: Pick<Network, 'bridge' | 'vlan'>): string {
+  return vlan === undefined ? `${bridge}` : `${bridge}/${vlan}`
 }
 
 /** The node's network attachments that must be up before the guest starts. */
@@ -83,7 +89,11 @@ export function listNicNeeds(lab: Lab, node: string, nics: readonly GuestNic[]):
   const uplinks = nics.map(
     ({ network }) => (host === undefined ? null : findUplinkNetwork(lab, host, network)) ?? network,
   )
-  return [...new Set(uplinks)].map((network) => networkAttachmentId(network, node))
+  const otherBridges = nics.flatMap(({ network, bridge }) => (lab.networks[network]?.bridge === bridge ? [] : [bridge]))
+  const others = Object.keys(host?.addresses ?? {}).filter((name) =>
+    otherBridges.includes(lab.networks[name]?.bridge ?? ''),
+  )
+  return [...new Set([...uplinks, ...others])].map((network) => networkAttachmentId(network, node))
 }
 
 function tagOption(vlan: number | undefined): readonly string[] {

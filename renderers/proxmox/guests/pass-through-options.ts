@@ -31,8 +31,8 @@ const labKeys: Readonly<Record<string, string>> = {
   'efidisk#': 'create.firmware', features: 'create.features', hostname: 'the name of the file',
   'hostpci#': 'create.pci', 'ide#': 'create.disks', 'ipconfig#': 'addresses', machine: 'create.machine',
   memory: 'memory', 'mp#': 'create.mounts or create.bindMounts', name: 'the name of the file', 'net#': 'addresses',
-  onboot: 'create.boot', rootfs: 'create.disk', 'sata#': 'create.disks', 'scsi#': 'create.disks', smp: 'create.cores',
-  startup: 'create.order', swap: 'create.swap', tags: 'tags', 'tpmstate#': 'create.tpm',
+  onboot: 'create.boot', rootfs: 'create.disk and create.diskOptions', 'sata#': 'create.disks', 'scsi#': 'create.disks', smp: 'create.cores',
+  startup: 'create.order, create.startDelay and create.shutdownTimeout', swap: 'create.swap', tags: 'tags', 'tpmstate#': 'create.tpm',
   unprivileged: 'create.privileged', 'usb#': 'create.usb', 'virtio#': 'create.disks',
 }
 
@@ -45,7 +45,12 @@ const refusals: ReadonlyMap<string, OptionRefusal> = new Map([
     'is a parameter of the call, not a configuration key',
     'remove it',
   ),
-  ...refuseAll('args hookscript lxc', 'can run commands as root on the node', byHand),
+  ...refuseAll('args hookscript', 'can run commands as root on the node', byHand),
+  ...refuseAll(
+    'lxc',
+    'is raw LXC configuration, which pct cannot set or validate',
+    'remove it, and add it to /etc/pve/lxc/VMID.conf, where quorate leaves it alone',
+  ),
   ...refuseAll('cipassword env password', 'can hold a secret, which would be readable in git', byHand),
   ...refuseAll('ciuser ssh-public-keys sshkeys', "controls quorate's SSH access to the guest", 'remove it'),
   ...refuseAll('parallel# serial# unused# virtiofs#', 'is a disk or a device of the node', byHand),
@@ -73,6 +78,8 @@ const fullNames = [
 /** Returns why the key may not be in `create.options`, or null if it may. */
 export function findOptionKeyRefusal(type: GuestType, key: string, value?: OptionValue): OptionRefusal | null {
   if (fullNames.includes(key) || (type === 'vm' && /^serial\d$/.test(key) && value === 'socket')) return null
+  const specific = findKeyForValue(key, String(value))
+  if (specific !== null) return { reason: 'has a key of its own', help: `use ${specific}` }
   const spell = (name: string) => name.replaceAll(/[-_]/g, '')
   const name = spell(key.replace(/\..*/, '').replace(/\d+$/, '#'))
   const exact = [...refusals].find(([refused]) => spell(refused) === name)
@@ -82,6 +89,18 @@ export function findOptionKeyRefusal(type: GuestType, key: string, value?: Optio
   if (meant === undefined) return null
   const reason = `is an abbreviation or another spelling of "${meant.replace('#', '0')}"`
   return { reason, help: refusals.get(meant)?.help ?? `write ${meant}` }
+}
+
+function findKeyForValue(key: string, value: string): string | null {
+  if (key === 'lxc.idmap') return 'create.idmap, or the option "idmap" of a bind mount'
+  if (/^net\d+$/.test(key)) return 'addresses, where each NIC takes "mac", "bridge", "vlan" and "options"'
+  if (/^usb\d+$/.test(key) && value.includes('spice')) return '"usb" under "guests" in services/proxmox.yaml'
+  if (!/^(?:ide|sata|scsi|virtio)\d+$/.test(key)) return null
+  if (value.includes('cloudinit')) return 'create.cloudInit; a VM from an image gets its cloud-init drive without that'
+  if (/media=cdrom|:iso\//.test(value)) return 'create.cdroms'
+  return value.includes('/dev/')
+    ? 'create.nodeDisks'
+    : 'create.disk and create.diskOptions for the first disk, and create.disks for the others'
 }
 
 /** A value is one line. Only a description can have other characters than ASCII, because Proxmox VE encodes it. */

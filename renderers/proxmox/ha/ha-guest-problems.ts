@@ -39,7 +39,7 @@ export function validateGuestsCanFailOver(lab: Lab): readonly Finding[] {
     : [
         ...all.slice(0, 1).map(() => watchdogWarning(all)),
         ...memoryWarnings(lab, all),
-        ...all.flatMap((each) => mappingWarnings(each, service)),
+        ...all.flatMap((each) => [...mappingWarnings(each, service), ...isoWarnings(each, service)]),
       ]
 }
 
@@ -82,6 +82,22 @@ function failoverProblems(haGuest: HaGuest, { ha, storage = {} }: ProxmoxService
       `give another node the same storage and networks, ${secondGuestHint}`,
     ),
   ]
+}
+
+function isoWarnings({ host }: HaGuest, { storage = {} }: ProxmoxService): readonly Finding[] {
+  return Object.entries(host.guest.create?.cdroms ?? {}).flatMap(([slot, volume]) => {
+    const found = storage[volume.split(':')[0] ?? '']
+    if (volume === 'none' || (found !== undefined && isSharedStorage(found))) return []
+    const message = `${host.name} cannot migrate with this ISO, and starts only on nodes that have the file`
+    return [
+      warningFinding(
+        'survives-with-iso',
+        hostLabPath(host, 'create', 'cdroms', slot),
+        message,
+        'write none, or use a shared storage',
+      ),
+    ]
+  })
 }
 
 /** The mapping is not in the lab, so only the administrator knows which nodes have the device. */

@@ -106,7 +106,9 @@ export function findGuestHaPlacementRule(guest: string, ha: PveHaDefinition | un
 
 /** Returns the storages of all the guest's disks. `first` is that of its first disk, if known. */
 export function listDiskStorages({ guest }: Pick<Host, 'guest'>, first: string | null): readonly string[] {
-  const additional = Object.values(guest?.create?.disks ?? {}).flatMap(({ storage }) => storage ?? [])
+  const additional = Object.values({ ...guest?.create?.disks, ...guest?.create?.mounts }).flatMap(
+    ({ storage }) => storage ?? [],
+  )
   return [...new Set([...(first === null ? [] : [first]), ...additional])]
 }
 

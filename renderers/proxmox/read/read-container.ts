@@ -10,33 +10,41 @@ import {
   type GuestConfigReader,
 } from './guest-config-reader.ts'
 import { parsePvePropertyString, isPveTrue } from '../../shared/formats/parse-property-string.ts'
+import { importSubOptions } from './read-sub-options.ts'
 
-const supportedFeatures: readonly string[] = ['fuse', 'keyctl', 'nesting']
+const supportedFeatures: readonly string[] = ['force_rw_sys', 'fuse', 'keyctl', 'mknod', 'nesting']
 
 export function importContainerKeys(config: GuestConfigReader): GuestCreateOptions {
-  const rootfs = readGuestVolume(config.take('rootfs') ?? '')
+  const rootValue = config.take('rootfs') ?? ''
+  const rootfs = readGuestVolume(rootValue)
   const isRootSupported = rootfs.storage !== undefined && rootfs.diskGiB !== undefined
   if (!isRootSupported) config.leave(describeUnsupportedVolume('rootfs', rootfs))
   const swapMiB = parseWholeNumber(config.take('swap'))
   const features = [...parsePvePropertyString(config.take('features') ?? '')]
-    .filter(([name, value]) => isPveTrue(value) && supportedFeatures.includes(name))
-    .map(([name]) => name)
+    .filter(([name, value]) => name === 'mount' || (isPveTrue(value) && supportedFeatures.includes(name)))
+    .map(([name, value]) => (name === 'mount' ? `mount=${value}` : name))
   // Proxmox VE detects both from the template.
   const [ostype] = [config.take('ostype'), config.take('arch')]
-  return omitEmptyValues({
+  const keys = omitEmptyValues({
     // If the container were lost, the default template or disk size would create a different one.
     existing: ostype === 'debian' && isRootSupported ? undefined : (true as const),
     storage: rootfs.storage,
     diskGiB: rootfs.storage === undefined ? undefined : rootfs.diskGiB,
-    swapMiB: swapMiB === 0 ? undefined : swapMiB,
+    diskOptions: importSubOptions(config, 'rootfs', 'rootfs', rootValue),
+    swapMiB,
     privileged: isPveTrue(config.take('unprivileged')) ? undefined : true,
     features: features.toSorted(),
-    ...importMountPoints(config),
+    ...importMountPoints(config, rootfs.storage),
     devices: importDevices(config),
   })
+  // Without the key, a new container would get "nesting".
+  return { ...keys, features: keys.features ?? [] }
 }
 
-function importMountPoints(config: GuestConfigReader): Pick<GuestCreateOptions, 'mounts' | 'bindMounts'> {
+function importMountPoints(
+  config: GuestConfigReader,
+  rootStorage: string | undefined,
+): Pick<GuestCreateOptions, 'mounts' | 'bindMounts'> {
   const mounts: Record<string, VmDisk> = {}
   const bindMounts: Record<string, BindMount> = {}
   for (const [key, value] of config.takeAll(/^mp\d+$/)) {
@@ -47,9 +55,20 @@ function importMountPoints(config: GuestConfigReader): Pick<GuestCreateOptions, 
     else if (source.startsWith('/dev/')) config.leave(`${key} (a block device of the node)`)
     else if (source.startsWith('/')) {
       const flags = { readOnly: trueIfSet(properties.get('ro')), shared: trueIfSet(properties.get('shared')) }
-      bindMounts[folder] = { source, ...omitEmptyValues(flags) }
+      bindMounts[folder] = {
+        source,
+        ...omitEmptyValues({ ...flags, options: importSubOptions(config, 'bindMounts', key, value) }),
+      }
     } else if (storage === undefined || diskGiB === undefined) config.leave(describeUnsupportedVolume(key, volume))
-    else mounts[folder] = { diskGiB, backup: isPveTrue(properties.get('backup')) }
+    else
+      mounts[folder] = {
+        diskGiB,
+        backup: isPveTrue(properties.get('backup')),
+        ...omitEmptyValues({
+          storage: storage === rootStorage ? undefined : storage,
+          options: importSubOptions(config, 'mounts', key, value),
+        }),
+      }
   }
   return { mounts, bindMounts }
 }

@@ -11,6 +11,7 @@ import {
 import { parsePvePropertyString, isPveTrue } from '../../shared/formats/parse-property-string.ts'
 import { importContainerKeys } from './read-container.ts'
 import { importVmKeys } from './read-vm.ts'
+import { omitDefaultIdRanges } from '../guests/id-map.ts'
 
 type GuestType = GuestImportFact['type']
 
@@ -22,22 +23,27 @@ const ignoredKeys = /^(?:hostname|name|net\d+|ipconfig\d+|tags|description|diges
 
 export function importGuestSettings(
   type: GuestType,
-  { values, pendingKeys, snapshots }: ParsedGuestConfig,
+  { current, values, pendingKeys, snapshots }: ParsedGuestConfig,
 ): Pick<GuestImportFact, 'create' | 'memoryMiB' | 'unmanaged' | 'pendingKeys' | 'whyNoCreate'> {
   if (type === 'lxc' && !values.has('rootfs')) return { whyNoCreate: 'its root disk is not on a storage' }
   const config = createGuestConfigReader(values)
   config.takeAll(ignoredKeys)
   const memoryMiB = parseWholeNumber(parsePvePropertyString(config.take('memory') ?? '', 'current').get('current'))
   const onboot = config.take('onboot')
-  const create = omitEmptyValues({
-    ...(type === 'lxc' ? importContainerKeys(config) : importVmKeys(config, values.get('boot') ?? '')),
+  const startup = parsePvePropertyString(config.take('startup') ?? '', 'order')
+  const idMap = config.take('lxc.idmap') === undefined ? [] : current.filter(({ key }) => key === 'lxc.idmap')
+  const ofType = type === 'lxc' ? importContainerKeys(config) : importVmKeys(config, values.get('boot') ?? '')
+  const common = omitEmptyValues({
+    idmap: omitDefaultIdRanges(idMap.map(({ value }) => value.replaceAll(/\s+/g, ' '))),
     cores: parseWholeNumber(config.take('cores')),
     boot: onboot === undefined ? undefined : isPveTrue(onboot),
-    order: parseWholeNumber(parsePvePropertyString(config.take('startup') ?? '', 'order').get('order')),
+    order: parseWholeNumber(startup.get('order')),
+    startDelay: parseWholeNumber(startup.get('up')),
+    shutdownTimeout: parseWholeNumber(startup.get('down')),
     options: importOptions(type, config),
   })
   const unmanaged = [...config.left, ...[...snapshots.keys()].map((name) => `the snapshot "${name}"`)]
-  return { create, ...omitEmptyValues({ memoryMiB, unmanaged, pendingKeys }) }
+  return { create: { ...ofType, ...common }, ...omitEmptyValues({ memoryMiB, unmanaged, pendingKeys }) }
 }
 
 /** Takes all remaining keys, so it runs last. */

@@ -3,6 +3,8 @@ import type { ImportFact, GuestImportFact, RunningHost } from '../../renderer.ts
 import { parseGuestConfig, type ParsedGuestConfig } from '../../shared/formats/parse-guest-config.ts'
 import { parsePvePropertyString, isPveTrue } from '../../shared/formats/parse-property-string.ts'
 import { importGuestSettings } from './read-create-options.ts'
+import { importSubOptions } from './read-sub-options.ts'
+import { omitEmptyValues, parseWholeNumber } from './guest-config-reader.ts'
 
 type GuestType = GuestImportFact['type']
 
@@ -26,21 +28,28 @@ function importGuest(config: ParsedGuestConfig, type: GuestType, vmid: number, n
   const name = (values.get(type === 'lxc' ? 'hostname' : 'name') ?? `guest-${vmid}`).split('.')[0]?.toLowerCase() ?? ''
   // A container's ostype names its distribution. A VM's only names a kernel, such as "l26".
   const ostype = type === 'lxc' ? values.get('ostype') : undefined
+  const settings = importGuestSettings(type, config)
+  const unmanaged = [...(settings.unmanaged ?? [])]
   return {
     kind: 'guest',
     name,
     type,
     vmid,
     node,
-    feet: importNics(type, values),
+    feet: importNics(type, values, (what) => void unmanaged.push(what)),
     ...(ostype === 'debian' ? {} : { os: ostype === 'ubuntu' ? 'ubuntu' : 'other' }),
     ...(isPveTrue(values.get('template')) ? { isTemplate: true } : {}),
-    ...importGuestSettings(type, config),
+    ...settings,
+    ...omitEmptyValues({ unmanaged }),
   }
 }
 
 /** Sorted by number, because a deployment manages the first NIC in each network. */
-function importNics(type: GuestType, values: ParsedGuestConfig['values']): GuestImportFact['feet'] {
+function importNics(
+  type: GuestType,
+  values: ParsedGuestConfig['values'],
+  leave: (what: string) => void,
+): GuestImportFact['feet'] {
   const numbers = [...values.keys()].flatMap((key) => /^net(\d+)$/.exec(key)?.[1] ?? []).map(Number)
   return numbers
     .toSorted((a, b) => a - b)
@@ -50,12 +59,20 @@ function importNics(type: GuestType, values: ParsedGuestConfig['values']): Guest
       const ipValues = (...keys: readonly string[]) => keys.flatMap((ipKey) => ipConfig.get(ipKey) ?? [])
       // Proxmox VE does not know the address of a VM that configures its own network. Most installers default to DHCP.
       const byDhcp = ipConfig.get('ip') === 'dhcp' || (type === 'vm' && ipValues('ip', 'ip6').length === 0)
+      const options = {
+        ...importSubOptions({ leave }, 'nic', `net${number}`, values.get(`net${number}`) ?? ''),
+        ...omitEmptyValues({
+          ip6: ipValues('ip6').find((each) => !each.includes('/')),
+          mtu: parseWholeNumber(nic.get('mtu')),
+        }),
+      }
       return {
         bridge: nic.get('bridge') ?? '',
         ...(nic.has('tag') ? { tag: nic.get('tag') ?? '' } : {}),
         addresses: ipValues('ip', 'ip6').filter((address) => address.includes('/')),
         gateways: ipValues('gw', 'gw6'),
         ...(byDhcp ? { byDhcp } : {}),
+        ...omitEmptyValues({ options }),
       }
     })
 }

@@ -1,6 +1,6 @@
 /** Derives the `create` keys that only VMs have. */
 import type { GuestCreateOptions } from '../../renderer.ts'
-import type { PciDevice, UsbDevice } from '../../shared/model/guest-create-options.ts'
+import type { PciDevice, UsbDevice, NodeDisk } from '../../shared/model/guest-create-options.ts'
 import {
   describeUnsupportedVolume,
   omitEmptyValues,
@@ -9,6 +9,7 @@ import {
   type GuestConfigReader,
 } from './guest-config-reader.ts'
 import { parsePvePropertyString, isPveTrue } from '../../shared/formats/parse-property-string.ts'
+import { importSubOptions } from './read-sub-options.ts'
 
 /** `bootOrder` is the value of "boot", which is also imported as an option. */
 export function importVmKeys(config: GuestConfigReader, bootOrder: string): GuestCreateOptions {
@@ -30,30 +31,61 @@ export function importVmKeys(config: GuestConfigReader, bootOrder: string): Gues
 
 function importDisks(config: GuestConfigReader, bootOrder: string): GuestCreateOptions {
   const drives = ['scsi', 'virtio', 'sata', 'ide'].flatMap((bus) => config.takeAll(new RegExp(`^${bus}\\d+$`)))
+  const attached = importAttachedDrives(config, drives)
   const disks = drives.flatMap(([slot, value]) => {
+    if ((attached.cdroms?.[slot] ?? attached.nodeDisks?.[slot]) !== undefined) return []
     const volume = readGuestVolume(value)
     if (/[:/]vm-\d+-cloudinit(?:\.\w+)?$/.test(volume.source)) return []
     const isCdDrive = volume.properties.get('media') === 'cdrom'
     if (isCdDrive) config.leave(`${slot} (a CD drive)`)
     else if (volume.storage === undefined || volume.diskGiB === undefined)
       config.leave(describeUnsupportedVolume(slot, volume))
-    return isCdDrive || volume.storage === undefined ? [] : [{ slot, ...volume }]
+    return isCdDrive || volume.storage === undefined ? [] : [{ slot, value, ...volume }]
   })
   const order = [...(/order=([^,]*)/.exec(bootOrder)?.[1]?.split(';') ?? []), config.take('bootdisk')]
   const first = order.flatMap((name) => disks.find(({ slot }) => slot === name) ?? [])[0] ?? disks[0]
-  if (first === undefined) return {}
-  const others = disks.flatMap(({ slot, storage, diskGiB, properties }) => {
+  if (first === undefined) return attached
+  const others = disks.flatMap(({ slot, value, storage, diskGiB, properties }) => {
     if (slot === first.slot || diskGiB === undefined) return []
     const backup = isPveTrue(properties.get('backup') ?? '1') ? undefined : false
-    const own = omitEmptyValues({ storage: storage === first.storage ? undefined : storage, backup })
+    const own = omitEmptyValues({
+      storage: storage === first.storage ? undefined : storage,
+      backup,
+      options: importSubOptions(config, 'disks', slot, value),
+    })
     return [[slot, { diskGiB, ...own }] as const]
   })
   return omitEmptyValues({
     storage: first.storage,
     diskGiB: first.diskGiB,
+    diskOptions: importSubOptions(config, 'bootDisk', first.slot, first.value),
     bootDisk: first.slot === 'scsi0' ? undefined : first.slot,
     disks: Object.fromEntries(others),
+    ...attached,
   })
+}
+
+/** Leaves ide2, because that drive has the installer, which is changed and ejected by hand. */
+function importAttachedDrives(
+  config: GuestConfigReader,
+  drives: ReturnType<GuestConfigReader['takeAll']>,
+): GuestCreateOptions {
+  const cdroms: Record<string, string> = {}
+  const nodeDisks: Record<string, NodeDisk> = {}
+  for (const [slot, value] of drives) {
+    const { source, properties } = readGuestVolume(value)
+    if (properties.get('media') === 'cdrom') {
+      if (slot !== 'ide2' && /^none$|:iso\//.test(source)) cdroms[slot] = source
+    } else if (source.startsWith('/dev/disk/by-id/')) {
+      const { replicate = 1, ...rest } = importSubOptions(config, 'nodeDisks', slot, value)
+      const options = replicate === 0 ? rest : { ...rest, replicate }
+      nodeDisks[slot] = {
+        device: source,
+        ...omitEmptyValues({ backup: trueIfSet(properties.get('backup') ?? '1'), options }),
+      }
+    }
+  }
+  return omitEmptyValues({ cdroms, nodeDisks })
 }
 
 function importTpm(config: GuestConfigReader): true | undefined {
@@ -79,6 +111,7 @@ function importPciDevices(config: GuestConfigReader): readonly PciDevice[] {
       primaryGpu: trueIfSet(properties.get('x-vga')),
       romBar: isPveTrue(properties.get('rombar') ?? '1') ? undefined : false,
       mdev: properties.get('mdev'),
+      options: importSubOptions(config, 'pci', key, value),
     })
   })
 }

@@ -94,9 +94,9 @@ function applyPendingChanges(
   return { values, pendingKeys }
 }
 
-/** Resizing a container's disk updates only the main section (pve-container 6.1.10, LXC/Config.pm). */
+/** Resizing a disk updates only the main section (pve-container 6.1.10, LXC/Config.pm). */
 function withCurrentSize(key: string, pending: string, current: string): string {
   const size = /,size=[^,]*/.exec(current)?.[0]
-  const isSameDisk = /^(?:rootfs|mp\d+)$/.test(key) && pending.split(',')[0] === current.split(',')[0]
+  const isSameDisk = isGuestVolumeKey(key) && pending.split(',')[0] === current.split(',')[0]
   return isSameDisk && size !== undefined ? pending.replace(/,size=[^,]*/, size) : pending
 }

@@ -8,6 +8,8 @@ import type { Json } from './lab.ts'
 export interface GuestCreateOptions {
   readonly storage?: string
   readonly diskGiB?: number
+  /** For the first disk. */
+  readonly diskOptions?: SubOptions
   readonly cores?: number
   readonly swapMiB?: number
   /**
@@ -37,9 +39,15 @@ export interface GuestCreateOptions {
   readonly bootDisk?: string
   /** A VM's additional disks, keyed by slot, such as "scsi1". */
   readonly disks?: Readonly<Record<string, VmDisk>>
+  /** Keyed by slot. */
+  readonly nodeDisks?: Readonly<Record<string, NodeDisk>>
+  /** The volume of each CD drive, or "none", by slot. */
+  readonly cdroms?: Readonly<Record<string, string>>
   readonly pci?: readonly PciDevice[]
   readonly usb?: readonly UsbDevice[]
   readonly privileged?: boolean
+  /** Values of lxc.idmap, such as "u 1000 1000 1". Other IDs are mapped as usual. */
+  readonly idmap?: readonly string[]
   /** Keyed by mount point. */
   readonly bindMounts?: Readonly<Record<string, BindMount>>
   /** Keyed by path, such as "/dev/dri/renderD128". */
@@ -48,10 +56,14 @@ export interface GuestCreateOptions {
   readonly options?: Readonly<Record<string, string | number | boolean>>
   readonly features?: readonly string[]
   /** Additional disks, keyed and sorted by mount point. */
-  readonly mounts?: Readonly<Record<string, { readonly diskGiB: number; readonly backup?: boolean }>>
+  readonly mounts?: Readonly<Record<string, VmDisk>>
   /** Whether the guest starts when its node boots. */
   readonly boot?: boolean
   readonly order?: number
+  /** In seconds. */
+  readonly startDelay?: number
+  /** In seconds. */
+  readonly shutdownTimeout?: number
   /** Whether a deployment may restart the guest if a change requires it. Defaults to true. */
   readonly restart?: boolean
 }
@@ -65,10 +77,21 @@ export interface FileDownload {
   readonly storage?: string
 }
 
+/** Proxmox VE's options for one disk, NIC or device, such as "discard". */
+export type SubOptions = Readonly<Record<string, string | number | boolean>>
+
+export interface NodeDisk {
+  /** A path in /dev/disk/by-id/. */
+  readonly device: string
+  readonly backup?: boolean
+  readonly options?: SubOptions
+}
+
 export interface VmDisk {
   readonly diskGiB: number
   readonly storage?: string
   readonly backup?: boolean
+  readonly options?: SubOptions
 }
 
 /** In a valid lab, either `address` or `mapping` is set. */
@@ -79,6 +102,7 @@ export interface PciDevice {
   readonly primaryGpu?: boolean
   readonly romBar?: boolean
   readonly mdev?: string
+  readonly options?: SubOptions
 }
 
 /** In a valid lab, exactly one of `id`, `port` and `mapping` is set. */
@@ -95,6 +119,7 @@ export interface BindMount {
   readonly readOnly?: boolean
   /** Set if every node has the folder with the same content. */
   readonly shared?: boolean
+  readonly options?: SubOptions
 }
 
 export interface ContainerDevice {

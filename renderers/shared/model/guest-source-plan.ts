@@ -38,6 +38,8 @@ export interface GuestClonePlan {
   readonly source: number
   /** For a container. Cloning cannot change this, so the template must match. */
   readonly privileged?: boolean
+  /** For a VM whose first disk the lab manages. The template must have a disk in this slot. */
+  readonly bootDisk?: string
   /** Set on the clone. The template's other NICs are removed. */
   readonly options: Readonly<Record<string, string>>
   /** The slots to try for a cloud-init drive, if the VM needs one and its template has none. */

@@ -3,6 +3,7 @@
  * Its functions are pure and return plain data.
  */
 import type { GuestCreateOptions, Json, Lab } from './lab.ts'
+import type { SubOptions } from './guest-create-options.ts'
 
 export interface ImportReader {
   /** The files to read, as absolute paths. "*" matches any part of a name. */
@@ -134,6 +135,7 @@ export interface GuestImportFact {
     readonly gateways: readonly string[]
     /** Set if the NIC has no static IPv4 address and uses DHCP. */
     readonly byDhcp?: true
+    readonly options?: SubOptions
   }[]
   /** The operating system, as far as the node knows it. Absent for Debian. */
   readonly os?: 'ubuntu' | 'other'

@@ -3,7 +3,7 @@
  * JSON.
  */
 import type { Flow } from './flow.ts'
-import type { GuestCreateOptions } from './guest-create-options.ts'
+import type { GuestCreateOptions, SubOptions } from './guest-create-options.ts'
 
 export type { GuestCreateOptions }
 
@@ -185,6 +185,10 @@ export interface Attachment {
   readonly byDhcp?: true
   /** The MAC address of a guest's NIC, in upper case. Absent if Proxmox VE chooses it. */
   readonly mac?: string
+  /** Set if a guest's NIC does not use the bridge or VLAN of its network. See `locateGuestNic`. */
+  readonly bridge?: string
+  readonly vlan?: number
+  readonly options?: SubOptions
   /** Set if a guest's NIC gets neither the MTU nor the gateway of its network. */
   readonly inherit?: false
   /**

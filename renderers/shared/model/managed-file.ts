@@ -41,7 +41,7 @@ export interface SerialPlaceholder {
 export type SecretKind = 'vrrp-password' | 'rsa-key-pair' | 'x25519-key-pair' | 'text' | 'certificate-and-key'
 
 export interface ManagedFile {
-  /** The absolute path on the host. Only [A-Za-z0-9._@:+-] and "/" are allowed, and no "..". */
+  /** The absolute path on the host. Only [A-Za-z0-9._@:+-], "/" and escapes such as \x2d are allowed, and no "..". */
   readonly path: string
   /** Four octal digits, such as "0644". On pmxcfs, the file system decides the mode. */
   readonly mode: string

@@ -11,8 +11,12 @@ export interface GuestNodeTie {
   readonly help: string
 }
 
+export function isDeviceOfEveryNode(path: string): boolean {
+  return path === '/dev/net/tun' || path === '/dev/fuse'
+}
+
 export function listGuestNodeTies(host: Host): readonly GuestNodeTie[] {
-  const { pci = [], usb = [], devices = {}, bindMounts = {} } = host.guest?.create ?? {}
+  const { pci = [], usb = [], devices = {}, bindMounts = {}, nodeDisks = {} } = host.guest?.create ?? {}
   const at = (...path: readonly (string | number)[]) => hostLabPath(host, 'create', ...path)
   const passedThrough = (bus: 'pci' | 'usb', index: number, name?: string, mapping?: string): GuestNodeTie => ({
     what: `the ${mapping === undefined ? '' : 'mapped '}${bus.toUpperCase()} device ${mapping ?? name}`,
@@ -26,12 +30,20 @@ export function listGuestNodeTies(host: Host): readonly GuestNodeTie[] {
   return [
     ...pci.map(({ address, mapping }, index) => passedThrough('pci', index, address, mapping)),
     ...usb.map(({ id, port, mapping }, index) => passedThrough('usb', index, id ?? port, mapping)),
-    ...Object.keys(devices).map((path) => ({
-      what: `the device ${path}`,
+    ...Object.entries(nodeDisks).map(([slot, { device }]) => ({
+      what: `the disk ${device}`,
       isMapped: false,
-      at: at('devices', path),
-      help: 'remove the device',
+      at: at('nodeDisks', slot),
+      help: 'use a disk on a storage',
     })),
+    ...Object.keys(devices)
+      .filter((path) => !isDeviceOfEveryNode(path))
+      .map((path) => ({
+        what: `the device ${path}`,
+        isMapped: false,
+        at: at('devices', path),
+        help: 'remove the device',
+      })),
     ...Object.entries(bindMounts)
       .filter(([, { shared }]) => shared !== true)
       .map(([path, { source }]) => ({

@@ -211,6 +211,10 @@ export interface GuestCreationPlan extends GuestSourcePlan {
    * when an unfinished creation continues, which skips the commands.
    */
   readonly settings?: readonly string[]
+  /** All values of a container's lxc.idmap. */
+  readonly idMap?: readonly string[]
+  /** The user that quorate logs in to the node as, unless that is root. The guest accepts this user's keys too. */
+  readonly keyUser?: string
   /** Dependencies that must be available on the node first. */
   readonly needs: readonly Id[]
   /** The guests that must exist first, as in `OrderedGuest`. */
@@ -229,6 +233,8 @@ export interface GuestPassthrough {
   readonly nodes: readonly string[]
   readonly pci: readonly PciDevice[]
   readonly usb: readonly UsbDevice[]
+  /** The paths of the node's disks, by slot. */
+  readonly disks?: Readonly<Record<string, string>>
 }
 
 /** Describes which guests fail over to which nodes, and what that requires. */

@@ -37,6 +37,14 @@ export function nodeBridgeName({ bridge, vlan }: Network, port: string | null): 
   return port !== null && port.endsWith(`.${vlan}`) && port !== `${bridge}.${vlan}` ? `${bridge}v${vlan}` : null
 }
 
+/** Returns the network of a guest's NIC, with the NIC's own bridge and VLAN if it has any. */
+export function locateGuestNic({ networks }: Pick<Lab, 'networks'>, { network, bridge, vlan }: Attachment): Network {
+  const declared = networks[network]!
+  if (bridge === undefined && vlan === undefined) return declared
+  const { vlan: _, ...untagged } = declared
+  return { ...untagged, bridge: bridge ?? declared.bridge, ...(vlan !== undefined && { vlan }) }
+}
+
 /** Whether a guest gets its address by DHCP and the lab does not know it. */
 export function hasUnknownAddress({ addresses }: Attachment): boolean {
   return addresses.length === 0

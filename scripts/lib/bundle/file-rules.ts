@@ -187,7 +187,7 @@ function isOnDisk(path: string): boolean {
 
 /** Whether the path is absolute, uses only allowed characters and has no "." or ".." segment. */
 export function isSafeFilePath(path: string): boolean {
-  return path.length <= 1024 && /^(?:\/(?!\.{1,2}(?:\/|$))[A-Za-z0-9._@:+-]{1,255})+$/.test(path)
+  return path.length <= 1024 && /^(?:\/(?!\.{1,2}(?:\/|$))(?:[A-Za-z0-9._@:+-]|\\x[0-9a-f]{2}){1,255})+$/.test(path)
 }
 
 function parentFolders(path: string): readonly string[] {

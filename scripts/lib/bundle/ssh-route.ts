@@ -3,13 +3,14 @@ import { networkAttachmentId, listNodes, type Host, type Lab } from '../../../re
 import type { SshRouteNetworkDependency, SshRoute } from './rendering.ts'
 import { compareStringsByCodeUnit } from './canonical.ts'
 import { chooseGuestAccess, nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
+import { findLoginUser } from '../../../renderers/shared/model/login-user.ts'
 
 /**
  * A node is reached at its addresses in the management network. A guest is reached at its addresses in the networks it
  * shares with its node, through any node attached to those networks. See `GuestAccess` for a guest that shares none.
  */
 export function buildSshRoute(lab: Lab, host: Host): SshRoute {
-  const { port, otherPorts, user, network } = lab.management
+  const { port, otherPorts, network } = lab.management
   const { kind, networks } =
     host.guest === null ? { kind: 'direct' as const, networks: [network] } : chooseGuestAccess(lab, host)
   const indirect =
@@ -20,7 +21,7 @@ export function buildSshRoute(lab: Lab, host: Host): SshRoute {
     addresses: host.reachedAt === undefined ? [...new Set(addresses)] : [host.reachedAt],
     port,
     ...(otherPorts === undefined ? {} : { otherPorts }),
-    user,
+    user: findLoginUser(lab, host),
     via: host.guest === null ? [] : jumpHosts(lab, host.guest.node, kind === 'direct' ? networks : []),
     ...(indirect === null ? {} : { indirect }),
     carriers: routeCarriers(

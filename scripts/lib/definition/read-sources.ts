@@ -20,7 +20,8 @@ export interface LabFileReadError {
 }
 
 const maxFileBytes = 1024 * 1024
-const legalName = /^[A-Za-z0-9._@:+-]+$/
+/** systemd writes \x2d for a hyphen in the path of a mount unit. */
+const legalName = /^(?:[A-Za-z0-9._@:+-]|\\x[0-9a-f]{2})+$/
 
 /**
  * Reads every file below the lab's folder, sorted by path. Hidden files are only read below files/. Throws a

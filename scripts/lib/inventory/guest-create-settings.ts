@@ -14,7 +14,9 @@ export type CreateSettingPath = readonly (string | number)[]
 export function listCreateSettings({ guest }: Host): readonly CreateSettingPath[] {
   const { existing: _, ...section } = serializeGuestCreateOptions(guest?.create ?? {}) as Record<string, Json>
   return Object.entries(section).flatMap(([key, value]) =>
-    typeof value === 'object' && key !== 'features' ? Object.keys(value ?? {}).map((entry) => [key, entry]) : [[key]],
+    typeof value === 'object' && key !== 'features' && key !== 'idmap'
+      ? Object.keys(value ?? {}).map((entry) => [key, entry])
+      : [[key]],
   )
 }
 

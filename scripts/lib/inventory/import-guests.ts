@@ -2,7 +2,7 @@
 import type { Attachment, Guest, Host, Lab, ImportRemark, Network, RunningHost } from '../../../renderers/renderer.ts'
 import { isIpInSubnet } from '../definition/ip-address.ts'
 import type { ImportFactOfKind } from './filter-facts.ts'
-import { findNetworkOfNic } from './networks/guest-networks.ts'
+import { findNetworkOfNic, type ImportedGuestNic } from './networks/guest-networks.ts'
 import { parseCidrAddress } from './networks/parse-cidr-address.ts'
 import { mayContainSecret } from './secrets/detect-secrets.ts'
 
@@ -10,7 +10,7 @@ type GuestFact = ImportFactOfKind<'guest'>
 
 /**
  * Every guest and every address is either imported or reported in `remarks`. `nodes` are the lab's nodes, and `scanned`
- * all hosts that the import logged in to.
+ * all hosts that the import logged in to as `user`.
  */
 export function importGuests(
   facts: readonly GuestFact[],
@@ -18,6 +18,7 @@ export function importGuests(
   scanned: readonly RunningHost[],
   networks: Lab['networks'],
   remarks: ImportRemark[],
+  user: string,
 ): readonly Host[] {
   const guests = new Map<string, Host>()
   for (const fact of facts.toSorted((a, b) => a.vmid - b.vmid)) {
@@ -45,7 +46,15 @@ export function importGuests(
         `${guest} has pending changes of ${pendingKeys.join(', ')}, which apply at its next start; the lab has the new values`,
       )
     const os = inside === undefined ? fact.os : detectOs(inside)
-    const keys = { type, vmid, node, ...(os === undefined ? {} : { os }), ...(create === undefined ? {} : { create }) }
+    // quorate would log in as root to a guest that it can create.
+    const source = user === 'root' ? {} : { existing: true as const }
+    const keys = {
+      type,
+      vmid,
+      node,
+      ...(os === undefined ? {} : { os }),
+      ...(create === undefined ? {} : { create: { ...source, ...create } }),
+    }
     const memory = memoryMiB === undefined ? {} : { memoryMiB }
     const host = { name, kind: 'guest', title: name, platform: 'debian', id: null, tags: [] } as const
     guests.set(name, { ...host, ...memory, addresses, guest: keys })
@@ -108,7 +117,14 @@ function guestAttachments(
     else if (seen.has(network)) skipped.push([label, `the guest already has a NIC in "${network.name}"`])
     else if (parsed.length === 0 && byDhcp !== true) skipped.push([label, 'it has no address'])
     else {
-      const attachment = { network: network.name, addresses: parsed, gateways, port: null, line: null }
+      const attachment = {
+        network: network.name,
+        addresses: parsed,
+        gateways,
+        port: null,
+        line: null,
+        ...listOwnNicSettings(nic, network),
+      }
       addresses[network.name] =
         byDhcp === true
           ? {
@@ -122,6 +138,18 @@ function guestAttachments(
     if (network !== undefined) seen.add(network)
   }
   return { addresses, skipped }
+}
+
+function listOwnNicSettings(
+  { bridge, tag, options: all = {} }: ImportedGuestNic,
+  network: Network,
+): Pick<Attachment, 'bridge' | 'vlan' | 'options'> {
+  const options = Object.entries(all).filter(([name, value]) => name !== 'mtu' || value !== network.mtu)
+  const isElsewhere = bridge !== network.bridge || tag !== network.vlan?.toString()
+  return {
+    ...(isElsewhere && { bridge, ...(tag !== undefined && { vlan: Number(tag) }) }),
+    ...(options.length > 0 && { options: Object.fromEntries(options) }),
+  }
 }
 
 /** The address that the guest's kernel reports. Naming a guest by its address says that the address does not change. */

@@ -63,6 +63,7 @@ export function mergeFactsIntoLab(
   const nics = guests.flatMap((guest) => (guest.isTemplate === true ? [] : guest.feet))
   const networks = addGuestNetworks(nodeNetworks, attachments, nics)
   const ids = assignNodeIds(nodes, attachments, filterImportFactsByKind(facts, 'node'), disagreements, remarks)
+  const { user, port } = Object.values(routes)[0] ?? { user: 'root', port: 22 }
   const all = [
     ...nodes.map((node) =>
       buildNode(node, ids[node.name] ?? 0, attachments, networks, connectedAddress(routes[node.name])),
@@ -73,6 +74,7 @@ export function mergeFactsIntoLab(
       hosts,
       networks,
       remarks,
+      user,
     ),
   ].toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const labHosts = addDebianReleases(all, nodes)
@@ -86,7 +88,6 @@ export function mergeFactsIntoLab(
     reportedValues(filterImportFactsByKind(facts, 'domain'), 'domain'),
     disagreements,
   )
-  const { user, port } = Object.values(routes)[0] ?? { user: 'root', port: 22 }
   const lab: Lab = {
     name: sanitizeLabName(clusterName ?? 'lab'),
     domain: domain ?? null,

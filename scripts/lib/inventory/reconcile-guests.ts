@@ -4,6 +4,7 @@ import { wildcardNodeInGuestConfigPath } from '../bundle/guests/guest-config.ts'
 import type { ImportFileComparison } from './compare-files.ts'
 import { listCreateSettings, removeCreateSetting, type CreateSettingPath } from './guest-create-settings.ts'
 import { removeCreateSettingFromGuest } from './prune-lab.ts'
+import { locateGuestNic } from '../../../renderers/shared/network/guest-networks.ts'
 
 /** Renders a lab and compares it with the hosts. Null if the lab has an error. */
 type LabComparer = (lab: Lab) => readonly ImportFileComparison[] | null
@@ -20,7 +21,7 @@ export function removeSettingsThatChangeGuests(found: Lab, compare: LabComparer,
 /** A NIC that differs has another MTU than its network, or lacks the network's gateway. */
 function withoutInheritedNicSettings({ networks }: Lab, host: Host, changes: readonly string[]): Host {
   const addresses = Object.values(host.addresses).map((attachment) => {
-    const { bridge, vlan } = networks[attachment.network]!
+    const { bridge, vlan } = locateGuestNic({ networks }, attachment)
     const key = `+card/${bridge}${vlan === undefined ? '' : `/${vlan}`}:`
     const differs = changes.some((line) => line.startsWith(key))
     return [attachment.network, differs ? { ...attachment, inherit: false as const } : attachment] as const

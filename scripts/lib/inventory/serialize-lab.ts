@@ -83,13 +83,13 @@ function debianRelease(host: Host | undefined): Pick<Host, 'debian'> {
 /** Omits the prefix length if the network's subnet implies it. */
 function serializeAttachment(
   network: Network | undefined,
-  { addresses, gateways, port, byDhcp, inherit }: Attachment,
+  { addresses, gateways, port, byDhcp, inherit, bridge, vlan, options }: Attachment,
 ): Json {
   const texts = addresses.map(({ ip, prefix }) =>
     network?.subnets.includes(subnetOfInterfaceAddress({ ip, prefix })) === true ? ip : `${ip}/${prefix}`,
   )
   const address = scalarOrList(texts)
-  if (port === null && gateways.length === 0 && inherit === undefined) {
+  if (port === null && gateways.length === 0 && (inherit ?? bridge ?? vlan ?? options) === undefined) {
     if (byDhcp === undefined) return address
     if (texts.length === 0) return 'dhcp'
   }
@@ -99,6 +99,9 @@ function serializeAttachment(
     ...(gateways.length === 0 ? {} : { gateway: scalarOrList(gateways) }),
     ...(byDhcp === undefined ? {} : { dhcp: byDhcp }),
     ...(inherit === undefined ? {} : { inherit }),
+    ...(bridge === undefined ? {} : { bridge }),
+    ...(vlan === undefined ? {} : { vlan }),
+    ...(options === undefined ? {} : { options }),
   }
 }
 

@@ -33,7 +33,11 @@ function listBridgesOnNode(lab: Lab, guest: Host | undefined, nodeName: string):
   const node = lab.hosts[nodeName]
   if (guest === undefined || node === undefined) return []
   return Object.keys(guest.addresses).flatMap((name): readonly GuestBridge[] => {
-    const network = lab.networks[name]
+    const [network, own] = [lab.networks[name], guest.addresses[name]?.bridge]
+    if (own !== undefined) {
+      const isManaged = Object.keys(node.addresses).some((each) => lab.networks[each]?.bridge === own)
+      return isManaged ? [] : [{ node: node.name, network: name, guest: guest.name, name: own }]
+    }
     if (network === undefined || network.bridge === null || Object.hasOwn(node.addresses, name)) return []
     const { bridge, vlan } = network
     const user = { node: node.name, network: name, guest: guest.name }

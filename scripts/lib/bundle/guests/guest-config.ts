@@ -39,5 +39,8 @@ function derivedLines(key: string, value: string, values: ReadonlyMap<string, st
   const size = optionValue(value, 'size')
   if ((key === 'rootfs' || key === 'scsi0') && size !== undefined) return [`disk: ${size}`]
   if (kind !== 'mp' || value.startsWith('/')) return []
-  return [`mount${optionValue(value, 'mp')}: ${size}${optionValue(value, 'backup') === '1' ? ',backup=1' : ''}`]
+  return [
+    `mount${optionValue(value, 'mp')}: ${size}${optionValue(value, 'backup') === '1' ? ',backup=1' : ''}`,
+    `storage/mount${optionValue(value, 'mp')}: ${value.split(':')[0]}`,
+  ]
 }

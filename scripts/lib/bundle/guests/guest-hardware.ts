@@ -1,4 +1,5 @@
 /** Derives the lines for a guest's hardware from its configuration, as the host script does (guest-hardware.sh). */
+import { deriveOptionLines } from './guest-nics.ts'
 
 /** The properties that the lab can set, with their defaults. */
 const labProperties: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -13,7 +14,11 @@ export function deriveHardwareLines(
   values: ReadonlyMap<string, string>,
   comments: readonly string[],
 ): readonly string[] {
-  const lines = [...values].flatMap(([key, text]) => [...deviceLines(key, text), ...driveLines(key, text)])
+  const lines = [...values].flatMap(([key, text]) => [
+    ...deviceLines(key, text),
+    ...driveLines(key, text),
+    ...deriveOptionLines(findOptionOwner(key, text), key, text),
+  ])
   const keys = lines.map((line) => line.slice(0, line.indexOf(':')))
   const description = comments
     .map(encodeComment)
@@ -24,6 +29,21 @@ export function deriveHardwareLines(
     ...(values.has('rootfs') ? [] : [`machine/unpinned: ${unpinnedMachine(values)}`]),
     ...(description === '' ? [] : [`description: ${description}`]),
   ]
+}
+
+/** Null for a NIC, and for hardware without sub-options. */
+function findOptionOwner(key: string, text: string): string | null {
+  const kind = key.replace(/\d+$/, '')
+  if (kind === 'mp' && deviceName(kind, text) === '') return `mount${property(text, 'mp')}`
+  if (kind === 'mp' || kind === 'hostpci') return deviceKey(kind, deviceName(kind, text), text)
+  if (/^(?:scsi|virtio|sata|ide)$/.test(kind)) return `${findDriveKind(text)}/${key}`
+  return key === 'rootfs' ? key : null
+}
+
+function findDriveKind(text: string): string {
+  const source = mainProperty(text, 'file')
+  if (property(text, 'media') === 'cdrom') return /vm-\d+-cloudinit/.test(source) ? 'drive' : 'cdrom'
+  return source.startsWith('/dev/') ? 'nodedisk' : 'drive'
 }
 
 function property(text: string, name: string): string {
@@ -70,6 +90,8 @@ function deviceLines(key: string, text: string): readonly string[] {
 function driveLines(key: string, text: string): readonly string[] {
   if (key === 'tpmstate0') return [`drive/${key}: ${property(text, 'version') || 'v1.2'}`]
   if (!/^(?:scsi|virtio|sata|ide)\d+$/.test(key)) return []
+  if (findDriveKind(text) !== 'drive')
+    return [`${findDriveKind(text)}/${key}: ${mainProperty(text, 'file')}`, `drive/${key}: other`]
   const storage = /^([^/:]+):/.exec(mainProperty(text, 'file'))?.[1]
   const size = property(text, 'size')
   if (storage === undefined || size === '' || property(text, 'media') === 'cdrom') return [`drive/${key}: other`]

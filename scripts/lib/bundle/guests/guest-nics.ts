@@ -1,4 +1,5 @@
 /** The lines that describe NICs in the view of a guest's configuration. host-script/guest-nics.sh explains them. */
+import { formatSubOptionKey, listSubOptions } from '../../../../renderers/shared/formats/guest-sub-options.ts'
 
 type GuestConfigValues = ReadonlyMap<string, string>
 
@@ -10,6 +11,12 @@ export function optionValue(from: string, name: string): string | undefined {
     .split(',')
     .find((option) => option.startsWith(`${name}=`))
     ?.slice(name.length + 1)
+}
+
+export function deriveOptionLines(owner: string | null, key: string, value: string): readonly string[] {
+  return owner === null
+    ? []
+    : listSubOptions(key, value).map(([name, text]) => `${formatSubOptionKey(owner, name)}: ${text}`)
 }
 
 /** Derives the lines for the NIC `key`, such as "net0". */
@@ -33,9 +40,14 @@ export function deriveNicLines(key: string, values: GuestConfigValues): readonly
     ...(mac === undefined ? [] : [`mac/${id}: ${mac.toUpperCase()}`]),
     `card/${id}: ${settings.join(',')}`,
   ]
-  if (tag === undefined) return lines(bridge)
+  const options = deriveOptionLines(`card/${bridge}${tag === undefined ? '' : `/${tag}`}`, key, value)
+  if (tag === undefined) return [...options, ...lines(bridge)]
   const isAliased = onBridge[0]?.name === key && onBridge.every((nic) => nic.tag !== undefined)
-  return [...lines(`${bridge}/${tag}`), ...(isAliased ? [`alias/${bridge}: ${bridge}/${tag}`, ...lines(bridge)] : [])]
+  return [
+    ...options,
+    ...lines(`${bridge}/${tag}`),
+    ...(isAliased ? [`alias/${bridge}: ${bridge}/${tag}`, ...lines(bridge)] : []),
+  ]
 }
 
 /**

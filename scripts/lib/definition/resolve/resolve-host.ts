@@ -58,6 +58,9 @@ type RawAttachment =
       readonly gateway?: string | readonly string[]
       readonly dhcp?: true
       readonly mac?: string
+      readonly bridge?: string
+      readonly vlan?: number
+      readonly options?: Attachment['options']
       readonly inherit?: false
       readonly line?: { readonly latency?: number; readonly loss?: number }
     }
@@ -204,6 +207,9 @@ function resolveAttachment(
     ...(longForm?.bond === undefined ? {} : { bond: { mode: 'active-backup', ...longForm.bond } }),
     ...(longForm?.dhcp === undefined ? {} : { byDhcp: true as const }),
     ...(longForm?.mac === undefined ? {} : { mac: longForm.mac.toUpperCase() }),
+    ...(longForm?.bridge === undefined ? {} : { bridge: longForm.bridge }),
+    ...(longForm?.vlan === undefined ? {} : { vlan: longForm.vlan }),
+    ...(longForm?.options === undefined ? {} : { options: longForm.options }),
     ...(longForm?.inherit === undefined ? {} : { inherit: false as const }),
     line:
       longForm?.line === undefined

@@ -5,7 +5,11 @@ import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/mode
 import { isUnresolvedNetwork, type PartiallyResolvedLab } from '../resolve/draft.ts'
 import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
 import { formatUntrustedValueForMessage } from '../display-value.ts'
-import { findUntaggedNetwork, findUplinkNetwork } from '../../../../renderers/shared/network/guest-networks.ts'
+import {
+  findUntaggedNetwork,
+  findUplinkNetwork,
+  locateGuestNic,
+} from '../../../../renderers/shared/network/guest-networks.ts'
 
 /** The guest's node must exist and have a bridge for each of the guest's networks. */
 export function validateGuestNodeAndBridges(draft: PartiallyResolvedLab): readonly Finding[] {
@@ -42,7 +46,7 @@ function checkGuestAttachments(
       const help = `give "${home.name}" an address in "${needed}" (nodes/${home.name}.yaml), or use another network: ${Object.keys(home.addresses).join(', ')}`
       return [keyErrorFinding('guest-network', at, message, help)]
     }
-    if (lab.networks[name]!.bridge !== null) return []
+    if (locateGuestNic(lab, guest.addresses[name]!).bridge !== null) return []
     const help = `give "${name}" a bridge in networks.yaml, for example "bridge: vmbr9"`
     return [keyErrorFinding('guest-without-bridge', at, `the network "${name}" has no bridge for guests`, help)]
   })

@@ -1,5 +1,5 @@
 /** Checks the networks and the conflicts between them. */
-import { networkLabPath, type Network } from '../../../../renderers/shared/model/lab.ts'
+import { networkLabPath, type Network, listNodes } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { isIpInSubnet, doIpRangesOverlap, subnetToIpRange, subnetOfInterfaceAddress } from '../ip-address.ts'
 import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
@@ -42,7 +42,15 @@ export function checkSubnetOverlaps(draft: PartiallyResolvedLab): readonly Findi
     if (other === undefined) return []
     const which = other.network === current.network ? 'in the same network' : `of network "${other.network}"`
     const message = `${current.subnet} overlaps with ${other.subnet} ${which}`
-    return [errorFinding('networks-overlap', current.at, message, 'choose a subnet that no other network uses')]
+    const isForGuests = (name: string) =>
+      draft.lab.networks[name]?.bridge != null && listNodes(draft.lab, name).length === 0
+    const otherBridge =
+      other.network !== current.network && [other.network, current.network].some(isForGuests)
+        ? '; if guests reach one subnet through another bridge, keep one network, and write "bridge" and "vlan" next to their "address"'
+        : ''
+    return [
+      errorFinding('networks-overlap', current.at, message, `choose a subnet that no other network uses${otherBridge}`),
+    ]
   })
 }
 

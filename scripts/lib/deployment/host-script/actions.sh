@@ -54,7 +54,7 @@ run_action() {
     if [ -n "$sshd_verb" ]; then set -- systemctl "$sshd_verb" "$3"; else set -- true; fi
   fi
   if is_guest_reboot "$@"; then
-    restart_guest "$left" "$3" </dev/null >"$T/out" 2>"$T/err"
+    restart_guest "$left" "$3" "${5:-60}" </dev/null >"$T/out" 2>"$T/err"
   else
     timeout -k 1 "$left" "$@" </dev/null >"$T/out" 2>"$T/err"
   fi

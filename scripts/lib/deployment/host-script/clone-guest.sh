@@ -3,7 +3,7 @@
 # A clone starts out with its template's addresses and keys. /etc/pve/quorate/guests/VMID.clone exists until it has its own, so that an interrupted creation
 # continues there, and a finished one is not repeated.
 
-# $1 VMID of the template, $2 for a container whether it must be privileged (true or false). Sets clone_node.
+# $1 VMID of the template, $2 for a container whether it must be privileged (true or false), for a VM the slot that must have a disk, or "-". Sets clone_node.
 check_clone_source() {
   find_guest_by_vmid "$1"
   clone_node=$guest_owner clone_problem=
@@ -17,6 +17,10 @@ check_clone_source() {
     case ${2-}:$(print_guest_value unprivileged) in
     true:1) clone_problem='it is unprivileged, which a clone cannot change; remove "privileged"' ;;
     false: | false:0) clone_problem='it is privileged, which a clone cannot change; write  privileged: true  under "create"' ;;
+    *[0-9]:*)
+      clone_disks=$(sed -nE '/^\[/q;/media=cdrom/d;s/^((scsi|virtio|sata|ide)[0-9]+):.*/\1/p' "$guest_at")
+      case $NL$clone_disks$NL in *"$NL$2$NL"*) ;; *) clone_problem="it has no disk $2; write  bootDisk: ${clone_disks%%"$NL"*}  under \"create\"" ;; esac
+      ;;
     esac
   fi
   [ -n "$clone_problem" ] || return 0
@@ -62,6 +66,7 @@ configure_clone() {
   shift
   for clone_option; do
     shift
+    case $clone_option in net[0-9]*) clone_option=${clone_option%%=*}=$(print_cloned_nic "${clone_option%%=*}" "${clone_option#*=}") ;; esac
     clone_keys="$clone_keys${clone_option%%=*} "
     set -- "$@" "--${clone_option%%=*}" "${clone_option#*=}"
   done
@@ -78,6 +83,15 @@ configure_clone() {
   [ -z "$clone_custom" ] || set -- "$@" --cicustom "$clone_custom"
   [ -z "$clone_unwanted" ] || set -- "$@" --delete "${clone_unwanted#,}"
   run_with_placeholders "$create_tool" set "$create_id" "$@"
+}
+
+# $1 key and $2 value of a NIC of the lab. Adds the model and the options of the template's NIC.
+print_cloned_nic() {
+  print_guest_value "$1" | awk -F , -v "nic=$2" '{
+    for (i = 1; i <= NF; i++)
+      if (i == 1 && nic ~ /^virtio/) { sub(/=.*/, "", $1); sub(/^virtio/, $1, nic) }
+      else if ($i !~ /^(bridge|gw6?|hwaddr|ip6?|link_down|mtu|name|tag|type)=/) nic = nic "," $i
+  } END { print nic }'
 }
 
 # A template's own network data would replace the lab's addresses, and its user data the keys of a managed guest. Sets clone_custom to the parts of cicustom

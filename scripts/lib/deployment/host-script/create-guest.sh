@@ -13,6 +13,7 @@ write_guest_marker() { write_cluster_record "guests/$1" "$2 $3"; }
 #   script SCRIPT          this script in base64
 #   tool pct|qm
 #   unmanaged              if quorate does not log in to the new guest
+#   user NAME              a user of the node whose SSH keys the guest accepts, besides root's
 #   download ARGUMENT …    for provide_download
 #   source ARGUMENT …      for check_clone_source
 #   name NAME              writes the marker
@@ -20,6 +21,7 @@ write_guest_marker() { write_cluster_record "guests/$1" "$2 $3"; }
 #   configure OPTION …     for configure_clone
 #   template NAME STORAGE  if one is needed
 #   run ARGUMENT …         each command, in order
+#   idmap VALUE …          for apply_id_map
 #   set LINE …             for apply_settings
 verb_make() {
   check_fence
@@ -45,7 +47,7 @@ verb_making() {
 }
 
 create_guest() {
-  create_id=$1 create_name='' create_tool=pct create_template='' guest_exists=no create_is_managed=yes downloaded_volume=''
+  create_id=$1 create_name='' create_tool=pct create_template='' guest_exists=no create_is_managed=yes downloaded_volume='' create_user=''
   clone_marker=$R/etc/pve/quorate/guests/$1.clone clone_is_configured=no creation_files=$S/making/$1
   cd "$R/" || return
   find_guest_by_vmid "$1"
@@ -105,6 +107,7 @@ run_creation_line() {
     write_guest_marker "$create_id" making "$create_name"
     ;;
   tool) create_tool=$1 ;;
+  user) create_user=$1 ;;
   unmanaged) create_is_managed=no ;;
   download) [ "$guest_exists" = yes ] || provide_download "$@" ;;
   source) [ "$guest_exists" = yes ] || check_clone_source "$@" ;;
@@ -112,7 +115,8 @@ run_creation_line() {
   configure) configure_clone "$@" ;;
   template) [ "$guest_exists" = yes ] || find_template "$@" ;;
   run) [ "$guest_exists" = yes ] || run_with_placeholders "$@" ;;
-  set) apply_settings "$@" ;;
+  idmap) apply_id_map "$@" ;;
+  set) rm -f "$creation_files.unmapped" && apply_settings "$@" ;;
   esac
 }
 
@@ -123,7 +127,7 @@ claim_vmid() {
     echo "another guest with VMID $create_id was created on $guest_owner in the meantime"
     return 1
   }
-  rm -f "$clone_marker" "${clone_marker%.clone}.keys" "$S/making/$create_id.earlier"
+  rm -f "$clone_marker" "${clone_marker%.clone}.keys" "$S/making/$create_id.earlier" && : >"$creation_files.unmapped"
 }
 
 # $1 … a command. Replaces "{template}" and "{download}" with their volumes, and "{keys}" with a file of SSH keys.
@@ -143,11 +147,17 @@ run_with_placeholders() {
   "$@"
 }
 
-# Sets create_keys. The guest accepts the same keys as root on this node. pct rejects comment lines.
+# Sets create_keys. The guest accepts the same keys as root and create_user on this node. pct rejects comment lines.
 write_authorized_keys() {
   create_keys=$S/making/$create_id.keys
-  grep -v '^[[:space:]]*\(#\|$\)' "$R/root/.ssh/authorized_keys" >"$create_keys" && return
-  echo "root has no authorized SSH keys on this node, so the guest would have no SSH access"
+  set -- "$R/root/.ssh/authorized_keys"
+  if [ -n "$create_user" ]; then
+    create_home=$(getent passwd "$create_user" | cut -d : -f 6)
+    set -- "$@" "$R${create_home:-/home/$create_user}/.ssh/authorized_keys"
+  fi
+  grep -hsv '^[[:space:]]*\(#\|$\)' "$@" >"$create_keys"
+  [ ! -s "$create_keys" ] || return 0
+  echo "${create_user:-root} has no authorized SSH keys on this node, so the guest would have no SSH access"
   return 1
 }
 

@@ -32,7 +32,7 @@ apply_planned_settings() {
 # Writes the views "from" and "to" for apply_guest_changes. `wanted` has the lab's settings, `option` the options of the create command, which include quorate's
 # defaults, and `was_set` what earlier attempts set.
 # shellcheck disable=SC2016 # awk's own variables
-creation_changes=$guest_properties$guest_nic_view'
+creation_changes=$guest_properties$guest_nics'
 function key_of(line) { return substr(line, 1, index(line, ":") - 1) }
 function value_of(line) { return substr(line, index(line, ":") + 2) }
 function note(key) { if (!(key in is_listed)) order[++count] = key; is_listed[key] }

@@ -5,10 +5,10 @@
 #
 #   card/BRIDGE   the addresses and MTU on that bridge; guest-nics.sh has this and the other lines for NICs
 #   disk          the size of the first disk
-#   mount/FOLDER  the size of another disk
+#   mount/FOLDER  the size of another disk, whose storage is in storage/mount/FOLDER
 #   copies        the nodes that have its disks, including its own. A migration reverses the jobs in replication.cfg, and leaves this line unchanged.
 #
-# guest-hardware.sh derives the lines for disks and devices.
+# guest-hardware.sh derives the lines for disks and devices, and guest-options.sh those for their options.
 
 # $1 path.
 is_guest_config() {
@@ -93,7 +93,7 @@ function with_property(text, name, to,  all, count, i, made, done) {
 '
 
 # shellcheck disable=SC2016 # awk's own variables
-guest_view=$guest_properties$guest_nic_view$guest_hardware_view'
+guest_view=$guest_properties$guest_nic_view$guest_hardware_view$guest_option_view'
 function volume(text) {
   sub(/,.*/, "", text)
   return text
@@ -106,7 +106,10 @@ function done_with(  i) {
   split("", first_nic)
   for (i = 1; i <= count; i++) if (order[i] in value && order[i] ~ /^net[0-9]+$/) choose_nic(order[i], value[order[i]])
   for (i = 1; i <= count; i++) if (order[i] in value) derive(order[i])
-  for (i = 1; i <= count; i++) if (order[i] in value) derive_hardware(order[i], value[order[i]])
+  for (i = 1; i <= count; i++) if (order[i] in value) {
+    derive_hardware(order[i], value[order[i]])
+    if (order[i] !~ /^net/) derive_options(order[i], value[order[i]])
+  }
   if (at ~ /\/qemu-server\//) printf "machine/unpinned: %s\n", unpinned_machine(value["machine"], value["ostype"]) >out
   print_description(comments)
   printf "%s", deleted >out
@@ -124,6 +127,7 @@ function derive(key,  text) {
     if (property(text, "size") != "") printf "disk: %s\n", property(text, "size") >out
   } else if (key ~ /^mp[0-9]+$/ && text !~ /^\//) {
     printf "mount%s: %s%s\n", property(text, "mp"), property(text, "size"), property(text, "backup") == "1" ? ",backup=1" : "" >out
+    printf "storage/mount%s: %s\n", property(text, "mp"), substr(text, 1, index(text, ":") - 1) >out
   }
 }
 # A disabled job counts like any other, because it may protect unreplicated data on a node that has returned.
@@ -208,7 +212,7 @@ part != "snapshot" && /^[a-z][a-z_-]*[0-9]*:/ {
   if (part == "pending") {
     waits = waits " " key
     # A resize only updates the main section, and the size is read again at the next start (LXC/Config.pm apply_pending_mountpoint).
-    if (key ~ /^(rootfs|mp[0-9]+)$/ && key in value && volume(text) == volume(value[key]) && property(value[key], "size") != "")
+    if (key ~ /^(rootfs|(mp|scsi|virtio|sata|ide)[0-9]+)$/ && key in value && volume(text) == volume(value[key]) && property(value[key], "size") != "")
       text = with_property(text, "size", property(value[key], "size"))
   }
   if (!(key in value)) order[++count] = key

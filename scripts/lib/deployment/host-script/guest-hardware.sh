@@ -6,6 +6,8 @@
 #   drive/SLOT        the size and backup flag of a VM's disk, the version of its TPM, or "other" for a CD-ROM or a disk of the node
 #   disk/SLOT         the size of that disk, for a first disk that is not scsi0. Unlike drive/SLOT, it is never created.
 #   storage/SLOT      the storage of that disk
+#   cdrom/SLOT        the volume in a CD drive
+#   nodedisk/SLOT     the path of a disk of the node
 #   machine/unpinned  the machine type, without the version that Proxmox VE adds for Windows
 #   deleted/KEY       a mount point or device that the guest has until its next start
 #
@@ -24,6 +26,11 @@ function main_property(text, name,  all, count, i) {
   count = split(text, all, ",")
   for (i = 1; i <= count; i++) if (all[i] !~ /=/) return all[i]
   return property(text, name)
+}
+function drive_kind(text,  source) {
+  source = main_property(text, "file")
+  if (property(text, "media") == "cdrom") return source ~ /vm-[0-9]+-cloudinit/ ? "drive" : "cdrom"
+  return source ~ /^\/dev\// ? "nodedisk" : "drive"
 }
 function flag(text) { return tolower(text) ~ /^(on|yes|true)$/ ? "1" : tolower(text) ~ /^(off|no|false)$/ ? "0" : text }
 # Empty for a volume or a SPICE port.
@@ -72,6 +79,7 @@ function derive_hardware(key, text,  name, size) {
   if (!is_drive(key)) return
   name = main_property(text, "file")
   size = property(text, "size")
+  if (drive_kind(text) != "drive") printf "%s/%s: %s\n", drive_kind(text), key, name >out
   if (key == "tpmstate0") printf "drive/%s: %s\n", key, (property(text, "version") == "" ? "v1.2" : property(text, "version")) >out
   else if (name !~ /^[^\/:]+:/ || size == "" || property(text, "media") == "cdrom") printf "drive/%s: other\n", key >out
   else {

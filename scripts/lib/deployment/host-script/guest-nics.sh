@@ -11,7 +11,7 @@
 
 # choose_nic is called for each NIC. It keeps the NIC's number in `nic`, by ID, and the first ID in `first_nic`, by bridge.
 # shellcheck disable=SC2016,SC2034 # awk's own variables; used by guest-config.sh
-guest_nic_view='
+guest_nics='
 function nic_id(text) { return property(text, "bridge") (property(text, "tag") == "" ? "" : "/" property(text, "tag")) }
 function choose_nic(key, text,  id, bridge, number) {
   id = nic_id(text)
@@ -26,6 +26,10 @@ function nic_mac(text,  mac) {
   if (mac == "" && text ~ /^[a-z0-9_-]+=..:..:..:..:..:..(,|$)/) mac = substr(text, index(text, "=") + 1, 17)
   return toupper(mac)
 }
+'
+
+# shellcheck disable=SC2016,SC2034 # awk's own variables; used by guest-config.sh
+guest_nic_view=$guest_nics'
 function derive_nic(key,  text, id, bridge, addresses, names, i, said, mac) {
   text = value[key]
   id = nic_id(text)
@@ -38,6 +42,7 @@ function derive_nic(key,  text, id, bridge, addresses, names, i, said, mac) {
   for (i = 1; i <= 4; i++) said = with_property(said, names[i], property(addresses, names[i]))
   said = with_property(said, "mtu", property(text, "mtu"))
   mac = nic_mac(text)
+  derive_options(key, text)
   print_nic(id, said, mac)
   if (bridge in nic || first_nic[bridge] != id) return
   printf "alias/%s: %s\n", bridge, id >out
@@ -49,7 +54,7 @@ function print_nic(id, said, mac) {
 }
 '
 
-# change_nics compares the NICs of the views "from", "to" and "now", and adds to `words`, `gone` and `theirs`.
+# change_nics compares the NICs of the views "from", "to" and "now", and adds to `planned`, `gone` and `theirs`.
 # shellcheck disable=SC2016,SC2034 # awk's own variables; used by update-guest.sh
 guest_nic_changes='
 # $2 is card or mac. Like "of", but an alias decides for the NIC that it describes.

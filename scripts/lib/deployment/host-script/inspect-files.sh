@@ -50,6 +50,8 @@ cache_file_status() {
   for line in $order; do
     resolve_path "${line%%"$TAB"*}"
     path=$resolved_path
+    # sha256sum would escape the name.
+    case $path in *\\*) continue ;; esac
     [ -L "$path" ] || [ ! -f "$path" ] || set -- "$@" "$path"
   done
   sums='' accesses=''

@@ -26,6 +26,8 @@ import generations from './generations.sh'
 import guestConfig from './guest-config.sh'
 import guestNics from './guest-nics.sh'
 import guestHardware from './guest-hardware.sh'
+import guestOptions from './guest-options.sh'
+import idMap from './id-map.sh'
 import guestStatus from './guest-status.sh'
 import haStatus from './ha-status.sh'
 import highAvailability from './high-availability.sh'
@@ -72,6 +74,7 @@ import task from './task.sh'
 import traffic from './traffic.sh'
 import unarchive from './unarchive.sh'
 import unitState from './unit-state.sh'
+import updateOptions from './update-options.sh'
 import updateGuest from './update-guest.sh'
 import updateHardware from './update-hardware.sh'
 import validate from './validate.sh'
@@ -106,7 +109,8 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   lease: { file: lease, verbs: ['fence', 'lease'], requires: ['generations', 'managed-files'] },
   'guest-nics': { file: guestNics },
   'guest-hardware': { file: guestHardware },
-  'guest-config': { file: guestConfig, requires: ['guest-hardware', 'guest-nics'] },
+  'guest-options': { file: guestOptions },
+  'guest-config': { file: guestConfig, requires: ['guest-hardware', 'guest-nics', 'guest-options'] },
   plan: { file: plan, requires: ['guest-config'] },
   'pmxcfs-locks': { file: pmxcfsLocks, requires: ['generations'] },
   task: { file: task, verbs: ['ask', 'task', 'tasked'], requires: ['job', 'lease'] },
@@ -152,14 +156,16 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   // Parts that manage guests.
   'cluster-record': { file: clusterRecord },
   relocations: { file: relocations, verbs: ['relocations'], requires: ['cluster-record', 'lease'] },
-  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'cluster-record', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'job', 'lease', 'restart-guest'] },
+  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'cluster-record', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'id-map', 'job', 'lease', 'restart-guest'] },
   'creation-settings': { file: creationSettings, requires: ['guest-config', 'guest-nics', 'update-guest'] },
   recovery: { file: recovery, verbs: ['recovery', 'configure'], requires: ['cluster-record', 'creation-settings', 'lease'] },
+  'id-map': { file: idMap, requires: ['guest-config'] },
   'clone-guest': { file: cloneGuest, requires: ['create-guest', 'guest-config'] },
   'download-image': { file: downloadImage },
   'vendor-file': { file: vendorFile, verbs: ['vendor'], requires: ['guest-config', 'lease'] },
   'update-hardware': { file: updateHardware, requires: ['guest-hardware'] },
-  'update-guest': { file: updateGuest, requires: ['container-mtu', 'guest-config', 'guest-nics', 'plan', 'pmxcfs-locks', 'replication', 'update-hardware', 'write-files'] },
+  'update-options': { file: updateOptions, requires: ['guest-options'] },
+  'update-guest': { file: updateGuest, requires: ['container-mtu', 'guest-config', 'guest-nics', 'plan', 'pmxcfs-locks', 'replication', 'update-hardware', 'update-options', 'write-files'] },
   'restart-guest': { file: restartGuest, requires: ['guest-config'] },
   replication: { file: replication },
   'container-mtu': { file: containerMtu, requires: ['guest-config'] },

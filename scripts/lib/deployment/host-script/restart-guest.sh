@@ -5,7 +5,7 @@
 # $1 … an action of the plan.
 is_guest_reboot() { case "$*" in 'pct reboot '* | 'qm reboot '*) ;; *) return 1 ;; esac }
 
-# $1 timeout in seconds, $2 VMID. Does nothing if the guest is stopped, gone, or has been restarted meanwhile. Sets is_guest_off if it is stopped.
+# $1 timeout in seconds, $2 VMID, $3 the seconds to shut down. Does nothing if the guest is stopped, gone, or has been restarted meanwhile. Sets is_guest_off if it is stopped.
 restart_guest() {
   read_uptime
   restart_until=$((up_seconds + $1))
@@ -14,7 +14,7 @@ restart_guest() {
   case $(run_power_command 20 "$2" status) in *stopped*) is_guest_off=yes ;; esac
   { [ "$is_guest_off" = no ] && { has_pending_changes || journal_has "nics $2"; }; } || return 0
   # $1 is what remains on the rollback timer, which already includes the factor.
-  append_journal "restarting $2" && run_power_command $(($1 > timeout_factor ? $1 / timeout_factor : 1)) "$2" reboot --timeout $((60 * timeout_factor)) && wait_for_restart "$2"
+  append_journal "restarting $2" && run_power_command $(($1 > timeout_factor ? $1 / timeout_factor : 1)) "$2" reboot --timeout $(($3 * timeout_factor)) && wait_for_restart "$2"
 }
 
 # $1 VMID. Waits until restart_until, because "qm reboot" returns before the VM is started again.
@@ -29,7 +29,7 @@ wait_for_restart() {
   done
 }
 
-# $1 VMID, in a rollback. The old settings are already restored, but need a reboot to apply. If the step's reboot left the guest down, it is started.
+# $1 VMID, $2 the seconds to shut down, in a rollback. The old settings are already restored, but need a reboot to apply. If the step's reboot left the guest down, it is started.
 undo_guest_restart() {
   journal_has "restarting $1" || return 0
   find_guest_by_vmid "$1"
@@ -39,8 +39,8 @@ undo_guest_restart() {
     run_power_command 100 "$1" start && is_guest_running "$1"
   elif has_pending_changes || journal_has "nics $1"; then
     read_uptime
-    restart_until=$((up_seconds + 100 * timeout_factor))
-    run_power_command 100 "$1" reboot --timeout $((60 * timeout_factor)) && wait_for_restart "$1"
+    restart_until=$((up_seconds + ($2 + 40) * timeout_factor))
+    run_power_command $(($2 + 40)) "$1" reboot --timeout $(($2 * timeout_factor)) && wait_for_restart "$1"
   fi
 }
 

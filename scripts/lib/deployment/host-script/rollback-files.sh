@@ -89,6 +89,8 @@ find_hash_mismatches() {
   [ -z "$1" ] || mismatches=$(printf '%s' "$1" | sha256sum --check --quiet --strict 2>/dev/null) || [ -n "$mismatches" ]
 }
 has_hash_mismatch() {
+  # Some versions of sha256sum escape such a name.
+  case $1 in *\\*) [ -z "$mismatches" ] || return 0 ;; esac
   case $NL$mismatches in *"$NL$1: FAILED"*) ;; *) return 1 ;; esac
 }
 

@@ -131,7 +131,7 @@ rerun_action() {
 # $1 … a command. Leaves its errors in $T/err.
 try_rollback_command() {
   if is_guest_reboot "$@"; then
-    undo_guest_restart "$3" >/dev/null 2>"$T/err" 7>&-
+    undo_guest_restart "$3" "${5:-60}" >/dev/null 2>"$T/err" 7>&-
     return
   fi
   read_rollback_limit

@@ -8,7 +8,7 @@
 # another writer has changed in guest_conflicts. Fails with the error in $T/err if Proxmox VE rejects a change.
 apply_guest_changes() {
   : >"$T/err"
-  guest_conflicts=
+  guest_conflicts='' guest_from=$1 guest_to=$2 guest_direction=$3
   # The changes are computed from this version of the file. With its digest, Proxmox VE rejects them if the file has changed since.
   guest_digest=
   ! find_guest_by_path "$f_path" || { guest_digest=$(sha1sum <"$guest_at") && guest_digest=${guest_digest%% *}; }
@@ -16,10 +16,10 @@ apply_guest_changes() {
   write_guest_views "$f_path" 2>"$T/err" || return 1
   # A guest that was destroyed has no options left to change.
   [ -n "$guest_at" ] || return 0
-  guest_args=$(awk -v "tool=$guest_tool" "$guest_changes" part=from "$1" part=to "$2" part=now "$T/guests/${f_path##*/}" 2>"$T/err") || return 1
+  guest_args=$(print_guest_changes "$1" "$2" 2>"$T/err") || return 1
   guest_conflicts=${guest_args%%"$NL"*}
   guest_args=${guest_args#"$guest_conflicts"}
-  # After "|" come the other tasks: disks to grow ("rootfs=10G"), a container's reduced memory, and replication jobs.
+  # After "|" come the other tasks: disks to grow ("rootfs=10G"), a container's reduced memory, replication jobs, and "again" for a second pass.
   guest_sizes=${guest_conflicts#*|}
   guest_conflicts=${guest_conflicts%%|*}
   is_local_guest "$guest_at" || :
@@ -50,6 +50,10 @@ apply_guest_changes() {
   for guest_size in $guest_sizes; do
     case $guest_size in
     memory=* | smaller=*) continue ;;
+    again)
+      apply_guest_changes "$guest_from" "$guest_to" "$guest_direction"
+      return
+      ;;
     copies=*)
       sync_replication_jobs "${guest_size#*=}" || return 1
       continue
@@ -60,10 +64,15 @@ apply_guest_changes() {
   case $guest_tool:$guest_node:$guest_args in "pct:$own_node:"*"$NL--net"*) sync_container_mtu "$guest_id" "$guest_at" 2>"$T/err" ;; esac
 }
 
+# $1 old and $2 new view of f_path.
+print_guest_changes() {
+  awk -v "tool=$guest_tool" -v "storages=$R/etc/pve/storage.cfg" "$guest_changes" part=from "$1" part=to "$2" part=now "$T/guests/${f_path##*/}"
+}
+
 # $1 the new view. Proxmox VE refuses to change the mount points of a protected container, even in the call that turns protection off (LXC/Config.pm
 # update_pct_config).
 must_unprotect_first() {
-  case $guest_tool:$guest_args in pct:*"$NL--mp"[0-9]* | pct:*"$NL--delete$NL"*mp[0-9]*) ;; *) return 1 ;; esac
+  case $guest_tool:$guest_args in pct:*"$NL--mp"[0-9]* | pct:*"$NL--rootfs"* | pct:*"$NL--delete$NL"*mp[0-9]*) ;; *) return 1 ;; esac
   case $guest_args in *"$NL--protection$NL"* | *"$NL--delete$NL"*protection*) ;; *) return 1 ;; esac
   is_protected "$guest_at" && ! is_protected "$1"
 }
@@ -155,7 +164,7 @@ check_memory_fits() {
 
 # Prints the conflicting keys and, after "|", the other tasks in the first line. Then prints one line for each argument of "set".
 # shellcheck disable=SC2016 # awk's own variables
-guest_changes=$guest_properties$guest_nic_view$guest_nic_changes$guest_hardware_changes'
+guest_changes=$guest_properties$guest_nics$guest_nic_changes$guest_hardware_changes$guest_option_changes'
 {
   key = $0
   sub(/[ \t]*:.*/, "", key)
@@ -172,8 +181,7 @@ guest_changes=$guest_properties$guest_nic_view$guest_nic_changes$guest_hardware_
 }
 function of(part, key) { return (part, key) in value ? "=" value[part, key] : "" }
 function free(kind,  number) { while ((kind number + 0) in taken) number++; taken[kind number + 0]; return number + 0 }
-# After a boolean option, a separate value that starts with "-" would be read as another option.
-function say(key, text) { words = words "\n--" key (text ~ /^-/ ? "=" : "\n") text }
+function say(key, text) { if (!(key in planned)) planned_key[++planned_count] = key; planned[key] = text }
 function grow(disk, size) {
   if (mebibytes(size) > mebibytes(now_size)) sizes = sizes " " disk "=" size
   else if (mebibytes(size) < mebibytes(now_size)) sizes = sizes " smaller=" now_size
@@ -189,14 +197,14 @@ function remount(folder, said,  number, storage, size) {
     return
   }
   if (folder in bound && ("to", bound[folder]) in value) refuse_change("the container has a bind mount at " folder ", which a disk would hide: use another mount point")
-  storage = value["now", "rootfs"]
+  storage = ("to", "storage/mount" folder) in value ? value["to", "storage/mount" folder] : value["now", "rootfs"]
   sub(/:.*/, "", storage)
   say("mp" free("mp"), storage ":" mebibytes(size) / 1024 ",mp=" folder (property(said, "backup") == "" ? "" : ",backup=1"))
 }
 END {
   for (i = 1; i <= count; i++) {
     key = order[i]
-    if (key ~ /^(alias|card|mac)\//) continue
+    if (key ~ /^(alias|card|mac|option)\//) continue
     if (of("from", key) == of("to", key) || of("now", key) == of("to", key)) continue
     is_going = of("to", key) == ""
     if (of("now", key) != of("from", key)) theirs = theirs " " key
@@ -212,6 +220,9 @@ END {
     }
   }
   change_nics()
+  change_options()
+  # After a boolean option, a separate value that starts with "-" would be read as another option.
+  for (i = 1; i <= planned_count; i++) { key = planned_key[i]; words = words "\n--" key (planned[key] ~ /^-/ || key == "description" ? "=" : "\n") planned[key] }
   print "theirs:" theirs "|" substr(sizes, 2) words (gone == "" ? "" : "\n--delete\n" substr(gone, 2))
 }'
 
@@ -234,7 +245,7 @@ update_guest() {
 # Right after apply_guest_changes. Proxmox VE exits 0 for some changes that it did not apply, and a later comparison would blame another writer for them.
 check_applied() {
   [ -n "$guest_at" ] || return 0
-  guest_args=$(awk -v "tool=$guest_tool" "$guest_changes" part=from "$G/old/$f_index" part=to "$G/new/$f_index" part=now "$T/guests/${f_path##*/}") || return 1
+  guest_args=$(print_guest_changes "$G/old/$f_index" "$G/new/$f_index") || return 1
   [ "$guest_args" != 'theirs:|' ] || return 0
   applied_output=$(tail -n 2 "$T/err")
   printf '%s reported success, but guest %s does not have the new setting (%s): %s\n' "$guest_tool" "$guest_id" \

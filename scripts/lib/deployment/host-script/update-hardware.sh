@@ -24,8 +24,10 @@ function change_hardware(key, is_going) {
     else set_device(key, value["to", key])
   } else if (key ~ /^(drive|disk|storage)\//) {
     if (!is_going) set_drive(key, substr(key, index(key, "/") + 1), value["to", key])
+  } else if (key ~ /^(cdrom|nodedisk)\//) {
+    attach_drive(key, substr(key, index(key, "/") + 1), substr(of("to", key), 2))
   } else if (key == "machine/unpinned") set_machine(value["to", key])
-  else if (key == "description" && !is_going) words = words "\n--description=" decode_description(value["to", key])
+  else if (key == "description" && !is_going) say(key, decode_description(value["to", key]))
   else return key ~ /^deleted\//
   return 1
 }
@@ -59,13 +61,26 @@ function set_drive(key, slot, wanted,  size, text) {
   } else if (text == "") {
     if (key ~ /^disk/) refuse_change("the VM has no disk " slot ": set \"bootDisk\" to the slot of its first disk")
     text = slot == "tpmstate0" ? "1,version=" wanted : sprintf("%d", mebibytes(size) / 1024) substr(wanted, length(size) + 1)
-    say(slot, storage_for(slot) ":" text)
+    say(slot, storage_for(slot) ":" text (slot != "tpmstate0" && is_thin(storage_for(slot)) ? ",discard=on" : ""))
   } else if (current("storage/" slot) == "") refuse_change(slot " already holds " text ", which quorate does not replace")
   else {
     now_size = property(text, "size")
     grow(slot, size)
     if (key ~ /^drive/ && property(wanted, "backup") != property(current(key), "backup")) say(slot, with_property(text, "backup", property(wanted, "backup")))
   }
+}
+function is_thin(storage,  line, field, type) {
+  while ((getline line <storages) > 0) if (split(line, field, /:? +/) == 2 && line ~ /^[a-z]/ && field[2] == storage) type = field[1]
+  close(storages)
+  return type !~ /^(lvm|iscsi.*)$/
+}
+# Detaching a CD or a disk of the node deletes no data.
+function attach_drive(key, slot, source,  text) {
+  text = current(slot)
+  if (text != "" && current(key) == "") refuse_change(slot " already holds " text ", which quorate does not replace: use a free slot")
+  if (source == "") gone = gone "," slot
+  else if (text == "") say(slot, source (key ~ /^cdrom/ ? ",media=cdrom" : ""))
+  else say(slot, with_property(source substr(text, index(text ",", ",")), "size", ""))
 }
 # The default is the storage of the first disk.
 function storage_for(slot,  all, count, i) {

@@ -16,6 +16,7 @@ import { quorumDevice } from './quorum-device.ts'
 import { realmSync } from './realm-sync.ts'
 import { finishedRelocations } from './relocation-records.ts'
 import { relocations } from './relocations.ts'
+import { subordinateIds } from './subordinate-ids.ts'
 import { vendorFiles } from './vendor-files.ts'
 
 /** Every kind of change that `deploy` makes outside a step. Operations with the same timing run in this order. */
@@ -23,6 +24,7 @@ export const operationKinds: readonly OperationKind[] = [
   killedRun,
   aptSources,
   packages,
+  subordinateIds,
   relocations,
   quorumDevice,
   hostKeys,

@@ -50,10 +50,11 @@ export function sumVolumesByStorage(config: Config, chosen: string | undefined):
   return sizes
 }
 
-export function describeMissingDisks(config: Config): readonly string[] {
+/** `reattached` are the paths of the node's disks that the lab gives the guest. */
+export function describeMissingDisks(config: Config, reattached: readonly string[]): readonly string[] {
   return listDisks(config).flatMap((disk) => {
     const name = disk.properties.has('mp') ? `the disk at ${disk.properties.get('mp')}` : `the disk ${disk.key}`
-    if (isExcluded(disk)) return [`${name} is not in the backup`]
+    if (isExcluded(disk)) return reattached.includes(disk.source) ? [] : [`${name} is not in the backup`]
     return disk.storage === undefined ? [`${name} was ${disk.source}, and returns as a virtual disk`] : []
   })
 }

@@ -17,6 +17,8 @@ import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 import { setHaState, type RestoreOperation } from './restore-backup.ts'
 import { describeMissingDisks, listBindMounts, listMovedNics } from './restore-command.ts'
 import type { RestoreContext } from './restore-context.ts'
+import { refuseUnavailableDevices } from '../run/refusals/refuse-unsafe-passthrough.ts'
+import { queryNodeDevices } from '../proxmox-guests/passthrough/node-devices.ts'
 
 type Config = readonly GuestConfigSetting[]
 
@@ -25,12 +27,12 @@ const hasDataScript = 'path=${QUORATE_ROOT-}$1; [ -e "$path" ] && [ -n "$(ls -A 
 
 /** Says what the guest would miss if it started now. `config` is that of its backup. */
 export async function listGaps(
-  { commands }: Pick<RestoreContext, 'commands'>,
-  { node, vmid }: OrderedGuest,
+  { commands, target }: Pick<RestoreContext, 'commands' | 'target'>,
+  { name, node, vmid }: OrderedGuest,
   config: Config,
   { isRebuild = false }: RecoveryRecord,
 ): Promise<readonly string[]> {
-  const gaps = [...describeMissingDisks(config)]
+  const gaps = [...describeMissingDisks(config, Object.values(target.passthrough?.[name]?.disks ?? {}))]
   for (const { source } of listBindMounts(config))
     if ((await commands.query(node, ['sh', '-c', hasDataScript, 'sh', source])).exit !== 0)
       gaps.push(`the bind-mounted ${source} is not in the backup, and is missing or empty on ${node}`)
@@ -77,6 +79,9 @@ export function startGuest(guest: OrderedGuest, config: Config, record: Recovery
       if (!context.acceptIncomplete.includes(name))
         await refuseGaps(context, guest, await listGaps(context, guest, config, record))
       if (!isRunning && record.isRebuild === true) await refuseAddressInUse(context, guest)
+      // On a new server, the same address or disk may be the node's own.
+      if (context.target.passthrough?.[name] !== undefined)
+        refuseUnavailableDevices(context.target, name, node, await queryNodeDevices(commands, node), true)
       await applyLabSettings(context, guest, config)
       const isTemplate = config.some(({ key, value }) => key === 'template' && value === '1')
       context.reportProgress(name, `starting on ${node}`)

@@ -43,6 +43,7 @@ import { refuseHostsWithoutSystemd } from './refusals/refuse-without-systemd.ts'
 import { refuseHostNameMismatch, refuseNodeAddressChange } from './refusals/refuse-wrong-identity.ts'
 import type { DeploymentRun } from './run.ts'
 import { refuseMissingGuestBridges } from './refusals/refuse-missing-bridges.ts'
+import { reportDeploymentWarningsOnce } from './report-warnings.ts'
 
 export type HostOwnershipCheckRequest = Pick<
   DeployRequest,
@@ -152,9 +153,9 @@ const preflightChecks: PreflightChecks = {
     async risksAreRuledOutOrAccepted({ run, comparison }) {
       await refuseUnacceptedOutageRisks(run, comparison.deployed, comparison.target)
     },
-    guestsKeepTheirStorage({ state }) {
+    guestsKeepTheirStorage({ run, state }) {
       refuseGuestStorageMismatch(state)
-      refuseGuestHardwareConflict(state)
+      reportDeploymentWarningsOnce(run, refuseGuestHardwareConflict(state))
     },
     async guestsHaveTheirBridges({ run, state }) {
       await refuseMissingGuestBridges(run.session, state)

@@ -17,6 +17,7 @@ import { findBundleFileByPath } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
 import type { HostFacts, ManagedFileStatus } from './facts.ts'
 import type { Session } from '../host/session.ts'
+import { isPermanentSubOption, parseSubOptionKey } from '../../../../renderers/shared/formats/guest-sub-options.ts'
 
 /** A file that other programs also write, as it currently is on a host. */
 export interface CoManagedFileOnHost {
@@ -76,10 +77,19 @@ export function currentCoManagedFileOnHost(
   const files = written.flatMap((fact) => findSharedFiles(fact?.manifest, path))
   // The deployed versions count too, because a file only lists the prefixes that it uses.
   const goes = [file, ...files].flatMap((version) => removedKeyPrefixes(version) ?? [])
-  const isManagedEntry = (name: string) =>
+  // A disk that leaves the lab stays on the guest, with its options.
+  const isKeptOption = (name: string) => {
+    const owner = parseSubOptionKey(name)?.owner
+    return (
+      owner !== undefined &&
+      (isPermanentSubOption(name) ||
+        (files.some(({ entries }) => entries?.[owner] !== undefined) && !isManagedEntry(owner)))
+    )
+  }
+  const isManagedEntry = (name: string): boolean =>
     removedKeyPrefixes(file) === undefined ||
     fileEntries(file).has(name) ||
-    goes.some((prefix) => name.startsWith(prefix))
+    (goes.some((prefix) => name.startsWith(prefix)) && !isKeptOption(name))
   const previous = entryVersions(files, isManagedEntry)
   const kept = new Set(files.flatMap(listKeptEntryNames))
   return { text: facts.get(host)?.texts[path] ?? '', names: new Set(previous.keys()), previous, kept }

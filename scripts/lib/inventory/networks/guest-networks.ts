@@ -8,8 +8,14 @@ import { parseCidrAddress } from './parse-cidr-address.ts'
 
 export type ImportedGuestNic = GuestImportFact['feet'][number]
 
-export function findNetworkOfNic(networks: Lab['networks'], { bridge, tag }: ImportedGuestNic): Network | undefined {
-  return Object.values(networks).find((network) => network.bridge === bridge && network.vlan?.toString() === tag)
+/** The subnet comes first, because a guest can reach it through another bridge than the nodes do. */
+export function findNetworkOfNic(networks: Lab['networks'], nic: ImportedGuestNic): Network | undefined {
+  const [all, own] = [Object.values(networks), nic.bridge === '' ? [] : subnetsOf([nic])]
+  return (
+    all.find(
+      ({ bridge, subnets }) => bridge !== null && own.length > 0 && own.every((subnet) => subnets.includes(subnet)),
+    ) ?? all.find(({ bridge, vlan }) => bridge === nic.bridge && vlan?.toString() === nic.tag)
+  )
 }
 
 /** `attachments` are those of the nodes. The result is sorted by name. */
@@ -33,7 +39,11 @@ export function addGuestNetworks(
       sanitizeNetworkName(tag === undefined ? bridge : `vlan${tag}`),
       new Set(Object.keys(networks)),
     )
-    const own = subnetsOf(nics.filter((other) => other.bridge === bridge && other.tag === tag))
+    const own = subnetsOf(
+      nics.filter(
+        (other) => other.bridge === bridge && other.tag === tag && findNetworkOfNic(networks, other) === undefined,
+      ),
+    )
     const taken = [...nodeSubnets, ...Object.values(networks).flatMap(({ subnets }) => subnets)]
     // Without subnets, each address states its own prefix length.
     const isUsable = (subnet: string) =>

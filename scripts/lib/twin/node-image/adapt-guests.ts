@@ -68,9 +68,9 @@ function needsOutsideNetwork({ guestBridges = [] }: LabRendering, { node, comman
   )
 }
 
-/** A rehearsal node has neither the folders nor the devices of the real one. */
+/** A rehearsal node has none of the folders, devices and storages of the real one. */
 function isNodeDevice(line: string): boolean {
-  return line.startsWith('bind/') || line.startsWith('device/')
+  return /^(?:(?:option\/)?bind|device|storage\/mount)\//.test(line)
 }
 
 function withoutDeviceSettings(guest: GuestCreationPlan): GuestCreationPlan {
@@ -99,13 +99,14 @@ function useRehearsalTemplate(
   zfs: ReadonlyMap<string, string>,
 ): GuestCreationPlan {
   const template = { name: `${rehearsalStorage}:vztmpl/${host}.tar.gz`, storage: rehearsalStorage }
-  if (zfs.has(guest.storage ?? '')) return { ...guest, template }
   const commands = guest.commands.map((args) =>
     args.map((arg, index) =>
-      /^--(rootfs|mp\d+)$/.test(args[index - 1] ?? '') ? arg.replace(/^[^:]+/, rehearsalStorage) : arg,
+      /^--(rootfs|mp\d+)$/.test(args[index - 1] ?? '') && !zfs.has(arg.split(':')[0] ?? '')
+        ? arg.replace(/^[^:]+/, rehearsalStorage)
+        : arg,
     ),
   )
-  return { ...guest, template, commands, storage: rehearsalStorage }
+  return { ...guest, template, commands, ...(!zfs.has(guest.storage ?? '') && { storage: rehearsalStorage }) }
 }
 
 function withoutVms(bundle: HostConfigBundle, vms: ReadonlyMap<string, GuestCreationPlan>): HostConfigBundle {

@@ -13,12 +13,16 @@ export async function startGuestCreation(session: Session, name: string, guest: 
     hostScriptUploadInputLine(session, node),
     ['tool', tool],
     ...(guest.unmanaged === true || guest.installer !== undefined ? [['unmanaged']] : []),
+    ...(guest.keyUser === undefined ? [] : [['user', guest.keyUser]]),
     ...(download === undefined ? [] : [formatDownloadLine(download)]),
-    ...(clone === undefined ? [] : [['source', String(clone.source), String(clone.privileged ?? '-')]]),
+    ...(clone === undefined
+      ? []
+      : [['source', String(clone.source), String(clone.privileged ?? clone.bootDisk ?? '-')]]),
     ['name', name],
     ...(clone === undefined ? [] : formatCloneLines(clone, storage)),
     ...(template === null ? [] : [['template', template.name, template.storage]]),
     ...commands.map((command) => ['run', ...command]),
+    ...(guest.idMap === undefined ? [] : [['idmap', ...guest.idMap]]),
     ...(settings === undefined ? [] : [['set', ...settings]]),
   ]
   await callHostScriptVerb(session, node, 'make', { args: [vmid], input, timeoutMs: 60_000 })

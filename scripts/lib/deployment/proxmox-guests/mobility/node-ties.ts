@@ -4,6 +4,8 @@ import {
   parseGuestVolume,
   type GuestConfigSetting,
 } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
+import { parsePvePropertyString } from '../../../../../renderers/shared/formats/parse-property-string.ts'
+import { isDeviceOfEveryNode } from '../../../../../renderers/shared/model/node-ties.ts'
 
 export interface ConfiguredNodeTie {
   readonly key: string
@@ -27,5 +29,6 @@ function isNodeResource({ key, value }: GuestConfigSetting): boolean {
   }
   // Every node has these two devices, and the kernel's own file systems have no path as their source.
   if (key === 'lxc.mount.entry') return /^\/(?!dev\/(?:net|net\/tun|fuse) )/.test(value)
-  return /^(?:hostpci|dev|parallel)\d/.test(key) || (/^(?:usb|serial)\d/.test(key) && !/spice|socket/.test(value))
+  if (/^dev\d/.test(key)) return !isDeviceOfEveryNode(parsePvePropertyString(value, 'path').get('path') ?? '')
+  return /^(?:hostpci|parallel)\d/.test(key) || (/^(?:usb|serial)\d/.test(key) && !/spice|socket/.test(value))
 }

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Lists a node's PCI and USB devices, the NICs and disks that it uses, and its resource mappings. Changes nothing. Fields are separated by tabs.
+# Lists a node's PCI and USB devices, the NICs and disks that it and its guests use, and its resource mappings. Changes nothing. Fields are separated by tabs.
 R=${QUORATE_ROOT-}
 [ -d "$R/sys/bus/pci/devices" ] || { echo 'there is no /sys/bus/pci/devices' >&2; exit 1; }
 
@@ -49,13 +49,14 @@ uses=$(
   [ ! -e "$R/proc/swaps" ] || name_devices swap <"$R/proc/swaps"
   printf '%s\n' "$pools" | name_devices 'in a ZFS pool'
   printf '%s\n' "$volumes" | awk 'NF > 1' | name_devices 'in an LVM volume group'
+  for link in "$R"/var/lib/ceph/osd/*/block*; do readlink "$link"; done | name_devices 'a Ceph OSD'
   for member in "$R"/sys/fs/btrfs/*/devices/*; do printf '%s in a Btrfs file system\n' "${member##*/}"; done
 )
 
 for disk in "$R"/sys/class/block/*; do
   [ -e "$disk/dev" ] || continue
   name=${disk##*/}
-  case $name in loop* | dm-* | zd* | md* | rbd*) continue ;; esac
+  case $name in dm-* | zd* | rbd*) continue ;; esac
   use=$(printf '%s\n' "$uses" | sed -n "s/^$name //p" | head -n 1)
   set -- "$disk"/holders/*
   [ -n "$use" ] || ! has_entry "$1" || use="part of ${1##*/}"
@@ -71,6 +72,23 @@ for disk in "$R"/sys/class/block/*; do
     done
     ;;
   esac
+done
+
+# $1 a device path. Prints its folder in sysfs.
+print_block_folder() { path=$(readlink -m "$R$1") && readlink -e "$R/sys/class/block/${path##*/}"; }
+
+for link in "$R"/dev/disk/by-id/*; do
+  ! folder=$(print_block_folder "${link#"$R"}") || record disk "${link#"$R"}" "$folder"
+done
+
+# A disk can be connected to several nodes, under the same name in /dev/disk/by-id.
+IFS=. read -r node _ <"$R/etc/hostname"
+for config in "$R"/etc/pve/nodes/*/*/[1-9]*.conf; do
+  [ -f "$config" ] || continue
+  case $config in "$R/etc/pve/nodes/$node/"*) prefix=/dev/ ;; *) prefix=/dev/disk/by-id/ ;; esac
+  sed -nE "s#^((scsi|virtio|sata|ide|mp|dev)[0-9]+|rootfs|lxc.mount.entry): *(.*(file|path|volume)=)?(${prefix}[^, ]*).*#\\1 \\5#p" "$config" | while read -r slot device; do
+    ! folder=$(print_block_folder "$device") || record attached "$(basename "$config" .conf)" "$slot" "$folder"
+  done
 done
 
 for bus in pci usb; do

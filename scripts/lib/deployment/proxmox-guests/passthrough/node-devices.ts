@@ -8,6 +8,10 @@ export interface NodeDevices {
   readonly usb: readonly { readonly port: string; readonly id: string }[]
   /** The NICs and disks in use. `parents` are the folders of their sysfs path, such as PCI addresses and USB ports. */
   readonly used: readonly { readonly name: string; readonly use: string; readonly parents: readonly string[] }[]
+  /** The sysfs folder of each path in /dev/disk/by-id. That of a partition is inside its disk's. */
+  readonly disks: ReadonlyMap<string, string>
+  /** The disks and partitions that guests have, also in snapshots. */
+  readonly attached: readonly { readonly vmid: number; readonly slot: string; readonly folder: string }[]
   /** This node's entries in the cluster's resource mappings. */
   readonly mappings: readonly {
     readonly bus: string
@@ -30,6 +34,8 @@ export async function queryNodeDevices(commands: HostCommandRunner, node: string
     })),
     usb: records('usb').map(([port = '', id = '']) => ({ port, id })),
     used: records('used').map(([name = '', use = '', path = '']) => ({ name, use, parents: path.split('/') })),
+    disks: new Map(records('disk').map(([path = '', folder = '']) => [path, folder])),
+    attached: records('attached').map(([vmid, slot = '', folder = '']) => ({ vmid: Number(vmid), slot, folder })),
     mappings: records('mapping').flatMap(([bus = '', name = '', entry = '']) => {
       const field = (key: string) => new RegExp(`(?:^|,)${key}=([^,]*)`).exec(entry)?.[1]
       return field('node') === node ? [{ bus, name, id: field('id'), paths: field('path')?.split(';') ?? [] }] : []

@@ -2,6 +2,7 @@
 import type { HostConfigBundle } from '../../../bundle/rendering.ts'
 import { createRunRefusedError } from '../../../failure.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
+import { parseSubOptionKey } from '../../../../../renderers/shared/formats/guest-sub-options.ts'
 
 /** The "key: value" lines that guest-config.sh and guest-hardware.sh explain. */
 type GuestLines = ReadonlyMap<string, string>
@@ -18,11 +19,13 @@ interface HardwareConflict {
   readonly next: string
 }
 
+/** Returns warnings. */
 export function refuseGuestHardwareConflict({
   before,
   target,
   facts,
-}: Pick<RolloutState, 'before' | 'target' | 'facts'>): void {
+}: Pick<RolloutState, 'before' | 'target' | 'facts'>): readonly string[] {
+  const warnings: string[] = []
   const [old, next] = [indexGuestFiles(Object.values(before)), indexGuestFiles(Object.values(target.hosts))]
   for (const [host, { node, vmid }] of Object.entries(target.guests ?? {})) {
     const file = next.get(vmid)
@@ -30,9 +33,18 @@ export function refuseGuestHardwareConflict({
     if (file === undefined || actual.size === 0) continue
     const state = { vmid, actual, deployed: parseLines(old.get(vmid)?.text ?? ''), wanted: parseLines(file.text) }
     const conflict = [...state.wanted.keys()].map((key) => findConflict(key, state)).find((found) => found !== null)
+    warnings.push(...findIgnoredIoThreads(host, state))
     if (conflict === undefined) continue
     throw createRunRefusedError('hardware-conflict', `${host} ${conflict.what}`, host, conflict.next)
   }
+  return warnings
+}
+
+/** `check` reports them if the lab names the controller. */
+function findIgnoredIoThreads(host: string, { actual, wanted }: GuestHardwareState): readonly string[] {
+  const hasThread = [...wanted].some(([key, value]) => /\/scsi\d+,iothread$/.test(key) && value === '1')
+  if (!hasThread || wanted.has('scsihw') || actual.get('scsihw') === 'virtio-scsi-single') return []
+  return [`the SCSI controller of ${host} ignores "iothread"; write  scsihw: virtio-scsi-single  under create.options`]
 }
 
 function findConflict(key: string, state: GuestHardwareState): HardwareConflict | null {
@@ -40,8 +52,22 @@ function findConflict(key: string, state: GuestHardwareState): HardwareConflict 
   if (actual.get(key) === wanted.get(key)) return null
   const [, kind, name = ''] = /^([a-z]+)\/(.*)/.exec(key) ?? []
   if (kind === 'drive') return findSlotConflict(name, state)
-  if (kind === 'disk' && !actual.has(key))
-    return { what: `has no disk ${name}`, next: 'set "bootDisk" to the slot of its first disk' }
+  const isForeign = !actual.has(key) || (kind === 'nodedisk' && !state.deployed.has(key))
+  if ((kind === 'cdrom' || kind === 'nodedisk') && actual.has(name) && isForeign)
+    return { what: `already has ${actual.get(name)} in ${name}`, next: 'use a free slot' }
+  const owner = parseSubOptionKey(key)?.owner ?? ''
+  const isFirstDisk =
+    kind === 'disk' ||
+    (owner.startsWith('drive/') && !wanted.has(owner)) ||
+    (key === 'disk' && actual.has('machine/unpinned'))
+  const slot = owner.slice('drive/'.length) || name || 'scsi0'
+  if (isFirstDisk && !actual.has(kind === 'disk' ? key : slot))
+    return { what: `has no disk ${slot}`, next: 'set "bootDisk" to the slot of its first disk' }
+  if (key.startsWith('storage/mount/') && actual.has(key))
+    return {
+      what: `has its disk at ${name.slice('mount'.length)} on ${actual.get(key)}, and quorate does not move disks`,
+      next: `write  storage: ${actual.get(key)}  for that disk, or stop the container and run: pct move-volume ${vmid} ${findMountSlot(name.slice('mount'.length), actual)} ${wanted.get(key)} --delete 1`,
+    }
   if (kind === 'storage' && actual.has(key))
     return {
       what: `has its disk ${name} on ${actual.get(key)}, and quorate does not move disks`,
@@ -69,9 +95,13 @@ function findSlotConflict(slot: string, { actual, deployed, wanted }: GuestHardw
   return { what, next: `use a free slot under "disks", or write  disk: ${size}iB  to manage that disk` }
 }
 
-function findMountConflict(folder: string, { vmid, actual }: GuestHardwareState): HardwareConflict | null {
+function findMountSlot(folder: string, actual: GuestLines): string | undefined {
   const isAtFolder = (value: string) => [`mp=${folder}`, `mp=${folder}/`].some((mp) => value.split(',').includes(mp))
-  const slot = [...actual].find(([key, value]) => /^mp\d+$/.test(key) && isAtFolder(value))?.[0]
+  return [...actual].find(([key, value]) => /^mp\d+$/.test(key) && isAtFolder(value))?.[0]
+}
+
+function findMountConflict(folder: string, { vmid, actual }: GuestHardwareState): HardwareConflict | null {
+  const slot = findMountSlot(folder, actual)
   if (slot === undefined) return null
   return {
     what: `has a disk at ${folder}, which the bind mount would hide`,

@@ -4,6 +4,8 @@ import { queryNodeDevices, type NodeDevices } from '../../proxmox-guests/passthr
 import { findPassthroughProblems } from '../../proxmox-guests/passthrough/passthrough-problems.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
 import type { DeploymentRun } from '../run.ts'
+import type { LabRendering } from '../../../bundle/rendering.ts'
+import { findDiskProblems } from '../../proxmox-guests/passthrough/disk-problems.ts'
 
 /**
  * A node loses a device when the guest starts, and again at every boot, so no rollback could restore access. Checks only
@@ -25,10 +27,27 @@ export async function refuseUnsafePassthrough(
     for (const node of new Set([...homes, ...wanted.nodes].filter((each) => facts.has(each)))) {
       const devices = devicesByNode.get(node) ?? (await queryNodeDevices(commands, node))
       devicesByNode.set(node, devices)
-      const [problem] = findPassthroughProblems(wanted, devices, homes.includes(node))
-      if (problem === undefined) continue
-      const what = `${guest} cannot get its devices on ${node}: ${problem.what}`
-      throw createRunRefusedError('passthrough-unsafe', what, `guests/${guest}.yaml`, problem.next)
+      refuseUnavailableDevices(target, guest, node, devices, homes.includes(node))
     }
   }
+}
+
+/** `isHome` is as for `findPassthroughProblems`. */
+export function refuseUnavailableDevices(
+  { passthrough = {} }: LabRendering,
+  guest: string,
+  node: string,
+  devices: NodeDevices,
+  isHome: boolean,
+): void {
+  const wanted = passthrough[guest]
+  if (wanted === undefined) return
+  const neighbours = Object.values(passthrough).filter(({ nodes }) => nodes[0] === node)
+  const [problem] = [
+    ...findPassthroughProblems(wanted, devices, isHome),
+    ...(isHome ? findDiskProblems(wanted, neighbours, devices) : []),
+  ]
+  if (problem === undefined) return
+  const what = `${guest} cannot get its devices on ${node}: ${problem.what}`
+  throw createRunRefusedError('passthrough-unsafe', what, `guests/${guest}.yaml`, problem.next)
 }

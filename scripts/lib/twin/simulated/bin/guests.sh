@@ -42,13 +42,13 @@ conf=$R/etc/pve/$node/$kind/$vmid.conf
 check() {
   case $program:$1 in
   *:onboot | *:protection) case $2 in 0 | 1) ;; *) refuse_value "$1" "type check ('boolean') failed - got '$2'" ;; esac ;;
-  *:tags | *:memory | *:cores | qm:name | pct:hostname | pct:swap) ;;
-  pct:features) case ,$2 in ,nesting=[01]* | ,keyctl=[01]* | ,fuse=[01]*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
-  *:startup) case $2 in order=[0-9]*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
+  *:tags | *:memory | *:cores | qm:name | pct:hostname | pct:rootfs | pct:swap) ;;
+  pct:features) case ,$2 in ,nesting=[01]* | ,keyctl=[01]* | ,fuse=[01]* | ,force_rw_sys=[01]* | ,mknod=[01]* | ,mount=?*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
+  *:startup) case $2 in order=[0-9]* | up=[0-9]* | down=[0-9]*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   pct:net[0-9]) case ,$2 in *,name=*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.name: property is missing and it is not optional" ;; esac ;;
-  qm:net[0-9]) case $2 in virtio*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
+  qm:net[0-9]) case $2 in virtio* | e1000* | i825* | ne2k* | pcnet* | rtl8139* | vmxnet3*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   qm:ipconfig[0-9]) case ,$2 in *,ip=dhcp* | *,ip=*/* | *,ip6=*/*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
-  pct:mp[0-9]) case $2 in *:*,mp=/* | /*,mp=/*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.mp: property is missing and it is not optional" ;; esac ;;
+  pct:mp[0-9]*) case $2 in *:*,mp=/* | /*,mp=/*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.mp: property is missing and it is not optional" ;; esac ;;
   qm:agent | qm:serial0 | qm:ciuser | qm:ciupgrade | qm:cicustom) ;;
   # The simulated VM gets the keys at once.
   qm:sshkeys)
@@ -137,9 +137,14 @@ stuck=
 # Proxmox VE writes the sorted keys first, then pending changes, then snapshots.
 # shellcheck disable=SC2016 # awk's own variables
 text=$(printf '%s' "$changes" | description=$description awk -v "runs=$runs" -v "gone=$gone" -v "reverted=$reverted" -v "stuck=$stuck" -v "program=$program" '
+  function cold_options(text,  names, i, found) {
+    for (i = split("aio cache discard iothread product queues ro ssd vendor", names, " "); i > 0; i--) if (match(text, "," names[i] "=[^,]*")) found = found substr(text, RSTART, RLENGTH)
+    return found
+  }
   function at_once(key, is, text) {
     if (key == stuck) return 0
     if (key ~ /^(cpulimit|cpuunits|onboot|startup|protection|tags|hostname|name|net[0-9]+)$/) return 1
+    if (is && key in own && key ~ /^(scsi|virtio|sata|ide)[0-9]+$/) return cold_options(own[key]) == cold_options(text)
     if (key == "balloon") return (key in own && own[key] == "0") == (is && text == "0")
     return program == "pct" ? key ~ /^(cores|memory|swap)$/ || (key ~ /^(mp|dev)[0-9]+$/ && !(key in own)) : key ~ /^((usb|ipconfig|scsi|virtio)[0-9]+|shares|tablet)$/
   }

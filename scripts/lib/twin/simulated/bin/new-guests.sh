@@ -65,7 +65,7 @@ allocate() {
   while [ -e "$R/run/volumes/$storage.vm-$vmid-disk-$number" ]; do number=$((number + 1)); done
   mkdir -p "$R/run/volumes"
   tr -d '\n' </proc/sys/kernel/random/uuid >"$R/run/volumes/$storage.vm-$vmid-disk-$number"
-  case $more in *import-from=*) size=1 more= ;; esac
+  case $more in *import-from=*) size=1 more=${more%,import-from=*} ;; esac
   volume=$storage:vm-$vmid-disk-$number$more,size=${size}G
 }
 
@@ -77,9 +77,9 @@ take() {
   *:memory) [ "$2" -ge 16 ] 2>/dev/null || wrong "$1" "value must have a minimum value of 16" ;;
   pct:swap | *:cores) case $2 in *[!0-9]*) wrong "$1" "type check ('integer') failed - got '$2'" ;; esac ;;
   *:onboot | pct:unprivileged | qm:agent | qm:ciupgrade) case $2 in 0 | 1) ;; *) wrong "$1" "type check ('boolean') failed - got '$2'" ;; esac ;;
-  *:startup) case $2 in order=[0-9]*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
+  *:startup) case $2 in order=[0-9]* | up=[0-9]* | down=[0-9]*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
   *:tags) case ";$2" in *';'[!a-z0-9_]* | *[!a-z0-9_+.\;-]*) wrong "$1" 'invalid format - invalid characters in tag' ;; esac ;;
-  pct:features) case ,$2 in ,nesting=[01]* | ,keyctl=[01]* | ,fuse=[01]*) ;; *) wrong "$1" 'invalid format - format error' ;; esac ;;
+  pct:features) case ,$2 in ,nesting=[01]* | ,keyctl=[01]* | ,fuse=[01]* | ,force_rw_sys=[01]* | ,mknod=[01]* | ,mount=?*) ;; *) wrong "$1" 'invalid format - format error' ;; esac ;;
   pct:net[0-9])
     case ,$2 in *,name=*) ;; *) wrong "$1" "invalid format - format error${NL}$1.name: property is missing and it is not optional" ;; esac
     value=$(container_nic "$vmid" "$1" "$2")
@@ -89,7 +89,7 @@ take() {
     ! grep -qv '^\(ssh\|ecdsa\)-[^ ]* [^ ]' "$2" || wrong "$1" 'SSH public key validation error'
     keys=$2 value=
     ;;
-  pct:rootfs | pct:mp[0-9])
+  pct:rootfs | pct:mp[0-9]*)
     allocate "$2" "$1"
     value=$volume
     ;;
