@@ -81,6 +81,7 @@ test('a VM gets its hardware, and what the lab cannot hold is named without its 
       disk: '64GiB',
       bootDisk: 'sata0',
       disks: { scsi0: { disk: '2TiB', storage: 'slow', backup: false } },
+      nodeDisks: { scsi2: { device: '/dev/disk/by-id/ata-DISK', backup: true, options: { replicate: 1 } } },
       cores: 6,
       cpu: 'host,flags=+aes',
       machine: 'pc-q35-9.2',
@@ -97,7 +98,7 @@ test('a VM gets its hardware, and what the lab cannot hold is named without its 
   })
   assert.equal(messages, [
     'these stay on the guest "desk" (120), and are not in the lab: scsi1 (its size is not a whole number of GiB), ' +
-      'scsi2 (not on a storage), ide2 (a CD drive), args, cipassword, hookscript, lock, unused0 (an unused disk), ' +
+      'ide2 (a CD drive), romfile of hostpci0, args, cipassword, hookscript, lock, unused0 (an unused disk), ' +
       'the snapshot "before-update"',
     'the guest "desk" (120) has pending changes of cores, which apply at its next start; the lab has the new values',
   ])
@@ -123,6 +124,7 @@ test('a container gets its bind mounts and devices, and one unsupported entry co
     storage: 'tank',
     disk: '8GiB',
     privileged: true,
+    features: [],
     mounts: { '/data': { disk: '50GiB', backup: true } },
     bindMounts: { '/media': { source: '/tank/media', readOnly: true } },
     devices: { '/dev/dri/renderD128': { gid: 104, mode: '0666' } },

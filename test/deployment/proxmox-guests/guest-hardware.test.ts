@@ -181,6 +181,23 @@ test('a device that is added again before the restart keeps its slot', async () 
   assert.is(config('wiki'), before)
 })
 
+test('the options of disks are rolled back and reverted, and a disk that leaves the lab keeps its own', async () => {
+  const lab = (diskOptions: object, disks?: object) => ({ ...second, shop: { ...second.shop, diskOptions, disks } })
+  const disks = { virtio1: { disk: '2GiB', options: { cache: 'none' } } }
+  await assertApplied(lab({ ssd: true }, disks), ['shop'])
+  const before = config('shop')
+  writeFileSync(onNode('run/sim/fails-to-start'), 'discard=ignore')
+  assert.is((await deploy(lab({ discard: false }, disks))).exit, 3)
+  rmSync(onNode('run/sim/fails-to-start'))
+  assert.is(config('shop'), before)
+  await assertApplied(lab({ ssd: true, mbps: 10 }), [])
+  await assertApplied(lab({ mbps: 10 }), ['shop'])
+  assert.match(
+    config('shop'),
+    /^scsi0: [^,]*,discard=on,size=8G,mbps=10\n[^]*^virtio1: [^,]*,discard=on,size=2G,cache=none$/m,
+  )
+})
+
 const optional = <Model extends Record<string, fc.Arbitrary<unknown>>>(model: Model) =>
   fc.record(model, { requiredKeys: [], noNullPrototype: true })
 const some = <Model extends Record<string, fc.Arbitrary<unknown>>>(model: Model) =>

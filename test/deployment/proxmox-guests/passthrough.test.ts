@@ -14,6 +14,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { startTestBench } from '../bench.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
+import { findDiskProblems } from '../../../scripts/lib/deployment/proxmox-guests/passthrough/disk-problems.ts'
 
 function createSysfsWriter(root: string) {
   const prepare = (path: string) => {
@@ -76,6 +77,16 @@ function writeNode(root: string): void {
   write('proc/self/mountinfo', mounts.join('\n'))
   write('proc/swaps', 'Filename Type\n/dev/sdb partition')
   link('dev/disk/by-id/ata-one-part3', 'dev/sdd3')
+  disk('sys/devices/other', 'sdh')
+  disk(disk('sys/devices/other', 'sdi'), 'sdi1')
+  for (const letter of 'abcdefhi')
+    for (const bus of ['ata', 'wwn']) link(`dev/disk/by-id/${bus}-${letter}`, `dev/sd${letter}`)
+  write('var/lib/ceph/osd/ceph-0/type', 'bluestore')
+  symlinkSync('/dev/sdh', join(root, 'var/lib/ceph/osd/ceph-0/block'))
+  write('etc/hostname', 'pve1')
+  write('etc/pve/nodes/pve1/qemu-server/500.conf', 'scsi1: /dev/disk/by-id/wwn-e,size=1G')
+  write('etc/pve/nodes/pve1/lxc/501.conf', 'mp0: /dev/sdi1,mp=/data')
+  write('etc/pve/nodes/pve2/qemu-server/502.conf', 'scsi1: /dev/sdf')
   write('sys/module/zfs/version', '')
   write('bin/zpool', String.raw`#!/bin/sh${'\n'}printf '\trpool ONLINE\n\t  /dev/disk/by-id/ata-one-part3 ONLINE\n'`)
   write('bin/pvs', String.raw`#!/bin/sh${'\n'}printf '  /dev/sde data\n  /dev/sdf\n'`)
@@ -86,7 +97,7 @@ function writeNode(root: string): void {
   write('etc/pve/mapping/usb.cfg', 'stick\n\tmap id=1234:0002,node=pve1\n')
 }
 
-test('a device is refused exactly if the node would lose a NIC or disk, or cannot pass it through', async () => {
+function queryDevices() {
   const root = mkdtempSync(join(tmpdir(), 'sysfs-'))
   writeNode(root)
   const env = { QUORATE_ROOT: root, PATH: `${root}/bin:/usr/bin:/bin` }
@@ -94,7 +105,40 @@ test('a device is refused exactly if the node would lose a NIC or disk, or canno
     const { status, stdout, stderr } = spawnSync(program, args, { env, encoding: 'utf8' })
     return Promise.resolve({ exit: status ?? 1, stdout, stderr })
   }
-  const devices = await queryNodeDevices({ query, run: query }, 'pve1').finally(() => rmSync(root, { recursive: true }))
+  return queryNodeDevices({ query, run: query }, 'pve1').finally(() => rmSync(root, { recursive: true }))
+}
+
+test('a whole disk is refused if the node uses any part of it, or another guest has it', async () => {
+  const devices = await queryDevices()
+  const guest = (vmid: number, name: string) => ({
+    vmid,
+    nodes: [],
+    pci: [],
+    usb: [],
+    disks: { scsi1: `/dev/disk/by-id/${name}` },
+  })
+  const find = (...guests: GuestPassthrough[]) =>
+    findDiskProblems(guests[0]!, guests, devices)
+      .map(({ what }) => what)
+      .join()
+  const expected = {
+    a: /sda1 is mounted/,
+    b: /swap/,
+    c: /md0/,
+    d: /ZFS/,
+    e: /guest 500/,
+    f: /^$/,
+    h: /Ceph/,
+    i: /guest 501/,
+    z: /no physical disk/,
+  }
+  for (const [letter, pattern] of Object.entries(expected)) assert.match(find(guest(110, `ata-${letter}`)), pattern)
+  assert.is(find(guest(500, 'ata-e')), '', "the volume group is the VM's own")
+  assert.match(find(guest(110, 'ata-f'), guest(111, 'wwn-f')), 'guest 111')
+})
+
+test('a device is refused exactly if the node would lose a NIC or disk, or cannot pass it through', async () => {
+  const devices = await queryDevices()
   const at = (address: string) => ({ pci: [{ address }] })
   const cases: readonly (readonly [Partial<GuestPassthrough>, RegExp])[] = [
     [at('01:00.1'), /group 1, .* NIC eno1 .* a port of vmbr0$/],

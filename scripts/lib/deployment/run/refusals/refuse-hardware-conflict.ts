@@ -27,17 +27,29 @@ export function refuseGuestHardwareConflict({
 }: Pick<RolloutState, 'before' | 'target' | 'facts'>): readonly string[] {
   const warnings: string[] = []
   const [old, next] = [indexGuestFiles(Object.values(before)), indexGuestFiles(Object.values(target.hosts))]
-  for (const [host, { node, vmid }] of Object.entries(target.guests ?? {})) {
+  for (const [host, { node, vmid, namedIn }] of Object.entries(target.guests ?? {})) {
     const file = next.get(vmid)
     const actual = parseLines(facts.get(node)?.texts[file?.path ?? ''] ?? '')
     if (file === undefined || actual.size === 0) continue
     const state = { vmid, actual, deployed: parseLines(old.get(vmid)?.text ?? ''), wanted: parseLines(file.text) }
     const conflict = [...state.wanted.keys()].map((key) => findConflict(key, state)).find((found) => found !== null)
-    warnings.push(...findIgnoredIoThreads(host, state))
+    warnings.push(
+      ...findIgnoredIoThreads(host, state),
+      ...(namedIn === undefined ? [] : findDisksThatPreventFailover(host, state)),
+    )
     if (conflict === undefined) continue
     throw createRunRefusedError('hardware-conflict', `${host} ${conflict.what}`, host, conflict.next)
   }
   return warnings
+}
+
+function findDisksThatPreventFailover(host: string, { actual }: GuestHardwareState): readonly string[] {
+  return [...actual]
+    .filter(([key]) => key.startsWith('nodedisk/') && actual.get(`option/${key},shared`) !== '1')
+    .map(
+      ([, path]) =>
+        `HA cannot start ${host} on another node, because it has the disk ${path}; take it out of HA, or detach the disk`,
+    )
 }
 
 /** `check` reports them if the lab names the controller. */
