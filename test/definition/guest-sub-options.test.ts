@@ -53,7 +53,7 @@ for (const [type, create, more, expected] of [
     '',
     'error option-refused',
   ]),
-  ['vm', 'diskOptions: { serial: "a,file=/dev/sda" }', '', 'error not-allowed'],
+  ['vm', 'diskOptions: { serial: "a,file=/dev/sda" }', '', 'error malformed'],
   ['vm', 'diskOptions: { cache: unsafe }', '', 'warning option-risky'],
   ['vm', 'diskOptions: { snapshot: yes }', '', 'warning option-risky'],
   ['vm', 'diskOptions: { backup: off }', '', 'warning option-risky'],

@@ -182,7 +182,10 @@ test('a device that is added again before the restart keeps its slot', async () 
 })
 
 test('the options of disks are rolled back and reverted, and a disk that leaves the lab keeps its own', async () => {
-  const lab = (diskOptions: object, disks?: object) => ({ ...second, shop: { ...second.shop, diskOptions, disks } })
+  const lab = (diskOptions: object, disks?: object) => ({
+    ...second,
+    shop: { ...second.shop, diskOptions, disks: { scsi1: second.shop.disks.scsi1, ...disks } },
+  })
   const disks = { virtio1: { disk: '2GiB', options: { cache: 'none' } } }
   await assertApplied(lab({ ssd: true }, disks), ['shop'])
   const before = config('shop')

@@ -176,6 +176,7 @@ text=$(printf '%s' "$changes" | description=$description awk -v "runs=$runs" -v 
   /^\[special:cloudinit\]/ { part = "booted"; next }
   /^\[/ { part = "snapshots" }
   part == "snapshots" { rest = rest $0 "\n"; next }
+  /^lxc\./ { raw = raw $0 "\n"; next }
   /^#/ { comment = comment $0 "\n"; next }
   /^[a-z][a-z_-]*[0-9]*:/ {
     key = $0
@@ -198,6 +199,7 @@ text=$(printf '%s' "$changes" | description=$description awk -v "runs=$runs" -v 
     split("", names)
     count = sorted(own, names)
     for (i = 1; i <= count; i++) print names[i] ": " own[names[i]]
+    printf "%s", raw
     split("", names)
     count = sorted(leaves, names)
     for (i = 1; i <= count; i++) list = list (i > 1 ? "," : "") names[i]

@@ -183,7 +183,7 @@ apply_pending() {
     /^\[/ { part = $0 ~ /^\[(PENDING|pve:pending)\]/ ? "pending" : $0 ~ /^\[special:cloudinit\]/ ? "cloudinit" : "snapshot" }
     part == "cloudinit" { next }
     part == "snapshot" { rest = rest $0 "\n"; next }
-    /^#/ { print; fflush() }
+    /^(#|lxc\.)/ { print; fflush() }
     !/^[a-z][a-z_-]*[0-9]*:/ { next }
     {
       key = $0
