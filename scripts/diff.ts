@@ -4,7 +4,7 @@ import { describeRenamedHosts } from './lib/analysis/renamed-hosts.ts'
 import { compareLabWithBaseRevision } from './lib/bundle/revisions/compare-with-base.ts'
 import { listChangedSecuritySensitiveFiles } from './lib/bundle/revisions/code-changes.ts'
 import { buildLineDiffsForFileChanges } from './lib/bundle/diff.ts'
-import { commitsSinceDeployment } from './lib/bundle/revisions/since-deployed.ts'
+import { commitsSinceDeployment, findDeployedBase } from './lib/bundle/revisions/since-deployed.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
 import { formatFileDiffsAsMarkdown } from './lib/review/markdown/changes-markdown.ts'
 import { formatFileDiffs } from './lib/review/text/changes-text.ts'
@@ -23,7 +23,11 @@ export interface DiffCommandOptions extends LabCommandOptions {
 
 /** Prints the changes from the base revision to the working tree. */
 export async function runDiffCommand(options: DiffCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
-  const { before, after, changes, base, labs, baseLab, renderers } = await compareLabWithBaseRevision(options, terminal)
+  const revision = options.base ?? (await findDeployedBase(options.lab))
+  const { before, after, changes, base, labs, baseLab, renderers } = await compareLabWithBaseRevision(
+    { ...options, base: revision },
+    terminal,
+  )
   const diffs = buildLineDiffsForFileChanges(before, after, changes)
   // Changes in reachability can be computed only if the previous lab is available.
   const [oldLab, newLab] = labs.length === 1 || baseLab === null ? [] : [baseLab, labs[1]]

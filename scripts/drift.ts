@@ -5,20 +5,26 @@ import type { ExitCode } from './lib/failure.ts'
 import { formatDriftReport } from './lib/review/text/lab-state-text.ts'
 import { queryHostsDeploymentStatus, type StatusCommandOptions } from './status.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { sshConnectorAndClock } from './cli/host-transport.ts'
 
 /** Returns 0 if every file and unit is as deployed, 1 if there is drift, and 4 if a host is unreachable. */
-export async function runDriftCommand(options: StatusCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
-  const state = await queryHostsDeploymentStatus(options, terminal)
+export async function runDriftCommand(
+  options: StatusCommandOptions,
+  terminal: TerminalOutput,
+  transport = sshConnectorAndClock,
+): Promise<ExitCode> {
+  const state = await queryHostsDeploymentStatus(options, terminal, false, transport)
   terminal.out(
     options.json ? `${JSON.stringify(sortKeysDeep(buildDriftJsonOutput(state)), null, 2)}\n` : formatDriftReport(state),
   )
+  if (state.missingGuests !== undefined) return 1
   const states = Object.values(state.hosts)
   if (states.some(({ drift: files, units, behind }) => files.length > 0 || units !== undefined || behind !== undefined))
     return 1
   return states.every(({ reachable }) => reachable) ? 0 : 4
 }
 
-export function buildDriftJsonOutput({ format, lab, hosts }: LabDriftStatus) {
+export function buildDriftJsonOutput({ format, lab, hosts, settings, missingGuests }: LabDriftStatus) {
   const entries = Object.entries(hosts).map(([host, { reachable, why, commit, behind, drift: files, units }]) => [
     host,
     {
@@ -30,5 +36,11 @@ export function buildDriftJsonOutput({ format, lab, hosts }: LabDriftStatus) {
       ...(behind === undefined ? {} : { behind }),
     },
   ])
-  return { format, lab, hosts: Object.fromEntries(entries) as Record<string, unknown> }
+  return {
+    format,
+    lab,
+    hosts: Object.fromEntries(entries) as Record<string, unknown>,
+    ...(settings && { settings }),
+    ...(missingGuests && { missingGuests }),
+  }
 }

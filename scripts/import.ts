@@ -22,6 +22,7 @@ import { buildImportJsonOutput, isImportedLabDeployable } from './lib/review/imp
 import { formatLabImportReport } from './lib/review/text/import-text.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { readEarlierSettings } from './lib/inventory/earlier-settings.ts'
 
 export interface ImportCommandOptions {
   /** Positional arguments: the hosts, as NAME=ADDRESS. */
@@ -50,7 +51,7 @@ export async function runImportCommand(options: ImportCommandOptions, terminal: 
     renderers,
     readers,
     routes,
-    resolveLabFolderAndSchemaPaths(lab, repoRoot),
+    { ...resolveLabFolderAndSchemaPaths(lab, repoRoot), earlierSettings: readEarlierSettings(resolve('lab'), routes) },
     await readCephForImport(hosts, routes, connect),
   )
   const redacted = createRedactingTerminal(terminal)

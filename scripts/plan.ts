@@ -4,7 +4,7 @@ import { describeRenamedHosts } from './lib/analysis/renamed-hosts.ts'
 import { compareLabWithBaseRevision } from './lib/bundle/revisions/compare-with-base.ts'
 import { describeCurrentRevision } from './lib/bundle/revisions/current-revision.ts'
 import { createChangedLineCounter } from './lib/bundle/diff.ts'
-import { commitsSinceDeployment } from './lib/bundle/revisions/since-deployed.ts'
+import { commitsSinceDeployment, findDeployedBase } from './lib/bundle/revisions/since-deployed.ts'
 import type { ExitCode } from './lib/failure.ts'
 import { buildPlanJsonOutput } from './lib/review/rollout-document.ts'
 import { rolloutMermaidDiagram } from './lib/review/markdown/rollout-mermaid.ts'
@@ -29,7 +29,8 @@ export interface PlanCommandOptions extends LabCommandOptions {
 export async function runPlanCommand(options: PlanCommandOptions, output: TerminalOutput): Promise<ExitCode> {
   const columns = readableColumns(output.columns)
   const terminal: TerminalOutput = { ...output, note: (text) => output.note(wrapLines(text, columns)) }
-  const sides = await compareLabWithBaseRevision(options, terminal)
+  const revision = options.base ?? (await findDeployedBase(options.lab))
+  const sides = await compareLabWithBaseRevision({ ...options, base: revision }, terminal)
   const { before, after, base, labs } = sides
   if (base.note !== null) terminal.note(`${base.note}\n`)
   const [oldLab, newLab] = labs

@@ -54,10 +54,13 @@ function interfaceFact(name: string, stanzas: readonly IfupdownStanzaWithFilePat
   const options = stanzas.flatMap((stanza) => stanza.options)
   const values = (key: string) => options.filter((option) => option.key === key).map(firstWord)
   const mtu = Number(values('mtu')[0] ?? Number.NaN)
+  const tag = /\btag=(\d+)/.exec(options.find(({ key }) => key === 'ovs-options')?.value ?? '')?.[1]
+  const isSwitchPort = tag !== undefined && values('ovs-type').includes('OVSIntPort')
   return {
     kind: 'link',
     interface: name,
     ports: bridgePorts(options),
+    ...(isSwitchPort && { vlanPort: `${values('ovs-bridge')[0]}.${tag}` }),
     addresses: stanzas.flatMap(stanzaAddresses),
     gateways: values('gateway'),
     mtu: Number.isInteger(mtu) ? mtu : null,

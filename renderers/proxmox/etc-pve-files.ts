@@ -12,22 +12,7 @@ import { addClientSecrets } from './realms/realm-files.ts'
 import sections from './sections.njk'
 import type { ProxmoxSettings } from './settings.ts'
 import { renderPveTokenFiles } from './users/token-files.ts'
-
-/**
- * The record types of user.cfg (pve-access-control, AccessControl.pm), ordered so that a record refers only to earlier
- * types.
- */
-const userRecords: Extract<EntryOwnership, { by: 'records' }> = {
-  by: 'records',
-  kinds: {
-    user: { name: 1, lists: [] },
-    token: { name: 1, lists: [] },
-    group: { name: 1, lists: [2] },
-    pool: { name: 1, lists: [3, 4] },
-    role: { name: 1, lists: [] },
-    acl: { name: 2, lists: [3, 4], pairs: true },
-  },
-}
+import { pveUserRecords } from '../shared/formats/pve-user-records.ts'
 
 /** Renders the datacenter options, realms, backup jobs, storage, permissions and the secrets that they need. */
 export function renderClusterWidePveFiles(settings: ProxmoxSettings): readonly ManagedFile[] {
@@ -63,7 +48,7 @@ function jobsFile({ backups, syncJobs = [] }: ProxmoxSettings): readonly Managed
 function userFile({ users, existingAccounts: keeps }: ProxmoxSettings): readonly ManagedFile[] {
   const hasAccounts = users.some((line) => /^(?:user|token):/.test(line))
   const from = [...(hasAccounts ? ['users'] : []), 'access', 'groups', 'pools', 'roles']
-  return lineFile('user.cfg', keeps === undefined ? userRecords : { ...userRecords, keeps }, users, from)
+  return lineFile('user.cfg', keeps === undefined ? pveUserRecords : { ...pveUserRecords, keeps }, users, from)
 }
 
 export function renderPveHaConfigFiles({ ha }: ProxmoxSettings): readonly ManagedFile[] {

@@ -140,6 +140,7 @@ export type ProxmoxService = {
     readonly all?: boolean
     readonly exclude?: readonly (string | number)[]
     readonly at?: string
+    readonly jobs?: { readonly daily?: string; readonly weekly?: string }
     readonly keep?: {
       readonly days?: number
       readonly weeks?: number

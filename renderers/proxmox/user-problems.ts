@@ -123,7 +123,7 @@ function unknownRealmProblems(
 ): readonly Finding[] {
   const known = [...builtinRealms, ...Object.keys(labRealms)]
   return users.flatMap((user, index) => {
-    const [, realm] = user.split('@')
+    const realm = user.split('@').slice(1).at(-1)
     if (realm === undefined) {
       const message = `"${user}" has no realm, which Proxmox VE requires in every user name`
       const help = `write ${known.map((realmName) => `${user}@${realmName}`).join(' or ')}`

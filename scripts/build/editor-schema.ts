@@ -6,6 +6,7 @@ import type { LabJsonSchema } from '../lib/definition/schema/schema.ts'
 export function toEditorSchema(schema: LabJsonSchema): LabJsonSchema {
   const { $defs } = schema
   const guest = allowInheritance($defs['guest'])
+  const { type, vmid } = asMap(asMap($defs['guest'])['properties'])
   const properties = Object.keys(asMap(guest['properties']))
     .filter((key) => !['type', 'tags', 'vmid'].includes(key))
     .map((key) => [key, { $ref: `#/$defs/guest/properties/${key}` }] as const)
@@ -13,7 +14,11 @@ export function toEditorSchema(schema: LabJsonSchema): LabJsonSchema {
     ...schema,
     $defs: {
       ...$defs,
-      guest: { ...guest, required: ['type', 'vmid', 'addresses'] },
+      guest: {
+        ...guest,
+        properties: { ...asMap(guest['properties']), type, vmid },
+        required: ['type', 'vmid', 'addresses'],
+      },
       'base.guestAttachment': allowInheritance($defs['base.guestAttachment']),
       'base.subOptions': allowInheritance($defs['base.subOptions']),
       'base.guestDefaults': {

@@ -36,7 +36,7 @@ export async function loadHostMaintenanceContext(
   const repoRoot = findRepoRoot(folder)
   const renderers = await loadServiceRenderers(repoRoot)
   const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
-  const { lab, rendering: target } = await loadValidLabOrThrow(folder, repoRoot, renderers, report)
+  const { lab, sources, rendering: target } = await loadValidLabOrThrow(folder, repoRoot, renderers, report)
   const holder = { ...createLockHolderIdentity(), seconds: 60 * timeoutFactor(target) }
   const tell = (host: string, detail: string) =>
     terminal.note(
@@ -81,5 +81,5 @@ export async function loadHostMaintenanceContext(
       session.close()
     }
   }
-  return { lab, target, renderers, token: holder.token, reportProgress: tell, onHosts }
+  return { lab, sources, target, renderers, token: holder.token, reportProgress: tell, onHosts }
 }

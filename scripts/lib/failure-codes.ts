@@ -106,6 +106,7 @@ export const failureCodeDescriptions = {
   'foreign-manifest': "A host's manifest is of another host, lab or format.",
   'unmanaged-files': 'Files exist on a host that quorate never wrote.',
   'files-drifted': 'Managed files were edited on a host.',
+  'pull-unsafe': 'A run is in progress, or a node lacks files in /etc/pve, so changes cannot be pulled.',
   'nothing-to-override': 'A file named with --override was not edited.',
   'concurrent-change': 'Something else changed a file during the run.',
   'shared-file-differs': "A host's copy of a shared file differs from the original.",

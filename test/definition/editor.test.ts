@@ -18,7 +18,7 @@ test('every file of the example lab names its schema, and the editor underlines 
   for (const { path, text } of definitions) {
     assert.match(
       text.split('\n')[0]!,
-      /^# yaml-language-server: \$schema=(\.\.\/)+lab\.schema\.json#\/\$defs\/[a-z0-9]+$/,
+      /^# yaml-language-server: \$schema=(\.\.\/)+lab\.schema\.json#\/\$defs\/[a-z0-9-]+$/,
       path,
     )
     assert.equal(await editor.underlined(`lab/${path}`, text), [], path)

@@ -3,7 +3,7 @@ import { Ajv2020, type ErrorObject } from 'ajv/dist/2020.js'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
-import labSchema from '../../lab.schema.json' with { type: 'json' }
+import { builtInSchema as labSchema } from '../../scripts/build/built-in-schema.ts'
 import { isRecord } from '../../scripts/lib/definition/is-record.ts'
 import { findExampleValue, valuesUnderKey } from '../../scripts/lib/definition/schema/example-value.ts'
 import { schemaErrorToFinding } from '../../scripts/lib/definition/schema/schema-error-messages.ts'

@@ -217,6 +217,8 @@ test('a node is lost for good and replaced, and its container is restored', asyn
   await nodes.reinstall(['pve3'])
   await nodes.sh('pve3', samplePackageScript())
   await connectPackageServers('pve3')
+  // The new server is installed before corosync has noticed the loss.
+  await nodes.until('pve1', 'pvecm status | grep "Total votes: *2"', 120)
   await user.quorate(`trust pve3=${await readFingerprint(nodes, 'pve3')} --replace pve3`)
   user.commit()
   const { stdout } = await user.quorate('replace pve3 --adopt --off-for-good --apply')

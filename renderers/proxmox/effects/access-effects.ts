@@ -115,7 +115,10 @@ function describeAccounts(old: Service, next: Service): readonly LabEffect[] {
       if (!before.has(id) && !isExisting) return [accountAdded(id, `${label(id)} is created.`)]
       if (expires === before.get(id)?.expires) return []
       return [
-        expiryChanged(id, `${label(id)} ${expires === undefined ? 'no longer expires' : `expires on ${expires}`}.`),
+        expiryChanged(
+          id,
+          `${label(id)} ${expires === undefined || expires === 'never' ? 'no longer expires' : `expires on ${expires}`}.`,
+        ),
       ]
     }),
     ...Object.entries(next.users ?? {}).flatMap(([id, { enabled = true }]) => {

@@ -108,6 +108,7 @@ function describeJobForAllGuests(before: ProxmoxService | null, after: ProxmoxSe
 }
 
 function describeSpeed(service: ProxmoxService | null): string {
+  if (service?.backups?.jobs !== undefined) return ''
   return `, at up to ${service?.datacenter?.bandwidth ?? defaultReplicationRateMBps} MB/s (datacenter.bandwidth)`
 }
 

@@ -30,6 +30,15 @@ export function renderVzdumpJobs(
   return (['daily', 'weekly'] as const).flatMap((interval) => {
     const selection = selectJobGuests(lab, backups, interval)
     if (selection === null) return []
+    const common = { schedule: interval === 'daily' ? at : `sun ${at}`, storage: backups.storage, ...selection }
+    const existing = backups.jobs?.[interval]
+    if (existing !== undefined)
+      return [
+        createPveConfigSection('vzdump', existing, {
+          'prune-backups': backups.keep === undefined ? null : prune.join(','),
+          ...common,
+        }),
+      ]
     const job = createPveConfigSection('vzdump', `quorate-${interval}`, {
       bwlimit: (datacenter?.bandwidth ?? defaultReplicationRateMBps) * 1024,
       // Proxmox Backup Server compresses backups itself.
@@ -39,9 +48,7 @@ export function renderVzdumpJobs(
       'prune-backups': prune.join(','),
       // Catches up if a node was off at the scheduled time.
       'repeat-missed': 1,
-      schedule: interval === 'daily' ? at : `sun ${at}`,
-      storage: backups.storage,
-      ...selection,
+      ...common,
     })
     return [job]
   })

@@ -42,7 +42,7 @@ function userEntry(path: string, line: number, fields: Fields): ImportablePveCon
     path,
     line,
     what: `the user "${id}"`,
-    record: fields.join(':'),
+    record: omitDefaults(fields, '1', '0'),
     into: (service) => withUser(service, id, user),
   }
 }
@@ -60,7 +60,12 @@ function tokenEntry(path: string, line: number, fields: Fields): ImportablePveCo
     const user = service.users?.[userId] ?? (userId === pveRootUser ? {} : undefined)
     return user === undefined ? null : withUser(service, userId, { ...user, tokens: { ...user.tokens, [name]: token } })
   }
-  return { path, line, what: `the API token "${id}"`, record: fields.join(':'), into }
+  return { path, line, what: `the API token "${id}"`, record: omitDefaults(fields, '0', '1'), into }
+}
+
+/** The line as the lab renders it. `defaults` are for the fields after the ID. */
+function omitDefaults(fields: Fields, ...defaults: readonly string[]): string {
+  return fields.map((field, index) => (field === defaults[index - 2] ? '' : field)).join(':')
 }
 
 function withUser(service: ProxmoxService, id: string, user: PveUserDefinition): ProxmoxService {

@@ -15,10 +15,7 @@ import { omitDefaultIdRanges } from '../guests/id-map.ts'
 
 type GuestType = GuestImportFact['type']
 
-/**
- * Keys that are neither options nor worth reporting: the name and NICs, which have their own place in the lab, tags,
- * which would become host groups, and values that Proxmox VE generates for each guest.
- */
+/** The keys that read-guests.ts handles, and those that Proxmox VE generates for each guest. */
 const ignoredKeys = /^(?:hostname|name|net\d+|ipconfig\d+|tags|description|digest|meta|parent|smbios1|vmgenid)$/
 
 export function importGuestSettings(

@@ -8,6 +8,8 @@ import { omitEmptyValues, parseWholeNumber } from './guest-config-reader.ts'
 
 type GuestType = GuestImportFact['type']
 
+const generatedMacPrefix = 'BC:24:11:'
+
 /** Reports each guest once, although all nodes have the same files. */
 export function importGuestsFromPveConfigs(hosts: readonly RunningHost[]): readonly ImportFact[] {
   const seenVmids = new Set<string>()
@@ -29,7 +31,7 @@ function importGuest(config: ParsedGuestConfig, type: GuestType, vmid: number, n
   // A container's ostype names its distribution. A VM's only names a kernel, such as "l26".
   const ostype = type === 'lxc' ? values.get('ostype') : undefined
   const settings = importGuestSettings(type, config)
-  const unmanaged = [...(settings.unmanaged ?? [])]
+  const unmanaged = [...(settings.unmanaged ?? []), ...listOtherLeftovers(name, config)]
   return {
     kind: 'guest',
     name,
@@ -40,8 +42,26 @@ function importGuest(config: ParsedGuestConfig, type: GuestType, vmid: number, n
     ...(ostype === 'debian' ? {} : { os: ostype === 'ubuntu' ? 'ubuntu' : 'other' }),
     ...(isPveTrue(values.get('template')) ? { isTemplate: true } : {}),
     ...settings,
-    ...omitEmptyValues({ unmanaged }),
+    ...omitEmptyValues({ unmanaged, tags: [...new Set(values.get('tags')?.match(/[^;,\s]+/g))] }),
   }
+}
+
+/** The parts of lines that the other readers take, and that the lab does not say. */
+function listOtherLeftovers(name: string, { values, comments }: ParsedGuestConfig): readonly string[] {
+  const isContainer = values.has('rootfs')
+  const isLeft = (key: string, value: string) =>
+    (['hostname', 'name'].includes(key) && value !== name) ||
+    (key.startsWith('ipconfig') && !values.has(key.replace('ipconfig', 'net'))) ||
+    (key === 'smbios1' && !/^uuid=[^,]*$/.test(value)) ||
+    (key === 'efidisk0' && (values.get('bios') !== 'ovmf' || !value.includes('efitype=4m'))) ||
+    (isContainer && key === 'arch' && value !== 'amd64') ||
+    (isContainer && key === 'ostype' && !['debian', 'ubuntu'].includes(value))
+  return [
+    ...[...values].flatMap(([key, value]) =>
+      /vm-\d+-cloudinit/.test(value) ? [`${key} (the cloud-init drive)`] : isLeft(key, value) ? [key] : [],
+    ),
+    ...(comments.length > 0 || values.has('description') ? ['description'] : []),
+  ]
 }
 
 /** Sorted by number, because a deployment manages the first NIC in each network. */
@@ -59,6 +79,7 @@ function importNics(
       const ipValues = (...keys: readonly string[]) => keys.flatMap((ipKey) => ipConfig.get(ipKey) ?? [])
       // Proxmox VE does not know the address of a VM that configures its own network. Most installers default to DHCP.
       const byDhcp = ipConfig.get('ip') === 'dhcp' || (type === 'vm' && ipValues('ip', 'ip6').length === 0)
+      const mac = /=((?:\w\w:){5}\w\w)(?:,|$)/.exec(values.get(`net${number}`) ?? '')?.[1]?.toUpperCase()
       const options = {
         ...importSubOptions({ leave }, 'nic', `net${number}`, values.get(`net${number}`) ?? ''),
         ...omitEmptyValues({
@@ -72,7 +93,7 @@ function importNics(
         addresses: ipValues('ip', 'ip6').filter((address) => address.includes('/')),
         gateways: ipValues('gw', 'gw6'),
         ...(byDhcp ? { byDhcp } : {}),
-        ...omitEmptyValues({ options }),
+        ...omitEmptyValues({ options, mac: mac?.startsWith(generatedMacPrefix) === true ? undefined : mac }),
       }
     })
 }

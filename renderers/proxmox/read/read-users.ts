@@ -17,8 +17,13 @@ export function importPveUserCfg({ path, text }: PveConfigFile, lab: Lab): reado
     lines.flatMap(({ raw, line, kind }): readonly ImportablePveConfigEntry[] => {
       if (kind !== name) return []
       const fields = raw.split(':').map((field) => field.trim())
+      // A pool keeps the guests that the lab does not have.
+      if (kind === 'pool')
+        fields[3] = splitCommaList(fields[3] ?? '')
+          .filter((id) => findGuestNameByVmid(lab, id) !== null)
+          .join(',')
       const { what, add } = read(fields.slice(1), lab)
-      return [{ path, line, what, record: raw, into: add }]
+      return [{ path, line, what, record: fields.join(':'), into: add }]
     }),
   )
   return [...importPveAccounts({ path, text }), ...records]
@@ -54,7 +59,7 @@ function readPool(fields: readonly string[], lab: Lab): { what: string; add: Add
   }
   return {
     what: `the pool "${name}"`,
-    add: (service) => (guests.includes(null) ? null : { ...service, pools: { ...service.pools, [name]: value } }),
+    add: (service) => ({ ...service, pools: { ...service.pools, [name]: value } }),
   }
 }
 

@@ -22,8 +22,9 @@ import { importPveStorages } from './read-storage.ts'
 import { importPveUserCfg } from './read-users.ts'
 import type { PveConfigSection } from '../config-section.ts'
 import { findRealmMaintainingGroup } from '../realms/realm-sections.ts'
-import { proxmoxSettingsByHost } from '../settings.ts'
+import { proxmoxSettingsByHost, type ProxmoxSettings } from '../settings.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { importBackupJobs } from './read-backups.ts'
 
 /** One entry of the existing configuration, with a function that adds it to the lab. */
 export interface ImportablePveConfigEntry {
@@ -56,6 +57,8 @@ export const proxmoxImportReader: ImportReader = {
   service: readService,
 }
 
+const jobsPath = '/etc/pve/jobs.cfg'
+
 /** Maps a major Debian version to the Proxmox VE version that is based on it. */
 const versions: Readonly<Record<string, ProxmoxService['version']>> = { 12: 8, 13: 9 }
 
@@ -76,6 +79,10 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service:
     const next = found?.into(imported) ?? null
     if (found === undefined || next === null || !isValid(next) || !reproducesEntry(lab, next, found)) return false
     imported = next
+    const left = listUnmanagedProperties(lab, next, found)
+    const at = { host: node.name, path: found.path, line: found.line }
+    if (left.length > 0)
+      remarks.push({ at, message: `${found.what} keeps these settings, which are not in the lab: ${left.join(', ')}` })
     return true
   }
   for (const found of readEntries(node, lab)) {
@@ -86,10 +93,23 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service:
     const at = { host: node.name, path: found.path, line: found.line }
     remarks.push({ at, message: `${found.what} is left unmanaged; ${reason}` })
   }
+  const jobs = importBackupJobs(
+    node.files[jobsPath]?.text ?? '',
+    lab,
+    (backups) => isValid({ ...imported, backups }) && reproducesEntry(lab, { ...imported, backups }, {}),
+  )
+  remarks.push(...jobs.remarks.map(({ line, message }) => ({ at: { host: node.name, path: jobsPath, line }, message })))
+  // Watching the backups would add a timer to the nodes.
+  if (jobs.backups !== undefined) imported = { ...imported, backups: jobs.backups, watch: false }
   // Guests with `create` also need this service.
   const isNeeded =
     Object.keys(imported).length > 1 || Object.values(lab.hosts).some(({ guest }) => guest?.create !== undefined)
-  return { service: isNeeded ? imported : null, remarks, disagreements: findConfigConflicts(nodes) }
+  return {
+    service: isNeeded ? imported : null,
+    remarks,
+    ...(jobs.backups && { guestBackups: jobs.guestBackups }),
+    disagreements: findConfigConflicts(nodes),
+  }
 }
 
 /**
@@ -146,17 +166,36 @@ function readEntries({ files }: RunningHost, lab: Lab): readonly ImportablePveCo
 function reproducesEntry(
   lab: Lab,
   proxmox: ProxmoxService,
-  { sections = [], option, record }: ImportablePveConfigEntry,
+  { sections = [], option, record }: Pick<ImportablePveConfigEntry, 'sections' | 'option' | 'record'>,
 ): boolean {
   const candidateLab: Lab = { ...lab, services: { proxmox } }
   if (validateProxmoxService(candidateLab).some(({ severity }) => severity === 'error')) return false
   const [rendered] = Object.values(proxmoxSettingsByHost(candidateLab))
   if (rendered === undefined) return false
-  const { datacenter, storage, realms, syncJobs = [], users, ha } = rendered
-  const written = [...storage, ...realms, ...syncJobs, ...(ha?.resources ?? []), ...(ha?.placement ?? [])]
+  const { datacenter, users } = rendered
+  const written = listSections(rendered)
   return (
     sections.every((found) => written.some((section) => pveSectionHasAllProperties(found, section))) &&
     (option === undefined || datacenter.some((line) => datacenterLineHasAllOptions(option, line))) &&
     (record === undefined || users.map(normalizePveConfigLine).includes(normalizePveConfigLine(record)))
   )
+}
+
+function listSections({ storage, realms, syncJobs = [], ha }: ProxmoxSettings): readonly PveConfigSection[] {
+  return [...storage, ...realms, ...syncJobs, ...(ha?.resources ?? []), ...(ha?.placement ?? [])]
+}
+
+function listUnmanagedProperties(
+  lab: Lab,
+  proxmox: ProxmoxService,
+  { sections = [] }: ImportablePveConfigEntry,
+): readonly string[] {
+  const listKeys = ({ properties }: PveConfigSection) => properties.map((property) => property.split(' ')[0] ?? '')
+  return sections.flatMap((found) => {
+    const written = Object.values(proxmoxSettingsByHost({ ...lab, services: { proxmox } }))
+      .slice(0, 1)
+      .flatMap(listSections)
+    const keys = written.filter(({ type, id }) => type === found.type && id === found.id).flatMap(listKeys)
+    return listKeys(found).filter((key) => !keys.includes(key) && !found.properties.includes(`${key} 0`))
+  })
 }

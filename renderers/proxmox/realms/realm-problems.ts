@@ -55,7 +55,7 @@ function memberProblems(service: ProxmoxService): readonly Finding[] {
       const message = `each sync of the realm "${realm}" replaces the members of "${group}"`
       return [warningFinding('members-overwritten', at, message, 'remove "members", and manage them in the directory')]
     }
-    const member = members.find((user) => realms[user.split('@')[1] ?? '']?.openid?.groupsOverwrite === true)
+    const member = members.find((user) => realms[user.split('@').at(-1) ?? '']?.openid?.groupsOverwrite === true)
     if (member === undefined) return []
     const message = `each login replaces the groups of ${member}, because its realm sets "groupsOverwrite"`
     return [warningFinding('members-overwritten', at, message, 'manage this membership at the provider')]

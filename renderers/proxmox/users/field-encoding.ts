@@ -18,7 +18,7 @@ export function decodePveText(field: string): string {
 
 /** Returns seconds since 1970, or 0 for never. Returns NaN for a date that cannot be parsed. */
 export function expiryToSeconds(expires: string | undefined): number {
-  return expires === undefined ? 0 : Date.parse(expires) / 1000
+  return expires === undefined || expires === 'never' ? 0 : Date.parse(expires) / 1000
 }
 
 /** Returns a date if the time is 00:00 UTC, and an empty string if it is out of range. */

@@ -3,7 +3,14 @@ import type { Lab } from '../../renderer.ts'
 import type { PveAclEntry } from '../definition-types.ts'
 import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { listEffectiveAccess, listPveTokens, pveRootUser, type PveToken, type PveUserDefinition } from './accounts.ts'
+import {
+  listEffectiveAccess,
+  listPveTokens,
+  pveRootUser,
+  type PveToken,
+  type PveUserDefinition,
+  isExistingPveUser,
+} from './accounts.ts'
 import { encodePveText, expiryToSeconds } from './field-encoding.ts'
 
 /** Each record comes before those that refer to it, because the parser drops references to unknown records. */
@@ -28,11 +35,25 @@ export function renderUserCfgLines(lab: Lab, service: ProxmoxService): readonly 
 function userLines(id: string, user: PveUserDefinition): readonly string[] {
   const texts = [user.firstName, user.lastName, user.email, user.comment].map((text) => encodePveText(text))
   if (id === pveRootUser && texts.join('') === '') return []
-  return [`user:${id}:${user.enabled === false ? 0 : 1}:${expiryToSeconds(user.expires)}:${texts.join(':')}::`]
+  const [enabled, expires] = formatState(isExistingPveUser(id, user), user.enabled, user.expires)
+  return [`user:${id}:${enabled}:${expires}:${texts.join(':')}::`]
 }
 
-function tokenLine({ id, definition: { expires, privilegeSeparation, comment } }: PveToken): string {
-  return `token:${id}:${expiryToSeconds(expires)}:${privilegeSeparation === false ? 0 : 1}:${encodePveText(comment)}:`
+function tokenLine({ id, definition: { existing, expires, privilegeSeparation, comment } }: PveToken): string {
+  const [separation, expiry] = formatState(existing === true, privilegeSeparation, expires)
+  return `token:${id}:${expiry}:${separation}:${encodePveText(comment)}:`
+}
+
+/** An existing account keeps what the lab does not set, because an empty field is not managed. */
+function formatState(
+  isExisting: boolean,
+  flag: boolean | undefined,
+  expires: string | undefined,
+): readonly (number | '')[] {
+  return [
+    isExisting && flag === undefined ? '' : Number(flag ?? true),
+    isExisting && expires === undefined ? '' : expiryToSeconds(expires),
+  ]
 }
 
 function accessLine({ path, groups = [], users = [], tokens = [], roles, propagate = true }: PveAclEntry): string {

@@ -93,6 +93,8 @@ export interface ImportedService {
   readonly secrets?: readonly ImportedSecret[]
   readonly remarks?: readonly ImportRemark[]
   readonly disagreements?: readonly ImportConflict[]
+  /** The `backup` of guests, by name. */
+  readonly guestBackups?: Readonly<Record<string, 'daily' | 'weekly'>>
   /** Custom files that belong to the definition, keyed by path below files/. */
   readonly files?: Readonly<Record<string, string>>
 }
@@ -135,8 +137,11 @@ export interface GuestImportFact {
     readonly gateways: readonly string[]
     /** Set if the NIC has no static IPv4 address and uses DHCP. */
     readonly byDhcp?: true
+    /** Absent if Proxmox VE has generated it. */
+    readonly mac?: string
     readonly options?: SubOptions
   }[]
+  readonly tags?: readonly string[]
   /** The operating system, as far as the node knows it. Absent for Debian. */
   readonly os?: 'ubuntu' | 'other'
   readonly memoryMiB?: number
@@ -157,6 +162,8 @@ export interface InterfaceImportFact {
   readonly interface: string
   /** The ports of a bridge, or null for any other interface. */
   readonly ports: readonly string[] | null
+  /** For an internal port of Open vSwitch, its bridge and tag, as in "vmbr0.20". */
+  readonly vlanPort?: string
   /** In CIDR notation. */
   readonly addresses: readonly string[]
   readonly gateways: readonly string[]

@@ -7,7 +7,7 @@ export const helpColumns = 80
 const commandGroups: Readonly<Record<string, readonly string[]>> = {
   Start: ['demo', 'init', 'import', 'trust', 'explain', 'next', 'completion'],
   Preview: ['check', 'render', 'diff', 'plan', 'failures', 'rehearse', 'site'],
-  Deploy: ['deploy', 'status', 'drift', 'secrets'],
+  Deploy: ['deploy', 'status', 'drift', 'pull', 'secrets'],
   Operate: [
     'peer',
     'upkeep',

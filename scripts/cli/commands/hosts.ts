@@ -56,6 +56,11 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
     add('drift', 'find changes made on the hosts since the last deployment', 'drift', loadDrift),
   ).option('--host <name...>', 'limit to these hosts', [])
 
+  const loadPull = async () => (await import('../../pull.ts')).runPullCommand
+  addSshAccessCliOptions(add('pull', 'copy changes from the web interface into the lab', 'pull --apply', loadPull))
+    .argument('[guest...]', 'limit to these guests, by name or VMID')
+    .option('--apply', "write the lab's files, instead of only showing the diff", false)
+
   const loadImport = async () => (await import('../../import.ts')).runImportCommand
   add('import', 'create a lab from the configuration of existing hosts', importExample, loadImport)
     .argument('<host...>', 'the nodes and guests to import, each as NAME=ADDRESS or a resolvable name')

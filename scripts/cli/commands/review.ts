@@ -31,7 +31,10 @@ export function registerReviewCliCommands(add: RegisterCliCommand, isWorkflow: b
 
   const loadDiff = async () => wrap((await import('../../diff.ts')).runDiffCommand)
   addLabFolderCliOption(add('diff', 'show which files change on which host', 'diff --base main', loadDiff))
-    .option('--base <rev>', 'revision to compare with (default: the merge base with the main branch)')
+    .option(
+      '--base <rev>',
+      'revision to compare with (default: the merge base with the main branch or, if nothing differs from that, the deployed commit)',
+    )
     .addOption(
       new Option('--format <form>', 'output format').choices(['text', 'markdown', 'mermaid', 'json']).default('text'),
     )
@@ -40,7 +43,10 @@ export function registerReviewCliCommands(add: RegisterCliCommand, isWorkflow: b
   addLabFolderCliOption(
     add('plan', 'show the rollout: the steps that would deploy the change', 'plan --base main', loadPlan),
   )
-    .option('--base <rev>', 'revision that is deployed on the hosts (default: the merge base with the main branch)')
+    .option(
+      '--base <rev>',
+      'revision that is deployed on the hosts (default: the merge base with the main branch or, if nothing differs from that, the deployed commit)',
+    )
     .addOption(new Option('--format <form>', 'output format').choices(['text', 'mermaid', 'json']).default('text'))
 
   const loadFailures = async () => (await import('../../failures.ts')).runFailureAnalysisCommand

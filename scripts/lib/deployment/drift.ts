@@ -31,6 +31,9 @@ import { createHostCommandRunner } from './host/command-runner.ts'
 import { queryOtherGuestStatus, type OtherGuestStatus } from './proxmox-guests/other-guest-status.ts'
 import { queryRebuildReadiness, type RebuildReadiness } from './proxmox-recovery/rebuild-readiness.ts'
 import { mergeOldAndNewSshRoutes } from './ssh/routes.ts'
+import { describeDrift, type DriftDetails } from './state/drift-details.ts'
+import { queryGuestOverview, type GuestOverview } from './proxmox-guests/guest-overview.ts'
+import { cacheQueries } from './proxmox/pvesh.ts'
 
 export interface HostDriftStatus {
   readonly reachable: boolean
@@ -66,7 +69,7 @@ export interface HostDriftStatus {
   readonly generations: readonly string[]
 }
 
-export interface LabDriftStatus {
+export interface LabDriftStatus extends DriftDetails {
   readonly format: 1
   readonly lab: string
   readonly hosts: Readonly<Record<string, HostDriftStatus>>
@@ -78,6 +81,8 @@ export interface LabDriftStatus {
   readonly ceph?: CephStatus
   /** Absent if the lab has no guests on Proxmox VE, or if groups were not probed. */
   readonly rebuild?: RebuildReadiness
+  /** Absent if there are no guests on Proxmox VE, or if groups were not probed. */
+  readonly guests?: readonly GuestOverview[]
 }
 
 /**
@@ -119,7 +124,15 @@ export async function queryLabDriftStatus(
     const ceph = probesGroups ? await queryCephStatus(session, candidates) : null
     const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
     const pveNodes = nodes.filter((host) => inspected.facts.get(host)?.pve != null)
-    const rebuild = probesGroups ? await queryRebuildReadiness(commands, rendering, pveNodes, wallClock.now()) : null
+    const queries = cacheQueries(commands)
+    const guests = probesGroups
+      ? await queryGuestOverview(
+          queries,
+          rendering,
+          pveNodes.flatMap((host) => inspected.facts.get(host) ?? []),
+        )
+      : []
+    const rebuild = probesGroups ? await queryRebuildReadiness(queries, rendering, pveNodes, wallClock.now()) : null
     const status = {
       format: 1,
       lab: rendering.lab,
@@ -127,6 +140,8 @@ export async function queryLabDriftStatus(
       ...(Object.keys(groups).length === 0 ? {} : { groups }),
       ...(ceph === null ? {} : { ceph }),
       ...(rebuild === null ? {} : { rebuild }),
+      ...(guests.length === 0 ? {} : { guests }),
+      ...describeDrift(inspected.facts, rendering),
     } as const
     if (others.length === 0) return status
     return { ...status, otherGuests: await queryOtherGuestStatus(commands, rendering, others) }

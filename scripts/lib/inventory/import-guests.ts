@@ -8,9 +8,19 @@ import { mayContainSecret } from './secrets/detect-secrets.ts'
 
 type GuestFact = ImportFactOfKind<'guest'>
 
+export interface GuestImportOptions {
+  /** Set if containers get `existing` too. */
+  readonly areExisting: boolean
+  readonly takenNames?: readonly string[]
+  /** Tags that would select services, access or defaults. */
+  readonly reservedTags?: readonly string[]
+}
+
+const builtInGroups = ['all', 'guests', 'nodes']
+
 /**
  * Every guest and every address is either imported or reported in `remarks`. `nodes` are the lab's nodes, and `scanned`
- * all hosts that the import logged in to as `user`.
+ * all hosts that the import logged in to.
  */
 export function importGuests(
   facts: readonly GuestFact[],
@@ -18,11 +28,20 @@ export function importGuests(
   scanned: readonly RunningHost[],
   networks: Lab['networks'],
   remarks: ImportRemark[],
-  user: string,
+  { areExisting, takenNames = [], reservedTags = [] }: GuestImportOptions,
 ): readonly Host[] {
   const guests = new Map<string, Host>()
+  const reserved = new Set([
+    ...builtInGroups,
+    ...reservedTags,
+    ...nodes,
+    ...facts.flatMap(({ name, vmid }) => [name, `${name}-${vmid}`]),
+  ])
+  const isImportable = (tag: string) => /^[a-z][a-z0-9_-]{0,31}$/.test(tag) && !reserved.has(tag)
   for (const fact of facts.toSorted((a, b) => a.vmid - b.vmid)) {
-    const { at, name, type, vmid, node, memoryMiB, whyNoCreate, pendingKeys } = fact
+    const { at, type, vmid, node, memoryMiB, whyNoCreate, pendingKeys, tags = [] } = fact
+    const isTaken = guests.has(fact.name) || [...builtInGroups, ...nodes, ...takenNames].includes(fact.name)
+    const name = isTaken && fact.isTemplate !== true ? `${fact.name}-${vmid}` : fact.name
     const remark = (message: string) => remarks.push({ at, message })
     // The name is used as a file name.
     if (!/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)) {
@@ -40,14 +59,16 @@ export function importGuests(
     for (const [nic, reason] of skipped) remark(`${nic} of ${guest} was not imported, because ${reason}`)
     if (whyNoCreate !== undefined) remark(`${guest} was imported without "create", because ${whyNoCreate}`)
     const { create, unmanaged } = withoutSecretOptions(fact)
-    if (unmanaged.length > 0) remark(`these stay on ${guest}, and are not in the lab: ${unmanaged.join(', ')}`)
+    const left = [...unmanaged, ...tags.flatMap((tag) => (isImportable(tag) ? [] : [`the tag "${tag}"`]))]
+    if (isTaken)
+      remark(`${guest} has its VMID in its name, because "${fact.name}" is taken; it is not renamed in Proxmox VE`)
+    if (left.length > 0) remark(`these stay on ${guest}, and are not in the lab: ${left.join(', ')}`)
     if (pendingKeys !== undefined)
       remark(
         `${guest} has pending changes of ${pendingKeys.join(', ')}, which apply at its next start; the lab has the new values`,
       )
     const os = inside === undefined ? fact.os : detectOs(inside)
-    // quorate would log in as root to a guest that it can create.
-    const source = user === 'root' ? {} : { existing: true as const }
+    const source = areExisting ? { existing: true as const } : {}
     const keys = {
       type,
       vmid,
@@ -56,7 +77,14 @@ export function importGuests(
       ...(create === undefined ? {} : { create: { ...source, ...create } }),
     }
     const memory = memoryMiB === undefined ? {} : { memoryMiB }
-    const host = { name, kind: 'guest', title: name, platform: 'debian', id: null, tags: [] } as const
+    const host = {
+      name,
+      kind: 'guest',
+      title: name,
+      platform: 'debian',
+      id: null,
+      tags: tags.filter(isImportable).toSorted(),
+    } as const
     guests.set(name, { ...host, ...memory, addresses, guest: keys })
   }
   return [...guests.values()]
@@ -80,17 +108,16 @@ function withoutSecretOptions({ create, unmanaged = [] }: GuestFact) {
 }
 
 function skipReason(
-  { name, node, isTemplate, feet: nics }: GuestFact,
+  { node, isTemplate, feet: nics }: GuestFact,
   nodes: readonly string[],
   sameName: Host | undefined,
   attachments: number,
 ): string | null {
   if (isTemplate === true) return 'it is a template'
   if (!nodes.includes(node)) return `it is on "${node}", which is not among the imported hosts`
-  if (nodes.includes(name)) return 'a node has the same name'
   if (sameName !== undefined) return `the guest ${sameName.guest?.vmid} has the same name`
   if (nics.length === 0) return 'it has no NIC'
-  return attachments === 0 ? 'none of its NICs is on a bridge and has an address' : null
+  return attachments === 0 ? 'none of its NICs has an address in a network of the lab' : null
 }
 
 interface GuestAttachments {
@@ -113,7 +140,8 @@ function guestAttachments(
     const parsed = written.flatMap(parseCidrAddress)
     const place = `${bridge === '' ? '' : ` on ${bridge}`}${tag === undefined ? '' : ` in VLAN ${tag}`}`
     const label = written.length === 0 ? `the NIC${place}` : `the address ${written.join(', ')}${place}`
-    if (network === undefined) skipped.push([label, 'it is not on a bridge'])
+    if (network === undefined)
+      skipped.push([label, bridge === '' ? 'it is not on a bridge' : 'networks.yaml has no such network'])
     else if (seen.has(network)) skipped.push([label, `the guest already has a NIC in "${network.name}"`])
     else if (parsed.length === 0 && byDhcp !== true) skipped.push([label, 'it has no address'])
     else {
@@ -141,13 +169,14 @@ function guestAttachments(
 }
 
 function listOwnNicSettings(
-  { bridge, tag, options: all = {} }: ImportedGuestNic,
+  { bridge, tag, mac, options: all = {} }: ImportedGuestNic,
   network: Network,
-): Pick<Attachment, 'bridge' | 'vlan' | 'options'> {
+): Pick<Attachment, 'bridge' | 'vlan' | 'mac' | 'options'> {
   const options = Object.entries(all).filter(([name, value]) => name !== 'mtu' || value !== network.mtu)
   const isElsewhere = bridge !== network.bridge || tag !== network.vlan?.toString()
   return {
     ...(isElsewhere && { bridge, ...(tag !== undefined && { vlan: Number(tag) }) }),
+    ...(mac !== undefined && { mac }),
     ...(options.length > 0 && { options: Object.fromEntries(options) }),
   }
 }

@@ -30,6 +30,7 @@ import type { ServiceImportReader } from './readers.ts'
 import type { ScannedHost } from './scan-host.ts'
 import { mayContainSecret } from './secrets/detect-secrets.ts'
 import { serializeLab } from './serialize-lab.ts'
+import { keepEarlierSettings } from './earlier-settings.ts'
 
 export interface LabImportResult {
   /** The lab's files. */
@@ -59,6 +60,8 @@ export interface LabFolderAndSchemaPaths {
   readonly labPath: string
   /** The path of lab.schema.json relative to the lab's folder. */
   readonly schema: string
+  /** The text of the lab.yaml that `init` has written for these hosts. */
+  readonly earlierSettings?: string | undefined
 }
 
 /** `routes` are the SSH routes by which the hosts were reached. */
@@ -85,7 +88,7 @@ export function buildLabFromScannedHosts(
     .filter((entry) => !isLast(entry))
     .map(({ of, reader }) => ({ of, read: reader.service(hosts, merged.lab, validatorFor(of), mayContainSecret) }))
     .concat({ of: 'ceph', read: importCephService(ceph, hosts, merged.lab) })
-  const known = prune(merged.lab, first)
+  const known = prune(addGuestBackups(merged.lab, first), first)
   const { rendering } = loadDraft(known, renderers, location)
   const rest = readers.filter(isLast).map(({ of, reader }) => {
     const left = hosts.map((host) => keepUnmanagedImportableFiles(host, reader, rendering))
@@ -149,6 +152,16 @@ interface ServiceReadResult {
   readonly read: ImportedService
 }
 
+function addGuestBackups(lab: Lab, all: readonly ServiceReadResult[]): Lab {
+  const hosts = all
+    .flatMap(({ read }) => Object.entries(read.guestBackups ?? {}))
+    .map(([name, backup]) => {
+      const host = lab.hosts[name]!
+      return [name, { ...host, guest: host.guest && { ...host.guest, backup } }] as const
+    })
+  return { ...lab, hosts: { ...lab.hosts, ...Object.fromEntries(hosts) } }
+}
+
 function serviceDefinitions(all: readonly ServiceReadResult[]): ImportedLabDraft['services'] {
   return Object.fromEntries(all.flatMap(({ of, read }) => (read.service === null ? [] : [[of, read.service]])))
 }
@@ -157,9 +170,9 @@ function serviceDefinitions(all: readonly ServiceReadResult[]): ImportedLabDraft
 function loadDraft(
   { lab, services }: ImportedLabDraft,
   renderers: readonly Renderer[],
-  { labPath, schema }: LabFolderAndSchemaPaths,
+  { labPath, schema, earlierSettings }: LabFolderAndSchemaPaths,
 ) {
-  const sources = serializeLab({ ...lab, services }, schema)
+  const sources = keepEarlierSettings(serializeLab({ ...lab, services }, schema), earlierSettings)
   const defined = parseAndValidateLab(sources, labPath, renderers)
   if (defined.lab === null) return { sources, definition: defined, rendering: emptyLabDesiredState(lab.name) }
   const { rendering, findings } = renderLab(defined.lab, renderers, {})

@@ -61,7 +61,7 @@ export function mergeFactsIntoLab(
   const bridges = new Set(guests.flatMap((guest) => guest.feet.map(({ bridge }) => bridge)))
   const nodeNetworks = importNetworks(attachments, bridges, disagreements)
   const nics = guests.flatMap((guest) => (guest.isTemplate === true ? [] : guest.feet))
-  const networks = addGuestNetworks(nodeNetworks, attachments, nics)
+  const networks = addGuestNetworks(nodeNetworks, attachments, nics, filterImportFactsByKind(facts, 'link'))
   const ids = assignNodeIds(nodes, attachments, filterImportFactsByKind(facts, 'node'), disagreements, remarks)
   const { user, port } = Object.values(routes)[0] ?? { user: 'root', port: 22 }
   const all = [
@@ -74,7 +74,8 @@ export function mergeFactsIntoLab(
       hosts,
       networks,
       remarks,
-      user,
+      // quorate would log in as root to a guest that it can create.
+      { areExisting: user !== 'root' },
     ),
   ].toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const labHosts = addDebianReleases(all, nodes)

@@ -57,16 +57,26 @@ function serializeNetwork(network: Network): Json {
   }
 }
 
-function serializeHost(lab: Lab, host: Host, defaults: HostDefaults): Json {
+export function serializeHost(lab: Lab, host: Host, defaults: HostDefaults): Json {
   const { id, guest, platform, kind, addresses } = host
   const attachments = mapValues(addresses, (attachment) =>
     serializeAttachment(lab.networks[attachment.network], attachment),
   )
   if (guest !== null) {
-    const { type, vmid, node, os, create } = guest
+    const { type, vmid, node, os, create, backup } = guest
     const memory = host.memoryMiB === undefined ? {} : { memory: formatMebibytes(host.memoryMiB) }
     const createEntry = create === undefined ? {} : { create: serializeGuestCreateOptions(create) }
-    return { type, vmid, node, ...(os === undefined ? {} : { os }), ...memory, addresses: attachments, ...createEntry }
+    return {
+      type,
+      vmid,
+      node,
+      ...(os === undefined ? {} : { os }),
+      ...(host.tags.length > 0 && { tags: host.tags }),
+      ...memory,
+      addresses: attachments,
+      ...(backup && { backup }),
+      ...createEntry,
+    }
   }
   const overrides = {
     ...(kind === 'node' && platform !== defaults.platform ? { platform } : {}),
@@ -83,13 +93,13 @@ function debianRelease(host: Host | undefined): Pick<Host, 'debian'> {
 /** Omits the prefix length if the network's subnet implies it. */
 function serializeAttachment(
   network: Network | undefined,
-  { addresses, gateways, port, byDhcp, inherit, bridge, vlan, options }: Attachment,
+  { addresses, gateways, port, byDhcp, inherit, mac, bridge, vlan, options }: Attachment,
 ): Json {
   const texts = addresses.map(({ ip, prefix }) =>
     network?.subnets.includes(subnetOfInterfaceAddress({ ip, prefix })) === true ? ip : `${ip}/${prefix}`,
   )
   const address = scalarOrList(texts)
-  if (port === null && gateways.length === 0 && (inherit ?? bridge ?? vlan ?? options) === undefined) {
+  if (port === null && gateways.length === 0 && (inherit ?? mac ?? bridge ?? vlan ?? options) === undefined) {
     if (byDhcp === undefined) return address
     if (texts.length === 0) return 'dhcp'
   }
@@ -99,6 +109,7 @@ function serializeAttachment(
     ...(gateways.length === 0 ? {} : { gateway: scalarOrList(gateways) }),
     ...(byDhcp === undefined ? {} : { dhcp: byDhcp }),
     ...(inherit === undefined ? {} : { inherit }),
+    ...(mac === undefined ? {} : { mac }),
     ...(bridge === undefined ? {} : { bridge }),
     ...(vlan === undefined ? {} : { vlan }),
     ...(options === undefined ? {} : { options }),

@@ -18,6 +18,7 @@ import {
 } from './lab-model.ts'
 import { recover } from './recovery.ts'
 import type { DeployerFlags, RunFault } from './run-deployer.ts'
+import { pullAndCheck } from './pull.ts'
 
 export type HistoryCommand = fc.AsyncCommand<HistoryModel, HistorySystem>
 
@@ -191,6 +192,19 @@ export const revertCommit = (): HistoryCommand =>
     },
   )
 
+/** Deploys what is pending, lets the administrator change a guest, and pulls that. */
+export const editAndPull = (...args: Parameters<typeof editGuestByHand>): HistoryCommand =>
+  command(
+    'editAndPull',
+    args,
+    ({ lab }) => findModelGuest(lab, args[0]) !== undefined,
+    async (model, system) => {
+      await deploy({}, null, 'recover').run(model, system)
+      await editGuestByHand(...args).run(model, system)
+      await pullAndCheck(model, system)
+    },
+  )
+
 const keysOf = <Key extends string>(values: Record<Key, unknown>) => fc.constantFrom(...(Object.keys(values) as Key[]))
 const anyVmid = fc.constantFrom(...vmids)
 const anyNode = fc.constantFrom(...nodeNames)
@@ -235,6 +249,7 @@ export const commandArbitraries: fc.Arbitrary<HistoryCommand>[] = [
   ),
   fc.oneof(anyNode, anyVmid).map(editFileByHand),
   fc.tuple(anyVmid, fc.constantFrom(...manualChanges)).map((args) => editGuestByHand(...args)),
+  fc.tuple(anyVmid, fc.constantFrom('memory', 'migrate')).map((args) => editAndPull(...args)),
   fc.constant(null).map(revertCommit),
   ...weighted(
     6,

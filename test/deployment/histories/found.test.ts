@@ -1,6 +1,6 @@
 /** The shortest histories that showed a fault. */
 import { test } from 'uvu'
-import { addGuest, changeService, deploy, makeMistake, moveGuest, renameGuest } from './commands.ts'
+import { addGuest, changeService, deploy, makeMistake, moveGuest, renameGuest, editAndPull } from './commands.ts'
 import { runHistory } from './run-histories.ts'
 
 test('a wrong SSH port can be corrected if its refused commit also renamed a guest', () =>
@@ -17,5 +17,8 @@ for (const reaction of ['revert', 'recover'] as const)
   for (const nth of [1, 2, 3])
     test(`a VM has the lab's name after a kill at call ${nth} of its rename and "${reaction}"`, () =>
       runHistory([renameGuest(120), deploy({}, { how: 'killed', nth, when: 'before' }, reaction)]))
+
+test("a VM's memory and a container's node are pulled", () =>
+  runHistory([editAndPull(120, 'memory'), editAndPull(110, 'migrate')]))
 
 test.run()

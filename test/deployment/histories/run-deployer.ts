@@ -56,7 +56,7 @@ export async function runDeployer(
   }
 }
 
-function createTransport(hosts: SimulatedLab, kill: DeployerKill | null) {
+export function createTransport(hosts: SimulatedLab, kill: DeployerKill | null) {
   const access = { knownHosts: parseKnownHosts(hosts.knownHosts), identity: { privateKey: hosts.privateKey } }
   const recordings: (readonly ChangingCall[])[] = []
   const listCalls = () => recordings.flat()

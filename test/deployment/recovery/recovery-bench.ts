@@ -136,8 +136,8 @@ async function startBench(like: Partial<Folders>) {
     given: Partial<Options>,
   ) => {
     const { printed, terminal } = recordingTerminal()
-    await command({ lab, apply: true, json: true, ...given } as Options, terminal, transport)
-    return { document: JSON.parse(printed.out) as Document, printed: printed.note }
+    const exit = await command({ lab, apply: true, json: true, ...given } as Options, terminal, transport)
+    return { exit, document: JSON.parse(printed.out) as Document, printed: printed.note }
   }
   const recover = async <Options>(...[command, given]: Parameters<typeof run<Options, never>>) => {
     const { document, printed } = await run<Options, RecoveryOutcome & { exit: number }>(command, {

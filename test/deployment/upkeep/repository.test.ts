@@ -46,11 +46,20 @@ test("the installer's paid sources are switched off, Ceph keeps its release, and
 
 test('a free source that exists is used, in the one-line format too', async ({ host }) => {
   const free = 'deb http://download.proxmox.com/debian/pve bookworm pve-no-subscription\n'
+  host.write('/etc/os-release', 'VERSION_CODENAME=bookworm\n')
   host.write('/etc/apt/sources.list', `# ${free}`)
   host.write(`${folder}/pve-enterprise.list`, 'deb https://enterprise.proxmox.com/debian/pve bookworm pve-enterprise')
   await callFencedVerb(host, 'repository', 'no-subscription')
   assert.equal(listSources(host), ['http://download.proxmox.com/debian/pve bookworm pve-no-subscription'])
   assert.equal([host.read('/etc/apt/sources.list'), host.read(`${folder}/quorate-proxmox.sources`)], [free, null])
+})
+
+test('a source of the previous release is switched off and replaced', async ({ host }) => {
+  host.write('/etc/os-release', 'VERSION_CODENAME=trixie\n')
+  host.write(`${folder}/old.list`, 'deb http://download.proxmox.com/debian/pve bookworm pve-no-subscription\n')
+  host.write(`${folder}/pve-enterprise.sources`, paidPve)
+  await callFencedVerb(host, 'repository', 'no-subscription')
+  assert.equal(listSources(host), ['http://download.proxmox.com/debian/pve trixie pve-no-subscription'])
 })
 
 test('a deployment sets the repository before it installs a package, and only if the lab has one', async () => {

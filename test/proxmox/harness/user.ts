@@ -36,6 +36,7 @@ const commandsThatLogIn = [
   'drift',
   'import',
   'keep',
+  'pull',
   'rebuild',
   'replace',
   'restore',

@@ -27,6 +27,8 @@ export interface SharedConfigFileFormat {
   fields(text: string): ReadonlyMap<string, string>
   /** The entry with these fields set, or removed if undefined. The rest of its text is unchanged. */
   withFields(text: string, changes: ReadonlyMap<string, string | undefined>): string
+  /** Fills in the fields that a new entry cannot be without. */
+  complete?(text: string): string
   layout(key: string): ConfigFieldValueFormat
   /** Whether the new entry `name` belongs after the entry `other`. */
   follows(name: string, other: string): boolean

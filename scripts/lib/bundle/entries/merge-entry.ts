@@ -60,24 +60,29 @@ export function haveSameManagedFields(
 ): boolean {
   const [a, b] = [format.fields(one), format.fields(other)]
   return ours.every((text) =>
-    [...format.fields(text)].every(([key, value]) => {
-      const layout = format.layout(key)
-      if (isSecretFieldValue(a.get(key)) || isSecretFieldValue(b.get(key))) return a.has(key) && b.has(key)
-      if (layout.kind === 'scalar')
-        return normalizeScalarConfigValue(layout, a.get(key)) === normalizeScalarConfigValue(layout, b.get(key))
-      const [itemsA, itemsB] = [
-        parseConfigListItems(layout, a.get(key) ?? ''),
-        parseConfigListItems(layout, b.get(key) ?? ''),
-      ]
-      if (value === layout.fallback?.value)
-        return (
-          layout.fallback.unless.some((name) => itemsA.has(name)) ===
-          layout.fallback.unless.some((name) => itemsB.has(name))
-        )
-      return [...parseConfigListItems(layout, value).keys()].every(
-        (name) => itemsA.get(name)?.value === itemsB.get(name)?.value,
-      )
-    }),
+    [...format.fields(text)].every(([key, value]) =>
+      isSameFieldValue(format.layout(key), value, a.get(key), b.get(key)),
+    ),
+  )
+}
+
+/** Of a list, only the items in `ours` are compared. */
+export function isSameFieldValue(
+  layout: ConfigFieldValueFormat,
+  ours: string,
+  a: string | undefined,
+  b: string | undefined,
+): boolean {
+  if (isSecretFieldValue(a) || isSecretFieldValue(b)) return a !== undefined && b !== undefined
+  if (layout.kind === 'scalar') return normalizeScalarConfigValue(layout, a) === normalizeScalarConfigValue(layout, b)
+  const [itemsA, itemsB] = [parseConfigListItems(layout, a ?? ''), parseConfigListItems(layout, b ?? '')]
+  if (ours === layout.fallback?.value)
+    return (
+      layout.fallback.unless.some((name) => itemsA.has(name)) ===
+      layout.fallback.unless.some((name) => itemsB.has(name))
+    )
+  return [...parseConfigListItems(layout, ours).keys()].every(
+    (name) => itemsA.get(name)?.value === itemsB.get(name)?.value,
   )
 }
 

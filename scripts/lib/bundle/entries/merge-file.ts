@@ -40,7 +40,9 @@ export function mergeIntoSharedConfigFile(
       entries.length === chunk.entries.length && entries.every(([, current], at) => current === chunk.entries[at]?.[1])
     return same ? chunk : { raw: entries.length === 0 ? '' : format.print(entries), entries }
   })
-  const newEntries = [...ours].filter(([name]) => !placed.has(name))
+  const newEntries = [...ours]
+    .filter(([name]) => !placed.has(name))
+    .map(([name, entry]) => [name, format.complete?.(entry) ?? entry] as const)
   return insertNewEntries(format, chunks, newEntries)
 }
 

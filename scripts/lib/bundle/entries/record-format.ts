@@ -14,6 +14,14 @@ type Fields = readonly string[]
 
 const privilegesField = 'role.2'
 
+/** What a new account gets. Proxmox VE would read an empty flag as off. */
+const defaults: ReadonlyMap<string, string> = new Map([
+  ['user.2', '1'],
+  ['user.3', '0'],
+  ['token.2', '0'],
+  ['token.3', '1'],
+])
+
 /** `kinds` is in the order that the file requires: a record comes before the records that refer to it. */
 export function createPveUserCfgFormat(kinds: Kinds): SharedConfigFileFormat {
   const order = Object.keys(kinds)
@@ -39,9 +47,12 @@ export function createPveUserCfgFormat(kinds: Kinds): SharedConfigFileFormat {
     },
     withFields(text, changes) {
       const all = [...splitFields(text)]
-      for (const [key, value = ''] of changes) all[Number(key.slice(key.lastIndexOf('.') + 1))] = value
+      for (const [key, value = defaults.get(key) ?? ''] of changes)
+        all[Number(key.slice(key.lastIndexOf('.') + 1))] = value
       return formatLine(all.at(-1) === '' ? all : [...all, ''])
     },
+    complete: (text) =>
+      formatLine(splitFields(text).map((field, index, [kind]) => field || (defaults.get(`${kind}.${index}`) ?? ''))),
     layout: (key) => (key === privilegesField ? { kind: 'list' } : scalarConfigValueFormat),
     follows: (name, other) => rank(other) <= rank(name),
   }

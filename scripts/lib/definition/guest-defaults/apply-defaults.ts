@@ -74,7 +74,7 @@ function mergeMaps(maps: readonly SettingLayer[], path: readonly string[], log: 
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
 }
 
-function toLongForm(nic: unknown): unknown {
+export function toLongForm(nic: unknown): unknown {
   if (nic === 'dhcp') return { dhcp: true }
   return isRecord(nic) ? nic : { address: nic }
 }

@@ -1,6 +1,6 @@
 # Proxmox's package repositories on a node: the lab chooses between the enterprise and the no-subscription ones, for Proxmox VE and for Ceph.
 #
-# An entry of the other kind is switched off and stays in its file, because its package would restore a file that is gone. The Ceph release is part of an
+# An entry of the other kind or of another Debian release is switched off and stays in its file, because its package would restore a file that is gone. The Ceph release is part of an
 # entry's path, and is kept. Test repositories and all other sources are left alone.
 
 # $1 enterprise or no-subscription. Writes the desired sources to $T/apt, and sets repository_files to those that differ, in the order for writing. Files that
@@ -39,7 +39,10 @@ plan_repository() {
       $$text =~ s/^Enabled:.*/$line/mi or $$text =~ s/^(?=[A-Za-z-]+:)/$line\n/m;
     }
     my ($release) = slurp("$root/etc/os-release") =~ /^VERSION_CODENAME=(\w+)/m;
-    my %suites = (($release ? (pve => $release) : ()), map { $_->{product} => $_->{suite} } grep { $_->{is_on} } @entries);
+    # An entry of another release would bring no updates. A Ceph release exists only for some Debian releases, so such an entry is not replaced.
+    $_->{is_stale} = $release && $_->{suite} !~ /(?:^|\s)\Q$release\E(?:\s|$)/ for @entries;
+    set_enabled($_, 0), $_->{is_on} = 0 for grep { $_->{is_on} && $_->{is_stale} } @entries;
+    my %suites = (($release ? (pve => $release) : ()), map { $_->{product} => $release // $_->{suite} } grep { $_->{is_on} } @entries);
     $suites{pve} or die "the Debian release of this node is not known\n";
     my $keyring = "/usr/share/keyrings/proxmox-archive-keyring.gpg";
     my %is_first;

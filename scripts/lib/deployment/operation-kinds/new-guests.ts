@@ -108,7 +108,7 @@ function protectEarlierBackups(state: RolloutState, creation: DeployOperation): 
       const { run } = context
       const isHeld = run.progress.heldVmids?.includes(guest.vmid) === true
       const earlier = collectRecoveries(state.facts).get(guest.vmid)?.record
-      reportDeploymentWarningsOnce(run, await prepareEmptyGuest(run.session, host, guest, { ...earlier, isHeld }))
+      reportDeploymentWarningsOnce(run, await prepareEmptyGuest(run, host, guest, { ...earlier, isHeld }))
       passPointOfNoReturn()
       return await creation.run(context, passPointOfNoReturn)
     },

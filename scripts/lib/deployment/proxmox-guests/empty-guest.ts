@@ -5,16 +5,17 @@ import { writeRecoveryRecords, type RecoveryRecord } from '../host/client/recove
 import type { Session } from '../host/session.ts'
 import { isLabBackupJob, listJobsCoveringGuest } from '../proxmox-cluster/config/backup-coverage.ts'
 import { readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 
 /** `isHeld` says that the lab's jobs must leave the guest out. Returns warnings about other jobs that cover it. */
 export async function prepareEmptyGuest(
-  session: Session,
+  { session, target }: { readonly session: Session; readonly target: LabRendering },
   host: string,
   { node, vmid }: GuestCreationPlan,
   { isHeld, isRebuild = false }: Pick<RecoveryRecord, 'isRebuild'> & { readonly isHeld: boolean },
 ): Promise<readonly string[]> {
   const jobs = listJobsCoveringGuest(await readPveConfigFiles(session, node), String(vmid))
-  if (isHeld && jobs.some(isLabBackupJob))
+  if (isHeld && jobs.some((job) => isLabBackupJob(target, job)))
     throw createRunRefusedError(
       'cluster-config-unsafe',
       `the lab's backup job still covers VMID ${vmid}, so an empty ${host} could prune the earlier backups`,
@@ -23,7 +24,7 @@ export async function prepareEmptyGuest(
     )
   await writeRecoveryRecords(session, node, [[vmid, { state: isHeld ? 'empty' : 'done', isRebuild }]])
   return jobs
-    .filter((job) => !isLabBackupJob(job))
+    .filter((job) => !isLabBackupJob(target, job))
     .map(
       ({ id }) =>
         `the backup job ${id} is not part of the lab, and may prune the earlier backups of VMID ${vmid}; protect them, or take ${host} out of that job`,

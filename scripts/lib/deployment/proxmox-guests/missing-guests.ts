@@ -147,12 +147,13 @@ function identityChangedError(changed: readonly DeclaredGuest[], former: PerHost
  */
 function isVmidTaken({ host, fact }: DeclaredGuest): boolean {
   if (fact === null || fact.node === null || fact.note !== null) return false
-  return toLabGuestName(fact.name, fact.vmid) !== host
+  return !isNamedAs(fact.name, fact.vmid, host)
 }
 
-/** Derives the name as an import does, from the first label of the guest's name, or from the VMID if it has no name. */
-export function toLabGuestName(name: string | null | undefined, vmid: number): string {
-  return name?.split('.')[0]?.toLowerCase() ?? `guest-${vmid}`
+/** Whether an import could call the guest `labName`: by the first label of its name, with its VMID if that is taken. */
+export function isNamedAs(name: string | null | undefined, vmid: number, labName: string): boolean {
+  const label = name?.split('.')[0]?.toLowerCase() ?? `guest-${vmid}`
+  return labName === label || labName === `${label}-${vmid}`
 }
 
 /** A node reports no guests while its /etc/pve is not mounted. */

@@ -41,7 +41,7 @@ export async function queryOtherGuestStatus(
   return Object.fromEntries(await Promise.all(names.map(async (name) => [name, await query(name)] as const)))
 }
 
-function nullForFailure(error: unknown): null {
+export function nullForFailure(error: unknown): null {
   if (error instanceof FailureError) return null
   throw error
 }

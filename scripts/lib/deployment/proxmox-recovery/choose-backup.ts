@@ -2,7 +2,7 @@
 import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import { createRunRefusedError, FailureError } from '../../failure.ts'
-import { toLabGuestName } from '../proxmox-guests/missing-guests.ts'
+import { isNamedAs } from '../proxmox-guests/missing-guests.ts'
 import { listBackups, readBackupConfig, type BackupCatalog, type StoredBackup } from '../proxmox/backups.ts'
 import { formatGibibytes, type RestoreContext } from './restore-context.ts'
 
@@ -30,7 +30,7 @@ export async function chooseBackup(
     const older = candidates.slice(index + 1)
     const config = await readConfigIfIntact(search, guest, backup, older)
     const name = config.find(({ key }) => key === 'hostname' || key === 'name')?.value
-    if (!names.includes(toLabGuestName(name, guest.vmid))) continue
+    if (!names.some((each) => isNamedAs(name, guest.vmid, each))) continue
     refuseShrunkenBackup(guest, backup, older)
     return { ...backup, config }
   }

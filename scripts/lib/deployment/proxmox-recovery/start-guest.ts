@@ -10,7 +10,7 @@ import { runBatchedHostCommands } from '../host/probe.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { isLabBackupJob, listJobsCoveringGuest } from '../proxmox-cluster/config/backup-coverage.ts'
 import { readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
-import { toLabGuestName } from '../proxmox-guests/missing-guests.ts'
+import { isNamedAs } from '../proxmox-guests/missing-guests.ts'
 import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { listNodeStorages } from '../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
@@ -49,7 +49,7 @@ export async function listGaps(
 export function completeConfig(guest: OrderedGuest, config: Config, record: RecoveryRecord): RestoreOperation {
   const { name, node, tool, vmid } = guest
   const nameKey = tool === 'pct' ? 'hostname' : 'name'
-  const hasOldName = toLabGuestName(config.find(({ key }) => key === nameKey)?.value, vmid) !== name
+  const hasOldName = !isNamedAs(config.find(({ key }) => key === nameKey)?.value, vmid, name)
   return {
     kind: 'complete-restored-config',
     title: 'set its name and its bind mounts',
@@ -95,13 +95,13 @@ export function startGuest(guest: OrderedGuest, config: Config, record: Recovery
 }
 
 async function refuseGaps(
-  { session }: RestoreContext,
+  { session, target }: RestoreContext,
   { name, node, vmid }: OrderedGuest,
   gaps: readonly string[],
 ): Promise<void> {
   if (gaps.length === 0) return
   const otherJobs = listJobsCoveringGuest(await readPveConfigFiles(session, node), String(vmid))
-    .filter((job) => !isLabBackupJob(job))
+    .filter((job) => !isLabBackupJob(target, job))
     .map(({ id }) => `; until then, keep ${vmid} out of the backup job ${id}, which is not part of the lab`)
   const what = `${name} stays stopped, without onboot, HA or backups: ${gaps.join('; ')}`
   const next = `provide what is missing and run again; to start it as it is, or once you have filled its disks, add --accept-incomplete ${name}${otherJobs.join('')}`

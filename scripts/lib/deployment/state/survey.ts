@@ -7,7 +7,7 @@ import type { FailureCode } from '../../failure-codes.ts'
 import { isCoManagedFile, recheckDriftInCoManagedFiles } from './shared-entries.ts'
 import { HostRespondedButUnusableError } from '../ssh/reachable-host-error.ts'
 import { listLabUnits } from './boot-units/lab-units.ts'
-import { releaseDepartedPoolMembers } from './departed-pool-members.ts'
+import { releaseDepartedGuests } from './departed-guests.ts'
 import { applyRecoveriesToFacts } from './recovering-guests.ts'
 import { applyGuestRenamesToFacts } from './guest-edits.ts'
 import { emptyHostInspectionQuery, inspectHost, type HostInspectionQuery } from './inspect.ts'
@@ -65,7 +65,7 @@ export async function inspectHostsConcurrently(
     hosts.map((host) =>
       limit(async () => {
         try {
-          const fact = releaseDepartedPoolMembers(await inspectHost(host, session, buildQuery(host)), target)
+          const fact = releaseDepartedGuests(await inspectHost(host, session, buildQuery(host)), target)
           facts.set(host, applyRecoveriesToFacts(await recheckDriftInCoManagedFiles(session, fact)))
         } catch (error) {
           if (!(error instanceof FailureError) || error.exit === 5) throw error

@@ -5,6 +5,7 @@ import { sanitizeNetworkName, uniqueName } from './assign-network-names.ts'
 import type { ImportedNetworkAttachment } from './attachment.ts'
 import { isDegenerateSubnet, subnetsOverlap } from './import-networks.ts'
 import { parseCidrAddress } from './parse-cidr-address.ts'
+import type { ImportFactOfKind } from '../filter-facts.ts'
 
 export type ImportedGuestNic = GuestImportFact['feet'][number]
 
@@ -23,6 +24,7 @@ export function addGuestNetworks(
   nodeNetworks: Lab['networks'],
   attachments: readonly ImportedNetworkAttachment[],
   nics: readonly ImportedGuestNic[],
+  links: readonly ImportFactOfKind<'link'>[],
 ): Lab['networks'] {
   const networks = { ...nodeNetworks }
   const nodeSubnets = subnetsOf(attachments)
@@ -30,7 +32,11 @@ export function addGuestNetworks(
     const { bridge, tag } = nic
     if (bridge === '' || findNetworkOfNic(networks, nic) !== undefined) continue
     const vlan = tag === undefined ? {} : { vlan: Number(tag) }
-    const ofNodes = tag === undefined ? undefined : findVlanInterfaceNetwork(networks, attachments, `${bridge}.${tag}`)
+    const ports = [
+      `${bridge}.${tag}`,
+      ...links.flatMap((link) => (link.vlanPort === `${bridge}.${tag}` ? [link.interface] : [])),
+    ]
+    const ofNodes = tag === undefined ? undefined : findVlanInterfaceNetwork(networks, attachments, ports)
     if (ofNodes !== undefined) {
       networks[ofNodes.name] = { ...ofNodes, bridge, ...vlan }
       continue
@@ -56,15 +62,16 @@ export function addGuestNetworks(
   return Object.fromEntries(Object.entries(networks).toSorted(([a], [b]) => (a < b ? -1 : 1)))
 }
 
-/** The network in which all attached nodes use this VLAN interface of a bridge, such as "vmbr0.20". */
+/** The network in which all attached nodes use one of these VLAN interfaces of a bridge, such as "vmbr0.20". */
 function findVlanInterfaceNetwork(
   networks: Lab['networks'],
   attachments: readonly ImportedNetworkAttachment[],
-  port: string,
+  ports: readonly string[],
 ): Network | undefined {
   return Object.values(networks).find(
     ({ name, bridge }) =>
-      bridge === null && attachments.every((attachment) => attachment.network !== name || attachment.port === port),
+      bridge === null &&
+      attachments.every((attachment) => attachment.network !== name || ports.includes(attachment.port ?? '')),
   )
 }
 

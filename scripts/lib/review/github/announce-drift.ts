@@ -8,9 +8,10 @@ import { truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
 import { closeIssue, createOrUpdateTrackingIssue, findOpenTrackingIssue } from './tracking-issue.ts'
 import { truncatedMarkdownTable } from '../markdown/outcome-markdown.ts'
 import { pluralize } from '../../plural.ts'
+import type { DriftDetails } from '../../deployment/state/drift-details.ts'
 
 /** The fields of the `drift --json` output that are used here. */
-export interface DriftJsonOutput {
+export interface DriftJsonOutput extends DriftDetails {
   readonly lab: string
   readonly hosts: Readonly<Record<string, DriftedHost>>
 }
@@ -35,13 +36,16 @@ const maxTableChars = 40_000
  * GitHub-flavoured Markdown of at most about 50,000 characters, ending with a newline. `run` is the URL of the workflow
  * run, and must be safe to link.
  */
-export function driftSummaryMarkdown({ hosts }: DriftJsonOutput, run: string | null): string {
+export function driftSummaryMarkdown(
+  { hosts, settings = [], missingGuests = [] }: DriftJsonOutput,
+  run: string | null,
+): string {
   const drifted = Object.entries(hosts).flatMap(([host, { drift }]) => drift.map((file) => ({ host, ...file })))
   const unreachable = Object.entries(hosts).filter(([, { reachable }]) => !reachable)
   const unreachableNote = unreachable.length === 0 ? '' : `; ${pluralize(unreachable.length, 'host')} unreachable`
   const behind = Object.keys(hosts).filter((host) => hosts[host]?.behind !== undefined)
   const units = Object.entries(hosts).flatMap(([host, state]) => (state.units ?? []).map((unit) => ({ host, ...unit })))
-  const otherHosts = new Set([...behind, ...units.map(({ host }) => host)])
+  const otherHosts = new Set([...behind, ...missingGuests, ...units.map(({ host }) => host)])
   const [number, noun] = drifted.length === 0 ? [otherHosts.size, 'host'] : [drifted.length, 'file']
   const count = `${pluralize(number, noun)} ${number === 1 ? 'differs' : 'differ'} from what was deployed`
   const artifactHint =
@@ -56,6 +60,12 @@ export function driftSummaryMarkdown({ hosts }: DriftJsonOutput, run: string | n
       truncatedMarkdownCodeSpan(host, 80),
       truncatedMarkdownCodeSpan(path, 300),
       driftKindLabels[kind],
+    ]),
+    ...settings.map(({ host, path, what }) => [host, path, what].map((text) => truncatedMarkdownCodeSpan(text, 300))),
+    ...missingGuests.map((name) => [
+      truncatedMarkdownCodeSpan(name, 80),
+      '–',
+      'no longer exists: run `quorate restore`, or remove it from the lab',
     ]),
     ...units.map(({ host, unit, cause, kind }) => [
       truncatedMarkdownCodeSpan(host, 80),
@@ -72,6 +82,9 @@ export function driftSummaryMarkdown({ hosts }: DriftJsonOutput, run: string | n
     `### ${number === 0 ? (unreachable.length === 0 ? '✅ no drift' : '❓ no drift found') : `⚠️ ${count}`}${unreachableNote}`,
     truncatedMarkdownTable(['host', 'file', 'drift'], rows, maxTableChars, 'line', artifactHint),
     drifted.length === 0 ? '' : nextSteps,
+    settings.length === 0
+      ? ''
+      : '`quorate pull` adds the edits of guests, users, permissions, pools and storage to the lab.',
     run === null ? '' : `See the [workflow run](${run}) for the log.`,
   ]
   return `${blocks.filter((block) => block !== '').join('\n\n')}\n`
@@ -90,9 +103,9 @@ export async function reportDriftInGitHubIssue(
   { github, repository, author }: GitHubReportTarget,
 ): Promise<string> {
   const hosts = Object.values(document.hosts)
-  const isDrifted = hosts.some(
-    ({ drift, units, behind }) => drift.length > 0 || units !== undefined || behind !== undefined,
-  )
+  const isDrifted =
+    document.missingGuests !== undefined ||
+    hosts.some(({ drift, units, behind }) => drift.length > 0 || units !== undefined || behind !== undefined)
   const before = await findOpenTrackingIssue(github, { repository, author, lab: document.lab, about: 'drift' })
   if (before === null && !isDrifted) return 'no drift, and no open drift issue'
   if (before !== null && !isDrifted && hosts.every(({ reachable }) => reachable)) {

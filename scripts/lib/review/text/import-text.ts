@@ -11,6 +11,9 @@ import { isImportedLabDeployable, type ImportJsonOutput } from '../import-docume
 import { formatLabOption } from '../../secrets/first-recipient.ts'
 import { pluralize } from '../../plural.ts'
 
+const generatedValuesNote =
+  'The values that Proxmox VE generates stay on the guests: volume names, MAC addresses, meta, smbios1 and vmgenid.\n'
+
 export function formatLabImportReport(report: ImportJsonOutput, colour: boolean): string {
   const { folder, written, problems, files, disagreements, remarks, left } = report
   const parts = [
@@ -38,6 +41,7 @@ export function formatLabImportReport(report: ImportJsonOutput, colour: boolean)
       'Files that the lab does not manage (left unchanged)',
       mergeAcrossHosts(left.map(({ host, path, why }) => ({ host, path, text: why ?? '' }))),
     ),
+    written.some((path) => path.includes('guests/')) ? generatedValuesNote : '',
     formatSecrets(report.secrets, folder),
     report.lab === null ? '' : formatSummary(report),
     `\nNext: review ${folder}, then run "quorate check --lab ${folder}" and "quorate deploy --lab ${folder}", which is a dry run\n`,

@@ -6,23 +6,44 @@ import type { OtherGuestStatus } from '../../deployment/proxmox-guests/other-gue
 import type { GuestGroupStatus } from '../../deployment/groups/guest-group-status.ts'
 import { adviseOnUnitDrift, describeUnitDrift } from '../../deployment/state/boot-units/unit-drift.ts'
 import { pluralize } from '../../plural.ts'
+import { isPullablePath } from '../../deployment/state/setting-drift.ts'
+import type { GuestOverview } from '../../deployment/proxmox-guests/guest-overview.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
 /** Lists the hosts that have drift, have an unfinished step or are unreachable, followed by a summary line. */
-export function formatDriftReport({ hosts }: LabDriftStatus): string {
+export function formatDriftReport({ hosts, settings = [], missingGuests = [] }: LabDriftStatus): string {
   const lines = Object.entries(hosts).flatMap(([host, state]) => {
     if (!state.reachable) return [`${host}  unknown: ${sanitizeForDisplay(state.why ?? '')}`]
     return [
       ...(state.behind === undefined ? [] : [`${host}  ${formatBehind(state)}`]),
-      ...state.drift.map(({ path, kind }) => `${host}  ${path}  ${driftKindLabels[kind]}`),
+      ...state.drift.flatMap(({ path, kind }) => [
+        `${host}  ${path}  ${driftKindLabels[kind]}`,
+        ...settings
+          .filter((each) => each.host === host && each.path === path)
+          .map(({ what }) => `  ${sanitizeForDisplay(what)}`),
+      ]),
       ...(state.units ?? []).map((each) =>
         sanitizeForDisplay(`${host}  ${each.unit}  ${describeUnitDrift(each)}; ${adviseOnUnitDrift(each)}`),
       ),
       ...state.pending.map((text) => sanitizeForDisplay(text)),
     ]
   })
-  return [...lines, driftSummary(Object.values(hosts)), ''].join('\n')
+  const gone = missingGuests.map(
+    (name) => `${name}  no longer exists; run "quorate restore ${name}", or delete guests/${name}.yaml`,
+  )
+  return [...lines, ...gone, ...adviseOnSettings(settings), driftSummary(Object.values(hosts), gone.length), ''].join(
+    '\n',
+  )
+}
+
+function adviseOnSettings(settings: NonNullable<LabDriftStatus['settings']>): readonly string[] {
+  if (settings.length === 0) return []
+  const files = [...new Set(settings.map(({ host, path }) => `--override ${host}:${path}`))]
+  return [
+    `to keep these settings, ${settings.some(({ path }) => isPullablePath(path)) ? 'run: quorate pull' : 'write them in the lab'}`,
+    `to undo them, run: quorate deploy --apply ${files.join(' ')}`,
+  ]
 }
 
 function formatBehind({ commit, behind = '' }: HostDriftStatus): string {
@@ -30,7 +51,7 @@ function formatBehind({ commit, behind = '' }: HostDriftStatus): string {
   return `is behind: it ${has}, but should be at ${behind.slice(0, 7)}. Run "quorate deploy --apply" to update it`
 }
 
-function driftSummary(states: readonly HostDriftStatus[]): string {
+function driftSummary(states: readonly HostDriftStatus[], missingGuests: number): string {
   const drifted = states.reduce((sum, { drift }) => sum + drift.length, 0)
   const unreachable = states.filter(({ reachable }) => !reachable).length
   const unreachableNote =
@@ -38,6 +59,7 @@ function driftSummary(states: readonly HostDriftStatus[]): string {
   const behind = states.filter((state) => state.behind !== undefined).length
   const units = states.flatMap((state) => state.units ?? []).length
   const unitNote = `${pluralize(units, 'unit')} would not start at boot`
+  if (drifted === 0 && missingGuests > 0) return `${pluralize(missingGuests, 'guest')} missing${unreachableNote}`
   if (drifted === 0 && units > 0) return `${unitNote}${unreachableNote}`
   if (drifted === 0 && behind > 0) return `${behind} ${behind === 1 ? 'host is' : 'hosts are'} behind${unreachableNote}`
   if (drifted === 0)
@@ -50,7 +72,7 @@ function driftSummary(states: readonly HostDriftStatus[]): string {
  * milliseconds since 1970.
  */
 export function formatLabStatus(
-  { hosts, otherGuests = {}, groups = {}, ceph, rebuild }: LabDriftStatus,
+  { hosts, otherGuests = {}, groups = {}, ceph, rebuild, guests = [] }: LabDriftStatus,
   now: number,
 ): string {
   const width = Math.max(0, ...Object.keys({ ...hosts, ...otherGuests }).map((host) => host.length))
@@ -61,17 +83,33 @@ export function formatLabStatus(
     ),
     ...(state.troubles ?? []).map((text) => `${' '.repeat(width)}  ! ${sanitizeForDisplay(text)}`),
   ])
-  const others = Object.entries(otherGuests).map(
-    ([host, state]) => `${host.padEnd(width)}  ${formatOtherGuestStatus(state)} · no login (os: other)`,
-  )
+  const others = Object.entries(otherGuests)
+    .filter(([host]) => !guests.some(({ name, isInLab }) => isInLab && name === host))
+    .map(([host, state]) => `${host.padEnd(width)}  ${formatOtherGuestStatus(state)} · no login (os: other)`)
   return [
     ...lines,
     ...others,
+    ...formatGuests(guests, otherGuests, now),
     ...Object.entries(groups).flatMap(formatGroupStatus),
     ...(ceph === undefined ? [] : formatCephStatus(ceph)),
     ...(rebuild === undefined ? [] : formatRebuildReadiness(rebuild)),
     '',
   ].join('\n')
+}
+
+function formatGuests(guests: readonly GuestOverview[], otherGuests: object, now: number): readonly string[] {
+  const width = Math.max(0, ...guests.map(({ name }) => name.length))
+  const lines = guests.map(({ name, vmid, node, state, lastBackup, pending, isInLab }) => {
+    const facts = [
+      state === 'template' ? `template on ${node}` : formatOtherGuestStatus({ node, state }),
+      ...(isInLab && Object.hasOwn(otherGuests, name) ? ['no login (os: other)'] : []),
+      lastBackup === null ? 'no backup found' : `backed up ${formatAge(now - Date.parse(lastBackup))} ago`,
+      ...(pending.length === 0 ? [] : [`pending: ${pending.join(', ')}`]),
+      ...(isInLab ? [] : ['not in the lab']),
+    ]
+    return sanitizeForDisplay(`  ${vmid} ${name.padEnd(width)}  ${facts.join(' · ')}`)
+  })
+  return lines.length === 0 ? [] : ['guests:', ...lines]
 }
 
 function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']>): readonly string[] {

@@ -10,6 +10,9 @@ import {
   type PveConfigFiles,
   type PveConfigProblem,
 } from './config-files.ts'
+import type { LabRendering } from '../../../bundle/rendering.ts'
+import { findBundleFileByPath } from '../../state/bundle-lookup.ts'
+import { backupJobsPath } from '../../../bundle/guests/withhold-guests.ts'
 
 export function coversGuest({ get, isSet, list }: PveConfigFileSection, vmid: string, config: PveConfigFiles): boolean {
   if (isSet('all')) return !list('exclude').includes(vmid)
@@ -24,8 +27,11 @@ export function listJobsCoveringGuest(config: PveConfigFiles, vmid: string): rea
   )
 }
 
-export function isLabBackupJob({ id }: PveConfigFileSection): boolean {
-  return /^quorate-(?:daily|weekly)$/.test(id)
+export function isLabBackupJob({ hosts }: Pick<LabRendering, 'hosts'>, { id }: PveConfigFileSection): boolean {
+  const isRendered = Object.values(hosts).some(
+    (bundle) => findBundleFileByPath(bundle, backupJobsPath)?.entries?.[id] !== undefined,
+  )
+  return isRendered || /^quorate-(?:daily|weekly)$/.test(id)
 }
 
 /** Removing "backup" from a guest's file does not count, because the review shows that. */

@@ -13,6 +13,14 @@ import { isHostSelectedByOnlyOption } from '../../host-selection.ts'
 import type { DeployRequest } from '../../request.ts'
 import { findUnmanagedRunningServiceParts } from '../../state/running-parts.ts'
 import type { Session } from '../../host/session.ts'
+import {
+  areEditsKept,
+  isPullablePath,
+  indexCoManagedFiles,
+  listDriftedSettings,
+  listSettingDifferences,
+} from '../../state/setting-drift.ts'
+import { describeSettingDifference } from '../../state/describe-setting.ts'
 
 type UnmanagedCheckInput = Pick<TargetVsHostsComparison, 'facts' | 'target' | 'assessment' | 'formation'>
 
@@ -29,12 +37,16 @@ export async function refuseOverwritingUnmanagedFiles(
   kind: 'edited' | 'foreign',
 ): Promise<void> {
   const { facts, target, assessment } = input
-  const blocking = findBlockingFiles(facts, assessment, run)
+  const blocking = findBlockingFiles(facts, target, assessment, run)
   const unmanaged = dedupeFilesSharedByPmxcfs(facts, blocking[kind])
   if (unmanaged.length === 0) return
   const edits = await diffManualEdits(run.session, facts, target, unmanaged, run.secrets)
   run.progress.edits = [...(run.progress.edits ?? []), ...edits]
-  throw unmanagedFilesError(unmanaged, await suggestUnblockedHosts(run, input, Object.values(blocking).flat()))
+  throw unmanagedFilesError(
+    unmanaged,
+    unmanaged.flatMap((file) => describeOverwrittenSettings(input, file)),
+    await suggestUnblockedHosts(run, input, Object.values(blocking).flat()),
+  )
 }
 
 /** Throws a FailureError (exit 2) if --override names a file on a host that --only excludes. */
@@ -54,6 +66,7 @@ export function refuseOverrideOnUnselectedHost(request: Pick<DeployRequest, 'ove
 
 function findBlockingFiles(
   facts: ReadonlyMap<string, HostFacts>,
+  target: LabRendering,
   { drifted, kept, foreign, exposed }: PendingFileChangeAssessment,
   run: Pick<DeployRequest, 'override' | 'only' | 'adopt'>,
 ): Readonly<Record<'edited' | 'foreign', readonly ManuallyEditedFile[]>> {
@@ -64,6 +77,7 @@ function findBlockingFiles(
     (file) =>
       isHostSelectedByOnlyOption(run, file.host) &&
       !isWanted(file.host, file.path) &&
+      !areEditsKept(facts, target, file) &&
       !overridden.has(clusterWideFileIdentity(facts, file)),
   )
   const withReason = (entry: ManuallyEditedFile): ManuallyEditedFile => {
@@ -153,14 +167,37 @@ async function findIdleHosts(
   )
 }
 
-function unmanagedFilesError(unmanaged: readonly ManuallyEditedFile[], alternative: string): FailureError {
+function describeOverwrittenSettings(
+  { facts, target }: UnmanagedCheckInput,
+  { host, path, kind }: ManuallyEditedFile,
+): readonly string[] {
+  const [fact, file] = [
+    facts.get(host),
+    indexCoManagedFiles(Object.values(target.hosts).filter((each) => each.host === host)).get(path),
+  ]
+  const settings =
+    kind !== 'foreign'
+      ? listDriftedSettings(fact, path)
+      : file === undefined
+        ? []
+        : listSettingDifferences(file, fact?.texts[path] ?? '').filter(({ field }) => field !== null)
+  return settings.map((each) => describeSettingDifference(target, path, each))
+}
+
+function unmanagedFilesError(
+  unmanaged: readonly ManuallyEditedFile[],
+  settings: readonly string[],
+  alternative: string,
+): FailureError {
   const names = unmanaged.map(({ host, path }) => `${host}:${path}`)
   const all = names.join(', ')
+  const details =
+    settings.length === 0 ? '' : ` (${settings.slice(0, 10).join('; ')}${settings.length > 10 ? '; …' : ''})`
   const isOne = names.length === 1
   if (unmanaged.some(({ kind }) => kind === 'foreign')) {
     return refusalError(
       'unmanaged-files',
-      `${names.length} ${isOne ? 'file already exists and is' : 'files already exist and are'} not managed by quorate: ${all}`,
+      `${names.length} ${isOne ? 'file already exists and is' : 'files already exist and are'} not managed by quorate: ${all}${details}`,
       all,
       nothingChangedMessage,
       `copy anything you want to keep into the lab, then use --adopt to overwrite ${isOne ? 'the file' : 'the files'} (the old content is saved on the host in ${backupDirectory})${alternative}`,
@@ -170,10 +207,10 @@ function unmanagedFilesError(unmanaged: readonly ManuallyEditedFile[], alternati
   const overrides = names.map((name) => `--override ${name}`).join(' ')
   return refusalError(
     'files-drifted',
-    `${names.length} ${isOne ? 'file was' : 'files were'} changed on the hosts after being deployed: ${all}`,
+    `${names.length} ${isOne ? 'file was' : 'files were'} changed on the hosts after being deployed: ${all}${details}`,
     all,
     nothingChangedMessage,
-    `copy the change into the lab, or overwrite it with ${overrides} (the old content is saved on the host in ${backupDirectory})${alternative}`,
+    `copy the change into the lab${unmanaged.some(({ path }) => isPullablePath(path)) ? ' with "quorate pull"' : ''}, or overwrite it with ${overrides} (the old content is saved on the host in ${backupDirectory})${alternative}`,
     4,
   )
 }

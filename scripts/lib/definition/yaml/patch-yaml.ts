@@ -1,0 +1,125 @@
+/** Gives a YAML text a new value by editing only what differs, so that comments, order and spacing stay. */
+import { isDeepStrictEqual } from 'node:util'
+import {
+  Document,
+  isCollection,
+  isMap,
+  isPair,
+  isScalar,
+  parseDocument,
+  type Pair,
+  type ParsedNode,
+  type YAMLMap,
+  type YAMLSeq,
+} from 'yaml'
+import { isRecord } from '../is-record.ts'
+import type { YamlPath } from './edit-yaml.ts'
+import { parseYaml } from './parse-yaml.ts'
+
+/** Undefined removes the item. */
+type Edit = readonly [path: YamlPath, value: unknown]
+type Collection = YAMLMap.Parsed | YAMLSeq.Parsed
+type Item = ParsedNode | Pair<ParsedNode, ParsedNode | null>
+
+/** Returns null if the result would have another value, as when the change is within an anchor or an alias. */
+export function patchYaml(text: string, value: unknown): string | null {
+  const isCrlf = text.includes('\r\n')
+  const plain = text.replaceAll('\r\n', '\n')
+  const patched = listEdits(parseYaml(plain).value, value, []).reduce(applyEdit, plain)
+  if (!isDeepStrictEqual(structuredClone(parseYaml(patched).value), structuredClone(value))) return null
+  return isCrlf ? patched.replaceAll('\n', '\r\n') : patched
+}
+
+/** Adds before it removes, so that no collection is empty in between. */
+function listEdits(old: unknown, next: unknown, path: YamlPath): readonly Edit[] {
+  if (isSame(old, next)) return []
+  if (isRecord(old) && isRecord(next) && Object.keys(next).length > 0)
+    return Object.keys({ ...next, ...old }).flatMap((key) => listEdits(old[key], next[key], [...path, key]))
+  if (!Array.isArray(old) || !Array.isArray(next) || next.length === 0) return [[path, next]]
+  const removals: Edit[] = []
+  const edits: Edit[] = []
+  let position = 0
+  for (const [index, item] of old.entries()) {
+    const comesLater = !isSame(item, next[position]) && old.slice(index).some((each) => isSame(each, next[position]))
+    if (position === next.length || comesLater) removals.unshift([[...path, index], undefined])
+    else edits.push(...listEdits(item, next[position++], [...path, index]))
+  }
+  return [
+    ...edits,
+    ...next.slice(position).map((item, index): Edit => [[...path, old.length + index], item]),
+    ...removals,
+  ]
+}
+
+function isSame(one: unknown, other: unknown): boolean {
+  return JSON.stringify(one) === JSON.stringify(other)
+}
+
+function applyEdit(text: string, [path, value]: Edit): string {
+  const found: unknown = parseDocument(text).getIn(path.slice(0, -1), true)
+  if (!isCollection(found) || path.length === 0) return text
+  const [parent, key] = [found as Collection, path.at(-1)]
+  const index = isMap(parent) ? parent.items.findIndex((pair) => String(pair.key) === key) : Number(key)
+  const item = parent.items[index]
+  if (item === undefined) return value === undefined ? text : appendItem(text, parent, String(key), value)
+  if (value === undefined) return removeItem(text, parent, index)
+  const node = isPair(item) ? item.value : item
+  const isInline = node !== null && (isCollection(node) ? node.flow === true : !isScalar(node) || node.source !== '')
+  if (isInline || !isPair(item)) return splice(text, node!.range[0], findEnd(text, item), formatInline(value))
+  return splice(text, item.key.range[1], findEnd(text, item), `: ${formatInline(value)}`)
+}
+
+function appendItem(text: string, parent: Collection, key: string, value: unknown): string {
+  const last = parent.items.at(-1)
+  const whole = isMap(parent) ? { [key]: value } : [value]
+  if (last === undefined) return splice(text, parent.range[0], parent.range[1], formatInline(whole))
+  const [item, end] = [formatInline(whole).slice(1, -1).trim(), findEnd(text, last)]
+  if (parent.flow === true) return splice(text, end, end, `, ${item}`)
+  const indent = ' '.repeat(parent.range[0] - findLineStart(text, parent.range[0]))
+  return splice(text, findLineEnd(text, end), findLineEnd(text, end), `\n${indent}${isMap(parent) ? '' : '- '}${item}`)
+}
+
+function removeItem(text: string, parent: Collection, index: number): string {
+  const [previous, item, next] = [parent.items[index - 1], parent.items[index]!, parent.items[index + 1]]
+  const [start, end] = [findStart(item), findEnd(text, item)]
+  const lineStart = findLineStart(text, start)
+  const hasOwnLines = parent.flow !== true && (!isMap(parent) || text.slice(lineStart, start).trim() === '')
+  if (hasOwnLines) return splice(text, lineStart, findLineEnd(text, end) + 1, '')
+  if (next !== undefined) return splice(text, start, findStart(next), '')
+  return splice(text, previous === undefined ? start : findEnd(text, previous), end, '')
+}
+
+function findStart(item: Item): number {
+  return (isPair(item) ? item.key : item).range[0]
+}
+
+/** The range of a block includes the comments after it, so its last item counts. */
+function findEnd(text: string, item: Item): number {
+  const node = isPair(item) ? (item.value ?? item.key) : item
+  const last = isCollection(node) && node.flow !== true ? node.items.at(-1) : undefined
+  return last === undefined ? text.slice(0, node.range[1]).trimEnd().length : findEnd(text, last)
+}
+
+function findLineStart(text: string, offset: number): number {
+  return Math.max(text.slice(0, offset).lastIndexOf('\n') + 1, Number(text.startsWith('\uFEFF')))
+}
+
+function findLineEnd(text: string, offset: number): number {
+  return `${text}\n`.indexOf('\n', offset)
+}
+
+function splice(text: string, start: number, end: number, replacement: string): string {
+  return text.slice(0, start) + replacement + text.slice(end)
+}
+
+/** One line that is valid in a block and in a flow collection. */
+function formatInline(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(formatInline).join(', ')}]`
+  if (isRecord(value)) {
+    const pairs = Object.entries(value).map(([key, inner]) => `${formatInline(key)}: ${formatInline(inner)}`)
+    return pairs.length === 0 ? '{}' : `{ ${pairs.join(', ')} }`
+  }
+  const options = { collectionStyle: 'flow', lineWidth: 0, singleQuote: true } as const
+  const text = new Document([value], { compat: 'yaml-1.1' }).toString(options).trim().slice(1, -1).trim()
+  return text.includes('\n') ? JSON.stringify(value) : text
+}

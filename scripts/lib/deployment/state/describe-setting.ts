@@ -1,0 +1,69 @@
+/** Names the settings in Proxmox VE's files as the lab does. Pure. */
+import { parseSubOptionKey } from '../../../../renderers/shared/formats/guest-sub-options.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { formatMebibytes } from '../../definition/resolve/mebibytes.ts'
+import type { SettingDifference } from './setting-drift.ts'
+
+/** The lab's keys for the fields of user.cfg, and for those of other files that have another name. */
+// prettier-ignore
+export const labKeysByField: ReadonlyMap<string, string> = new Map(Object.entries({
+  'user.2': 'enabled', 'user.3': 'expires', 'user.4': 'firstName', 'user.5': 'lastName', 'user.6': 'email',
+  'user.7': 'comment', 'token.2': 'expires', 'token.3': 'privilegeSeparation', 'token.4': 'comment',
+  'group.3': 'comment', 'pool.2': 'comment', 'role.2': 'privileges', 'acl.1': 'propagate',
+  onboot: 'boot', 'machine/unpinned': 'machine', is_mountpoint: 'mountpoint', 'data-pool': 'dataPool',
+  'fs-name': 'name', monhost: 'monitors',
+}))
+
+// prettier-ignore
+const hardwareNames: ReadonlyMap<string, string> = new Map(Object.entries({
+  bind: 'the bind mount at /', card: 'the NIC on ', cdrom: 'the CD drive ', device: 'the device /', disk: 'the disk ',
+  drive: 'the disk ', mac: 'the MAC address on ', mount: 'the disk at /', nodedisk: 'the disk ', pci: 'the PCI device ',
+  storage: 'the storage of ', usb: 'the USB device ',
+}))
+
+// prettier-ignore
+const sectionKinds: ReadonlyMap<string, string> = new Map(Object.entries({
+  storage: 'storage', domains: 'realm', jobs: 'job', resources: 'HA resource', rules: 'HA rule', groups: 'HA group',
+}))
+
+type GuestNames = Pick<LabRendering, 'guestOrder'>
+
+/** For example "wiki: memory is 2GiB, the lab says 1GiB". */
+export function describeSettingDifference(
+  lab: GuestNames,
+  path: string,
+  { entry, field, wanted, actual }: SettingDifference,
+): string {
+  const subject = describeSubject(lab, path, entry)
+  if (field === null) return `${subject} was removed`
+  const key = describeKey(field)
+  if (/password|secret|client-key|^description$/.test(field) || path.includes('/priv/'))
+    return `${subject}: ${key} has changed`
+  return `${subject}: ${key} is ${formatValue(key, actual)}, the lab says ${formatValue(key, wanted)}`
+}
+
+export function describeSubject({ guestOrder = [] }: GuestNames, path: string, entry: string): string {
+  const guest = (id: string) => guestOrder.find(({ vmid }) => String(vmid) === id)?.name ?? id
+  const file = /([^/]+)\.\w+$/.exec(path)?.[1] ?? ''
+  if (sectionKinds.has(file)) return `${sectionKinds.get(file)} ${guest(entry)}`
+  if (file === 'token') return `the secret of token ${entry}`
+  if (file !== 'user') return guest(file)
+  const [kind, name, item, role] = entry.split(' ')
+  if (kind === 'acl') return `the role ${role} of ${item} on ${name}`
+  return item === undefined ? entry : `${guest(item)} in ${kind} ${name}`
+}
+
+function describeKey(field: string): string {
+  const option = parseSubOptionKey(field)
+  if (option !== null) return `${option.name} of ${describeKey(option.owner)}`
+  if (field === 'copies') return 'replication'
+  return labKeysByField.get(field) ?? field.replace(/^(\w+)\//, (all, kind: string) => hardwareNames.get(kind) ?? all)
+}
+
+function formatValue(key: string, value: string | undefined): string {
+  if (value === undefined) return 'not set'
+  if (!/^\d{1,12}$/.test(value)) return value.replace(/^\d+[MGT]\b/, '$&iB')
+  if (key === 'memory' || key === 'swap') return formatMebibytes(Number(value))
+  if (key === 'expires') return value === '0' ? 'never' : new Date(Number(value) * 1000).toISOString().slice(0, 10)
+  return ['boot', 'enabled', 'privilegeSeparation', 'propagate'].includes(key) ? String(value === '1') : value
+}

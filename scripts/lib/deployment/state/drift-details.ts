@@ -1,0 +1,29 @@
+/** Says in the lab's terms what was changed in Proxmox VE. Pure. */
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { findDriftedFiles } from './assess.ts'
+import { describeSettingDifference } from './describe-setting.ts'
+import type { HostFacts } from './facts.ts'
+import { dedupeFilesSharedByPmxcfs } from './pmxcfs-sharing.ts'
+import { listDriftedSettings } from './setting-drift.ts'
+
+/** Each key is absent if its list would be empty. */
+export interface DriftDetails {
+  readonly settings?: readonly { readonly host: string; readonly path: string; readonly what: string }[]
+  /** The guests of the lab that once existed, and that no node has. */
+  readonly missingGuests?: readonly string[]
+}
+
+export function describeDrift(facts: ReadonlyMap<string, HostFacts>, lab: LabRendering): DriftDetails {
+  const settings = dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).flatMap(({ host, path }) =>
+    listDriftedSettings(facts.get(host), path).map((each) => ({
+      host,
+      path,
+      what: describeSettingDifference(lab, path, each),
+    })),
+  )
+  const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
+  const gone = new Set(statuses.flatMap(({ vmid, note }) => (note === 'made' ? [vmid] : [])))
+  for (const { vmid, node } of statuses) if (node !== null) gone.delete(vmid)
+  const missingGuests = (lab.guestOrder ?? []).flatMap(({ name, vmid }) => (gone.has(vmid) ? [name] : []))
+  return { ...(settings.length > 0 && { settings }), ...(missingGuests.length > 0 && { missingGuests }) }
+}

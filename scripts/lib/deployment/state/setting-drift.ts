@@ -1,0 +1,83 @@
+/** Compares the lab's entries in Proxmox VE's files with what the cluster has, setting by setting. Pure. */
+import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../../bundle/entries/format.ts'
+import { isSameFieldValue } from '../../bundle/entries/merge-entry.ts'
+import { wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
+import { keepUnreadAddresses, removeManagedNicAliases } from '../../bundle/guests/guest-nics.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import type { FileDrift } from './assess.ts'
+import type { HostFacts } from './facts.ts'
+import {
+  currentCoManagedFileOnHost,
+  isCoManagedFile,
+  mergeEntriesIntoCoManagedFile,
+  type CoManagedFileManifest,
+} from './shared-entries.ts'
+
+export interface SettingDifference {
+  /** The name of an entry, such as "memory", "user anna@pve" or a storage's ID. */
+  readonly entry: string
+  /** Null if the whole entry is missing. In a "key: value" file, the field is always the entry. */
+  readonly field: string | null
+  readonly wanted: string | undefined
+  readonly actual: string | undefined
+}
+
+export function listSettingDifferences(
+  { own, entries = {} }: CoManagedFileManifest,
+  text: string,
+): readonly SettingDifference[] {
+  const format = selectSharedConfigFileFormat(own)
+  const live = parseSharedConfigFileEntries(format, removeManagedNicAliases(text, new Set(Object.keys(entries))))
+  return [...keepUnreadAddresses(new Map(Object.entries(entries)), text)].flatMap(
+    ([entry, ours]): readonly SettingDifference[] => {
+      if (!live.has(entry) && own.by !== 'keys') return [{ entry, field: null, wanted: '', actual: undefined }]
+      const fields = format.fields(live.get(entry) ?? '')
+      return [...format.fields(ours)].flatMap(([field, wanted]) => {
+        // The web interface deletes the key to turn it off.
+        const actual = fields.get(field) ?? (field === 'onboot' ? '0' : undefined)
+        return isSameFieldValue(format.layout(field), wanted, actual, wanted) ? [] : [{ entry, field, wanted, actual }]
+      })
+    },
+  )
+}
+
+/** By path, with "*" for the node of a guest. */
+export function indexCoManagedFiles(bundles: readonly HostConfigBundle[]): ReadonlyMap<string, CoManagedFileManifest> {
+  const files = bundles.flatMap(({ parts }) => parts.flatMap((part) => part.files.filter(isCoManagedFile)))
+  return new Map(files.map((file) => [wildcardNodeInGuestConfigPath(file.path), file]))
+}
+
+function findDeployedFile(fact: HostFacts | undefined, path: string): CoManagedFileManifest | undefined {
+  return fact?.manifest == null
+    ? undefined
+    : indexCoManagedFiles([fact.manifest]).get(wildcardNodeInGuestConfigPath(path))
+}
+
+/** Empty for a file that quorate owns as a whole. */
+export function listDriftedSettings(fact: HostFacts | undefined, path: string): readonly SettingDifference[] {
+  const [file, text] = [findDeployedFile(fact, path), fact?.texts[path]]
+  return file === undefined || text === undefined ? [] : listSettingDifferences(file, text)
+}
+
+/** Whether deploying the target keeps every edit of the file, as it does once they have been copied into the lab. */
+export function areEditsKept(
+  facts: ReadonlyMap<string, HostFacts>,
+  { hosts }: LabRendering,
+  { host, path }: FileDrift,
+): boolean {
+  const [deployed, drifted] = [findDeployedFile(facts.get(host), path), listDriftedSettings(facts.get(host), path)]
+  // An edit of a secret would not be among the drifted settings.
+  if (deployed === undefined || drifted.length === 0 || Object.keys(deployed.secrets).length > 0) return false
+  const wanted = indexCoManagedFiles(Object.values(hosts)).get(wildcardNodeInGuestConfigPath(path))
+  const live = currentCoManagedFileOnHost(facts, host, { ...(wanted ?? deployed), path })
+  const merged = mergeEntriesIntoCoManagedFile(wanted ?? deployed, live, wanted === undefined ? 'leaves' : null)
+  const remaining = new Set(
+    listSettingDifferences(deployed, merged.toString('latin1')).map((each) => JSON.stringify(each)),
+  )
+  return drifted.every((each) => remaining.has(JSON.stringify(each)))
+}
+
+/** Whether `quorate pull` copies edits of this file into the lab. */
+export function isPullablePath(path: string): boolean {
+  return /^\/etc\/pve\/(?:user\.cfg|storage\.cfg|nodes\/.*\/\d+\.conf)$/.test(path)
+}

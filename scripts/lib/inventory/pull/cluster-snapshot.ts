@@ -1,0 +1,78 @@
+/** What a pull knows about the cluster. Pure. */
+import type { ImportReader } from '../../../../renderers/renderer.ts'
+import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { normalizeGuestConfig, wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
+import { restoreTestTagPrefix } from '../../deployment/proxmox-restore-test/test-guest.ts'
+import type { HostFacts } from '../../deployment/state/facts.ts'
+import { listVmidsInState, unfinishedStates } from '../../deployment/state/recovery-records.ts'
+import { indexCoManagedFiles } from '../../deployment/state/setting-drift.ts'
+import type { CoManagedFileManifest } from '../../deployment/state/shared-entries.ts'
+import { filterImportFactsByKind, type ImportFactOfKind } from '../filter-facts.ts'
+import type { ScannedHost } from '../scan-host.ts'
+
+export const userCfgPath = '/etc/pve/user.cfg'
+export const storageCfgPath = '/etc/pve/storage.cfg'
+
+export interface ClusterGuest {
+  readonly fact: ImportFactOfKind<'guest'>
+  /** With "*" for its node. */
+  readonly path: string
+  /** Why its present state must not become part of the lab, or null. */
+  readonly whyTemporary: string | null
+  readonly isUnderHa: boolean
+  /** Set if a lab has had this guest. */
+  readonly wasManaged: boolean
+}
+
+export interface ClusterSnapshot {
+  readonly guests: readonly ClusterGuest[]
+  readonly deployed: ReadonlyMap<string, CoManagedFileManifest>
+  /** The views of the guests, and user.cfg and storage.cfg if all nodes have the same. */
+  readonly texts: ReadonlyMap<string, string>
+}
+
+export function takeClusterSnapshot(
+  reader: ImportReader,
+  nodes: readonly ScannedHost[],
+  facts: ReadonlyMap<string, HostFacts>,
+): ClusterSnapshot {
+  const read = (host: string, path: string) => nodes.find(({ name }) => name === host)?.files[path]?.text ?? ''
+  const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
+  const unfinished = [
+    ...listVmidsInState(facts, [...unfinishedStates, 'started']),
+    ...statuses.flatMap(({ vmid, note }) => (note === 'making' ? [vmid] : [])),
+  ]
+  const guests = filterImportFactsByKind(reader.facts?.(nodes) ?? [], 'guest').map((fact) => {
+    const lock = parseGuestConfig(read(fact.at.host, fact.at.path)).values.get('lock')
+    const reasons = [
+      lock !== undefined && `it is locked (${lock})`,
+      fact.tags?.some((tag) => tag.startsWith(restoreTestTagPrefix)) === true && 'it belongs to a restore test',
+      unfinished.includes(fact.vmid) && 'its creation or restore is not finished',
+    ]
+    return {
+      fact,
+      path: wildcardNodeInGuestConfigPath(fact.at.path),
+      whyTemporary: reasons.find((reason) => reason !== false) ?? null,
+      isUnderHa: parsePveSectionsById(read(fact.at.host, '/etc/pve/ha/resources.cfg')).has(String(fact.vmid)),
+      wasManaged: statuses.some(({ vmid, recordedName }) => vmid === fact.vmid && recordedName !== null),
+    }
+  })
+  const shared = [userCfgPath, storageCfgPath].flatMap((path) => {
+    const [text, ...others] = new Set(nodes.map(({ name }) => read(name, path)))
+    const isUnread = nodes.some(({ unread }) => unread.some((each) => each.path === path))
+    return text === undefined || others.length > 0 || isUnread
+      ? []
+      : [[path, Buffer.from(text).toString('latin1')] as const]
+  })
+  // Of a cluster-wide file, the version that was deployed last counts.
+  const byAge = [...facts.values()].toSorted((a, b) => ((a.deployed?.at ?? '') < (b.deployed?.at ?? '') ? -1 : 1))
+  return {
+    guests,
+    deployed: indexCoManagedFiles(byAge.flatMap(({ manifest }) => manifest ?? [])),
+    texts: new Map([
+      ...shared,
+      ...guests.map(({ path, fact: { at } }) => [path, normalizeGuestConfig(read(at.host, at.path))] as const),
+    ]),
+  }
+}

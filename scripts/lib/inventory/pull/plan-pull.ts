@@ -1,0 +1,160 @@
+/** Works out how the lab's files must change to say what the cluster has. Pure. */
+import type { EntryOwnership, Host, ImportReader, Json } from '../../../../renderers/renderer.ts'
+import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
+import { pveUserRecords } from '../../../../renderers/shared/formats/pve-user-records.ts'
+import { wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
+import { getSchemaValidator } from '../../definition/schema/schema-validator.ts'
+import { findDriftedFiles } from '../../deployment/state/assess.ts'
+import { describeSettingDifference, describeSubject } from '../../deployment/state/describe-setting.ts'
+import { describeDrift } from '../../deployment/state/drift-details.ts'
+import type { HostFacts } from '../../deployment/state/facts.ts'
+import { dedupeFilesSharedByPmxcfs } from '../../deployment/state/pmxcfs-sharing.ts'
+import {
+  areEditsKept,
+  indexCoManagedFiles,
+  listDriftedSettings,
+  listSettingDifferences,
+} from '../../deployment/state/setting-drift.ts'
+import { createCliUsageError } from '../../failure.ts'
+import type { ScannedHost } from '../scan-host.ts'
+import { mayContainSecret } from '../secrets/detect-secrets.ts'
+import { findAccountEdit } from './account-edits.ts'
+import { hasUndeployedEdit, listChangedSettings } from './changed-settings.ts'
+import { storageCfgPath, takeClusterSnapshot, userCfgPath, type ClusterSnapshot } from './cluster-snapshot.ts'
+import { pullGuests } from './pull-guests.ts'
+import { createPullState, type PullState } from './pull-state.ts'
+import { findStorageEdit } from './storage-edits.ts'
+import type { EditingContext, WorkingTree } from './working-tree.ts'
+
+export interface PullInput extends Omit<EditingContext, 'texts'> {
+  readonly tree: WorkingTree
+  readonly reader: ImportReader
+  readonly nodes: readonly ScannedHost[]
+  readonly facts: ReadonlyMap<string, HostFacts>
+  /** The names or VMIDs of the guests to limit the pull to. */
+  readonly guests: readonly string[]
+}
+
+export interface PullPlan {
+  /** `before` is null for a new file. */
+  readonly files: readonly { readonly path: string; readonly before: string | null; readonly after: string }[]
+  readonly permissions: readonly string[]
+  readonly conflicts: readonly string[]
+  /** The other changes that still block a deployment. */
+  readonly left: readonly string[]
+  readonly notes: readonly string[]
+}
+
+/** Throws a FailureError (exit 2) if a named guest is unknown. */
+export function planPull(input: PullInput): PullPlan {
+  const { tree, facts, guests } = input
+  const cluster = takeClusterSnapshot(input.reader, input.nodes, facts)
+  const named = guests.length === 0 ? null : guests.flatMap((name) => findVmids(tree, cluster, name))
+  const state = createPullState({ ...input, texts: cluster.texts }, { cluster, facts, named, tree })
+  // Guests refer to storages, and pools and permissions refer to guests.
+  if (named === null) pullServiceFile(input, state, storageCfgPath, { by: 'sections' }, findStorageEdit)
+  pullGuests(state)
+  if (named === null) pullServiceFile(input, state, userCfgPath, pveUserRecords, findAccountEdit)
+  const left = reportRemainingDrift(state, tree)
+  const old = new Map(tree.sources.map(({ path, text }) => [path, text]))
+  const files = state.tree.sources.flatMap(({ path, text }) =>
+    old.get(path) === text ? [] : [{ path, before: old.get(path) ?? null, after: text }],
+  )
+  return { files, permissions: state.permissions, conflicts: state.conflicts, left, notes: [...new Set(state.notes)] }
+}
+
+function findVmids({ lab }: WorkingTree, { guests }: ClusterSnapshot, word: string): readonly number[] {
+  const own = Object.values(lab.hosts).flatMap(({ name, guest }) =>
+    guest === null ? [] : [{ name, vmid: guest.vmid }],
+  )
+  const all = own.some(({ name }) => name === word) ? own : [...own, ...guests.map(({ fact }) => fact)]
+  const vmids = all.flatMap(({ name, vmid }) => (name === word || String(vmid) === word ? [vmid] : []))
+  if (vmids.length > 0) return vmids
+  const help = formatDidYouMeanHelp(word, [...new Set(all.map(({ name }) => name))], 'guest')
+  throw createCliUsageError(
+    'unknown-host',
+    `neither the lab nor its nodes have a guest "${word}"`,
+    'quorate pull',
+    help,
+  )
+}
+
+function pullServiceFile(
+  { reader, nodes, renderers }: PullInput,
+  state: PullState,
+  path: string,
+  own: EntryOwnership,
+  findEdit: typeof findAccountEdit,
+): void {
+  const { lab, rendering } = state.tree
+  const text = state.cluster.texts.get(path)
+  if (text === undefined) {
+    state.notes.push(`${path} is not pulled, because it is unreadable or differs between the nodes`)
+    return
+  }
+  const isValid = (service: Json) => getSchemaValidator(renderers)('proxmox', '', service).length === 0
+  const hosts = Object.fromEntries(Object.values(lab.hosts).map((host) => [host.name, omitSettings(host)]))
+  const { service } = reader.service(nodes, { ...lab, hosts, services: {} }, isValid, mayContainSecret)
+  const versions = {
+    deployed: state.cluster.deployed.get(path),
+    working: indexCoManagedFiles(Object.values(rendering.hosts)).get(path),
+    text,
+  }
+  // Destroying a guest also removes it from its pool and its permissions, which a restore brings back.
+  const settled = state.cluster.guests.flatMap(({ fact, whyTemporary }) =>
+    whyTemporary === null ? [String(fact.vmid)] : [],
+  )
+  const isAboutAbsentGuest = (entry: string) =>
+    /^(?:pool \S+ |acl \/vms\/)(\d+)\b/
+      .exec(entry)
+      ?.slice(1)
+      .some((id) => !settled.includes(id)) === true
+  const edits = listChangedSettings(own, versions).flatMap((change) => {
+    const edit = isAboutAbsentGuest(change.entry) ? null : findEdit(lab, service, change)
+    return edit === null
+      ? []
+      : [{ ...edit, subject: describeSubject(rendering, path, change.entry), file: 'services/proxmox.yaml' }]
+  })
+  state.apply(edits)
+}
+
+/** The reader validates each entry against the lab, before it has read the storages that these settings need. */
+function omitSettings(host: Host): Host {
+  const { guest } = host
+  return guest === null ? host : { ...host, guest: { type: guest.type, vmid: guest.vmid, node: guest.node } }
+}
+
+/** Adds the conflicts to the state, and returns the rest. `start` is the working tree before the pull. */
+function reportRemainingDrift(
+  { facts, named, tree: { rendering, lab }, cluster, conflicts }: PullState,
+  start: WorkingTree,
+): readonly string[] {
+  const [before, after] = [start.rendering, rendering].map(({ hosts }) => indexCoManagedFiles(Object.values(hosts)))
+  const gone = (describeDrift(facts, rendering).missingGuests ?? []).filter(
+    (name) => named?.includes(lab.hosts[name]?.guest?.vmid ?? 0) ?? true,
+  )
+  const left = gone.map((name) => `${name} no longer exists; run "quorate restore ${name}", or delete its file`)
+  for (const drift of dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts))) {
+    const { host, path } = drift
+    if (named?.some((vmid) => path.endsWith(`/${vmid}.conf`)) === false || areEditsKept(facts, rendering, drift))
+      continue
+    const key = wildcardNodeInGuestConfigPath(path)
+    const [file, text] = [after?.get(key), facts.get(host)?.texts[path] ?? '']
+    const drifted = new Set(listDriftedSettings(facts.get(host), path).map(({ entry, field }) => `${entry} ${field}`))
+    const differences = (file === undefined ? [] : listSettingDifferences(file, text)).filter(({ entry, field }) =>
+      drifted.has(`${entry} ${field}`),
+    )
+    const override = `(--override ${host}:${path})`
+    if (differences.length === 0) left.push(`${path} on ${host} was changed ${override}`)
+    for (const each of differences) {
+      const isConflict = hasUndeployedEdit(
+        file!.own,
+        { deployed: cluster.deployed.get(key), working: before?.get(key), text },
+        each,
+      )
+      const list = isConflict ? conflicts : left
+      list.push(`${describeSettingDifference(rendering, path, each)} ${override}`)
+    }
+  }
+  return left
+}

@@ -1,0 +1,167 @@
+/** Brings the settings and nodes of the lab's guests, and the guests that were created by hand, into the lab. Pure. */
+import { listNodes, type Host, type ImportRemark } from '../../../../renderers/renderer.ts'
+import {
+  asMap,
+  guestDefaultsFile,
+  readGuestDefaults,
+  type GuestDefaults,
+} from '../../definition/guest-defaults/read-defaults.ts'
+import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
+import { indexCoManagedFiles } from '../../deployment/state/setting-drift.ts'
+import { importGuests } from '../import-guests.ts'
+import { serializeHost } from '../serialize-lab.ts'
+import type { ClusterGuest } from './cluster-snapshot.ts'
+import { listGuestEdits } from './guest-edits.ts'
+import { fitNicsToNetworks, omitDefaults } from './guest-file.ts'
+import type { LabEdit } from './lab-edit.ts'
+import type { PullState } from './pull-state.ts'
+import type { WorkingTree } from './working-tree.ts'
+
+interface GuestContext {
+  readonly state: PullState
+  readonly defaults: GuestDefaults
+  readonly reservedTags: ReadonlySet<string>
+  readonly working: ReturnType<typeof indexCoManagedFiles>
+}
+
+export function pullGuests(state: PullState): void {
+  const { sources, lab, rendering } = state.tree
+  const defaults = readGuestDefaults(
+    parseYaml(sources.find(({ path }) => path === guestDefaultsFile)?.text ?? '{}').value,
+    () => [],
+  )
+  const context = {
+    state,
+    defaults,
+    reservedTags: listReservedTags(state.tree, defaults),
+    working: indexCoManagedFiles(Object.values(rendering.hosts)),
+  }
+  const hosts = new Map(Object.values(lab.hosts).map((host) => [host.guest?.vmid, host]))
+  const edits: LabEdit[] = []
+  for (const guest of state.cluster.guests.filter(
+    ({ fact }) => state.named?.includes(fact.vmid) ?? fact.isTemplate !== true,
+  )) {
+    const host = hosts.get(guest.fact.vmid)
+    const { name = guest.fact.name } = host ?? {}
+    if (guest.whyTemporary !== null)
+      state.notes.push(`${name} (${guest.fact.vmid}) is skipped, because ${guest.whyTemporary}`)
+    else if (host === undefined) addGuest(context, guest)
+    else if (host.guest?.type === guest.fact.type)
+      edits.push(...listNodeEdits(state, guest, host), ...listSettingEdits(context, guest, host))
+  }
+  state.apply(edits)
+}
+
+/** A valid lab selects no tag that no host has, except in its defaults and in lab/files/. */
+function listReservedTags({ lab, sources }: WorkingTree, { byTag }: GuestDefaults): ReadonlySet<string> {
+  const texts = [
+    JSON.stringify(lab.services),
+    ...sources.flatMap(({ path, text }) => (path.endsWith('.njk') ? [text] : [])),
+  ]
+  const words = new Set(texts.flatMap((text) => text.match(/[\w-]+/g) ?? []))
+  return new Set([
+    ...Object.values(lab.hosts).flatMap(({ name, tags }) => [name, ...tags.filter((tag) => words.has(tag))]),
+    ...byTag.keys(),
+    ...Object.keys(lab.files).map((path) => path.split('/')[0] ?? ''),
+  ])
+}
+
+function readGuest(
+  { state, reservedTags }: GuestContext,
+  { fact }: ClusterGuest,
+  takenNames: readonly string[],
+  remarks: ImportRemark[],
+): Host | undefined {
+  const { lab } = state.tree
+  const nodes = listNodes(lab).map(({ name }) => name)
+  const reserved = [...reservedTags, ...state.cluster.guests.map((each) => each.fact.name)]
+  return importGuests([fact], nodes, [], lab.networks, remarks, {
+    areExisting: true,
+    takenNames,
+    reservedTags: reserved,
+  })[0]
+}
+
+function listSettingEdits(context: GuestContext, guest: ClusterGuest, host: Host): readonly LabEdit[] {
+  const { state, defaults, reservedTags, working } = context
+  const {
+    fact: { tags = [], pendingKeys, feet },
+    path,
+  } = guest
+  const [plan, deployed] = [state.tree.rendering.guests?.[host.name], state.cluster.deployed.get(path)]
+  const found = readGuest(context, guest, [], [])
+  if (plan === undefined || deployed === undefined || found?.guest?.create === undefined) return []
+  for (const tag of tags.filter((each) => !host.tags.includes(each) && !found.tags.includes(each)))
+    state.notes.push(
+      `the tag "${tag}" stays on ${host.name} only, because the lab would select hosts by it, or cannot spell it`,
+    )
+  if (feet.length > Object.keys(found.addresses).length)
+    state.notes.push(
+      `a NIC of ${host.name} is not pulled, because it has no address or no network of its own in networks.yaml`,
+    )
+  if (pendingKeys !== undefined)
+    state.notes.push(
+      `${host.name} has pending changes of ${pendingKeys.join(', ')}, which apply at its next start; the lab gets the new values`,
+    )
+  const kept = host.tags.filter((tag) => tags.includes(tag))
+  const versions = {
+    host,
+    plan,
+    found: { ...found, tags: [...kept, ...found.tags] },
+    deployed,
+    working: working.get(path),
+    text: state.cluster.texts.get(path) ?? '',
+  }
+  return listGuestEdits(state.tree.lab, defaults, reservedTags, versions)
+}
+
+function listNodeEdits(
+  state: PullState,
+  { fact: { node, vmid }, path, isUnderHa }: ClusterGuest,
+  { name, guest }: Host,
+): readonly LabEdit[] {
+  const wanted = guest?.node ?? ''
+  const deployed = state.cluster.deployed.get(path)?.path.split('/')[4] ?? wanted
+  if (node === wanted || node === deployed) return []
+  const home = state.facts.get(wanted)
+  const isMoving = [...state.facts.values()].some(({ relocations }) => relocations?.some((each) => each.vmid === vmid))
+  if (deployed !== wanted) state.conflicts.push(`${name}: node is ${node}, the lab says ${wanted}`)
+  else if (state.named === null && (isUnderHa || isMoving || home === undefined || home.isUpkeepOpen === true))
+    state.notes.push(`${name} may be on ${node} only for now; to make that its node, run "quorate pull ${name}"`)
+  else
+    return [
+      { subject: `the node of ${name}`, file: `guests/${name}.yaml`, update: (file) => ({ ...asMap(file), node }) },
+    ]
+  return []
+}
+
+function addGuest(context: GuestContext, guest: ClusterGuest): void {
+  const { state, defaults } = context
+  const { lab, sources } = state.tree
+  const { vmid } = guest.fact
+  if (guest.wasManaged && state.named === null) {
+    state.notes.push(
+      `${guest.fact.name} (${vmid}) is skipped, because its VMID was removed from the lab; to add it, run "quorate pull ${vmid}"`,
+    )
+    return
+  }
+  const remarks: ImportRemark[] = []
+  const fileNames = sources.flatMap(({ path }) => /^guests\/(.*)\.yaml$/.exec(path)?.[1] ?? [])
+  const found = readGuest(
+    context,
+    guest,
+    [...fileNames, ...context.reservedTags, ...Object.values(lab.hosts).flatMap(({ tags }) => tags)],
+    remarks,
+  )
+  state.notes.push(...remarks.map(({ message }) => message))
+  if (found === undefined) return
+  const host = fitNicsToNetworks(lab, found, state.cluster.texts.get(guest.path) ?? '')
+  const edit = { subject: `the guest ${host.name} (${vmid})`, file: `guests/${host.name}.yaml` }
+  state.apply([{ ...edit, update: () => omitDefaults(defaults, serializeHost(lab, host, host)) }])
+  // A guest that was created by hand rarely accepts the deployer's key.
+  if ((state.tree.rendering.hosts[host.name]?.parts ?? []).length === 0) return
+  state.apply([{ ...edit, update: (file) => ({ ...asMap(file), os: 'other' }) }])
+  state.notes.push(
+    `${host.name} has "os: other", so that it gets no files from the services for all guests; remove that once quorate can log in`,
+  )
+}

@@ -1,0 +1,37 @@
+/** What a pull has collected so far. */
+import type { HostFacts } from '../../deployment/state/facts.ts'
+import type { ClusterSnapshot } from './cluster-snapshot.ts'
+import type { LabEdit } from './lab-edit.ts'
+import { applyEdits, type EditingContext, type WorkingTree } from './working-tree.ts'
+
+export interface PullState {
+  readonly cluster: ClusterSnapshot
+  readonly facts: ReadonlyMap<string, HostFacts>
+  /** The VMIDs that the pull is limited to, or null. */
+  readonly named: readonly number[] | null
+  tree: WorkingTree
+  readonly permissions: string[]
+  readonly conflicts: string[]
+  readonly notes: string[]
+  /** Makes those of the edits that the lab can take, and notes the others. */
+  apply(edits: readonly LabEdit[]): void
+}
+
+export function createPullState(
+  context: EditingContext,
+  start: Pick<PullState, 'cluster' | 'facts' | 'named' | 'tree'>,
+): PullState {
+  const state: PullState = {
+    ...start,
+    permissions: [],
+    conflicts: [],
+    notes: [],
+    apply(edits) {
+      const { tree, made, refused } = applyEdits(context, state.tree, edits)
+      state.tree = tree
+      state.permissions.push(...made.flatMap(({ grant }) => grant ?? []))
+      state.notes.push(...[...refused].map(([{ subject }, reason]) => `${subject} is not pulled: ${reason}`))
+    },
+  }
+  return state
+}

@@ -1,0 +1,3 @@
+tags:
+  small: { memory: 1GiB }
+  large: { memory: 8GiB }
