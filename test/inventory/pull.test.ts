@@ -38,7 +38,7 @@ const editUsers = (bench: RecoveryBench, edit: (text: string) => string) =>
 
 async function assertPullIsComplete(bench: RecoveryBench) {
   const result = await pull(bench)
-  assert.is(result.exit, 0, JSON.stringify(result))
+  assert.is(result.exit, 0, JSON.stringify([result.left, result.notes]))
   assert.equal((await pull(bench)).files, [])
   const readCluster = () =>
     bench.sh('pve1', 'cat etc/pve/nodes/*/*/*.conf etc/pve/user.cfg etc/pve/storage.cfg ../*/run/guests/*')

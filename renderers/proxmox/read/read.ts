@@ -2,14 +2,15 @@
  * Imports lab/services/proxmox.yaml from the cluster-wide Proxmox VE configuration. An entry is imported only if
  * deploying it would change nothing.
  */
-import type {
-  ImportConflict,
-  Json,
-  Lab,
-  ImportReader,
-  ImportedService,
-  ImportRemark,
-  RunningHost,
+import {
+  type ImportConflict,
+  type Json,
+  type Lab,
+  type ImportReader,
+  type ImportedService,
+  type ImportRemark,
+  type RunningHost,
+  serviceDefinition,
 } from '../../renderer.ts'
 import { validateProxmoxService } from '../problems.ts'
 import { importGuestsFromPveConfigs } from './read-guests.ts'
@@ -65,7 +66,8 @@ const versions: Readonly<Record<string, ProxmoxService['version']>> = { 12: 8, 1
 function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service: Json) => boolean): ImportedService {
   const nodes = hosts.filter(({ name, platform }) => platform === 'proxmox' && lab.hosts[name]?.kind === 'node')
   const [node] = nodes
-  const version = versions[node?.debian.split('.')[0] ?? '']
+  const version =
+    versions[node?.debian.split('.')[0] ?? ''] ?? serviceDefinition<ProxmoxService>(lab, 'proxmox')?.version
   if (node === undefined || version === undefined) return { service: null }
   const remarks: ImportRemark[] = []
   const sources = nodes.map(findProxmoxAptSources)

@@ -103,9 +103,11 @@ export async function queryLabDriftStatus(
     const others = (only.length > 0 ? only.toSorted() : Object.keys(rendering.hosts)).filter(isOther)
     const hosts = only.length > 0 ? only.filter((host) => !isOther(host)).toSorted() : hostsToInspect(rendering)
     const empty = { ...rendering, hosts: {} }
-    const inspected = await inspectHostsConcurrently(session, empty, hosts, (host) =>
-      buildUnitInspectionQuery(rendering, host),
-    )
+    const vmids = Object.values(rendering.guests ?? {}).map(({ vmid }) => vmid)
+    const inspected = await inspectHostsConcurrently(session, empty, hosts, (host) => ({
+      ...buildUnitInspectionQuery(rendering, host),
+      ...(vmids.length > 0 && rendering.hosts[host]?.kind === 'node' && { guests: vmids }),
+    }))
     const drifted = driftByHost(inspected)
     const behind =
       history === undefined ? null : await findHostsOnOlderCommit([...inspected.facts.values()], rendering, history)

@@ -105,8 +105,9 @@ read_lrm_age() {
   ! is_number "$lrm_time" || ! is_number "$lrm_now" || lrm_silent=$((lrm_now - lrm_time))
 }
 
-# Disarming exists since pve-ha-manager 5.1.3 (debian/changelog).
+# Disarming exists since pve-ha-manager 5.1.3 (debian/changelog). A build from source has no package version.
 can_disarm() {
+  ! grep -qs disarm-ha "$R/usr/share/perl5/PVE/CLI/ha_manager.pm" || return 0
   # dpkg-query expands the variable.
   # shellcheck disable=SC2016
   disarm_version=$(timeout $((5 * timeout_factor)) dpkg-query -W -f '${Version}' pve-ha-manager 2>/dev/null </dev/null) && [ -n "$disarm_version" ] &&

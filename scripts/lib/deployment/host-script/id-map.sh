@@ -11,7 +11,7 @@ apply_id_map() {
     pct mount "$create_id" || return
     perl -e "$shift_owners" "$R/var/lib/lxc/$create_id/rootfs" "$@"
     shift_status=$?
-    pct unmount "$create_id" && [ "$shift_status" = 0 ] && printf 'lxc.idmap: %s\n' "$@" | tee -a "$guest_at" || return
+    pct unmount "$create_id" && [ "$shift_status" = 0 ] && printf 'lxc.idmap: %s\n' "$@" >>"$guest_at" || return
   fi
   rm -f "$creation_files.unmapped"
 }

@@ -6,7 +6,6 @@ import { wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.
 import { getSchemaValidator } from '../../definition/schema/schema-validator.ts'
 import { findDriftedFiles } from '../../deployment/state/assess.ts'
 import { describeSettingDifference, describeSubject } from '../../deployment/state/describe-setting.ts'
-import { describeDrift } from '../../deployment/state/drift-details.ts'
 import type { HostFacts } from '../../deployment/state/facts.ts'
 import { dedupeFilesSharedByPmxcfs } from '../../deployment/state/pmxcfs-sharing.ts'
 import {
@@ -94,7 +93,7 @@ function pullServiceFile(
   }
   const isValid = (service: Json) => getSchemaValidator(renderers)('proxmox', '', service).length === 0
   const hosts = Object.fromEntries(Object.values(lab.hosts).map((host) => [host.name, omitSettings(host)]))
-  const { service } = reader.service(nodes, { ...lab, hosts, services: {} }, isValid, mayContainSecret)
+  const { service } = reader.service(nodes, { ...lab, hosts }, isValid, mayContainSecret)
   const versions = {
     deployed: state.cluster.deployed.get(path),
     working: indexCoManagedFiles(Object.values(rendering.hosts)).get(path),
@@ -126,14 +125,14 @@ function omitSettings(host: Host): Host {
 
 /** Adds the conflicts to the state, and returns the rest. `start` is the working tree before the pull. */
 function reportRemainingDrift(
-  { facts, named, tree: { rendering, lab }, cluster, conflicts }: PullState,
+  { facts, named, tree: { rendering }, cluster, conflicts }: PullState,
   start: WorkingTree,
 ): readonly string[] {
   const [before, after] = [start.rendering, rendering].map(({ hosts }) => indexCoManagedFiles(Object.values(hosts)))
-  const gone = (describeDrift(facts, rendering).missingGuests ?? []).filter(
-    (name) => named?.includes(lab.hosts[name]?.guest?.vmid ?? 0) ?? true,
-  )
-  const left = gone.map((name) => `${name} no longer exists; run "quorate restore ${name}", or delete its file`)
+  const gone = [...cluster.deployed.keys()].filter((path) => !cluster.texts.has(path))
+  const left = (rendering.guestOrder ?? [])
+    .filter(({ vmid }) => named?.includes(vmid) !== false && gone.some((path) => path.endsWith(`/${vmid}.conf`)))
+    .map(({ name }) => `${name} no longer exists; run "quorate restore ${name}", or delete its file`)
   for (const drift of dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts))) {
     const { host, path } = drift
     if (named?.some((vmid) => path.endsWith(`/${vmid}.conf`)) === false || areEditsKept(facts, rendering, drift))
