@@ -138,7 +138,7 @@ test('accounts, permissions and storage are pulled, and an existing account is n
     const service = readYaml(bench, 'services/proxmox.yaml')
     assert.equal(service['pools'], { apps: { guests: ['app', 'shop'] } })
     assert.match(JSON.stringify(service['storage']), /"backup","iso".*faster/)
-    assert.equal((service['access'] as object[]).at(-1), { path: '/vms', users: ['ben@pve'], roles: ['PVEAuditor'] })
+    assert.equal((service['access'] as object[]).at(1), { path: '/vms', users: ['ben@pve'], roles: ['PVEAuditor'] })
   }))
 
 test('new guests and nodes are pulled, but no temporary state, secret or loss', () =>
