@@ -16,7 +16,17 @@ import { sshConnectorAndClock, type HostConnectorAndClock } from './cli/host-tra
 import type { TerminalOutput } from './cli/terminal.ts'
 
 type SharedOptionNames =
-  'lab' | 'apply' | 'at' | 'without' | 'adopt' | 'acceptOutage' | 'acceptLoss' | 'identity' | 'knownHosts' | 'json'
+  | 'lab'
+  | 'apply'
+  | 'at'
+  | 'without'
+  | 'adopt'
+  | 'override'
+  | 'acceptOutage'
+  | 'acceptLoss'
+  | 'identity'
+  | 'knownHosts'
+  | 'json'
 
 export interface ReplaceNodeCommandOptions extends Pick<DeployCommandOptions, SharedOptionNames> {
   /** Confirms that the old server will never boot again from its old disks. */
@@ -98,6 +108,6 @@ function toDeployOptions(
   { without, otherKeys }: NodeReplacementPlan,
 ): DeployCommandOptions {
   const { words: _node, offForGood: _isOff, ...shared } = options
-  const wholeLab = { only: [], cells: [], override: [], keep: false, artifacts: [], json: false }
+  const wholeLab = { only: [], cells: [], keep: false, artifacts: [], json: false }
   return { ...shared, ...wholeLab, without, acceptKey: otherKeys }
 }

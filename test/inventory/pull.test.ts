@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { runDriftCommand } from '../../scripts/drift.ts'
 import type { LabDriftStatus } from '../../scripts/lib/deployment/drift.ts'
+import type { FailureError } from '../../scripts/lib/failure.ts'
 import { driftSummaryMarkdown } from '../../scripts/lib/review/github/announce-drift.ts'
 import type { PullDocument } from '../../scripts/lib/review/text/pull-text.ts'
 import { runPullCommand, type PullCommandOptions } from '../../scripts/pull.ts'
@@ -178,6 +179,21 @@ test('new guests and nodes are pulled, but no temporary state, secret or loss', 
     assert.equal([files, left], [[], ['wiki no longer exists; run "quorate restore wiki", or delete its file']])
     const drift = await bench.run<StatusCommandOptions, LabDriftStatus>(runDriftCommand, { host: ['pve1'] })
     assert.equal([drift.exit, drift.document.missingGuests], [1, ['wiki']])
+  }))
+
+test('a pending value is pulled, and the diff shows the file of a new guest', () =>
+  withBackedUpLab(async (bench) => {
+    bench.sh('pve2', 'qm set 120 --cores 3')
+    bench.write('pve1', 'etc/pve/nodes/pve1/lxc/500.conf', 'hostname: other\nrootfs: fast:vm-500-disk-0,size=1G\n')
+    const { files } = await assertPullIsComplete(bench)
+    assert.match(files.map(({ diff }) => diff).join(), /\+vmid: 500[^]*\+.*cores"?: ?3/)
+  }))
+
+test('a missing user.cfg is not taken for the deletion of all users', () =>
+  withBackedUpLab(async (bench) => {
+    bench.sh('pve1', 'rm etc/pve/user.cfg')
+    const error = await pull(bench).catch((thrown: unknown) => thrown)
+    assertFailure((error as FailureError).failure, 'pull-unsafe', ['/etc/pve'])
   }))
 
 test('status lists every guest', () =>

@@ -179,6 +179,7 @@ function addReplace(add: RegisterCliCommand, onDeploy: () => void): void {
     .option('--at <rev>', 'deploy this commit, after a failed deployment')
     .option('--without <host...>', 'also treat these hosts as down', [])
     .option('--adopt', 'overwrite existing files on the new server that quorate did not write', false)
+    .option('--override <host:path...>', 'overwrite edited files, as in deploy', [])
     .option('--accept-outage <group...>', 'allow these groups to fall below their minimum', [])
     .option('--accept-loss <what...>', 'allow data loss, as in deploy', [])
 }

@@ -1,10 +1,9 @@
 /** Compares the files that an imported lab renders with the files on the hosts. */
 import type { ImportedSecret, EntryOwnership, RunningHost, FileContent } from '../../../renderers/renderer.ts'
-import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-config.ts'
 import { parseSharedConfigFileEntries, selectSharedConfigFileFormat } from '../bundle/entries/format.ts'
 import { mergeIntoSharedConfigFile } from '../bundle/entries/merge-file.ts'
 import { fillSecretAndSerialPlaceholders } from '../bundle/fill-placeholders.ts'
-import { wildcardNodeInGuestConfigPath, normalizeGuestConfig } from '../bundle/guests/guest-config.ts'
+import { wildcardNodeInGuestConfigPath, normalizePendingGuestConfig } from '../bundle/guests/guest-config.ts'
 import { isEquivalentConfig } from '../bundle/meaning/equivalent-config.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
@@ -50,7 +49,7 @@ export function compareRenderedWithHostFiles(
         const found =
           existing === undefined || wildcardNodeInGuestConfigPath(path) === path
             ? existing
-            : { ...existing, text: normalizeGuestConfig(applyPendingChanges(existing.text)) }
+            : { ...existing, text: normalizePendingGuestConfig(existing.text) }
         const identity = { host: host.name, path, service }
         if (found === undefined) return { ...identity, same: 'absent', notes: [], changes: null }
         const text = contentAfterDeploy(
@@ -67,12 +66,6 @@ export function compareRenderedWithHostFiles(
         return { ...identity, same, notes, changes: redactedImportDiff(found.text, text, values) }
       })
   })
-}
-
-/** A deployment compares the settings that a guest has from its next start. */
-function applyPendingChanges(text: string): string {
-  const { values, pendingKeys } = parseGuestConfig(text)
-  return pendingKeys.length === 0 ? text : [...values].map(([key, value]) => `${key}: ${value}\n`).join('')
 }
 
 /** The content after a deployment. A file that other programs also write keeps all their entries. */

@@ -33,6 +33,12 @@ export function normalizeGuestConfig(text: string): string {
   return lines.map((line) => `${line}\n`).join('')
 }
 
+/** The view of the settings that a guest has from its next start, which is what a deployment compares. */
+export function normalizePendingGuestConfig(text: string): string {
+  const { comments, values } = parseGuestConfig(text)
+  return normalizeGuestConfig([...comments, ...[...values].map(([key, value]) => `${key}: ${value}`)].join('\n'))
+}
+
 function derivedLines(key: string, value: string, values: ReadonlyMap<string, string>): readonly string[] {
   const [, kind] = /^([a-z]+)(\d*)$/.exec(key) ?? []
   if (kind === 'net') return deriveNicLines(key, values)

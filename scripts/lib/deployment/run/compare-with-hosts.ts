@@ -15,6 +15,7 @@ import {
   checkChangesAgainstHostState,
   highestDeployedSerialNumbers,
   isFileMissing,
+  isWrittenByPvecm,
   type PendingFileChangeAssessment,
 } from '../state/assess.ts'
 import { keepEquivalentHandWrittenFiles } from '../state/equivalent-files.ts'
@@ -86,7 +87,10 @@ export async function compareTargetWithHostFiles(
       isFileMissing(facts.get(host), path))
   const exempt = new Set(allChanges.filter(isExempt).map(({ host, path }) => `${host}:${path}`))
   const drifted = found.drifted.filter(
-    ({ host, path }) => !belongsToService(target.hosts[host], path, rewritten) && !exempt.has(`${host}:${path}`),
+    ({ host, path }) =>
+      !belongsToService(target.hosts[host], path, rewritten) &&
+      !exempt.has(`${host}:${path}`) &&
+      !isWrittenByPvecm(facts, host, path),
   )
   return { ...scope, facts, allChanges, assessment: { ...found, drifted }, adopted, settled, serials }
 }

@@ -162,12 +162,20 @@ export function wouldOverwriteUnmanagedFile(
   return !isManaged(facts, file, host)
 }
 
+/** Whether the file is still as pvecm left it when quorate created the cluster or joined a node. */
+export function isWrittenByPvecm(facts: ReadonlyMap<string, HostFacts>, host: string, path: string): boolean {
+  return hostsSharingPmxcfs(facts, host).some(({ paths, pve }) => {
+    const onDisk = facts.get(host)?.paths[path] ?? paths[path]
+    return onDisk?.kind === 'file' && pve?.formed === onDisk.content
+  })
+}
+
 function isManaged(facts: ReadonlyMap<string, HostFacts>, file: ManagedFileMetadata, host: string): boolean {
   const manages = (managed: readonly ManagedFileStatus[]) => managed.some((item) => item.path === file.path)
   if (file.store === 'pmxcfs') {
-    const onDisk = facts.get(host)?.paths[file.path]
-    const isFromClusterJoin = ({ pve }: HostFacts) => onDisk?.kind === 'file' && pve?.formed === onDisk.content
-    return hostsSharingPmxcfs(facts, host).some((fact) => manages(fact.managed) || isFromClusterJoin(fact))
+    return (
+      isWrittenByPvecm(facts, host, file.path) || hostsSharingPmxcfs(facts, host).some((fact) => manages(fact.managed))
+    )
   }
   return manages(facts.get(host)?.managed ?? [])
 }

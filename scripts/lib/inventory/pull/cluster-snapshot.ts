@@ -2,7 +2,7 @@
 import type { ImportReader } from '../../../../renderers/renderer.ts'
 import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
-import { normalizeGuestConfig, wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
+import { normalizePendingGuestConfig, wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
 import { restoreTestTagPrefix } from '../../deployment/proxmox-restore-test/test-guest.ts'
 import type { HostFacts } from '../../deployment/state/facts.ts'
 import { listVmidsInState, unfinishedStates } from '../../deployment/state/recovery-records.ts'
@@ -72,7 +72,7 @@ export function takeClusterSnapshot(
     deployed: indexCoManagedFiles(byAge.flatMap(({ manifest }) => manifest ?? [])),
     texts: new Map([
       ...shared,
-      ...guests.map(({ path, fact: { at } }) => [path, normalizeGuestConfig(read(at.host, at.path))] as const),
+      ...guests.map(({ path, fact: { at } }) => [path, normalizePendingGuestConfig(read(at.host, at.path))] as const),
     ]),
   }
 }
