@@ -24,7 +24,7 @@ guests/setup2.yaml:
       sha512: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
 guests/films.yaml:
   create:
-    bindMounts: { /media: { source: /tank/films } }
+    bindMounts: { /media: { source: /tank/films, options: { mountoptions: nodev } } }
     devices: { /dev/dri/renderD128: { uid: 2, gid: 44, mode: '0600' } }
     options: { tty: 3 }
 guests/desk.yaml:
@@ -32,9 +32,23 @@ guests/desk.yaml:
     cpu: x86-64-v3
     machine: pc-q35-9.0
     bootDisk: sata0
-    disks: { scsi1: { disk: 6GiB, storage: local-lvm } }
-    pci: [{ address: '0000:02:00', pcie: true, primaryGpu: true, romBar: false, mdev: nvidia-2 }, { mapping: nic }]
+    disks: { scsi1: { disk: 6GiB, storage: local-lvm, options: { ssd: 0 } } }
+    diskOptions: { cache: writeback }
+    nodeDisks: { scsi2: { device: /dev/disk/by-id/ata-EXAMPLE_2, options: { serial: two } } }
+    cdroms: { ide0: 'local:iso/drivers.iso' }
+    pci:
+      [
+        { address: '0000:02:00', pcie: true, primaryGpu: true, romBar: false, mdev: nvidia-2 },
+        { mapping: nic, options: { vendor-id: '0x10de' } },
+      ]
     usb: [{ id: '1a86:7523', usb3: true }, { port: 1-3 }, { mapping: radio }]
+guest-defaults.yaml:
+  lxc: { create: { options: { cpuunits: 300 } } }
+  vm: { create: { options: { cpuunits: 300 } } }
+  tags: { large: { create: { cores: 3 } } }
+guests/mapped.yaml:
+  addresses: { iot: { bridge: vmbr2, options: { rate: 20 } } }
+  create: { idmap: [u 1001 1001 1] }
 networks.yaml: { iot: { vlan: 30, gateway: 10.20.0.254 } }
 guests/sensor.yaml: { addresses: { iot: { mac: 'BC:24:11:00:00:07' } } }
 guests/wiki.yaml:
@@ -44,7 +58,7 @@ guests/wiki.yaml:
     swap: 1GiB
     template: debian-13-standard
     features: [keyctl, nesting]
-    mounts: { /srv: { disk: 6GiB } }
+    mounts: { /srv: { disk: 6GiB, storage: big, options: { acl: 0 } } }
 guests/shop.yaml: { create: { image: 'local:import/other.qcow2' }, survives: { node: 2h }, after: [media] }
 guests/media.yaml: { os: other }
 services/groups.yaml:
@@ -66,4 +80,11 @@ services/proxmox.yaml:
         namespace: lab/vms
         username: pve@pbs!lab
         fingerprint: 01:11:22:33:44:55:66:77:88:99:aa:bb:cc:dd:ee:ff:00:11:22:33:44:55:66:77:88:99:aa:bb:cc:dd:ee:ff
-  backups: { storage: share, exclude: [901], at: '02:15', keep: { days: 4, weeks: 3, months: 2, years: 2 } }
+  backups:
+    {
+      storage: share,
+      jobs: { daily: nights, weekly: weekends },
+      exclude: [901],
+      at: '02:15',
+      keep: { days: 4, weeks: 3, months: 2, years: 2 },
+    }

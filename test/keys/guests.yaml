@@ -65,7 +65,7 @@ guests/films.yaml:
   addresses: { lan: 192.0.2.180 }
   create:
     privileged: true
-    bindMounts: { /media: { source: /tank/media, readOnly: true, shared: true } }
+    bindMounts: { /media: { source: /tank/media, readOnly: true, shared: true, options: { mountoptions: noatime } } }
     devices: { /dev/dri/renderD128: { uid: 1, gid: 104, mode: '0666', readOnly: true } }
     options: { tty: 1 }
 guests/desk.yaml:
@@ -81,9 +81,28 @@ guests/desk.yaml:
     secureBoot: true
     tpm: true
     bootDisk: virtio0
-    disks: { scsi1: { disk: 4GiB, storage: tank, backup: false } }
-    pci: [{ address: '0000:01:00', pcie: true, primaryGpu: true, romBar: false, mdev: nvidia-1 }, { mapping: gpu }]
+    disks: { scsi1: { disk: 4GiB, storage: tank, backup: false, options: { ssd: 1 } } }
+    diskOptions: { cache: none }
+    nodeDisks: { scsi2: { device: /dev/disk/by-id/ata-EXAMPLE_1, backup: true, options: { serial: one } } }
+    cdroms: { ide0: none }
+    pci:
+      [
+        { address: '0000:01:00', pcie: true, primaryGpu: true, romBar: false, mdev: nvidia-1 },
+        { mapping: gpu, options: { vendor-id: '0x8086' } },
+      ]
     usb: [{ id: '10c4:ea60', usb3: true }, { port: 1-2 }, { mapping: stick }]
+guest-defaults.yaml:
+  lxc: { create: { options: { cpuunits: 200 } } }
+  vm: { create: { options: { cpuunits: 200 } } }
+  tags: { large: { create: { cores: 2 } } }
+guests/mapped.yaml:
+  type: lxc
+  vmid: 182
+  node: n1
+  tags: [large]
+  backup: weekly
+  addresses: { iot: { address: 10.20.0.182, bridge: vmbr1, vlan: 21, options: { rate: 10 } } }
+  create: { storage: local-lvm, idmap: [u 1000 1000 1], startDelay: 5, shutdownTimeout: 90 }
 guests/camera.yaml: { type: lxc, vmid: 140, node: n1, addresses: { iot: 10.20.0.5 }, create: { storage: local-lvm } }
 guests/hub1.yaml: { type: vm, os: other, vmid: 201, node: n1, addresses: { lan: 192.0.2.201, iot: 10.20.0.201 } }
 guests/hub2.yaml: { type: vm, os: other, vmid: 202, node: n2, addresses: { lan: 192.0.2.202, iot: 10.20.0.202 } }
@@ -111,7 +130,7 @@ guests/wiki.yaml:
     swap: 256MiB
     template: debian-12-standard
     features: [nesting]
-    mounts: { /srv: { disk: 4GiB, backup: false } }
+    mounts: { /srv: { disk: 4GiB, backup: false, storage: local-lvm, options: { acl: 1 } } }
     boot: false
     order: 2
     restart: false
@@ -159,4 +178,12 @@ services/proxmox.yaml:
     share: { dir: /mnt/share, shared: true, mountpoint: true, content: [backup] }
   watch: true
   antiAffinity: { apps: [wiki, media] }
-  backups: { storage: safe, all: true, exclude: [900], at: '01:15', keep: { days: 3, weeks: 2, months: 1, years: 1 } }
+  backups:
+    {
+      storage: safe,
+      jobs: { daily: nightly, weekly: sundays },
+      all: true,
+      exclude: [900],
+      at: '01:15',
+      keep: { days: 3, weeks: 2, months: 1, years: 1 },
+    }
