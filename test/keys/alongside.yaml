@@ -90,7 +90,15 @@ proxmox.storage.NAME.pbs:
 proxmox.storage.NAME.pbs.server: { out: *safe }
 proxmox.storage.NAME.pbs.datastore: { out: *safe }
 proxmox.storage.NAME.pbs.username: { out: *safe }
-proxmox.backups: { out: &backups { services/proxmox.yaml: { backups: null }, guests/shop.yaml: { backup: null } } }
+proxmox.backups:
+  {
+    out:
+      &backups {
+        services/proxmox.yaml: { backups: null },
+        guests/shop.yaml: { backup: null },
+        guests/mapped.yaml: { backup: null },
+      },
+  }
 proxmox.backups.storage: { out: *backups }
 proxmox.guests.NAME.display:
   changed: &screen { services/proxmox.yaml: { guests: { desk1: { monitors: null, usb: null, sharing: null } } } }
