@@ -55,7 +55,7 @@ test('a namesake, a second NIC and a template are named', () => {
     [at(104)]: guest('golden', `${nic(0, 35)}template: 1\n`),
     [at(105)]: guest('pve1', nic(0, 36)),
   })
-  assert.equal(Object.keys(lab.hosts), ['db', 'pve1', 'web'])
+  assert.equal(Object.keys(lab.hosts), ['db', 'pve1', 'pve1-105', 'web', 'web-102'])
   assert.is(lab.hosts['web']?.guest?.create?.order, 2)
   assert.equal(lab.hosts['db']?.guest?.create?.bindMounts, { '/srv': { source: '/srv' } })
   assert.equal(

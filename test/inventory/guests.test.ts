@@ -99,7 +99,7 @@ test('a VM gets its hardware, and what the lab cannot hold is named without its 
   assert.equal(messages, [
     'these stay on the guest "desk" (120), and are not in the lab: scsi1 (its size is not a whole number of GiB), ' +
       'ide2 (a CD drive), romfile of hostpci0, args, cipassword, hookscript, lock, unused0 (an unused disk), ' +
-      'the snapshot "before-update"',
+      'the snapshot "before-update", name',
     'the guest "desk" (120) has pending changes of cores, which apply at its next start; the lab has the new values',
   ])
   assert.not.match(JSON.stringify(sources), 'salt')

@@ -74,11 +74,9 @@ pool:gone::999::
   assert.match(service, 'Operator: [VM.Audit, VM.Console]')
   assert.match(service, 'guests: [dns1, dns2]')
   assert.match(service, 'path: /vms/101')
+  assert.match(service, 'gone: {}')
   assert.not.match(service, 'corp')
-  assert.equal(remarks, [
-    '/etc/pve/user.cfg:8 the pool "gone" is left unmanaged',
-    '/etc/pve/user.cfg:4 the permission entry for "/" is left unmanaged',
-  ])
+  assert.equal(remarks, ['/etc/pve/user.cfg:4 the permission entry for "/" is left unmanaged'])
   assert.equal(same, { 'user.cfg': 'bytes' })
 })
 
@@ -90,7 +88,9 @@ test('realms come without their bind DN, whose password is not read', () => {
   })
   assert.match(service, /realms:\n  open:[^]*closed:/)
   assert.not.match(service, 'bindDn')
-  assert.equal(remarks, [])
+  assert.equal(remarks, [
+    '/etc/pve/domains.cfg:11 the realm "closed" keeps these settings, which are not in the lab: bind_dn',
+  ])
   assert.equal(same, { 'domains.cfg': 'bytes' })
 })
 
@@ -104,7 +104,10 @@ test('what HA manages comes as a whole, with groups', () => {
   assert.match(service, 'restarts: 2')
   assert.match(service, 'only: true')
   assert.match(service, 'encrypted: false')
-  assert.equal(remarks, ['/etc/pve/datacenter.cfg:3 the datacenter option "bwlimit" is left unmanaged'])
+  assert.equal(remarks, [
+    '/etc/pve/datacenter.cfg:3 the datacenter option "bwlimit" is left unmanaged',
+    '/etc/pve/ha/resources.cfg:1 the HA configuration keeps these settings, which are not in the lab: state',
+  ])
   assert.equal(same, { 'datacenter.cfg': 'bytes', 'ha/groups.cfg': 'bytes', 'ha/resources.cfg': 'bytes' })
 })
 

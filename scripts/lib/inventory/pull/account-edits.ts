@@ -50,7 +50,7 @@ function set(file: unknown, path: KeyPath, value: unknown): unknown {
 }
 
 function editMember(lab: Lab, owner: KeyPath, item: string, isRemoved: boolean): AccountEdit | null {
-  const key = owner[0] === 'groups' ? 'members' : /^\d+$/.test(item) ? 'guests' : 'storage'
+  const key = owner[0] !== 'pools' ? 'members' : /^\d+$/.test(item) ? 'guests' : 'storage'
   const name =
     key === 'guests' ? Object.values(lab.hosts).find(({ guest }) => String(guest?.vmid) === item)?.name : item
   if (name === undefined) return null
@@ -105,6 +105,8 @@ function editAccess(
   }
   return {
     update,
-    ...(!isRemoved && { grant: `${key === 'groups' ? 'the group ' : ''}${name} has the role ${role} on ${path}` }),
+    ...(!isRemoved && {
+      grant: `${principal.startsWith('@') ? 'the group ' : ''}${name} has the role ${role} on ${path}`,
+    }),
   }
 }
