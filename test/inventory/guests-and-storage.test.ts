@@ -61,10 +61,10 @@ test('a namesake, a second NIC and a template are named', () => {
   assert.equal(
     said.map((message) => message.replace(/in "\w+"$/, 'there')),
     [
-      'the guest "web" (102) was not imported, because the guest 101 has the same name',
+      'the guest "web-102" (102) has its VMID in its name, because "web" is taken; it is not renamed in Proxmox VE',
       'the address 10.0.1.34/24 on vmbr0 of the guest "db" (103) was not imported, because the guest already has a NIC there',
       'the guest "golden" (104) was not imported, because it is a template',
-      'the guest "pve1" (105) was not imported, because a node has the same name',
+      'the guest "pve1-105" (105) has its VMID in its name, because "pve1" is taken; it is not renamed in Proxmox VE',
     ],
   )
 })

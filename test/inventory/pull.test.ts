@@ -184,9 +184,13 @@ test('new guests and nodes are pulled, but no temporary state, secret or loss', 
 test('a pending value is pulled, and the diff shows the file of a new guest', () =>
   withBackedUpLab(async (bench) => {
     bench.sh('pve2', 'qm set 120 --cores 3')
-    bench.write('pve1', 'etc/pve/nodes/pve1/lxc/500.conf', 'hostname: other\nrootfs: fast:vm-500-disk-0,size=1G\n')
-    const { files } = await assertPullIsComplete(bench)
-    assert.match(files.map(({ diff }) => diff).join(), /\+vmid: 500[^]*\+.*cores"?: ?3/)
+    bench.write(
+      'pve1',
+      'etc/pve/nodes/pve1/lxc/500.conf',
+      'hostname: other\nnet0: name=eth0,bridge=vmbr0,ip=dhcp\nrootfs: fast:vm-500-disk-0,size=1G\n',
+    )
+    const { files, notes } = await assertPullIsComplete(bench)
+    assert.match(files.map(({ diff }) => diff).join(), /\+vmid: 500[^]*\+.*cores"?: ?3/, JSON.stringify([files, notes]))
   }))
 
 test('a missing user.cfg is not taken for the deletion of all users', () =>
