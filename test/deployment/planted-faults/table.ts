@@ -159,6 +159,7 @@ export const table: GuardTable = {
     ['isPartialVolume: «!target.others.includes(id)» → true', 'deployment/recovery/restore', 'surviving volumes'],
   ],
   'proxmox-recovery/start-guest.ts': [
+    ['startGuest: refuseUnavailableDevices', 'deployment/recovery/restore', 'a device that its node lacks'],
     ['startGuest: refuseGaps', 'deployment/recovery/restore', 'a guest that lacks data'],
     ['startGuest: refuseAddressInUse', 'deployment/recovery/rebuild', 'a guest without a backup'],
     ['refuseGaps', 'deployment/recovery/restore', 'a guest that lacks data'],
@@ -728,7 +729,7 @@ export const table: GuardTable = {
     ['preflightChecks: refuseOutageOfMovedGuests', 'deployment/proxmox-guests/guest-groups', 'two members are on one node'],
     ['preflightChecks: refuseUnsafePassthrough', 'deployment/proxmox-guests/passthrough', 'a deployment is refused before'],
     ['preflightChecks: refuseMissingGuestBridges', 'deployment/proxmox-guests/guest-networks', 'a missing bridge is reported'],
-    ['preflightChecks: refuseGuestHardwareConflict', 'deployment/proxmox-guests/hardware-conflicts', 'a deployment is refused before'],
+    ['preflightChecks: «refuseGuestHardwareConflict(state)» → []', 'deployment/proxmox-guests/hardware-conflicts', 'a deployment is refused before'],
     ['preflightChecks: refuseGuestStorageMismatch', 'deployment/proxmox-guests/relocation', 'a new default storage does not end'],
     ['preflightChecks: refusePartialClusterJoinOrLeave', 'deployment/refusals/run', '--only is refused if it leaves out nodes'],
     ['preflightChecks: refuseOverrideOnUnselectedHost', 'deployment/state/manual-edits', '--override of what nobody edited, or of'],
@@ -782,6 +783,7 @@ export const table: GuardTable = {
     ['refuseOutageOfMovedGuests', 'deployment/proxmox-guests/guest-groups', 'two members are on one node'],
   ],
   'run/refusals/refuse-unsafe-passthrough.ts': [
+    ['refuseUnavailableDevices', 'deployment/proxmox-guests/passthrough', 'a deployment is refused before'],
     ['refuseUnsafePassthrough', 'deployment/proxmox-guests/passthrough', 'a deployment is refused before'],
   ],
   'run/refusals/refuse-risks.ts': [

@@ -127,6 +127,14 @@ test('a guest that lacks data stays stopped and out of its job and pool until th
     await bench.assertIdle()
   }))
 
+test('a restored guest is not started with a device that its node lacks', () =>
+  withBackedUpLab(async (bench) => {
+    bench.sh('pve1', 'pct stop 110; pct destroy 110')
+    await bench.commit({ 'guests/wiki.yaml': wikiFile({ create: { devices: { '/dev/absent': {} } } }) })
+    assertFailure((await bench.restore(['wiki'])).failure, 'passthrough-unsafe')
+    assert.match(bench.sh('pve1', 'pct status 110'), 'stopped')
+  }))
+
 test('a guest on a node that is down is not missing', () =>
   withBackedUpLab(async (bench) => {
     await bench.hosts.node('pve2').kill()
