@@ -129,10 +129,10 @@ test('a guest that lacks data stays stopped and out of its job and pool until th
 
 test('a restored guest is not started with a device that its node lacks', () =>
   withBackedUpLab(async (bench) => {
-    bench.sh('pve1', 'pct stop 110; pct destroy 110')
+    await bench.loseWiki()
     await bench.commit({ 'guests/wiki.yaml': wikiFile({ create: { devices: { '/dev/absent': {} } } }) })
-    assertFailure((await bench.restore(['wiki'])).failure, 'passthrough-unsafe')
-    assert.match(bench.sh('pve1', 'pct status 110'), 'stopped')
+    assertFailure((await bench.restore()).guests[0]?.failure, 'passthrough-unsafe')
+    assert.is(bench.read('pve1', 'run/guests/110'), '')
   }))
 
 test('a guest on a node that is down is not missing', () =>
