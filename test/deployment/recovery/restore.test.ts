@@ -129,10 +129,11 @@ test('a guest that lacks data stays stopped and out of its job and pool until th
 
 test('a restored guest is not started with a device that its node lacks', () =>
   withBackedUpLab(async (bench) => {
-    await bench.loseWiki()
-    await bench.commit({ 'guests/wiki.yaml': wikiFile({ create: { devices: { '/dev/absent': {} } } }) })
-    assertFailure((await bench.restore()).guests[0]?.failure, 'passthrough-unsafe')
-    assert.is(bench.read('pve1', 'run/guests/110'), '')
+    bench.sh('pve2', 'qm stop 120; qm destroy 120')
+    const create = { image: 'local:import/a.qcow2', pci: [{ address: '0000:7f:00' }] }
+    await bench.commit({ 'guests/shop.yaml': shopFile({ create }) })
+    assertFailure((await bench.restore({ words: ['shop'] })).guests[0]?.failure, 'passthrough-unsafe')
+    assert.is(bench.read('pve2', 'run/guests/120'), '')
   }))
 
 test('a guest on a node that is down is not missing', () =>
