@@ -129,7 +129,7 @@ test('a guest that lacks data stays stopped and out of its job and pool until th
 
 test('a restored guest is not started with a device that its node lacks', () =>
   withBackedUpLab(async (bench) => {
-    bench.sh('pve2', 'qm stop 120; qm destroy 120')
+    bench.sh('pve2', 'qm stop 120; qm destroy 120; mkdir -p sys/bus/pci/devices')
     const create = { image: 'local:import/a.qcow2', pci: [{ address: '0000:7f:00' }] }
     await bench.commit({ 'guests/shop.yaml': shopFile({ create }) })
     assertFailure((await bench.restore({ words: ['shop'] })).guests[0]?.failure, 'passthrough-unsafe')
