@@ -14,7 +14,7 @@ type CommandOptions = Readonly<Record<string, string | number | null>>
 export interface NewGuest {
   readonly host: GuestWithCreateOptions
   readonly spec: GuestHardwareSpec
-  /** Whether the storage of the first disk can take back the space that a VM frees. */
+  /** Whether the storage of the first disk can reclaim the space that a VM frees. */
   readonly isThin: boolean
   /** The volume of the VM's vendor file. */
   readonly vendorVolume: string | null
