@@ -28,6 +28,7 @@ export interface RecoveryCommandOptions
     Pick<DeployCommandOptions, 'apply' | 'acceptOutage' | 'acceptLoss'> {
   readonly before?: string
   readonly without?: readonly string[]
+  readonly override?: readonly string[]
 }
 
 export interface CommandRecoveryTools extends RecoveryTools {
@@ -66,6 +67,7 @@ export async function loadRecoveryTools(
       },
       { apply, without: [...without, ...guests] },
     )
+  let deployments = 0
   return {
     target,
     onNodes,
@@ -77,6 +79,8 @@ export async function loadRecoveryTools(
           ...options,
           // A deployment without some guests counts as unfinished, which must not hold back a corrected commit.
           ...(options.apply && commit !== null && { at: commit }),
+          // After the first deployment, the files are no longer edited.
+          override: deployments++ === 0 ? (options.override ?? []) : [],
           adopt: command === 'rebuild',
           without: [...without, ...unrestored.map(({ name }) => name)],
           unrestoredVmids: command === 'rebuild' ? unrestored.map(({ vmid }) => vmid) : [],
@@ -99,7 +103,7 @@ export async function loadRecoveryTools(
   }
 }
 
-const wholeLab = { only: [], cells: [], override: [], acceptKey: [], keep: false, artifacts: [] }
+const wholeLab = { only: [], cells: [], acceptKey: [], keep: false, artifacts: [] }
 
 export function refuseUnknownGuests({ guestOrder }: LabRendering, names: readonly string[], where: string): void {
   if (guestOrder === undefined)

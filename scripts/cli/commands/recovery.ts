@@ -48,6 +48,7 @@ function addRecoveryOptions(command: Command): Command {
       'start these guests although they lack a disk, bind-mounted data or their firewall',
       [],
     )
+    .option('--override <host:path...>', 'overwrite edited files, as in deploy', [])
     .option('--accept-outage <group...>', 'allow outages, as in deploy', [])
     .option('--accept-loss <what...>', 'allow data loss, as in deploy', [])
 }

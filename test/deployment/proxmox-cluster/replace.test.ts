@@ -5,9 +5,15 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { FailureError } from '../../../scripts/lib/failure.ts'
 import { fullQuorumVotes, queryQuorumVotes } from '../labs/fresh-cluster.ts'
-import { reviveOldNode, startNodeReplacementLab, runReplacePreparation } from '../labs/replaced-lab.ts'
+import {
+  reviveOldNode,
+  startNodeReplacementLab,
+  runReplacePreparation,
+  runNodeReplacement,
+} from '../labs/replaced-lab.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
+import { interceptMessages } from '../between.ts'
 
 test('a new server with another address takes the place of a dead one, and its guests’ definitions are where they are of use', () =>
   useAndClose(startNodeReplacementLab(20), async (lab) => {
@@ -57,6 +63,18 @@ test('a new server with another address takes the place of a dead one, and its g
       ['110', 'wiki', 'lost'],
       ['120', 'db', 'whole'],
     ])
+  }))
+
+test('a replacement that stops after the join continues, although pvecm has rewritten corosync.conf', () =>
+  useAndClose(startNodeReplacementLab(20, '203.0.113.12/24'), async (lab) => {
+    let hasJoined = false
+    const connect = interceptMessages(lab.bench.connect, ({ verb }, send) => {
+      hasJoined ||= verb === 'cluster-settled'
+      return hasJoined && verb === 'stage' ? Promise.reject(new Error('the connection is lost')) : send()
+    })
+    assert.is.not((await runNodeReplacement(lab, connect).catch(() => null))?.exit, 0)
+    assert.is((await runNodeReplacement(lab)).failure, null)
+    assert.equal((await lab.bench.deploy(lab.target)).steps, [])
   }))
 
 test.run()
