@@ -30,7 +30,7 @@ const edits: readonly (readonly [edit: LabValues, headline: string, before?: Lab
   [{ [wiki]: { memory: '2GiB' } }, '✅ Resizes wiki.'],
   [{ [wiki]: { create: { disk: '20GiB' } } }, '✅ Adds disk space to wiki.'],
   [{ [wiki]: { create: { disk: '4GiB' } } }, '❌ 1 file on 1 host: 1 changed: not safe in any order'],
-  [{ [wiki]: { create: { features: ['keyctl'] } } }, '⚠️ Reboots wiki (about 1 min).'],
+  [{ [wiki]: { create: { features: ['keyctl'] } } }, '⚠️ Reboots wiki (about 1 min). Changes the hardware of wiki.'],
   [{ [wiki]: { addresses: { lan: { address: '192.0.2.99' } } } }, '✅ Changes the network of wiki.'],
   [{ [wiki]: { tags: ['web'] } }, '✅ Configures proxmox on 1 host.'],
   [{ [wiki]: { node: 'pve2' } }, '⚠️ Moves and restarts wiki (about 1 min).'],

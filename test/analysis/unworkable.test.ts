@@ -47,7 +47,7 @@ const sysctl = {
 // prettier-ignore
 const cases: readonly (readonly [LabValues, RegExp, Readonly<Record<string, string>>?])[] = [
   [{}, /^$/],
-  [{ [proxmox]: { backups: { at: '2:30' } } }, /^error malformed: .*: write 02:30$/],
+  [{ [proxmox]: { backups: { at: '2:30' } } }, /^$/],
   [{ [wiki]: { memory: 2048 } }, /^error .*: write 2048MiB$/],
   [{ [wiki]: { memory: '1.5G' } }, /^error .*: write 1536MiB$/],
   [{ [wiki]: { create: { disk: '32G' } } }, /^error .*: write 32GiB$/],

@@ -162,6 +162,7 @@ test('what was merged and is not deployed is told, where nobody names a base', a
   }
   assert.not.match(await notes(), 'deployed')
   repository.git('update-ref', 'refs/quorate/deployed', deployed)
+  await change(lab, 'services/dnsmasq.yaml', 'lease: 24h', 'lease: 12h')
   const told = `1 commit in the base changes the lab but is not deployed yet; the hosts are at ${deployed.slice(0, 7)}`
   assert.is((await notes()).replaceAll(/\s+/g, ' ').split(told).length, 3)
   assert.not.match(await notes('HEAD'), 'deployed')

@@ -48,7 +48,7 @@ const refusals: ReadonlyMap<string, OptionRefusal> = new Map([
   ...refuseAll('args hookscript', 'can run commands as root on the node', byHand),
   ...refuseAll(
     'lxc',
-    'is raw LXC configuration, which pct cannot set or validate',
+    'is raw LXC configuration, which Proxmox VE cannot set or validate',
     'remove it, and add it to /etc/pve/lxc/VMID.conf, where quorate leaves it alone',
   ),
   ...refuseAll('cipassword env password', 'can hold a secret, which would be readable in git', byHand),

@@ -100,8 +100,9 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'corosync/transition.ts': ['pvecm', 'pvecm qdevice remove.'],
   'corosync/qdevice-part.ts': ['pvecm qdevice setup'],
   'effects/guest-effects.ts': ['pct move-volume', 'qm disk move'],
-  'effects/hardware-effects.ts': ['pct restore', 'qm disk move'],
-  'refusals/refuse-hardware-conflict.ts': ['qm disk move'],
+  'effects/hardware-effects.ts': ['pct move-volume', 'pct restore', 'qm disk move'],
+  'refusals/refuse-hardware-conflict.ts': ['pct move-volume', 'qm disk move'],
+  'guests/sub-options.ts': ['pvesm set'],
   'ha/backup-problems.ts': ['proxmox-backup-client key'],
   'accounts/review-accounts.ts': ['pveum passwd', 'pveum user'],
   'proxmox-guests/creation-checks.ts': ['pvesm set', 'pvesm status'],
@@ -131,4 +132,4 @@ export const withoutApiCalls = 'renderers/proxmox/acl-path-problems.ts'
 
 /** Below /etc/pve: folders, patterns, files that only quorate writes, and files of which only the existence matters. */
 export const notProxmoxFiles =
-  /^priv\/quorate-|^priv\/storage\/\*\.enc$|^(?:\*|\*\.cfg|ha\/\*\.cfg|priv|nodes(?:\/(?:\*+|NODE|lxc|qemu-server)){0,2}|nodes\/-\/.*|storage\.cfg\.new|notifications\.cfg|nodes\/\*\/pveproxy-ssl\.pem|(?:quorate|replaced)(?:\/.*)?)$/
+  /^priv\/quorate-|^priv\/storage\/\*\.enc$|^(?:\*|\*\.cfg|ha\/\*\.cfg|priv|nodes(?:\/(?:\*+|NODE|lxc|qemu-server)){0,2}|nodes\/-\/.*|storage\.cfg\.new|lxc\/VMID\.conf|notifications\.cfg|nodes\/\*\/pveproxy-ssl\.pem|(?:quorate|replaced)(?:\/.*)?)$/

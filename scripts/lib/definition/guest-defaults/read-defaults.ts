@@ -20,6 +20,9 @@ export interface GuestDefaults {
 
 const sharedNicKeys = ['bridge', 'gateway', 'inherit', 'options', 'vlan']
 
+/** Completes a layer, so that the precompiled validator accepts it. */
+const minimalGuest = { type: 'lxc', vmid: 100, node: 'node', addresses: { lan: '192.0.2.1' } }
+
 /** `file` has passed its own schema, which does not look into the layers. */
 export function readGuestDefaults(file: unknown, check: SchemaValidator): GuestDefaults {
   const { tags, ...types } = asMap(file)
@@ -52,7 +55,9 @@ function validateLayer({ at, value }: SettingLayer, check: SchemaValidator): rea
       "move it to the guest's own file",
     ),
   )
-  const invalid = check('guest', at.file, omitNulls(value) ?? {}).filter(({ rule }) => rule !== 'missing-key')
+  const invalid = check('guest', at.file, { ...minimalGuest, ...asMap(omitNulls(value)) }).filter(
+    ({ rule }) => rule !== 'missing-key',
+  )
   return [...refused, ...invalid].map((each) => ({ ...each, at: { ...at, path: [...at.path, ...each.at.path] } }))
 }
 

@@ -9,7 +9,7 @@ import { joinWithOr } from './describe-type.ts'
 import { findExampleValue, valuesUnderKey } from './example-value.ts'
 import { findExplainTopic } from './explain-topics.ts'
 import { resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-keys.ts'
-import { suggestSizeOrTimeSpelling } from './suggest-spelling.ts'
+import { suggestSizeSpelling } from './suggest-spelling.ts'
 
 interface ErrorText {
   readonly rule: string
@@ -134,7 +134,7 @@ function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
 }
 
 function helpForPattern(context: ErrorContext): string {
-  const spelling = suggestSizeOrTimeSpelling(context.value, context.schema.pattern)
+  const spelling = suggestSizeSpelling(context.value, context.schema.pattern)
   return spelling === null ? schemaHelp(context) : `write ${spelling}`
 }
 

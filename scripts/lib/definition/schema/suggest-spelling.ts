@@ -1,16 +1,12 @@
-/**
- * Suggests the intended spelling of a value that a pattern rejects: Proxmox VE sizes ("2048", "2G") and times without a
- * leading zero.
- */
+/** Suggests the intended spelling of a size that a pattern rejects, such as Proxmox VE's "2048" or "2G". */
 
 /** Returns null if no alternative spelling matches the pattern. */
-export function suggestSizeOrTimeSpelling(value: unknown, pattern: string | undefined): string | null {
+export function suggestSizeSpelling(value: unknown, pattern: string | undefined): string | null {
   if (pattern === undefined || (typeof value !== 'string' && typeof value !== 'number')) return null
   return listSpellings(String(value)).find((text) => new RegExp(pattern, 'u').test(text)) ?? null
 }
 
 function listSpellings(text: string): readonly string[] {
-  if (/^\d:\d\d$/.test(text)) return [`0${text}`]
   const [, number, unit] = /^(\d+(?:\.\d+)?) ?([MGT])?(?:i?B)?$/i.exec(text) ?? []
   if (number === undefined) return []
   // Proxmox VE reads a bare number as MiB for memory and as GiB for disks.

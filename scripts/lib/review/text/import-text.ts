@@ -12,7 +12,7 @@ import { formatLabOption } from '../../secrets/first-recipient.ts'
 import { pluralize } from '../../plural.ts'
 
 const generatedValuesNote =
-  'The values that Proxmox VE generates stay on the guests: volume names, MAC addresses, meta, smbios1 and vmgenid.\n'
+  '\nThe values that Proxmox VE generates stay on the guests: volume names, MAC addresses, meta, smbios1 and vmgenid.\n'
 
 export function formatLabImportReport(report: ImportJsonOutput, colour: boolean): string {
   const { folder, written, problems, files, disagreements, remarks, left } = report

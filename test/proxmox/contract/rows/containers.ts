@@ -33,6 +33,18 @@ export const containerCreation: ContractSection = {
       doubles: shippedDoubles,
     },
     {
+      title: 'pct mount locks the container and provides its root',
+      call: 'pct mount 101',
+      effect: ['test -d "${pve%/etc/pve}/var/lib/lxc/101/rootfs" && conf 101', /^lock: mounted$/m],
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'pct unmount removes that lock',
+      call: 'pct unmount 101',
+      effect: ['conf 101', /^hostname: wiki\n(?![^]*^lock)/m],
+      doubles: shippedDoubles,
+    },
+    {
       title: 'pct create refuses a VMID that is taken',
       call: `pct create 101 "$template" ${small}`,
       exit: 'nonzero',

@@ -48,7 +48,7 @@ runs=$R/run/guests/$vmid
 need_conf() {
   [ -f "$conf" ] || die "Configuration file 'nodes/$node/$kind/$vmid.conf' does not exist"
   locked=$(sed -n '/^\[/q;s/^lock: *//p' "$conf")
-  [ -z "$locked" ] || [ "$command" = unlock ] || [ "$command" = status ] || die "$what is locked ($locked)"
+  [ -z "$locked" ] || [ "$command" = unlock ] || [ "$command:$locked" = unmount:mounted ] || [ "$command" = status ] || die "$what is locked ($locked)"
 }
 
 # $1 is "STORE:SIZE,…", $2 the key. Creates a volume and sets `volume` to its configuration entry.
@@ -292,7 +292,11 @@ pct:resize | qm:disk)
   # A pending entry keeps the size that it was written with.
   sed "1,/^\\[/s/^\\($disk: .*size=\\)[0-9]*G/\\1$size/" "$conf" >"$conf.tmp" && mv -f "$conf.tmp" "$conf"
   ;;
-*:unlock)
+pct:mount)
+  need_conf
+  mkdir -p "$R/var/lib/lxc/$vmid/rootfs" && echo 'lock: mounted' >>"$conf"
+  ;;
+*:unlock | pct:unmount)
   need_conf
   grep -v '^lock: ' "$conf" >"$conf.tmp" && mv -f "$conf.tmp" "$conf"
   ;;
