@@ -107,6 +107,12 @@ test('changes and a new guest from the API are pulled', async () => {
   await sh(`pvesh set /nodes/pve1/lxc/100/config --memory 1024 --delete onboot; pvesh set /nodes/pve1/qemu/110/config --memory 128
     pvesh set /access/users/admin@example.com@pve --comment Admin; pvesh set /storage/local --content images,iso,snippets,vztmpl
     ${container(105, 'blog', ' --pool core')}; pvesh set /access/acl --path /vms/105 --users admin@example.com@pve --roles PVEVMAdmin`)
+  // pvestatd reports a new guest within ten seconds.
+  await nodes.until(
+    'pve1',
+    'pvesh get /cluster/resources --type vm --output-format json | grep "lxc/105[^}]*stopped"',
+    120,
+  )
   assert.match((await user.quorate('drift', 1)).output, 'dns: memory is 1GiB, the lab says 512MiB')
   assert.match(
     (await user.quorate('status')).output,
