@@ -33,6 +33,7 @@ test('a lost guest returns with its data, its pool and the name and settings tha
       [volumes, bench.list('pve1', 'run/backups')],
     )
     assert.match(bench.read('pve1', wikiConfig), /hostname: docs\n[^]*memory: 2048\n[^]*onboot: 1\n/)
+    assert.not.match(bench.read('pve1', wikiConfig), 'protection')
     assert.equal(bench.read('pve1', wikiConfig).match(/bridge=\w+/g), ['bridge=vmbr0', 'bridge=extra'])
     assert.match(bench.read('pve1', 'etc/pve/user.cfg'), /^pool:apps:.*110/m)
     await bench.assertIdle()

@@ -132,11 +132,12 @@ async function applyLabSettings(context: RestoreContext, guest: OrderedGuest, co
     files.find(({ path }) => path.startsWith('/etc/pve/nodes/') && path.endsWith(`/${vmid}.conf`)) ?? {}
   const lines = Object.values(entries).map((line) => line.replace(/\n$/, ''))
   if (lines.length > 0) await configureRestoredGuest(session, guest, lines, listMovedNics(config, Object.keys(entries)))
-  await setOptions(
-    context,
-    guest,
-    config.filter(({ key }) => ['onboot', 'protection'].includes(key) && entries[key] === undefined),
-  )
+  const held = ['onboot', 'protection'].filter((key) => entries[key] === undefined)
+  const unset = held.filter((key) => config.every((each) => each.key !== key))
+  await setOptions(context, guest, [
+    ...config.filter(({ key }) => held.includes(key)),
+    ...(unset.length === 0 ? [] : [{ key: 'delete', value: unset.join(',') }]),
+  ])
   const vendorData = target.guests?.[name]?.vendorData
   if (vendorData !== undefined) await writeVendorFiles(session, node, 'known', [{ vmid, ...vendorData }])
 }
