@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { samplePackageScript } from '../twin/machines/inside/sample-package.ts'
+import { sampleArchiveScript } from '../twin/machines/inside/sample-package.ts'
 import { assertIdle } from './harness/lost-lab.ts'
 import { bootNodes, templateVolume, type ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/story.ts'
@@ -154,8 +154,8 @@ test('a guest that leaves the lab stays in its job and pool, and is not pulled a
 })
 
 test('upkeep installs an update without a restart, and the lab holds after a power cut', async () => {
-  await sh(`${samplePackageScript()}; dpkg --install sample.deb`)
-  await sh(samplePackageScript({ version: '2.0' }))
+  await sh(`${sampleArchiveScript()}; dpkg --install sample.deb`)
+  await sh(sampleArchiveScript({ version: '2.0' }))
   await user.quorate('upkeep --apply')
   assert.match(await sh("dpkg-query -W '*sample*'"), '2.0')
   await assertRestarted()
