@@ -12,6 +12,7 @@ import {
 } from '../renderer.ts'
 import { findCustomFileSource } from './source-lookup.ts'
 import type { CustomService } from './schema.ts'
+import { markAsPlainData } from '../shared/templates/placeholder.ts'
 
 export type CustomFilesSettings = {
   readonly kind: 'node' | 'guest'
@@ -112,7 +113,10 @@ export function renderCustomFile(
   const text = lab.files[source] ?? ''
   if (!source.endsWith('.njk')) return text === '' ? [] : [text]
   const secrets = customFileSecrets(item, entry)
-  const values = { lab: labForTemplates(lab), host, ...(Object.keys(secrets).length === 0 ? {} : { secrets }) }
+  const values = {
+    ...markAsPlainData({ lab: labForTemplates(lab), host }),
+    ...(Object.keys(secrets).length === 0 ? {} : { secrets }),
+  }
   return template({ name: `files/${source}`, text }, values) as readonly (string | JsonSecretPlaceholder)[]
 }
 

@@ -9,7 +9,14 @@ import { quorate, stepsOf } from './typing.ts'
 
 test('every page with commands for a shell is typed', () => {
   // Pages that have their own test.
-  const known = [...typedPages, 'docs/add-a-service.md', 'docs/other-ci.md', 'docs/quorum-lost.md', 'docs/rebuild.md']
+  const known = [
+    ...typedPages,
+    'docs/add-a-service.md',
+    'docs/other-ci.md',
+    'docs/quorum-lost.md',
+    'docs/rebuild.md',
+    'docs/web-interface.md',
+  ]
   const others = documents.filter((path) => !known.includes(path)).flatMap((path) => stepsOf(readPage(path)))
   const unknown = others.filter(({ line }) => testedElsewhere[line] === undefined)
   assert.equal(unknown, [])

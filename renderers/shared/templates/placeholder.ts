@@ -14,7 +14,17 @@ export function isTemplatePlaceholder(value: unknown): value is Placeholder {
   if (typeof value !== 'object' || value === null) return false
   // Templates also get the lab, in which "secret" and "serial" can be settings or names.
   const { secret, half, serial } = value as Readonly<Record<string, unknown>>
-  return typeof serial === 'string' || (typeof secret === 'string' && typeof half === 'string')
+  const hasShape = typeof serial === 'string' || (typeof secret === 'string' && typeof half === 'string')
+  return hasShape && !placeholderFreeValues.has(value)
+}
+
+/** Returns the value. A map in it that looks like a placeholder, such as a disk's options, is plain data from now on. */
+export function markAsPlainData<T>(value: T): T {
+  for (const lookalike of findPlaceholdersInValue(value)) {
+    markAsPlainData(Object.values(lookalike))
+    placeholderFreeValues.add(lookalike)
+  }
+  return value
 }
 
 /** Returns the text that represents a placeholder in template output. Equal placeholders give equal text. */
