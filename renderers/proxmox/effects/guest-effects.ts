@@ -187,7 +187,7 @@ function describeCreationEdits(
       guest.lossMinutes !== undefined &&
       `The disk of ${name} stays on ${old.storage}, which is no longer the default. Add "storage: ${old.storage}" under "create".`,
     dropped.length > 0 &&
-      `${name} keeps its ${dropped.join(', ')}. To remove a setting, run: ${guestTool(host)} set ${vmid} --delete KEY`,
+      `${name} keeps its ${dropped.join(', ')}. quorate no longer manages that, so change it in Proxmox VE if you have not yet.`,
   ]
   return edits.flatMap((detail) => (detail === false ? [] : [ignored(name, detail)]))
 }

@@ -76,7 +76,7 @@ test('a guest whose creation failed is not called up to date', () => {
     writeHostFile(bench, 'pve1', 'var/lib/vz/import/nas.qcow2', '')
     const failed = await bench.deploy(nas)
     assert.is(failed.failure?.code, 'guest-create-failed')
-    assert.equal(failed.hosts['nas'], { outcome: 'unchanged', detail: 'not created', behind: true })
+    assert.equal(failed.hosts['nas'], { outcome: 'unchanged', detail: 'not created completely', behind: true })
   })
 })
 

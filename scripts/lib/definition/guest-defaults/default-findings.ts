@@ -1,6 +1,6 @@
 /** The findings that belong in guest-defaults.yaml, although they come from the guests. */
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
+import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
 import { warningFinding } from '../../../../renderers/shared/model/findings.ts'
 import type { ParsedLabFiles } from '../parse-lab-files.ts'
 import { asMap, guestDefaultsFile } from './read-defaults.ts'
@@ -25,7 +25,9 @@ export function findUnusedTagDefaults({ byPath, definitions }: ParsedLabFiles): 
   return tags
     .filter((tag) => !used.has(tag))
     .map((tag) => {
-      const help = used.size === 0 ? `add  tags: [${tag}]  to a guest` : formatDidYouMeanHelp(tag, [...used], 'tag')
+      const similar = closestNameByEditDistance(tag, [...used])
+      const help =
+        similar === null ? `add  tags: [${tag}]  to a guest, or remove these defaults` : `did you mean "${similar}"?`
       const at = { file: guestDefaultsFile, path: ['tags', tag] }
       return { ...warningFinding('defaults-unused', at, `no guest has the tag "${tag}"`, help), onKey: true }
     })

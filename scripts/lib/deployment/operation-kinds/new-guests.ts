@@ -77,6 +77,7 @@ function planCreation(state: RolloutState, host: string, steps: readonly number[
     title: `${exists ? 'finish creating' : 'create'} on ${guest.node}`,
     done: `created on ${guest.node}`,
     notDone: exists ? 'creation not finished' : 'not created',
+    ...(!exists && { partlyDone: 'not created completely' }),
     hosts: [host],
     ...(steps.length === 0 ? { when: 'after-rollout' } : { when: 'before-step', steps }),
     needs: (guest.after ?? [])

@@ -19,6 +19,8 @@ export interface OperationDescription {
   readonly done: string
   /** The state of its hosts without the operation, such as "not created". If absent, a failure makes it unknown. */
   readonly notDone?: string
+  /** Replaces `notDone` once the operation has started and failed. */
+  readonly partlyDone?: string
   /** The hosts whose row in the outcome mentions the operation. */
   readonly hosts: readonly string[]
   readonly when: OperationTiming

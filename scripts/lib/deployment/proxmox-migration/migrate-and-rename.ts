@@ -64,7 +64,7 @@ export function listGroupMargins(
 
 function describeRelocation({ host, guest, node, needsMove, needsRename, restarts }: GuestMigrationOrRename): string {
   const actions = [
-    ...(needsRename ? [`is renamed to ${host} in Proxmox VE`] : []),
+    ...(needsRename ? ['gets its new name in Proxmox VE'] : []),
     ...(needsMove ? [`migrates from ${node} to ${guest.node}`] : []),
   ]
   return `${actions.join(' and ')}${restarts ? ', with a restart' : ''}`

@@ -22,6 +22,7 @@ import {
   type RestoreSpace,
 } from './restore-volumes.ts'
 import { completeConfig, listGaps, startGuest } from './start-guest.ts'
+import { planRenamingReplicas } from './stale-replicas.ts'
 
 export interface GuestWhereabouts {
   readonly guest: OrderedGuest
@@ -109,6 +110,7 @@ async function planFromBackup(
   const operations = [
     ...(backup.isProtected ? [] : [protectBackup(guest, backup)]),
     ...(earlier?.state === 'restoring' ? [discardEarlierAttempt(guest, earlier)] : []),
+    ...(await planRenamingReplicas(context, guest, survivors)),
     restoreBackup(guest, backup, space, record),
     completeConfig(guest, backup.config, record),
     startGuest(guest, backup.config, record),

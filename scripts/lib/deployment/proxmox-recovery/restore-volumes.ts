@@ -96,7 +96,7 @@ export function refuseSurvivingVolumes(
       ? [`to use them, write the guest's configuration to ${path}, for example from a node backup, and run again`]
       : [
           `to use them, run on ${node}: pvesm extractconfig ${backup.id} >${path} && ${tool} start ${vmid}`,
-          `to restore the backup beside them, add --beside ${name}; replication may later replace those on other nodes`,
+          `to restore the backup beside them, add --beside ${name}; replicas on other nodes are kept under another name`,
         ]
   throw createRunRefusedError(
     'guest-conflict',

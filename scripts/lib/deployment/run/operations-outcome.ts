@@ -71,8 +71,9 @@ export function addOperationsToHostOutcome(
 ): HostDeployOutcome {
   const relevant = records.filter(({ status }) => status !== 'nothing-to-do')
   if (relevant.length === 0) return fromSteps
-  const describe = ({ status, title, done, notDone }: OperationRecord) => {
+  const describe = ({ status, title, done, notDone, partlyDone }: OperationRecord) => {
     if (status === 'done') return done
+    if (status === 'failed' && partlyDone !== undefined) return partlyDone
     return notDone ?? `${status === 'failed' ? 'did not finish' : apply ? 'not started' : 'with --apply'}: ${title}`
   }
   const detail = [...relevant.map(describe), fromSteps.detail].filter((text) => text !== '').join('; ')

@@ -32,9 +32,14 @@ export function formatDriftReport({ hosts, settings = [], missingGuests = [] }: 
   const gone = missingGuests.map(
     (name) => `${name}  no longer exists; run "quorate restore ${name}", or delete guests/${name}.yaml`,
   )
-  return [...lines, ...gone, ...adviseOnSettings(settings), driftSummary(Object.values(hosts), gone.length), ''].join(
-    '\n',
-  )
+  // A restore also brings back the guest's pool, jobs and HA, and nothing can be deployed before that.
+  return [
+    ...lines,
+    ...gone,
+    ...(gone.length > 0 ? [] : adviseOnSettings(settings)),
+    driftSummary(Object.values(hosts), gone.length),
+    '',
+  ].join('\n')
 }
 
 function adviseOnSettings(settings: NonNullable<LabDriftStatus['settings']>): readonly string[] {
@@ -43,6 +48,9 @@ function adviseOnSettings(settings: NonNullable<LabDriftStatus['settings']>): re
   return [
     `to keep these settings, ${settings.some(({ path }) => isPullablePath(path)) ? 'run: quorate pull' : 'write them in the lab'}`,
     `to undo them, run: quorate deploy --apply ${files.join(' ')}`,
+    ...(settings.some(({ path }) => path.endsWith('/user.cfg'))
+      ? ['that leaves the users and permissions that were added by hand, which "quorate pull" lists']
+      : []),
   ]
 }
 

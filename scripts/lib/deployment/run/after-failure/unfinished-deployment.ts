@@ -52,7 +52,10 @@ export function wasRunRolledBack({ exit, steps }: Pick<DeployOutcome, 'exit' | '
 export function addHintToDeployNextCommit(outcome: DeployOutcome): DeployOutcome {
   const { failure, failedFiles = [] } = outcome
   if (failure === null || !isLeftUnfinished(outcome)) return outcome
-  const next = failedFiles.length === 0 ? 'to deploy another commit, specify it with --at' : fixCommitHint(failedFiles)
+  const next =
+    failedFiles.length === 0
+      ? 'to deploy another commit, specify it with --at, such as --at HEAD after you have committed a fix'
+      : fixCommitHint(failedFiles)
   return { ...outcome, failure: { ...failure, next: `${failure.next}; ${next}` } }
 }
 
