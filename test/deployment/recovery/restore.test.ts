@@ -40,7 +40,7 @@ test('a lost guest returns with its data, its pool and the name and settings tha
     assertRecovered(await bench.restore({ words }), ['docs already-restored'])
     bench.sh('pve1', 'pct set 110 --memory 512')
     assertFailure((await bench.deploy()).failure, 'files-drifted')
-    const override = [/--override (\S+)/.exec((await bench.deploy()).failure!.next)![1]]
+    const override = [/--override (\S+)/.exec((await bench.deploy()).failure!.next)![1]!]
     assertRecovered(await bench.restore({ words, override }), ['docs already-restored'])
     assert.match(bench.read('pve1', wikiConfig), 'memory: 2048')
   }))

@@ -62,7 +62,7 @@ export function listGroupMargins(
   )(host).groups
 }
 
-function describeRelocation({ host, guest, node, needsMove, needsRename, restarts }: GuestMigrationOrRename): string {
+function describeRelocation({ guest, node, needsMove, needsRename, restarts }: GuestMigrationOrRename): string {
   const actions = [
     ...(needsRename ? ['gets its new name in Proxmox VE'] : []),
     ...(needsMove ? [`migrates from ${node} to ${guest.node}`] : []),

@@ -29,7 +29,7 @@ export async function planRenamingReplicas(
     const storage = storages.get(id.split(':')[0] ?? '')
     if (!isReplicated || storage?.type !== 'zfspool') return []
     const [pool, name] = [storage.get('pool'), id.split(/[:/]/).at(-1)]
-    return [{ node, from: `${pool}/${name}`, to: `${pool}/quorate-rescued-${name}-${Math.floor(clock.now() / 1000)}` }]
+    return [{ node, from: `${pool}/${name}`, to: `${pool}/quorate-rescued-${Math.floor(clock.now() / 1000)}-${name}` }]
   })
   if (renames.length === 0) return []
   const names = renames.map(({ node, to }) => `${to} on ${node}`).join(', ')
