@@ -79,7 +79,7 @@ test('disks are added and grown at once, and the CPU type waits for the restart'
   const before = await volumes()
   changeVm({ cpu: 'qemu64', disks: { scsi1: { disk: '2GiB', backup: false }, sata1: { disk: '1GiB' } } })
   assert.match((await user.deploy()).output, 'qm reboot 120')
-  await assertConfig(120, /^scsi1: .*backup=0,size=2G/m, /\[PENDING\]\ncpu: qemu64\nsata1: .*size=1G/)
+  await assertConfig(120, /^scsi1: .*backup=0,discard=on,size=2G/m, /\[PENDING\]\ncpu: qemu64\nsata1: .*size=1G/)
   await sh('qm stop 120; qm start 120')
   assert.not.match(await config(120), '[PENDING]')
   assert.equal(await volumes(), before)

@@ -73,7 +73,10 @@ test('each of them is changed, and a new image recreates nothing', async () => {
   commitOtherVm('copy', 122, { disk: '2GiB', clone: 900 }, ['new'])
   await user.deploy()
   for (const vmid of [120, 121, 122])
-    assert.match(await config(vmid), /^scsi0: .*-disk-0\.\w+,size=2G\n[^]*^tags: new$/m)
+    assert.match(
+      await config(vmid),
+      new RegExp(`^scsi0: .*-disk-0\\.\\w+,${vmid === 122 ? '' : 'discard=on,'}size=2G\n[^]*^tags: new$`, 'm'),
+    )
   assert.is(await listDownloads(), files)
   assert.is(await sh('grep -c :qmcreate:120: /var/log/pve/tasks/index'), '1')
   await sh('for id in 120 121 122; do qm stop $id; done')

@@ -10,7 +10,15 @@ export interface ChangingCall {
   readonly input: readonly (readonly string[])[]
 }
 
-const unchanging: ReadonlySet<string> = new Set([...readOnlyVerbs, 'ask', 'probe', 'validate', 'lease', 'fence'])
+const unchanging: ReadonlySet<string> = new Set([
+  ...readOnlyVerbs,
+  'ask',
+  'read',
+  'probe',
+  'validate',
+  'lease',
+  'fence',
+])
 
 /** Splits the text that is sent to a host's shell. */
 export function parseHostCall(host: string, stdin: string): ChangingCall {

@@ -114,7 +114,7 @@ test('a VM is made from an image, its agent tells its key, and what cloud-init i
       await expectSuccess(bench.deploy(vm))
       const conf = read('etc/pve/nodes/pve1/qemu-server/110.conf')
       assert.match(conf, /^ipconfig0: ip=192\.0\.2\.110\/24$/m)
-      assert.match(conf, /^scsi0: local-lvm:vm-110-disk-0,size=20G$/m)
+      assert.match(conf, /^scsi0: local-lvm:vm-110-disk-0,discard=on,size=20G$/m)
       const again = await bench.deploy(vm)
       assert.equal([again.exit, again.steps], [0, []])
       const disks = disksOn(bench)
