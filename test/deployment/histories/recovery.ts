@@ -42,6 +42,7 @@ const adviceByCode: Readonly<Partial<Record<FailureCode, Advice>>> = {
     says: /--override/,
     follow: ({ next }) => ({ flags: { override: next.match(/(?<=--override )\S+/g) ?? [] } }),
   },
+  'backup-job-missing': { says: /omit --backup-first/, follow: () => ({ flags: { backupFirst: false } }) },
   'unmanaged-files': { says: /--adopt/, follow: () => ({ flags: { adopt: true } }) },
   'ssh-lockout': { says: /Port 2222|restore the old settings in the lab/, follow: (_, lab) => correctPort(lab) },
   'cluster-config-unsafe': {
@@ -51,7 +52,10 @@ const adviceByCode: Readonly<Partial<Record<FailureCode, Advice>>> = {
         ? { lab: { ...lab, hasShortRetention: false } }
         : { flags: { acceptLoss: next.match(/backups@\d+/g) ?? [] } },
   },
-  'host-unreachable': { says: /^start /, follow: startStoppedGuests },
+  'host-unreachable': {
+    says: /^start .*SSH port/,
+    follow: (failure, lab, bench) => startStoppedGuests(failure, lab, bench) ?? correctPort(lab),
+  },
 }
 
 /** Corrects the mistake in the lab that the failure names. */

@@ -118,6 +118,17 @@ test('new guests have their hardware, and option values stay text', async () => 
     assert.match(config('shop'), line)
 })
 
+test('a disk that cannot grow gets its backup flag back', async () => {
+  const before = config('shop')
+  writeFileSync(onNode('run/sim/fails-to-resize'), 'no space left')
+  const { exit } = await deploy({
+    ...first,
+    shop: { ...first.shop, disks: { scsi1: { disk: '3GiB', backup: false } } },
+  })
+  rmSync(onNode('run/sim/fails-to-resize'))
+  assert.equal([exit, /^scsi1.*/m.exec(config('shop'))?.[0]], [3, /^scsi1.*/m.exec(before)?.[0]])
+})
+
 test('import reads the same lines as the host script', async () => {
   const routes = mergeOldAndNewSshRoutes(renderHardwareLab(first), {})
   const session = openMultiHostSshSession(bench.connect, routes, 'asking', bench.lab.clock)

@@ -182,6 +182,12 @@ guest_changes=$guest_properties$guest_nics$guest_nic_changes$guest_hardware_chan
 function of(part, key) { return (part, key) in value ? "=" value[part, key] : "" }
 function free(kind,  number) { while ((kind number + 0) in taken) number++; taken[kind number + 0]; return number + 0 }
 function say(key, text) { if (!(key in planned)) planned_key[++planned_count] = key; planned[key] = text }
+# A disk gets its backup flag and its size in two calls, so a rollback may find only the first one done.
+function is_halfway(key,  size, flags) {
+  size = of("to", key); flags = of("from", key)
+  sub(/,.*/, "", size); sub(/^[^,]*/, "", flags)
+  return key ~ /^(drive|mount)\// && size != "" && of("now", key) == size flags
+}
 function grow(disk, size) {
   if (mebibytes(size) > mebibytes(now_size)) sizes = sizes " " disk "=" size
   else if (mebibytes(size) < mebibytes(now_size)) sizes = sizes " smaller=" now_size
@@ -207,7 +213,7 @@ END {
     if (key ~ /^(alias|card|mac|option)\//) continue
     if (of("from", key) == of("to", key) || of("now", key) == of("to", key)) continue
     is_going = of("to", key) == ""
-    if (of("now", key) != of("from", key)) theirs = theirs " " key
+    if (of("now", key) != of("from", key) && !is_halfway(key)) theirs = theirs " " key
     # Disks only grow and are never removed. One that the lab no longer lists stays as it is.
     else if (key == "disk") { now_size = value["now", key]; if (!is_going) grow(tool == "pct" ? "rootfs" : "scsi0", value["to", key]) }
     else if (key ~ /^mount\//) { if (!is_going) remount(substr(key, 6), value["to", key]) }

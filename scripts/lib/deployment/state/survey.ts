@@ -245,7 +245,7 @@ function unreachableHostRemedy(hosts: readonly string[], target: LabRendering): 
     ...(guests.length === 0
       ? []
       : [
-          `start ${joinNames(guests)}, or first create ${guests.length === 1 ? 'it' : 'the missing guests'} with the address given in the lab`,
+          `start ${joinNames(guests)}, or first create ${guests.length === 1 ? 'it' : 'the missing guests'} with the address given in the lab, and check the SSH port (management.port)`,
         ]),
   ]
   return remedies.join('; ')
