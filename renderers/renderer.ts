@@ -116,6 +116,8 @@ export interface Finding {
   readonly help: string
   /** Report the problem at the YAML key instead of at its value. */
   readonly onKey?: boolean
+  /** What the lab can accept this warning for, besides its location. For a warning whose location may change. */
+  readonly subject?: string
 }
 
 export interface Advice extends Finding {

@@ -1,9 +1,6 @@
 /** `quorate check`: reports all problems of a lab in one run. */
-import { existsSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { secretsFileName } from './lib/definition/secrets-file.ts'
 import { collectFaultToleranceAdvice } from './lib/analysis/service-advice.ts'
-import { evaluateLabRequirements, unmetRequirementFindings } from './lib/analysis/evaluate-requirements.ts'
 import { renderLabFolder } from './lib/bundle/load-lab.ts'
 import type { LabRendering } from './lib/bundle/rendering.ts'
 import type { LabDefinitionWithProblems } from './lib/definition/definition.ts'
@@ -22,6 +19,9 @@ import type { Finding, Lab, Renderer } from '../renderers/renderer.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import { pluralize } from './lib/plural.ts'
 import type { LabCommandOptions } from './cli/options.ts'
+import { addLateFindings } from './cli/late-findings.ts'
+import { acceptsWarning, formatAcceptance, unusedAcceptanceRule } from './lib/definition/accepted-warnings.ts'
+import { wrapLines } from './lib/wrap-lines.ts'
 
 export interface CheckCommandOptions extends LabCommandOptions {
   /** Also validate the rendered files with the daemons' own config checkers. */
@@ -44,7 +44,11 @@ export async function runCheckCommand(options: CheckCommandOptions, terminal: Te
   terminal.out(
     options.json
       ? formatJson(definition, requirements)
-      : `${formatText(definition, terminal.colour)}${formatLabRequirementsStatus(requirements ?? [])}${formatServiceRecommendations(advice)}`,
+      : formatLabProblemsForTerminal(definition, terminal) +
+          wrapLines(
+            `${formatSummary(definition)}${formatLabRequirementsStatus(requirements ?? [])}${formatServiceRecommendations(advice)}`,
+            terminal.wrapColumns ?? Infinity,
+          ),
   )
   terminal.show?.(problems)
   return problems.some(({ severity }) => severity === 'error') ? 1 : 0
@@ -65,41 +69,17 @@ async function runChecks(
 ): Promise<CheckResult> {
   const { definition, rendering, sources } = await renderLabFolder(folder, repoRoot, renderers)
   if (definition.lab === null || rendering === null) return { definition, requirements: null, advice: [] }
-  const evaluated = evaluateLabRequirements(definition.requirements, definition.lab, rendering, renderers)
-  const reports = buildLabRequirementReports(evaluated, definition.locate)
-  const findings = [
-    ...unmetRequirementFindings(evaluated),
-    ...(sources.some(({ path }) => path === secretsFileName)
-      ? await secretProblems(definition, rendering, renderers)
-      : []),
-    ...(await scheduleProblems(definition.lab, repoRoot)),
-    ...(await daemonCheckFindings(definition.lab, rendering, options)),
-  ]
   const { lab } = definition
+  const late = await addLateFindings({ lab, definition, rendering, sources }, repoRoot, renderers)
+  const fromDaemons = await daemonCheckFindings(lab, rendering, options)
+  const checked = fromDaemons.length === 0 ? late.definition : late.definition.withFindings(fromDaemons)
   // Advice is given only once all errors are fixed.
-  const hasNoErrors = !findings.some(({ severity }) => severity === 'error')
-  const advice = hasNoErrors
-    ? collectFaultToleranceAdvice(lab, definition.requirements, renderers).map(definition.locate)
-    : []
-  return { definition: definition.withFindings(findings), requirements: reports, advice }
-}
-
-async function secretProblems(
-  { lab, secrets }: LabDefinitionWithProblems,
-  rendering: LabRendering,
-  renderers: readonly Renderer[],
-): Promise<readonly Finding[]> {
-  const { findUnsetSecrets } = await import('./lib/secrets/audit.ts')
-  const serviceFindings =
-    lab === null ? [] : renderers.flatMap((renderer) => renderer.secretProblems?.(lab, secrets.sizes) ?? [])
-  return [...findUnsetSecrets(secrets, rendering.secrets), ...serviceFindings]
-}
-
-async function scheduleProblems({ upkeep }: Lab, repoRoot: string): Promise<readonly Finding[]> {
-  if (upkeep?.window === undefined) return []
-  const { findUpkeepCronProblems, upkeepWorkflowPath } = await import('./lib/repository/upkeep-schedule.ts')
-  const path = resolve(repoRoot, upkeepWorkflowPath)
-  return findUpkeepCronProblems(upkeep.window, existsSync(path) ? readFileSync(path, 'utf8') : null)
+  const advice = checked.lab === null ? [] : collectFaultToleranceAdvice(lab, definition.requirements, renderers)
+  return {
+    definition: checked,
+    requirements: buildLabRequirementReports(late.evaluated, definition.locate),
+    advice: advice.map(definition.locate),
+  }
 }
 
 async function daemonCheckFindings(
@@ -119,12 +99,17 @@ function formatJson(
   return `${JSON.stringify({ format: 1, lab: lab?.name ?? null, files, problems, requirements }, null, 2)}\n`
 }
 
-function formatText(definition: LabDefinitionWithProblems, colour: boolean): string {
-  const report = formatLabProblemsForTerminal(definition, { colour })
-  const { lab, files } = definition
-  if (lab === null) return report
-  const summary = `lab ${lab.name}: ${summarizeLab(lab)} in ${pluralize(files, 'file')}`
-  return report === '' ? `${summary}; no problems\n` : `${report}${summary}; no errors\n`
+function formatSummary({ lab, files, problems, warnings, acceptances }: LabDefinitionWithProblems): string {
+  if (lab === null) return ''
+  const open = warnings.filter((warning) => !acceptances.some((each) => acceptsWarning(each, warning)))
+  const example = open.find(({ rule }) => rule !== unusedAcceptanceRule)
+  const hint =
+    example === undefined
+      ? ''
+      : `\nTo accept a warning, add an entry like this to lab.yaml:\n${formatAcceptance(example)}\n`
+  const accepted =
+    open.length === warnings.length ? '' : `, ${pluralize(warnings.length - open.length, 'accepted warning')}`
+  return `${hint}lab ${lab.name}: ${summarizeLab(lab)} in ${pluralize(files, 'file')}; no ${problems.length === 0 ? 'problems' : 'errors'}${accepted}\n`
 }
 
 function summarizeLab(lab: Lab): string {

@@ -14,6 +14,11 @@ import { labMermaidDiagram } from './lib/review/markdown/lab-mermaid.ts'
 import { formatNeverDeployedWarning, formatUndeployedCommits } from './lib/review/text/deployed-commit-text.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
+import { resolve } from 'node:path'
+import type { Renderer } from '../renderers/renderer.ts'
+import type { ValidLab } from './lib/bundle/load-lab.ts'
+import { findRepoRoot } from './lib/roots.ts'
+import type { KnownWarning } from './lib/review/introduced-problems.ts'
 
 export interface DiffCommandOptions extends LabCommandOptions {
   /** The revision to compare with. Defaults to the merge base with the main branch. */
@@ -24,7 +29,7 @@ export interface DiffCommandOptions extends LabCommandOptions {
 /** Prints the changes from the base revision to the working tree. */
 export async function runDiffCommand(options: DiffCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const revision = options.base ?? (await findDeployedBase(options.lab))
-  const { before, after, changes, base, labs, baseLab, renderers } = await compareLabWithBaseRevision(
+  const { before, after, changes, base, labs, baseLab, loadedBase, renderers } = await compareLabWithBaseRevision(
     { ...options, base: revision },
     terminal,
   )
@@ -36,7 +41,19 @@ export async function runDiffCommand(options: DiffCommandOptions, terminal: Term
     const since = await commitsSinceDeployment(options.lab, base.commit)
     const code = await listChangedSecuritySensitiveFiles(options.lab, base.commit)
     const marks = diffTopology(before, after, changes)
-    const document = { format: 1, lab: after.lab, base, code, changes, diffs, sinceDeployed: since, marks, reach }
+    const baseWarnings = loadedBase && (await listWarnings(loadedBase, options.lab, renderers))
+    const document = {
+      format: 1,
+      lab: after.lab,
+      base,
+      code,
+      changes,
+      diffs,
+      sinceDeployed: since,
+      marks,
+      reach,
+      baseWarnings,
+    }
     terminal.out(`${JSON.stringify(document)}\n`)
     return 0
   }
@@ -56,6 +73,24 @@ export async function runDiffCommand(options: DiffCommandOptions, terminal: Term
       `${formatFileDiffs(diffs, terminal)}${reach === undefined ? '' : formatNetworkReachabilityDiff(reach)}`,
     )
   return 0
+}
+
+/** Undefined if there are none. */
+async function listWarnings(
+  loaded: ValidLab,
+  folder: string,
+  renderers: readonly Renderer[],
+): Promise<readonly KnownWarning[] | undefined> {
+  // These give only errors, and take long in a large lab.
+  const requirements = loaded.definition.requirements.filter(({ priority }) => priority !== 'must')
+  const { addLateFindings } = await import('./cli/late-findings.ts')
+  const { definition } = await addLateFindings(
+    { ...loaded, definition: { ...loaded.definition, requirements } },
+    findRepoRoot(resolve(folder)),
+    renderers,
+  )
+  const warnings = definition.problems.filter(({ severity }) => severity === 'warning')
+  return warnings.length === 0 ? undefined : warnings.map(({ rule, file, message }) => ({ rule, file, message }))
 }
 
 function renderDiagram(marks: TopologyDiff): string {

@@ -15,6 +15,7 @@ import { formatFailureAnalysis } from './lib/review/text/failures-text.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
+import { wrapLines } from './lib/wrap-lines.ts'
 
 export type FailureAnalysisCommandOptions = LabCommandOptions
 
@@ -31,7 +32,14 @@ export async function runFailureAnalysisCommand(
   terminal.out(
     options.json
       ? `${JSON.stringify(sortKeysDeep(failuresDocument(lab.name, impacts, definition)), null, 2)}\n`
-      : formatFailureAnalysis(impacts, collectFaultToleranceSuggestions(impacts, definition.locate), terminal.columns),
+      : wrapLines(
+          formatFailureAnalysis(
+            impacts,
+            collectFaultToleranceSuggestions(impacts, definition.locate),
+            terminal.wrapColumns ?? terminal.columns,
+          ),
+          terminal.wrapColumns ?? Infinity,
+        ),
   )
   return 0
 }

@@ -10,7 +10,7 @@ import { buildPlanJsonOutput } from './lib/review/rollout-document.ts'
 import { rolloutMermaidDiagram } from './lib/review/markdown/rollout-mermaid.ts'
 import { formatRolloutPlan } from './lib/review/text/rollout-text.ts'
 import { formatNeverDeployedWarning, formatUndeployedCommits } from './lib/review/text/deployed-commit-text.ts'
-import { readableColumns, wrapLines } from './lib/review/text/wrap-lines.ts'
+import { readableColumns, wrapLines } from './lib/wrap-lines.ts'
 import type { RolloutPlan } from './lib/rollout/rollout.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
@@ -28,7 +28,11 @@ export interface PlanCommandOptions extends LabCommandOptions {
  */
 export async function runPlanCommand(options: PlanCommandOptions, output: TerminalOutput): Promise<ExitCode> {
   const columns = readableColumns(output.columns)
-  const terminal: TerminalOutput = { ...output, note: (text) => output.note(wrapLines(text, columns)) }
+  const terminal: TerminalOutput = {
+    ...output,
+    wrapColumns: columns,
+    note: (text) => output.note(wrapLines(text, columns)),
+  }
   const revision = options.base ?? (await findDeployedBase(options.lab))
   const sides = await compareLabWithBaseRevision({ ...options, base: revision }, terminal)
   const { before, after, base, labs } = sides

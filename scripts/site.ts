@@ -48,6 +48,7 @@ export async function runDocsSiteCommand(options: DocsSiteCommandOptions, termin
     rendering,
     renderers,
     problems: definition.problems,
+    acceptances: definition.acceptances,
     requirements: buildLabRequirementReports(evaluated, definition.locate),
     failures: analyzeFailureScenarios(lab, rendering, renderers),
     located: definition.locate,

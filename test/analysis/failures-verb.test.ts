@@ -20,7 +20,7 @@ test('failures that come to the same share a row', async () => {
   const out = await run('scripts/demo/lab', false)
   assert.match(out, /^ no margin {2}tinc\.cluster@pve1 +corosync: 2 of 3 votes, needs 2\n +tinc\.cluster@pve2\n/m)
   assert.match(out, /^ no margin {2}pve1 +corosync: 2 of 3 votes, needs 2 +10\.0\.1\.1 to pve2$/m)
-  assert.match(out, /^ OUTAGE +the "cluster" network +corosync: 0 of 3 votes, needs 2\s+\(below\s+minimum\)$/m)
+  assert.match(out, /^ OUTAGE +the "cluster" network +corosync: 0 of 3 votes, needs 2$/m)
 })
 
 test('each single point of failure is said once, with its line and what to do', async () => {

@@ -1,5 +1,12 @@
 # Two servers that vote, and a third machine that has a vote as well: by file.
-lab.yaml: { name: witness, platform: debian, debian: 13, management: { network: lan } }
+lab.yaml:
+  {
+    name: witness,
+    platform: debian,
+    debian: 13,
+    management: { network: lan },
+    acceptWarnings: [{ rule: even-votes, subject: corosync, reason: A third node is ordered. }],
+  }
 networks.yaml:
   lan: { carrier: physical, subnets: [192.0.2.0/24] }
   rack: { carrier: physical, subnets: [10.0.3.0/24] }

@@ -6,6 +6,7 @@ import {
   type FailoverPolicy,
   type Lab,
   type FailoverGuest,
+  type PerHost,
 } from '../../renderer.ts'
 import type { PveHaDefinition } from '../definition-types.ts'
 import { listGuestsWithCreateOptions, resolveGuestHardwareSpec } from '../guests/guest-spec.ts'
@@ -59,7 +60,16 @@ export function haFailoverPolicy(lab: Lab): FailoverPolicy | null {
     }),
     needs: Object.fromEntries(nodes.map((name) => [name, clusterFilesystemId(name)])),
     ownMemoryMiB: proxmoxReservedMemoryMiB,
+    guestMemoryMiB: listDefaultMemory(lab),
   }
+}
+
+/** A clone has the memory of its template, and an existing guest its own. */
+export function listDefaultMemory(lab: Lab): PerHost<number> {
+  const guests = listGuestsWithCreateOptions(lab).filter(
+    ({ memoryMiB, guest: { create } }) => (memoryMiB ?? create.clone) === undefined && create.existing !== true,
+  )
+  return Object.fromEntries(guests.map((guest) => [guest.name, resolveGuestHardwareSpec(lab, guest).memoryMiB]))
 }
 
 function failoverGuest(

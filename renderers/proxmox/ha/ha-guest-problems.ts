@@ -9,16 +9,12 @@ import {
   type Finding,
   type Lab,
 } from '../../renderer.ts'
-import { proxmoxReservedMemoryMiB } from './failover.ts'
+import { proxmoxReservedMemoryMiB, listDefaultMemory } from './failover.ts'
 import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage, pveStorageType } from '../storage.ts'
-import {
-  formatGuestReplicationJobs,
-  findGuestHaPlacementRule,
-  listHaGuests,
-  type HaGuest,
-} from './replication-jobs-and-ha-guests.ts'
+import { findGuestHaPlacementRule, listHaGuests, type HaGuest } from './replication-jobs-and-ha-guests.ts'
+import { hasIndependentLinks } from './independent-links.ts'
 
 const secondGuestHint = 'or run a second guest if the application replicates its own data (DNS, LDAP, etcd, a database)'
 
@@ -37,7 +33,7 @@ export function validateGuestsCanFailOver(lab: Lab): readonly Finding[] {
   return errors.length > 0
     ? errors
     : [
-        ...all.slice(0, 1).map(() => watchdogWarning(all)),
+        ...all.slice(0, 1).flatMap((first) => (hasIndependentLinks(lab) ? [] : [watchdogWarning(first)])),
         ...memoryWarnings(lab, all),
         ...all.flatMap((each) => [...mappingWarnings(each, service), ...isoWarnings(each, service)]),
       ]
@@ -113,13 +109,16 @@ function mappingWarnings({ host, nodes }: HaGuest, { ha }: ProxmoxService): read
  * enough free memory.
  */
 function memoryWarnings(lab: Lab, all: readonly HaGuest[]): readonly Finding[] {
-  const used = new Map<string, number>()
-  for (const { guest, memoryMiB = 0 } of Object.values(lab.hosts))
+  if (all.length === 0) return []
+  const [used, defaults] = [new Map<string, number>(), new Map(Object.entries(listDefaultMemory(lab)))]
+  for (const { name, guest, memoryMiB = defaults.get(name) ?? 0 } of Object.values(lab.hosts))
     if (guest !== null) used.set(guest.node, (used.get(guest.node) ?? 0) + memoryMiB)
   return all.flatMap(({ host, nodes }) => {
     const freeMemory = (node: string) =>
       (lab.hosts[node]?.memoryMiB ?? Infinity) - proxmoxReservedMemoryMiB - (used.get(node) ?? 0)
-    const full = nodes.filter((node) => node !== host.guest.node && freeMemory(node) < (host.memoryMiB ?? 0))
+    const full = nodes.filter(
+      (node) => node !== host.guest.node && freeMemory(node) < (host.memoryMiB ?? defaults.get(host.name) ?? 0),
+    )
     if (full.length === 0) return []
     const message = `HA may start ${host.name} on ${full.join(', ')}, where there is not enough free memory for it`
     const help =
@@ -129,14 +128,13 @@ function memoryWarnings(lab: Lab, all: readonly HaGuest[]): readonly Finding[] {
 }
 
 /** watchdog-mux stops feeding the watchdog after 60 s, and the kernel resets the node 10 s later (pve-ha-manager). */
-function watchdogWarning(all: readonly HaGuest[]): Finding {
-  const names = all.map(({ host }) => host.name).join(', ')
-  const replicated = all.filter((haGuest) => formatGuestReplicationJobs(haGuest) !== null)
-  const replicationNote =
-    replicated.length === 0
-      ? ''
-      : ' The first replication may take hours. Until it finishes, losing the node loses the guest.'
-  const message = `HA manages ${names}, which enables the watchdog. If a node running ${all.length === 1 ? 'this guest' : 'one of these guests'} loses quorum for a minute, the node is reset along with all its guests`
-  const help = `give corosync two independent links. The first deployment requires that corosync has not lost a node for 14 days, or --accept-outage watchdog.${replicationNote}`
-  return warningFinding('survives-by-watchdog', hostLabPath(all[0]!.host, 'survives'), message, help)
+function watchdogWarning({ host }: HaGuest): Finding {
+  const message =
+    'HA enables the watchdog, which resets a node with all its guests after a minute without quorum, and corosync has no second link to fall back on'
+  const help =
+    'give corosync two independent links: add a network on another NIC to "links" in services/corosync.yaml. If there is none, accept this warning under "acceptWarnings" in lab.yaml'
+  return {
+    ...warningFinding('survives-by-watchdog', hostLabPath(host, 'survives'), message, help),
+    subject: 'corosync',
+  }
 }

@@ -248,6 +248,8 @@ export interface FailoverPolicy {
   readonly needs: PerHost<Id>
   /** The memory that a node reserves for itself. */
   readonly ownMemoryMiB: number
+  /** The memory of guests that have no `memory`, as far as it is known. */
+  readonly guestMemoryMiB?: PerHost<number>
 }
 
 export interface FailoverGuest {

@@ -103,7 +103,7 @@ function installCommands(program: UpgradableProgram | null): readonly string[] |
   return program?.install(program.hosts[0] ?? '')
 }
 
-/** Skips hosts that are added or removed, because those have effects of their own. */
+/** Skips hosts that are added or removed, because those have effects of their own, unless a port is forwarded to them. */
 function describePorts(before: Lab, after: Lab, renderers: readonly Renderer[]): readonly LabEffect[] {
   const isLasting = (name: string) => Object.hasOwn(before.hosts, name) === Object.hasOwn(after.hosts, name)
   // Skip the reachability comparison if its inputs are unchanged, because it takes a tenth of a large lab's planning
@@ -116,9 +116,10 @@ function describePorts(before: Lab, after: Lab, renderers: readonly Renderer[]):
   const { opens, closes } = diffAllowedTraffic(before, after, renderers)
   const describe = (passages: readonly AllowedTrafficRule[], isOpened: boolean) =>
     passages.flatMap(({ from, to, at }) => {
-      const [sources, hosts] = [from.filter(isLasting), to.filter(isLasting)]
-      if (sources.length === 0 || hosts.length === 0) return []
+      const [sources, lasting] = [from.filter(isLasting), to.filter(isLasting)]
       return at.flatMap((port) => {
+        const hosts = port.includes(' via ') ? to : lasting
+        if (sources.length === 0 || hosts.length === 0) return []
         if (isOpened && port === allOtherPortsLabel)
           return hosts.map((host) => firewallRemoved(host, `${host} no longer filters any traffic.`))
         const detail = `${isOpened ? 'Opens' : 'Closes'} ${port} on ${abbreviate(hosts)} for ${abbreviate(sources)}.`

@@ -46,6 +46,8 @@ export interface FailureImpact extends FailureScenario {
    * - no-margin: everything keeps running, but one more failure could cause an outage.
    */
   readonly outcome: 'outage' | 'pause' | 'no-margin' | 'fine'
+  /** Set if the outage lasts only if a guest cannot start on another node, and the lab does not say whether it can. */
+  readonly isUncertain?: true
   /** Everything that is down before any failover, sorted: "corosync@pve1", "net:cluster@pve1". */
   readonly away: readonly Id[]
   /** The remaining capacity of each group that loses a member, worst first. */
@@ -151,15 +153,17 @@ function failureImpact(
   failed = failedComponentIds(failure),
 ): FailureImpact {
   const { lab } = context
-  const { away, later, resets, restarts: restarted } = simulateFailure(context, failure, failed)
+  const { away, later, atBest, resets, restarts: restarted } = simulateFailure(context, failure, failed)
   const affected = context.capacities(away, later)
   const groups = affected.map(({ capacity }) => capacity)
+  const certain = atBest === later ? affected : context.capacities(away, atBest)
+  const isUncertain = groups.some(staysDown) && !certain.some(({ capacity }) => staysDown(capacity))
   // The fix for a guest without storage is that of the storage's group.
   const withoutStorage = new Set(context.stalled.withoutStorage(away))
   const failedGroups =
     failure.kind === 'two-nodes'
       ? []
-      : affected
+      : certain
           .filter(
             ({ group, capacity }) => staysDown(capacity) && !group.members.some(({ host }) => withoutStorage.has(host)),
           )
@@ -168,6 +172,7 @@ function failureImpact(
   return {
     ...failure,
     outcome: isOnlyNode ? 'outage' : classifyOutcome(groups),
+    ...(isUncertain && { isUncertain }),
     away: [...away].toSorted(compareStringsByCodeUnit),
     groups: groups.toSorted((a, b) => a.margin - b.margin || compareStringsByCodeUnit(a.group, b.group)),
     moves: affected.flatMap(({ group }) => vipMoves(group, away)),
@@ -183,7 +188,7 @@ function failureImpact(
   }
 }
 
-/** Works out what is down immediately (`away`) and what is still down after failover (`later`). */
+/** Works out what is down immediately (`away`) and what is still down after failover (`later`, or `atBest` if every guest starts that may). */
 function simulateFailure(
   { lab, members, failover, cascade, findProviders, stalled }: AnalysisContext,
   { hosts, kind }: FailureScenario,
@@ -198,7 +203,7 @@ function simulateFailure(
   // A guest that fails on its own is not started on another node.
   if (failover === null || kind === 'guest') {
     const away = resolve(cascade, failedHosts)
-    return { away, later: away, resets: [], restarts: [] }
+    return { away, later: away, atBest: away, resets: [], restarts: [] }
   }
   const { nodes, resets, away } = simulateFencing(lab, failover, findProviders, failedHosts, (more) =>
     resolve(cascade, [...failedHosts, ...more]),
@@ -208,14 +213,17 @@ function simulateFailure(
   const restarted = predictGuestFailovers(lab, failover, new Set(downHosts), { nodes, away }).map(
     (restart): GuestFailover => (withoutStorage.has(restart.guest) ? { ...restart, runs: 'no' } : restart),
   )
-  const recovered = new Map(
-    restarted.flatMap(({ guest, to, runs }) => (runs === 'yes' && to !== null ? [[guest, to]] : [])),
-  )
-  const later =
-    recovered.size === 0
+  const afterStarting = (started: readonly GuestFailover[]) => {
+    const recovered = new Map(started.flatMap(({ guest, to }) => (to === null ? [] : [[guest, to]])))
+    return recovered.size === 0
       ? away
       : resolve(createCascadingFailureResolver(lab, members, recovered), downHosts, [...recovered.keys()])
-  return { away, later, resets, restarts: restarted }
+  }
+  const later = afterStarting(restarted.filter(({ runs }) => runs === 'yes'))
+  const atBest = restarted.some(({ runs }) => runs === 'unknown')
+    ? afterStarting(restarted.filter(({ runs }) => runs !== 'no'))
+    : later
+  return { away, later, atBest, resets, restarts: restarted }
 }
 
 /**

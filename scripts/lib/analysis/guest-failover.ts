@@ -92,7 +92,7 @@ const rule = 'not-started-elsewhere'
 
 function findObstacle(
   lab: Lab,
-  { ownMemoryMiB }: FailoverPolicy,
+  { ownMemoryMiB, guestMemoryMiB = {} }: FailoverPolicy,
   { guest, disks, at, disksAt, apartFrom, hasListedNodes }: FailoverGuest,
   to: string | null,
   { away }: ClusterStateAfterFailure,
@@ -102,12 +102,14 @@ function findObstacle(
     runs: 'no',
     fix: warningFinding(rule, labPath, message, help),
   })
-  const [host, node] = [lab.hosts[guest], to === null ? undefined : lab.hosts[to]]
+  const withMemory = (each: Host): Host =>
+    Object.hasOwn(guestMemoryMiB, each.name) ? { ...each, memoryMiB: guestMemoryMiB[each.name]! } : each
+  const [host, node] = [lab.hosts[guest] && withMemory(lab.hosts[guest]), to === null ? undefined : lab.hosts[to]]
   if (host === undefined) return null
   const ties = listGuestNodeTies(host)
-  const others = Object.values(lab.hosts).filter(
-    ({ name, guest: facts }) => facts !== null && name !== guest && (placement.get(name) ?? facts.node) === to,
-  )
+  const others = Object.values(lab.hosts)
+    .filter(({ name, guest: facts }) => facts !== null && name !== guest && (placement.get(name) ?? facts.node) === to)
+    .map(withMemory)
   const taken = others.reduce((sum, { memoryMiB = Number.NaN }) => sum + memoryMiB, ownMemoryMiB)
   const spare = Math.max(0, (node?.memoryMiB ?? Number.NaN) - taken)
   const isConnected = (network: string) => {
@@ -130,7 +132,11 @@ function findObstacle(
     return blocked(at, message, 'add a node, or remove the guest from "antiAffinity" in services/proxmox.yaml')
   }
   if (node === undefined)
-    return blocked(at, `no other node is allowed to start ${guest}`, 'allow another node to start it')
+    return blocked(
+      at,
+      `no other node is allowed to start ${guest}`,
+      'add another node to its placement in services/proxmox.yaml',
+    )
   if (disks === null) {
     const message = `quorate cannot tell whether ${node.name} can start ${guest}, because the lab does not say which storage has the guest's disks`
     return {
@@ -158,7 +164,7 @@ function describeMemoryObstacle(guest: Host, node: Host, others: readonly Host[]
   if (unsized !== undefined) {
     const what = unsized.kind === 'node' ? `${unsized.name} has` : `${unsized.name} uses`
     const message = `quorate cannot tell whether ${guest.name} fits on ${node.name}, because the lab does not say how much memory ${what}`
-    const help = `add  memory: ${unsized.kind === 'node' ? '64GiB' : '4GiB'}`
+    const help = `write the memory that it has now, for example  memory: ${unsized.kind === 'node' ? '64GiB' : '4GiB'}`
     return { runs: 'unknown', fix: warningFinding(rule, hostLabPath(unsized, 'memory'), message, help) }
   }
   const message = `${guest.name} needs ${formatMebibytes(guest.memoryMiB ?? 0)} of memory, but would fail over to ${node.name}, which has only ${formatMebibytes(spareMiB)} free`

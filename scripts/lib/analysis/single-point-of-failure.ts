@@ -14,6 +14,7 @@ import {
   type Json,
   type Lab,
   type LabPath,
+  listGuestNodeTies,
 } from '../../../renderers/renderer.ts'
 import { failureScenarioDisplayName, type FailureScenario } from './failure-case.ts'
 
@@ -27,14 +28,7 @@ export function singlePointOfFailureWarning(lab: Lab, failure: FailureScenario, 
     ? groupLabPath(lab, group.id)
     : workKeyPath(first)
   if (first !== undefined && group.id === `guest@${first.name}`) {
-    const message = `${first.name} runs only on ${first.guest?.node ?? ''}, and no other guest in the lab does the same work`
-    const secondGuestHelp = 'set up a second guest on another node, and give both the same value:  work: desktop'
-    const canFailOver =
-      first.guest?.lossMinutes === undefined && listNodes(lab).filter((node) => runsProxmox(node)).length > 1
-    const help = canFailOver
-      ? `add  survives: { node: 15m }  so that the guest fails over to another node; or ${secondGuestHelp}`
-      : secondGuestHelp
-    return warningFinding(rule, hostLabPath(first, 'node'), message, help)
+    return loneGuestWarning(lab, first)
   }
   if (group.kind === 'quorum') {
     const help = group.waysOut?.join('; ') ?? 'add a vote: another node, or a quorum device'
@@ -66,6 +60,21 @@ export function singlePointOfFailureWarning(lab: Lab, failure: FailureScenario, 
     message,
     `add hosts that do not depend on ${failureScenarioDisplayName(failure)}`,
   )
+}
+
+function loneGuestWarning(lab: Lab, host: Host): Finding {
+  const { name, guest } = host
+  const hasHa = guest?.lossMinutes !== undefined
+  const message = `${name} ${hasHa ? 'can fail by itself, which HA does not prevent' : `runs only on ${guest?.node}`}, and no other guest in the lab does the same work`
+  const secondGuest = `set up a second guest on another node, and give both the same value:  work: ${guest?.work ?? name}`
+  const canFailOver =
+    !hasHa &&
+    listGuestNodeTies(host).every(({ isMapped }) => isMapped) &&
+    listNodes(lab).filter((node) => runsProxmox(node)).length > 1
+  const help = canFailOver
+    ? `if its disks are on ZFS or shared storage, add  survives: { node: 15m }  so that it outlasts its node; or ${secondGuest}`
+    : secondGuest
+  return warningFinding(rule, hostLabPath(host, 'node'), message, help)
 }
 
 export function singleNodeLabWarning(node: Host): Finding {

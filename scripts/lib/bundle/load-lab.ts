@@ -3,7 +3,11 @@ import { relative, sep } from 'node:path'
 import type { Lab, Renderer } from '../../../renderers/renderer.ts'
 import { parseAndValidateLab, type LabDefinitionWithProblems } from '../definition/definition.ts'
 import type { Problem } from '../definition/problem.ts'
-import { formatErrorAndWarningCounts, formatLabProblemsForTerminal } from '../definition/format-problems.ts'
+import {
+  formatErrorAndWarningCounts,
+  formatLabProblemsForTerminal,
+  type LabProblemDisplayOptions,
+} from '../definition/format-problems.ts'
 import { vrrpPasswordLengthErrors } from '../definition/secrets-file.ts'
 import { readLabSourceFiles, type LabSourceFile } from '../definition/read-sources.ts'
 import { FailureError } from '../failure.ts'
@@ -12,9 +16,8 @@ import type { LabRendering } from './rendering.ts'
 import type { LabWithRendering } from './reuse-parts.ts'
 
 /** The output to which problems are reported. */
-export interface LabProblemReporter {
+export interface LabProblemReporter extends LabProblemDisplayOptions {
   note(text: string): void
-  readonly colour: boolean
   /** If false, nothing is printed for a lab that only has warnings. */
   readonly warnings?: boolean
   /** Called with the errors, which are also printed. */
@@ -27,6 +30,11 @@ export interface LoadedLab {
   readonly definition: LabDefinitionWithProblems
   /** Null if any problem is an error. */
   readonly rendering: LabRendering | null
+}
+
+export interface ValidLab extends LoadedLab {
+  readonly lab: Lab
+  readonly rendering: LabRendering
 }
 
 /**
@@ -72,10 +80,10 @@ export async function loadValidLabOrThrow(
   renderers: readonly Renderer[],
   report: LabProblemReporter,
   before?: LabWithRendering,
-): Promise<LoadedLab & { readonly lab: Lab; readonly rendering: LabRendering }> {
+): Promise<ValidLab> {
   const { sources, definition, rendering } = await renderLabFolder(labFolder, repoRoot, renderers, before)
   const silent = definition.problems.length === 0 || (rendering !== null && report.warnings === false)
-  if (!silent) report.note(formatLabProblemsForTerminal(definition, { colour: report.colour }))
+  if (!silent) report.note(formatLabProblemsForTerminal(definition, report))
   if (rendering !== null && definition.lab !== null) return { sources, lab: definition.lab, rendering, definition }
   const errors = definition.problems.filter(({ severity }) => severity === 'error')
   report.show?.(errors)

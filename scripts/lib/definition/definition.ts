@@ -24,6 +24,7 @@ import { sortKeysDeep } from './sort-keys.ts'
 import type { LabSourceFile } from './read-sources.ts'
 import { findServicesOnOtherGuests, tryFindServicesOnOtherGuests } from './services-on-other-guests.ts'
 import { findUnusedTagDefaults, traceInheritedFindings } from './guest-defaults/default-findings.ts'
+import { acceptsWarning, type WarningAcceptance } from './accepted-warnings.ts'
 
 export interface LabDefinitionWithProblems {
   /** The title from lab.yaml, or null if it has none. */
@@ -36,6 +37,9 @@ export interface LabDefinitionWithProblems {
   readonly problems: readonly Problem[]
   /** The errors among the problems, as findings with their lab paths. */
   readonly errors: readonly Finding[]
+  /** All warnings, including the accepted ones, which `problems` omits. */
+  readonly warnings: readonly Finding[]
+  readonly acceptances: readonly WarningAcceptance[]
   /** The number of files read. */
   readonly files: number
   /** In file order. Empty if requirements.yaml has an error. */
@@ -96,11 +100,16 @@ export function parseAndValidateLab(
           ...renderers.flatMap((renderer) => renderer.flowProblems?.(lab) ?? []),
           ...findServicesOnOtherGuests(lab, renderers),
         ]
+  const title = readLabSetting(files.definitions, 'title')
+  const acceptances = (readLabSetting(files.definitions, 'acceptWarnings') ?? []) as readonly WarningAcceptance[]
+  const isOpen = (finding: Finding) => !acceptances.some((each) => acceptsWarning(each, finding))
   const withFindings = (reported: readonly Finding[]): LabDefinitionWithProblems => ({
-    title: labTitle(files.definitions),
+    title: typeof title === 'string' ? title : null,
     lab: reported.some(isError) ? null : lab,
     draft,
-    problems: sortAndLimitLabProblems(traceInheritedFindings(reported, files), locate),
+    problems: sortAndLimitLabProblems(traceInheritedFindings(reported.filter(isOpen), files), locate),
+    warnings: reported.filter((finding) => !isError(finding)),
+    acceptances,
     errors: reported.filter(isError),
     files: allSources.length,
     requirements: parseLabRequirementsFile(files.definitions),
@@ -111,10 +120,10 @@ export function parseAndValidateLab(
   return withFindings([...found, ...late])
 }
 
-function labTitle(files: readonly ParsedLabYamlFile[]): string | null {
+/** Undefined if lab.yaml lacks the key, or its value has an error. */
+function readLabSetting(files: readonly ParsedLabYamlFile[], key: string): unknown {
   const file = files.find(({ kind }) => kind.of === 'lab')
-  const title = file === undefined ? undefined : new Map(errorFreeTopLevelYamlEntries(file)).get('title')
-  return typeof title === 'string' ? title : null
+  return file && new Map(errorFreeTopLevelYamlEntries(file)).get(key)
 }
 
 function isError({ severity }: Finding): boolean {

@@ -40,6 +40,7 @@ function mergeRows(rows: readonly RolloutTableRow[]): RolloutTableRow {
     steps,
     part: parts.join(', '),
     hosts: [...new Set(rows.flatMap(({ hosts }) => hosts))],
+    fileCount: files,
     changes: [`${parts.join(', ')}: ${pluralize(files, 'file')}`],
     acts: summarize(rows.flatMap(({ acts }) => acts)),
     // Interruptions are never abbreviated.

@@ -13,6 +13,8 @@ export const nonBreakingSpace = '\u00a0'
 export type ChangedLineCountLookup = (change: FileChange) => number | null
 
 export interface RolloutTableRow {
+  /** Set if the row is condensed, so that `changes` has only this count. */
+  readonly fileCount?: number
   /** Starts at 1. */
   readonly wave: number
   /** One step, or several that would be displayed identically. */

@@ -6,6 +6,7 @@ import { summarizeFileChangeCounts } from './changes-summary.ts'
 import { formatLabChangeHeadline, hasManualTask, hasNotableLabChangeEffects } from './headline.ts'
 import type { PullRequestReviewCommentData } from './markdown/review-comment.ts'
 import { pluralize } from '../plural.ts'
+import { splitProblemsByAge } from './introduced-problems.ts'
 
 /** Starts with a status emoji, and contains only plain words, names and numbers. */
 export function formatReviewVerdict({
@@ -20,7 +21,7 @@ export function formatReviewVerdict({
   if (problems === null || changes === null || plan === null)
     return '❌ result unknown: the review did not finish; see the workflow log'
   if (plan.kind === 'refused') return `❌ ${summarizeFileChangeCounts(changes.diffs)}: not safe in any order`
-  return rolloutVerdict(plan, problems, { rehearsal, code })
+  return rolloutVerdict(plan, splitProblemsByAge(problems, changes.baseWarnings).introduced, { rehearsal, code })
 }
 
 function rolloutVerdict(

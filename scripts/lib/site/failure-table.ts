@@ -26,7 +26,7 @@ export function failureImpactHtmlTable({ lab }: DocsSiteInputData, failures: rea
     const { outcome, groups } = first
     return [
       htmlPlainList(same.map((failure) => failureLabel(lab, failure))),
-      outcomeLabels[outcome],
+      first.isUncertain === true ? html`<span class="doubtful">unknown</span>` : outcomeLabels[outcome],
       groups.length === 0
         ? 'nothing stops working'
         : htmlPlainList(groups.map((group) => remainingCapacity(group, htmlLinkForGroupOrMemberId(lab, group.group)))),

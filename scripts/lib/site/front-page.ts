@@ -41,8 +41,15 @@ export function labOverviewHtmlPage(site: DocsSiteInputData): DocsSitePageConten
               ['Warning', 'What to do', 'Where'],
               problems.map(({ file, line, message, help }) => [message, help, html`<code>${file}:${line}</code>`]),
             )}`
-    }`
+    }${acceptedWarningsSection(site)}`
   return { file: 'index.html', title: 'Overview', content }
+}
+
+function acceptedWarningsSection({ acceptances = [] }: DocsSiteInputData): Markup | null {
+  if (acceptances.length === 0) return null
+  const rows = acceptances.map(({ rule, subject, reason }) => [html`<code>${rule}</code>`, subject, reason])
+  return html`<h2 id="accepted-warnings">Accepted warnings</h2>
+    ${htmlTable({ label: 'Accepted warnings' }, ['Warning', 'Subject', 'Reason'], rows)}`
 }
 
 function labSizeSummary({ lab }: DocsSiteInputData): string {
@@ -95,7 +102,8 @@ function statusItems({
 function describeOutages(single: DocsSiteInputData['failures'], outageCount: number): string {
   const nodesMayFail = single.every(({ kind, outcome }) => kind !== 'node' || outcome !== 'outage')
   const other = nodesMayFail ? 'other ' : ''
-  const words = `${pluralize(outageCount, `${other}failure`)} ${outageCount === 1 ? 'causes' : 'cause'} an outage`
+  const verb = single.some(({ isUncertain }) => isUncertain) ? 'may cause' : outageCount === 1 ? 'causes' : 'cause'
+  const words = `${pluralize(outageCount, `${other}failure`)} ${verb} an outage`
   return nodesMayFail ? `any one node may fail; ${words}` : words
 }
 

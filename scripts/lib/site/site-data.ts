@@ -7,6 +7,7 @@ import type { AvailabilityRequirementReport } from '../review/text/requirements-
 import type { RolloutPlan } from '../rollout/rollout.ts'
 import type { RehearsalReport } from '../twin/report.ts'
 import type { LiveLabState } from './live-state.ts'
+import type { WarningAcceptance } from '../definition/accepted-warnings.ts'
 
 export interface DocsSiteInputData {
   readonly lab: Lab
@@ -18,6 +19,7 @@ export interface DocsSiteInputData {
   readonly renderers: readonly Renderer[]
   /** Warnings only, because no site is generated for a lab with errors. */
   readonly problems: readonly Problem[]
+  readonly acceptances?: readonly WarningAcceptance[]
   readonly requirements: readonly AvailabilityRequirementReport[]
   /** Sorted worst first. */
   readonly failures: readonly FailureImpact[]

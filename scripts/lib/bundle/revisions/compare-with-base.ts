@@ -6,7 +6,7 @@ import { fingerprintsAfterSopsKeyRotation } from '../../definition/secrets-file.
 import { quoratePackageRoot, findRepoRoot } from '../../roots.ts'
 import type { FileChange } from '../file-change.ts'
 import { listRenderedFileChanges } from '../compare.ts'
-import { loadValidLabOrThrow, type LabProblemReporter } from '../load-lab.ts'
+import { loadValidLabOrThrow, type LabProblemReporter, type ValidLab } from '../load-lab.ts'
 import {
   findGuestRenames,
   renameGuestsInRendering,
@@ -15,7 +15,7 @@ import {
 } from '../guests/guest-renames.ts'
 import { renderLab } from '../render.ts'
 import type { LabRendering } from '../rendering.ts'
-import { emptyLab, readLabAtRevision } from './base-lab.ts'
+import { emptyLab, loadLabAtRevision } from './base-lab.ts'
 import { renderLabAtGitRevision } from './render-revision.ts'
 
 export interface BaseRevisionComparison {
@@ -30,6 +30,8 @@ export interface BaseRevisionComparison {
   readonly labs: readonly Lab[]
   /** The lab as written at the base revision. Null if the running quorate cannot read it. */
   readonly baseLab: Lab | null
+  /** `baseLab` with its warnings. Absent if the base has no readable lab. */
+  readonly loadedBase?: ValidLab
   readonly renames: GuestRenames
   /** The secrets were re-encrypted with a new data key. Values of the same size count as unchanged. */
   readonly isReencrypted: boolean
@@ -56,25 +58,25 @@ export async function compareLabWithBaseRevision(
   const { rendering: after } = current
   const labPath = relative(repoRoot, lab).split(sep).join('/')
   const request = { repoRoot, packageRoot: quoratePackageRoot, labPath, revision: options.base, lab: after.lab }
-  const oldLabs: Lab[] = []
+  const oldLabs: ValidLab[] = []
   let isReencrypted = false
   const { rendering, ...base } = await renderLabAtGitRevision({
     ...request,
     render: async (folder) => {
       const loaded = await loadValidLabOrThrow(folder, findRepoRoot(folder), renderers, baseReporter(report), current)
-      oldLabs.push(loaded.lab)
+      oldLabs.push(loaded)
       const fingerprints = fingerprintsAfterSopsKeyRotation(loaded.definition.secrets, current.definition.secrets)
       isReencrypted = fingerprints !== null
       return fingerprints === null ? loaded.rendering : renderLab(loaded.lab, renderers, fingerprints).rendering
     },
   })
-  const baseLab =
-    oldLabs[0] ?? (base.note === null ? await readLabAtRevision(request, renderers) : emptyLab(current.lab))
+  const loadedBase = oldLabs[0] ?? (base.note === null ? await loadLabAtRevision(request, renderers) : null)
+  const baseLab = loadedBase?.lab ?? (base.note === null ? null : emptyLab(current.lab))
   const renames = findGuestRenames(rendering.hosts, after.hosts)
   const before = renameGuestsInRendering(rendering, renames)
   const withNewName = (host: Host) => ({ ...host, name: renames.get(host.name) ?? host.name })
   const labs = [
-    ...oldLabs.map((old) => ({ ...old, hosts: renameGuestsInPerHostMap(old.hosts, renames, withNewName) })),
+    ...oldLabs.map(({ lab: old }) => ({ ...old, hosts: renameGuestsInPerHostMap(old.hosts, renames, withNewName) })),
     current.lab,
   ]
   return {
@@ -83,6 +85,7 @@ export async function compareLabWithBaseRevision(
     changes: listRenderedFileChanges(before, after),
     labs,
     baseLab,
+    ...(loadedBase && { loadedBase }),
     renames,
     isReencrypted,
     renderers,

@@ -22,20 +22,35 @@ export function truncatedMarkdownCodeSpan(text: string, maxChars: number): strin
 }
 
 /**
- * Formats one of quorate's own sentences, truncated to `maxChars`. It stays plain text unless GitHub would interpret
- * part of it, in which case it becomes a code span. Never use it for untrusted text, which would look like quorate's
- * own words.
+ * Formats one of quorate's own sentences, truncated to `maxChars`. The words that GitHub would interpret, quoted phrases
+ * and suggested YAML become code spans. Never use it for untrusted text, which would look like quorate's own words.
  */
 export function formatTrustedTextAsMarkdown(text: string, maxChars: number): string {
   const truncated = truncateTextWithOmittedCount(escapeInvisibleChars(text), maxChars)
-  return plainTextPattern.test(truncated) && !gitHubSyntaxPattern.test(truncated)
-    ? truncated
-    : markdownCodeSpan(truncated)
+  let spans = 0
+  const formatted = truncated.replaceAll(phrasePattern, (phrase, offset: number) => {
+    const isPlain =
+      plainWordPattern.test(phrase) &&
+      !gitHubSyntaxPattern.test(phrase) &&
+      (offset > 0 || !blockStartPattern.test(phrase))
+    if (isPlain) return phrase
+    spans += 1
+    const [, value = phrase, punctuation = ''] = /^(.*[^,.;])([,.;])$/.exec(phrase) ?? []
+    return `${markdownCodeSpan(value)}${punctuation}`
+  })
+  return spans > maxSpans || markupPattern.test(truncated) ? markdownCodeSpan(truncated) : formatted
 }
 
-const plainTextPattern = /^[\p{Script=Latin}\d"(][\p{Script=Latin}\d ,.;:'"()→≤–…·%/-]*$/u
-/** URLs, emoji codes, commit hashes, issue references and list markers. */
-const gitHubSyntaxPattern = /www\.|:\/\/|:[\w-]+:|\b[0-9a-f]{7,40}\b|\bgh-\d|^\d+[.)](?: |$)/i
+/** With more, the text is no sentence. The limit also bounds its growth. */
+const maxSpans = 10
+/** YAML between double spaces, a quotation or a word. */
+const phrasePattern = /(?<= {2})(?:- )?[\w.-]+:(?: [^ ]+)+|"[^"]*"[^ ]*|[^ ]+/g
+const plainWordPattern = /^[\p{Script=Latin}\d,.;:'"()→≤–…·%/-]+$/u
+const blockStartPattern = /^[^\p{Script=Latin}\d"(]|^\d+[.)]$/u
+/** quorate's own sentences have none of this, so all of the text is suspect. */
+const markupPattern = /^(?: |$)|[`<‹\\]|\]\(/
+/** URLs, emoji codes, commit hashes and issue references. */
+const gitHubSyntaxPattern = /www\.|:\/\/|:[\w-]+:|\b[0-9a-f]{7,40}\b|\bgh-\d/i
 
 /** The fence is longer than any run of backticks in the lines. */
 export function markdownCodeBlock(language: string, lines: readonly string[]): string {

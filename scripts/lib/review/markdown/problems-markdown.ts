@@ -1,24 +1,36 @@
 /** Lists the lab's problems in a pull request comment. Each also appears as an annotation on its line. */
 import type { Problem } from '../../definition/problem.ts'
 import { joinTextBlocksWithinLimit, formatTruncationNote } from './size-limits.ts'
-import { truncatedMarkdownCodeSpan } from './markdown.ts'
+import { truncatedMarkdownCodeSpan, formatTrustedTextAsMarkdown } from './markdown.ts'
+import type { splitProblemsByAge } from '../introduced-problems.ts'
+import { collapsibleMarkdownSection } from './summary-markdown.ts'
+import { pluralize } from '../../plural.ts'
 
-/** Errors come first. At most `maxChars` characters, and empty if there are no problems. */
+/** Older warnings are folded. At most `maxChars` characters, and empty if there are no problems. */
 export function labProblemsMarkdownSection(
-  problems: readonly Problem[],
+  { introduced, older }: ReturnType<typeof splitProblemsByAge>,
   maxChars: number,
   artifactHint: string,
 ): string {
-  const head = '#### Problems\n\n'
-  const ordered = problems.toSorted((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'))
-  const describeOmitted = (from: number) => formatTruncationNote(ordered.length - from, 'problem', artifactHint)
-  return problems.length === 0
-    ? ''
-    : `${head}${joinTextBlocksWithinLimit(ordered.map(formatProblem), maxChars - head.length, describeOmitted, '\n')}`
+  const list = (problems: readonly Problem[], limit: number) =>
+    joinTextBlocksWithinLimit(
+      problems.map(formatProblem),
+      limit,
+      (from) => formatTruncationNote(problems.length - from, 'problem', artifactHint),
+      '\n',
+    )
+  const folded =
+    older.length === 0
+      ? ''
+      : collapsibleMarkdownSection(pluralize(older.length, 'older warning'), list(older, maxChars / 2))
+  if (introduced.length === 0) return folded
+  const [head, tail] = ['#### Problems\n\n', folded === '' ? '' : `\n\n${folded}`]
+  const errorsFirst = introduced.toSorted((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'))
+  return `${head}${list(errorsFirst, maxChars - head.length - tail.length)}${tail}`
 }
 
 function formatProblem({ severity, rule, file, line: number, message, help }: Problem): string {
   const icon = severity === 'error' ? '❌' : '⚠️'
   const where = truncatedMarkdownCodeSpan(`${file}:${number}`, 200)
-  return `- ${icon} ${where} ${truncatedMarkdownCodeSpan(message, 400)} (${truncatedMarkdownCodeSpan(rule, 80)})<br>help: ${truncatedMarkdownCodeSpan(help, 400)}`
+  return `- ${icon} ${where} ${formatTrustedTextAsMarkdown(message, 400)} (${truncatedMarkdownCodeSpan(rule, 80)})<br>help: ${formatTrustedTextAsMarkdown(help, 400)}`
 }

@@ -45,6 +45,7 @@ import { formatNetworkReachabilityDiff } from '../text/reachability-text.ts'
 import { formatUndeployedCommits } from '../text/deployed-commit-text.ts'
 import { formatReviewVerdict } from '../verdict.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
+import { splitProblemsByAge, type KnownWarning } from '../introduced-problems.ts'
 
 /** Everything known about a pull request. A null field was not produced or could not be determined. */
 export interface PullRequestReviewCommentData {
@@ -61,6 +62,8 @@ export interface PullRequestReviewCommentData {
     readonly marks?: TopologyDiff
     /** Absent in documents from older versions, and if the previous lab is unavailable. */
     readonly reach?: AllowedTrafficDiff
+    /** If absent, every warning counts as new. */
+    readonly baseWarnings?: readonly KnownWarning[]
   } | null
   /** The paths of changed code files. Such code either computes this review or runs during a deployment. */
   readonly code: readonly string[]
@@ -110,7 +113,11 @@ export function reviewCommentBody(review: PullRequestReviewCommentData, before: 
   const above = [
     pullRequestCodeChangeWarning(review.code, maxSectionChars.code, artifactHint),
     labChangeEffectsMarkdown(listed, artifactHint),
-    labProblemsMarkdownSection(problems ?? [], maxSectionChars.problems, artifactHint),
+    labProblemsMarkdownSection(
+      splitProblemsByAge(problems ?? [], changes?.baseWarnings),
+      maxSectionChars.problems,
+      artifactHint,
+    ),
     reachabilitySection(changes?.reach, artifactHint),
     labRequirementsMarkdownSection(requirements ?? [], maxSectionChars.requirements, artifactHint),
     undeployedSection(changes?.sinceDeployed ?? null, artifactHint),

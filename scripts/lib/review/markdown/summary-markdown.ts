@@ -11,16 +11,18 @@ import { formatHostList, buildRolloutTableRows, type RolloutTableRow } from '../
 import { formatStepNumberRanges } from '../step-numbers.ts'
 import { formatTruncationNote } from './size-limits.ts'
 import { formatTrustedTextAsMarkdown, truncatedMarkdownCodeSpan } from './markdown.ts'
+import { mergeSimilarEffects } from '../merge-effects.ts'
 
 const maxEffects = 8
 const maxSteps = 6
 
 /** At most 6,000 characters. `artifactHint` is Markdown that says where the rest is. */
-export function labChangeEffectsMarkdown(effects: readonly LabEffect[], artifactHint: string): string {
+export function labChangeEffectsMarkdown(all: readonly LabEffect[], artifactHint: string): string {
+  const effects = mergeSimilarEffects(all)
   const lines = effects.slice(0, maxEffects).map((effect) => {
     const [text = '', command] = describeLabChangeEffect(effect).split(/(?<=\b[Rr]un:) (.*)/s)
     const mark = effect.severity === 'info' ? '' : '⚠️ '
-    return `- ${mark}${formatTrustedTextAsMarkdown(text, 300)}${command === undefined ? '' : ` ${truncatedMarkdownCodeSpan(command, 200)}`}`
+    return `- ${mark}${formatTrustedTextAsMarkdown(text, 450)}${command === undefined ? '' : ` ${truncatedMarkdownCodeSpan(command, 200)}`}`
   })
   const more =
     effects.length > maxEffects

@@ -15,7 +15,7 @@ const outcomeLabels = { outage: 'OUTAGE', pause: 'short outage', 'no-margin': 'n
 const noMarginLegend = 'no margin: everything keeps running, but one more failure may cause an outage'
 
 /**
- * Returns a table of failures, worst first, followed by the fixes with their source lines. Failures with the same
+ * Returns what the failure of each node costs, and a table of failures, worst first, followed by the fixes with their source lines. Failures with the same
  * impact share a row. The text also explains why a failed node's guests may not start elsewhere, and why a broken link
  * costs a node its quorum.
  */
@@ -27,9 +27,9 @@ export function formatFailureAnalysis(
   const { same, pairsLeftOut } = groupNotableFailuresByImpact(all)
   const rows = failureRows(same.flat())
   return [
+    ...formatNodeFailureCosts(all),
     formatTextTable(['result', 'what fails', 'still available', 'failover'], rows, columns),
     ...(all.some(({ outcome }) => outcome === 'no-margin') ? [`${noMarginLegend}\n`] : []),
-    ...formatNodeFailureCosts(all),
     ...(pairsLeftOut === null ? [] : [`${pairsLeftOut}\n`]),
     ...(failoverProblems.length === 0
       ? []
@@ -48,8 +48,8 @@ function isGuestGroup({ group }: GroupCapacityAfterFailure): boolean {
 
 /** If many failures differ only in names, they share a row that shows the first one. */
 function failureRows(all: readonly FailureImpact[]): readonly (readonly (readonly string[])[])[] {
-  const shapeKey = ({ kind, outcome, groups }: FailureImpact) =>
-    JSON.stringify([kind, outcome, groups.filter((group) => !isGuestGroup(group) && group.margin <= 0)])
+  const shapeKey = ({ kind, outcome, isUncertain, groups }: FailureImpact) =>
+    JSON.stringify([kind, outcome, isUncertain, groups.filter((group) => !isGuestGroup(group) && group.margin <= 0)])
   const shapes = groupByKey(all, shapeKey)
   const rowKey = (failure: FailureImpact) =>
     (shapes.get(shapeKey(failure))?.length ?? 0) > maxListed
@@ -67,7 +67,7 @@ function failureRows(all: readonly FailureImpact[]): readonly (readonly (readonl
         : first.groups.map(formatGroup)
     const more = failures.length > maxListed ? [`and ${failures.length - 1} similar`] : []
     return [
-      [outcomeLabels[first.outcome]],
+      [first.isUncertain === true ? 'unknown' : outcomeLabels[first.outcome]],
       [...failures.slice(0, more.length === 0 ? maxListed : 1).map(failureScenarioDisplayName), ...more],
       left.length > 0 ? left : [first.outcome === 'outage' ? 'nothing' : 'nothing stops working'],
       abbreviate(describeFailovers(first)),
@@ -92,7 +92,8 @@ const nodeFailureCosts: Readonly<Record<FailureImpact['outcome'], string>> = {
 function formatNodeFailureCosts(all: readonly FailureImpact[]): readonly string[] {
   const costs = groupByKey(
     all.filter(({ kind }) => kind === 'node'),
-    ({ outcome, restarts }) => {
+    ({ outcome, isUncertain, restarts }) => {
+      if (isUncertain === true) return 'HA restarts its guests, but it is unknown whether another node can run them'
       const lost = Math.max(0, ...restarts.map(({ lossMinutes = 0 }) => lossMinutes))
       const cost =
         nodeFailureCosts[outcome !== 'outage' && restarts.some(({ runs }) => runs === 'yes') ? 'pause' : outcome]
@@ -149,8 +150,7 @@ export function formatGroupCapacityAfterFailure(remainder: GroupCapacityAfterFai
 }
 
 function formatGroup(remainder: GroupCapacityAfterFailure): string {
-  const isLost = remainder.margin < 0 && !doesGroupRecoverAfterFailover(remainder)
-  return `${remainder.group}: ${formatGroupCapacityAfterFailure(remainder)}${isLost ? ' (below minimum)' : ''}`
+  return `${remainder.group}: ${formatGroupCapacityAfterFailure(remainder)}`
 }
 
 function formatSinglePointsOfFailure(fixes: readonly Problem[]): string {

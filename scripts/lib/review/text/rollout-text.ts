@@ -18,10 +18,11 @@ import { formatRoundedSeconds, formatStepNumberRanges, formatStepNumbersAsProse 
 import { describeLabChangeEffect, formatLabChangeHeadline } from '../headline.ts'
 import { createTerminalColorizer, noPaint, type Paint, type TextStyle } from './paint.ts'
 import { formatMargin, formatStepLayout, type RolloutStepTextTable } from './steps-text.ts'
-import { wrapLines } from './wrap-lines.ts'
+import { wrapLines } from '../../wrap-lines.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
 import { describeRolloutSshAccessChanges } from './ssh-access-text.ts'
 import { pluralize } from '../../plural.ts'
+import { mergeSimilarEffects } from '../merge-effects.ts'
 
 export interface RolloutTextOptions {
   /** Width of the terminal, in characters. */
@@ -43,7 +44,13 @@ export function formatRolloutPlan(plan: RolloutPlan, options: RolloutTextOptions
   const paint = createTerminalColorizer(options.colour ?? false)
   const { effects = [], columns } = options
   if (plan.kind === 'refused') return wrapLines(formatRolloutRefusals(plan.refusals, paint), columns)
-  const steps = wrapLines(formatSteps(plan.rollout, options, paint), columns)
+  const described = new Set(
+    mergeSimilarEffects(effects).length > maxEffectLines
+      ? []
+      : effects.flatMap(({ kind, subject }) => (kind === 'guest-created' ? [subject] : [])),
+  )
+  const makes = (plan.rollout.makes ?? []).filter(({ host }) => !described.has(host))
+  const steps = wrapLines(formatSteps({ ...plan.rollout, makes }, options, paint), columns)
   return `${formatChangeEffects(effects, plan.rollout, columns, paint)}${steps}`
 }
 
@@ -214,15 +221,20 @@ function formatSafety(steps: readonly Step[], paint: Paint): string {
   ].join('\n')
 }
 
-/** Reasons that differ only in the host that they start with are listed once. */
+/** Reasons that differ only in the host or part that they start with are listed once. */
 function listOrderReasons(steps: readonly Step[]): readonly string[] {
-  const hosts = new Set(steps.flatMap(({ writes }) => writes.map(({ host }) => host)))
-  const firstWord = (reason: string) => reason.split(' ')[0] ?? ''
-  const groups = groupByKey([...new Set(steps.flatMap((step) => step.because))], (reason) =>
-    hosts.has(firstWord(reason)) ? reason.slice(firstWord(reason).length) : reason,
+  const names = new Set(steps.flatMap(({ part, writes }) => [part, ...writes.map(({ host }) => host)]))
+  const findSubject = (reason: string) => reason.replace(/^the /, '').split(' ')[0] ?? ''
+  const all = [...new Set(steps.flatMap((step) => step.because))]
+  const jumpHosts = all.flatMap(
+    (reason) => /^(.*) are changed last, because quorate/.exec(reason)?.[1]?.split(', ') ?? [],
+  )
+  const groups = groupByKey(
+    all.filter((reason) => !jumpHosts.some((host) => reason.startsWith(`${host} is changed last, because quorate`))),
+    (reason) => (names.has(findSubject(reason)) ? reason.replace(findSubject(reason), '') : reason),
   )
   return [...groups.values()].map(([first = '', ...others]) =>
-    others.length === 0 ? first : `${first}. The same applies to ${others.map(firstWord).join(', ')}`,
+    others.length === 0 ? first : `${first}. The same applies to ${others.map(findSubject).join(', ')}`,
   )
 }
 
@@ -283,7 +295,7 @@ const maxEffectLines = 20
 /** Empty if there are no effects. */
 function formatChangeEffects(all: readonly LabEffect[], rollout: Rollout, columns: number, paint: Paint): string {
   if (all.length === 0) return ''
-  const effects = mergeInterruptions(all)
+  const effects = mergeSimilarEffects(mergeInterruptions(all))
   const headline = wrapLines(paint('bold', formatLabChangeHeadline(all, rollout)), columns)
   const lines = effects.slice(0, maxEffectLines).map((effect) => formatEffect(effect, columns, paint))
   const more = effects.length > maxEffectLines ? [`  … and ${effects.length - maxEffectLines} more (see --json)`] : []

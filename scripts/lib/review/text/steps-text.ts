@@ -5,7 +5,8 @@ import { formatHostList, nonBreakingSpace, type RolloutTableRow } from '../rollo
 import { formatStepNumberRanges } from '../step-numbers.ts'
 import type { Paint, TextStyle } from './paint.ts'
 import { formatTextTable } from './text-table.ts'
-import { visibleWidth, wrapLine } from './wrap-lines.ts'
+import { visibleWidth, wrapLine } from '../../wrap-lines.ts'
+import { pluralize } from '../../plural.ts'
 
 export interface RolloutStepTextTable {
   readonly heads: readonly string[]
@@ -46,7 +47,7 @@ function votesStyle(text: string): TextStyle | null {
 
 /** Omits empty fields, and quorums that keep all their votes. */
 function formatListItem(
-  { steps, part, hosts, acts, interrupts }: RolloutTableRow,
+  { steps, part, hosts, acts, interrupts, fileCount }: RolloutTableRow,
   cells: RolloutStepTextTable['rows'][number],
   columns: number,
   paint: Paint,
@@ -62,10 +63,14 @@ function formatListItem(
   const votes = groups.filter(
     ({ kind, before, during, external }) => kind === 'quorum' && during < before && external === undefined,
   )
+  const summary = fileCount === undefined ? '' : `: ${[pluralize(fileCount, 'file'), ...acts].join(', ')}`
   const lines = [
-    wrapLine(`${paint('bold', `${numbers}: ${part} on ${formatHostList(hosts)}`)} (${time})`, columns, labelWidth),
-    ...field('changes', cells[changesColumn] ?? []),
-    ...field('actions', acts),
+    wrapLine(
+      `${paint('bold', `${numbers}: ${part} on ${formatHostList(hosts)}`)} (${time})${summary}`,
+      columns,
+      labelWidth,
+    ),
+    ...(summary === '' ? [...field('changes', cells[changesColumn] ?? []), ...field('actions', acts)] : []),
     ...field('interrupts', interrupts),
     ...field(
       'votes',

@@ -1,5 +1,5 @@
 /** A plain-text table that fits a given width. Long cells are wrapped and never truncated. */
-import { visibleWidth } from './wrap-lines.ts'
+import { visibleWidth } from '../../wrap-lines.ts'
 
 /** Columns do not shrink below this, even if the table then exceeds the requested width. */
 const minColumnWidth = 12

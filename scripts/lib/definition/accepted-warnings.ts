@@ -1,0 +1,60 @@
+/** Matches `acceptWarnings` in lab.yaml against the lab's warnings. Pure. */
+import { labFile, warningFinding, type Finding } from '../../../renderers/renderer.ts'
+import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
+import { formatUntrustedValueForMessage, sanitizeForDisplay } from './display-value.ts'
+
+export interface WarningAcceptance {
+  readonly rule: string
+  readonly subject: string
+  readonly reason: string
+}
+
+export function acceptsWarning({ rule, subject }: WarningAcceptance, finding: Finding): boolean {
+  if (finding.severity !== 'warning' || finding.rule !== rule || rule === unusedAcceptanceRule) return false
+  const { file, path } = finding.at
+  const location = [toFileSubject(file), ...path].join('.')
+  return subject === finding.subject || subject === file || `${location}.`.startsWith(`${subject}.`)
+}
+
+function toFileSubject(file: string): string {
+  return file.replace(/^(?:(?:guests|nodes|services)\/)?([^/]+)\.yaml$/, '$1')
+}
+
+/** Stops before a position in a list, which changes with other edits. */
+function suggestSubject({ subject, at: { file, path } }: Finding): string {
+  const end = /^(?:guests|nodes)\//.test(file) ? 0 : path.findIndex((step) => typeof step === 'number')
+  return subject ?? [toFileSubject(file), ...path.slice(0, end === -1 ? undefined : end).slice(0, 2)].join('.')
+}
+
+/** The YAML that accepts a warning. */
+export function formatAcceptance(warning: Finding): string {
+  const subject = JSON.stringify(suggestSubject(warning)).replace(/^"([a-z][\w.-]*)"$/, '$1')
+  return `acceptWarnings:\n  - rule: ${warning.rule}\n    subject: ${sanitizeForDisplay(subject)}\n    reason: WHY\n`
+}
+
+/** `warnings` must be all that `check` finds, including the accepted ones. */
+export function findUnusedAcceptances(
+  acceptances: readonly WarningAcceptance[],
+  warnings: readonly Finding[],
+): readonly Finding[] {
+  return acceptances.flatMap((acceptance, index) => {
+    const { rule, subject } = acceptance
+    // Only --daemons runs the checkers.
+    if (rule.startsWith('checker-') || warnings.some((each) => acceptsWarning(acceptance, each))) return []
+    const open = warnings.filter((each) => !acceptances.some((other) => acceptsWarning(other, each)))
+    const rules = open.map((each) => each.rule)
+    const meant = rules.includes(rule) ? rule : closestNameByEditDistance(rule, rules)
+    const similar = open.find((each) => each.rule === meant)
+    return [
+      warningFinding(
+        unusedAcceptanceRule,
+        { file: labFile, path: ['acceptWarnings', index, 'rule'] },
+        `there is no warning ${rule} for ${formatUntrustedValueForMessage(subject)}`,
+        `remove this entry${similar === undefined ? '' : `, or write  rule: ${similar.rule}  and  subject: ${sanitizeForDisplay(suggestSubject(similar))}`}`,
+      ),
+    ]
+  })
+}
+
+/** This warning cannot be accepted itself. */
+export const unusedAcceptanceRule = 'acceptance-unused'

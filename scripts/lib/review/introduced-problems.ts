@@ -1,0 +1,20 @@
+/** Separates the problems that a change introduces from the warnings that the lab already had. Pure. */
+import type { Problem } from '../definition/problem.ts'
+import { groupByKey } from '../rollout/group-by-key.ts'
+
+/** Without its line, which moves with other edits. */
+export type KnownWarning = Pick<Problem, 'rule' | 'file' | 'message'>
+
+export function splitProblemsByAge(
+  problems: readonly Problem[],
+  baseWarnings: readonly KnownWarning[] = [],
+): Readonly<Record<'introduced' | 'older', readonly Problem[]>> {
+  const toKey = ({ rule, file, message }: KnownWarning) => JSON.stringify([rule, file, message])
+  const known = groupByKey(baseWarnings, toKey)
+  const warnings = groupByKey(
+    problems.filter(({ severity }) => severity === 'warning'),
+    toKey,
+  )
+  const older = new Set([...warnings].flatMap(([key, same]) => same.slice(0, known.get(key)?.length ?? 0)))
+  return { introduced: problems.filter((each) => !older.has(each)), older: [...older] }
+}
