@@ -88,7 +88,9 @@ export function nonRedundantNetworkWarnings(network: string, groups: readonly Gr
   const names = groups.map(({ id }) => id)
   const shown = names.length > 3 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ')
   const message = `${shown} depend${names.length === 1 ? 's' : ''} on a single network, "${network}"`
-  return [warningFinding(rule, networkLabPath(network), message, 'add a second network, if the service supports one')]
+  const help =
+    'add a second network, if the service supports one, as corosync does with "links"; otherwise only redundant switches and a bond reduce this risk'
+  return [warningFinding(rule, networkLabPath(network), message, help)]
 }
 
 function physicalNode({ name, guest }: Host): string {

@@ -45,7 +45,7 @@ export function formatLabChangeHeadline(effects: readonly LabEffect[], rollout: 
 function describeGroup(group: readonly LabEffect[]): string {
   const { action, noun, severity } = group[0] as LabEffect
   if (!isSafeText(action) || !isSafeText(noun)) return `Has ${pluralize(group.length, 'other effect')}.`
-  const subjects = [...new Set(group.map(({ subject }) => subject))]
+  const subjects = [...new Set(group.map(({ subject }) => subject.replace(/ via .*/, '')))]
   const seconds = group.reduce((longest, effect) => Math.max(longest, effect.seconds ?? 0), 0)
   const time = severity === 'outage' ? ` (about ${Math.ceil(seconds / 60)} min)` : ` (up to ${seconds} s)`
   const isNamed = subjects.length <= maxNames && subjects.every(isSafeText)
