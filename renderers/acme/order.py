@@ -13,6 +13,8 @@ from pathlib import Path
 
 CONFIG = Path(__file__).resolve().parent
 ORDER_SECONDS = 900
+# Long enough to wait out a DNS provider's rate limit.
+REMOVAL_SECONDS = 420
 # An authority may reject any request's nonce. RFC 8555 tells clients to retry, which dehydrated does not do.
 NONCE_ATTEMPTS = 8
 
@@ -121,7 +123,7 @@ def remove_dns_records(work: Path, dns_hook: list[str] | None) -> None:
         return
     for record in dict.fromkeys(records.read_text().splitlines()):
         try:
-            subprocess.run([*dns_hook, "remove", *record.split()], check=True, timeout=120)
+            subprocess.run([*dns_hook, "remove", *record.split()], check=True, timeout=REMOVAL_SECONDS)
         except (OSError, subprocess.SubprocessError):
             print(f"cannot remove the TXT record {record.split()[0]}", file=sys.stderr)
 

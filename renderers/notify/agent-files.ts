@@ -1,6 +1,9 @@
 /** The files of the program that sends alerts, by name. */
 import alerts from './agent/alerts.py'
+import cephHealth from './agent/ceph_health.py'
 import certificates from './agent/certificates.py'
+import chats from './agent/chats.py'
+import heartbeat from './agent/heartbeat.py'
 import hostFacts from './agent/host-facts.sh'
 import hosts from './agent/hosts.py'
 import ledger from './agent/ledger.py'
@@ -15,7 +18,10 @@ import votes from './agent/votes.py'
 
 export const agentFiles: Readonly<Record<string, string>> = {
   'alerts.py': alerts.text,
+  'ceph_health.py': cephHealth.text,
   'certificates.py': certificates.text,
+  'chats.py': chats.text,
+  'heartbeat.py': heartbeat.text,
   'host-facts.sh': hostFacts.text,
   'hosts.py': hosts.text,
   'ledger.py': ledger.text,

@@ -17,12 +17,13 @@ export function renderNotifyParts(node: string, settings: NotifySettings): reado
   return [
     senderPart(settings),
     ...(Object.keys(settings.peers).length === 0 ? [] : [exchangePart(settings)]),
-    ...(settings.deploysHealthCheck ? [healthPart(node)] : []),
+    ...(settings.deploysHealthCheck ? [healthPart(node, settings)] : []),
   ]
 }
 
-function healthPart(node: string): Part {
-  const part = renderHealthCheckPart('notify.health', node, { backups: null, guests: [] }, origin)
+function healthPart(node: string, { ceph }: NotifySettings): Part {
+  const targets = { backups: null, guests: [], ...(ceph === undefined ? {} : { ceph }) }
+  const part = renderHealthCheckPart('notify.health', node, targets, origin)
   return { ...part, needs: { packages: python, directories: [] } }
 }
 

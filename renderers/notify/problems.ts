@@ -5,33 +5,40 @@ import {
   serviceDefinition,
   warningFinding,
   type Finding,
-  type Host,
   type Lab,
   type LabPath,
 } from '../renderer.ts'
-import {
-  listNotifyTargets,
-  type HttpTarget,
-  type MailTarget,
-  type NotifyTarget,
-} from '../shared/model/notify-targets.ts'
+import { listMessageTargets } from '../shared/health/alert-targets.ts'
+import { detectChatWebhook, hasSecretInUrl } from '../shared/health/webhook-url.ts'
+import type { HttpTarget, MailTarget, NotifyTarget } from '../shared/model/notify-targets.ts'
+import { checkTargetsOutsideLab } from './inside-lab.ts'
 import type { NotifyService } from './schema.ts'
 
 type Locate = (...path: readonly string[]) => LabPath
 
 export function validateNotifyTargets(lab: Lab): readonly Finding[] {
-  const service = serviceDefinition<NotifyService>(lab, 'notify') ?? {}
-  return Object.entries(listNotifyTargets(lab)).flatMap(([name, target]) => {
+  const service = serviceDefinition<NotifyService>(lab, 'notify')
+  if (service === null) return []
+  const targets = listMessageTargets(lab)
+  if (targets.length === 0) {
+    const message = 'a heartbeat receives no alerts, so the nodes report no problem while one of them runs'
+    const help = 'add a target with email, ntfy, discord, slack or webhook'
+    return [{ ...warningFinding('nobody-is-told', { file: labFile, path: ['notify'] }, message, help), onKey: true }]
+  }
+  const findings = targets.flatMap(([name, target]) => {
+    if (target.kind !== 'email' && target.kind !== 'ntfy' && target.kind !== 'webhook') return []
     const at: Locate = (...path) => ({ file: labFile, path: ['notify', name, target.kind, ...path] })
     const { email, ntfy, webhook } = service[name] ?? {}
-    const errors = [
+    return [
       ...(target.kind === 'email'
         ? checkMailServer(target, email?.starttls, at)
         : checkUrl(name, target, (ntfy ?? webhook)?.secretUrl === true, at)),
       ...checkCaFile(lab, target, (email ?? ntfy ?? webhook)?.caFile, at),
     ]
-    return errors.length > 0 ? errors : checkTargetOutsideLab(lab, name, target, at)
   })
+  return findings.some(({ severity }) => severity === 'error')
+    ? findings
+    : [...findings, ...checkTargetsOutsideLab(lab)]
 }
 
 function checkMailServer({ port, tls }: MailTarget, starttls: boolean | undefined, at: Locate): readonly Finding[] {
@@ -57,6 +64,15 @@ function checkUrl(name: string, { url, secrets }: HttpTarget, isSecret: boolean,
     const help = 'write it like https://alerts.example.com/lab, with an IPv6 address in brackets'
     return [keyErrorFinding('notify-url', at(), `the URL of "${name}" is not valid`, help)]
   }
+  if (hasSecretInUrl(url)) {
+    const chat = detectChatWebhook(url)
+    const message = `the URL of "${name}" seems to contain a secret, which anyone who can read the lab would see`
+    const help =
+      chat === null
+        ? `remove "url", ${useSecret}`
+        : `write  ${name}: { ${chat}: {} }  and store the URL as the secret notify.${name}.url; for another kind of server, replace "url" with  secretUrl: true`
+    return [{ ...warningFinding('secret-in-url', at(), message, help), onKey: true }]
+  }
   if (!url.startsWith('http:') || !secrets.includes('token')) return []
   return [
     warningFinding('notify-plain-token', at('token'), 'with http://, the token is sent unencrypted', 'use https://'),
@@ -68,25 +84,4 @@ function checkCaFile(lab: Lab, { ca }: NotifyTarget, path: string | undefined, a
   const problem = Object.hasOwn(lab.files, path) ? 'contains no certificate' : 'does not exist'
   const help = `save the authority's certificate in PEM format as lab/files/${path}`
   return [errorFinding('notify-ca', at('caFile'), `lab/files/${path} ${problem}`, help)]
-}
-
-function checkTargetOutsideLab(lab: Lab, name: string, target: NotifyTarget, at: Locate): readonly Finding[] {
-  const server = findServerName(target)
-  const host = Object.values(lab.hosts).find((candidate) => isNameOfHost(lab, candidate, server))
-  if (host === undefined) return []
-  const message = `"${name}" is on ${host.name}, so alerts cannot reach it while ${host.guest?.node ?? host.name} is down`
-  const help = 'have at least one target outside the lab'
-  return [{ ...warningFinding('notify-inside-lab', at(), message, help), onKey: true }]
-}
-
-function findServerName(target: NotifyTarget): string {
-  if (target.kind === 'email') return target.host.toLowerCase()
-  return target.url === null ? '' : new URL(target.url).hostname.replace(/^\[(.*)\]$/, '$1')
-}
-
-function isNameOfHost({ domain }: Lab, { name, addresses }: Host, server: string): boolean {
-  const attachments = Object.values(addresses)
-  const names =
-    domain === null ? [] : [`${name}.${domain}`, ...attachments.map(({ network }) => `${name}.${network}.${domain}`)]
-  return [name, ...names].includes(server) || attachments.some((each) => each.addresses.some(({ ip }) => ip === server))
 }

@@ -15,6 +15,9 @@ export type NotifyService = {
       readonly token?: boolean
       readonly caFile?: string
     }
+    readonly discord?: {}
+    readonly slack?: {}
+    readonly heartbeat?: {}
     readonly webhook?: {
       readonly url?: string
       readonly secretUrl?: boolean

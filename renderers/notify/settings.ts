@@ -1,9 +1,17 @@
-import { isManagedHost, listNodes, runsProxmox, type Host, type Lab, type PerHost } from '../renderer.ts'
+import {
+  isManagedHost,
+  listNodes,
+  runsProxmox,
+  serviceDefinition,
+  type Host,
+  type Lab,
+  type PerHost,
+} from '../renderer.ts'
 import { acmeCertificate } from '../shared/certificates/acme-certificates.ts'
 import { acmeCertificateUses } from '../shared/certificates/certificate-uses.ts'
 import { haproxyTlsListeners } from '../shared/certificates/haproxy-listeners.ts'
-import { isWatchedByProxmoxService } from '../shared/health/health-check.ts'
-import { listNotifyTargets, type NotifyTarget } from '../shared/model/notify-targets.ts'
+import { isWatchedByProxmoxService, type BackupAndReplicationTargets } from '../shared/health/health-check.ts'
+import { listAlertTargets, type AlertTarget } from '../shared/health/alert-targets.ts'
 import {
   exchangePort,
   listCorosyncNetworks,
@@ -13,10 +21,10 @@ import {
 } from './exchange.ts'
 
 /** The agent reads these settings as they are, from settings.json. */
-export type NotifySettings = {
+export type NotifySettings = Pick<BackupAndReplicationTargets, 'ceph'> & {
   readonly lab: string
   readonly node: string
-  readonly targets: Readonly<Record<string, NotifyTarget>>
+  readonly targets: Readonly<Record<string, AlertTarget>>
   /** Whether the node may be in a corosync cluster. A Proxmox VE node may be in one that the lab does not describe. */
   readonly clustered: boolean
   /** Whether this service deploys the health check, because the proxmox service does not. */
@@ -25,6 +33,8 @@ export type NotifySettings = {
   /** The other nodes that share a network with this one. */
   readonly peers: PerHost<readonly ExchangeRoute[]>
   readonly nodes: readonly string[]
+  /** The nodes that belong in the cluster, whether or not corosync currently lists them. */
+  readonly voters: readonly string[]
   /** All guests, because any of them may migrate to this node. */
   readonly guests: PerHost<WatchedGuest>
   /** The ACME certificates that each host orders. */
@@ -51,16 +61,20 @@ type WatchedListener = {
 }
 
 export function notifySettingsByHost(lab: Lab): PerHost<NotifySettings> {
-  const targets = listNotifyTargets(lab)
+  const targets = listAlertTargets(lab)
   if (Object.keys(targets).length === 0) return {}
   const nodes = listNodes(lab)
   const [links, networks] = [listCorosyncNetworks(lab), listExchangeNetworks(lab)]
   const isWatched = isWatchedByProxmoxService(lab)
+  const hasLink = (node: Host): boolean => links.some((network) => Object.hasOwn(node.addresses, network))
+  const ceph = serviceDefinition<{ readonly acceptedChecks?: readonly string[] }>(lab, 'ceph')
   const shared = {
     lab: lab.name,
     targets,
     port: exchangePort,
     nodes: nodes.map(({ name }) => name),
+    voters: nodes.filter(links.length === 0 ? runsProxmox : hasLink).map(({ name }) => name),
+    ...(ceph === null ? {} : { ceph: { acceptedChecks: ceph.acceptedChecks ?? [] } }),
     guests: listGuests(lab),
     orders: listOrders(lab),
     sockets: listListeners(lab, () => true).map(({ socket }) => socket),
@@ -68,7 +82,7 @@ export function notifySettingsByHost(lab: Lab): PerHost<NotifySettings> {
   const nodeSettings = (node: Host): NotifySettings => ({
     ...shared,
     node: node.name,
-    clustered: runsProxmox(node) || links.some((network) => Object.hasOwn(node.addresses, network)),
+    clustered: runsProxmox(node) || hasLink(node),
     deploysHealthCheck: !(isWatched && runsProxmox(node)),
     peers: Object.fromEntries(
       nodes

@@ -2,6 +2,7 @@
 import {
   defaultDebianRelease,
   listNodes,
+  serviceDefinition,
   template,
   type FileContent,
   type Host,
@@ -10,20 +11,18 @@ import {
   type LabPath,
   type ManagedFile,
 } from '../renderer.ts'
-import {
-  listNotifyTargets,
-  notifySecretPlaceholder,
-  type HttpTarget,
-  type MailTarget,
-  type NotifyTarget,
-} from '../shared/model/notify-targets.ts'
+import { listMessageTargets, type AlertTarget } from '../shared/health/alert-targets.ts'
+import { notifySecretPlaceholder, type HttpTarget, type MailTarget } from '../shared/model/notify-targets.ts'
+import { buildChatConfig } from './chat-receivers.ts'
 import configTemplate from './lab-targets.yml.njk'
 import { alertmanagerConfigPath } from './paths.ts'
 
 export type LabTargetsReceiver = {
   readonly kind: 'notify'
-  readonly targets: Readonly<Record<string, NotifyTarget>>
+  readonly targets: Readonly<Record<string, AlertTarget>>
   readonly nodes: readonly string[]
+  /** Set if the lab has Ceph, whose alerts the nodes send. */
+  readonly ceph?: true
 }
 
 /** Makes ntfy show the alerts' summaries instead of Alertmanager's JSON. */
@@ -34,17 +33,22 @@ const ntfyQuery = `?${new URLSearchParams({
 }).toString()}`
 
 export function buildLabTargetsReceiver(lab: Lab, server: Host): LabTargetsReceiver {
-  const targets = Object.entries(listNotifyTargets(lab)).filter(([, target]) => canUseTarget(server, target))
-  return { kind: 'notify', targets: Object.fromEntries(targets), nodes: listNodes(lab).map(({ name }) => name) }
+  const targets = listMessageTargets(lab).filter(([, target]) => canUseTarget(server, target))
+  return {
+    kind: 'notify',
+    targets: Object.fromEntries(targets),
+    nodes: listNodes(lab).map(({ name }) => name),
+    ...(serviceDefinition(lab, 'ceph') === null ? {} : { ceph: true }),
+  }
 }
 
 /** Alertmanager 0.25 cannot read a URL from a file, and shows the URLs of its configuration on its status page. */
-export function canUseTarget({ debian = defaultDebianRelease }: Host, { secrets }: NotifyTarget): boolean {
+export function canUseTarget({ debian = defaultDebianRelease }: Host, { secrets }: AlertTarget): boolean {
   return debian > 12 || !secrets.includes('url')
 }
 
 export function renderLabTargetsFiles(
-  { targets, nodes }: LabTargetsReceiver,
+  { targets, nodes, ceph }: LabTargetsReceiver,
   from: readonly LabPath[],
   onChange: HostEffect,
 ): readonly ManagedFile[] {
@@ -56,8 +60,17 @@ export function renderLabTargetsFiles(
   const values = {
     emails: entries.flatMap(([name, target]) => (target.kind === 'email' ? emailValues(name, target) : [])),
     webhooks: JSON.stringify(
-      entries.flatMap(([name, target]) => (target.kind === 'email' ? [] : webhookConfig(name, target))),
+      entries.flatMap(([name, target]) =>
+        target.kind === 'ntfy' || target.kind === 'webhook' ? webhookConfig(name, target) : [],
+      ),
     ),
+    chats: (['discord', 'slack'] as const).flatMap((kind) => {
+      const configs = entries.flatMap(([name, target]) =>
+        target.kind === kind ? buildChatConfig(kind, targetFile(name, 'url')) : [],
+      )
+      return configs.length === 0 ? [] : `${kind}_configs: ${JSON.stringify(configs)}`
+    }),
+    hasCeph: ceph === true,
     nodes: JSON.stringify(nodes.join('|')),
   }
   return [

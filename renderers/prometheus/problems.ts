@@ -16,7 +16,9 @@ import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unkn
 import { reservedAlertNames } from './alerts.ts'
 import { findPromqlError } from './promql-check.ts'
 import { hostIpInMonitoringNetwork, hostsWithMonitoringAddress, type ScrapeJobDefinition } from './service.ts'
-import { listNotifyTargets } from '../shared/model/notify-targets.ts'
+import { listMessageTargets } from '../shared/health/alert-targets.ts'
+import { hasSecretInUrl } from '../shared/health/webhook-url.ts'
+import { checkAlertSources } from './alert-source-problems.ts'
 import { canUseTarget } from './lab-targets.ts'
 import { hasAlertmanager, prometheusSettingsByHost } from './settings.ts'
 import type { PrometheusService } from './schema.ts'
@@ -37,6 +39,7 @@ export function validatePrometheusService(lab: Lab): readonly Finding[] {
     ...Object.entries(service.targets ?? {}).flatMap(([name, job]) => jobProblems(name, job)),
     ...checkDuplicateTargets(lab, service),
     ...checkRules(service),
+    ...(unknown.length === 0 ? checkAlertSources(lab, service) : []),
     ...(service.alertmanager === undefined && hasAlertmanager(lab, service)
       ? checkLabTargets(lab, service)
       : checkReceiver(service)),
@@ -198,13 +201,15 @@ function checkRules(service: PrometheusService): readonly Finding[] {
 
 function checkLabTargets(lab: Lab, service: PrometheusService): readonly Finding[] {
   const servers = hostsWithMonitoringAddress(lab, service, service.servers)
-  return Object.entries(listNotifyTargets(lab)).flatMap(([name, target]) => {
+  return listMessageTargets(lab).flatMap(([name, target]) => {
     const server = servers.find((host) => !canUseTarget(host, target))
     if (server === undefined) return []
+    const alternative =
+      target.kind === 'discord' || target.kind === 'slack'
+        ? 'give it its own target under "alertmanager"'
+        : 'use url and token'
     const message = `Alertmanager on ${server.name} does not send to "${name}", because Debian 12's version would reveal the secret URL`
-    return [
-      warningFinding('secret-url-unused', labPath('servers'), message, 'run it on Debian 13, or use url and token'),
-    ]
+    return [warningFinding('secret-url-unused', labPath('servers'), message, `run it on Debian 13, or ${alternative}`)]
   })
 }
 
@@ -216,7 +221,13 @@ function checkReceiver({ alertmanager }: PrometheusService): readonly Finding[] 
     ]
   }
   const url = alertmanager.webhook?.url ?? ''
-  if (!/^https?:\/\/[^/?#]*@/.test(url)) return []
+  if (!/^https?:\/\/[^/?#]*@/.test(url)) {
+    if (!hasSecretInUrl(url)) return []
+    const message = 'the URL seems to contain a secret, which anyone who can read the lab would see'
+    const help =
+      'remove "alertmanager", and add the target to "notify" in lab.yaml, as discord, slack or a webhook with secretUrl'
+    return [{ ...warningFinding('secret-in-url', labPath('alertmanager', 'webhook'), message, help), onKey: true }]
+  }
   // The error points at the YAML key, because the value contains credentials and would be printed in logs and on
   // GitHub.
   return [

@@ -17,6 +17,9 @@ lab.yaml:
     relay: { email: { to: [anna@example.com], from: lab@example.com, server: 'mail.example.com:465', user: anna } }
     phone: { ntfy: { url: https://ntfy.example.com/lab, secretUrl: false, token: true, caFile: root.pem } }
     chat: { webhook: { url: https://chat.example.com/lab, secretUrl: false, token: true, caFile: root.pem } }
+    friends: { discord: {} }
+    team: { slack: {} }
+    alive: { heartbeat: {} }
 networks.yaml: { lan: { carrier: physical, subnets: [192.0.2.0/24] } }
 nodes/n1.yaml:
   id: 1

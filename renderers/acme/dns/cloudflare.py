@@ -4,6 +4,7 @@ import functools
 import http.client
 import json
 import re
+import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -12,6 +13,8 @@ from lookup import DnsError, find_public_alias, find_zone, list_parents, normali
 
 RECORD_EXISTS = {81057, 81058}
 RECORD_IS_MISSING = {81044}
+# Cloudflare blocks a token for five minutes once it exceeds the rate limit. An order may take 15 minutes.
+MAX_WAIT_SECONDS = 330
 
 
 class Provider:
@@ -20,6 +23,7 @@ class Provider:
             raise DnsError(f"the secret {settings['secret']} must be only the API token, without spaces")
         self.api = settings["api"].rstrip("/")
         self.token = token
+        self.waited = 0
 
     def find_alias(self, name):
         if self.find_zone(name) is None:
@@ -67,7 +71,7 @@ class Provider:
         data = None if body is None else json.dumps(body).encode()
         request = urllib.request.Request(url, data, {"Content-Type": "application/json"}, method=method)
         request.add_unredirected_header("Authorization", f"Bearer {self.token}")
-        status, text = send(request)
+        status, text = self.send_with_retries(request)
         try:
             reply = json.loads(text)
             errors = reply.get("errors") or []
@@ -78,6 +82,18 @@ class Provider:
             reason = text.replace(self.token, "[secret]")[:200]
         raise DnsError(f"Cloudflare answered {method} {path} with HTTP {status}: {reason}")
 
+    def send_with_retries(self, request):
+        """Repeats a request after HTTP 429. All requests of one run share the time limit."""
+        backoff = 1
+        while True:
+            status, text, retry_after = send(request)
+            pause = max(backoff, int(retry_after) if re.fullmatch(r"[0-9]{1,9}", retry_after) else 0)
+            if status != 429 or self.waited + pause > MAX_WAIT_SECONDS:
+                return status, text
+            time.sleep(pause)
+            self.waited += pause
+            backoff = min(2 * backoff, 30)
+
 
 def send(request):
     try:
@@ -86,6 +102,6 @@ def send(request):
         except urllib.error.HTTPError as error:
             response = error
         with response:
-            return response.status, response.read().decode(errors="replace")
+            return response.status, response.read().decode(errors="replace"), response.headers.get("Retry-After", "").strip()
     except (OSError, http.client.HTTPException) as error:
         raise DnsError(f"cannot reach {request.host}: {getattr(error, 'reason', error)}") from None

@@ -14,6 +14,8 @@ def update_alerts(node, book, reports, now):
     problems = {}
     for report in reports:
         for key, problem in report["problems"].items():
+            if problem.get("unlessChecked") and any(problem["scope"] in other["checked"] for other in reports):
+                continue
             if key not in problems or problem["due"]:
                 problems[key] = problem
     join_open_alerts(book, problems)
@@ -91,5 +93,6 @@ def create_entry(problem):
 
 
 def create_message(node, text, now):
-    destinations = [f"{name} {recipient}" for name, target in node.settings["targets"].items() for recipient in target.get("to", [""])]
+    targets = {name: target for name, target in node.settings["targets"].items() if target["kind"] != "heartbeat"}
+    destinations = [f"{name} {recipient}" for name, target in targets.items() for recipient in target.get("to", [""])]
     return {"time": now, "node": node.name, "text": text, "to": destinations, "delivered": {}}

@@ -7,7 +7,7 @@ import textwrap
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from node import DAY, run
+from node import DAY, UNREADABLE_GRACE, run
 
 # ACME certificates are renewed when about a third of their lifetime is left.
 MIN_SHARE_LEFT = 0.25
@@ -22,6 +22,10 @@ def check_listeners(node, findings):
         place, scope = listener["socket"], f"listener {listener['socket']}"
         if certificate and check_expiry(findings, listener["certificate"], place, scope, certificate, listener["acme"]):
             findings.mark_checked(scope)
+        # An ACME certificate is also read on the host that orders it.
+        elif not listener["acme"]:
+            text = f"the expiry of the certificate {listener['certificate']} is unknown: no node can read it at {place}. Check that HAProxy runs, and that a node may connect"
+            findings.add("unknown", scope, scope, text, needs=place, grace=UNREADABLE_GRACE, unlessChecked=True)
 
 
 def fetch_certificate(listener):

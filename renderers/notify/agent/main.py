@@ -13,6 +13,7 @@ import random
 import socket
 import sys
 import time
+import traceback
 import uuid
 
 import ledger
@@ -20,6 +21,7 @@ import outbox
 import peers
 from alerts import update_alerts
 from certificates import check_listeners
+from heartbeat import describe_failed_heartbeats, send_heartbeats
 from hosts import check_hosts
 from node import MINUTE, RUNTIME, Findings, Node
 from report import build_report
@@ -27,12 +29,21 @@ from troubles import check_health
 
 # After a boot, the ledger is outdated until another node can be reached.
 BOOT_WAIT = 3 * MINUTE
+MAX_REJECTIONS_SHOWN = 10
 
 
 def check(node):
     findings = Findings(time.time())
-    for run_check in check_health, check_hosts, check_listeners:
-        run_check(node, findings)
+    for subject, run_check in ("guests and disks", check_health), ("hosts", check_hosts), ("TLS listeners", check_listeners):
+        scope, checked = f"check of {subject} on {node.name}", dict(findings.checked)
+        try:
+            run_check(node, findings)
+            findings.mark_checked(scope)
+        except Exception as error:
+            # The other checks still run, and this one resolves nothing.
+            traceback.print_exc()
+            findings.checked = checked
+            findings.add("unknown", scope, scope, f"the {scope} has failed: {error!r}", needs=node.name, grace=14 * MINUTE)
     node.save("checks", vars(findings))
 
 
@@ -47,6 +58,7 @@ def send(node):
             if send_unless_claimed(node, report):
                 break
             time.sleep(random.uniform(0.2, 2))
+    send_heartbeats(node, [reply["report"] for reply in replies.values() if reply["report"]])
     write_status(node, report, replies)
 
 
@@ -83,6 +95,11 @@ def write_status(node, report, replies):
         f'alerts cannot be sent to "{target}" ({len(waiting[target])} waiting): {failure["words"]}; test it with "quorate notify --apply"'
         for target, failure in failures.items()
     ]
+    lines += [
+        f'"{each["target"]}" rejected the message "{each["title"]}": {each["words"]}; it is offered again every hour'
+        for each in outbox.prune_rejections(node, waiting)[-MAX_REJECTIONS_SHOWN:]
+    ]
+    lines += describe_failed_heartbeats(node)
     if report["quorum"] and report["time"] - report["started"] >= BOOT_WAIT:
         silent = [name for name in node.settings["peers"] if name not in replies and f"node-lost {name}" not in report["problems"]]
         lines += [f"{name} does not answer on TCP port {node.settings['port']}, so alerts may be sent twice; check its firewall and quorate-notify.socket" for name in silent]
@@ -102,7 +119,7 @@ def test(node):
     message = outbox.create_message(node, uuid.uuid4().hex, "test", "test", f"Test message from {node.name}", content)
     targets = node.settings["targets"]
     attempts = outbox.send_all(node, {name: [(message, target.get("to", [""]))] for name, target in targets.items()})
-    results = {name: {"sent": accepted == recipients, "reply": words} for name, _, recipients, accepted, words in attempts}
+    results = {name: {"sent": accepted == recipients, "reply": words} for name, _, recipients, accepted, words, _ in attempts}
     print(json.dumps([{"target": name, "kind": target["kind"], **results[name]} for name, target in targets.items()]))
 
 

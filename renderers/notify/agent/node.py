@@ -8,6 +8,8 @@ CONFIG = "/etc/quorate/notify"
 RUNTIME = "/run/quorate-notify"
 STATE = "/var/lib/quorate-notify"
 MINUTE, HOUR, DAY = 60, 3600, 86400
+# How long a host or certificate may be unreadable, for example during a reboot or a restore.
+UNREADABLE_GRACE = 30 * MINUTE
 
 
 class Node:
@@ -73,6 +75,7 @@ class Findings:
         grace: the seconds for which the problem must last before it is sent.
         event: problems with the same kind and event share one alert, such as one certificate on three hosts.
         needs: the host or listener whose removal from the lab ends the problem.
+        unlessChecked: the problem does not count if another node could check its scope.
         """
         problem = {"kind": kind, "scope": scope, "text": one_line(text), "time": self.time}
         self.problems[f"{kind} {subject}"] = {**problem, "grace": 0, "event": "", "needs": "", **details}

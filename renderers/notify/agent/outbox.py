@@ -8,11 +8,13 @@ import time
 
 import ledger
 import targets
-from node import CONFIG, MINUTE, one_line
+from node import CONFIG, HOUR, MINUTE, one_line
 
 # A server that answers very slowly never reaches the timeout of a single read.
 DEADLINE = 60
 MAX_RETRY_PAUSE = 15 * MINUTE
+# A rejected message is kept, because the cause may be a filter that is fixed later.
+REJECTION_PAUSE = HOUR
 
 
 def list_undelivered(node, book):
@@ -21,7 +23,8 @@ def list_undelivered(node, book):
     stored = [(alert[status]["time"], status, name) for name, alert in book["alerts"].items() for status in ("firing", "resolved") if status in alert]
     for _, status, name in sorted(stored):
         alert = book["alerts"][name]
-        remaining = set(alert[status]["to"]) - set(alert[status]["delivered"])
+        # A rejected alert must not arrive after its recovery.
+        remaining = set(alert[status]["to"]) - set(alert[status]["delivered"]) - set(alert.get("resolved", {}).get("delivered", ()))
         if not remaining or is_reported_by_majority(alert, book):
             continue
         for target, settings in node.settings["targets"].items():
@@ -54,13 +57,38 @@ def create_message(node, name, status, kind, summary, content):
 
 
 def select_ready(node, waiting, now):
-    """Leaves out targets that have just failed, unless their settings or secrets have changed since."""
-    failures = node.load("failures")
-    return {
-        target: messages
-        for target, messages in waiting.items()
-        if target not in failures or now >= failures[target]["retry"] or failures[target]["settings"] != describe_settings(node, target)
-    }
+    """Leaves out messages that were just rejected, and targets whose waiting recipients have all just failed."""
+    failures, rejections = node.load("failures"), node.load("rejections")
+    ready = {}
+    for target, all_messages in waiting.items():
+        settings = describe_settings(node, target)
+        messages = [each for each in all_messages if not is_paused(rejections.get(rejection_key(target, each[0])), settings, now)]
+        paused = failures[target].get("recipients", []) if is_paused(failures.get(target), settings, now) else []
+        if any(recipient not in paused for _, recipients in messages for recipient in recipients):
+            ready[target] = messages
+    return ready
+
+
+def is_paused(failure, settings, now):
+    """A change to the target's settings or secrets ends the pause."""
+    return failure is not None and now < failure["retry"] and failure["settings"] == settings
+
+
+def rejection_key(target, message):
+    return f"{target} {message['id']} {message['status']}"
+
+
+def prune_rejections(node, waiting):
+    """Returns the rejections of the messages that still wait, and deletes the others."""
+    keys = {rejection_key(target, message) for target, messages in waiting.items() for message, _ in messages}
+    rejections = {key: rejection for key, rejection in node.load("rejections").items() if key in keys}
+    node.save("rejections", rejections)
+    return list(rejections.values())
+
+
+def record_rejection(node, target, message, words):
+    rejection = {"target": target, "title": message["title"], "words": words, "retry": time.time() + REJECTION_PAUSE, "settings": describe_settings(node, target)}
+    node.save("rejections", {**node.load("rejections"), rejection_key(target, message): rejection})
 
 
 def describe_settings(node, target):
@@ -71,9 +99,12 @@ def describe_settings(node, target):
 def deliver(node, waiting, on_delivered):
     """Records each delivery at once, so that little is repeated if this node fails in between."""
     errors = {}
-    for target, message, recipients, accepted, words in send_all(node, waiting):
-        if len(accepted) < len(recipients):
-            errors[target] = words
+    for target, message, recipients, accepted, words, is_rejected in send_all(node, waiting):
+        if is_rejected:
+            record_rejection(node, target, message, words)
+        elif len(accepted) < len(recipients):
+            failed = {*errors.get(target, {}).get("recipients", ()), *recipients} - set(accepted)
+            errors[target] = {"words": words, "recipients": sorted(failed)}
         if accepted:
             with ledger.edit(node) as book:
                 if message["id"] in book["alerts"]:
@@ -84,7 +115,7 @@ def deliver(node, waiting, on_delivered):
 
 
 def send_all(node, waiting):
-    """Yields (target, message, recipients, accepted recipients, the server's words) for each attempt."""
+    """Yields (target, message, recipients, accepted recipients, the server's words, whether it rejected the message) for each attempt."""
     results = queue.Queue()
     end = time.monotonic() + DEADLINE
     for target, messages in waiting.items():
@@ -94,7 +125,9 @@ def send_all(node, waiting):
         try:
             target, *result = results.get(timeout=max(0, end - time.monotonic()))
         except queue.Empty:
-            yield from ((target, *waiting[target][0], [], f"no complete answer within {DEADLINE} s") for target in running)
+            for target in running:
+                recipients = node.settings["targets"][target].get("to", [""])
+                yield target, waiting[target][0][0], recipients, [], f"no complete answer within {DEADLINE} s", False
             return
         if result:
             yield target, *result
@@ -103,21 +136,22 @@ def send_all(node, waiting):
 
 
 def send_in_order(node, target, messages, results, end):
-    """A recipient that has failed gets no later message, so that a recovery never arrives before its alert."""
+    """A recipient that has failed gets no later message, so that a recovery never arrives before its alert. A rejection holds nothing back."""
     failed = set()
     for message, all_recipients in messages:
         recipients = [recipient for recipient in all_recipients if recipient not in failed]
         if recipients and time.monotonic() < end - 2 * targets.TIMEOUT:
-            accepted, words = targets.send(node, target, message, recipients)
-            failed |= set(recipients) - set(accepted)
-            results.put((target, message, recipients, accepted, words))
+            accepted, words, is_rejected = targets.send(node, target, message, recipients)
+            if not is_rejected:
+                failed |= set(recipients) - set(accepted)
+            results.put((target, message, recipients, accepted, words, is_rejected))
     results.put((target,))
 
 
 def record_failures(node, tried, errors):
     earlier = node.load("failures")
     failures = {target: failure for target, failure in earlier.items() if target not in tried}
-    for target, words in errors.items():
+    for target, error in errors.items():
         pause = min(2 * earlier[target]["pause"], MAX_RETRY_PAUSE) if target in earlier else MINUTE
-        failures[target] = {"words": words, "pause": pause, "retry": time.time() + pause, "settings": describe_settings(node, target)}
+        failures[target] = {**error, "pause": pause, "retry": time.time() + pause, "settings": describe_settings(node, target)}
     node.save("failures", failures)

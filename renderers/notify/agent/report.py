@@ -26,7 +26,7 @@ def build_report(node, now):
         problem["since"] = min(earlier.get(key, {}).get("since", now), problem["time"])
         has_lasted = problem["time"] - problem["since"] >= find_grace(problem, boot, now)
         problem["due"] = has_lasted and not problem.get("early") and not is_caused_by_lost_node(problem, boot, has_quorum, now)
-    report = {"time": now, "started": boot["started"], "checksTime": checks_time, "quorum": has_quorum}
+    report = {"time": now, "started": boot["started"], "checksTime": checks_time, "quorum": has_quorum, "heartbeats": node.load("heartbeats")}
     return {**report, "problems": findings.problems, "checked": findings.checked}
 
 
@@ -55,7 +55,7 @@ def is_in_maintenance(node):
 
 
 def find_grace(problem, boot, now):
-    is_affected = problem["kind"] in (*VOTE_KINDS, "copy-old", "unknown")
+    is_affected = problem["kind"] in (*VOTE_KINDS, "copy-old", "unknown") or (problem["kind"] == "ceph" and problem["grace"] > 0)
     return max(problem["grace"], MAINTENANCE_GRACE) if is_affected and now - boot["maintenance"] < 2 * MINUTE else problem["grace"]
 
 

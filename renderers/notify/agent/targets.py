@@ -1,4 +1,4 @@
-"""Sends one message by e-mail, to ntfy or to a webhook."""
+"""Sends one message by e-mail, to ntfy, a chat or a webhook, or requests a heartbeat URL."""
 import base64
 import contextlib
 import email.header
@@ -11,31 +11,40 @@ import ssl
 import time
 import urllib.parse
 
+from chats import format_discord, format_slack
 from node import CONFIG, one_line
 
 TIMEOUT = 15
 # ntfy turns a longer message into an attachment.
 MAX_NTFY_BYTES = 4000
+# These statuses are about the message. Any other failure would hit the next message too.
+REJECTING_STATUSES = (400, 406, 413, 415, 422, 431, 451)
 
 
 class Refusal(Exception):
     pass
 
 
+class Rejection(Refusal):
+    """The server works, but does not accept this message."""
+
+
 def send(node, name, message, recipients):
-    """Returns the recipients that have the message, and the server's words. The recipient of a URL is the empty text."""
+    """Returns the recipients that have the message, the server's words, and whether it was a Rejection. The recipient of a URL is the empty text."""
     target = node.settings["targets"][name]
     secrets = {key: node.read(f"{CONFIG}/secrets/{name}.{key}").rstrip("\n") for key in target["secrets"]}
+    is_rejected = False
     try:
         accepted, words = (send_mail if target["kind"] == "email" else send_request)(target, secrets, message, recipients)
     except smtplib.SMTPResponseException as error:
         accepted, words = [], format_reply(error.smtp_code, error.smtp_error)
     except (OSError, Refusal) as error:
         accepted, words = [], str(error) or type(error).__name__
+        is_rejected = isinstance(error, Rejection)
     except (ValueError, http.client.HTTPException) as error:
         # The text of these errors may quote a part of a secret.
         accepted, words = [], f"the URL, a secret or the server's reply is not valid ({type(error).__name__})"
-    return accepted, one_line(redact(words, target, secrets), 300)
+    return accepted, one_line(redact(words, target, secrets), 300), is_rejected
 
 
 def redact(words, target, secrets):
@@ -76,7 +85,10 @@ def send_mail(target, secrets, message, recipients):
         accepted = [recipient for recipient, (code, _) in replies.items() if code in (250, 251)]
         words = [f"{recipient}: {format_reply(*reply)}" for recipient, reply in replies.items() if recipient not in accepted]
         if accepted:
-            words.append(require_reply(server.data(format_mail(target, message)), 250))
+            reply = server.data(format_mail(target, message))
+            if reply[0] >= 500:
+                raise Rejection(format_reply(*reply))
+            words.append(require_reply(reply, 250))
         with contextlib.suppress(OSError):
             server.quit()
     return accepted, "; ".join(words)
@@ -128,7 +140,7 @@ def send_request(target, secrets, message, recipients):
     url = urllib.parse.urlsplit(secrets.get("url", target["url"]).strip())
     if url.scheme not in ("http", "https") or not url.hostname:
         raise Refusal("the URL must start with http:// or https://")
-    headers, body = format_ntfy(message) if target["kind"] == "ntfy" else format_webhook(message)
+    method, headers, body = format_request(target["kind"], message)
     if "token" in secrets:
         headers["Authorization"] = f"Bearer {secrets['token']}"
     elif url.username:
@@ -138,12 +150,22 @@ def send_request(target, secrets, message, recipients):
     else:
         connection = http.client.HTTPConnection(url.hostname, url.port or 80, timeout=TIMEOUT)
     with contextlib.closing(connection):
-        connection.request("POST", urllib.parse.urlunsplit(("", "", url.path or "/", url.query, "")), body, {**headers, "User-Agent": "quorate"})
+        connection.request(method, urllib.parse.urlunsplit(("", "", url.path or "/", url.query, "")), body, {**headers, "User-Agent": "quorate"})
         response = connection.getresponse()
         words = f"{response.status} {response.reason}"
         if 200 <= response.status < 300:
             return recipients, words
-        return [], f"{words} {response.read(8192).decode(errors='replace')}"
+        error = Rejection if response.status in REJECTING_STATUSES else Refusal
+        raise error(f"{words} {response.read(8192).decode(errors='replace')}")
+
+
+def format_request(kind, message):
+    if kind == "heartbeat":
+        return "GET", {}, None
+    if kind == "ntfy":
+        return "POST", *format_ntfy(message)
+    document = {"discord": format_discord, "slack": format_slack, "webhook": format_webhook}[kind](message)
+    return "POST", {"Content-Type": "application/json"}, json.dumps(document).encode()
 
 
 def format_ntfy(message):
@@ -158,8 +180,7 @@ def format_ntfy(message):
 
 
 def format_webhook(message):
-    document = {"format": 1, **message, "time": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(message["time"]))}
-    return {"Content-Type": "application/json"}, json.dumps(document).encode()
+    return {"format": 1, **message, "time": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(message["time"]))}
 
 
 def encode_base64(text):

@@ -1,11 +1,12 @@
 """Runs the node's health check, and turns its troubles into problems."""
-import json
 import os
 import re
 import runpy
+import shutil
 
 import ledger
-from node import HOUR, MINUTE, run
+from ceph_health import add_ceph_problems
+from node import HOUR, MINUTE
 
 # The check of health.py that finds each kind of a guest's trouble.
 GUEST_CHECKS = {"ha-error": "guests", "copy-old": "copies", "tied-to-node": "guests' disks", "backup-missing": "backups"}
@@ -26,7 +27,7 @@ def check_health(node, findings):
         if kind == "unknown":
             add_unknown(node, findings, subject, text)
         elif kind == "copy-old":
-            add_late_replica(findings, subject, text, health["samples"])
+            add_late_replica(findings, subject, text, health)
         elif kind in GUEST_CHECKS:
             guest = subject.split()[0]
             findings.add(kind, subject, f"{GUEST_CHECKS[kind]} {guest}", text, needs=guest)
@@ -35,7 +36,8 @@ def check_health(node, findings):
             grace = 30 * MINUTE if kind == "held" else 0
             findings.add(kind, f"{subject} on {node.name}", scope, f"on {node.name}, {text}", needs=node.name, grace=grace)
     date_backups(node, findings, health)
-    uncheck_sleeping_disks(node, findings)
+    uncheck_unread_disks(node, findings, health.get("unread", ()))
+    add_ceph_problems(node, findings, health)
 
 
 def list_local_guests(node):
@@ -64,21 +66,23 @@ def find_disk_check(kind, subject):
         return "SMART"
     if kind == "filling-up":
         return "LVM" if "/" in subject else "ZFS space"
-    return "RAID" if kind == "degraded" and re.fullmatch(r"md\d+", subject) else "ZFS"
+    return "RAID" if kind == "degraded" and re.fullmatch(r"md(\d+|_\S+)", subject) else "ZFS"
 
 
-def add_unknown(node, findings, check, text):
+def add_unknown(node, findings, subject, text):
     """The checks of guests use storage that all nodes share, so they fail together."""
+    check = "guests" if subject == "missing guests" else subject.partition(" /")[0]
     is_shared = check in GUEST_CHECKS.values()
-    details = {"grace": 14 * MINUTE, "needs": node.name, "event": check if is_shared else "", "needsCluster": is_shared}
-    findings.add("unknown", f"{check} on {node.name}", f"{check} {node.name}", f"on {node.name}, {text}", **details)
+    details = {"grace": 14 * MINUTE, "needs": node.name, "event": subject if is_shared else "", "needsCluster": is_shared}
+    findings.add("unknown", f"{subject} on {node.name}", f"{check} {node.name}", f"on {node.name}, {text}", **details)
 
 
-def add_late_replica(findings, subject, text, samples):
+def add_late_replica(findings, subject, text, health):
     """Replication needs time to catch up after a migration, and longer for its first run."""
     guest, target = subject.split(" on ")
-    has_replica = read_sample(samples, f'copy_age_seconds{{guest="{guest}",target="{target}"}}') is not None
-    findings.add("copy-old", subject, f"copies {guest}", text, needs=guest, target=target, grace=4 * MINUTE if has_replica else 2 * HOUR)
+    has_replica = read_sample(health["samples"], f'copy_age_seconds{{guest="{guest}",target="{target}"}}') is not None
+    is_first_run = not has_replica and subject not in health.get("failing_replicas", ())
+    findings.add("copy-old", subject, f"copies {guest}", text, needs=guest, target=target, grace=2 * HOUR if is_first_run else 4 * MINUTE)
 
 
 def date_backups(node, findings, health):
@@ -103,16 +107,9 @@ def read_sample(samples, series):
     return next((int(line.split()[-1]) for line in samples if line.startswith(f"quorate_{series} ")), None)
 
 
-def uncheck_sleeping_disks(node, findings):
-    """health.py does not wake a disk, so a failing disk that sleeps would appear to have recovered."""
-    for key in ledger.list_open_problems(ledger.load(node)):
-        match = re.fullmatch(rf"disk-failing (\S+) on {re.escape(node.name)}", key)
-        if match and key not in findings.problems and os.path.exists(node.path(match[1])) and not has_passed_smart(match[1]):
-            findings.checked.pop(f"SMART {node.name}", None)
-
-
-def has_passed_smart(device):
-    try:
-        return json.loads(run("smartctl", "--json", "--health", "--nocheck=standby", device, seconds=30)[1])["smart_status"]["passed"]
-    except (ValueError, LookupError):
-        return False
+def uncheck_unread_disks(node, findings, unread):
+    """A failing disk that sleeps or does not answer, and a full pool that is inactive, would appear to have recovered."""
+    for key in ledger.list_open_problems(ledger.load(node)) - findings.problems.keys():
+        match = re.fullmatch(rf"(disk-failing|unknown SMART|filling-up) (.+) on {re.escape(node.name)}", key)
+        if match and (match[2] in unread or (match[1] == "disk-failing" and not shutil.which("smartctl"))):
+            findings.checked.pop(f"{'LVM' if match[1] == 'filling-up' else 'SMART'} {node.name}", None)

@@ -2,6 +2,7 @@
 import os
 import re
 
+import ledger
 from node import MINUTE, run
 
 GRACE = 2 * MINUTE
@@ -18,10 +19,11 @@ def check_votes(node, findings):
     keys_exit, keys = run("corosync-cmapctl")
     if status_exit not in (0, 2) or keys_exit != 0 or "Quorate:" not in status:
         # The other nodes report this under the same key.
-        add_lost_node(findings, node.name, f"corosync does not answer on {node.name}: systemctl status corosync")
+        add_lost_node(node, findings, node.name, f"corosync does not answer on {node.name}: systemctl status corosync")
         return False, list(node.settings["peers"])
     votes = parse_member_votes(status)
-    missing = sorted(name for number, name in parse_node_names(keys).items() if number not in votes)
+    names = parse_node_names(keys)
+    missing = sorted({name for number, name in names.items() if number not in votes} | (list_lost_voters(node) - {node.name, *names.values()}))
     lacks_device = re.search(r"^quorum\.device\.model ", keys, re.M) is not None and not votes.get(0)
     if not re.search(r"^Quorate:\s+Yes", status, re.M):
         absent = ", ".join(missing + ["the quorum device"] * lacks_device) or "too many nodes"
@@ -31,15 +33,21 @@ def check_votes(node, findings):
     findings.mark_checked("votes")
     findings.mark_checked(f"votes {node.name}")
     for name in missing:
-        add_lost_node(findings, name, f"{name} has left the cluster: check its power and network; the other nodes still have quorum")
+        add_lost_node(node, findings, name, f"{name} has left the cluster: check its power and network; the other nodes still have quorum")
     if lacks_device:
         text = f"the quorum device does not vote: corosync-qdevice-tool -s on {node.name}"
         findings.add("quorum-device-lost", node.name, f"votes {node.name}", text, grace=GRACE, event="device", needs=node.name)
     return True, missing
 
 
-def add_lost_node(findings, name, text):
-    findings.add("node-lost", name, "votes", text, grace=GRACE, event=name)
+def list_lost_voters(node):
+    """A lost node that is removed from corosync, as during its replacement, is still missing while the lab has it."""
+    known = ledger.list_open_problems(ledger.load(node)) | node.load("report").get("problems", {}).keys()
+    return {name for name in node.settings["voters"] if f"node-lost {name}" in known}
+
+
+def add_lost_node(node, findings, name, text):
+    findings.add("node-lost", name, "votes", text, grace=GRACE, event=name, needs=name if name in node.settings["nodes"] else "")
 
 
 def parse_member_votes(status):

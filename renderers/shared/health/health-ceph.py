@@ -3,7 +3,7 @@ def ceph_json(*words):
 
 
 def ceph():
-    """Only metrics, because every node sees the same cluster and `quorate status` asks Ceph itself."""
+    """Adds no troubles, because `quorate status` asks Ceph itself. Returns the checks to alert about, or None without an answer."""
     try:
         checks = ceph_json("health")["checks"]
         quorum = ceph_json("quorum_status")
@@ -17,14 +17,15 @@ def ceph():
         }
     except (OSError, ValueError, LookupError, TypeError, AttributeError, subprocess.SubprocessError):
         sample("ceph_answers", 0)
-        return
+        return None
     sample("ceph_answers", 1)
     for name, count in counts.items():
         sample("ceph_" + name, count)
     for name, severity in failing.items():
         if name not in PROMISED["ceph"]["acceptedChecks"]:
             sample("ceph_check", 1, check=name, level=severity)
+    return {name: checks[name] for name in failing if name not in PROMISED["ceph"]["acceptedChecks"]}
 
 
 if os.path.lexists(ROOT + "/etc/ceph/ceph.conf") or os.path.exists(ROOT + "/etc/pve/ceph.conf"):
-    ceph()
+    ceph_checks = ceph()

@@ -13,6 +13,11 @@ with open(ROOT + "/etc/quorate/promises.json", encoding="utf-8") as source:
 NODE = PROMISED["node"]
 troubles = {}
 samples = []
+# Disks and pools that exist but gave no reading. Their alerts must stay open.
+unread = set()
+failing_replicas = set()
+# Proxmox VE makes the third attempt 15 minutes after the first.
+MAX_REPLICATION_FAILURES = 3
 
 
 def trouble(kind, subject, text):
@@ -41,7 +46,12 @@ def look(subject, check, *given):
 
 
 def guests():
-    found = {each["vmid"]: each for each in api("/cluster/resources", "--type", "vm") if each["node"] == NODE}
+    resources = api("/cluster/resources", "--type", "vm")
+    vmids = {each["vmid"] for each in resources}
+    absent = [guest["name"] for guest in PROMISED["guests"] if guest["vmid"] not in vmids]
+    if absent:
+        trouble("unknown", "missing guests", f"the cluster does not list {', '.join(absent)}, so their replicas and backups are not checked: quorate status")
+    found = {each["vmid"]: each for each in resources if each["node"] == NODE}
     here = [{**found[each["vmid"]], **each} for each in PROMISED["guests"] if each["vmid"] in found]
     for guest in here:
         if guest.get("hastate") == "error":
@@ -64,11 +74,17 @@ def copies(meant):
             job = jobs.get((guest["vmid"], target), {})
             if not job.get("last_sync"):
                 trouble("copy-old", f"{name} on {target}", f"{target} has no copy of {name} yet, and cannot start it: pvesr status")
-                continue
-            age = int(time.time() - job["last_sync"])
-            sample("copy_age_seconds", age, guest=name, target=target)
-            if age > guest["lossMinutes"] * 60:
-                text = f"the copy of {name} on {target} is {age // 60} min old, and {guest['lossMinutes']} are promised"
+            else:
+                age = int(time.time() - job["last_sync"])
+                sample("copy_age_seconds", age, guest=name, target=target)
+                if age > guest["lossMinutes"] * 60:
+                    text = f"the copy of {name} on {target} is {age // 60} min old, and {guest['lossMinutes']} are promised"
+                    trouble("copy-old", f"{name} on {target}", f"{text}: see /var/log/pve/replicate/{job['id']}")
+                    continue
+            # The kind is the same, so that no second alert follows when the replica gets too old.
+            if int(job.get("fail_count", 0)) >= MAX_REPLICATION_FAILURES:
+                failing_replicas.add(f"{name} on {target}")
+                text = f"the replication of {name} to {target} has failed {job['fail_count']} times in a row"
                 trouble("copy-old", f"{name} on {target}", f"{text}: see /var/log/pve/replicate/{job['id']}")
 
 
@@ -118,12 +134,55 @@ def backups(meant):
 
 
 def smart():
+    disks = list_disks()
+    for disk in disks:
+        unread.add(disk)
+        look(f"SMART {disk}", check_disk, disk, any("megaraid," in each for each in disks))
+
+
+def list_disks():
+    """Returns smartctl's arguments for each disk, such as "/dev/sda" or "/dev/bus/0 -d megaraid,1"."""
+    configured = read_smartd_types()
+    disks = []
     for device in json.loads(run("smartctl", "--scan", "--json")).get("devices", []):
-        name = device["name"]
-        # Its exit code is a mask of findings. A disk that sleeps is not woken.
-        said = json.loads(run("smartctl", "--json", "--health", "--nocheck=standby", name, check=False))
-        if said.get("smart_status", {}).get("passed") is False:
-            trouble("disk-failing", name, f"{name} says that it is failing: smartctl --all {name}, and have it replaced")
+        name, kind = device["name"], device.get("type", "scsi")
+        # The scan calls SATA disks "scsi" too. Passing that on would turn off the detection of their real type.
+        if kind not in ("scsi", "ata", "sat", "nvme"):
+            disks.append((name, kind))
+        elif name not in configured:
+            disks.append((name, None))
+    disks += [(name, kind) for name, kinds in configured.items() if os.path.exists(ROOT + name) for kind in kinds]
+    return sorted({f"{name} -d {kind}" if kind else name for name, kind in disks if "ignore" not in configured.get(name, [])})
+
+
+def read_smartd_types():
+    """Maps devices to their -d options in smartd.conf, where administrators list the disks that no scan finds."""
+    types = {}
+    if os.path.exists(ROOT + "/etc/smartd.conf"):
+        with open(ROOT + "/etc/smartd.conf", encoding="utf-8", errors="replace") as file:
+            text = re.sub(r"\\[ \t]*\n", " ", re.sub("#.*", "", file.read()))
+        for name, options in re.findall(r"^[ \t]*(/dev/\S+)(.*)", text, re.M):
+            for kind in set(re.findall(r"\s-d\s+(\S+)", options)) - {"auto", "removable"}:
+                types.setdefault(os.path.realpath(name), []).append(kind)
+    return types
+
+
+def check_disk(disk, has_megaraid_disks):
+    # Its exit code is a mask of findings. A disk that sleeps is not woken.
+    said = json.loads(run("smartctl", "--json", "--info", "--health", "--nocheck=standby", *disk.split(), check=False))
+    passed = said.get("smart_status", {}).get("passed")
+    if passed is False:
+        trouble("disk-failing", disk, f"{disk} says that it is failing: smartctl --all {disk}, and have it replaced")
+    if isinstance(passed, bool):
+        unread.discard(disk)
+        return
+    reason = "; ".join(message["string"] for message in said.get("smartctl", {}).get("messages", []))
+    is_asleep = re.search("Device is in (STANDBY|SLEEP)", reason)
+    has_no_smart = said.get("smart_support", {}).get("available") is False
+    is_volume = " -d " not in disk and (has_no_smart or (has_megaraid_disks and "-d megaraid,N" in reason))
+    if not is_asleep and not is_volume:
+        advice = f'To set its type or skip it, add "{disk.split()[0]} -d TYPE" or "{disk.split()[0]} -d ignore" to /etc/smartd.conf'
+        trouble("unknown", f"SMART {disk}", f"the health of {disk} is unknown: {reason or 'it reports no SMART status'}. See smartctl --all {disk}. {advice}")
 
 
 def pools():
@@ -151,6 +210,8 @@ def thin_pools():
         if data:
             filling(name, "data", data, f"lvextend --size +10G {name}")
             filling(name, "metadata", metadata, f"lvextend --poolmetadatasize +1G {name}")
+        else:
+            unread.update((f"{name} data", f"{name} metadata"))
 
 
 def filling(pool, part, percent, remedy):
@@ -161,8 +222,12 @@ def filling(pool, part, percent, remedy):
 
 def raids():
     with open(ROOT + "/proc/mdstat", encoding="utf-8") as file:
-        for name in re.findall(r"^(md\S+) :.*\n.*\[U*_[U_]*\]", file.read(), re.M):
-            trouble("degraded", name, f"the RAID {name} lacks a disk: mdadm --detail /dev/{name}")
+        text = file.read()
+    for name in re.findall(r"^(md\S+) :.*\n.*\[U*_[U_]*\]", text, re.M):
+        trouble("degraded", name, f"the RAID {name} lacks a disk: mdadm --detail /dev/{name}")
+    # The container of a firmware RAID is always inactive.
+    for name, state in re.findall(r"^(md\S+) : (inactive|broken).*\n(?!.*super external:\w)", text, re.M):
+        trouble("degraded", name, f"the RAID {name} is {state}: mdadm --detail /dev/{name}")
 
 
 def write(path, lines):

@@ -55,6 +55,8 @@ def run_double(command, **_options):
         output = json.dumps([{"id": f"101-{n}", "guest": 101, "target": f"pve{n}", "last_sync": now - world["replicaAge"]} for n in (2, 3)])
     elif command[0] == "smartctl":
         output = json.dumps({"devices": [{"name": "/dev/sda"}], "smart_status": {"passed": os.environ["QUORATE_ROOT"] != world["failing"]}})
+    elif command[0] == "pct":
+        output = "end"
     elif command[0] in ("/bin/sh", "openssl"):
         return real_run(command, **_options)
     else:
