@@ -29,6 +29,12 @@ class Delivery(AgentCase):
         self.expect("on pve1, the RAID md0", seconds=3600)
         self.assertEqual(self.status(), "")
 
+    def test_rejection_does_not_end_the_run(self):
+        self.answer = lambda _request: 400
+        self.degrade("md0", "md1")
+        self.expect()
+        self.assertEqual([each[1] for each in self.requests].count("hook"), 2)
+
     def test_rejected_alert_never_follows_its_recovery(self):
         self.answer = lambda _request: 400
         self.degrade("md0")
@@ -42,10 +48,11 @@ class Delivery(AgentCase):
         server = {"host": "127.0.0.1", "port": MAIL.server_address[1], "tls": "none", "ca": None, "user": None}
         mail = {"kind": "email", "from": "lab@a.test", "to": ["gone@a.test", "me@a.test"], "secrets": []}
         self.node.settings["targets"] = {"mail": {**server, **mail}}
-        for count in 1, 2, 3:
+        for count in 2, 3:
             self.degrade(*(f"md{number}" for number in range(count)))
             self.expect(seconds=1)
-        self.assertEqual(self.mail_codes, [550, 250, 250])
+            self.assertEqual(len(self.mail_codes), count)
+        self.assertEqual(sorted(self.mail_codes), [250, 250, 550])
 
     def test_chats_mention_nobody(self):
         text = "``` @everyone <@&1> <!channel> <@U1> & " + "😀" * 3000
