@@ -145,8 +145,8 @@ function toProblem(finding: Finding, files: ReadonlyMap<string, LabFileWithLineL
   const file = files.get(at.file)
   const span = file?.span(finding) ?? { start: 0, end: 1 }
   // No excerpt is shown from the secrets file, encrypted or not, or from an unexpected file, which may be a misplaced
-  // secret.
-  const isHidden = ['secrets', 'unexpected'].includes(classifyLabFile(at.file).kind)
+  // secret. Nor is one shown of a URL that holds a secret.
+  const isHidden = rule === 'secret-in-url' || ['secrets', 'unexpected'].includes(classifyLabFile(at.file).kind)
   const position = textSpanToSourcePosition(file?.text ?? '', span, isHidden)
   return { severity, rule, file: labPath === '' ? at.file : `${labPath}/${at.file}`, ...position, message, help }
 }
