@@ -25,7 +25,7 @@ export interface RecoveryCommandOptions
   extends
     HostCommandOptions,
     Omit<RestoreChoices, 'beforeMs'>,
-    Pick<DeployCommandOptions, 'apply' | 'acceptOutage' | 'acceptLoss'> {
+    Pick<DeployCommandOptions, 'apply' | 'acceptOutage' | 'acceptCephCheck' | 'acceptLoss'> {
   readonly before?: string
   readonly without?: readonly string[]
   readonly override?: readonly string[]
@@ -59,7 +59,7 @@ export async function loadRecoveryTools(
     onHosts(
       async (lock, session) => {
         const context = { ...choices, ...lock, session, target, apply, reportProgress }
-        const survey = await surveyGuests(context, without)
+        const survey = await surveyGuests(context, without, command)
         return await work(
           { ...context, nodes: survey.nodes, listEarlierNames: (guest) => listEarlierGuestNames(patches, guest) },
           survey,

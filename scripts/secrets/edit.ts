@@ -30,7 +30,7 @@ export async function runSecretsEditCommand(
       'save the edited secrets',
       file,
       'see its output above',
-      sopsExitHelp(code, 'fix the error that sops reported, then try again'),
+      sopsExitHelp(code, file, 'fix the error that sops reported, then try again'),
     )
   }
   const changed = (await readIfExists(file)) !== before

@@ -1,12 +1,13 @@
 /** `quorate secrets generate`: creates API tokens' values and the ACME account's key. It never prints or replaces one. */
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
-import { relative, resolve } from 'node:path'
+import { dirname, relative, resolve } from 'node:path'
 import type { SecretFormat } from '../../renderers/renderer.ts'
 import type { PromptInputStream } from '../cli/prompts.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { requireDeclaredSecret, setSecretInSopsFile } from '../lib/deployment/secrets/set-secret.ts'
 import { FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatSetSecretCommandLine } from '../lib/secrets/audit.ts'
+import { formatLabOption } from '../lib/secrets/first-recipient.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
 import { offerFirstAgeKey } from './keygen.ts'
 import type { SetSecretOptions } from './set.ts'
@@ -52,7 +53,7 @@ function requireGeneratable(id: string, lab: LabSecretsReport): void {
   const format = lab.declared[id]?.format
   if (format !== undefined && !isSet(id, lab)) return
   const what = format === undefined ? `"${id}" is not the value of an API token` : `"${id}" already has a value`
-  const next = `${format === undefined ? 'set it: ' : replaceAdvice[format]}${formatSetSecretCommandLine(id)}`
+  const next = `${format === undefined ? 'set it: ' : replaceAdvice[format]}${formatSetSecretCommandLine(id)}${formatLabOption(dirname(lab.file))}`
   throw new FailureError({ code: 'usage', what, where: 'secrets generate', now: 'nothing was changed', next }, 2)
 }
 

@@ -7,6 +7,8 @@ import { renderers } from '../../renderers/index.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
+import type { Problem } from '../../scripts/lib/definition/problem.ts'
+import { applyHelp } from './apply-help.ts'
 import { brokenLabNames, brokenLabSources, expectedReportPath } from './broken-lab.ts'
 
 const update = process.env['QUORATE_UPDATE_GOLDENS'] === '1'
@@ -29,6 +31,33 @@ for (const name of brokenLabNames) {
     assert.is(report, expected, createTwoFilesPatch('expected.txt', 'report', expected, report))
   })
 }
+
+/** A fix may reveal the lab's next mistake, but the suggestion itself must be valid. */
+function isSolved(problem: Problem, before: readonly Problem[], after: readonly Problem[]): boolean {
+  const growth = (matches: (each: Problem) => boolean) => after.filter(matches).length - before.filter(matches).length
+  const isInvalid = ({ rule }: Problem) => /^(?:yaml-|unknown-key|wrong-|not-allowed|malformed|out-of-range)/.test(rule)
+  return (
+    growth(({ rule }) => rule === problem.rule) < 0 &&
+    growth(({ message }) => message === problem.message) < 0 &&
+    growth((each) => each.rule !== problem.rule && isInvalid(each)) <= 0
+  )
+}
+
+test('a problem ends when the value or the YAML that its help suggests is applied', () => {
+  const results = brokenLabNames.flatMap((name) => {
+    const sources = brokenLabSources(name)
+    const { problems } = parseAndValidateLab(sources, 'lab', renderers)
+    return problems.flatMap((problem) =>
+      applyHelp(sources, problem).map(({ suggestion, labs }) => ({
+        label: `${name}: "${suggestion}" does not end ${problem.rule} at ${problem.file}:${problem.line}`,
+        works: labs.some((lab) => isSolved(problem, problems, parseAndValidateLab(lab, 'lab', renderers).problems)),
+      })),
+    )
+  })
+  const failures = results.flatMap(({ label, works }) => (works ? [] : [label]))
+  assert.ok(failures.length === 0, failures.join('\n'))
+  assert.ok(results.length >= 40, `only ${results.length} suggestions were applied`)
+})
 
 test('every rule of the definition has a broken lab that breaks it', () => {
   const broken = new Set(

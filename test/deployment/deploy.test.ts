@@ -188,7 +188,7 @@ test('where HA is armed a step that interrupts votes is armed for at most 24 s, 
   assert.is(slow.exit, 4)
   assert.match(slow.failure?.what ?? '', 'needs 45 s (units 30 s, soak 12 s, confirmation 3 s)')
   assertFailure(slow.failure, 'step-too-long', ['HA'])
-  assert.match(slow.failure?.next ?? '', 'disarm-ha')
+  assert.match(slow.failure?.next ?? '', 'systemctl stop pve-ha-lrm')
   assert.equal(
     hosts.map((host) => statSync(hostFilePath(bench, host)).mtimeMs),
     before,

@@ -75,6 +75,35 @@ function pem(): string {
   return privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
 }
 
+async function readAdvice(lab: string): Promise<string> {
+  return await given(lab, password, 'second').then(
+    () => '',
+    (error: FailureError) => error.failure.next,
+  )
+}
+
+test('the suggested commands re-encrypt a file whose rules leave a secret in plain text', async ({ lab }) => {
+  const sops = (command: string) =>
+    execFileSync('sops', [...command.split(' '), join(lab, 'secrets.yaml')], { cwd: lab })
+  await writeFile(join(lab, 'secrets.yaml'), 'keepalived: { services: { password: first } }\nother: value\n')
+  sops('encrypt --in-place --encrypted-regex other')
+  for (const command of (await readAdvice(lab)).match(/(?<="sops )[^"]+/g) ?? []) sops(command)
+  await given(lab, password, 'second')
+  assert.is(await valueOf(lab, password), 'second')
+})
+
+test('after an edit without sops, the advice names the file and the folder of the lab', async ({ lab }) => {
+  await given(lab, password, 'first')
+  const file = join(lab, 'secrets.yaml')
+  const text = await readFile(file, 'utf8')
+  await writeFile(file, text.replace(/password: .*/, 'password: plain'))
+  assert.match(await readAdvice(lab), `git log -p -- ${file}`)
+  await writeFile(file, text.replace(/ +mac: .*\n/, ''))
+  const helps = (await inspectLabSecrets(lab)).problems.map(({ help }) => help).join('\n')
+  assert.match(helps, 'git log -p -- lab/secrets.yaml')
+  assert.match(helps, /secrets set tinc\.cluster\.pve1 --lab \S+\/lab$/m)
+})
+
 test('an import keeps a secret that no file of the lab holds yet', async ({ lab }) => {
   const found = {
     id: 'k3s.token',

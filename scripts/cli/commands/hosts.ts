@@ -181,6 +181,7 @@ function addReplace(add: RegisterCliCommand, onDeploy: () => void): void {
     .option('--adopt', 'overwrite existing files on the new server that quorate did not write', false)
     .option('--override <host:path...>', 'overwrite edited files, as in deploy', [])
     .option('--accept-outage <group...>', 'allow these groups to fall below their minimum', [])
+    .option('--accept-ceph-check <name...>', 'continue despite these Ceph health checks, as in deploy', [])
     .option('--accept-loss <what...>', 'allow data loss, as in deploy', [])
 }
 

@@ -50,5 +50,6 @@ function addRecoveryOptions(command: Command): Command {
     )
     .option('--override <host:path...>', 'overwrite edited files, as in deploy', [])
     .option('--accept-outage <group...>', 'allow outages, as in deploy', [])
+    .option('--accept-ceph-check <name...>', 'continue despite these Ceph health checks, as in deploy', [])
     .option('--accept-loss <what...>', 'allow data loss, as in deploy', [])
 }

@@ -215,7 +215,7 @@ function describeRemovedGuests({ host, guests = [] }: HostFacts, { hosts }: LabR
     if (recordedName === null || tool === null || node !== host || Object.hasOwn(hosts, recordedName)) return []
     const what = `${recordedName} (${formatGuestLabel({ tool, vmid })}) is no longer in the lab but keeps running`
     return [
-      `${what}. Run "rm /etc/pve/quorate/guests/${vmid}" to dismiss this note, and "${tool} destroy ${vmid}" to delete the guest`,
+      `${what}. Run "rm /etc/pve/quorate/guests/${vmid}" to dismiss this note. To delete the guest, shut it down and run "${tool} destroy ${vmid} --purge"`,
     ]
   })
 }

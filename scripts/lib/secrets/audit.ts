@@ -28,7 +28,11 @@ export interface SecretsAuditInput {
 }
 
 /** Finds the problems that `check` does not report, because a lab can be rendered without its secrets. */
-export function auditSecrets({ text, held, rule }: SecretsAuditInput, declared: DeclaredSecrets): readonly Finding[] {
+export function auditSecrets(
+  { text, held, rule }: SecretsAuditInput,
+  declared: DeclaredSecrets,
+  file: string,
+): readonly Finding[] {
   const isHostGenerated = (id: Id) => Object.hasOwn(declared, id) && declared[id]?.madeOn !== undefined
   const unset = Object.keys(declared).filter((id) => !Object.hasOwn(held.fingerprints, id) && !isHostGenerated(id))
   if (text === null) return unset.length === 0 ? [] : [missingFileError(unset, declared)]
@@ -40,7 +44,7 @@ export function auditSecrets({ text, held, rule }: SecretsAuditInput, declared: 
       .filter(isHostGenerated)
       .map((id) => hostGeneratedWarning(id, declared[id]?.madeOn ?? '')),
     ...vrrpPasswordLengthErrors(held.sizes, declared),
-    ...metadataFindings(text, rule),
+    ...metadataFindings(text, rule, file),
   ]
 }
 
@@ -110,9 +114,9 @@ export function formatGenerateSecretsHelp(unset: readonly Id[], declared: Declar
 
 const metadataPath = { file: secretsFileName, path: ['sops'] }
 
-function metadataFindings(text: string, rule: SopsCreationRule | null): readonly Finding[] {
+function metadataFindings(text: string, rule: SopsCreationRule | null, file: string): readonly Finding[] {
   try {
-    return recipientFindings(parseSopsFile(text, secretsFileName), rule)
+    return recipientFindings(parseSopsFile(text, file), rule)
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
     const { what, next } = error.failure

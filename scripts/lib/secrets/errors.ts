@@ -17,7 +17,7 @@ export class TamperedSecretsError extends FailureError {}
  * The help for a tampered file, which SOPS itself can no longer decrypt. `at` is the file, with or without a line
  * number.
  */
-function restoreHelp(at: string): string {
+export function formatRestoreSecretsHelp(at: string): string {
   return `check who changed the file (git log -p -- ${stripLineNumber(at)}) and restore the last version that decrypts; edit it only with sops`
 }
 
@@ -33,7 +33,7 @@ export function invalidSopsFileError(at: string, reason: string): FailureError {
       what,
       where: at,
       now,
-      next: 'restore a version that SOPS wrote, or delete the file and start again: quorate secrets set NAME',
+      next: 'restore a version that SOPS wrote; if there is none, move the file out of the repository and set every secret again: quorate secrets set NAME',
     },
     4,
   )
@@ -82,18 +82,25 @@ export function ageKeyCommandFailedError(reason: string): FailureError {
 
 export function damagedSopsDataKeyError(file: string, recipient: string): TamperedSecretsError {
   const what = `the data key for ${shortenRecipient(recipient)} in the "sops" section of the secrets file was modified or truncated`
-  return new TamperedSecretsError({ code: 'secrets-tampered', what, where: file, now, next: restoreHelp(file) }, 4)
+  return new TamperedSecretsError(
+    { code: 'secrets-tampered', what, where: file, now, next: formatRestoreSecretsHelp(file) },
+    4,
+  )
 }
 
 export function unencryptedSecretError(at: string, id: string): FailureError {
   const what = `the secret "${id}" is not encrypted (value not shown)`
-  const next = 'treat the value as leaked, and set a new one with sops'
+  const next =
+    'treat the value as leaked; undo the edit, because sops cannot open the file either, and set a new value: quorate secrets set NAME'
   return new FailureError({ code: 'secret-unencrypted', what, where: at, now, next }, 4)
 }
 
 export function malformedSecretError(at: string, id: string): TamperedSecretsError {
   const what = `the value of the secret "${id}" was modified and is not in the format that SOPS writes`
-  return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
+  return new TamperedSecretsError(
+    { code: 'secrets-tampered', what, where: at, now, next: formatRestoreSecretsHelp(at) },
+    4,
+  )
 }
 
 export function nonUtf8SecretError(at: string, id: string): FailureError {
@@ -108,25 +115,37 @@ export function tamperedSecretValueError(at: string, id: string, origin: string 
     origin === null
       ? `the secret "${id}" cannot be decrypted with the file's key, because its value or name was modified`
       : `the secret "${id}" has the value of "${origin}", which was moved or copied without sops`
-  return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
+  return new TamperedSecretsError(
+    { code: 'secrets-tampered', what, where: at, now, next: formatRestoreSecretsHelp(at) },
+    4,
+  )
 }
 
 export function missingSopsMacError(at: string): TamperedSecretsError {
   const what =
     'the secrets file has no MAC, so quorate cannot verify that no secret was removed or replaced with an old value'
-  return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
+  return new TamperedSecretsError(
+    { code: 'secrets-tampered', what, where: at, now, next: formatRestoreSecretsHelp(at) },
+    4,
+  )
 }
 
 export function modifiedSopsMacError(at: string): TamperedSecretsError {
   const what =
     'the MAC of the secrets file cannot be decrypted, because "mac" or "lastmodified" was modified or truncated'
-  return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
+  return new TamperedSecretsError(
+    { code: 'secrets-tampered', what, where: at, now, next: formatRestoreSecretsHelp(at) },
+    4,
+  )
 }
 
 export function sopsMacMismatchError(at: string): TamperedSecretsError {
   const what =
     'the secrets do not match their MAC, because a secret was added, removed, moved or replaced with an old value'
-  return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
+  return new TamperedSecretsError(
+    { code: 'secrets-tampered', what, where: at, now, next: formatRestoreSecretsHelp(at) },
+    4,
+  )
 }
 
 function formatRecipients(recipients: readonly string[]): string {

@@ -8,6 +8,7 @@ import { secretsFileName } from '../definition/secrets-file.ts'
 import { readLabSourceFiles } from '../definition/read-sources.ts'
 import { FailureError } from '../failure.ts'
 import { findRepoRoot } from '../roots.ts'
+import { addLabOptionToHelp } from './add-lab-option.ts'
 import { auditSecrets, type DeclaredSecrets, type SecretsAuditInput } from './audit.ts'
 import { findSopsCreationRule } from './creation-rule.ts'
 
@@ -44,8 +45,10 @@ export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsRe
   const file = join(labFolder, secretsFileName)
   const found = { text, held: defined.secrets, rule: await findSopsCreationRule(file, repoRoot) }
   const reportedPath = labPath === '' ? secretsFileName : `${labPath}/${secretsFileName}`
-  const { problems } = defined.withFindings(auditSecrets(found, declared))
-  const secretProblems = problems.filter((problem) => problem.file === reportedPath)
+  const { problems } = defined.withFindings(auditSecrets(found, declared, reportedPath))
+  const secretProblems = problems
+    .filter((problem) => problem.file === reportedPath)
+    .map((problem) => ({ ...problem, help: addLabOptionToHelp(problem.help, labFolder) }))
   return { ...found, lab: withoutSecrets.lab.name, repoRoot, file, declared, problems: secretProblems }
 }
 

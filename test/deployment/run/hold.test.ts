@@ -133,12 +133,12 @@ test('a fix is held like any other commit while a host does not answer, where no
   const words = kept.map((file) => readFileSync(file, 'utf8'))
   for (const other of ['{"commit":1}\n', (words[0] ?? '').replace(/"steps":.*/, '"steps":[]}')]) {
     for (const file of kept) writeFileSync(file, other)
-    await held('no record that it was rolled back')
+    await held('cannot tell whether this commit fixes the cause')
   }
   for (const [index, file] of kept.entries()) writeFileSync(file, words[index] ?? '')
   assert.match((await lab.deploy({ apply: false })).note, 'this commit changes what failed')
   assert.is((await lab.deploy({ at: fix, only: ['n1'] })).exit, 0)
-  await held('no record that it was rolled back')
+  await held('cannot tell whether this commit fixes the cause')
 })
 
 test('where not all was taken back nobody promises that a fix goes out', async ({ lab }) => {

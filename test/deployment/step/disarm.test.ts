@@ -117,7 +117,8 @@ for (const version of ['5.1.2', null]) {
     const outcome = await bench.deploy(two)
     assert.is(outcome.exit, 4)
     assert.match(outcome.failure?.what ?? '', /^HA is armed on n1, n2, n3, .* needs 45 s \([^;]*\)$/)
-    assert.match(outcome.failure?.next ?? '', 'disarm-ha')
+    assert.match(outcome.failure?.next ?? '', /stop pve-ha-lrm.*stop pve-ha-crm/)
+    assert.not.match(outcome.failure?.next ?? '', 'disarm-ha')
     assert.equal([ha.told(), content(bench, 'n1')], [[], 'one'])
   })
 }

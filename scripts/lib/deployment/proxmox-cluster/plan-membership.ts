@@ -2,6 +2,7 @@
  * Plans which Proxmox VE nodes create, join or leave the cluster, and in which order. The plan starts from what the
  * nodes report, not from the lab. Pure.
  */
+import { disarmAnyHaVersionAdvice } from '../proxmox/disarm-advice.ts'
 import type { ProxmoxClusterMember, ProxmoxCluster, Renderer } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { createRunRefusedError, FailureError } from '../../failure.ts'
@@ -257,7 +258,7 @@ function refuseFencingRisk(
     'quorum-at-risk',
     `HA is ${ha} on ${member.host}, which has no quorum while the second node joins, and the watchdog resets a node after a minute without quorum`,
     member.host,
-    `on ${member.host}: ha-manager crm-command disarm-ha freeze; after the nodes have joined: ha-manager crm-command arm-ha`,
+    `disarm HA on ${member.host} until the nodes have joined: ${disarmAnyHaVersionAdvice}`,
   )
 }
 
@@ -298,7 +299,7 @@ function nodesHaveGuestsError(nodesWithGuests: readonly NodeState[], first: Node
     'node-has-guests',
     `${names} cannot join the cluster of ${first.member.host}: Proxmox VE does not accept a node that has guests (${counts}), because joining replaces the node's /etc/pve`,
     names,
-    'back up these guests, remove them from the node, run quorate deploy, and restore them after the node has joined',
+    'back up these guests, remove them from the node, run "quorate deploy --apply", and restore them after the node has joined',
   )
 }
 

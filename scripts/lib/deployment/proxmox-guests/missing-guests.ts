@@ -253,7 +253,7 @@ function refuseManualPackages(uncreated: readonly DeclaredGuest[], { hosts, pack
     'prerequisite-missing',
     needingPackages.map(({ host, names }) => `${host} would be created and needs ${names.join(', ')}`).join('; '),
     needingPackages.map(({ host }) => host).join(', '),
-    'write  packages: install  in lab/lab.yaml and deploy again',
+    'write  packages: install  in lab.yaml and deploy again',
   )
 }
 

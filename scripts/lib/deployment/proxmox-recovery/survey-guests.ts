@@ -22,10 +22,11 @@ export interface GuestSurvey {
 export async function surveyGuests(
   { session, commands, target }: Pick<RestoreContext, 'session' | 'commands' | 'target'>,
   without: readonly string[],
+  command: 'restore' | 'rebuild',
 ): Promise<GuestSurvey> {
   const nodes = Object.keys(target.hosts).filter((host) => runsProxmox(target.hosts[host]) && !without.includes(host))
   const inspection = await inspectHostsConcurrently(session, { ...target, hosts: {} }, nodes)
-  refuseUnreachableHosts(inspection, target, without)
+  refuseUnreachableHosts(inspection, target, without, command)
   const oneNodePerCluster = new Map([...inspection.facts.values()].map((fact) => [pmxcfsInstanceId(fact), fact.host]))
   const existing = (
     await mapConcurrently([...oneNodePerCluster.values()], (node) => listClusterGuests(commands, node))

@@ -75,7 +75,7 @@ async function updateSecretsFile(
       'set the secret',
       file,
       words,
-      sopsExitHelp(code, 'check the version: "sops set --value-stdin" requires sops 3.11 or newer'),
+      sopsExitHelp(code, file, 'check the version: "sops set --value-stdin" requires sops 3.11 or newer'),
     )
 }
 
@@ -108,7 +108,8 @@ function plaintextError(id: Id, where: string, unsupportedReason: string | null)
     unsupportedReason === null
       ? `the encryption rules would leave the secret "${id}" in plain text`
       : `quorate cannot tell whether the secret "${id}" would be encrypted, because the file ${unsupportedReason}`
-  const next = 'remove the rules (encrypted_…, unencrypted_…) from .sops.yaml and from the "sops" section of the file'
+  const next =
+    'remove the rules (encrypted_…, unencrypted_…) from .sops.yaml; if the file exists, then run "sops decrypt --in-place" and "sops encrypt --in-place" on it'
   return new FailureError({ code: 'secret-unencrypted', what, where, now: 'nothing was changed', next }, 4)
 }
 

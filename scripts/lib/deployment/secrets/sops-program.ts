@@ -6,6 +6,7 @@ import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { FailureError } from '../../failure.ts'
+import { formatRestoreSecretsHelp } from '../../secrets/errors.ts'
 import { installSopsHelp } from '../../secrets/errors.ts'
 import { maskSecrets } from './mask.ts'
 
@@ -22,8 +23,10 @@ export function isSopsInstalled(): boolean {
   return (process.env['PATH'] ?? '').split(delimiter).some((folder) => existsSync(join(folder, 'sops')))
 }
 
-/** Returns the help for sops's exit code if no key could decrypt the file (getsops.io, cmd/sops/codes), or else `other`. */
-export function sopsExitHelp(code: number | null, other: string): string {
+/** Returns the help for sops's exit code if the file could not be decrypted (getsops.io, cmd/sops/codes), or else `other`. */
+export function sopsExitHelp(code: number | null, file: string, other: string): string {
+  // A value cannot be decrypted, or the MAC is wrong or missing.
+  if (code === 25 || code === 51 || code === 52) return formatRestoreSecretsHelp(file)
   return code === 128
     ? 'none of your age keys can decrypt the file; set SOPS_AGE_KEY_FILE to the key of a recipient, or ask to become one with the public key from: npx --no-install quorate secrets keygen'
     : other

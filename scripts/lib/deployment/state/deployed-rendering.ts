@@ -31,7 +31,7 @@ function refuseOtherLabName(
     'foreign-lab',
     `${hosts.join(', ')} ${hosts.length === 1 ? 'belongs' : 'belong'} to the lab "${old}", but this lab is called "${lab}"`,
     'lab.yaml: name',
-    `if "${old}" is the old name of this lab, run quorate release ${hosts.join(' ')} --apply, then quorate deploy, which adopts the hosts as they are; otherwise, correct the hosts' addresses`,
+    `if "${old}" is the old name of this lab, run quorate release ${hosts.join(' ')} --apply, then quorate deploy --apply, which adopts the hosts as they are; otherwise, correct the hosts' addresses`,
   )
 }
 

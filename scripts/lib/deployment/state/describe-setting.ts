@@ -2,7 +2,7 @@
 import { parseSubOptionKey } from '../../../../renderers/shared/formats/guest-sub-options.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { formatMebibytes } from '../../definition/resolve/mebibytes.ts'
-import type { SettingDifference } from './setting-drift.ts'
+import type { DriftedSetting, SettingDifference } from './setting-drift.ts'
 
 /** The lab's keys for the fields of user.cfg, and for those of other files that have another name. */
 // prettier-ignore
@@ -32,14 +32,19 @@ type GuestNames = Pick<LabRendering, 'guestOrder'>
 export function describeSettingDifference(
   lab: GuestNames,
   path: string,
-  { entry, field, wanted, actual }: SettingDifference,
+  setting: SettingDifference | DriftedSetting,
 ): string {
+  const { entry, field, wanted, actual } = setting
   const subject = describeSubject(lab, path, entry)
   if (field === null) return `${subject} was removed`
   const key = describeKey(field)
   if (/password|secret|client-key|^description$/.test(field) || path.includes('/priv/'))
     return `${subject}: ${key} has changed`
-  return `${subject}: ${key} is ${formatValue(key, actual)}, the lab says ${formatValue(key, wanted)}`
+  const found = `${subject}: ${key} is ${formatValue(key, actual)}`
+  if (!('inLab' in setting)) return `${found}, the lab says ${formatValue(key, wanted)}`
+  return setting.inLab === undefined
+    ? `${found}, but was deployed as ${formatValue(key, wanted)}`
+    : `${found}, the lab says ${formatValue(key, setting.inLab)}`
 }
 
 export function describeSubject({ guestOrder = [] }: GuestNames, path: string, entry: string): string {

@@ -4,7 +4,7 @@ import { findDriftedFiles } from './assess.ts'
 import { describeSettingDifference } from './describe-setting.ts'
 import type { HostFacts } from './facts.ts'
 import { dedupeFilesSharedByPmxcfs } from './pmxcfs-sharing.ts'
-import { listDriftedSettings } from './setting-drift.ts'
+import { compareDriftWithLab, indexCoManagedFiles } from './setting-drift.ts'
 
 /** Each key is absent if its list would be empty. */
 export interface DriftDetails {
@@ -14,8 +14,9 @@ export interface DriftDetails {
 }
 
 export function describeDrift(facts: ReadonlyMap<string, HostFacts>, lab: LabRendering): DriftDetails {
+  const labFiles = indexCoManagedFiles(Object.values(lab.hosts))
   const settings = dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).flatMap(({ host, path }) =>
-    listDriftedSettings(facts.get(host), path).map((each) => ({
+    compareDriftWithLab(facts.get(host), path, labFiles).map((each) => ({
       host,
       path,
       what: describeSettingDifference(lab, path, each),

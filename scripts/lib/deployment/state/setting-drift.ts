@@ -59,6 +59,23 @@ export function listDriftedSettings(fact: HostFacts | undefined, path: string): 
   return file === undefined || text === undefined ? [] : listSettingDifferences(file, text)
 }
 
+export interface DriftedSetting extends SettingDifference {
+  /** What the lab says now, whereas `wanted` was deployed. Undefined if the lab does not contradict the cluster. */
+  readonly inLab: string | undefined
+}
+
+/** `labFiles` is the result of `indexCoManagedFiles` for the present lab. */
+export function compareDriftWithLab(
+  fact: HostFacts | undefined,
+  path: string,
+  labFiles: ReadonlyMap<string, CoManagedFileManifest>,
+): readonly DriftedSetting[] {
+  const file = labFiles.get(wildcardNodeInGuestConfigPath(path))
+  const differences = file === undefined ? [] : listSettingDifferences(file, fact?.texts[path] ?? '')
+  const values = new Map(differences.map(({ entry, field, wanted }) => [`${entry} ${field}`, wanted]))
+  return listDriftedSettings(fact, path).map((each) => ({ ...each, inLab: values.get(`${each.entry} ${each.field}`) }))
+}
+
 /** Whether deploying the target keeps every edit of the file, as it does once they have been copied into the lab. */
 export function areEditsKept(
   facts: ReadonlyMap<string, HostFacts>,

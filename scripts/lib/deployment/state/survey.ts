@@ -160,6 +160,7 @@ export function refuseUnreachableHosts(
   { unreachable, reachableErrors }: HostInspectionResults,
   target: LabRendering,
   without: readonly string[],
+  command: 'deploy' | 'restore' | 'rebuild' = 'deploy',
 ): void {
   const failed = [...unreachable].filter(([host]) => !without.includes(host)).toSorted(([a], [b]) => (a < b ? -1 : 1))
   const silent = failed.filter(([host]) => !reachableErrors.has(host)).map(([host]) => host)
@@ -172,9 +173,10 @@ export function refuseUnreachableHosts(
         ...reachableHostRemedies(failed.flatMap(([host]) => reachableErrors.get(host) ?? [])),
         ...(silent.length === 0 ? [] : [unreachableHostRemedy(silent, target)]),
       ],
-      silent.length === 0
+      silent.length === 0 || command === 'rebuild'
         ? ''
         : `; or use --without ${silent.join(' ')} to treat ${silent.length === 1 ? 'it' : 'them'} as down and continue if that is safe`,
+      command === 'deploy' ? 'deploy' : 'run',
     )
 }
 
@@ -262,13 +264,14 @@ function unreadyError(
   problems: readonly HostProblem[],
   remedies: readonly string[],
   alternative = '',
+  verb = 'deploy',
 ): FailureError {
   const failure: Failure = {
     code,
     what: problems.map(({ what }) => what).join('; '),
     where: [...new Set(problems.map(({ host }) => host))].join(', '),
     now: nothingChangedMessage,
-    next: `${[...new Set(remedies)].join('; ')}; then deploy again${alternative}`,
+    next: `${[...new Set(remedies)].join('; ')}; then ${verb} again${alternative}`,
   }
   return new FailureError(failure, 4)
 }

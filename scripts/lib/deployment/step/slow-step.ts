@@ -1,4 +1,5 @@
 /** How much more time a step gets on slow hosts, and what to advise if that was not enough. */
+import { disarmAnyHaVersionAdvice } from '../proxmox/disarm-advice.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Session } from '../host/session.ts'
@@ -52,4 +53,4 @@ function addTimeoutAdvice(why: string, { code, seconds, isLate }: FailedStepTimi
   return `${why}; a host may also be too slow (${timeoutAdvice})`
 }
 
-const haLimitAdvice = `the HA watchdog allows this step only ${haDeadlineSeconds} s; run again when the nodes are less busy, or run "ha-manager crm-command disarm-ha freeze" first and rearm HA afterwards`
+const haLimitAdvice = `the HA watchdog allows this step only ${haDeadlineSeconds} s; run again when the nodes are less busy, or ${disarmAnyHaVersionAdvice}`

@@ -50,7 +50,8 @@ export async function checkCommitFixesFailure(
 }
 
 function compareWithFailedRun(target: LabRendering, failed: FailedDeploymentRecord | null): CommitFixesFailureVerdict {
-  if (failed === null) return { kind: 'other', why: 'the hosts have no record that it was rolled back completely' }
+  // Even a complete rollback leaves no record if no file was at fault, as when a guest could not be created.
+  if (failed === null) return { kind: 'other', why: 'quorate cannot tell whether this commit fixes the cause' }
   const isChanged = (files: FailedDeploymentRecord['steps'][number]) => (name: string) =>
     targetRenderHash(target, name) !== files[name] || hasMoreTime(target, failed, name)
   const changed = failed.steps.map((files) => Object.keys(files).filter(isChanged(files)))

@@ -17,12 +17,14 @@ import {
   areEditsKept,
   isPullablePath,
   indexCoManagedFiles,
-  listDriftedSettings,
+  compareDriftWithLab,
   listSettingDifferences,
 } from '../../state/setting-drift.ts'
 import { describeSettingDifference } from '../../state/describe-setting.ts'
 
 type UnmanagedCheckInput = Pick<TargetVsHostsComparison, 'facts' | 'target' | 'assessment' | 'formation'>
+
+type LabFiles = ReturnType<typeof indexCoManagedFiles>
 
 /** The directory on the host where overwritten files are saved. */
 const backupDirectory = '/var/lib/quorate/adopted/'
@@ -42,9 +44,11 @@ export async function refuseOverwritingUnmanagedFiles(
   if (unmanaged.length === 0) return
   const edits = await diffManualEdits(run.session, facts, target, unmanaged, run.secrets)
   run.progress.edits = [...(run.progress.edits ?? []), ...edits]
+  const labFiles = indexCoManagedFiles(Object.values(target.hosts))
   throw unmanagedFilesError(
     unmanaged,
-    unmanaged.flatMap((file) => describeOverwrittenSettings(input, file)),
+    unmanaged.flatMap((file) => describeOverwrittenSettings(input, file, labFiles)),
+    unmanaged.some((file) => canPull(input, file, labFiles)),
     await suggestUnblockedHosts(run, input, Object.values(blocking).flat()),
   )
 }
@@ -170,6 +174,7 @@ async function findIdleHosts(
 function describeOverwrittenSettings(
   { facts, target }: UnmanagedCheckInput,
   { host, path, kind }: ManuallyEditedFile,
+  labFiles: LabFiles,
 ): readonly string[] {
   const [fact, file] = [
     facts.get(host),
@@ -177,16 +182,25 @@ function describeOverwrittenSettings(
   ]
   const settings =
     kind !== 'foreign'
-      ? listDriftedSettings(fact, path)
+      ? compareDriftWithLab(fact, path, labFiles)
       : file === undefined
         ? []
         : listSettingDifferences(file, fact?.texts[path] ?? '').filter(({ field }) => field !== null)
   return settings.map((each) => describeSettingDifference(target, path, each))
 }
 
+/** `quorate pull` refuses a setting that has also been changed in the lab. */
+function canPull({ facts }: UnmanagedCheckInput, { host, path }: ManuallyEditedFile, labFiles: LabFiles): boolean {
+  return (
+    isPullablePath(path) &&
+    compareDriftWithLab(facts.get(host), path, labFiles).every(({ wanted, inLab = wanted }) => inLab === wanted)
+  )
+}
+
 function unmanagedFilesError(
   unmanaged: readonly ManuallyEditedFile[],
   settings: readonly string[],
+  isPullable: boolean,
   alternative: string,
 ): FailureError {
   const names = unmanaged.map(({ host, path }) => `${host}:${path}`)
@@ -210,7 +224,7 @@ function unmanagedFilesError(
     `${names.length} ${isOne ? 'file was' : 'files were'} changed on the hosts after being deployed: ${all}${details}`,
     all,
     nothingChangedMessage,
-    `copy the change into the lab${unmanaged.some(({ path }) => isPullablePath(path)) ? ' with "quorate pull"' : ''}, or overwrite it with ${overrides} (the old content is saved on the host in ${backupDirectory})${alternative}`,
+    `copy the change into the lab${isPullable ? ' with "quorate pull"' : ''}, or overwrite it with ${overrides} (the old content is saved on the host in ${backupDirectory})${alternative}`,
     4,
   )
 }

@@ -26,6 +26,7 @@ import { cancelHaRearm, requestHaDisarm, scheduleHaRearm } from '../../host/clie
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow, raiseTimeoutFactor } from '../../ssh/too-slow.ts'
 import { stepTimeoutFactor } from '../slow-step.ts'
+import { disarmAnyHaVersionAdvice, disarmHaAdvice, stopHaServicesAdvice } from '../../proxmox/disarm-advice.ts'
 import { pollUntil } from '../../host/poll-until.ts'
 
 export type HaRearmResult = { readonly kind: 'armed-again' } | { readonly kind: 'disarmed'; readonly failure: Failure }
@@ -60,7 +61,6 @@ const leadSeconds = disarmTimeoutSeconds + 90
 /** The time for arming the rollback timers and for a rollback after the deadline, in addition to the unit actions. */
 const trailSeconds = 90
 const pollIntervalMs = 2000
-const disarmByHand = 'disarm HA first ("ha-manager crm-command disarm-ha freeze") and rearm it afterwards'
 
 /** Runs a step, and rearms HA if the step disarmed it, even if the step throws. */
 export async function withHaDisarmWindow(
@@ -156,7 +156,7 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
   let autoRearmAt: number | null = null
   let latestStart = 0
   let isDisarmRequested = false
-  let disarmAdvice = disarmByHand
+  let disarmAdvice = disarmHaAdvice
 
   const reportHa = (ha: 'disarmed' | 'armed-again', detail: string) =>
     report({ kind: 'ha', ...stepNumbersForProgressEvents(job), ha, detail })
@@ -212,7 +212,8 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
         )
     },
     async open(facts: readonly HostHaState[], why: string, seconds: number): Promise<void> {
-      if (!facts.every(({ ha, canDisarm }) => ha === 'armed' && canDisarm)) throw haArmedError('step-too-long', why)
+      if (!facts.every(({ ha, canDisarm }) => ha === 'armed' && canDisarm))
+        throw haArmedError('step-too-long', why, adviseOnArmedHa(facts))
       latestStart = clock.now() + lead * 1000
       const totalSeconds = lead + seconds + (step.maxSeconds + trailSeconds) * factor
       try {
@@ -236,7 +237,7 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
         throw haArmedError(
           'ha-disarm-failed',
           `${why}; quorate tried to disarm HA, but after ${disarmSeconds} s it is still ${states}`,
-          notDisarmed.every(({ ha }) => ha === 'unknown') ? raiseTimeoutFactor : `${disarmByHand}; ${ifOnlyTooSlow}`,
+          notDisarmed.every(({ ha }) => ha === 'unknown') ? raiseTimeoutFactor : `${disarmHaAdvice}; ${ifOnlyTooSlow}`,
         )
       }
       reportHa(
@@ -266,11 +267,15 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
   }
 }
 
-/** A slow node is no reason to disarm HA by hand. */
-function adviseAfter({ failure }: FailureError): string {
-  return failure.code === 'host-too-slow' ? failure.next : disarmByHand
+function adviseOnArmedHa(facts: readonly HostHaState[]): string {
+  return facts.some(({ ha, canDisarm }) => ha === 'armed' && !canDisarm) ? stopHaServicesAdvice : disarmHaAdvice
 }
 
-function haArmedError(code: FailureCode, what: string, next = disarmByHand): FailureError {
+/** A slow node is no reason to disarm HA by hand. */
+function adviseAfter({ failure }: FailureError): string {
+  return failure.code === 'host-too-slow' ? failure.next : disarmHaAdvice
+}
+
+function haArmedError(code: FailureCode, what: string, next = disarmAnyHaVersionAdvice): FailureError {
   return new FailureError({ code, what, where: 'gate', now: 'the step was not started', next }, 4)
 }

@@ -1,0 +1,63 @@
+/** Follows the advice of refusals on simulated hosts. */
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { FailureError } from '../../scripts/lib/failure.ts'
+import { assertFailure } from '../tools/assert-refused.ts'
+import { startDeployedBench } from './bench.ts'
+import { withQuorumGroups } from './labs/ha-lab.ts'
+import { renderSmallLab, webRenderer } from './labs/small-lab.ts'
+import { wikiConfig, wikiFile, withBackedUpLab } from './recovery/recovery-bench.ts'
+
+test('without disarm-ha, a long step runs once the HA services have been stopped', async () => {
+  const render = (body: string) => withQuorumGroups(renderSmallLab({ body }), 30)
+  const bench = await startDeployedBench(render('one'), 40, [webRenderer])
+  const setLrmState = (state: string) =>
+    writeFileSync(
+      join(bench.lab.folder('n1'), '../.lab/bin/ha-manager'),
+      `#!/bin/sh\necho 'quorum OK'\necho 'lrm n1 (${state}, Mon Nov 23 00:00:00 2026)'\n`,
+      { mode: 0o755 },
+    )
+  try {
+    setLrmState('active')
+    const { failure } = await bench.deploy(render('two'))
+    assertFailure(failure, 'step-too-long')
+    assert.match(failure?.next ?? '', /^run "systemctl stop pve-ha-lrm".*stop pve-ha-crm/)
+    setLrmState('old timestamp - dead?')
+    for (const host of ['n1', 'n2', 'n3']) {
+      const folder = join(bench.lab.folder(host), 'etc/pve/nodes/n1')
+      mkdirSync(folder, { recursive: true })
+      writeFileSync(join(folder, 'lrm_status'), '{"mode":"restart","timestamp":1}')
+    }
+    assert.is((await bench.deploy(render('two'))).failure, null)
+  } finally {
+    await bench.close()
+  }
+})
+
+test('a conflict shows the present value of the lab, and does not suggest a pull', () =>
+  withBackedUpLab(async (bench) => {
+    bench.sh('pve1', 'pct set 110 --memory 2048')
+    assert.match((await bench.deploy()).failure?.next ?? '', 'quorate pull')
+    await bench.commit({ 'guests/wiki.yaml': wikiFile({ memory: '4GiB' }) })
+    const { what, next } = (await bench.deploy()).failure!
+    assert.match(what, 'memory is 2GiB, the lab says 4GiB')
+    assert.not.match(next, 'quorate pull')
+    assert.is((await bench.deploy({ override: next.match(/(?<=--override )\S+/g) ?? [] })).failure, null)
+    assert.match(bench.read('pve1', wikiConfig), 'memory: 4096')
+  }))
+
+test('for a node that is down, restore suggests --without, which rebuild does not have', () =>
+  withBackedUpLab(async (bench) => {
+    await bench.hosts.node('pve2').kill()
+    const readAdvice = (run: Promise<unknown>) =>
+      run.then(
+        () => '',
+        (error: FailureError) => error.failure.next,
+      )
+    assert.match(await readAdvice(bench.restore({ apply: false })), 'then run again; or use --without pve2')
+    assert.match(await readAdvice(bench.rebuild({ apply: false })), /reachable; then run again$/)
+  }))
+
+test.run()
