@@ -87,7 +87,7 @@ function mergeYaml(text: string, offset: number | null, yaml: string): readonly 
 }
 
 function listMaps(document: Document, offset: number | null): readonly YAMLMap[] {
-  const maps = isMap(document.contents) ? [document.contents as YAMLMap] : []
+  const maps: YAMLMap[] = isMap(document.contents) ? [document.contents] : []
   visit(document, {
     Map(_, map, parents) {
       const parent = parents.at(-1)
