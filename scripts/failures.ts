@@ -36,7 +36,8 @@ export async function runFailureAnalysisCommand(
           formatFailureAnalysis(
             impacts,
             collectFaultToleranceSuggestions(impacts, definition.locate),
-            terminal.wrapColumns ?? terminal.columns,
+            terminal.columns,
+            terminal.wrapColumns,
           ),
           terminal.wrapColumns ?? Infinity,
         ),

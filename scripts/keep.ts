@@ -34,7 +34,12 @@ export async function runNodeBackupCommand(
 ): Promise<ExitCode> {
   const lab = resolve(options.lab)
   const repoRoot = findRepoRoot(lab)
-  const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
+  const report = {
+    note: (text: string) => terminal.note(text),
+    colour: terminal.colour,
+    wrapColumns: terminal.wrapColumns,
+    warnings: false,
+  }
   const rendering = await renderLabOrThrow(lab, repoRoot, await loadServiceRenderers(repoRoot), report)
   const encrypt = await createAgeEncrypter(await findNodeBackupSopsRule(lab, repoRoot))
   const { hours, copies } = readNodeBackupSettings(readLabSourceFiles(lab))

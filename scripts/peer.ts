@@ -35,7 +35,12 @@ export async function runPeerProfilesCommand(
   const folder = resolve(options.lab)
   const repoRoot = findRepoRoot(folder)
   const renderers = await loadServiceRenderers(repoRoot)
-  const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
+  const report = {
+    note: (text: string) => terminal.note(text),
+    colour: terminal.colour,
+    wrapColumns: terminal.wrapColumns,
+    warnings: false,
+  }
   const { lab, rendering } = await loadValidLabOrThrow(folder, repoRoot, renderers, report)
   const wanted = selectProfiles(
     renderers.flatMap((renderer) => renderer.clientProfiles?.(lab) ?? []),

@@ -29,7 +29,12 @@ export async function runReleaseHostsCommand(
 ): Promise<ExitCode> {
   const lab = resolve(options.lab)
   const repoRoot = findRepoRoot(lab)
-  const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
+  const report = {
+    note: (text: string) => terminal.note(text),
+    colour: terminal.colour,
+    wrapColumns: terminal.wrapColumns,
+    warnings: false,
+  }
   const rendering = await renderLabOrThrow(lab, repoRoot, await loadServiceRenderers(repoRoot), report)
   refuseUnknownHostNames(rendering, options.words, 'quorate release')
   const connect = await createSshConnectorFromCliOptions(

@@ -80,7 +80,12 @@ export async function queryHostsDeploymentStatus(
 ): Promise<LabDriftStatus> {
   const lab = resolve(options.lab)
   const repoRoot = findRepoRoot(lab)
-  const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
+  const report = {
+    note: (text: string) => terminal.note(text),
+    colour: terminal.colour,
+    wrapColumns: terminal.wrapColumns,
+    warnings: false,
+  }
   const renderers = await loadServiceRenderers(repoRoot)
   const [history, rendering] = await Promise.all([
     openGitHistory(lab, renderers, terminal),

@@ -33,7 +33,12 @@ export async function runTrustHostKeysCommand(
 ): Promise<ExitCode> {
   const lab = resolve(options.lab)
   const repoRoot = findRepoRoot(lab)
-  const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
+  const report = {
+    note: (text: string) => terminal.note(text),
+    colour: terminal.colour,
+    wrapColumns: terminal.wrapColumns,
+    warnings: false,
+  }
   const rendering = await renderLabOrThrow(lab, repoRoot, await loadServiceRenderers(repoRoot), report)
   const request = await parseHostKeyTrustRequest(options, rendering)
   const file = knownHostsPath({ ...options, lab })

@@ -35,7 +35,12 @@ export async function loadHostMaintenanceContext(
   const folder = resolve(options.lab)
   const repoRoot = findRepoRoot(folder)
   const renderers = await loadServiceRenderers(repoRoot)
-  const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
+  const report = {
+    note: (text: string) => terminal.note(text),
+    colour: terminal.colour,
+    wrapColumns: terminal.wrapColumns,
+    warnings: false,
+  }
   const { lab, sources, rendering: target } = await loadValidLabOrThrow(folder, repoRoot, renderers, report)
   const holder = { ...createLockHolderIdentity(), seconds: 60 * timeoutFactor(target) }
   const tell = (host: string, detail: string) =>

@@ -19,6 +19,7 @@ export function createRedactingTerminal(terminal: TerminalOutput): RedactingTerm
   let matcher = createSecretMasker(hidden)
   return {
     colour: terminal.colour,
+    wrapColumns: terminal.wrapColumns,
     columns: terminal.columns,
     live: terminal.live,
     out: (text) => terminal.out(matcher.mask(text)),

@@ -1,6 +1,7 @@
 import { fstatSync } from 'node:fs'
 import type { Problem } from '../lib/definition/problem.ts'
 import { escapeWorkflowCommands } from './escape-workflow-commands.ts'
+import { readableColumns } from '../lib/wrap-lines.ts'
 
 /** The output of a command. Its result goes to `out`, and everything else to `note`. */
 export interface TerminalOutput {
@@ -11,6 +12,8 @@ export interface TerminalOutput {
   readonly colour: boolean
   /** The terminal's width. Defaults to 120 if unknown, because CI logs are wide. */
   readonly columns: number
+  /** The width that prose is wrapped to. Absent if the width is unknown, so that a log keeps each message on one line. */
+  readonly wrapColumns?: number | undefined
   /** True if standard error is an interactive terminal and not a CI log. */
   readonly live: boolean
   /** Also shows problems as annotations on their source lines, if the environment supports that. */
@@ -38,11 +41,13 @@ export function createTerminalOutput(
 ): TerminalOutput {
   const isWorkflow = environment['GITHUB_ACTIONS'] === 'true'
   const isInteractive = (stream: TerminalOutputStream) => stream.isTTY === true && environment['TERM'] !== 'dumb'
+  const width = [out.columns, note.columns, Number(environment['COLUMNS'])].find((each = 0) => each > 0)
   return {
     out: createWriter(out, isWorkflow),
     note: createWriter(note, isWorkflow),
     colour: wantsColour(environment) ?? (isInteractive(out) && isInteractive(note)),
-    columns: out.columns ?? note.columns ?? 120,
+    columns: width ?? 120,
+    ...(width !== undefined && { wrapColumns: readableColumns(width) }),
     live: isInteractive(note) && !isSet(environment['CI']),
   }
 }

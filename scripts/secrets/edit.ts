@@ -35,7 +35,7 @@ export async function runSecretsEditCommand(
   }
   const changed = (await readIfExists(file)) !== before
   const { problems } = await inspectLabSecrets(folder)
-  terminal.note(formatLabProblemsForTerminal({ problems, files: 1 }, { colour: terminal.colour }))
+  terminal.note(formatLabProblemsForTerminal({ problems, files: 1 }, terminal))
   const displayPath = relative(repoRoot, file)
   if (options.json) terminal.out(`${JSON.stringify({ format: 1, file: displayPath, changed }, null, 2)}\n`)
   else terminal.out(changed ? `${displayPath} was changed; commit it\n` : 'nothing was changed\n')

@@ -20,7 +20,7 @@ export function applyHelp(sources: LabSources, problem: Problem): readonly Appli
     { ...old, ...edited },
   ]
   const find = (wanted: string) => sources.find((each) => each.path === wanted)
-  const path = /^(?:did you mean|rename it to) (\S+\.yaml|files\/[^\s?]+)\??$/.exec(problem.help)?.[1]
+  const path = /^(?:did you mean|rename it to) (\S+\.yaml|files\/[^\s?]+)(?:\?|, or move .*)?$/.exec(problem.help)?.[1]
   // If the suggested file exists, only the user can merge the two.
   if (path !== undefined) return find(path) === undefined ? [{ suggestion: path, labs: [replace(file, { path })] }] : []
   const offset =

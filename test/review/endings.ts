@@ -149,7 +149,7 @@ export const sampleEndings: Readonly<Record<string, DeploymentExitInfo>> = {
       'example',
       later,
       { unfinished: commit, deployed: deployedCommit, carries },
-      'the hosts have no record that it was rolled back completely',
+      'quorate cannot tell whether this commit fixes the cause',
     ),
   ),
   'broke-off': { outcome: null, commit, exit: null },

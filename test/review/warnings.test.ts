@@ -128,6 +128,7 @@ test('check and failures fit the terminal, and the carets stay below their value
   const { lab, repository, run } = await openLab()
   for (const command of [runCheckCommand, runFailureAnalysisCommand])
     assert.not.match(await run(command, {}, 80), /.{81}/)
+  assert.match(await run(runFailureAnalysisCommand, {}, 80), /^ {2}- corosync: 2 of 3 votes, needs 2$/m)
   await repository.write({
     'lab/guests/long.yaml': JSON.stringify({ title: 'x'.repeat(40), odd: 1, ...newGuest(120) }),
   })

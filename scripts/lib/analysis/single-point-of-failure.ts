@@ -66,7 +66,7 @@ function loneGuestWarning(lab: Lab, host: Host): Finding {
   const { name, guest } = host
   const hasHa = guest?.lossMinutes !== undefined
   const message = `${name} ${hasHa ? 'can fail by itself, which HA does not prevent' : `runs only on ${guest?.node}`}, and no other guest in the lab does the same work`
-  const secondGuest = `set up a second guest on another node, and give both the same value:  work: ${guest?.work ?? name}`
+  const secondGuest = 'set up a second guest on another node, and give the two a value of their own, such as  work: web'
   const canFailOver =
     !hasHa &&
     listGuestNodeTies(host).every(({ isMapped }) => isMapped) &&

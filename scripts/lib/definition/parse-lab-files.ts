@@ -179,7 +179,7 @@ function unexpectedFileWarning(path: string, suggestion: string | null): Finding
   const withoutEnding = path.replace(/\.[^./]*$/, '')
   const isOtherEnding = suggestion === `${withoutEnding}.yaml`
   const help = isOtherEnding
-    ? `rename it to ${suggestion}`
+    ? `rename it to ${suggestion}, or move its content there if that file exists`
     : suggestion === null
       ? misplacedFileHelp(path)
       : `did you mean ${suggestion}?`

@@ -118,7 +118,7 @@ function withoutMetadata(map: object): object {
 
 function plaintextError(path: Path): Finding {
   const message = `the secret "${path.join('.')}" is not encrypted`
-  const help = 'treat the value as leaked: choose a new one, and encrypt the file with sops before you commit'
+  const help = 'treat the value as leaked: undo the edit, and set a new value with: quorate secrets set NAME'
   return keyErrorFinding('secret-in-clear', { file: secretsFileName, path }, message, help)
 }
 

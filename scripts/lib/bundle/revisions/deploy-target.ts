@@ -48,7 +48,12 @@ export async function loadRevisionToDeploy(
   const repository = await opened.catch(() => null)
   await setImmediate()
   const labPath = relative(repoRoot, lab).split(sep).join('/')
-  const report = { note: (text: string) => out.note(text), colour: out.colour, warnings: false }
+  const report = {
+    note: (text: string) => out.note(text),
+    colour: out.colour,
+    wrapColumns: out.wrapColumns,
+    warnings: false,
+  }
   const createRender = (to: LabProblemReporter) => (folder: string) =>
     renderLabOrThrow(folder, resolve(folder, relative(labPath, '.')), renderers, to)
   const buildRevisionRequest = (name: string) => {

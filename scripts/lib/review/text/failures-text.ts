@@ -12,6 +12,8 @@ import { pluralize } from '../../plural.ts'
 
 const outcomeLabels = { outage: 'OUTAGE', pause: 'short outage', 'no-margin': 'no margin', fine: 'fine' } as const
 
+const heads = ['result', 'what fails', 'still available', 'failover']
+
 const noMarginLegend = 'no margin: everything keeps running, but one more failure may cause an outage'
 
 /**
@@ -23,12 +25,13 @@ export function formatFailureAnalysis(
   all: readonly FailureImpact[],
   { fixes, failoverProblems, linkProblems: linkFailures }: FaultToleranceSuggestions,
   columns: number,
+  wrapColumns?: number,
 ): string {
   const { same, pairsLeftOut } = groupNotableFailuresByImpact(all)
   const rows = failureRows(same.flat())
   return [
     ...formatNodeFailureCosts(all),
-    formatTextTable(['result', 'what fails', 'still available', 'failover'], rows, columns),
+    wrapColumns === undefined ? formatTextTable(heads, rows, columns) : formatTableOrList(rows, wrapColumns),
     ...(all.some(({ outcome }) => outcome === 'no-margin') ? [`${noMarginLegend}\n`] : []),
     ...(pairsLeftOut === null ? [] : [`${pairsLeftOut}\n`]),
     ...(failoverProblems.length === 0
@@ -37,6 +40,17 @@ export function formatFailureAnalysis(
     ...(linkFailures.length === 0 ? [] : [`if the link between two nodes fails:\n${formatFixes(linkFailures)}\n`]),
     `${formatSinglePointsOfFailure(fixes)}\n`,
   ].join('\n')
+}
+
+function formatTableOrList(rows: ReturnType<typeof failureRows>, columns: number): string {
+  const table = formatTextTable(heads, rows, Infinity)
+  if (table.split('\n').every((line) => line.length <= columns)) return table
+  return rows
+    .flatMap(([result = [], failed = [], left = [], failovers = []]) => [
+      `${result.join()}: ${failed.join('; ')}\n`,
+      ...[...left, ...failovers].map((line) => `  - ${line}\n`),
+    ])
+    .join('')
 }
 
 /** Up to this many failures, guests or fixes are listed individually. */

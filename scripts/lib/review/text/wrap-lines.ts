@@ -1,1 +1,0 @@
-export * from '../../wrap-lines.ts'
