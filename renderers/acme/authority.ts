@@ -6,6 +6,8 @@ export const stagingDirectory = 'https://acme-staging-v02.api.letsencrypt.org/di
 
 /** For one set of names, whichever account orders them. */
 export const maxEqualCertificatesPerWeek = 5
+/** For one registered domain. Renewals are exempt. */
+export const maxCertificatesPerDomainAndWeek = 50
 /** For one name and account. */
 export const maxFailedValidationsPerHour = 5
 

@@ -1,10 +1,11 @@
-/** Counts the hosts that order equal certificates against the authority's weekly limit. */
+/** Counts the hosts' orders against the authority's weekly limits. */
 import { serviceLabPath, warningFinding, type Finding } from '../renderer.ts'
 import type { CertificateUse } from '../shared/certificates/certificate-uses.ts'
 import {
   directoryUrl,
   formatNameSet,
   letsEncryptDirectory,
+  maxCertificatesPerDomainAndWeek,
   maxEqualCertificatesPerWeek,
   stagingDirectory,
 } from './authority.ts'
@@ -40,4 +41,35 @@ function duplicateWarning(name: string, first: string): Finding {
   const message = `"${name}" has the same names as "${first}", so both count against one limit of ${maxEqualCertificatesPerWeek} certificates a week`
   const at = serviceLabPath('acme', 'certificates', name, 'names')
   return warningFinding('certificate-duplicate', at, message, `use "${first}" everywhere, and remove "${name}"`)
+}
+
+export function checkDomainLimit(service: AcmeService, uses: readonly CertificateUse[]): readonly Finding[] {
+  if (directoryUrl(service) !== letsEncryptDirectory) return []
+  const ordersByDomain = new Map<string, Set<string>>()
+  for (const { host, certificate } of uses) {
+    const names = service.certificates[certificate]?.names ?? []
+    const order = `${host} ${formatNameSet(names)}`
+    for (const domain of names.map(guessRegisteredDomain))
+      ordersByDomain.set(domain, (ordersByDomain.get(domain) ?? new Set<string>()).add(order))
+  }
+  return [...ordersByDomain].flatMap(([domain, { size }]) => {
+    if (size <= maxCertificatesPerDomainAndWeek) return []
+    const message = `the hosts order ${size} certificates under ${domain}, but Let's Encrypt issues only ${maxCertificatesPerDomainAndWeek} new ones a week for one domain`
+    const help = 'list several names in one certificate, or use a wildcard'
+    return [
+      {
+        ...warningFinding('certificate-domain-limit', serviceLabPath('acme', 'certificates'), message, help),
+        onKey: true,
+      },
+    ]
+  })
+}
+
+/** Approximates the Public Suffix List: two labels, or three below a suffix such as co.uk. */
+function guessRegisteredDomain(name: string): string {
+  const hasLongSuffix = /\.(?:(?:ac|com?|edu|gov|me|net?|org?)\.[a-z]{2}|duckdns\.org|dedyn\.io)$/.test(name)
+  return name
+    .split('.')
+    .slice(hasLongSuffix ? -3 : -2)
+    .join('.')
 }

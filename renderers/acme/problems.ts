@@ -13,8 +13,10 @@ import { acmeCertificateUses, type CertificateUse } from '../shared/certificates
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { directoryUrl, letsEncryptDirectory, stagingDirectory } from './authority.ts'
 import { validateDnsProviders } from './dns/problems.ts'
-import { checkWeeklyLimit } from './limit-problems.ts'
+import { checkDomainLimit, checkWeeklyLimit } from './limit-problems.ts'
 import type { AcmeService } from './schema.ts'
+import { coveringWildcard } from '../shared/certificates/acme-certificates.ts'
+import { validateCaFile } from '../shared/certificates/ca-file-problems.ts'
 
 export function validateAcmeService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<AcmeService>(lab, 'acme')
@@ -22,13 +24,15 @@ export function validateAcmeService(lab: Lab): readonly Finding[] {
   const uses = acmeCertificateUses(lab)
   return [
     ...checkTermsAccepted(service),
-    ...checkCaFile(lab, service),
+    ...validateCaFile(lab, service.caFile, serviceLabPath('acme', 'caFile')),
     ...Object.keys(service.certificates).flatMap((name) => [
       ...checkChallenge(service, name),
       ...checkPublicNames(service, name),
+      ...checkRedundantNames(service, uses, name),
       ...checkCertificateUsed(uses, name),
     ]),
     ...checkWeeklyLimit(service, uses),
+    ...checkDomainLimit(service, uses),
     ...checkProvidersUsed(service),
     ...validateDnsProviders(lab, service),
   ]
@@ -52,18 +56,18 @@ function checkTermsAccepted({ agreeToTerms }: AcmeService): readonly Finding[] {
   return [errorFinding('terms-not-accepted', serviceLabPath('acme', 'agreeToTerms'), message, help)]
 }
 
-function checkCaFile({ files }: Lab, { caFile }: AcmeService): readonly Finding[] {
-  if (caFile === undefined) return []
-  const at = serviceLabPath('acme', 'caFile')
-  const help = `save the authority's root certificate, and nothing else, in PEM format as lab/files/${caFile}`
-  if (!Object.hasOwn(files, caFile))
-    return [errorFinding('source-missing', at, `there is no lab/files/${caFile}`, help)]
-  const text = files[caFile] ?? ''
-  if (text.includes('PRIVATE KEY-----'))
-    return [errorFinding('ca-file-invalid', at, `lab/files/${caFile} contains a private key`, help)]
-  if (!text.includes('-----BEGIN CERTIFICATE-----'))
-    return [errorFinding('ca-file-invalid', at, `lab/files/${caFile} contains no certificate in PEM format`, help)]
-  return []
+/** Let's Encrypt refuses the whole order (Boulder, ra.go wildcardOverlap). Other authorities may accept it. */
+function checkRedundantNames(service: AcmeService, uses: readonly CertificateUse[], name: string): readonly Finding[] {
+  if (![letsEncryptDirectory, stagingDirectory].includes(directoryUrl(service))) return []
+  const names = service.certificates[name]?.names ?? []
+  return names.flatMap((dnsName, index) => {
+    const wildcard = coveringWildcard(dnsName)
+    if (wildcard === dnsName || !names.includes(wildcard)) return []
+    const at = serviceLabPath('acme', 'certificates', name, 'names', index)
+    const message = `Let's Encrypt will refuse "${name}", because ${wildcard} already covers ${dnsName}`
+    const report = uses.some(({ certificate }) => certificate === name) ? errorFinding : warningFinding
+    return [report('name-covered-by-wildcard', at, message, `remove ${dnsName}`)]
+  })
 }
 
 function checkChallenge(service: AcmeService, name: string): readonly Finding[] {

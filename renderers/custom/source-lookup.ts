@@ -1,4 +1,4 @@
-import type { Host, Lab } from '../renderer.ts'
+import { serviceDefinition, type Host, type Lab } from '../renderer.ts'
 import { notifySourceFiles } from '../shared/model/notify-targets.ts'
 import { acmeSourceFiles } from '../shared/certificates/acme-certificates.ts'
 
@@ -47,11 +47,16 @@ function indexSources(files: Lab['files']): SourceIndex {
   return sources
 }
 
-/** Returns the paths in lab/files/, except those that a guest names as its cloud-init data, or that ACME or "notify" uses. */
+/** Returns the paths in lab/files/, except those that a guest names as its cloud-init data, or that another service uses. */
 export function listFilesForCustomService(lab: Lab): readonly string[] {
   const { files, hosts } = lab
   const cloudInit = new Set(Object.values(hosts).map(({ guest }) => guest?.create?.cloudInit))
-  const acme = acmeSourceFiles(lab)
-  const notify = notifySourceFiles(lab)
-  return Object.keys(files).filter((path) => !cloudInit.has(path) && !acme.includes(path) && !notify.includes(path))
+  const { backends = {} } =
+    serviceDefinition<{ backends: Record<string, { tls?: { caFile?: string } }> }>(lab, 'haproxy') ?? {}
+  const used = new Set([
+    ...acmeSourceFiles(lab),
+    ...notifySourceFiles(lab),
+    ...Object.values(backends).map(({ tls }) => tls?.caFile),
+  ])
+  return Object.keys(files).filter((path) => !cloudInit.has(path) && !used.has(path))
 }

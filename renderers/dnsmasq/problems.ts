@@ -21,6 +21,7 @@ import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts
 import { isReservedDnsmasqOption } from './reserved-options.ts'
 import { isIpInRange, hostIpsInNetwork, splitIpRange } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
+import { findUpstreamLoops } from './upstream-loop-problems.ts'
 
 /**
  * Finds errors that "dnsmasq --test" misses, such as ranges and reservations that are outside the network or conflict
@@ -36,6 +37,7 @@ export function validateDnsmasqService(lab: Lab): readonly Finding[] {
     ...checkOptions(service),
     ...checkServers(lab, service),
     ...checkUpstream(service),
+    ...findUpstreamLoops(lab, service),
     ...checkRanges(lab, service),
     ...checkReservations(lab, service),
     ...checkDhcpGuests(lab, service),

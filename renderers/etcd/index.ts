@@ -27,7 +27,7 @@ import {
   etcdPeerUrl,
   etcdPorts,
 } from './member.ts'
-import { validateEtcdService } from './problems.ts'
+import { findEtcdPortConflicts, validateEtcdService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { etcdSettingsByHost, type EtcdMember, type EtcdSettings } from './settings.ts'
 import { etcdRolloutStrategy } from './transition.ts'
@@ -42,6 +42,7 @@ export const etcd: Renderer<EtcdSettings> = {
   settings: etcdSettingsByHost,
   parts,
   groups: etcdQuorumGroups,
+  flowProblems: findEtcdPortConflicts,
   flows: etcdNetworkFlows,
   transition: etcdRolloutStrategy,
   rollback: ({ before }) => ({ irreversible: before === null ? ['the data directory of a new etcd member'] : [] }),

@@ -12,6 +12,8 @@ import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unkn
 import { etcdAddressFamily, etcdHeartbeatAndElectionMs } from './settings.ts'
 import type { EtcdService } from './schema.ts'
 import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
+import { describePortConflict } from '../shared/daemon-ports.ts'
+import { etcdPorts } from './member.ts'
 
 /**
  * Finds problems that would only show at runtime or when a node fails: members that cannot reach each other, share a
@@ -73,4 +75,22 @@ function checkClientAccess({ clients, network }: EtcdService): readonly Finding[
   const message = `etcd has no authentication, so anyone who can reach its members in "${network}" can read and change all data`
   const help = `if all hosts in "${network}" are trusted, accept the risk with  clients: anybody  or else block non-members with a firewall and set  clients: members`
   return [warningFinding('clients-unauthenticated', serviceLabPath('etcd', 'network'), message, help)]
+}
+
+/** A k3s server without an external datastore runs an etcd of its own. */
+export function findEtcdPortConflicts(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<EtcdService>(lab, 'etcd')
+  if (service === null) return []
+  const hosts = selectServiceHosts(lab, service.hosts).map(({ name }) => name)
+  const message = describePortConflict(lab, { service: 'etcd', hosts, protocol: 'tcp', port: etcdPorts.client })
+  return message === null
+    ? []
+    : [
+        warningFinding(
+          'port-in-use',
+          serviceLabPath('etcd', 'hosts'),
+          message,
+          'run the two services on different hosts',
+        ),
+      ]
 }

@@ -37,12 +37,15 @@ import proxies from './proxies.njk'
 import schema from './schema.json' with { type: 'json' }
 import { certificateNames, haproxySettingsByHost, formatSocketAddress, type HaproxySettings } from './settings.ts'
 import type { HaproxyService } from './schema.ts'
+import { backendCaPath, formatServerTlsOptions, usesSystemRoots } from './backend-tls.ts'
+import { findHaproxyPortConflicts } from './listen-problems.ts'
 
 export const haproxy: Renderer<HaproxySettings> = {
   service: 'haproxy',
   version: 1,
   schema,
   problems: validateHaproxyService,
+  flowProblems: findHaproxyPortConflicts,
   flows: haproxyNetworkFlows,
   settings: haproxySettingsByHost,
   parts,
@@ -100,7 +103,13 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
     const placeholder = { secret: `haproxy.certificates.${name}`, kind: 'certificate-and-key', half: 'whole' } as const
     return { ...configFile(certificatePath(settings, name), [placeholder, '\n'], from), mode: '0600' }
   })
-  const fingerprint = hashText([...renderConfig(settings, ''), ...maps.flatMap(({ text }) => text)])
+  const authorities = settings.backends.flatMap(({ name, tls }) =>
+    tls === undefined || tls.ca === null ? [] : [configFile(backendCaPath(name), [tls.ca], from)],
+  )
+  const fingerprint = hashText([
+    ...renderConfig(settings, ''),
+    ...[...maps, ...authorities].flatMap(({ text }) => text),
+  ])
   return [
     {
       id: 'haproxy',
@@ -109,6 +118,7 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
       files: [
         configFile(configPath, renderConfig(settings, fingerprint), from),
         ...maps,
+        ...authorities,
         ...certificates,
         ...(byAcme.length === 0 ? [] : placeholderUnitFiles(byAcme, from)),
       ],
@@ -121,6 +131,7 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
         packages: {
           haproxy: '/usr/sbin/haproxy',
           curl: '/usr/bin/curl',
+          ...(settings.backends.some(usesSystemRoots) && { 'ca-certificates': '/usr/sbin/update-ca-certificates' }),
           ...(byAcme.length > 0 && { openssl: '/usr/bin/openssl' }),
         },
         directories: ['/etc/haproxy'],
@@ -154,7 +165,8 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
 }
 
 function renderConfig(settings: HaproxySettings, fingerprint: string): FileContent {
-  const { timeouts, backends } = settings
+  const { timeouts } = settings
+  const backends = settings.backends.map((backend) => ({ ...backend, tls: formatServerTlsOptions(backend) }))
   const metrics = settings.metrics.map(formatSocketAddress)
   const names = settings.acme?.challengeNames ?? []
   const challenge = names.length === 0 ? null : { names, thumbprint: acmeAccountKey('thumbprint') }

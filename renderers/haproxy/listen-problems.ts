@@ -4,7 +4,9 @@ import {
   errorFinding,
   keyErrorFinding,
   virtualIps,
+  serviceDefinition,
   serviceLabPath,
+  warningFinding,
   type Finding,
   type Host,
   type Lab,
@@ -15,6 +17,7 @@ import { unknownNetworkError } from '../shared/unknown-name.ts'
 import { haproxyMetricsPort, type HaproxyListenDefinition } from './definition.ts'
 import { haproxyHosts, haproxyListenSockets, formatSocketAddress } from './settings.ts'
 import type { HaproxyService } from './schema.ts'
+import { describePortConflict } from '../shared/daemon-ports.ts'
 
 export function validateHaproxyListenAddresses(lab: Lab, service: HaproxyService): readonly Finding[] {
   const listeners = allListeners(service)
@@ -26,6 +29,19 @@ export function validateHaproxyListenAddresses(lab: Lab, service: HaproxyService
       checkDuplicateListener(lab, instances, listener, listeners.slice(0, index)),
     ),
   ]
+}
+
+export function findHaproxyPortConflicts(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<HaproxyService>(lab, 'haproxy')
+  if (service === null) return []
+  const hosts = haproxyHosts(lab, service).map(({ name }) => name)
+  return allListeners(service).flatMap(({ listen: { network, address = 'own', port }, port: at }) => {
+    const usesOwnAddress = (other: string | null) => address === 'own' && other === network
+    const message = describePortConflict(lab, { service: 'haproxy', hosts, protocol: 'tcp', port, usesOwnAddress })
+    return message === null
+      ? []
+      : [warningFinding('port-in-use', at, message, 'use another port, or run HAProxy on other hosts')]
+  })
 }
 
 interface Listener {

@@ -6,6 +6,7 @@ import type { HaproxyFrontendDefinition } from './definition.ts'
 import { validateHaproxyListenAddresses } from './listen-problems.ts'
 import { validateHaproxyBackendServers } from './server-problems.ts'
 import type { HaproxyService } from './schema.ts'
+import { validateHaproxyTls } from './tls-problems.ts'
 
 /**
  * Finds errors that `haproxy -c` reports only on the host or not at all, such as a route to a missing backend, two
@@ -24,6 +25,7 @@ export function validateHaproxyService(lab: Lab): readonly Finding[] {
       ...checkHttpOnlyKeys(name, frontend),
       ...backendReferences(name, frontend).flatMap((target) => checkBackendReference(service, frontend, target)),
     ]),
+    ...validateHaproxyTls(lab, service),
     ...checkUnusedBackends(service),
     ...validateHaproxyBackendServers(lab, service),
   ]

@@ -22,6 +22,7 @@ export type HaproxyService = {
       readonly port: number
       readonly balance?: 'roundrobin' | 'leastconn' | 'source'
       readonly check?: { readonly path: string; readonly status?: number; readonly host?: string }
+      readonly tls?: { readonly name?: string; readonly caFile?: string; readonly verify?: boolean }
       readonly needed?: boolean
       readonly servers: {
         readonly [name: string]: {

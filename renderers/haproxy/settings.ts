@@ -63,6 +63,8 @@ export type HaproxyBackendSettings = {
   readonly balance: string
   readonly check: { readonly path: string; readonly status: number; readonly host: string } | null
   readonly needed: boolean
+  /** Absent without TLS. `ca` is in PEM, or null to trust the system's roots. */
+  readonly tls?: { readonly verify: boolean; readonly name: string | null; readonly ca: string | null }
   /** Sorted by name. */
   readonly servers: readonly {
     readonly name: string
@@ -160,6 +162,7 @@ function backendSettings(lab: Lab, name: string, definition: HaproxyBackendDefin
     balance: definition.balance ?? 'roundrobin',
     check: check === undefined ? null : { path: check.path, status: check.status ?? 200, host: check.host ?? name },
     needed: definition.needed ?? false,
+    ...backendTlsSettings(lab, definition),
     servers: sortedEntries(definition.servers).flatMap(([server, entry]) => {
       const ip = haproxyBackendServerIp(lab, definition, server, entry)
       if (ip === null) return []
@@ -167,6 +170,12 @@ function backendSettings(lab: Lab, name: string, definition: HaproxyBackendDefin
       return [{ name: server, target, weight: entry.weight ?? null, backup: entry.backup ?? false }]
     }),
   }
+}
+
+function backendTlsSettings(lab: Lab, { tls }: HaproxyBackendDefinition): Pick<HaproxyBackendSettings, 'tls'> {
+  if (tls === undefined) return {}
+  const { verify = true, name = null, caFile } = tls
+  return { tls: { verify, name, ca: verify && caFile !== undefined ? `${(lab.files[caFile] ?? '').trim()}\n` : null } }
 }
 
 /** Returns all sockets that a host binds for one "listen" entry. */

@@ -14,10 +14,13 @@ import { findContainingSubnet } from '../shared/network/subnet.ts'
 import { warnOfUndefinedVirtualInterfaces } from './virtual-port-problems.ts'
 import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import { validateVlanPorts } from './vlan-problems.ts'
+import { findVlansMissingFromBridges } from './bridge-vid-problems.ts'
+import { findUnusedInterfaceOptions } from './option-problems.ts'
+import type { InterfacesService } from './schema.ts'
 
 /** Reports hosts that do not exist or are not nodes, and virtual ports that nothing creates. */
 export function validateInterfacesService(lab: Lab): readonly Finding[] {
-  const service = serviceDefinition<{ hosts: readonly string[] }>(lab, 'interfaces')
+  const service = serviceDefinition<InterfacesService>(lab, 'interfaces')
   if (service === null) return []
   const at = serviceLabPath('interfaces', 'hosts')
   const guests = selectServiceHosts(lab, service.hosts).filter(({ kind }) => kind === 'guest')
@@ -32,6 +35,8 @@ export function validateInterfacesService(lab: Lab): readonly Finding[] {
       ...missingRouteProblems(lab, host),
       ...validateVlanPorts(lab, host),
     ]),
+    ...findUnusedInterfaceOptions(lab, service),
+    ...findVlansMissingFromBridges(lab, selectServiceHosts(lab, service.hosts)),
   ]
 }
 

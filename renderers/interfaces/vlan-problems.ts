@@ -17,7 +17,7 @@ export function validateVlanPorts(lab: Lab, host: Host): readonly Finding[] {
       return lab.networks[other]?.bridge === bridge && lab.networks[other].vlan === undefined
     })
     const lines = extraIfupdownOptionsForNode(lab, host.name)?.[bridge] ?? []
-    const isAware = lines.some((line) => /^bridge[-_]vlan[-_]aware (?:yes|on|1)$/.test(line))
+    const isAware = isVlanAware(lines)
     const at = hostLabPath(host, 'addresses', name)
     if (isAware && nodeBridgeName(network, port) !== null) {
       const message = `${bridge} is VLAN-aware on ${host.name}, so ${port} would disconnect the guests in "${name}"`
@@ -27,4 +27,8 @@ export function validateVlanPorts(lab: Lab, host: Host): readonly Finding[] {
     const message = `${bridge} is not VLAN-aware on ${host.name}, so ${port} would stop working when a guest in "${name}" starts`
     return [errorFinding('vlan-port', at, message, 'remove "port:"')]
   })
+}
+
+export function isVlanAware(lines: readonly string[]): boolean {
+  return lines.some((line) => /^bridge[-_]vlan[-_]aware (?:yes|on|1)$/.test(line))
 }

@@ -10,6 +10,8 @@ import { validatePveStorages } from './storage-problems.ts'
 import { validatePveAccessControl } from './user-problems.ts'
 import { validateWebCertificate } from './web-certificate/problems.ts'
 import type { ProxmoxService } from './schema.ts'
+import { findRealmsWithoutLdaps } from './realms/ldap-server-problems.ts'
+import { findScheduledUpdateObstacles } from './upkeep-problems.ts'
 
 /** Reports settings that Proxmox VE would ignore with at most a log message. */
 export function validateProxmoxService(lab: Lab): readonly Finding[] {
@@ -29,5 +31,7 @@ export function validateProxmoxService(lab: Lab): readonly Finding[] {
     ...validateAntiAffinity(lab, service),
     ...validatePveGuestOptions(lab, service),
     ...validateWebCertificate(lab, service),
+    ...findRealmsWithoutLdaps(lab, service),
+    ...findScheduledUpdateObstacles(lab, service),
   ]
 }

@@ -25,7 +25,7 @@ export function validatePveStorages(lab: Lab, { storage = {} }: ProxmoxService):
       ...cephProblems(id, definition),
       ...localStorageProblems(id, definition),
     ]),
-    ...duplicateStorageProblems(all),
+    ...duplicateStorageProblems(lab, all),
   ]
 }
 
@@ -209,16 +209,23 @@ function localStorageProblems(id: string, { dir, existing, nodes }: PveStorageDe
 }
 
 /** Two storages at the same location see each other's disks, and can delete them. */
-function duplicateStorageProblems(all: readonly (readonly [string, PveStorageDefinition])[]): readonly Finding[] {
+function duplicateStorageProblems(
+  lab: Lab,
+  all: readonly (readonly [string, PveStorageDefinition])[],
+): readonly Finding[] {
+  const allNodes = proxmoxNodes(lab).map(({ name }) => name)
   const idsByLocation = new Map<string, string>()
   return all.flatMap(([id, storage]) => {
-    const { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, nodes = ['all nodes'] } = storage
+    const { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, nodes = allNodes } = storage
     const share = nfs === undefined ? undefined : `${nfs.server}:${nfs.export}`
     const store = pbs === undefined ? undefined : `${pbs.server}:${pbs.datastore}/${pbs.namespace ?? ''}`
     const smb = cifs === undefined ? undefined : `//${cifs.server}/${cifs.share}${cifs.subdir ?? ''}`
-    const location = dir ?? btrfs ?? lvm ?? lvmthin ?? zfspool ?? share ?? smb ?? store ?? cephLocation(storage) ?? id
-    const other = nodes.map((node) => idsByLocation.get(`${node} ${location}`)).find((owner) => owner !== undefined)
-    for (const node of nodes) idsByLocation.set(`${node} ${location}`, id)
+    const location = dir ?? btrfs ?? lvm ?? lvmthin ?? zfspool ?? share ?? smb ?? store ?? cephLocation(storage)
+    if (location === null) return []
+    // A volume group and a ZFS pool may have the same name.
+    const key = (node: string) => `${node} ${zfspool === undefined ? '' : 'zfs'} ${location}`
+    const other = nodes.map((node) => idsByLocation.get(key(node))).find((owner) => owner !== undefined)
+    for (const node of nodes) idsByLocation.set(key(node), id)
     if (other === undefined) return []
     const message = `the storages "${other}" and "${id}" both use ${location}, so each would treat the other's files as its own`
     return [

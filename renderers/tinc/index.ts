@@ -12,12 +12,14 @@ import { validateTincService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { tincSettingsByHost, type TincSettings, type TincVpnConfigForOneHost } from './settings.ts'
 import { tincRolloutStrategy } from './transition.ts'
+import { findVpnPortConflicts } from '../shared/network/vpn-problems.ts'
 
 export const tinc: Renderer<TincSettings> = {
   service: 'tinc',
   version: 1,
   schema,
   problems: validateTincService,
+  flowProblems: (lab) => findVpnPortConflicts(lab, 'tinc', ['udp', 'tcp']),
   flows: tincNetworkFlows,
   settings: tincSettingsByHost,
   parts: (host, { vpns }) => Object.values(vpns).map((vpn) => vpnPart(host, vpn)),

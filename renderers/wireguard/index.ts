@@ -24,12 +24,14 @@ import schema from './schema.json' with { type: 'json' }
 import type { WireguardService } from './schema.ts'
 import { maxNodeIdForWireguardRerouting, wireguardSettingsByHost, type WireguardSettings } from './settings.ts'
 import { wireguardRolloutStrategy } from './transition.ts'
+import { findVpnPortConflicts } from '../shared/network/vpn-problems.ts'
 
 export const wireguard: Renderer<WireguardSettings> = {
   service: 'wireguard',
   version: 1,
   schema,
   problems: validateWireguardService,
+  flowProblems: (lab) => findVpnPortConflicts(lab, 'wireguard', ['udp']),
   flows: (lab) => [...vpnFlows(lab), ...peerFlows(lab)],
   settings,
   parts: (host, { vpns, remoteAccess }) => [

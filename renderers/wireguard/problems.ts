@@ -16,10 +16,13 @@ import {
 import { findWireguardInterfaceNameClashes } from './name-problems.ts'
 import { validatePeers } from './peers/problems.ts'
 import type { WireguardService } from './schema.ts'
-import { wireguardPeerEndpointIp, maxNodeIdForWireguardRerouting, wireguardSettingsByHost } from './settings.ts'
-
-/** The combined size of the IPv4, UDP and WireGuard headers. */
-const headerBytes = 60
+import {
+  defaultWireguardMtu,
+  wireguardPeerEndpointIp,
+  maxNodeIdForWireguardRerouting,
+  wireguardSettingsByHost,
+} from './settings.ts'
+import { nodeVpnEndpointAddresses } from '../shared/network/vpn.ts'
 
 export function validateWireguardService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<WireguardService>(lab, 'wireguard')
@@ -33,7 +36,12 @@ function validateVpns(lab: Lab, service: WireguardService): readonly Finding[] {
   const names = Object.keys(networks)
   const findings = [
     ...validateVpnUnderlayNetwork(lab, 'wireguard', over, serviceLabPath('wireguard', 'over')),
-    ...names.flatMap((name) => validateVpnNetwork(lab, 'wireguard', name, over, headerBytes)),
+    ...names.flatMap((name) =>
+      validateVpnNetwork(lab, 'wireguard', name, over, {
+        overhead: countHeaderBytes(lab, name, over),
+        defaultMtu: defaultWireguardMtu,
+      }),
+    ),
     ...findUnconfiguredVpnNetworks(lab, 'wireguard', names),
   ]
   if (findings.some(({ severity }) => severity === 'error')) return findings
@@ -47,6 +55,11 @@ function validateVpns(lab: Lab, service: WireguardService): readonly Finding[] {
     ]),
     ...checkCommonAddressFamily(lab),
   ]
+}
+
+/** The combined size of the IP, UDP and WireGuard headers. Peers connect to a node's first address. */
+function countHeaderBytes(lab: Lab, name: string, over: string): number {
+  return listNodes(lab, name).some((node) => nodeVpnEndpointAddresses(node, over)[0]?.includes(':')) ? 80 : 60
 }
 
 function checkRoutedOnly(lab: Lab, name: string): readonly Finding[] {

@@ -29,7 +29,7 @@ export type WireguardPeer = VpnPeer & { readonly id: number; readonly isHidden: 
  */
 export const maxNodeIdForWireguardRerouting = 32
 /** Fits into a 1500-byte link over both IPv4 and IPv6. */
-const defaultMtu = 1420
+export const defaultWireguardMtu = 1420
 
 export function wireguardSettingsByHost(lab: Lab): PerHost<WireguardSettings> {
   const { over = '', networks = {} } = serviceDefinition<WireguardService>(lab, 'wireguard') ?? {}
@@ -44,7 +44,15 @@ export function wireguardSettingsByHost(lab: Lab): PerHost<WireguardSettings> {
     const natHosts = findHostsBehindNat(nodes)
     const allPeers = nodes.map((peer): WireguardPeer => ({ ...peer, isHidden: natHosts.has(peer.host) }))
     const { interface: name, mtu, subnets = [] } = lab.networks[network] ?? {}
-    const common = { network, interface: name ?? network, subnets, mtu: mtu ?? defaultMtu, port, over, detours }
+    const common = {
+      network,
+      interface: name ?? network,
+      subnets,
+      mtu: mtu ?? defaultWireguardMtu,
+      port,
+      over,
+      detours,
+    }
     return allPeers.map((self): WireguardVpnConfigForOneHost => ({
       ...common,
       self,

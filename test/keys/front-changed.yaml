@@ -10,6 +10,7 @@ services/haproxy.yaml:
     files:
       network: rack
       check: { path: /ready, host: others.front.example }
+      tls: { name: others.front.example, caFile: other.pem }
       servers: { old: { address: 192.0.2.98 } }
   metrics: { network: rack }
   timeouts: { connect: 3s, client: 50s, server: 50s, request: 30s, tunnel: 5h, reload: 5h }

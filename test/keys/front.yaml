@@ -37,6 +37,7 @@ services/haproxy.yaml:
       balance: leastconn
       check: { path: /health, status: 204, host: files.front.example }
       needed: true
+      tls: { name: files.front.example, caFile: root.pem, verify: true }
       servers: { n1: {}, old: { address: 192.0.2.99, port: 8082, weight: 2, backup: true } }
   metrics: { network: lan, port: 8405 }
   timeouts: { connect: 4s, client: 40s, server: 40s, request: 20s, tunnel: 4h, reload: 4h }
@@ -78,3 +79,5 @@ services/custom.yaml:
     soak: 4
 files/nodes/etc/page.njk: "{{ secrets.word }}\n"
 files/nodes/etc/other-page.njk: "{{ secrets.word }}, too\n"
+files/root.pem: "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
+files/other.pem: "-----BEGIN CERTIFICATE-----\nBBBB\n-----END CERTIFICATE-----\n"

@@ -12,6 +12,7 @@ import { requireValidLabState } from '../keys/state.ts'
 import { everydayLab } from '../review/everyday-lab.ts'
 import { withLabValue } from './changed.ts'
 import { loadTestLab } from './lab-folder.ts'
+import { mistakesAndFixes } from './mistakes-and-fixes.ts'
 
 const example = await loadTestLab('example')
 const pair = await loadTestLab('pair')
@@ -1725,7 +1726,10 @@ test('every rule of the renderers has a mistake planted for it', () => {
   const rules = [...code.matchAll(/\b(?:errorFinding|keyErrorFinding|warningFinding)\(\s*'([a-z-]+)'/g)].map(
     ([, rule]) => rule!,
   )
-  const found = new Set(planted.map(([rule]) => rule))
+  const found = new Set([
+    ...planted.map(([rule]) => rule),
+    ...mistakesAndFixes.map(([problem]) => problem.split(' ')[1]),
+  ])
   assert.ok(rules.length > 30, `${rules.length} rules`)
   assert.equal(
     rules.filter((rule) => !found.has(rule)),

@@ -36,6 +36,8 @@ export function validateGuestCreateOptions(lab: Lab): readonly Finding[] {
         ...findIneffectiveGuestSettings(lab, host),
         ...validateGuestHardware(lab, host),
       ]
+    const unsupported = prerequisiteProblems(lab, host)
+    if (unsupported.length > 0) return unsupported
     const message = `${host.name} has "create", which requires the proxmox service`
     const help = 'add services/proxmox.yaml with the line  version: 9'
     return [keyErrorFinding('create-without-service', hostLabPath(host, 'create'), message, help)]

@@ -14,6 +14,7 @@ import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage } from '../storage.ts'
+import { listHaGuests } from './replication-jobs-and-ha-guests.ts'
 
 export function validateGuestBackupSettings(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
@@ -43,12 +44,35 @@ export function validateGuestBackupSettings(lab: Lab): readonly Finding[] {
       ),
     ]
   }
-  const selection = validateBackupSelection(lab, backups)
+  const selection = [...validateBackupSelection(lab, backups), ...checkStorageNodes(lab, backups.storage, target.nodes)]
   if (isSharedStorage(target)) return selection
   const message = `"${backups.storage}" is local to each node, so losing a node also loses the backups of its guests`
   return [
     ...selection,
     warningFinding('backups-on-the-node', at, message, 'use a storage on another machine:  pbs:  or  nfs:'),
+  ]
+}
+
+/** A guest is backed up by the node that it runs on, also after a failover. */
+function checkStorageNodes(lab: Lab, id: string, nodes: readonly string[] | undefined): readonly Finding[] {
+  if (nodes === undefined) return []
+  const failoverNodes = new Map(listHaGuests(lab).map((each) => [each.host.name, each.nodes]))
+  const needed = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))
+    .filter((host) => findBackupInterval(lab, host) !== undefined)
+    .flatMap(({ name, guest }) => [guest.node, ...(failoverNodes.get(name) ?? [])])
+  const missing = [...new Set(needed)]
+    .filter((node) => !nodes.includes(node))
+    .toSorted()
+    .join(', ')
+  if (missing === '') return []
+  const message = `backups of guests on ${missing} would fail, because the storage "${id}" is not available there`
+  return [
+    warningFinding(
+      'backup-storage-not-on-node',
+      serviceLabPath('proxmox', 'storage', id, 'nodes'),
+      message,
+      `add ${missing} to "nodes"`,
+    ),
   ]
 }
 

@@ -2,6 +2,7 @@
 import type { PveRealmDefinition } from '../definition-types.ts'
 import type { ImportablePveConfigEntry } from './read.ts'
 import { parsePveSections, type PveConfigFileSection } from '../../shared/formats/parse-pve-sections.ts'
+import { decodePveText, encodePveText } from '../users/field-encoding.ts'
 
 export interface PveConfigFile {
   readonly path: string
@@ -29,7 +30,7 @@ function toRealmDefinition(section: PveConfigFileSection): PveRealmDefinition | 
   const { type, value, isSet } = section
   if (type === 'openid') return toOpenidRealm(section)
   if (type !== 'ldap') return null
-  const texts = { comment: value('comment'), filter: value('filter'), groupDn: value('group_dn') }
+  const texts = { comment: readComment(section), filter: value('filter'), groupDn: value('group_dn') }
   return {
     servers: [value('server1'), value('server2')].filter((server) => server !== ''),
     baseDn: value('base_dn'),
@@ -68,7 +69,7 @@ function toOpenidRealm(section: PveConfigFileSection): PveRealmDefinition {
         audiences: list('audiences', ','),
       }),
     },
-    ...omitEmpty({ comment: /[^ -$&-9;-~]/.test(value('comment')) ? '' : value('comment') }),
+    ...omitEmpty({ comment: readComment(section) }),
     ...(isSet('default') ? { default: true } : {}),
   }
 }
@@ -99,6 +100,12 @@ export function importPveRealmSyncJobs({ path, text }: PveConfigFile): readonly 
         return { ...service, realms: { ...service.realms, [name]: { ...realm, sync } } }
       },
     }))
+}
+
+/** Returns an empty string for a comment that the lab cannot hold, or that a deployment would rewrite. */
+function readComment({ value }: PveConfigFileSection): string {
+  const text = decodePveText(value('comment')).trim()
+  return /^[^\p{C}\p{Zl}\p{Zp}]{1,500}$/u.test(text) && encodePveText(text) === value('comment') ? text : ''
 }
 
 /** Returns an empty string if the section does not have the flag. */

@@ -2,12 +2,14 @@
 import { booleanToPveFlag, createPveConfigSection, type PveConfigSection } from '../config-section.ts'
 import type { PveRealmDefinition } from '../definition-types.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { encodePveText } from '../users/field-encoding.ts'
 
 export function renderRealmSection(name: string, realm: PveRealmDefinition): PveConfigSection {
   const { openid, servers = [], mode = 'ldaps', verify = true } = realm
+  const comment = realm.comment === undefined ? null : encodePveText(realm.comment)
   if (openid === undefined) {
     return createPveConfigSection('ldap', name, {
-      comment: realm.comment ?? null,
+      comment,
       base_dn: realm.baseDn ?? '',
       server1: servers[0] ?? '',
       user_attr: realm.userAttribute ?? '',
@@ -22,7 +24,7 @@ export function renderRealmSection(name: string, realm: PveRealmDefinition): Pve
     })
   }
   const section = createPveConfigSection('openid', name, {
-    comment: realm.comment ?? null,
+    comment,
     'client-id': openid.clientId,
     'issuer-url': openid.issuerUrl,
     'acr-values': openid.acrValues?.join(',') ?? null,

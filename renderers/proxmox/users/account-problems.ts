@@ -12,6 +12,7 @@ import {
   type PveToken,
 } from './accounts.ts'
 import { expiryToSeconds, secondsToExpiry } from './field-encoding.ts'
+import { findRealmMaintainingGroup } from '../realms/realm-sections.ts'
 
 export function validatePveAccounts(service: ProxmoxService): readonly Finding[] {
   const tokens = listPveTokens(service)
@@ -23,6 +24,7 @@ export function validatePveAccounts(service: ProxmoxService): readonly Finding[]
     ...tokens.flatMap((token) => expiryProblems(token.definition.expires, tokenPath(token, 'expires'))),
     ...secretProblems(tokens),
     ...permissionProblems(service, tokens),
+    ...findTokensWithoutPermissions(service, tokens),
   ]
 }
 
@@ -101,4 +103,27 @@ function coversPath(service: ProxmoxService, user: string, path: string): boolea
     (entry) => `${path}/`.startsWith(entry.path.replace(/\/?$/, '/')) || entry.path.startsWith('/pool'),
   )
   return hasOwnPermissions({ ...service, access }, user)
+}
+
+/** Existing tokens and users may have permissions that the lab does not list. */
+function findTokensWithoutPermissions(service: ProxmoxService, tokens: readonly PveToken[]): readonly Finding[] {
+  const access = listEffectiveAccess(service).filter(({ roles }) => roles.some((role) => role !== 'NoAccess'))
+  const granted = new Set(access.flatMap((entry) => entry.tokens ?? []))
+  const realms = access.flatMap(({ groups = [] }) =>
+    groups.flatMap((group) => findRealmMaintainingGroup(service, group) ?? []),
+  )
+  return tokens.flatMap((token) => {
+    const { id, user, definition } = token
+    if (definition.existing === true || granted.has(id)) return []
+    const mayUserAct =
+      isExistingPveUser(user, service.users?.[user] ?? {}) ||
+      hasOwnPermissions({ ...service, access }, user) ||
+      realms.some((realm) => user.endsWith(`@${realm}`))
+    const isSeparated = definition.privilegeSeparation !== false
+    if (!isSeparated && mayUserAct) return []
+    const message = `${id} has no permissions, because ${isSeparated ? 'it has privilege separation and "access" gives it' : `"access" gives ${user}`} no role`
+    const alternative = mayUserAct ? `, or give it all permissions of ${user} with  privilegeSeparation: false` : ''
+    const help = `add  ${isSeparated ? `tokens: [${id}]` : `users: [${user}]`}  to an entry under "access"${alternative}`
+    return [{ ...warningFinding('token-without-permissions', tokenPath(token), message, help), onKey: true }]
+  })
 }

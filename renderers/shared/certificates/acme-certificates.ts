@@ -41,3 +41,8 @@ export function acmeStateFolder(name: string): string {
 export function acmeAccountKey(half: 'private' | 'thumbprint'): SecretPlaceholder {
   return { secret: 'acme.account', kind: 'rsa-key-pair', half, format: 'acme-account-key' }
 }
+
+/** A wildcard matches exactly one label, so only one wildcard can cover a name. */
+export function coveringWildcard(dnsName: string): string {
+  return dnsName.replace(/^[^.]+/, '*')
+}

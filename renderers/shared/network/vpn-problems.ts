@@ -7,6 +7,7 @@ import {
   keyErrorFinding,
   networkLabPath,
   listNodes,
+  serviceDefinition,
   serviceLabPath,
   type Finding,
   type Lab,
@@ -15,6 +16,7 @@ import {
 import { subnetsOverlap } from './subnet.ts'
 import { unknownNetworkError } from '../unknown-name.ts'
 import { vpnNodesBehindNat } from './vpn.ts'
+import { describePortConflict } from '../daemon-ports.ts'
 
 /**
  * Reports a network that another service provides, an MTU that is too large, and nodes that cannot reach each other.
@@ -24,21 +26,33 @@ export function validateVpnNetwork(
   service: string,
   name: string,
   over: string,
-  overhead = 0,
+  sizes: VpnPacketSizes = { overhead: 0, defaultMtu: 1500 },
 ): readonly Finding[] {
   return [
-    ...mtuProblems(lab, name, over, overhead),
+    ...mtuProblems(lab, name, over, sizes),
     ...wrongCarrierProblems(lab, service, name),
     ...(lab.networks[name]?.carrier === service ? unreachablePeerProblems(lab, name, over) : []),
     ...natPairProblems(lab, name, over),
   ]
 }
 
-/** `overhead`: the bytes that the VPN adds to each packet, if it cannot split packets itself. */
-function mtuProblems({ networks }: Lab, name: string, over: string, overhead: number): readonly Finding[] {
-  const [mtu, maximum] = [networks[name]?.mtu ?? 0, (networks[over]?.mtu ?? 1500) - overhead]
+interface VpnPacketSizes {
+  /** The bytes that the VPN adds to each packet, if it cannot split packets itself. */
+  readonly overhead: number
+  readonly defaultMtu: number
+}
+
+function mtuProblems(
+  { networks }: Lab,
+  name: string,
+  over: string,
+  { overhead, defaultMtu }: VpnPacketSizes,
+): readonly Finding[] {
+  if (networks[name] === undefined) return []
+  const [mtu, maximum] = [networks[name].mtu ?? defaultMtu, (networks[over]?.mtu ?? 1500) - overhead]
   if (mtu <= maximum) return []
-  const message = `packets of ${mtu} bytes are too large for "${over}", and would be fragmented or dropped`
+  const origin = networks[name].mtu === null ? `, the default MTU of "${name}",` : ''
+  const message = `packets of ${mtu} bytes${origin} are too large for "${over}", and would be fragmented or dropped`
   return [warningFinding('mtu-too-large', networkLabPath(name, 'mtu'), message, `write  mtu: ${maximum}  or less`)]
 }
 
@@ -125,4 +139,20 @@ export function findUnconfiguredVpnNetworks(
 function vpnNetworkNames(lab: Lab, service: string): readonly string[] {
   const carried = Object.values(lab.networks).filter(({ carrier }) => carrier === service)
   return carried.map(({ name }) => name)
+}
+
+export function findVpnPortConflicts(
+  lab: Lab,
+  service: string,
+  protocols: readonly ('tcp' | 'udp')[],
+): readonly Finding[] {
+  const { networks = {} } = serviceDefinition<{ networks?: Record<string, { port: number }> }>(lab, service) ?? {}
+  return Object.entries(networks).flatMap(([name, { port }]) => {
+    const hosts = listNodes(lab, name).map((node) => node.name)
+    const [message] = protocols.flatMap(
+      (protocol) => describePortConflict(lab, { service, hosts, protocol, port }) ?? [],
+    )
+    const at = serviceLabPath(service, 'networks', name, 'port')
+    return message === undefined ? [] : [warningFinding('port-in-use', at, message, 'use another port')]
+  })
 }

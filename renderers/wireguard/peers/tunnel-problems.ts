@@ -23,6 +23,8 @@ import { tunnelIpv6Subnet, type PeerTunnel } from './tunnel.ts'
 
 type VpnPorts = { readonly networks?: Readonly<Record<string, { readonly port: number }>> }
 
+const defaultK3sRanges = { pods: '10.42.0.0/16', services: '10.43.0.0/16' }
+
 export function validatePeerTunnel(lab: Lab, service: WireguardService, tunnel: PeerTunnel): readonly Finding[] {
   // A default has no line of its own.
   const at = (key: keyof PeerTunnel): LabPath =>
@@ -60,12 +62,16 @@ function checkSubnet(lab: Lab, { subnet }: PeerTunnel, at: LabPath): readonly Fi
   const [own, help] = used.includes(':')
     ? [tunnelIpv6Subnet, `choose another subnet for ${owner}`]
     : [subnet, 'set  remoteAccess: { subnet: SUBNET }  to a private subnet that the lab does not use']
-  return [errorFinding('subnets-overlap', at, `the peers' subnet ${own} overlaps ${used} of ${owner}`, help)]
+  // k3s may not have assigned the overlapping addresses yet, so such a lab can work.
+  const report = owner === 'k3s' && !Object.values(defaultK3sRanges).includes(used) ? warningFinding : errorFinding
+  return [report('subnets-overlap', at, `the peers' subnet ${own} overlaps ${used} of ${owner}`, help)]
 }
 
 function listUsedSubnets(lab: Lab): readonly (readonly [subnet: string, owner: string])[] {
   const { subnets: zerotier = [] } = serviceDefinition<{ readonly subnets?: readonly string[] }>(lab, 'zerotier') ?? {}
-  const k3s = Object.hasOwn(lab.services, 'k3s') ? ['10.42.0.0/16', '10.43.0.0/16'] : []
+  const ranges = serviceDefinition<{ readonly pods?: string; readonly services?: string }>(lab, 'k3s')
+  const k3s =
+    ranges === null ? [] : [ranges.pods ?? defaultK3sRanges.pods, ranges.services ?? defaultK3sRanges.services]
   return [
     ...Object.values(lab.networks).flatMap(({ name, subnets }) => subnets.map((each) => [each, `"${name}"`] as const)),
     ...Object.values(lab.hosts).flatMap(({ name, addresses }) =>
@@ -74,7 +80,7 @@ function listUsedSubnets(lab: Lab): readonly (readonly [subnet: string, owner: s
       ),
     ),
     ...zerotier.filter(isIpAddressOrCidr).map((each) => [each, 'ZeroTier'] as const),
-    ...k3s.map((each) => [each, 'k3s'] as const),
+    ...k3s.filter(isIpAddressOrCidr).map((each) => [each, 'k3s'] as const),
   ]
 }
 

@@ -6,7 +6,7 @@ import {
   subnetToIpRange,
   usableIpRangeOfSubnet,
 } from '../definition/ip-address.ts'
-import type { InitWizardAnswers } from './answers.ts'
+import { isProxmoxPlatform, type InitWizardAnswers } from './answers.ts'
 
 export const exampleGuestPath = 'guests/wiki.yaml'
 
@@ -69,6 +69,7 @@ export function formatExampleGuest(
   schema: string,
 ): string {
   const { nodes, shape } = answers
+  const canCreate = isProxmoxPlatform(answers.platform)
   const where =
     shape === 'lan'
       ? "on your LAN. The file name is the guest's name.\n# Make sure that no other device has its address, and that your router's DHCP range does not include it."
@@ -79,7 +80,7 @@ export function formatExampleGuest(
 `
   return `# yaml-language-server: $schema=${schema}#/$defs/guest
 # An example container ${where}
-# To have the next deployment create it, uncomment the settings below, then run: npx --no-install quorate check
+# ${canCreate ? 'To have the next deployment create it' : 'After you have created it on the node'}, uncomment the settings below, then run: npx --no-install quorate check
 #
 # title: The wiki
 # type: lxc
@@ -87,6 +88,5 @@ export function formatExampleGuest(
 # node: ${nodes[0]?.name}
 # addresses:
 #   ${network}: ${formatExampleAttachment(address)}
-# create: {}
-${shape === 'lan' ? '' : next}`
+${canCreate ? '# create: {}\n' : ''}${shape === 'lan' ? '' : next}`
 }

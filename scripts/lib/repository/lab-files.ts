@@ -9,7 +9,13 @@ import { classifyLabFile } from '../definition/file-kind.ts'
 import { currentLabFormatVersion } from '../definition/format-migrations.ts'
 import type { Problem } from '../definition/problem.ts'
 import { formatYamlWithSchemaHeader } from '../definition/yaml/format-yaml.ts'
-import { chooseLabDebianRelease, listNodeSubnets, type InitWizardAnswers, type InitWizardNode } from './answers.ts'
+import {
+  chooseLabDebianRelease,
+  isProxmoxPlatform,
+  listNodeSubnets,
+  type InitWizardAnswers,
+  type InitWizardNode,
+} from './answers.ts'
 import { chooseExampleGuestAddress, exampleGuestPath, formatExampleGuest } from './guest-example.ts'
 import { exampleVmPath, formatExampleVm } from './vm-example.ts'
 
@@ -139,11 +145,12 @@ function addVpns(files: Files<object>, answers: InitWizardAnswers, renderers: re
     first === undefined
       ? {}
       : { [`services/${service}.yaml`]: carrying?.(first, publicNetwork, others, hasDetours(answers)) as object }
-  // The lower MTU leaves room for the VPN's encapsulation overhead on the internet.
+  // The lower MTU leaves room for the VPN's encapsulation overhead on the internet. IPv6 needs 1280.
+  const mtu = Math.max(1280, Math.min(1400, (answers.installed?.mtu ?? 1500) - 80))
   const { vpn, guests } = answers
-  const network = { title: 'Cluster network', carrier: clusterCarrier.service, subnets: [vpn], mtu: 1400 }
+  const network = { title: 'Cluster network', carrier: clusterCarrier.service, subnets: [vpn], mtu }
   const cluster = vpn === null ? {} : { [clusterNetwork]: network }
-  const more = guests === null ? {} : { [guestNetwork]: guestNetworkDefinition(carrier.service, guests) }
+  const more = guests === null ? {} : { [guestNetwork]: guestNetworkDefinition(carrier.service, guests, mtu) }
   return {
     ...files,
     [networksFile]: { ...files[networksFile], ...cluster, ...more },
@@ -152,9 +159,9 @@ function addVpns(files: Files<object>, answers: InitWizardAnswers, renderers: re
   }
 }
 
-function guestNetworkDefinition(carrier: string, subnet: string) {
+function guestNetworkDefinition(carrier: string, subnet: string, mtu: number) {
   const title = 'Guest network'
-  return { title, carrier, subnets: [subnet], bridge: 'vmbr1', mtu: 1400, router: routerAddress(subnet) }
+  return { title, carrier, subnets: [subnet], bridge: 'vmbr1', mtu, router: routerAddress(subnet) }
 }
 
 /** The service files that route guests to the internet. */
@@ -211,7 +218,7 @@ function exampleGuestFile(answers: InitWizardAnswers): Files<string> {
   if (address === null) return {}
   const network = answers.shape === 'lan' ? managementNetwork(answers) : guestNetwork
   const schema = relativeSchemaPath(exampleGuestPath)
-  const second = chooseExampleGuestAddress(answers, address.address)
+  const second = isProxmoxPlatform(answers.platform) ? chooseExampleGuestAddress(answers, address.address) : null
   return {
     [exampleGuestPath]: formatExampleGuest(answers, address, network, schema),
     ...(second === null ? {} : { [exampleVmPath]: formatExampleVm(answers, second, network, schema) }),

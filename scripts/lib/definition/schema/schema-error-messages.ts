@@ -10,6 +10,7 @@ import { findExampleValue, valuesUnderKey } from './example-value.ts'
 import { findExplainTopic } from './explain-topics.ts'
 import { resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-keys.ts'
 import { suggestSizeSpelling } from './suggest-spelling.ts'
+import { findOddCharacter } from './find-odd-character.ts'
 
 interface ErrorText {
   readonly rule: string
@@ -96,11 +97,7 @@ const describersByKeyword: Readonly<Record<string, (found: ErrorContext) => Erro
   type: wrongType,
   enum: (context) => notInEnum(context, (context.schema.enum ?? []).map(String)),
   const: (context) => notInEnum(context, [String(context.params['allowedValue'])]),
-  pattern: (context) => ({
-    rule: 'malformed',
-    message: `${formatUntrustedValueForMessage(context.value)} is not valid here`,
-    help: helpForPattern(context),
-  }),
+  pattern: patternMismatch,
   minimum: (context) => outOfRange(context, 'is less than the minimum of'),
   maximum: (context) => outOfRange(context, 'is greater than the maximum of'),
   exclusiveMinimum: (context) => outOfRange(context, 'must be greater than'),
@@ -131,6 +128,13 @@ function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
   const help =
     suggestion === null ? `use one of these keys: ${known.toSorted().join(', ')}` : `did you mean "${suggestion}"?`
   return { rule: 'unknown-key', message: `unknown key ${formatUntrustedValueForMessage(key)} in ${where}`, help }
+}
+
+function patternMismatch(context: ErrorContext): ErrorText {
+  const message = `${formatUntrustedValueForMessage(context.value)} is not valid here`
+  const odd = findOddCharacter(context.value, (text) => new RegExp(String(context.params['pattern']), 'u').test(text))
+  if (odd === null) return { rule: 'malformed', message, help: helpForPattern(context) }
+  return { rule: 'malformed', message: `${message}, because ${odd.cause}`, help: odd.help }
 }
 
 function helpForPattern(context: ErrorContext): string {
@@ -196,11 +200,16 @@ const typeNames: Readonly<Record<string, string>> = {
 }
 
 function notInEnum({ value, where }: ErrorContext, allowed: readonly string[]): ErrorText {
+  const shown = formatUntrustedValueForMessage(value)
+  if (typeof value === 'string' && allowed.includes(value))
+    return { rule: 'not-allowed', message: `${shown} is text, because it is in quotes`, help: 'remove the quotes' }
+  const odd = findOddCharacter(value, (text) => allowed.includes(text))
+  if (odd !== null)
+    return { rule: 'not-allowed', message: `${shown} is not allowed here, because ${odd.cause}`, help: odd.help }
   const suggestion = typeof value === 'string' && allowed.length > 1 ? closestNameByEditDistance(value, allowed) : null
   const choices = joinWithOr(allowed)
   const help = suggestion === null ? `write ${choices}` : `did you mean "${suggestion}"? Write ${choices}`
-  const message =
-    (value ?? '') === '' ? `${where} is empty` : `${formatUntrustedValueForMessage(value)} is not allowed here`
+  const message = (value ?? '') === '' ? `${where} is empty` : `${shown} is not allowed here`
   return { rule: 'not-allowed', message, help }
 }
 

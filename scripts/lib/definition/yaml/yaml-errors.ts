@@ -32,6 +32,16 @@ export function findYamlSyntaxError(
   const errors = [...document.errors, ...document.warnings].toSorted((a, b) => a.pos[0] - b.pos[0])
   const [first] = errors
   if (first === undefined) return null
+  const fence = text.search(/^(?:```|~~~)/m)
+  if (fence >= 0) {
+    const message = 'this line is a Markdown code fence, which is not YAML'
+    return {
+      rule: 'yaml-syntax',
+      at: { start: fence, end: fence + 3 },
+      message,
+      help: 'remove the opening and the closing fence',
+    }
+  }
   const missingCharOffsets = errors.filter(({ code }) => code === 'MISSING_CHAR').map(({ pos }) => pos[0])
   const unclosed = findUnclosedYamlQuoteOrBracket(tokens, missingCharOffsets)
   if (unclosed !== null) return unclosedError(findMismatchedBracket(text, unclosed))

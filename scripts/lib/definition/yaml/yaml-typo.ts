@@ -70,6 +70,6 @@ function indentWidth(line: string): number {
 }
 
 /** For example "U+00A0". */
-function formatCodePoint(character: string): string {
+export function formatCodePoint(character: string): string {
   return `U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`
 }
