@@ -32,6 +32,8 @@ async function checked(topic: string, file: string, text: string) {
   cpSync(join(quoratePackageRoot, 'lab'), lab, { recursive: true })
   // The lab's files/ folder belongs to the configuration that the example replaces.
   if (topic === 'custom') rmSync(join(lab, 'files'), { recursive: true })
+  // So does the datastore, whose ports the example's embedded etcd needs.
+  if (topic === 'k3s') rmSync(join(lab, 'services/etcd.yaml'))
   if (topic === 'wireguard') for (const one of withWireguard) applyLabEdit(lab, one)
   const files = { ...(topic === 'custom' ? beside : {}), [file.replace('NAME', names[topic] ?? '')]: text }
   for (const [path, content] of Object.entries(files)) {
