@@ -42,6 +42,7 @@ export const longFiles: readonly string[] = [
   'twin/machines/kills-one-host',
   'twin/machines/lockstep',
   'twin/machines/lockstep-faults',
+  'twin/machines/mesh',
   'twin/machines/next-boot',
   'twin/machines/operated',
   'twin/machines/pvecm',

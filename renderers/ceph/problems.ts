@@ -31,7 +31,13 @@ export function validateCephService(lab: Lab): readonly Finding[] {
     ...sizeErrors(service, settings),
     ...clientErrors(lab, service),
   ]
-  return errors.length > 0 ? errors : [...redundancyWarnings(settings), ...sharedCorosyncLinkWarnings(lab, settings)]
+  return errors.length > 0
+    ? errors
+    : [
+        ...singleReplicaWarnings(settings),
+        ...redundancyWarnings(settings),
+        ...sharedCorosyncLinkWarnings(lab, settings),
+      ]
 }
 
 function unknownNetworkErrors(lab: Lab, service: CephService): readonly Finding[] {
@@ -90,6 +96,17 @@ function clientErrors(lab: Lab, { network, clients = [] }: CephService): readonl
       errorFinding('client-without-address', at, message, 'give it a static or reserved address, or list its subnet'),
     ]
   })
+}
+
+function singleReplicaWarnings({ size, minSize, osds }: CephSettings): readonly Finding[] {
+  if (minSize > 1) return []
+  const message =
+    size === 1
+      ? 'with size 1 and minSize 1, Ceph has a single replica, so one failed disk loses data'
+      : 'with minSize 1, Ceph accepts writes to a single disk while the other replicas are down, and loses them if that disk fails'
+  const safeSize = Math.max(3, size)
+  const help = `${osds.length < 3 ? 'run OSDs on three nodes, then ' : ''}run "pveceph pool set POOL --size ${safeSize} --min_size 2" for each pool, and write  size: ${safeSize}  and  minSize: 2`
+  return [warningFinding('ceph-single-replica', serviceLabPath('ceph', size === 1 ? 'size' : 'minSize'), message, help)]
 }
 
 /** Never suggests a minSize of 1, which keeps the data available at the risk of losing it (Proxmox VE's manual). */

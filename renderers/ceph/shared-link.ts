@@ -4,7 +4,11 @@ import type { CephSettings } from '../shared/model/ceph-settings.ts'
 import { listPhysicalPorts } from '../shared/network/physical-ports.ts'
 import { listCephMembers } from './settings.ts'
 
-type CorosyncLinks = { readonly links: readonly (string | { readonly network: string })[] }
+type CorosyncLinks = {
+  readonly links: readonly (
+    string | { readonly network: string; readonly number?: number; readonly priority?: number }
+  )[]
+}
 
 export function sharedCorosyncLinkWarnings(lab: Lab, settings: CephSettings): readonly Finding[] {
   const { links = [] } = serviceDefinition<CorosyncLinks>(lab, 'corosync') ?? {}
@@ -22,7 +26,7 @@ export function sharedCorosyncLinkWarnings(lab: Lab, settings: CephSettings): re
         return port === undefined ? [] : [{ link, node: node.name, port }]
       }),
     )
-    const [first] = shared
+    const first = shared.find(({ link }) => link === findActiveLink(links))
     if (first === undefined) return []
     const what =
       first.link === network
@@ -31,9 +35,16 @@ export function sharedCorosyncLinkWarnings(lab: Lab, settings: CephSettings): re
     const otherLink = corosyncNetworks.find((name) => !shared.some(({ link }) => link === name))
     const help =
       otherLink === undefined
-        ? 'give corosync a link on a NIC that Ceph does not use (services/corosync.yaml)'
+        ? 'give corosync a link on a NIC that Ceph does not use, with the highest priority (services/corosync.yaml)'
         : `use "${first.link}" only as a fallback, with a lower priority than "${otherLink}", or move that link to a NIC that Ceph does not use`
     const message = `${what}, so Ceph's recovery traffic can delay corosync until nodes lose quorum`
     return [warningFinding('ceph-shares-corosync-link', serviceLabPath('ceph', key), message, help)]
   })
+}
+
+/** corosync uses the link with the highest priority, and among those the one with the lowest number. */
+function findActiveLink(links: CorosyncLinks['links']): string | undefined {
+  return links
+    .map((link, number) => ({ number, priority: 1, ...(typeof link === 'string' ? { network: link } : link) }))
+    .toSorted((a, b) => b.priority - a.priority || a.number - b.number)[0]?.network
 }

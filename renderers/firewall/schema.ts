@@ -19,6 +19,7 @@ export type FirewallService = {
       readonly tcp?: readonly (number | string)[]
       readonly udp?: readonly (number | string)[]
       readonly guest: string
+      readonly keepClientAddress?: boolean
       readonly port?: number
     }
   }

@@ -10,12 +10,14 @@ import {
   type PerHost,
   type Traffic,
 } from '../renderer.ts'
+import { listArrivalInterfaces } from '../shared/network/mesh.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { parsePortOrRange, type FirewallFlowDefinition } from './definition.ts'
 import { listDockerLookalikes } from './docker.ts'
 import { listPortForwards } from './forwards/routes.ts'
 import { portForwardSettings, type PortForwardSettings } from './forwards/settings.ts'
 import { listSshForwardSources } from './forwards/sshd-exemption.ts'
+import { meshRoutingFlows } from './routing-flows.ts'
 import { hostAddressesInAllNetworks, resolveFirewallFlowSource } from './sources.ts'
 import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
 import type { FirewallService } from './schema.ts'
@@ -44,6 +46,7 @@ export function firewallSettingsByHost(lab: Lab): PerHost<FirewallSettings> {
   const flows = [
     ...sshFlows(lab, service),
     ...proxmoxFlows(lab),
+    ...meshRoutingFlows(lab),
     ...sortByTitle([...lab.flows, ...userFlows(lab, service)]),
   ]
   const byHost = new Map(selectServiceHosts(lab, service.hosts ?? []).map((host) => [host.name, [] as Flow[]]))
@@ -71,7 +74,7 @@ export function firewallSettingsByHost(lab: Lab): PerHost<FirewallSettings> {
 export function firewallHostsAndOwnFlows(lab: Lab) {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return null
-  const flows = [...sshFlows(lab, service), ...proxmoxFlows(lab), ...userFlows(lab, service)]
+  const flows = [...sshFlows(lab, service), ...proxmoxFlows(lab), ...meshRoutingFlows(lab), ...userFlows(lab, service)]
   return { hosts: selectServiceHosts(lab, service.hosts ?? []).map(({ name }) => name), flows }
 }
 
@@ -86,12 +89,19 @@ function hostSettings(lab: Lab, host: Host, flows: readonly Flow[]): FirewallSet
     flows.flatMap(({ network, alsoBy }) => (alsoBy === undefined ? [] : [[network, [alsoBy].flat()]])),
   )
   const statements = flows.flatMap((flow) => {
-    const first = flow.network === null ? null : nodeInterfaceNameForNetwork(lab, host, flow.network)
-    return [first, ...(extraInterfaces.get(flow.network) ?? [])].flatMap((name) => nftAcceptStatements(flow, name))
+    const names = [...listFlowInterfaces(lab, host, flow), ...(extraInterfaces.get(flow.network) ?? [])]
+    return names.flatMap((name) => nftAcceptStatements(flow, name))
   })
   const needed = flows.flatMap(({ title, neededBy }) => (neededBy === undefined ? [] : [[title, neededBy] as const]))
   const neededFlows = needed.length === 0 ? {} : { neededFlows: Object.fromEntries(needed) }
   return { kind: host.kind, accepts: [...new Set(statements)], ...neededFlows }
+}
+
+/** A flow without source addresses keeps its interface in a routed network, because nothing else would restrict it. */
+function listFlowInterfaces(lab: Lab, host: Host, { network, from }: Flow): readonly (string | null)[] {
+  if (network === null) return [null]
+  const names = listArrivalInterfaces(lab, host, network)
+  return from === null ? names.map((name) => name ?? nodeInterfaceNameForNetwork(lab, host, network)) : names
 }
 
 /**

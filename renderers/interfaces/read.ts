@@ -32,7 +32,7 @@ export const networkInterfacesImportReader: ImportReader = {
 function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
   return hosts.flatMap((host) => {
     const stanzas = readHostIfupdownStanzas(host).filter(({ kind }) => kind === 'iface')
-    const names = [...new Set(stanzas.map(interfaceName))].filter((name) => name !== 'lo' && name !== '')
+    const names = [...new Set(stanzas.map(interfaceName))].filter((name) => name !== '')
     return names.map((name) => {
       const interfaceStanzas = stanzas.filter((stanza) => interfaceName(stanza) === name)
       const first =

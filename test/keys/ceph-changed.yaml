@@ -10,3 +10,4 @@ services/ceph.yaml:
   minSize: 2
   clients: [198.51.100.0/24]
   acceptedChecks: [MON_DISK_LOW]
+services/firewall.yaml: { forwards: { web: { keepClientAddress: false } } }

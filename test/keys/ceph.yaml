@@ -34,11 +34,14 @@ nodes/pve5.yaml:
     lan: { port: eno1, address: 192.0.2.15, gateway: 192.0.2.1 }
     storage: { port: eno2, address: 10.0.3.15 }
     replication: { port: eno3, address: 10.0.4.15 }
-guests/kube1.yaml: { type: vm, vmid: 101, node: pve1, addresses: { lan: 192.0.2.101 } }
+guests/kube1.yaml:
+  { type: vm, vmid: 101, node: pve1, addresses: { lan: { address: 192.0.2.101, gateway: 192.0.2.11 } } }
 services/interfaces.yaml: { hosts: [nodes] }
 services/corosync.yaml: { cluster: ceph, links: [lan] }
 services/proxmox.yaml: { version: 9 }
-services/firewall.yaml: { hosts: [nodes] }
+services/firewall.yaml:
+  hosts: [nodes]
+  forwards: { web: { hosts: [pve1], tcp: [8443], guest: kube1, keepClientAddress: true } }
 services/ceph.yaml:
   network: storage
   clusterNetwork: replication

@@ -1,19 +1,22 @@
 import type { Flow, Lab } from '../../renderer.ts'
+import { isClientAddressKept } from './client-address.ts'
 import { listPortForwards, listPublicAddresses, type PortForward } from './routes.ts'
 
 /** The names of the user's flows contain no space, so they never start with this. */
 export const forwardTitlePrefix = 'forward '
 
-/** Lets each guest accept its forwarded ports from the nodes, which replace the client's address with their own. */
+/** Lets each guest accept its forwarded ports from the nodes, and from the clients if their addresses are kept. */
 export function portForwardFlows(lab: Lab): readonly Flow[] {
   return listPortForwards(lab).flatMap((forward) => {
     const { name, definition, routes, sources } = forward
     const clients = sources?.flatMap(({ from }) => from ?? []) ?? null
+    const nodeAddresses = routes.map(({ nodeAddress }) => nodeAddress)
+    const unchanged = isClientAddressKept(lab, forward) ? clients : []
     return forward.traffic.map(({ protocol, ports }) => {
       const publicPorts = ports.map((port) => [port].flat().join('–')).join(', ')
       return {
         title: `${forwardTitlePrefix}${name}`,
-        from: routes.map(({ nodeAddress }) => nodeAddress),
+        from: unchanged === null ? null : [...nodeAddresses, ...unchanged],
         network: null,
         to: [definition.guest],
         traffic: [{ protocol, ports: definition.port === undefined ? ports : [definition.port] }],

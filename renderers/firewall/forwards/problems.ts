@@ -1,6 +1,7 @@
 import { errorFinding, keyErrorFinding, selectHosts, serviceLabPath, type Finding, type Lab } from '../../renderer.ts'
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import { errorsForUnknownHostsInList } from '../../shared/unknown-name.ts'
+import { checkClientAddress } from './client-address.ts'
 import { findGuest, type PortForward } from './routes.ts'
 
 /** Finds the mistakes that do not depend on other services. */
@@ -17,6 +18,7 @@ export function checkPortForward(lab: Lab, forward: PortForward): readonly Findi
     ),
     ...checkPorts(forward),
     ...checkGuest(lab, forward),
+    ...checkClientAddress(lab, forward),
   ]
 }
 

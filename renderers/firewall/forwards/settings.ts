@@ -1,12 +1,14 @@
 /** Turns port forwards into the nftables statements of one node. */
-import type { Host, Lab } from '../../renderer.ts'
+import { allNetworkSources, type Host, type Lab } from '../../renderer.ts'
 import {
   buildNftAddressMatches,
   buildNftOriginalPortMatches,
   buildNftProtocolAndPortMatch,
 } from '../../shared/formats/nft-match.ts'
 import { hasIpForwarding } from '../../shared/network/ip-forwarding.ts'
+import { listArrivalInterfaces } from '../../shared/network/mesh.ts'
 import { nodeInterfaceNameForNetwork } from '../../shared/network/node-interface.ts'
+import { isClientAddressKept } from './client-address.ts'
 import { listPublicNetworks, type PortForward, type PortForwardRoute } from './routes.ts'
 
 export type PortForwardSettings = {
@@ -31,7 +33,7 @@ export function portForwardSettings(lab: Lab, node: Host, forwards: readonly Por
   const families = ([4, 6] as const).filter((family) => routes.some(({ route }) => route.family === family))
   return {
     destinationNat: routes.flatMap(({ forward, route }) => destinationNatStatements(lab, node, forward, route)),
-    sourceNat: routes.flatMap(({ forward, route }) => sourceNatStatements(forward, route)),
+    sourceNat: routes.flatMap(({ forward, route }) => sourceNatStatements(lab, forward, route)),
     drops: families.flatMap((family) => (hasIpForwarding(lab, node, family) ? [] : dropLines(lab, node, family))),
     variables: families.map((family) => forwardingVariables[family]),
     connections: routes.flatMap(({ forward, route }) => connectionLines(forward, route)),
@@ -44,10 +46,10 @@ export function portForwardSettings(lab: Lab, node: Host, forwards: readonly Por
 function destinationNatStatements(lab: Lab, node: Host, forward: PortForward, route: PortForwardRoute): string[] {
   const ip = route.family === 4 ? 'ip' : 'ip6'
   const sources = forward.sources?.flatMap(({ from, network }) => {
-    const name = network === null ? null : nodeInterfaceNameForNetwork(lab, node, network)
+    const names = network === null ? [null] : listArrivalInterfaces(lab, node, network)
     return buildNftAddressMatches('saddr', from ?? [])
       .filter(({ family }) => family === route.family)
-      .map(({ text }) => (name === null ? `${text} ` : `iifname "${name}" ${text} `))
+      .flatMap(({ text }) => names.map((name) => (name === null ? `${text} ` : `iifname "${name}" ${text} `)))
   }) ?? ['']
   const destination = `${ip} daddr { ${route.publicAddresses.join(', ')} }`
   const action = `dnat ${ip} to ${formatTarget(forward, route)} comment "${forward.name}"`
@@ -56,12 +58,20 @@ function destinationNatStatements(lab: Lab, node: Host, forward: PortForward, ro
   )
 }
 
-function sourceNatStatements({ name, traffic }: PortForward, route: PortForwardRoute): readonly string[] {
+/** Clients in the guest's own networks are always translated, because the guest would reply to them directly. */
+function sourceNatStatements(lab: Lab, forward: PortForward, route: PortForwardRoute): readonly string[] {
+  const { name, traffic, definition } = forward
+  const networks = isClientAddressKept(lab, forward) ? Object.keys(lab.hosts[definition.guest]?.addresses ?? {}) : []
+  const neighbours = buildNftAddressMatches(
+    'saddr',
+    networks.flatMap((network) => allNetworkSources(lab, network)),
+  ).find(({ family }) => family === route.family)
+  const source = neighbours === undefined ? '' : ` ${neighbours.text}`
   const ip = route.family === 4 ? 'ip' : 'ip6'
   const addresses = `ct original ${ip} daddr { ${route.publicAddresses.join(', ')} } ${ip} daddr ${route.guestAddress}`
   return traffic
     .flatMap(({ protocol, ports }) => buildNftOriginalPortMatches(protocol, ports))
-    .map((match) => `${addresses} ${match} snat ${ip} to ${route.nodeAddress} comment "${name}"`)
+    .map((match) => `${addresses} ${match}${source} snat ${ip} to ${route.nodeAddress} comment "${name}"`)
 }
 
 /** With bridge netfilter, the guests' bridged traffic passes the forward hook too, and must go on. */

@@ -184,6 +184,7 @@ function listOwnNicSettings(
 /** The address that the guest's kernel reports. Naming a guest by its address says that the address does not change. */
 function currentIpv4Address(inside: RunningHost | undefined, { subnets }: Network): Attachment['addresses'] {
   return (inside?.standing ?? [])
+    .filter((each) => each.interface !== 'lo')
     .flatMap(({ address }) => parseCidrAddress(address))
     .filter(({ ip, family }) => family === 4 && subnets.some((subnet) => isIpInSubnet(ip, subnet)))
     .slice(0, 1)

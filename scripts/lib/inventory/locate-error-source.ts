@@ -3,15 +3,15 @@ import type { ImportReader, RunningHost, HostFileLocation } from '../../../rende
 import { matchesPathGlob } from './path-glob.ts'
 
 /**
- * Searches the host files that a service was imported from. Returns the first line that contains a quoted word or an IP
- * address from `message`, or else the first file.
+ * Searches the host files that a service was imported from. Returns the first line that contains a quoted word, an IP
+ * address or the refused number from `message`, or else the first file.
  */
 export function findHostFileLineForImportError(
   message: string,
   hosts: readonly RunningHost[],
   { paths }: Pick<ImportReader, 'paths'>,
 ): HostFileLocation {
-  const words = [...message.matchAll(/"([^"\s]{2,})"|(\d+(?:\.\d+){3})/g)].flatMap(([, quoted, ip]) => [
+  const words = [...message.matchAll(/"([^"\s]{2,})"|(\d+(?:\.\d+){3}|^\d{3,})/g)].flatMap(([, quoted, ip]) => [
     quoted ?? ip ?? '',
   ])
   const files = hosts.flatMap(({ name: host, files: all }) =>

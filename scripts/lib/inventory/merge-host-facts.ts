@@ -19,6 +19,7 @@ import { importVirtualIps } from './networks/virtual-ips.ts'
 import { assignNetworkNames } from './networks/assign-network-names.ts'
 import { addGuestNetworks } from './networks/guest-networks.ts'
 import { importNetworks } from './networks/import-networks.ts'
+import { dropRedundantMeshAttachments } from './networks/mesh-attachments.ts'
 import { parseCidrAddress } from './networks/parse-cidr-address.ts'
 import { removeUnusedNetworks } from './prune-lab.ts'
 
@@ -50,7 +51,7 @@ export function mergeFactsIntoLab(
   )
   const carried = found.flatMap((node) => node.carried)
   const named = assignNetworkNames(
-    found.flatMap((node) => node.physical),
+    dropRedundantMeshAttachments(found.flatMap((node) => node.physical)),
     new Set(carried.map(({ network }) => network)),
   )
   const management = chooseManagementNetwork(named)

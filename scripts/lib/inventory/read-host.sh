@@ -75,7 +75,8 @@ main() {
   [ ! -d "$R/etc/pve" ] || record proxmox yes
   # "2: eth0    inet 10.0.1.11/24 brd …"
   ip -o addr show 2>/dev/null </dev/null | while IFS=' ' read -r _ name _ address _; do
-    case $name in lo | *[!A-Za-z0-9._-]*) ;; *) record address "$name" "${address:--}" ;; esac
+    case $name:$address in lo:127.* | lo:::1/*) continue ;; esac
+    case $name in *[!A-Za-z0-9._-]*) ;; *) record address "$name" "${address:--}" ;; esac
   done
   debian=
   [ ! -r "$R/etc/debian_version" ] || IFS= read -r debian <"$R/etc/debian_version"

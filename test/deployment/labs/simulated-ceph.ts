@@ -86,6 +86,7 @@ export function installSimulatedCeph(folder: (host: string) => string, layout: S
     setRecoverySeconds: (seconds: number) => write(state('recovery'), `${seconds}\n`),
     /** `name` is "cluster", an OSD or a host bucket. */
     setNoout: (name: string) => toggle(`noout/${name}`, true),
+    unsetNoout: (name: string) => toggle(`noout/${name}`, false),
     listNoout: () => fs.readdirSync(state('noout')).toSorted(),
     /** Each command as "HOST WORDS", and each start of a daemon as "HOST start DAEMON". */
     listCalls: () => fs.readFileSync(state('calls'), 'utf8').split('\n').slice(0, -1),

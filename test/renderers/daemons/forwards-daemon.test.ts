@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { findPortForwardConflicts } from '../../../renderers/firewall/forwards/conflicts.ts'
+import { validateFirewallService } from '../../../renderers/firewall/problems.ts'
 import { renderers } from '../../../renderers/index.ts'
 import type { Json, Lab } from '../../../renderers/renderer.ts'
 import { diffAllowedTraffic } from '../../../scripts/lib/analysis/reachability.ts'
@@ -125,6 +126,49 @@ it('a removal forgets tracked connections, and fails if it cannot', () =>
     stop; count`,
     'tcp=10.3.0.11 1 failed 0',
   ))
+
+const smtp = { hosts: ['nodes'], tcp: [25], guest: 'names1', port: 7 }
+const mailProblems = (more: object) =>
+  validateFirewallService(withFirewall({ forwards: { smtp: { ...smtp, ...more } } }))
+
+test("a forward that hides a mail's sender is reported, unless the lab asks for that", () => {
+  assert.equal(
+    [{}, { keepClientAddress: true }, { keepClientAddress: false }].map((more) =>
+      mailProblems(more).map(({ rule }) => rule),
+    ),
+    [['forward-hides-mail-sender'], ['forward-replies-bypass-node'], []],
+  )
+})
+
+it('with the suggested node and gateway, the guest sees the sender, and still reaches its own public port', async () => {
+  const [, node = '', gateways = '', name = ''] =
+    /hosts: \[(\w+)\].*gateway: \[(.*?)\].* in "(\w+)"/.exec(mailProblems({})[0]!.help) ?? []
+  const guest = walled.hosts['names1']!
+  const addresses = { ...guest.addresses, [name]: { ...guest.addresses[name]!, gateways: gateways.split(', ') } }
+  const lab = addServiceNetworkFlowsToLab(
+    {
+      ...walled,
+      hosts: { ...walled.hosts, names1: { ...guest, addresses } },
+      services: {
+        ...walled.services,
+        firewall: { hosts: ['all'], docker: false, forwards: { smtp: { ...smtp, hosts: [node] } } },
+      },
+    },
+    renderers,
+  )
+  assert.equal(validateFirewallService(lab), [])
+  await withFilledFiles(lab, (folder) => {
+    const lines = `at guest ip route replace default via 10.3.0.11; at guest ip link set lo up; start
+      cp "$2"/firewall* /etc/quorate; at guest nft -f /etc/quorate/firewall.nft
+      ask outside client tcp:192.0.2.11:25; ask itself guest tcp:192.0.2.11:25`
+    const { stdout, stderr } = inNamespace(
+      `${network}\n${lines}`,
+      ...[node, 'names1'].map((host) => join(folder, host, 'etc/quorate')),
+    )
+    assert.is(stdout, 'outside=192.0.2.1\nitself=10.3.0.11\n', stderr)
+    return Promise.resolve()
+  })
+})
 
 test('what a peer or a trusted network may reach is not in use, unlike the ports for peers and challenges', async () => {
   const peers = `peers: { laptop: { publicKey: ${generateDeviceKeys().publicKey}, reach: [nodes] } }`

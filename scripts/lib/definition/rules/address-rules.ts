@@ -1,6 +1,7 @@
 /** Checks that every address is usable, inside its network and unique. */
 import type { Network } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
+import { hasHostPrefix, isLoopbackOrDummyName, isRoutedAttachment } from '../../../../renderers/shared/network/mesh.ts'
 import { nextFreeIpInSubnet, isIpInSubnet, subnetOfInterfaceAddress, unassignableIpReason } from '../ip-address.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
 import type { PartiallyResolvedLab, IpAddressWithSourceLocation } from '../resolve/draft.ts'
@@ -18,14 +19,18 @@ function checkAddress(draft: PartiallyResolvedLab, located: IpAddressWithSourceL
     const message = `${address.ip} is not in network "${network.name}" (${network.subnets.join(', ')})`
     return [errorFinding('address-outside-network', at, message, suggestFreeIpAddress(draft, network, address.family))]
   }
-  if (subnet !== undefined && subnetOfInterfaceAddress(address) !== subnet) {
+  const host = draft.lab.hosts[located.host]
+  const isRouted = hasHostPrefix(address) && host !== undefined && isRoutedAttachment(draft.lab, host, network.name)
+  if (subnet !== undefined && !isRouted && subnetOfInterfaceAddress(address) !== subnet) {
     const message = `the prefix length of ${address.ip}/${address.prefix} does not match the network "${network.name}" (${subnet})`
     return [
       errorFinding(
         'prefix-differs',
         at,
         message,
-        `omit the prefix length, or write ${address.ip}/${subnet.split('/')[1]}`,
+        isLoopbackOrDummyName(host?.addresses[network.name]?.port ?? null) && network.bridge === null
+          ? `write ${address.ip}/${address.family === 4 ? 32 : 128}`
+          : `omit the prefix length, or write ${address.ip}/${subnet.split('/')[1]}`,
       ),
     ]
   }

@@ -5,6 +5,7 @@
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { hostLabPath, labFile, networkLabPath, listNodes } from '../../../../renderers/shared/model/lab.ts'
 import { warningFinding, errorFinding } from '../../../../renderers/shared/model/findings.ts'
+import { hasHostPrefix } from '../../../../renderers/shared/network/mesh.ts'
 import type { PartiallyResolvedLab } from '../resolve/draft.ts'
 import { formatMebibytes } from '../resolve/mebibytes.ts'
 
@@ -36,17 +37,23 @@ export function checkLoopbackNotUsedAsNic({ lab }: PartiallyResolvedLab): readon
         errorFinding('loopback-interface', networkLabPath(network.name, key), message, 'choose another name'),
       ),
   )
-  const ports = listNodes(lab).flatMap((node) =>
-    Object.values(node.addresses)
-      .filter(({ port, addresses }) => port === 'lo' && !addresses.every(({ ip }) => /^(?:127\.|::1$)/.test(ip)))
-      .map(({ network }) => hostLabPath(node, 'addresses', network, 'port')),
+  const portWarnings = listNodes(lab).flatMap((node) =>
+    Object.values(node.addresses).flatMap(({ network, port, addresses }) => {
+      if (port !== 'lo') return []
+      const wide = addresses.filter((address) => !hasHostPrefix(address) && !/^(?:127\.|::1$)/.test(address.ip))
+      if (wide.length === 0) return []
+      const routed = wide.map(({ ip, family }) => `${ip}/${family === 4 ? 32 : 128}`).join(' and ')
+      return [
+        warningFinding(
+          'loopback-interface',
+          hostLabPath(node, 'addresses', network, 'port'),
+          `with a whole subnet on "lo", ${node.name} cannot reach other hosts in "${network}"`,
+          `for a routed mesh without a bridge, write ${routed}; otherwise use a NIC that "ip link" lists, for example eno1`,
+        ),
+      ]
+    }),
   )
-  return [
-    ...networkErrors,
-    ...ports.map((at) =>
-      warningFinding('loopback-interface', at, message, 'use a NIC that "ip link" lists, for example eno1'),
-    ),
-  ]
+  return [...networkErrors, ...portWarnings]
 }
 
 /** A VLAN cannot have a larger MTU than its parent port. */

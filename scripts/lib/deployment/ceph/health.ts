@@ -15,6 +15,20 @@ const harmlessWarnings = new Set([
   'TELEMETRY_CHANGED',
 ])
 
+/**
+ * These say nothing about availability, even as errors, and end only after all daemons have been updated. Ceph 19.2.6
+ * and 20.2.4 raise the AUTH checks for every older key ("Upgrading and Rotating CephX Keys" in Ceph's manual).
+ */
+const unfinishedUpgradeChecks = new Set([
+  'AUTH_INSECURE_CLIENT_KEY_TYPE',
+  'AUTH_INSECURE_KEYS_ALLOWED',
+  'AUTH_INSECURE_KEYS_CREATABLE',
+  'AUTH_INSECURE_ROTATING_SERVICE_KEY_TYPE',
+  'AUTH_INSECURE_SERVICE_KEY_TYPE',
+  'AUTH_INSECURE_SERVICE_TICKETS',
+  'DAEMON_OLD_VERSION',
+])
+
 const harmlessFlags = new Set(['noout', 'noscrub', 'nodeep-scrub', 'notieragent'])
 
 /** The checks that are not muted, accepted by name or harmless. */
@@ -27,6 +41,7 @@ export function formatCephCheck({ name, message }: CephHealthCheck): string {
 }
 
 function isHarmless({ name, severity, message }: CephHealthCheck, { osds, groupFlags }: CephReport): boolean {
+  if (unfinishedUpgradeChecks.has(name)) return true
   if (severity !== 'HEALTH_WARN') return false
   if (name === 'OSD_FLAGS') return areHarmless([...groupFlags, ...osds.flatMap(({ flags }) => flags)])
   if (name !== 'OSDMAP_FLAGS') return harmlessWarnings.has(name)

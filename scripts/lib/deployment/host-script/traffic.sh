@@ -4,6 +4,7 @@ verb_sockets() {
   ensure_temp_dir
   record_output sockets ss -Htuna
   record_output addresses ip -o addr show
+  record_output routes list_host_routes
   # sudo does not pass this variable on.
   record client "${SSH_CONNECTION:--}"
   [ -f "$R/etc/pve/ceph.conf" ] || return 0
@@ -27,6 +28,11 @@ verb_pvefirewall() {
       record_output "nics-$firewall_name" sed -n '/^\[/q; /^net[0-9]*:/p' "$guest_at"
     fi
   done
+}
+
+# A router may have a million other routes. IPv6 may be disabled.
+list_host_routes() {
+  { ip -o -4 route show; ip -o -6 route show; } | sed -n '/^[0-9a-f.:]* /p'
 }
 
 resolve_node_name() {

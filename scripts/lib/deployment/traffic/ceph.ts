@@ -47,7 +47,9 @@ export function expectedCephConnections(
   return [...new Set(peers)]
     .filter((peer) => !addresses.some(({ ip }) => ip === peer))
     .flatMap((peer) => {
-      const local = addresses.find(({ subnet }) => isWithinSubnet(peer, subnet))?.ip ?? ''
+      const shared = cephNetworks.filter((net) => isWithinSubnet(peer, net))
+      const routed = addresses.find(({ ip }) => shared.some((net) => isWithinSubnet(ip, net)))
+      const local = (addresses.find(({ subnet }) => isWithinSubnet(peer, subnet)) ?? routed)?.ip ?? ''
       if (isDescribed && local === '') return []
       return [...new Set(ports)].map((port): InboundConnection => ({ protocol: 'tcp', peer, local, port }))
     })

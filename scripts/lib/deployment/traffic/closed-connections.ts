@@ -6,6 +6,7 @@ import { inboundConnections, type InboundConnection } from './inbound-connection
 import type { PacketFilterChange } from './filter-changes.ts'
 import { matchingAcceptRules, type InboundTraffic } from './filter-rules.ts'
 import { canonicalIpAddressKey, portListContainsRange, isWithinSubnet, toPortRange } from './address-and-port-ranges.ts'
+import { expectedMeshConnections, type LiveHostRoute } from './mesh-routes.ts'
 import type { HostSocketsAndAddresses } from './read-network.ts'
 
 export interface ConnectionBlockedByNewFilter extends InboundConnection {
@@ -15,7 +16,7 @@ export interface ConnectionBlockedByNewFilter extends InboundConnection {
   /** True if this change deliberately removes the flow, this port or this client from the lab. */
   readonly isIntended: boolean
   readonly isCeph: boolean
-  /** False for a connection that Ceph is expected to open. */
+  /** False for a connection that Ceph or a neighbour in a mesh is expected to open. */
   readonly isEstablished: boolean
 }
 
@@ -48,30 +49,47 @@ export function findConnectionsBlockedByNewFilter(
     network.cephNetworks === null
       ? []
       : expectedCephConnections(network, book.otherNodes(host), closing.isCephDescribed)
-  return [...established, ...expected].flatMap((connection, index): readonly ConnectionBlockedByNewFilter[] => {
-    const client = book.findPeer(connection.peer)
-    const now = toInboundTraffic(connection, network)
-    const later = closing.movesAddresses ? withPlannedInterfaces(now, network, book) : now
-    if (
-      matchingAcceptRules(after.rules, later).length > 0 ||
-      isDeployerConnection(closing, network, connection, client)
-    )
-      return []
-    const accepting = matchingAcceptRules(before?.rules ?? [], now)
-    if (closing.isEnforced && accepting.length === 0) return []
-    const isCeph = isCephConnection(network, connection)
-    // Removing services/ceph.yaml or a node from it stops no daemon, so the other nodes still need these ports.
-    const isStillNeeded =
-      isCeph &&
-      listCephListeners(network.listeners).length > 0 &&
-      accepting.some(({ title }) => title.startsWith('Ceph')) &&
-      book.otherNodes(host).some((ips) => ips.includes(connection.peer))
-    const isIntended =
-      !isStillNeeded &&
-      accepting.length > 0 &&
-      accepting.every((rule) => wasRemovedFromLab(rule, after.rules, connection, book))
-    return [{ ...connection, host, client, isIntended, isCeph, isEstablished: index < established.length }]
-  })
+  const routes = listLastingRoutesToNodes(closing, network, book)
+  return [...established, ...expected, ...expectedMeshConnections(routes, after.rules)].flatMap(
+    (connection, index): readonly ConnectionBlockedByNewFilter[] => {
+      const client = book.findPeer(connection.peer)
+      const inbound = toInboundTraffic(connection, network)
+      const routed = routes
+        .filter(({ peer }) => isWithinSubnet(connection.peer, peer))
+        .map((route) => ({ ...inbound, interfaces: [route.interface] }))
+      const now = (routed.length > 0 ? routed : [inbound]).find((path) => {
+        const later = closing.movesAddresses ? withPlannedInterfaces(path, network, book) : path
+        return matchingAcceptRules(after.rules, later).length === 0
+      })
+      if (now === undefined || isDeployerConnection(closing, network, connection, client)) return []
+      const accepting = matchingAcceptRules(before?.rules ?? [], now)
+      if (closing.isEnforced && accepting.length === 0) return []
+      const isCeph = isCephConnection(network, connection)
+      // Removing services/ceph.yaml or a node from it stops no daemon, so the other nodes still need these ports.
+      const isStillNeeded =
+        isCeph &&
+        listCephListeners(network.listeners).length > 0 &&
+        accepting.some(({ title }) => title.startsWith('Ceph')) &&
+        book.otherNodes(host).some((ips) => ips.includes(connection.peer))
+      const isIntended =
+        !isStillNeeded &&
+        accepting.length > 0 &&
+        accepting.every((rule) => wasRemovedFromLab(rule, after.rules, connection, book))
+      return [{ ...connection, host, client, isIntended, isCeph, isEstablished: index < established.length }]
+    },
+  )
+}
+
+/** Omits the routes over an interface of the lab that this rollout may remove, such as a WireGuard detour. */
+function listLastingRoutesToNodes(
+  { host, before, movesAddresses }: HostWithStricterPacketFilter,
+  { hostRoutes = [] }: HostSocketsAndAddresses,
+  book: LabIpAddressIndex,
+): readonly LiveHostRoute[] {
+  if (hostRoutes.length === 0) return []
+  const nodes = new Set(book.otherNodes(host).flat().map(canonicalIpAddressKey))
+  const changing = new Set(movesAddresses ? before?.rules.map((rule) => rule.interface) : [])
+  return hostRoutes.filter((route) => nodes.has(canonicalIpAddressKey(route.peer)) && !changing.has(route.interface))
 }
 
 /**
@@ -100,7 +118,11 @@ function withPlannedInterfaces(
   if (interfaces === null) return inbound
   const planned = addresses
     .filter((address) => interfaces.includes(address.interface))
-    .flatMap(({ ip }) => book.labAddress(ip)?.interface ?? [])
+    .flatMap(({ ip }) => {
+      const name = book.labAddress(ip)?.interface
+      // In a mesh, the address is on its planned interface already, and stays on the others too.
+      return addresses.some((other) => other.ip === ip && other.interface === name) ? [] : (name ?? [])
+    })
   return { ...inbound, interfaces: [...interfaces, ...planned] }
 }
 

@@ -6,6 +6,7 @@ import type { Session } from '../host/session.ts'
 import { maxConcurrentHosts } from '../state/survey.ts'
 import { optionalCommandOutput, requiredCommandOutput, HostNetworkQueryError } from './command-output.ts'
 import { parseInterfaceAddresses, type LiveInterfaceAddress } from './parse-addresses.ts'
+import { parseHostRoutes, type LiveHostRoute } from './mesh-routes.ts'
 import { parseSsSocketTable, type HostSocketTable } from './parse-sockets.ts'
 import { parseIpOrSubnetAsRange } from './address-and-port-ranges.ts'
 import { queryHostNetworkSockets, type HostSocketListReply } from '../host/client/traffic.ts'
@@ -13,6 +14,7 @@ import { HostRefusedCallError } from '../host/host-refusal.ts'
 
 export interface HostSocketsAndAddresses extends HostSocketTable {
   readonly addresses: readonly LiveInterfaceAddress[]
+  readonly hostRoutes?: readonly LiveHostRoute[]
   /** The source address of this run's SSH connection. Null if the host does not know it. */
   readonly deployer: string | null
   /** The public and cluster networks in /etc/pve/ceph.conf; null if the host has no such file. */
@@ -64,6 +66,7 @@ function parseNetwork({ output: outputs, client: { connection } }: HostSocketLis
   return {
     ...parseSsSocketTable(requiredCommandOutput(outputs, 'sockets', '"ss -Htuna"')),
     addresses: parseInterfaceAddresses(outputs),
+    hostRoutes: parseHostRoutes(optionalCommandOutput(outputs, 'routes', '"ip route show"') ?? ''),
     deployer: parseIpOrSubnetAsRange(client) === null ? null : client,
     cephNetworks: ceph?.split(/[\s,=]+/).filter((word) => parseIpOrSubnetAsRange(word) !== null) ?? null,
   }

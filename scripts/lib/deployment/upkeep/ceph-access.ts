@@ -14,7 +14,7 @@ export interface CephUpdateAccess {
   readonly members: readonly string[]
   readonly firstReading: CephReading
   readonly acceptedChecks: readonly string[]
-  /** True once the run has restarted the outdated daemons. No reboot waits for that any longer. */
+  /** True once the run has restarted all the daemons that it may. A node that still has outdated ones must not reboot. */
   readonly hasRestartedDaemons?: true
 }
 

@@ -3,6 +3,13 @@
 report_ceph() {
   [ ! -f "$state/noout" ] || report ceph-noout "$(cat "$state/noout")"
   ! grep -qs '^rbd:' "$R/etc/pve/storage.cfg" || report ceph-storage rbd
+  for marker in "$state"/noout-unconfirmed.*; do
+    [ ! -e "$marker" ] || report ceph-noout-unconfirmed "${marker##*/noout-unconfirmed.}"
+  done
+  for data in "$R"/var/lib/ceph/*-*/*.*/unit.run; do
+    data=${data%/*}
+    case ${data##*/} in mon.* | mgr.* | osd.* | mds.*) report ceph-container "${data##*/}" ;; esac
+  done
   # Ceph's packages do not restart the daemons. The version that a daemon reports lacks the package's revision, so its program file is checked instead.
   for kind in mon mgr osd mds; do
     for data in "$R/var/lib/ceph/$kind"/*-*; do
@@ -29,8 +36,22 @@ change_noout() {
   [ $# -eq 0 ] || timeout -k 5 $((30 * ${timeout_factor:-1})) ceph --connect-timeout $((10 * ${timeout_factor:-1})) osd "$action" noout "$@"
 }
 
-# $1 the new record, $2 the OSDs to change. One command does both, so that a killed run cannot leave a record that would claim a flag that a person sets later.
+# In these functions, $1 is the OSDs that stay in the record, and $2 the OSDs to change.
+# The record never lists a flag that may be unset, because a person could set that flag later. During a change, the OSD has only a marker.
 # shellcheck disable=SC2086 # lists of OSDs
-set_noout() { record_noout $1 && change_noout set-group $2; }
+begin_noout() {
+  mkdir -p "$state" || return
+  for osd in $2; do touch "$state/noout-unconfirmed.$osd" || return; done
+  record_noout $1
+}
+
 # shellcheck disable=SC2086 # lists of OSDs
-unset_noout() { change_noout unset-group $2 && record_noout $1; }
+confirm_noout() {
+  record_noout $1 || return
+  for osd in $2; do rm -f "$state/noout-unconfirmed.$osd" || return; done
+}
+
+# shellcheck disable=SC2086 # lists of OSDs
+set_noout() { begin_noout "$1" "$2" && change_noout set-group $2 && confirm_noout "$1 $2" "$2"; }
+# shellcheck disable=SC2086 # lists of OSDs
+unset_noout() { begin_noout "$1" "$2" && change_noout unset-group $2 && confirm_noout "$1" "$2"; }

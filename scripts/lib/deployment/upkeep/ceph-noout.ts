@@ -5,7 +5,11 @@
 import { FailureError } from '../../failure.ts'
 import type { CephReading } from '../ceph/read-cluster.ts'
 import { isCephMember, readCephFromMember, waitForCephDaemons } from './ceph-waits.ts'
-import { queryUpdateAndKernelStatus, runUpdateScriptActionOnHost } from './host-status.ts'
+import {
+  queryUpdateAndKernelStatus,
+  runUpdateScriptActionOnHost,
+  type HostUpdateAndKernelStatus,
+} from './host-status.ts'
 import type { RollingUpdateRequest } from './request.ts'
 
 /** A killed run may have restarted the OSDs a moment ago. */
@@ -21,10 +25,37 @@ export async function setNooutOnNode(request: RollingUpdateRequest, host: string
     .map(({ id }) => `osd.${id}`)
   if (names.length === 0) return
   const { nooutOsds } = await queryUpdateAndKernelStatus(request, host)
-  const record = [...new Set([...nooutOsds, ...names])].join(' ')
+  const kept = nooutOsds.filter((name) => !names.includes(name))
   request.reportProgress(host, `setting noout on ${names.join(', ')}`)
-  await runUpdateScriptActionOnHost(request, host, 'set_noout', record, askedOn === host ? names.join(' ') : '')
-  if (askedOn !== host) await runUpdateScriptActionOnHost(request, askedOn, 'change_noout', 'set-group', ...names)
+  await changeNoout(request, 'set', { host, askedOn, kept, names })
+}
+
+interface NooutChange {
+  readonly host: string
+  /** The node on which `ceph` works. */
+  readonly askedOn: string
+  /** The recorded OSDs that do not change. */
+  readonly kept: readonly string[]
+  readonly names: readonly string[]
+}
+
+/** Uses a single command if possible, because that finishes even if the run is killed. */
+async function changeNoout(
+  request: RollingUpdateRequest,
+  action: 'set' | 'unset',
+  { host, askedOn, kept, names }: NooutChange,
+): Promise<void> {
+  const [before, changed] = [kept.join(' '), names.join(' ')]
+  if (askedOn === host) return await runUpdateScriptActionOnHost(request, host, `${action}_noout`, before, changed)
+  await runUpdateScriptActionOnHost(request, host, 'begin_noout', before, changed)
+  await runUpdateScriptActionOnHost(request, askedOn, 'change_noout', `${action}-group`, ...names)
+  await runUpdateScriptActionOnHost(
+    request,
+    host,
+    'confirm_noout',
+    action === 'set' ? `${before} ${changed}` : before,
+    changed,
+  )
 }
 
 /** Removes quorate's flags from the node's OSDs, except from those that are down and still hold data. */
@@ -43,20 +74,31 @@ export async function removeNooutFromNode(request: RollingUpdateRequest, host: s
   if (down.length > 0) request.reportProgress(host, `noout stays on ${down.join(', ')} while down`)
   if (down.length === nooutOsds.length) return
   if (back.length > 0) request.reportProgress(host, `removing noout from ${back.join(', ')}`)
-  if (askedOn !== host) await runUpdateScriptActionOnHost(request, askedOn, 'change_noout', 'unset-group', ...back)
-  await runUpdateScriptActionOnHost(
-    request,
-    host,
-    'unset_noout',
-    down.join(' '),
-    askedOn === host ? back.join(' ') : '',
+  await changeNoout(request, 'unset', { host, askedOn, kept: down, names: back })
+}
+
+/** An interrupted change needs no further attention once the OSD has no flag. */
+async function forgetClearedNoout(
+  request: RollingUpdateRequest,
+  host: string,
+  { nooutOsds, unconfirmedNooutOsds }: HostUpdateAndKernelStatus,
+): Promise<void> {
+  if (unconfirmedNooutOsds.length === 0) return
+  const reading = await readCephFromMember(request, host)
+  if (reading.kind !== 'answered') return
+  const flagged = new Set(
+    reading.report.osds.filter(({ flags }) => flags.includes('noout')).map(({ id }) => `osd.${id}`),
   )
+  const cleared = unconfirmedNooutOsds.filter((name) => !flagged.has(name))
+  await runUpdateScriptActionOnHost(request, host, 'confirm_noout', nooutOsds.join(' '), cleared.join(' '))
 }
 
 /** Removes the flags that a killed or failed run left on any node, including nodes that --only excludes. */
 export async function removeLeftoverNoout(request: RollingUpdateRequest): Promise<void> {
   for (const host of listReachableCephMembers(request)) {
-    const { nooutOsds } = await queryUpdateAndKernelStatus(request, host)
+    const status = await queryUpdateAndKernelStatus(request, host)
+    await forgetClearedNoout(request, host, status)
+    const { nooutOsds } = status
     if (nooutOsds.length === 0) continue
     await waitForCephDaemons(request, host, nooutOsds, leftoverWaitSeconds)
     await removeNooutFromNode(request, host)

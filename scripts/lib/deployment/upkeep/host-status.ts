@@ -49,6 +49,10 @@ export interface HostUpdateAndKernelStatus {
   readonly installedCephVersion: string
   /** The host's OSDs on which quorate has set noout. */
   readonly nooutOsds: readonly string[]
+  /** The OSDs on which a change of noout was interrupted. Their flag may be quorate's or a person's. */
+  readonly unconfirmedNooutOsds: readonly string[]
+  /** The daemons that cephadm runs in containers. */
+  readonly cephadmDaemons: readonly string[]
   readonly hasCephStorage: boolean
   /** The absolute difference between the host's clock and the local clock. */
   readonly skewSeconds: number
@@ -105,6 +109,8 @@ export async function queryUpdateAndKernelStatus(
     outdatedCephDaemons: valuesOfKind('ceph-outdated').flatMap((line) => /^\w+\.[\w.-]+(?= )/.exec(line)?.[0] ?? []),
     installedCephVersion: /ceph version (\S+)/.exec(valuesOfKind('ceph-outdated')[0] ?? '')?.[1] ?? '',
     nooutOsds: valuesOfKind('ceph-noout')[0]?.match(/osd\.\d+/g) ?? [],
+    unconfirmedNooutOsds: valuesOfKind('ceph-noout-unconfirmed').filter((name) => /^osd\.\d+$/.test(name)),
+    cephadmDaemons: valuesOfKind('ceph-container'),
     hasCephStorage: valuesOfKind('ceph-storage').length > 0,
     skewSeconds: Math.abs(Number(time) - clock.now() / 1000),
   }
@@ -146,6 +152,8 @@ const actionTitles = {
   forget: 'removing downloaded packages',
   set_noout: 'setting noout',
   unset_noout: 'removing noout',
+  begin_noout: 'recording noout',
+  confirm_noout: 'recording noout',
   change_noout: 'changing noout',
   note: 'writing /var/lib/quorate/upkeep/note',
 }

@@ -191,7 +191,7 @@ const noTrialBootWarning = 'a power cycle would not restore the old kernel'
 export function rebootPostponedReason(
   request: RollingUpdateRequest,
   host: string,
-  { obstacles, newKernel, trialBootMethod, skewSeconds }: HostUpdateAndKernelStatus,
+  { obstacles, newKernel, trialBootMethod, skewSeconds, outdatedCephDaemons }: HostUpdateAndKernelStatus,
 ): string | null {
   const { lab, unattended, own } = request
   const postponed = (text: string) => `reboot postponed: ${text}`
@@ -200,6 +200,10 @@ export function rebootPostponedReason(
   if (unattended && !(skewSeconds <= 60)) return postponed(`the host's clock is off by ${Math.round(skewSeconds)} s`)
   if (own.includes(host))
     return postponed('quorate is running on this host or connected through it; run it from another machine')
+  if (request.ceph?.hasRestartedDaemons === true && outdatedCephDaemons.length > 0)
+    return postponed(
+      `Ceph's daemons on other nodes must get the new version first; run "quorate upkeep --apply" for all nodes`,
+    )
   if (obstacles.length > 0) return postponed(obstacles.join('; '))
   if (newKernel === null || trialBootMethod !== null || request.powerSwitchTried || lab.hosts[host]?.kind === 'guest')
     return null

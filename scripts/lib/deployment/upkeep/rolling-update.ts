@@ -67,7 +67,10 @@ export async function runRollingHostUpdate(request: RollingUpdateRequest): Promi
     return outcome(null, 0)
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
-    if (request.apply && error.exit !== 5) await removeNooutAfterFailure(request)
+    if (request.apply && error.exit !== 5) {
+      await removeNooutAfterFailure(request)
+      await addCephNotesAfterFailure(request, plans)
+    }
     const unfinishedHost = [...plans.values()].find(({ state }) => state === 'unfinished')?.host
     const now = `the update of ${unfinishedHost} is unfinished, and its guests may be on other nodes or shut down; no other host is updated until it finishes`
     const next = `${error.failure.next}; if a new version rejects a managed file, correct the lab and run "quorate deploy --apply --only ${unfinishedHost}" first`
@@ -75,6 +78,18 @@ export async function runRollingHostUpdate(request: RollingUpdateRequest): Promi
       unfinishedHost === undefined ? error.failure : { ...error.failure, where: unfinishedHost, now, next },
       error.exit,
     )
+  }
+}
+
+/** Skips a node that does not answer, so that the failure that ended the run is the one reported. */
+async function addCephNotesAfterFailure(request: RollingUpdateRequest, plans: HostPlans): Promise<void> {
+  for (const [host, plan] of plans) {
+    if (!isCephMember(request, host)) continue
+    try {
+      plans.set(host, addCephNotesToPlan(request, plan, await queryUpdateAndKernelStatus(request, host)))
+    } catch (error) {
+      if (!(error instanceof FailureError)) throw error
+    }
   }
 }
 

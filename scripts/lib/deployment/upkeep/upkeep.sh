@@ -159,6 +159,8 @@ pin) pin_running_kernel ;;
 keep_kernel) unpin_kernel ;;
 set_noout) set_noout "$1" "${2-}" ;;
 unset_noout) unset_noout "$1" "${2-}" ;;
+begin_noout) begin_noout "$1" "${2-}" ;;
+confirm_noout) confirm_noout "$1" "${2-}" ;;
 change_noout) change_noout "$@" ;;
 check_room) check_disk_space ;;
 pending_kept)

@@ -1,6 +1,7 @@
 /** Groups physical attachments into networks by subnet, because NIC names differ from server to server. */
 import { doIpRangesOverlap, subnetToIpRange, subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
 import type { PhysicalNetworkAttachment } from './attachment.ts'
+import { hasOnlyRoutedAddresses } from './mesh-attachments.ts'
 import { parseCidrAddress } from './parse-cidr-address.ts'
 
 /** `taken` has the names already used by VPN networks. */
@@ -22,7 +23,11 @@ export function assignNetworkNames(
   const inOrder = uplink === undefined ? networks : [uplink, ...networks.filter((group) => group !== uplink)]
   return inOrder.flatMap((group) => {
     const wanted =
-      group === uplink ? (names.has('public') ? 'uplink' : 'public') : sanitizeNetworkName(group[0]?.network ?? '')
+      group === uplink
+        ? names.has('public')
+          ? 'uplink'
+          : 'public'
+        : sanitizeNetworkName(group[0]?.network.replace(/^lo$/, 'mesh') ?? '')
     const network = uniqueName(wanted, names)
     names.add(network)
     return group.map((attachment) => ({ ...attachment, network }))
@@ -35,7 +40,9 @@ function groupBySubnet(attachments: readonly PhysicalNetworkAttachment[]): reado
   const networks: PhysicalNetworkAttachment[][] = []
   for (const attachment of attachments) {
     const match = networks.find(
-      (group) => areDisjoint(group, [attachment]) && group.some((other) => sharesSubnet(other, attachment)),
+      (group) =>
+        areDisjoint(group, [attachment]) &&
+        group.some((other) => sharesSubnet(other, attachment) || isSameRoutedMesh(other, attachment)),
     )
     if (match === undefined) networks.push([attachment])
     else match.push(attachment)
@@ -94,6 +101,10 @@ function areDisjoint(one: AttachmentGroup, other: AttachmentGroup): boolean {
 
 function attachmentIps({ addresses }: PhysicalNetworkAttachment): readonly string[] {
   return addresses.flatMap(parseCidrAddress).map(({ ip }) => ip)
+}
+
+function isSameRoutedMesh(one: PhysicalNetworkAttachment, other: PhysicalNetworkAttachment): boolean {
+  return one.port === other.port && [one, other].every(hasOnlyRoutedAddresses)
 }
 
 function sharesSubnet(one: PhysicalNetworkAttachment, other: PhysicalNetworkAttachment): boolean {

@@ -24,8 +24,8 @@ export function addSshAddressToAttachments(
   const hasReachedIp = ({ addresses }: PhysicalNetworkAttachment) =>
     addresses.some((address) => stripPrefix(address) === reached)
   if (reached !== null && attachments.some(hasReachedIp)) return markAsReached(attachments, hasReachedIp)
-  const found = (host.standing ?? []).find(({ address }) =>
-    reached === null ? !address.includes(':') : stripPrefix(address) === reached,
+  const found = (host.standing ?? []).find(({ address, interface: name }) =>
+    reached === null ? name !== 'lo' && !address.includes(':') : stripPrefix(address) === reached,
   )
   const leased = links.find(({ byDhcp, gateways }) => byDhcp === true && gateways.length === 0)
   if (found === undefined && leased === undefined && attachments.length > 0) return attachments

@@ -7,6 +7,7 @@ import type {
   RunningHost,
   HostFileLocation,
 } from '../../../../renderers/renderer.ts'
+import { hasHostPrefix, isLoopbackOrDummyName } from '../../../../renderers/shared/network/mesh.ts'
 import {
   isIpInSubnet,
   parseIpAddress,
@@ -45,7 +46,10 @@ export function importNodeNetworkAttachments(
     .filter((fact) => fact.kind === 'carried')
     .map((fact) => ({ ...fact, bridge: fact.bridge ?? findBridge(fact.interface) }))
   const taken = new Set(carried.flatMap((fact) => [fact.interface, fact.bridge ?? fact.interface]))
-  const rest = links.filter((link) => !taken.has(link.interface)).map((link) => addDhcpAddresses(link, host))
+  const rest = addRoutedAddresses(
+    links.filter((link) => !taken.has(link.interface)).map((link) => addDhcpAddresses(link, host)),
+    host,
+  )
   const addressed = rest
     .filter(({ addresses }) => addresses.length > 0)
     .map((link) => createPhysicalNetworkAttachment(host.name, link))
@@ -63,6 +67,24 @@ export function importNodeNetworkAttachments(
         message: `${host.name} was not added to "${network}", because it has no static address there`,
       })
   return { physical, carried: inVpns.filter(({ addresses }) => addresses.length > 0) }
+}
+
+/** A routing daemon such as FRR may set the addresses itself. lo comes last, and only if it has a routed address. */
+function addRoutedAddresses<T extends InterfaceImportFact>(
+  links: readonly T[],
+  { standing = [] }: RunningHost,
+): readonly T[] {
+  const isRouted = (text: string) =>
+    parseCidrAddress(text).some((address) => hasHostPrefix(address) && unassignableIpReason(address) === null)
+  return links
+    .map((link) => {
+      if (!isLoopbackOrDummyName(link.interface)) return link
+      const written = link.interface === 'lo' ? link.addresses.filter(isRouted) : link.addresses
+      const live = standing.filter((each) => each.interface === link.interface).map(({ address }) => address)
+      return { ...link, addresses: written.length > 0 ? written : live.filter(isRouted) }
+    })
+    .filter((link) => link.interface !== 'lo' || link.addresses.length > 0)
+    .toSorted((a, b) => Number(a.interface === 'lo') - Number(b.interface === 'lo'))
 }
 
 /** Addresses from DHCP appear in no file, so they are taken from the kernel. */

@@ -8,7 +8,7 @@ cluster:
   title: Corosync between the nodes, and nothing else
   carrier: tinc
   subnets: [10.0.0.0/24]
-  mtu: 15000
+  mtu: 90000
 
 services:
   title: Guests, and what they use

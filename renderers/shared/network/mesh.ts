@@ -1,0 +1,96 @@
+/** Networks without a switch, whose traffic reaches a node on other interfaces than the one that the lab names. */
+import { parseNetworkInterfacesFile } from '../formats/parse-interfaces.ts'
+import {
+  isHostSelected,
+  listNodes,
+  serviceDefinition,
+  type Host,
+  type InterfaceAddress,
+  type Lab,
+} from '../model/lab.ts'
+import { nodeInterfaceNameForNetwork } from './node-interface.ts'
+import { findContainingSubnet, isIpAddressOrCidr } from './subnet.ts'
+
+type InterfaceOptions = { readonly options?: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> }
+type InterfaceLine = { readonly name: string; readonly line: string }
+
+export function hasHostPrefix({ prefix, family }: InterfaceAddress): boolean {
+  return prefix === (family === 4 ? 32 : 128)
+}
+
+/** An SDN fabric of Proxmox VE puts the node's address on dummy_FABRIC. */
+export function isLoopbackOrDummyName(port: string | null): boolean {
+  return /^(?:lo\d*$|dummy)/.test(port ?? '')
+}
+
+/** Whether routes that the lab does not know choose the link, so that the traffic may arrive on any interface. */
+export function isRoutedAttachment(lab: Lab, node: Host, network: string): boolean {
+  const [attachment, definition] = [node.addresses[network], lab.networks[network]]
+  if (attachment?.port == null || definition?.bridge !== null) return false
+  const { port, addresses, gateways } = attachment
+  if (isLoopbackOrDummyName(port)) return true
+  if (gateways.length > 0 || !addresses.some(hasHostPrefix)) return false
+  if (listCustomLines(lab, node).some(({ name, line }) => name === port && /\btype dummy\b/.test(line))) return true
+  // Without subnets, a /32 is a rented server's or a tunnel's. On only some nodes, it is a typing error.
+  return (
+    definition.subnets.length > 0 &&
+    network !== lab.management.network &&
+    listNodes(lab, network).every((other) => other.addresses[network]?.addresses.some(hasHostPrefix))
+  )
+}
+
+/** Returns the interfaces on which a network's traffic reaches the host. Null in the list means any interface. */
+export function listArrivalInterfaces(lab: Lab, host: Host, network: string): readonly (string | null)[] {
+  const main = nodeInterfaceNameForNetwork(lab, host, network)
+  if (main === null || isRoutedAttachment(lab, host, network)) return [null]
+  const ips = (node: Host) => node.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
+  const subnets = host.addresses[network]?.addresses.map(({ ip, prefix }) => `${ip}/${prefix}`) ?? []
+  const isInNetwork = (target: string) =>
+    isIpAddressOrCidr(target) &&
+    (findContainingSubnet(target, subnets) !== null ||
+      listNodes(lab, network).some((node) => ips(node).includes(target.replace(/\/(?:32|128)$/, ''))))
+  const others = listCustomLines(lab, host).flatMap(({ name, line }) => {
+    const address = parseAddressLine(line)
+    if (address !== undefined) return findContainingSubnet(address, ips(host)) === null ? [] : [name]
+    const [, target = ''] = /\b(?:r|ro|route) (?:a|add|append|replace) (?:-host |to )?(\S+)/.exec(line) ?? []
+    if (!isInNetwork(target)) return []
+    const devices = line.match(/(?<= dev )[\w.-]+/g) ?? [name]
+    // A route to one guest must not give the guests' bridge the access of this network.
+    const leadsToNode = listNodes(lab, network).some(
+      (node) => node !== host && ips(node).some((ip) => findContainingSubnet(ip, [target]) !== null),
+    )
+    return leadsToNode ? devices : []
+  })
+  return [...new Set([main, ...others.filter((name) => /^[\w.-]{1,15}$/.test(name)).toSorted()])]
+}
+
+/** Returns the addresses that the user's own lines give to a node, such as those of point-to-point links. */
+export function listCustomInterfaceAddresses(lab: Lab, node: Host): readonly string[] {
+  return listCustomLines(lab, node).flatMap(({ line }) => parseAddressLine(line) ?? [])
+}
+
+function parseAddressLine(line: string): string | undefined {
+  const [, ip = ''] = /(?:^address|\bip (?:-[46] )?(?:a|addr|address) (?:add|replace)) +([\da-f.:]+)/i.exec(line) ?? []
+  return isIpAddressOrCidr(ip) ? ip : undefined
+}
+
+const linesCache = new WeakMap<Lab, Map<string, readonly InterfaceLine[]>>()
+
+/** Reads services/interfaces.yaml, imported files and custom files. Cached, because every flow needs the result. */
+function listCustomLines(lab: Lab, node: Host): readonly InterfaceLine[] {
+  const byNode = linesCache.get(lab) ?? new Map<string, readonly InterfaceLine[]>()
+  const cached = byNode.get(node.name)
+  if (cached !== undefined) return cached
+  const extra = serviceDefinition<InterfaceOptions>(lab, 'interfaces')?.options?.[node.name] ?? {}
+  const stanzas = [...Object.entries(lab.asFound ?? {}), ...Object.entries(lab.files)]
+    .filter(([path]) => path.includes('/etc/network/interfaces') && isHostSelected(node, path.split('/', 1)))
+    .flatMap(([, text]) => parseNetworkInterfacesFile(text))
+  const lines = [
+    ...Object.entries(extra).flatMap(([name, options]) => options.map((line) => ({ name, line }))),
+    ...stanzas.flatMap(({ words: [name = ''], options }) =>
+      options.map(({ key, value }) => ({ name: name.replace(/:.*/, ''), line: `${key} ${value}` })),
+    ),
+  ]
+  linesCache.set(lab, byNode.set(node.name, lines))
+  return lines
+}
