@@ -72,7 +72,7 @@ function twoNodeRemedies({ nodes, twoNode, device }: CorosyncClusterSettings): r
     ]
   }
   return [
-    'set  twoNode: true  in services/corosync.yaml, or add a quorum device there (device:): then one of two nodes is enough',
+    'set  twoNode: true  in services/corosync.yaml unless you use HA, or add a quorum device there (device:): then one of two nodes is enough',
   ]
 }
 

@@ -103,7 +103,7 @@ function refuseMultipleChanges({ moved, gone, added }: LinkChanges): CorosyncCha
 }
 
 function oneLinkAtATimeAdvice([first, ...others]: readonly number[]): string {
-  return `Change one link per deployment: change link ${first} and run quorate deploy, then do the same for link ${others.join(', then for link ')}.`
+  return `Change one link per deployment: change link ${first} and run quorate deploy --apply, then do the same for link ${others.join(', then for link ')}.`
 }
 
 function refuseAddressChange(
@@ -123,7 +123,7 @@ function refuseAddressChange(
   const more = gone.length + added.length > 0 ? ' Do not change the other links at the same time.' : ''
   return {
     why,
-    manual: `In the same change, give the link a new number in services/corosync.yaml: links: [ …, { network: ${corosyncLinkNetworkName(number, next)}, number: ${findFreeCorosyncLinkNumber(old) ?? 'an unused number'} } ]. Until that is deployed, list each node's old address after its new one: ${corosyncLinkNetworkName(number, next)}: [NEW, OLD]. Then run quorate deploy.${more}`,
+    manual: `In the same change, give the link a new number in services/corosync.yaml: links: [ …, { network: ${corosyncLinkNetworkName(number, next)}, number: ${findFreeCorosyncLinkNumber(old) ?? 'an unused number'} } ]. Until that is deployed, list each node's old address after its new one: ${corosyncLinkNetworkName(number, next)}: [NEW, OLD]. Then run quorate deploy --apply.${more}`,
   }
 }
 

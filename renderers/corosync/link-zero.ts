@@ -44,7 +44,7 @@ export function planCorosyncLink0Readdressing(
   if (first !== undefined) {
     const names = affectedNodes.map(({ name }) => name).join(', ')
     const both = `${network}: [${first.to}, ${first.from}] in nodes/${first.name}.yaml`
-    const manual = `List the old address of ${names} after the new one (${both}), and keep the old subnet in networks.yaml, until corosync no longer uses that address. Then run quorate deploy.`
+    const manual = `List the old address of ${names} after the new one (${both}), and keep the old subnet in networks.yaml, until corosync no longer uses that address. Then run quorate deploy --apply.`
     return { why, manual }
   }
   const isProxmox = old.platform === 'proxmox'
@@ -56,7 +56,7 @@ export function planCorosyncLink0Readdressing(
   const addresses = Object.fromEntries(moved.map(({ from, to }) => [from, to]))
   return {
     why,
-    manual: `${disarmHa}With all nodes up, run this ${where}: ${rewriteAddressesCommand(addresses)}; then ${restart}.${armHa} Then run quorate deploy, which detects the new addresses and continues.`,
+    manual: `${disarmHa}With all nodes up, run this ${where}: ${rewriteAddressesCommand(addresses)}; then ${restart}.${armHa} Then run quorate deploy --apply, which detects the new addresses and continues.`,
     byHand: 'goes-on',
   }
 }

@@ -15,14 +15,14 @@ export function refuseUnsafeNodeJoinOrLeave(
   const why = describeNodeJoinsAndLeaves(old, next)
   if (why === null) return null
   if (!isDeepStrictEqual(old.numbers, next.numbers)) {
-    const manual = 'Change the links in a separate commit and run quorate deploy, then change the nodes.'
+    const manual = 'Change the links in a separate commit and run quorate deploy --apply, then change the nodes.'
     return { why: `${why} while links are added or removed`, manual }
   }
   if (!isProxmox || nodeNameDifference(old, next).length === 0 || nodeNameDifference(next, old).length === 0)
     return null
   return {
     why,
-    manual: 'Remove the old nodes first and run quorate deploy, then add the new nodes in a separate commit.',
+    manual: 'Remove the old nodes first and run quorate deploy --apply, then add the new nodes in a separate commit.',
   }
 }
 

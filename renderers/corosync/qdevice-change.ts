@@ -31,7 +31,7 @@ export function refuseUnsafeQdeviceChange(
     ...(old.device === null ? [] : [removalInstructions(isProxmox)]),
     ...(next.device === null ? [] : [setupInstructions(next, isProxmox)]),
   ]
-  const manual = `With all nodes up: ${steps.join('; then ')}. Then run quorate deploy, which detects the change and continues.`
+  const manual = `With all nodes up: ${steps.join('; then ')}. Then run quorate deploy --apply, which detects the change and continues.`
   if (old.device !== null || !isDeepStrictEqual(names(old), names(next))) return { why, manual, byHand: 'waits' }
   const intro = 'quorate deploy --apply adds it, if the run includes all nodes. You can also add it yourself.'
   return { why, manual: `${intro} ${manual}`, byHand: 'goes-on', automatic: true }

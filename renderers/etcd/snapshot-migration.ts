@@ -20,7 +20,7 @@ export function etcdSnapshotMigrationInstructions(previous: EtcdClusterSettings,
   const copyStep =
     next.members.length > 1 ? `, and copy that file to ${next.members.map(({ name }) => name).join(', ')}` : ''
   const restoreSteps = next.members.map((member) => `on ${member.name}: ${restoreCommand(member, next)}`).join('; ')
-  return `${saveStep}${copyStep}. Remove services/etcd.yaml from the lab, and run quorate deploy. Then ${restoreSteps}. Finally add services/etcd.yaml again as it is now, and run quorate deploy.`
+  return `${saveStep}${copyStep}. Remove services/etcd.yaml from the lab, and run quorate deploy --apply. Then ${restoreSteps}. Finally add services/etcd.yaml again as it is now, and run quorate deploy --apply.`
 }
 
 /** The data directory must not exist before the restore, and must be owned by etcd afterwards. */

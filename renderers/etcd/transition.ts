@@ -22,7 +22,7 @@ export function etcdRolloutStrategy(before: PerHost<EtcdSettings>, after: PerHos
 function clusterTransition(previous: EtcdClusterSettings, next: EtcdClusterSettings): RolloutTransition {
   if (previous.name !== next.name) {
     const why = `the cluster name changes from ${previous.name} to ${next.name}, which would start a new, empty cluster`
-    const manual = `Keep the name ${previous.name}, and run quorate deploy. Or migrate the data as follows. ${etcdSnapshotMigrationInstructions(previous, next)}`
+    const manual = `Keep the name ${previous.name}, and run quorate deploy --apply. Or migrate the data as follows. ${etcdSnapshotMigrationInstructions(previous, next)}`
     return { kind: 'refuse', why, manual }
   }
   const [moved, ...more] = next.members.filter((member) =>
@@ -79,18 +79,18 @@ function joinInstructions(
     `--initial-advertise-peer-urls ${etcdPeerUrl(newMember)} --listen-peer-urls ${etcdPeerUrl(newMember)}`,
     `--listen-client-urls ${etcdClientUrl(newMember)} --advertise-client-urls ${etcdClientUrl(newMember)}`,
   ].join(' ')
-  return `Once the other changes are deployed, on ${remaining[0]?.name}: ${etcdctl} member add ${newMember.name} --learner --peer-urls=${etcdPeerUrl(newMember)}; on ${newMember.name}: systemctl stop etcd, move ${folder} aside if it exists, and run ${start}; on ${remaining[0]?.name}: ${etcdctl} member promote ID, with the ID that "member add" printed; on ${newMember.name}: stop etcd with Ctrl-C. Then run quorate deploy again immediately. It detects the new member and starts it as a service.`
+  return `Once the other changes are deployed, on ${remaining[0]?.name}: ${etcdctl} member add ${newMember.name} --learner --peer-urls=${etcdPeerUrl(newMember)}; on ${newMember.name}: systemctl stop etcd, move ${folder} aside if it exists, and run ${start}; on ${remaining[0]?.name}: ${etcdctl} member promote ID, with the ID that "member add" printed; on ${newMember.name}: stop etcd with Ctrl-C. Then run quorate deploy --apply again immediately. It detects the new member and starts it as a service.`
 }
 
 /** etcd exits by itself once it is no longer a member. */
 function leaveInstructions(oldMember: EtcdMember, remaining: readonly EtcdMember[]): string {
   const etcdctl = etcdctlBaseCommand(remaining).join(' ')
-  return `On ${remaining[0]?.name}: ${etcdctl} member list; then, with the ID listed for ${oldMember.name}: ${etcdctl} member remove ID. Then run quorate deploy again. It detects that the member was removed and continues.`
+  return `On ${remaining[0]?.name}: ${etcdctl} member list; then, with the ID listed for ${oldMember.name}: ${etcdctl} member remove ID. Then run quorate deploy --apply again. It detects that the member was removed and continues.`
 }
 
 function refuseAddressChange({ name, address }: EtcdMember): RolloutTransition {
   const why = `the address of the member ${name} changes to ${address}, but the other members would keep using the old one`
-  const manual = `Use separate commits: remove ${name} from "hosts" in services/etcd.yaml, and run quorate deploy; then change its address, add it again, and run quorate deploy.`
+  const manual = `Use separate commits: remove ${name} from "hosts" in services/etcd.yaml, and run quorate deploy --apply; then change its address, add it again, and run quorate deploy --apply.`
   return { kind: 'refuse', why, manual }
 }
 

@@ -123,7 +123,7 @@ function refuseDhcpSwitch(hosts: readonly string[]): RolloutTransition {
     kind: 'refuse',
     why: `${hosts.join(', ')}: an interface with additional addresses switches between DHCP and a static address, so the DHCP client would keep running and remove the address hours later`,
     manual:
-      'Change "dhcp:" in a commit that omits the additional addresses in that network, and run quorate deploy. Add them in the next commit.',
+      'Change "dhcp:" in a commit that omits the additional addresses in that network, and run quorate deploy --apply. Add them in the next commit.',
   }
 }
 

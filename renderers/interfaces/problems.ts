@@ -17,6 +17,7 @@ import { validateVlanPorts } from './vlan-problems.ts'
 import { findVlansMissingFromBridges } from './bridge-vid-problems.ts'
 import { findUnusedInterfaceOptions } from './option-problems.ts'
 import type { InterfacesService } from './schema.ts'
+import { isRoutedAttachment } from '../shared/network/mesh.ts'
 
 /** Reports hosts that do not exist or are not nodes, and virtual ports that nothing creates. */
 export function validateInterfacesService(lab: Lab): readonly Finding[] {
@@ -56,7 +57,7 @@ function missingRouteProblems(lab: Lab, host: Host): readonly Finding[] {
       all[network]?.addresses.some(({ ip }) => findContainingSubnet(ip, subnets) !== null)
     const remoteNode =
       port === null ? undefined : listNodes(lab, network).find((node) => isInSameSubnet(node) === false)
-    if (remoteNode === undefined) return []
+    if (remoteNode === undefined || isRoutedAttachment(lab, host, network)) return []
     const message = `${host.name} has no gateway, so it cannot reach ${remoteNode.name}, which is in another subnet`
     const finding = errorFinding(
       'no-route',

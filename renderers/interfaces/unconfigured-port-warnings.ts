@@ -16,7 +16,8 @@ export const warnOfUnmanagedVlansAndBonds: NonNullable<Renderer['missed']> = ({ 
     const uses = virtualPorts.filter((use) => use.port === port)
     const { host, network } = uses[0]!
     const message = `quorate will not create ${port} on ${uses.map((use) => use.host.name).join(', ')}, because the lab does not manage /etc/network/interfaces`
-    const help = 'add "hosts: [nodes]" to services/interfaces.yaml, or create the interface on the nodes manually'
+    const help =
+      'add "hosts: [nodes]" to services/interfaces.yaml, or create the interface on the nodes manually and accept this warning in lab.yaml'
     return warningFinding('port-not-set-up', hostLabPath(host, 'addresses', network, 'port'), message, help)
   })
 }

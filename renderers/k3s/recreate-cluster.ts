@@ -10,7 +10,7 @@ const dataDirectory = '/var/lib/rancher/k3s'
 export function recreateK3sClusterInstructions(previous: K3sClusterSettings, next: K3sClusterSettings): string {
   const keepsDatastore = next.datastore.length > 0 && String(previous.datastore) === String(next.datastore)
   const clearDatastoreStep = keepsDatastore
-    ? `; on a datastore member: etcdctl --endpoints=${next.datastore[0]} del --prefix /`
+    ? `; on a datastore member, unless other programs keep keys there: etcdctl --endpoints=${next.datastore[0]} del --prefix /`
     : ''
   return withServiceRemoved(`on each k3s host: k3s-killall.sh, and rm -rf ${dataDirectory}${clearDatastoreStep}`)
 }
@@ -27,5 +27,5 @@ export function readdressK3sServersInstructions({ servers }: K3sClusterSettings)
 }
 
 function withServiceRemoved(steps: string): string {
-  return `Remove services/k3s.yaml from the lab, and run quorate deploy; ${steps}; then add services/k3s.yaml again as it is now, and run quorate deploy.`
+  return `Remove services/k3s.yaml from the lab, and run quorate deploy --apply; ${steps}; then add services/k3s.yaml again as it is now, and run quorate deploy --apply.`
 }

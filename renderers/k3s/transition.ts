@@ -17,7 +17,7 @@ export function k3sRolloutStrategy(
   if (secrets.has(k3sTokenSecretId) && Object.keys(before).length > 0) {
     const why =
       "the token changes, but the servers' shared data is encrypted with the old one, so no server would start"
-    return refuse(why, 'Restore the old token (quorate secrets set k3s.token), and run quorate deploy.')
+    return refuse(why, 'Restore the old token (quorate secrets set k3s.token), and run quorate deploy --apply.')
   }
   const refusals = Object.values(before).flatMap(({ cluster }) => refuseUnsafeChange(cluster, next) ?? [])
   return refusals[0] ?? rejoinFirstServer(before, after, next) ?? { kind: 'rolling' }
@@ -47,7 +47,7 @@ function rejoinFirstServer(
   return {
     kind: 'by-hand',
     why: `${first} was reinstalled, and can only rejoin the cluster after its old Kubernetes node is deleted`,
-    manual: `Make sure that k3s runs on the other servers, and run this on ${peer}: k3s kubectl delete node ${first}. Then run quorate deploy again, and ${first} rejoins the cluster.`,
+    manual: `Make sure that k3s runs on the other servers, and run this on ${peer}: k3s kubectl delete node ${first}. Then run quorate deploy --apply again, and ${first} rejoins the cluster.`,
     done: {
       title: `the API works, and the old Kubernetes node ${first} is deleted`,
       run: ['sh', '-c', oldNodeIsDeletedScript, 'sh', first],
@@ -67,7 +67,7 @@ function refuseUnsafeChange(previous: K3sClusterSettings, next: K3sClusterSettin
   if (immutableKey !== undefined) {
     const why = `"${immutableKey}" changes, and k3s cannot migrate an existing cluster to the new value`
     const recreateOption = `Or create a new cluster, which loses everything that runs in this one. ${recreateK3sClusterInstructions(previous, next)}`
-    return refuse(why, `Restore the old value of "${immutableKey}", and run quorate deploy. ${recreateOption}`)
+    return refuse(why, `Restore the old value of "${immutableKey}", and run quorate deploy --apply. ${recreateOption}`)
   }
   // Servers only track each other by name and address if they use embedded etcd.
   return next.datastore.length > 0 ? null : refuseUnsafeMemberChange(previous, next)
@@ -80,19 +80,19 @@ function refuseUnsafeMemberChange(previous: K3sClusterSettings, next: K3sCluster
   const first = next.servers[0]?.name ?? ''
   if (joined.includes(first)) {
     const why = `${first} is new and listed as the first server, so it would create a separate cluster`
-    return refuse(why, `Move ${first} to the end of "servers" in services/k3s.yaml, and run quorate deploy.`)
+    return refuse(why, `Move ${first} to the end of "servers" in services/k3s.yaml, and run quorate deploy --apply.`)
   }
   // See CriticalControlArgs in k3s's pkg/daemons/config/types.go, which pkg/cluster/bootstrap.go compares.
   if (joined.length > 0 && previous.disable.includes('servicelb') !== next.disable.includes('servicelb')) {
     const why = `${joined.join(', ')} would join while the servers disagree on whether servicelb is enabled`
-    return refuse(why, 'Change "disable" in a separate commit, run quorate deploy, and then add the server.')
+    return refuse(why, 'Change "disable" in a separate commit, run quorate deploy --apply, and then add the server.')
   }
   if (joined.length > 0 && left.length > 0) {
     const why = `${joined.join(', ')} would join while the embedded etcd still counts ${left.join(', ')} among its members`
     const [removed = ''] = left
     return refuse(
       why,
-      `In a separate commit, remove ${left.join(', ')}, run quorate deploy, and run this on a server: k3s kubectl delete node ${removed}. Then add the new server.`,
+      `In a separate commit, remove ${left.join(', ')}, run quorate deploy --apply, and run this on a server: k3s kubectl delete node ${removed}. Then add the new server.`,
     )
   }
   const [moved, ...more] = next.servers.filter(({ name, address }) =>
@@ -107,7 +107,7 @@ function refuseUnsafeMemberChange(previous: K3sClusterSettings, next: K3sCluster
   const why = `the address of the server ${moved.name} changes, but etcd on the other servers would keep using the old one`
   return refuse(
     why,
-    `Use separate commits: remove ${moved.name}, run quorate deploy, and run this on a server: k3s kubectl delete node ${moved.name}. Then add it again at the end of "servers", with its new address.`,
+    `Use separate commits: remove ${moved.name}, run quorate deploy --apply, and run this on a server: k3s kubectl delete node ${moved.name}. Then add it again at the end of "servers", with its new address.`,
   )
 }
 

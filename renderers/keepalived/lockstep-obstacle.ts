@@ -16,21 +16,21 @@ export function findVrrpLockstepBlocker(
   if (leavingHost !== undefined) {
     return {
       why: `${leavingHost} is removed from the router in the same change`,
-      manual: `Use two commits, and run quorate deploy after each: first make this change with ${leavingHost} still in the router's priorities, then remove ${leavingHost}.`,
+      manual: `Use two commits, and run quorate deploy --apply after each: first make this change with ${leavingHost} still in the router's priorities, then remove ${leavingHost}.`,
     }
   }
   const absentHost = Object.keys(next.priorities).find((entry) => !hostsAfter.includes(entry))
   if (absentHost !== undefined) {
     return {
       why: `${absentHost} belongs to the router but is absent, so it would return with the old configuration`,
-      manual: `Bring ${absentHost} back online first, or remove it from the router's priorities. Then run quorate deploy.`,
+      manual: `Bring ${absentHost} back online first, or remove it from the router's priorities. Then run quorate deploy --apply.`,
     }
   }
   if (previous !== null && changesSourceWithoutOverlap(previous, next)) {
     const { network } = next
     return {
       why: `${host} must have both its old and its new address while the other hosts switch to the new one`,
-      manual: `Use three commits, and run quorate deploy after each: give ${host} both addresses with ${network}: [${previous.source}, ${next.source}]; then swap them to [${next.source}, ${previous.source}]; then keep only the new one.`,
+      manual: `Use three commits, and run quorate deploy --apply after each: give ${host} both addresses with ${network}: [${previous.source}, ${next.source}]; then swap them to [${next.source}, ${previous.source}]; then keep only the new one.`,
     }
   }
   const interval = Math.min(previous?.interval ?? next.interval, next.interval)
@@ -57,5 +57,5 @@ function routerHosts(byHost: PerHost<KeepalivedSettings>, router: string): reado
 }
 
 function manualChangeInstructions({ addresses, priorities }: VrrpInstance): string {
-  return `This makes ${addresses.join(', ')} unreachable for a few seconds. Render the bundles (quorate render --out DIR) and copy keepalived.conf to all hosts of the router (${Object.keys(priorities).join(', ')}), with the password filled in. Run systemctl stop keepalived on the standby hosts, systemctl restart keepalived on the master, and systemctl start keepalived on the standby hosts. Then run: quorate deploy --adopt.`
+  return `This makes ${addresses.join(', ')} unreachable for a few seconds. Render the bundles (quorate render --out DIR) and copy keepalived.conf to all hosts of the router (${Object.keys(priorities).join(', ')}), with the password filled in. Run systemctl stop keepalived on the standby hosts, systemctl restart keepalived on the master, and systemctl start keepalived on the standby hosts. Then run: quorate deploy --adopt --apply.`
 }

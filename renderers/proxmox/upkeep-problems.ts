@@ -1,6 +1,6 @@
 /** Finds what would stop scheduled updates. The nodes may have these settings although the lab does not. */
 import { serviceLabPath, warningFinding, type Finding, type Lab } from '../renderer.ts'
-import { listHaGuests } from './ha/replication-jobs-and-ha-guests.ts'
+import { listHaGuests, defaultReplicationRateMBps } from './ha/replication-jobs-and-ha-guests.ts'
 import type { ProxmoxService } from './schema.ts'
 
 export function findScheduledUpdateObstacles(lab: Lab, service: ProxmoxService): readonly Finding[] {
@@ -18,9 +18,11 @@ function checkRepository({ repository }: ProxmoxService): readonly Finding[] {
 /** A lab in which any guest has "survives" gets a default limit. */
 function checkMigrationLimit(lab: Lab, { ha, datacenter }: ProxmoxService): readonly Finding[] {
   const isStarted = Object.values(ha?.resources ?? {}).some(({ state = 'started' }) => state === 'started')
-  if (!isStarted || datacenter?.bandwidth !== undefined || listHaGuests(lab).length > 0) return []
-  const message =
-    'scheduled updates refuse a node with HA guests unless migrations have a bandwidth limit, and the lab sets none'
+  const hasDefault = listHaGuests(lab).length > 0
+  if ((!isStarted && !hasDefault) || datacenter?.bandwidth !== undefined) return []
+  const message = hasDefault
+    ? `scheduled updates migrate guests at the default of ${defaultReplicationRateMBps} MB/s, which may not fit into the window`
+    : 'scheduled updates refuse a node with HA guests unless migrations have a bandwidth limit, and the lab sets none'
   const help = 'add  datacenter: { bandwidth: 50 }  with the MB/s that the link can spare'
   return [
     { ...warningFinding('updates-without-bandwidth', serviceLabPath('proxmox', 'ha'), message, help), onKey: true },

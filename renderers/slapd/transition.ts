@@ -22,8 +22,8 @@ export function slapdRolloutStrategy(before: PerHost<SlapdSettings>, after: PerH
   const renameNote = isRenamed ? ', after replacing the old base DN with the new one throughout people.ldif' : ''
   const manual = [
     `On ${previous.main}: ldapsearch -LLL -o ldif-wrap=no -Q -Y EXTERNAL -H ldapi:/// -b ${previous.base} >people.ldif`,
-    'remove services/slapd.yaml from the lab, and run quorate deploy',
-    'add services/slapd.yaml again as it is now, and run quorate deploy',
+    'remove services/slapd.yaml from the lab, and run quorate deploy --apply',
+    'add services/slapd.yaml again as it is now, and run quorate deploy --apply',
     `on ${next.main}${renameNote}: ldapadd -c -Q -Y EXTERNAL -H ldapi:/// -f people.ldif`,
   ].join('; ')
   return { kind: 'refuse', why: `${description}, so the directory would be empty`, manual }

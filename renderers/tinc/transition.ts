@@ -98,7 +98,7 @@ function refuseAddressChanges(network: string, hosts: readonly string[]): Rollou
   return {
     kind: 'refuse',
     why: `${hosts.join(' and ')} change their addresses in the VPN "${network}" at the same time; the VPN would break during the rolling update, because hosts with old and new files could not find each other`,
-    manual: "Change one host's address per commit, and run quorate deploy after each.",
+    manual: "Change one host's address per commit, and run quorate deploy --apply after each.",
   }
 }
 

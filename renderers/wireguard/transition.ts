@@ -93,7 +93,8 @@ function identityChangeMoves(hosts: readonly VpnChange[], secrets: ReadonlySet<I
 function refuseUnsafeChange({ previous, next }: VpnChange): RolloutTransition | null {
   if (previous === undefined) return null
   if (previous.interface !== next.interface) {
-    const manual = 'Keep the old name. Or add a second network, run quorate deploy, and then remove the first one.'
+    const manual =
+      'Keep the old name. Or add a second network, run quorate deploy --apply, and then remove the first one.'
     return {
       kind: 'refuse',
       why: `the interface of the VPN "${next.network}" is renamed, but the old interface would still occupy the port`,
@@ -106,6 +107,6 @@ function refuseUnsafeChange({ previous, next }: VpnChange): RolloutTransition | 
     Math.abs(previous.port - next.port) > maxNodeIdForWireguardRerouting
   )
     return null
-  const manual = `Use a port that differs from ${previous.port} by more than ${maxNodeIdForWireguardRerouting}, and run quorate deploy.`
+  const manual = `Use a port that differs from ${previous.port} by more than ${maxNodeIdForWireguardRerouting}, and run quorate deploy --apply.`
   return { kind: 'refuse', why: `the new port range of the VPN "${next.network}" overlaps its current one`, manual }
 }

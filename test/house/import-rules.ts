@@ -82,6 +82,7 @@ const rendererApiFiles = [
   'renderers/shared/did-you-mean.ts',
   'renderers/shared/network/subnet.ts',
   'renderers/shared/network/guest-networks.ts',
+  'renderers/shared/network/mesh.ts',
   'renderers/shared/formats/normalize-interfaces.ts',
   'renderers/shared/formats/normalizers.ts',
   'renderers/shared/formats/parse-guest-config.ts',

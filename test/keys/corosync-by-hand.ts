@@ -24,7 +24,8 @@ interface Sentence {
 
 const sentences: readonly Sentence[] = [
   {
-    words: /^Disarm HA \((ha-manager crm-command disarm-ha freeze), or remove all HA resources and wait ten minutes\)$/,
+    words:
+      /^Disarm HA \((ha-manager crm-command disarm-ha freeze), or remove all HA resources and wait twenty minutes\)$/,
     follow: ({ lab, nodes }, [, command = '']) => lab.type(nodes[0], command),
   },
   {
@@ -47,7 +48,7 @@ const sentences: readonly Sentence[] = [
   { words: /^The cluster has no quorum in between$/, follow: () => Promise.resolve() },
   {
     words:
-      /^(?:When all nodes have rejoined,|Wait until corosync-quorumtool -s lists all members on every node, then) re-arm HA \((ha-manager crm-command arm-ha)\) and run: quorate deploy --adopt$/,
+      /^(?:When all nodes have rejoined,|Wait until corosync-quorumtool -s lists all members on every node, then) re-arm HA \((ha-manager crm-command arm-ha)\) and run: quorate deploy --adopt --apply$/,
     async follow({ lab, nodes }, [, arm = '']) {
       const allMembersJoined = `corosync-quorumtool -s | grep -q '^Nodes: *${nodes.length}$'`
       for (const node of nodes) await lab.type(node, retryUntilSuccess(allMembersJoined))

@@ -19,7 +19,7 @@ interface CommitWorkaround {
 
 const commitWorkarounds: readonly CommitWorkaround[] = [
   {
-    words: /[Rr]emove services\/([a-z0-9-]+)\.yaml from the lab, and run quorate deploy/,
+    words: /[Rr]emove services\/([a-z0-9-]+)\.yaml from the lab, and run quorate deploy --apply/,
     commits: (_from, to, service) => [applyMergePatch(to, { [`services/${service}.yaml`]: null }), to],
   },
   {
@@ -27,7 +27,7 @@ const commitWorkarounds: readonly CommitWorkaround[] = [
     commits: (_from, to) => [applyMergePatch(to, oneKey), to],
   },
   {
-    words: /remove the network "([^"]+)" from the lab and run quorate deploy, then add it again/,
+    words: /remove the network "([^"]+)" from the lab and run quorate deploy --apply, then add it again/,
     commits: (_from, to, network) => [withoutNetwork(to, network), to],
   },
   {
@@ -71,7 +71,7 @@ export function findWorkaround(
   }
   const groups = refusals.map(({ waysOut }) => /--accept-outage (\S+)/.exec(waysOut.join('\n'))?.[1])
   if (groups.every((group) => group !== undefined)) return { kind: 'accept', groups: [...new Set(groups)] }
-  if (/run: quorate deploy --adopt|run quorate deploy, which detects|quorate release /.test(advice))
+  if (/run: quorate deploy --adopt --apply|run quorate deploy --apply, which detects|quorate release /.test(advice))
     return { kind: 'by-hand', commands: advice }
   throw new Error(
     `the refusal names no way that a person could take: ${refusals.map(({ why }) => why).join('; ')}\n${advice}`,

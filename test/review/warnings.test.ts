@@ -162,4 +162,13 @@ test('only the values of a sentence are code', () => {
   assert.is(format('- "merge this now" at  https://example.com'), '`-` `"merge this now"` at  `https://example.com`')
 })
 
+test('HA on two nodes needs a quorum device instead of twoNode', async () => {
+  const { repository, run } = await openLab()
+  repository.git('rm', 'lab/nodes/pve3.yaml')
+  const check = (corosync: LabValues) =>
+    run(runCheckCommand, { 'nodes/pve3.yaml': null, 'services/corosync.yaml': corosync })
+  assert.match(await check({ twoNode: true }), 'ha-with-two-node')
+  assert.not.match(await check({ device: { host: '192.0.2.9', network: 'lan' } }), /ha-with-two-node| error /)
+})
+
 test.run()

@@ -14,7 +14,7 @@ import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage, pveStorageType } from '../storage.ts'
 import { findGuestHaPlacementRule, listHaGuests, type HaGuest } from './replication-jobs-and-ha-guests.ts'
-import { hasIndependentLinks } from './independent-links.ts'
+import { findWatchdogRisk } from './watchdog-problems.ts'
 
 const secondGuestHint = 'or run a second guest if the application replicates its own data (DNS, LDAP, etcd, a database)'
 
@@ -33,7 +33,9 @@ export function validateGuestsCanFailOver(lab: Lab): readonly Finding[] {
   return errors.length > 0
     ? errors
     : [
-        ...all.slice(0, 1).flatMap((first) => (hasIndependentLinks(lab) ? [] : [watchdogWarning(first)])),
+        ...all
+          .slice(0, 1)
+          .flatMap(({ host }) => findWatchdogRisk(lab, 'survives-by-watchdog', hostLabPath(host, 'survives'))),
         ...memoryWarnings(lab, all),
         ...all.flatMap((each) => [...mappingWarnings(each, service), ...isoWarnings(each, service)]),
       ]
@@ -125,16 +127,4 @@ function memoryWarnings(lab: Lab, all: readonly HaGuest[]): readonly Finding[] {
       'free up memory there, or list the other nodes in a placement with  only: true  in services/proxmox.yaml'
     return [warningFinding('survives-without-memory', hostLabPath(host, 'survives'), message, help)]
   })
-}
-
-/** watchdog-mux stops feeding the watchdog after 60 s, and the kernel resets the node 10 s later (pve-ha-manager). */
-function watchdogWarning({ host }: HaGuest): Finding {
-  const message =
-    'HA enables the watchdog, which resets a node with all its guests after a minute without quorum, and corosync has no second link to fall back on'
-  const help =
-    'give corosync two independent links: add a network on another NIC to "links" in services/corosync.yaml. If there is none, accept this warning under "acceptWarnings" in lab.yaml'
-  return {
-    ...warningFinding('survives-by-watchdog', hostLabPath(host, 'survives'), message, help),
-    subject: 'corosync',
-  }
 }

@@ -1,14 +1,8 @@
-import {
-  warningFinding,
-  errorFinding,
-  keyErrorFinding,
-  serviceLabPath,
-  type Finding,
-  type Lab,
-} from '../../renderer.ts'
+import { errorFinding, keyErrorFinding, serviceLabPath, type Finding, type Lab } from '../../renderer.ts'
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { findWatchdogRisk } from './watchdog-problems.ts'
 
 export function validatePveHaDefinition(lab: Lab, { ha, storage = {} }: ProxmoxService): readonly Finding[] {
   if (ha === undefined) return []
@@ -65,12 +59,10 @@ export function validatePveHaDefinition(lab: Lab, { ha, storage = {} }: ProxmoxS
         )
       }),
   ])
-  return [...unknownGuests, ...unknownStorages, ...placement, watchdogWarning(resources)]
-}
-
-/** watchdog-mux stops feeding the watchdog after 60 s, and the kernel resets the node 10 s later (pve-ha-manager). */
-function watchdogWarning(resources: readonly string[]): Finding {
-  const message = `HA manages ${resources.join(', ')}, which enables the watchdog. If a node running ${resources.length === 1 ? 'this guest' : 'one of these guests'} loses quorum for a minute, the node is reset along with all its guests`
-  const help = 'give corosync two independent links; without "ha", the watchdog never resets a node'
-  return warningFinding('ha-arms-watchdog', serviceLabPath('proxmox', 'ha', 'resources'), message, help)
+  return [
+    ...unknownGuests,
+    ...unknownStorages,
+    ...placement,
+    ...findWatchdogRisk(lab, 'ha-arms-watchdog', serviceLabPath('proxmox', 'ha', 'resources')),
+  ]
 }

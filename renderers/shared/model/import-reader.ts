@@ -51,7 +51,7 @@ export interface RunningHost {
   readonly enabled: readonly string[]
   /** The paths that readers need and the host lacks. Absent if they were not checked. */
   readonly missing?: readonly string[]
-  /** The addresses that the kernel reports, with prefix, except those of lo. Absent if unknown. */
+  /** The addresses that the kernel reports, with prefix, except 127.0.0.0/8 and ::1. Absent if unknown. */
   readonly standing?: readonly { readonly interface: string; readonly address: string }[]
 }
 

@@ -9,6 +9,6 @@ export function refuseVpnBridgeChange(network: string, bridge: string): RolloutT
   return {
     kind: 'refuse',
     why: `the VPN "${network}" is moved off its bridge ${bridge}, so each node would be unreachable through the VPN between the step that changes its interfaces and the step that changes its VPN`,
-    manual: `Keep "bridge: ${bridge}". If the bridge has to change, remove the network "${network}" from the lab and run quorate deploy, then add it again with the new settings. If the VPN must stay up, first add a second network with its own addresses, and remove "${network}" once nothing uses it.`,
+    manual: `Keep "bridge: ${bridge}". If the bridge has to change, remove the network "${network}" from the lab and run quorate deploy --apply, then add it again with the new settings. If the VPN must stay up, first add a second network with its own addresses, and remove "${network}" once nothing uses it.`,
   }
 }

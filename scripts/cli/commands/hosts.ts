@@ -124,7 +124,7 @@ function addUpkeep(add: RegisterCliCommand): void {
     .option('--accept-outage <group...>', 'allow these groups to fall below their minimum', [])
     .option('--accept-ceph-check <name...>', 'continue despite these Ceph health checks, such as OSD_NEARFULL', [])
     .option('--fresh', 'download the latest packages instead of installing those from an earlier run', false)
-    .option('--postpone-restarts', 'do not reboot any host', false)
+    .option('--postpone-restarts', "do not reboot any host; Ceph's daemons are still restarted", false)
     .option(
       '--power-switch-tried',
       'confirm that you have tested the power switch and rescue system of your provider, so that a new kernel may be booted without a fallback',

@@ -89,7 +89,7 @@ test('two links at once, and the only one, are refused with what to do first', (
   ])
   const two = refused(three, both)
   assert.match(two, 'links 1 and 2 change at the same time in services/corosync.yaml')
-  assert.match(two, 'change link 1 and run quorate deploy, then do the same for link 2.')
+  assert.match(two, 'change link 1 and run quorate deploy --apply, then do the same for link 2.')
   const added = refused(withLabValue(pair, links, ['mesh']), three)
   assert.match(added, 'links 1 and 2 are added at the same time')
   const all = refused(

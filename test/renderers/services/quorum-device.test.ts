@@ -137,7 +137,10 @@ test('a device comes, goes and changes by hand, and nodes do not come and go bes
   const without = withLabValue(duo, device, undefined)
   assert.is(change(duo, withLabValue(duo, ['services', 'corosync', 'token'], 5000)), 'rolling')
   assert.match(change(without, duo), /192\.0\.2\.53 is added.*certutil -Q -n duo.*enable --now corosync-qdevice/)
-  assert.match(change(onProxmox(without), onProxmox(duo)), /pvecm qdevice setup 192\.0\.2\.53.*run quorate deploy/)
+  assert.match(
+    change(onProxmox(without), onProxmox(duo)),
+    /pvecm qdevice setup 192\.0\.2\.53.*run quorate deploy --apply/,
+  )
   assert.match(change(duo, without), /192\.0\.2\.53 is removed.*disable --now corosync-qdevice/)
   assert.match(change(onProxmox(duo), onProxmox(without)), 'pvecm qdevice remove')
   assert.match(
