@@ -1204,7 +1204,7 @@ const planted: readonly Planted[] = [
     office,
     ['name'],
     'office',
-    /enables the watchdog\. .* loses quorum for a minute, the node is reset/,
+    /^HA enables the watchdog, which resets a node with all its guests/,
   ],
   [
     'guest-set-twice',
