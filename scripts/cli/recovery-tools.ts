@@ -72,8 +72,9 @@ export async function loadRecoveryTools(
     target,
     onNodes,
     survey: () => onNodes((_context, survey) => Promise.resolve(survey), { apply: false }),
-    deploy: (unrestored, createEmpty) =>
-      runDeployCommand(
+    async deploy(unrestored, createEmpty) {
+      const skipped = [...without, ...unrestored.map(({ name }) => name)]
+      const exit = await runDeployCommand(
         {
           ...wholeLab,
           ...options,
@@ -82,14 +83,17 @@ export async function loadRecoveryTools(
           // After the first deployment, the files are no longer edited.
           override: deployments++ === 0 ? (options.override ?? []) : [],
           adopt: command === 'rebuild',
-          without: [...without, ...unrestored.map(({ name }) => name)],
+          without: skipped,
           unrestoredVmids: command === 'rebuild' ? unrestored.map(({ vmid }) => vmid) : [],
           createEmpty,
           json: false,
         },
         { ...terminal, out: (text) => terminal.note(text) },
         transport,
-      ),
+      )
+      if (exit !== 0) terminal.note(describeHowToResume(command, skipped))
+      return exit
+    },
     finish(outcome) {
       const exit = toRecoveryExitCode(outcome)
       const document = sortKeysDeep({ format: 1, lab: target.lab, exit, ...outcome })
@@ -104,6 +108,14 @@ export async function loadRecoveryTools(
 }
 
 const wholeLab = { only: [], cells: [], acceptKey: [], keep: false, artifacts: [] }
+
+/** A failed deployment's advice is written for `quorate deploy`, which has more options. */
+function describeHowToResume(command: 'restore' | 'rebuild', skipped: readonly string[]): string {
+  if (command === 'rebuild')
+    return 'to resume, fix the error above and run "quorate rebuild" again; it always deploys the current commit to the whole lab\n'
+  const without = skipped.length === 0 ? '' : ` --without ${skipped.join(' ')}`
+  return `to finish the deployment, run "quorate deploy --apply${without}" with any option that the error above suggests\n`
+}
 
 export function refuseUnknownGuests({ guestOrder }: LabRendering, names: readonly string[], where: string): void {
   if (guestOrder === undefined)

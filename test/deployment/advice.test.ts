@@ -4,11 +4,12 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { FailureError } from '../../scripts/lib/failure.ts'
+import { runStatusCommand } from '../../scripts/status.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
 import { startDeployedBench } from './bench.ts'
 import { withQuorumGroups } from './labs/ha-lab.ts'
 import { renderSmallLab, webRenderer } from './labs/small-lab.ts'
-import { wikiConfig, wikiFile, withBackedUpLab } from './recovery/recovery-bench.ts'
+import { shopFile, wikiConfig, wikiFile, withBackedUpLab } from './recovery/recovery-bench.ts'
 
 test('without disarm-ha, a long step runs once the HA services have been stopped', async () => {
   const render = (body: string) => withQuorumGroups(renderSmallLab({ body }), 30)
@@ -58,6 +59,25 @@ test('for a node that is down, restore suggests --without, which rebuild does no
       )
     assert.match(await readAdvice(bench.restore({ apply: false })), 'then run again; or use --without pve2')
     assert.match(await readAdvice(bench.rebuild({ apply: false })), /reachable; then run again$/)
+  }))
+
+test('when its deployment is refused, restore names the command that has the suggested option', () =>
+  withBackedUpLab(async (bench) => {
+    await bench.loseWiki()
+    bench.sh('wiki', 'rm -r ./var/lib/quorate; echo "192.0.2.9 old" >./etc/hosts')
+    assert.match((await bench.restore()).printed, /--adopt[^]*run "quorate deploy --apply" with any option/)
+    assert.is((await bench.deploy({ adopt: true })).failure, null)
+    assert.is(bench.listJobVmids(), '110,120')
+    await bench.assertIdle()
+  }))
+
+test('status suggests destroying a removed guest, but not a renamed one', () =>
+  withBackedUpLab(async (bench) => {
+    const readStatus = async () => JSON.stringify((await bench.run(runStatusCommand, { host: [] })).document)
+    await bench.commit({ 'guests/shop.yaml': null, 'guests/store.yaml': shopFile() })
+    assert.not.match(await readStatus(), 'qm destroy 120')
+    await bench.commit({ 'guests/store.yaml': null })
+    assert.match(await readStatus(), 'qm destroy 120')
   }))
 
 test.run()

@@ -210,9 +210,14 @@ function toHostStatus(
 }
 
 /** Guests that were removed from the lab keep running until an administrator decides what to do with them. */
-function describeRemovedGuests({ host, guests = [] }: HostFacts, { hosts }: LabRendering): readonly string[] {
+function describeRemovedGuests(
+  { host, guests = [] }: HostFacts,
+  { hosts, guestOrder = [] }: LabRendering,
+): readonly string[] {
   return guests.flatMap(({ vmid, recordedName, node, tool }) => {
     if (recordedName === null || tool === null || node !== host || Object.hasOwn(hosts, recordedName)) return []
+    // A renamed guest is recorded under its old name until the next deployment.
+    if (guestOrder.some((guest) => guest.vmid === vmid)) return []
     const what = `${recordedName} (${formatGuestLabel({ tool, vmid })}) is no longer in the lab but keeps running`
     return [
       `${what}. Run "rm /etc/pve/quorate/guests/${vmid}" to dismiss this note. To delete the guest, shut it down and run "${tool} destroy ${vmid} --purge"`,
