@@ -78,12 +78,12 @@ function findConflict(key: string, state: GuestHardwareState): HardwareConflict 
   if (key.startsWith('storage/mount/') && actual.has(key))
     return {
       what: `has its disk at ${name.slice('mount'.length)} on ${actual.get(key)}, and quorate does not move disks`,
-      next: `write  storage: ${actual.get(key)}  for that disk, or stop the container and run: pct move-volume ${vmid} ${findMountSlot(name.slice('mount'.length), actual)} ${wanted.get(key)} --delete 1 (omit --delete 1 if the disk has snapshots)`,
+      next: `write  storage: ${actual.get(key)}  for that disk, or stop the container and run: pct move-volume ${vmid} ${findMountSlot(name.slice('mount'.length), actual)} ${wanted.get(key)} --delete 1 (omit the last option if the disk has snapshots)`,
     }
   if (kind === 'storage' && actual.has(key))
     return {
       what: `has its disk ${name} on ${actual.get(key)}, and quorate does not move disks`,
-      next: `write  storage: ${actual.get(key)}  for that disk, or run: qm disk move ${vmid} ${name} ${wanted.get(key)} --delete 1 (omit --delete 1 if the disk has snapshots)`,
+      next: `write  storage: ${actual.get(key)}  for that disk, or run: qm disk move ${vmid} ${name} ${wanted.get(key)} --delete 1 (omit the last option if the disk has snapshots)`,
     }
   if (kind === 'bind' && !actual.has(key)) return findMountConflict(`/${name.replaceAll('%3A', ':')}`, state)
   const device = /^usb\d+$/.test(key) ? actual.get(key) : undefined
