@@ -117,11 +117,11 @@ function firstDeployment(after: PerHost<CorosyncSettings>): RolloutTransition {
 
 /** Without its cluster, a node waits for quorum at every boot and starts no guests. */
 function keepClusterAdvice(nodes: readonly string[]): string {
-  return `Proxmox VE nodes need their cluster at every boot. Keep corosync.yaml in the lab, or stop managing the nodes and leave them unchanged: quorate release ${nodes.toSorted().join(' ')}`
+  return `Proxmox VE nodes need their cluster at every boot. Keep corosync.yaml in the lab, or stop managing the nodes and leave them unchanged: quorate release ${nodes.toSorted().join(' ')} --apply`
 }
 
 const dissolveClusterAdvice =
-  'First decide what to do with everything that depends on quorum. Then run systemctl disable --now corosync on each node, and release it: quorate release HOST.'
+  'First decide what to do with everything that depends on quorum. Then run systemctl disable --now corosync on each node, and release it: quorate release HOST --apply.'
 
 function refuse({ why, manual }: CorosyncChangeRefusal): RolloutTransition {
   return { kind: 'refuse', why, manual }

@@ -58,7 +58,7 @@ const sentences: readonly Sentence[] = [
   { words: /^Proxmox VE nodes need their cluster at every boot$/, follow: () => Promise.resolve() },
   {
     words:
-      /^Keep corosync\.yaml in the lab, or stop managing the nodes and leave them unchanged: quorate release ([^.]+)$/,
+      /^Keep corosync\.yaml in the lab, or stop managing the nodes and leave them unchanged: quorate release ([^.]+) --apply$/,
     follow: ({ lab, to }, [, hosts = '']) => lab.release(hosts.split(' '), to),
   },
 ]

@@ -181,7 +181,7 @@ function describeCreationEdits(
   const edits = [
     old.storage !== next.storage &&
       differs('storage') &&
-      `The disk of ${name} stays on ${old.storage}. To move it, run: ${moveDisk}`,
+      `The disk of ${name} stays on ${old.storage}. To move it (without the last option if it has snapshots), run: ${moveDisk}`,
     old.storage !== next.storage &&
       !differs('storage') &&
       guest.lossMinutes !== undefined &&

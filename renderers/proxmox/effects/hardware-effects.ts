@@ -110,7 +110,7 @@ function listCreationEdits(
       (old.secureBoot === true) !== (create.secureBoot === true) &&
       `${name} keeps its Secure Boot keys. To replace its EFI disk, and so its boot entries, run: qm set ${vmid} ${efiDisk}`,
     (old.privileged === true) !== (create.privileged === true) &&
-      `${name} stays ${old.privileged === true ? 'privileged' : 'unprivileged'}. To change that, stop it, back it up, and run: pct restore ${vmid} BACKUP --force 1 --storage ${storage} --unprivileged ${create.privileged === true ? 0 : 1}`,
+      `${name} stays ${old.privileged === true ? 'privileged' : 'unprivileged'}. Changing that replaces all its disks, and loses any that the backup leaves out. Stop it, back it up, and run: pct restore ${vmid} BACKUP --force 1 --storage ${storage} --unprivileged ${create.privileged === true ? 0 : 1}`,
     old.idmap?.toSorted().join() !== create.idmap?.toSorted().join() &&
       `${name} keeps its lxc.idmap, because its files would change owners. Use the option "idmap" of a bind mount instead.`,
     bootDiskSlot(old) !== slot &&
@@ -120,7 +120,8 @@ function listCreationEdits(
       const move = disk.startsWith('/') ? `pct move-volume ${vmid} mpN` : `qm disk move ${vmid} ${disk}`
       const isMoved = previous !== undefined && target !== undefined && target !== (previous.storage ?? storage)
       return (
-        isMoved && `The disk ${disk} of ${name} is not moved. Before the deployment, run: ${move} ${target} --delete 1`
+        isMoved &&
+        `The disk ${disk} of ${name} is not moved. Omit the last option if it has snapshots. Before the deployment, run: ${move} ${target} --delete 1`
       )
     }),
   ].filter((text) => text !== false)

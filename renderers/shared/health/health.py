@@ -101,7 +101,7 @@ def tie(guest, key, value, stores):
     tool, move = ("pct", "move-volume") if guest["type"] == "lxc" else ("qm", "disk move")
     change = f"{tool} set {guest['vmid']}"
     volume, *options = value.split(",")
-    if re.fullmatch(r"(hostpci|usb|dev)\d+", key) and not re.search("spice|mapping=", value):
+    if re.fullmatch(r"(hostpci|usb|dev)\d+", key) and not re.search("spice|mapping=|/dev/(net/tun|fuse)(,|$)", value):
         return f"is a device of this one: {change} --delete {key}"
     if not re.fullmatch(r"rootfs|(mp|scsi|sata|ide|virtio|efidisk|tpmstate)\d+", key):
         return None
@@ -196,7 +196,7 @@ def pools():
         snapshot, booted, holds = line.split("\t")
         disk = snapshot.split("@")[0]
         if "/quorate-rescued-" in disk:
-            trouble("rescued", disk, f"{disk} is a guest's disk as it was when this node died: take what you need, then zfs destroy -r {disk}")
+            trouble("rescued", disk, f"{disk} is a guest's disk as it was when this node died or the guest was lost: take what you need, then zfs destroy -r {disk}")
         elif booted != "-" and holds != "0":
             text = f"{disk} is held as it was at boot, and takes no copies until it is saved aside: journalctl -u quorate-rescue"
             trouble("held", disk, f"{text}; to give it up, zfs release quorate {snapshot}")

@@ -229,7 +229,7 @@ function refuseFenceLoss(nodes: readonly string[], statelessNodes: readonly stri
       what: `without ${leaving.join(', ')}, only ${remaining.length} of ${nodes.length} nodes would know which run was the latest, and a new run could start without contacting ${remaining.join(' or ')}`,
       where: hosts.join(', '),
       now: nothingChangedMessage,
-      next: `first remove previously released nodes from the lab, or release all nodes at once: quorate release ${nodes.join(' ')}`,
+      next: `first remove previously released nodes from the lab, or release all nodes at once: quorate release ${nodes.join(' ')} --apply`,
     },
     4,
   )

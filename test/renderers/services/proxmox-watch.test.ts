@@ -41,7 +41,7 @@ testWithFakeCluster(
     cluster.set({ synced: { 'pve2 110': Date.now() / 1000 - 16 * 60 }, backups: {}, status: { 110: 'error' } })
     cluster.write(
       conf,
-      'rootfs: local-lvm:vm-110-disk-0\nmp0: /srv\nmp1: tank:x,replicate=0\nide2: local:iso/a.iso,media=cdrom\nusb0: spice\n',
+      'rootfs: local-lvm:vm-110-disk-0\nmp0: /srv\nmp1: tank:x,replicate=0\nide2: local:iso/a.iso,media=cdrom\nusb0: spice\ndev0: /dev/net/tun\n',
     )
     const tied = ['ide2', 'mp0', 'mp1', 'rootfs'].map((key) => `tied-to-node wiki ${key}`)
     assert.equal(troubles(cluster), ['backup-missing wiki', 'copy-old wiki on pve2', 'ha-error wiki', ...tied])

@@ -133,6 +133,7 @@ async function refuseUncommittedChanges(
 }
 
 function notCommittedError(what: string, where: string): FailureError {
-  const next = 'commit first, or deploy a specific commit with --at REV (--at HEAD ignores uncommitted changes)'
+  const next =
+    'commit first, or deploy a specific commit with "quorate deploy --at REV" (--at HEAD ignores uncommitted changes)'
   return createCliUsageError('rendering-differs', what, where, next)
 }

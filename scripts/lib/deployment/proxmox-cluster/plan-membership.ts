@@ -97,7 +97,7 @@ function findLeavingNodes(
       'node-excluded',
       `${names} would leave the cluster but cannot be contacted, and a removed node must never come back online with its old corosync configuration`,
       names,
-      `after powering off ${names} permanently, run on ${peer}: ${unreachable.map((host) => `pvecm delnode ${host}`).join('; ')}; then run quorate deploy ${unreachable.map((host) => `--without ${host}`).join(' ')}`,
+      `after powering off ${names} permanently, run on ${peer}: ${unreachable.map((host) => `pvecm delnode ${host}`).join('; ')}; then run quorate deploy ${unreachable.map((host) => `--without ${host}`).join(' ')} --apply. If the remaining nodes lack quorum, first run "pvecm expected N" with their number of votes`,
     )
   }
   const nodesWithGuests = removed.filter((host) => (facts.get(host)?.pve?.guests[host] ?? 0) > 0)

@@ -85,6 +85,6 @@ function sharedSecretRefusal(
 ): RolloutPlanRefusal {
   const names = hosts.toSorted(compareStringsByCodeUnit).join(', ')
   const why = `the secret ${id}, which ${names} share, has changed, and hosts with the old value cannot communicate with hosts that have the new one`
-  const manual = `If the secret was only re-encrypted, restore the old ciphertext. Changing it interrupts ${service}: put the new value on ${names} manually, restart ${service} on all of them at once, then run: quorate deploy --adopt`
+  const manual = `If the secret was only re-encrypted, restore the old ciphertext. Changing it interrupts ${service}: put the new value on ${names} manually, restart ${service} on all of them at once, then run: quorate deploy --adopt --apply`
   return buildUnsafeServiceChangeRefusal(service, part, host, why, manual)
 }
