@@ -25,7 +25,8 @@ export function validateVlanPorts(lab: Lab, host: Host): readonly Finding[] {
     }
     if (isAware || !isManaged || port !== `${bridge}.${vlan}`) return []
     const message = `${bridge} is not VLAN-aware on ${host.name}, so ${port} would stop working when a guest in "${name}" starts`
-    return [errorFinding('vlan-port', at, message, 'remove "port:"')]
+    const help = `remove "port:", or add the lines "bridge-vlan-aware yes" and "bridge-vids 2-4094" for ${bridge} of ${host.name} under "options" in services/interfaces.yaml`
+    return [errorFinding('vlan-port', at, message, help)]
   })
 }
 

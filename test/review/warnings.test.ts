@@ -57,6 +57,8 @@ test('the headline counts only the warnings that the change introduces', async (
     )
   }
   assert.match(await review({ [wiki]: { create: { disk: '9GiB', cores: 2 } } }), /### ✅ [^]*<summary>1 older warning/)
+  const withBlog = await review({ 'guests/blog.yaml': { ...newGuest(120), survives: { node: '15m' } } })
+  assert.match(withBlog, /### (?!.*warning)[^]*1 older warning[^]*guests\/blog/)
   assert.match(
     await review({ [wiki]: { create: { order: 1 } } }),
     /### ⚠️ .*Has 1 warning\.[^]*no-effect[^]*1 older warning/,

@@ -117,7 +117,8 @@ export function suggestGuestBackupImprovements(lab: Lab): readonly Finding[] {
     .filter((host) => host.guest.lossMinutes !== undefined && findBackupInterval(lab, host) === undefined)
     .map((host) => {
       const message = `${host.name} has no backup, and HA does not protect against deleted or damaged data`
-      return warningFinding('survives-without-backup', hostLabPath(host, 'survives'), message, 'add  backup: daily')
+      const help = `${backups === undefined ? 'name a storage under "backups" in services/proxmox.yaml, and ' : ''}add  backup: daily`
+      return warningFinding('survives-without-backup', hostLabPath(host, 'survives'), message, help)
     })
   const id = backups?.storage ?? ''
   const pbs = storage[id]?.pbs

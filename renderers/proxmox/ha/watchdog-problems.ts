@@ -16,7 +16,7 @@ export function findWatchdogRisk(lab: Lab, rule: string, at: LabPath): readonly 
       ]
     : [
         'HA enables the watchdog, which resets a node with all its guests after a minute without quorum, and corosync has no second link to fall back on',
-        'give corosync two independent links: add a network on another NIC to "links" in services/corosync.yaml. If there is none, accept this warning under "acceptWarnings" in lab.yaml',
+        'give corosync two independent links: set up a network on another NIC, for example with services/interfaces.yaml, and then add it to "links" in services/corosync.yaml. If there is none, accept this warning under "acceptWarnings" in lab.yaml',
       ]
   return [{ ...warningFinding(isTwoNode ? 'ha-with-two-node' : rule, at, message, help), subject: 'corosync' }]
 }

@@ -64,23 +64,29 @@ function runCheck(
  * and a "could" gives no finding.
  */
 export function unmetRequirementFindings(evaluated: readonly EvaluatedLabRequirement[]): readonly Finding[] {
-  return evaluated.flatMap(({ priority, text, kept, found, help, at }): readonly Finding[] => {
-    if (kept || priority === 'could') return []
-    const requirementText = text.replace(/\.$/, '')
-    if (priority === 'wont')
-      return [
-        warningFinding(
-          'wont-came-true',
-          at,
-          `the requirement "${requirementText}" has the priority "wont", but the lab meets it (${found})`,
-          help,
-        ),
-      ]
-    const message = `the requirement "${requirementText}" is not met: ${found}`
+  return evaluated.flatMap((each) =>
+    describeUnmet(each).map((finding) =>
+      finding.severity === 'warning' ? { ...finding, subject: each.text } : finding,
+    ),
+  )
+}
+
+function describeUnmet({ priority, text, kept, found, help, at }: EvaluatedLabRequirement): readonly Finding[] {
+  if (kept || priority === 'could') return []
+  const requirementText = text.replace(/\.$/, '')
+  if (priority === 'wont')
     return [
-      priority === 'must'
-        ? errorFinding('must-fails', at, message, help)
-        : warningFinding('should-fails', at, message, help),
+      warningFinding(
+        'wont-came-true',
+        at,
+        `the requirement "${requirementText}" has the priority "wont", but the lab meets it (${found})`,
+        help,
+      ),
     ]
-  })
+  const message = `the requirement "${requirementText}" is not met: ${found}`
+  return [
+    priority === 'must'
+      ? errorFinding('must-fails', at, message, help)
+      : warningFinding('should-fails', at, message, help),
+  ]
 }

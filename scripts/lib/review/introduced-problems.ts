@@ -9,7 +9,9 @@ export function splitProblemsByAge(
   problems: readonly Problem[],
   baseWarnings: readonly KnownWarning[] = [],
 ): Readonly<Record<'introduced' | 'older', readonly Problem[]>> {
-  const toKey = ({ rule, file, message }: KnownWarning) => JSON.stringify([rule, file, message])
+  // A warning about all HA guests is reported at the first one, which a new guest can replace.
+  const toKey = ({ rule, file, message }: KnownWarning) =>
+    JSON.stringify([rule, file.replace(/(?<=guests\/)[^/]*$/, ''), message])
   const known = groupByKey(baseWarnings, toKey)
   const warnings = groupByKey(
     problems.filter(({ severity }) => severity === 'warning'),

@@ -55,9 +55,10 @@ const entities: Readonly<Record<string, string>> = {
   "'": '&#39;',
 }
 /**
- * Characters that change the text direction, are invisible or mean nothing to a browser. Newlines and tabs are kept.
+ * Characters that change the text direction, are invisible or mean nothing to a browser. Newlines, tabs and the joiners
+ * within an emoji are kept.
  */
-const invisibleCharacters = /[\p{Cf}\p{Cs}\p{Co}\p{Zl}\p{Zp}]|[^\P{Cc}\n\t]/gu
+const invisibleCharacters = /(?!\u200D\p{Extended_Pictographic})[\p{Cf}\p{Cs}\p{Co}\p{Zl}\p{Zp}]|[^\P{Cc}\n\t]/gu
 
 function escapeHtml(text: string): string {
   return text.replaceAll(invisibleCharacters, '\uFFFD').replaceAll(/[&<>"']/g, (character) => entities[character] ?? '')

@@ -63,7 +63,8 @@ export function parseSshSettings({ name, output }: NamedDump, { home, env }: Loc
       return token === undefined ? home : String(tokens[token]?.() ?? whole)
     })
   // ssh expands "~" from the password database, whereas the rest of quorate follows HOME.
-  const followHome = (path: string) => path.replace(`${(accountHome ??= userInfo().homedir)}/.ssh/`, () => `${home}/.ssh/`)
+  const followHome = (path: string) =>
+    path.replace(`${(accountHome ??= userInfo().homedir)}/.ssh/`, () => `${home}/.ssh/`)
   const agentSocket = (value: string | undefined) => {
     if (value === undefined || value === 'SSH_AUTH_SOCK') return null
     if (value === 'none') return ''
