@@ -25,7 +25,7 @@ const newGuest = (vmid: number) => ({
   type: 'lxc',
   vmid,
   node: 'pve2',
-  addresses: { lan: `192.0.2.${vmid}` },
+  addresses: { lan: { address: `192.0.2.${vmid}`, gateway: '192.0.2.1' } },
   create: {},
 })
 
@@ -57,12 +57,12 @@ test('the headline counts only the warnings that the change introduces', async (
     )
   }
   assert.match(await review({ [wiki]: { create: { disk: '9GiB', cores: 2 } } }), /### ✅ [^]*<summary>1 older warning/)
-  const withBlog = await review({ 'guests/blog.yaml': { ...newGuest(120), survives: { node: '15m' } } })
-  assert.match(withBlog, /### (?!.*warning)[^]*1 older warning[^]*guests\/blog/)
   assert.match(
     await review({ [wiki]: { create: { order: 1 } } }),
     /### ⚠️ .*Has 1 warning\.[^]*no-effect[^]*1 older warning/,
   )
+  const withBlog = await review({ 'guests/blog.yaml': { ...newGuest(120), survives: { node: '15m' } } })
+  assert.match(withBlog, /\n### ✅ (?!.*warning)[^]*1 older warning[^]*guests\/blog/)
 })
 
 test('the entry that check suggests accepts the warning, and the site shows its reason', async () => {

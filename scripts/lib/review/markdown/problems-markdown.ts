@@ -32,5 +32,7 @@ export function labProblemsMarkdownSection(
 function formatProblem({ severity, rule, file, line: number, message, help }: Problem): string {
   const icon = severity === 'error' ? '❌' : '⚠️'
   const where = truncatedMarkdownCodeSpan(`${file}:${number}`, 200)
-  return `- ${icon} ${where} ${formatTrustedTextAsMarkdown(message, 400)} (${truncatedMarkdownCodeSpan(rule, 80)})<br>help: ${formatTrustedTextAsMarkdown(help, 400)}`
+  // Messages repeat the file's name without quotes, so the words of an odd name would look like quorate's own.
+  const format = /^[\w./-]+$/.test(file) ? formatTrustedTextAsMarkdown : truncatedMarkdownCodeSpan
+  return `- ${icon} ${where} ${format(message, 400)} (${truncatedMarkdownCodeSpan(rule, 80)})<br>help: ${format(help, 400)}`
 }
