@@ -3,7 +3,8 @@
  */
 import { join, resolve } from 'node:path'
 import { analyzeFailureScenarios } from './lib/analysis/failure-impact.ts'
-import { evaluateLabRequirements } from './lib/analysis/evaluate-requirements.ts'
+import { addLateFindings } from './cli/late-findings.ts'
+import { unusedAcceptanceRule } from './lib/definition/accepted-warnings.ts'
 import { describeCurrentRevision } from './lib/bundle/revisions/current-revision.ts'
 import { loadValidLabOrThrow } from './lib/bundle/load-lab.ts'
 import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
@@ -37,8 +38,9 @@ export async function runDocsSiteCommand(options: DocsSiteCommandOptions, termin
   const folder = resolve(options.lab)
   const repoRoot = findRepoRoot(folder)
   const renderers = await loadServiceRenderers(repoRoot)
-  const { lab, rendering, definition } = await loadValidLabOrThrow(folder, repoRoot, renderers, terminal)
-  const evaluated = evaluateLabRequirements(definition.requirements, lab, rendering, renderers)
+  const loaded = await loadValidLabOrThrow(folder, repoRoot, renderers, terminal)
+  const { lab, rendering, definition } = loaded
+  const { evaluated, definition: checked } = await addLateFindings(loaded, repoRoot, renderers)
   const review = options.review === undefined ? null : await readPullRequestReviewJsonFiles(options.review)
   const live = options.live ? await queryLiveState(options, terminal) : null
   const pages = generateDocsSitePages({
@@ -47,7 +49,7 @@ export async function runDocsSiteCommand(options: DocsSiteCommandOptions, termin
     revision: await describeCurrentRevision(repoRoot),
     rendering,
     renderers,
-    problems: definition.problems,
+    problems: [...definition.problems, ...checked.problems.filter(({ rule }) => rule === unusedAcceptanceRule)],
     acceptances: definition.acceptances,
     requirements: buildLabRequirementReports(evaluated, definition.locate),
     failures: analyzeFailureScenarios(lab, rendering, renderers),

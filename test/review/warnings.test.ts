@@ -89,6 +89,54 @@ test('an acceptance covers only its subject, and no error', async () => {
   assert.match(await accept('unknown-key', 'wiki', { odrer: 1 }), 'error  unknown-key')
 })
 
+test('an acceptance whose cause is gone is a warning on the site too, and its help ends that', async () => {
+  const { lab, repository, run } = await openLab()
+  const acceptWarnings = [{ rule: 'no-effect', subject: 'wiki', reason: 'Known' }]
+  assert.match(await run(runCheckCommand, { 'lab.yaml': { acceptWarnings } }), 'help: remove "acceptWarnings"')
+  const out = join(repository.folder, 'site')
+  await runDocsSiteCommand({ lab, out, json: false } as never, recordingTerminal().terminal)
+  assert.match(readFileSync(join(out, 'index.html'), 'utf8'), 'there is no warning no-effect')
+})
+
+test('a login name may have a dot, and the comment of its key an umlaut', async () => {
+  const { run } = await openLab()
+  const key = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA'
+  const withComment = (comment: string) =>
+    run(runCheckCommand, {
+      'lab.yaml': { management: { user: 'lab.admin' } },
+      'services/sshd.yaml': {
+        hosts: ['nodes'],
+        users: ['root', 'lab.admin'],
+        keys: { 'lab.admin': [`${key} ${comment}`] },
+      },
+    })
+  assert.not.match(await withComment('admin@büro'), /error {2}/)
+  assert.match(await withComment('admin\nssh-rsa AAAA'), /error {2}/)
+})
+
+test('the help for a key of a chat target names its secret', async () => {
+  const { run } = await openLab()
+  const notify = { chat: { discord: { url: 'x' } } }
+  assert.match(await run(runCheckCommand, { 'lab.yaml': { notify } }), /help: remove it\. .*notify\.NAME\.url/)
+})
+
+test('a broken cable splits a mesh with static routes, but not one with a routing daemon', async () => {
+  const { run } = await openLab()
+  const mesh = {
+    'networks.yaml': { mesh: { carrier: 'physical', subnets: ['10.15.0.0/24'] } },
+    'services/corosync.yaml': { links: ['mesh'] },
+  }
+  const options = Object.fromEntries([1, 2, 3].map((id) => [`pve${id}`, { eno3: [`address 10.15.0.${id}/24`] }]))
+  const withStaticRoutes = await run(runFailureAnalysisCommand, {
+    ...mesh,
+    'services/interfaces.yaml': { hosts: ['nodes'], options },
+    ...onNodes((id) => ({ addresses: { mesh: { port: 'eno2', address: `10.15.0.${id}` } } })),
+  })
+  assert.match(withStaticRoutes, /corosync cannot reroute.*\n.*routing daemon/)
+  const onLoopback = onNodes((id) => ({ addresses: { mesh: { port: 'lo', address: `10.15.0.${id}/32` } } }))
+  assert.not.match(await run(runFailureAnalysisCommand, { ...mesh, ...onLoopback }), 'cannot reroute')
+})
+
 test('a second link ends the warning about the watchdog only if it is on another NIC', async () => {
   const { run } = await openLab()
   const withLink = (port: string) =>

@@ -64,6 +64,12 @@ export function listArrivalInterfaces(lab: Lab, host: Host, network: string): re
   return [...new Set([main, ...others.filter((name) => /^[\w.-]{1,15}$/.test(name)).toSorted()])]
 }
 
+/** Whether each node has a cable of its own to each neighbour, and nothing reroutes the traffic of a broken one. */
+export function isStaticMesh(lab: Lab, network: string): boolean {
+  const nodes = listNodes(lab, network)
+  return nodes.length > 2 && nodes.every((node) => listArrivalInterfaces(lab, node, network).length > 1)
+}
+
 /** Returns the addresses that the user's own lines give to a node, such as those of point-to-point links. */
 export function listCustomInterfaceAddresses(lab: Lab, node: Host): readonly string[] {
   return listCustomLines(lab, node).flatMap(({ line }) => parseAddressLine(line) ?? [])

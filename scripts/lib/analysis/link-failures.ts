@@ -11,6 +11,7 @@ import {
   type Lab,
   type GroupMember,
 } from '../../../renderers/renderer.ts'
+import { isStaticMesh } from '../../../renderers/shared/network/mesh.ts'
 import { maxNodesForFullPairFailureAnalysis } from './node-pairs.ts'
 
 export interface NodeToNodeLinkFailure {
@@ -43,7 +44,7 @@ export function listNodeLinkFailureScenarios(
         return apart.length === 0 ? [] : [{ group, apart }]
       })
       const apart = [...new Set(lost.flatMap((loss) => loss.apart))].toSorted()
-      const fixes = nodes.length < 3 ? [] : lost.map((loss) => noRerouteWarning(loss.group, loss.apart, carried))
+      const fixes = nodes.length < 3 ? [] : lost.map((loss) => noRerouteWarning(lab, loss.group, loss.apart, carried))
       return { ends: [one, other], splitNetworks: apart, fixes }
     }),
   )
@@ -65,8 +66,9 @@ function findSplitNetworks(
   const shared = networks(one).filter((network) => otherNetworks.includes(network))
   const staysConnected = (name: string) => {
     const carrier = carried.find(({ network }) => network === name)
-    // A physical network with a shared subnet goes through a switch, so it has no node-to-node links.
-    return carrier === undefined ? (lab.networks[name]?.subnets.length ?? 0) > 0 : carrier.detours
+    if (carrier !== undefined) return carrier.detours
+    // Any other physical network with a shared subnet goes through a switch, or has a routing daemon.
+    return (lab.networks[name]?.subnets.length ?? 0) > 0 && !isStaticMesh(lab, name)
   }
   return shared.some(staysConnected) ? [] : shared
 }
@@ -76,6 +78,7 @@ function requiredNetworks({ needs }: GroupMember): readonly string[] {
 }
 
 function noRerouteWarning(
+  lab: Lab,
   { id }: Group,
   splitNetworks: readonly string[],
   carried: readonly OverlayNetwork[],
@@ -87,6 +90,8 @@ function noRerouteWarning(
     'no-way-round',
     networkLabPath(splitNetworks[0] ?? ''),
     message,
-    'connect the nodes through a VPN that can reroute traffic (detours)',
+    isStaticMesh(lab, splitNetworks[0] ?? '')
+      ? 'replace the static routes with a routing daemon, such as FRR, and give each node a /32 on lo'
+      : 'connect the nodes through a VPN that can reroute traffic (detours)',
   )
 }

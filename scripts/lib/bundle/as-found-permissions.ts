@@ -35,7 +35,8 @@ function parseLines(text: string): readonly PermissionLine[] {
   return lines
     .filter((line) => line !== '' && !line.startsWith('#'))
     .map((line) => {
-      const [, mode = '', owner = '', name = ''] = /^(0[0-7]{3})\s+([a-z0-9_-]+:[a-z0-9_-]+)\s+(\S+)$/.exec(line) ?? []
+      const [, mode = '', owner = '', name = ''] =
+        /^(0[0-7]{3})\s+([a-z0-9._-]+:[a-z0-9._-]+)\s+(\S+)$/.exec(line) ?? []
       return { text: line, name, access: name === '' ? null : { mode, owner } }
     })
 }

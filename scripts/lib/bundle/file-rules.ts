@@ -120,7 +120,7 @@ function findViolations(file: RenderedServiceFile): readonly Violation[] {
     'write four octal digits, for example "0644"; setuid and setgid are not allowed',
   )
   add(
-    !/^[a-z_][a-z0-9_-]{0,31}:[a-z_][a-z0-9_-]{0,31}$/.test(file.owner),
+    !/^[a-z_][a-z0-9._-]{0,31}:[a-z_][a-z0-9._-]{0,31}$/.test(file.owner),
     'illegal-owner',
     () => `has the owner ${JSON.stringify(file.owner)}`,
     'write user:group, for example "root:root"',

@@ -50,7 +50,7 @@ export function findUnusedAcceptances(
         unusedAcceptanceRule,
         { file: labFile, path: ['acceptWarnings', index, 'rule'] },
         `there is no warning ${rule} for ${formatUntrustedValueForMessage(subject)}`,
-        `remove this entry${similar === undefined ? '' : `, or write  rule: ${similar.rule}  and  subject: ${sanitizeForDisplay(suggestSubject(similar))}`}`,
+        `remove ${acceptances.length === 1 ? '"acceptWarnings"' : 'this entry'}${similar === undefined ? '' : `, or write  rule: ${similar.rule}  and  subject: ${sanitizeForDisplay(suggestSubject(similar))}`}`,
       ),
     ]
   })

@@ -98,7 +98,7 @@ function canKeepPermissions({ host, part, file }: RenderedFile): boolean {
 }
 
 function hasValidPermissions({ mode, owner }: RunningHostFile): boolean {
-  return /^0[0-7]{3}$/.test(mode) && /^[a-z_][a-z0-9_-]{0,31}:[a-z_][a-z0-9_-]{0,31}$/.test(owner)
+  return /^0[0-7]{3}$/.test(mode) && /^[a-z_][a-z0-9._-]{0,31}:[a-z_][a-z0-9._-]{0,31}$/.test(owner)
 }
 
 /** Whether a package or directory that the file needs is missing on the host. */

@@ -12,7 +12,7 @@ import { FailureError } from '../failure.ts'
  */
 export function parseImportHostArguments(args: readonly string[], user: string, port: number): PerHost<SshRoute> {
   if (!Number.isInteger(port) || port < 1 || port > 65_535) throw usageError('--port must be a number from 1 to 65535')
-  if (!/^[a-z_][a-z0-9_-]{0,31}$/.test(user)) throw usageError('--user is not a valid user name')
+  if (!/^[a-z_][a-z0-9._-]{0,31}$/.test(user)) throw usageError('--user is not a valid user name')
   const hosts = args.map(parseHostArgument)
   const duplicate = hosts.find(({ name }, index) => hosts.findIndex((other) => other.name === name) !== index)
   if (duplicate !== undefined) throw usageError(`"${duplicate.name}" is listed twice`)

@@ -125,8 +125,11 @@ function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
       help: 'remove it, and set "publicKey" to the output of  wg pubkey <FILE. If it was ever committed, generate a new key',
     }
   const suggestion = closestNameByEditDistance(key, known)
-  const help =
-    suggestion === null ? `use one of these keys: ${known.toSorted().join(', ')}` : `did you mean "${suggestion}"?`
+  const choices =
+    known.length === 0
+      ? `remove it. ${schema.description ?? ''}`.trim()
+      : `use one of these keys: ${known.toSorted().join(', ')}`
+  const help = suggestion === null ? choices : `did you mean "${suggestion}"?`
   return { rule: 'unknown-key', message: `unknown key ${formatUntrustedValueForMessage(key)} in ${where}`, help }
 }
 
@@ -261,7 +264,8 @@ function schemaHelp({ schema, key, def, defs }: ErrorContext): string {
   const lead = description === '' ? '' : `${description}. `
   const example = findExampleValue(schema, defs, key === undefined ? [] : valuesUnderKey(defs[def]?.examples, key))
   const text = example === undefined ? '' : formatExample(example)
-  if (text === '' || text.length > maxExampleLength) return `${lead}${explainHelp(def)}`
+  if (text === '' || text.length > maxExampleLength)
+    return `${lead}${key === undefined ? explainHelp(def) : `"quorate explain ${findExplainTopic(def)}" has the details`}`
   return description.split(/[.,;]?(?: |$)/).includes(text) ? description : `${lead}Example: ${text}`
 }
 

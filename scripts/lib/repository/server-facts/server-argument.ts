@@ -23,7 +23,7 @@ export function parseServerArgument(text: string): ServerArgument {
   const { user = 'root', host, port = 22 } = splitLabel(label)
   const ip = parseIpAddress(host)
   const isAddress = ip?.prefix === null || /^(?![\d.]*$)[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?$/.test(host)
-  if (!isAddress || !/^[a-z_][a-z0-9_-]{0,31}$/.test(user) || port < 1 || port > 65_535)
+  if (!isAddress || !/^[a-z_][a-z0-9._-]{0,31}$/.test(user) || port < 1 || port > 65_535)
     throw createCliUsageError(
       'usage',
       `${formatUntrustedValueForMessage(label)} is not a valid server`,
