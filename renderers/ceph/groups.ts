@@ -18,6 +18,7 @@ export function cephAvailabilityGroups(all: PerHost<CephSettings>): readonly Gro
   const [settings] = Object.values(all)
   if (settings === undefined) return []
   const { network, clusterNetwork, monitors, osds, managers, metadataServers } = settings
+  const safeSize = Math.max(3, settings.minSize + 1)
   const groups = [
     {
       ...cephGroup('monitors', 'monitors', monitors, [network]),
@@ -28,7 +29,7 @@ export function cephAvailabilityGroups(all: PerHost<CephSettings>): readonly Gro
     {
       ...cephGroup('data', 'data', osds, clusterNetwork === undefined ? [network] : [network, clusterNetwork]),
       minimum: minimumCephOsdNodes(settings),
-      waysOut: ['run OSDs on at least three nodes with pools of size 3, and update services/ceph.yaml'],
+      waysOut: [`run OSDs on at least ${safeSize} nodes with pools of size ${safeSize}, and update services/ceph.yaml`],
     },
     {
       ...cephGroup('managers', 'managers', managers, [network]),

@@ -64,7 +64,7 @@ export function corosyncQuorumGroups(all: PerHost<CorosyncSettings>): readonly G
  * corosync 3.1.7).
  */
 function twoNodeRemedies({ nodes, twoNode, device }: CorosyncClusterSettings): readonly string[] {
-  if (nodes.length !== 2) return []
+  if (nodes.length !== 2 || nodes.some(({ votes }) => votes !== 1)) return []
   if (device !== null) return ['bring back who is away first: two nodes and a quorum device can spare one of the three']
   if (twoNode) {
     return [

@@ -1,5 +1,6 @@
 /** Computes the impact on the lab of every single failure, and of two nodes failing at once. Pure. */
 import {
+  clusterFilesystemId,
   networkAttachmentId,
   listNodes,
   type FailoverPolicy,
@@ -33,6 +34,7 @@ import {
   singleNodeLabWarning,
   nonRedundantNetworkWarnings,
   singlePointOfFailureWarning,
+  type HaAvailability,
 } from './single-point-of-failure.ts'
 import { indexGroupsByProvidedDependency, simulateFencing, type ProviderGroupsByDependencyId } from './fencing.ts'
 import { createStalledGuestFinder, type StalledGuestFinder } from './stalled-guests.ts'
@@ -89,6 +91,7 @@ export function analyzeFailureScenarios(
     lab,
     members,
     failover,
+    ha: describeHaAvailability(groups, failover),
     cascade: createCascadingFailureResolver(lab, members),
     findProviders: indexGroupsByProvidedDependency(groups),
     capacities: createGroupCapacityCalculator(essential),
@@ -121,11 +124,26 @@ interface AnalysisContext {
   readonly lab: Lab
   readonly members: readonly GroupMember[]
   readonly failover: FailoverPolicy | null
+  readonly ha: HaAvailability
   readonly cascade: CascadingFailureResolver
   readonly stalled: StalledGuestFinder
   readonly findProviders: ProviderGroupsByDependencyId
   /** Covers the groups that users rely on. */
   readonly capacities: RemainingGroupCapacityCalculator
+}
+
+function describeHaAvailability(groups: readonly Group[], failover: FailoverPolicy | null): HaAvailability {
+  const expendableNodes = groups.flatMap(({ members, minimum }) => {
+    const spareVotes = members.reduce((sum, { votes }) => sum + votes, 0) - minimum
+    // With a minimum of one vote, both halves of a split cluster would start the guest.
+    return members
+      .filter(
+        ({ host, votes, provides }) =>
+          provides.includes(clusterFilesystemId(host)) && minimum > 1 && votes <= spareVotes,
+      )
+      .map(({ host }) => host)
+  })
+  return { guests: new Set(failover?.guests.map(({ guest }) => guest)), expendableNodes: new Set(expendableNodes) }
 }
 
 /** Either end of the link may be the one that is isolated, so this reports the worse case. */
@@ -180,10 +198,9 @@ function failureImpact(
     restarts: restarted,
     fixes:
       failure.network === null
-        ? [
-            ...(isOnlyNode ? listNodes(lab).map(singleNodeLabWarning) : []),
-            ...failedGroups.map((group) => singlePointOfFailureWarning(lab, failure, group)),
-          ]
+        ? isOnlyNode
+          ? listNodes(lab).map(singleNodeLabWarning)
+          : failedGroups.map((group) => singlePointOfFailureWarning(lab, failure, group, context.ha))
         : nonRedundantNetworkWarnings(failure.network, failedGroups),
   }
 }

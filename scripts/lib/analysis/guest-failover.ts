@@ -93,9 +93,9 @@ const rule = 'not-started-elsewhere'
 function findObstacle(
   lab: Lab,
   { ownMemoryMiB, guestMemoryMiB = {} }: FailoverPolicy,
-  { guest, disks, at, disksAt, apartFrom, hasListedNodes }: FailoverGuest,
+  { guest, disks, at, disksAt, apartFrom, hasListedNodes, ranks }: FailoverGuest,
   to: string | null,
-  { away }: ClusterStateAfterFailure,
+  { nodes, away }: ClusterStateAfterFailure,
   placement: ReadonlyMap<string, string>,
 ): FailoverObstacle | null {
   const blocked = (labPath: typeof at, message: string, help: string): FailoverObstacle => ({
@@ -127,9 +127,11 @@ function findObstacle(
     const [tie] = obstacle.ties
     return blocked(tie.at, `${guest} cannot fail over, because ${tie.what} ties it to ${host.guest?.node}`, tie.help)
   }
-  if (node === undefined && apartFrom !== undefined) {
+  if (node === undefined && apartFrom !== undefined && ranks.flat().some((name) => nodes.includes(name))) {
     const message = `no other node is allowed to start ${guest}, which is kept apart from ${apartFrom.join(', ')}`
-    return blocked(at, message, 'add a node, or remove the guest from "antiAffinity" in services/proxmox.yaml')
+    const hasPlacement = hasListedNodes === true || ranks.length > 1
+    const addNode = hasPlacement ? 'give one more node the highest priority in its placement' : 'add a node'
+    return blocked(at, message, `${addNode}, or remove the guest from "antiAffinity" in services/proxmox.yaml`)
   }
   if (node === undefined)
     return blocked(
@@ -139,13 +141,12 @@ function findObstacle(
     )
   if (disks === null) {
     const message = `quorate cannot tell whether ${node.name} can start ${guest}, because the lab does not say which storage has the guest's disks`
-    return {
-      runs: 'unknown',
-      fix: warningFinding(rule, disksAt, message, 'name the storage that has the disks:  storage: …'),
-    }
+    const help =
+      'name the storage that has the disks (storage: NAME), and describe it under "storage" in services/proxmox.yaml'
+    return { runs: 'unknown', fix: warningFinding(rule, disksAt, message, help) }
   }
   if (obstacle?.kind === 'storage') {
-    const help = 'move the disks to shared storage'
+    const help = `move the disks to shared storage that ${node.name} can use, and name that storage here`
     return blocked(disksAt, `${guest} would fail over to ${node.name}, which has no access to the guest's disks`, help)
   }
   if (obstacle?.kind === 'network') {

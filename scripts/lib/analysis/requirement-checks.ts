@@ -91,10 +91,11 @@ function checkSurvivesNodeFailure(
     return { holds: false, found: 'the lab has no second node', help: 'add a file for another node in nodes/' }
   const outages = hostFailures().filter(({ kind, outcome }) => kind === 'node' && outcome === 'outage')
   const [first] = outages
-  const [fix] = first?.fixes ?? []
-  if (first === undefined || fix === undefined) {
+  const [groupFix] = first?.fixes ?? []
+  if (first === undefined || groupFix === undefined) {
     return { holds: true, found: `the lab survives the failure of any one of its ${all.length} nodes`, help: '' }
   }
+  const fix = first.restarts.find(({ runs }) => runs === 'no')?.fix ?? groupFix
   const failed = first.groups.filter(({ margin }) => margin < 0).map(({ group }) => group)
   const found = `a failure of ${first.hosts.join(', ')} would stop ${failed.join(', ')}, because ${fix.message}`
   return { holds: false, found, help: `${fix.help} (${fix.at.file}); run "quorate failures" for details` }

@@ -16,70 +16,92 @@ import {
   type LabPath,
   listGuestNodeTies,
 } from '../../../renderers/renderer.ts'
+import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
 import { failureScenarioDisplayName, type FailureScenario } from './failure-case.ts'
 
 const rule = 'single-point-of-failure'
 
-/** `group` must be a group that `failure` alone takes down. */
-export function singlePointOfFailureWarning(lab: Lab, failure: FailureScenario, group: Group): Finding {
-  const hosts = group.members.flatMap(({ host }) => lab.hosts[host] ?? [])
-  const [first] = hosts
-  const service = Object.hasOwn(lab.services, group.id.split('.')[0] ?? '')
-    ? groupLabPath(lab, group.id)
-    : workKeyPath(first)
-  if (first !== undefined && group.id === `guest@${first.name}`) {
-    return loneGuestWarning(lab, first)
-  }
-  if (group.kind === 'quorum') {
-    const help = group.waysOut?.join('; ') ?? 'add a vote: another node, or a quorum device'
-    return warningFinding(
-      rule,
-      service,
-      `${group.id} loses quorum if ${failureScenarioDisplayName(failure)} ${failure.kind !== 'line' && failure.network === null && failure.carrier === null && failure.hosts.length > 1 ? 'fail' : 'fails'}`,
-      help,
-    )
-  }
-  if (group.external !== undefined && group.waysOut !== undefined) {
-    const message = `${group.id} falls below its minimum if ${failureScenarioDisplayName(failure)} fails`
-    return warningFinding(rule, service, message, group.waysOut.join('; '))
-  }
-  if (hosts.length === 1 && first !== undefined) {
-    const message = `only ${first.name} provides ${group.id}`
-    return warningFinding(rule, service, message, 'run the service on another node as well')
-  }
-  const guest = hosts.findLast((host) => host.guest !== null)
-  const nodes = new Set(hosts.map(physicalNode))
-  if (guest !== undefined && nodes.size === 1) {
-    const message = `${hosts.map(({ name }) => name).join(' and ')}, which provide ${group.id}, are on the same node`
-    return warningFinding(rule, hostLabPath(guest, 'node'), message, `move ${guest.name} to another node`)
-  }
-  const message = `without ${failureScenarioDisplayName(failure)}, too few hosts are left for ${group.id}`
-  return warningFinding(
-    rule,
-    service,
-    message,
-    `add hosts that do not depend on ${failureScenarioDisplayName(failure)}`,
-  )
+/** What HA can do in the lab. */
+export interface HaAvailability {
+  /** The guests that HA already manages. */
+  readonly guests: ReadonlySet<string>
+  /** The nodes that can fail without the cluster losing quorum. */
+  readonly expendableNodes: ReadonlySet<string>
 }
 
-function loneGuestWarning(lab: Lab, host: Host): Finding {
+/** `group` must be a group that `failure` alone takes down. */
+export function singlePointOfFailureWarning(
+  lab: Lab,
+  failure: FailureScenario,
+  group: Group,
+  ha: HaAvailability,
+): Finding {
+  const hosts = group.members.flatMap(({ host }) => lab.hosts[host] ?? [])
+  const [first] = hosts
+  if (first !== undefined && group.id === `guest@${first.name}`) return loneGuestWarning(lab, first, ha)
+  const isService = Object.hasOwn(lab.services, group.id.split('.')[0] ?? '')
+  const warn = (message: string, help: string) =>
+    warningFinding(rule, isService ? groupLabPath(lab, group.id) : workKeyPath(first), message, help)
+  const failed = failureScenarioDisplayName(failure)
+  const size = group.members.reduce((sum, { votes }) => sum + (group.kind === 'quorum' ? votes : 1), 0)
+  // A group's own suggestions are for a group that cannot spare any member.
+  const canSpareMember = size > group.minimum
+  const ownHelp = canSpareMember ? undefined : group.waysOut?.join('; ')
+  if (group.kind === 'quorum') {
+    const help = `give ${group.id} at least three members with one vote each, on different nodes`
+    return warn(`${group.id} loses quorum if ${failed} fails`, ownHelp ?? help)
+  }
+  if (group.external !== undefined && ownHelp !== undefined)
+    return warn(`${group.id} falls below its minimum if ${failed} fails`, ownHelp)
+  if (hosts.length === 1 && first !== undefined) {
+    const help = isService
+      ? `give ${group.id} a second host, on another node`
+      : `set up a second guest on another node, with  work: ${first.guest?.work}`
+    return warn(`only ${first.name} provides ${group.id}`, help)
+  }
+  if (!canSpareMember) {
+    const help = `add a host to ${group.id}, and put all its hosts on different nodes`
+    return warn(`${group.id} needs all of its ${size} hosts`, help)
+  }
+  const guest = hosts.findLast((host) => host.guest !== null)
+  if (guest !== undefined && new Set(hosts.map(physicalNode)).size === 1) {
+    const message = `${hosts.map(({ name }) => name).join(' and ')}, which provide ${group.id}, are on the same node`
+    const help =
+      group.minimum === 1 ? `move ${guest.name} to another node` : `put the hosts of ${group.id} on different nodes`
+    return warningFinding(rule, hostLabPath(guest, 'node'), message, help)
+  }
+  return warn(`without ${failed}, too few hosts are left for ${group.id}`, `add hosts that do not depend on ${failed}`)
+}
+
+function loneGuestWarning(lab: Lab, host: Host, ha: HaAvailability): Finding {
   const { name, guest } = host
-  const hasHa = guest?.lossMinutes !== undefined
+  const hasHa = ha.guests.has(name)
   const message = `${name} ${hasHa ? 'can fail by itself, which HA does not prevent' : `runs only on ${guest?.node}`}, and no other guest in the lab does the same work`
   const secondGuest = 'set up a second guest on another node, and give the two a value of their own, such as  work: web'
-  const canFailOver =
-    !hasHa &&
-    listGuestNodeTies(host).every(({ isMapped }) => isMapped) &&
-    listNodes(lab).filter((node) => runsProxmox(node)).length > 1
-  const help = canFailOver
-    ? `if its disks are on ZFS or shared storage, add  survives: { node: 15m }  so that it outlasts its node; or ${secondGuest}`
-    : secondGuest
+  const help =
+    !hasHa && ha.expendableNodes.has(physicalNode(host)) && hasFailoverTarget(lab, host)
+      ? `if its disks are on ZFS or shared storage, add  survives: { node: 15m }  so that it outlasts its node; or ${secondGuest}`
+      : secondGuest
   return warningFinding(rule, hostLabPath(host, 'node'), message, help)
+}
+
+function hasFailoverTarget(lab: Lab, host: Host): boolean {
+  const networks = Object.keys(host.addresses)
+  return (
+    listGuestNodeTies(host).every(({ isMapped }) => isMapped) &&
+    listNodes(lab).some(
+      (node) =>
+        node.name !== physicalNode(host) &&
+        runsProxmox(node) &&
+        networks.every((network) => findUplinkNetwork(lab, node, network) !== null),
+    )
+  )
 }
 
 export function singleNodeLabWarning(node: Host): Finding {
   const message = `${node.name} is the only node, so everything stops if it fails`
-  return warningFinding(rule, hostLabPath(node), message, 'add nodes, or keep backups on another machine')
+  const help = 'add two nodes, or one node and a quorum device; until then, keep backups on another machine'
+  return warningFinding(rule, hostLabPath(node), message, help)
 }
 
 /** `groups` are the groups that go down if the whole network fails. */
@@ -89,7 +111,7 @@ export function nonRedundantNetworkWarnings(network: string, groups: readonly Gr
   const shown = names.length > 3 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ')
   const message = `${shown} depend${names.length === 1 ? 's' : ''} on a single network, "${network}"`
   const help =
-    'add a second network, if the service supports one, as corosync does with "links"; otherwise only redundant switches and a bond reduce this risk'
+    'add a second network on other NICs, if the service supports one, as corosync does with "links"; otherwise only redundant switches and a bond reduce this risk'
   return [warningFinding(rule, networkLabPath(network), message, help)]
 }
 
