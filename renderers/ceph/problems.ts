@@ -124,12 +124,13 @@ function redundancyWarnings(settings: CephSettings): readonly Finding[] {
       warn('monitors', monitors, reason, 'run monitors on three nodes ("pveceph mon create"), and list them'),
     )
   }
+  const raiseSize = `raise the size of the pools ("pveceph pool set POOL --size ${Math.max(3, size + 1)}"), and set it here`
   if (osds.length <= minSize) {
     const reason = `the pools need ${minSize} ${minSize === 1 ? 'replica' : 'replicas'} and no other node has OSDs`
-    findings.push(warn('osds', osds, reason, `run OSDs on at least ${Math.max(3, minSize + 1)} nodes, and list them`))
+    const addNodes = `run OSDs on at least ${Math.max(3, minSize + 1)} nodes, and list them`
+    findings.push(warn('osds', osds, reason, size === minSize ? `${addNodes}; then ${raiseSize}` : addNodes))
   } else if (minimumCephOsdNodes(settings) === osds.length) {
-    const help = `raise the size of the pools ("pveceph pool set POOL --size ${Math.max(3, size + 1)}"), and set it here`
-    findings.push(warn(size === 3 ? 'minSize' : 'size', osds, `size and minSize are both ${size}`, help))
+    findings.push(warn(size === 3 ? 'minSize' : 'size', osds, `size and minSize are both ${size}`, raiseSize))
   }
   return findings
 }

@@ -150,7 +150,7 @@ function refuseEarlyAddressRemoval(
     const names = affectedNodes.map(({ name, address }) => `${name} (${address})`).join(', ')
     return {
       why: `the same change removes both link ${number} and the address in "${network}" that it uses on ${names} (nodes/${first.name}.yaml, addresses.${network})`,
-      manual: `For this change, list the old address after the new one: ${network}: [NEW, ${first.address}]. Run quorate deploy, and remove the old address afterwards.`,
+      manual: `For this change, list the old address after the new one: ${network}: [NEW, ${first.address}]. Run quorate deploy --apply, and remove the old address afterwards.`,
     }
   }
   return null

@@ -17,10 +17,10 @@ export function temporaryKnetLinkInstructions(old: CorosyncSettings, next: Coros
   const [from, to] = [corosyncLinkNetworkName(0, old), corosyncLinkNetworkName(0, next)]
   const remainingSteps = 'quorate applies what it can and prints the commands that you have to run'
   if (from === to) {
-    return `First add a second link in services/corosync.yaml, on a network in which every node has an address: links: [${from}, NETWORK]. Run quorate deploy. Then deploy this change, keeping the second link and listing each node’s old address after its new one: ${from}: [NEW, OLD]. ${remainingSteps}. After running them, you can remove the old addresses and the second link.`
+    return `First add a second link in services/corosync.yaml, on a network in which every node has an address: links: [${from}, NETWORK]. Run quorate deploy --apply. Then deploy this change, keeping the second link and listing each node’s old address after its new one: ${from}: [NEW, OLD]. ${remainingSteps}. After running them, you can remove the old addresses and the second link.`
   }
   const third = `{ network: THIRD, number: ${findFreeCorosyncLinkNumber(old) ?? 7} }`
-  return `Use a temporary link on a third network in which every node has an address. This takes three commits, each followed by quorate deploy: first links: [${from}, ${third}], then links: [${to}, ${third}] (${remainingSteps}), and finally this change. Without a third network, you have to stop the cluster briefly. ${corosyncFullRestartInstructions(old.platform === 'proxmox')}`
+  return `Use a temporary link on a third network in which every node has an address. This takes three commits, each followed by quorate deploy --apply: first links: [${from}, ${third}], then links: [${to}, ${third}] (${remainingSteps}), and finally this change. Without a third network, you have to stop the cluster briefly. ${corosyncFullRestartInstructions(old.platform === 'proxmox')}`
 }
 
 /**

@@ -133,13 +133,18 @@ function voteProblems(lab: Lab, service: CorosyncService): readonly Finding[] {
   } else if (total % 2 === 0 && service.twoNode !== true && service.device === undefined) {
     const lost = total / 2 - 1
     const message = `the cluster has an even number of votes (${total}), so it can lose only ${lost}. A cluster with ${total - 1} can lose just as many`
-    const help =
-      cluster.length === 2
-        ? 'set twoNode: true, add a quorum device (device:), or add a node'
-        : 'add a node, or give one node a second vote (votes: { NAME: 2 })'
-    findings.push(warningFinding('even-votes', at, message, help))
+    findings.push(warningFinding('even-votes', at, message, suggestOddVotes(cluster.length, total)))
   }
   return findings
+}
+
+/** twoNode and the quorum device's default algorithm both need one vote per node. */
+function suggestOddVotes(nodeCount: number, totalVotes: number): string {
+  if (totalVotes !== nodeCount)
+    return nodeCount % 2 === 1 ? 'remove "votes"' : 'remove "votes", and add a quorum device (device:) or a node'
+  return nodeCount === 2
+    ? 'add a quorum device (device:) or a node, or set twoNode: true unless you use HA'
+    : 'add a node, or give one node a second vote (votes: { NAME: 2 })'
 }
 
 function consensusProblems(service: CorosyncService): readonly Finding[] {

@@ -16,9 +16,10 @@ export function etcdSnapshotMigrationInstructions(previous: EtcdClusterSettings,
   const saveStep =
     first === undefined
       ? ''
-      : `On ${first.name}: ${etcdctlBaseCommand([first]).join(' ')} snapshot save ${snapshotPath}`
-  const copyStep =
-    next.members.length > 1 ? `, and copy that file to ${next.members.map(({ name }) => name).join(', ')}` : ''
+      : `Stop all clients, because later writes are not migrated. On ${first.name}: ${etcdctlBaseCommand([first]).join(' ')} snapshot save ${snapshotPath}`
+  const copyStep = next.members.some(({ name }) => name !== first?.name)
+    ? `, and copy that file to ${next.members.map(({ name }) => name).join(', ')}`
+    : ''
   const restoreSteps = next.members.map((member) => `on ${member.name}: ${restoreCommand(member, next)}`).join('; ')
   return `${saveStep}${copyStep}. Remove services/etcd.yaml from the lab, and run quorate deploy --apply. Then ${restoreSteps}. Finally add services/etcd.yaml again as it is now, and run quorate deploy --apply.`
 }

@@ -39,7 +39,8 @@ function clusterTransition(previous: EtcdClusterSettings, next: EtcdClusterSetti
   const [joined, left] = [missing(next, previous), missing(previous, next)]
   const remaining = previous.members.filter((member) => !left.includes(member))
   if (joined.length === 0 && left.length === 0) return { kind: 'rolling' }
-  if (joined.length + left.length > 1 || remaining.length === 0) return refuseMultipleMemberChanges(joined, left)
+  if (joined.length + left.length > 1 || remaining.length === 0)
+    return refuseMultipleMemberChanges(joined, left, remaining)
   const done = {
     ...etcdMemberListProbe('etcd has the members that the lab defines', remaining, next.members),
     withinSeconds: 0,
@@ -94,12 +95,21 @@ function refuseAddressChange({ name, address }: EtcdMember): RolloutTransition {
   return { kind: 'refuse', why, manual }
 }
 
-function refuseMultipleMemberChanges(joined: readonly EtcdMember[], left: readonly EtcdMember[]): RolloutTransition {
+function refuseMultipleMemberChanges(
+  joined: readonly EtcdMember[],
+  left: readonly EtcdMember[],
+  remaining: readonly EtcdMember[],
+): RolloutTransition {
   const names = (members: readonly EtcdMember[]) => members.map(({ name }) => name).join(', ')
   const why = [
     ...(joined.length > 0 ? [`${names(joined)} would join the cluster`] : []),
     ...(left.length > 0 ? [`${names(left)} would leave the cluster`] : []),
   ].join(' and ')
-  const manual = 'Change one member per commit. Remove members first, then add the new ones.'
+  // The data exists only on the members, so one of them has to stay until a new one has it.
+  const order =
+    remaining.length === 0
+      ? 'Add one new member first, then remove the old ones, then add the others.'
+      : 'Remove members first, then add the new ones.'
+  const manual = `Change one member per commit. ${order}`
   return { kind: 'refuse', why: `${why} at the same time`, manual }
 }

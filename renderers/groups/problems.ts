@@ -62,6 +62,10 @@ function minimumProblems(
   const node = members.map(({ guest }) => guest!.node).find((each) => members.length - guestsOn(each).length < minimum)
   if (node === undefined) return []
   const message = `the group "${name}" falls below its minimum of ${minimum} without ${node}, which runs ${guestsOn(node).join(', ')}`
-  const help = `spread its guests over more nodes. Until then, upkeep updates ${node} only with --accept-outage groups.${name}`
+  const fix =
+    members.length === minimum
+      ? 'add a guest on another node, or lower the minimum'
+      : 'spread its guests over more nodes'
+  const help = `${fix}. Until then, upkeep updates ${node} only with --accept-outage groups.${name}`
   return [warningFinding('group-needs-one-node', at, message, help)]
 }

@@ -150,6 +150,11 @@ function checkContainers(hosts: readonly Host[]): readonly Finding[] {
     .filter(({ guest }) => guest?.type === 'lxc' && guest.create !== undefined)
     .map((host) => {
       const message = `${host.name} is an unprivileged container, in which k3s does not start without manual changes`
-      return warningFinding('k3s-in-container', hostLabPath(host, 'type'), message, 'use a VM:  type: vm')
+      return warningFinding(
+        'k3s-in-container',
+        hostLabPath(host, 'type'),
+        message,
+        'use a VM:  type: vm  with an "image" under "create"',
+      )
     })
 }

@@ -78,6 +78,11 @@ function refuseUnsafeMemberChange(previous: K3sClusterSettings, next: K3sCluster
     from.servers.filter(({ name }) => !to.servers.some((server) => server.name === name)).map(({ name }) => name)
   const [joined, left] = [missing(next, previous), missing(previous, next)]
   const first = next.servers[0]?.name ?? ''
+  if (left.length === previous.servers.length) {
+    const why = `${left.join(', ')} would leave before a new server has the cluster's data`
+    const manual = `Keep the old servers, add the new ones at the end of "servers" in services/k3s.yaml, and run quorate deploy --apply. Then remove one old server per commit: run quorate deploy --apply, and on a new server: k3s kubectl delete node NAME.`
+    return refuse(why, manual)
+  }
   if (joined.includes(first)) {
     const why = `${first} is new and listed as the first server, so it would create a separate cluster`
     return refuse(why, `Move ${first} to the end of "servers" in services/k3s.yaml, and run quorate deploy --apply.`)
@@ -89,10 +94,9 @@ function refuseUnsafeMemberChange(previous: K3sClusterSettings, next: K3sCluster
   }
   if (joined.length > 0 && left.length > 0) {
     const why = `${joined.join(', ')} would join while the embedded etcd still counts ${left.join(', ')} among its members`
-    const [removed = ''] = left
     return refuse(
       why,
-      `In a separate commit, remove ${left.join(', ')}, run quorate deploy --apply, and run this on a server: k3s kubectl delete node ${removed}. Then add the new server.`,
+      `In a separate commit, remove ${left.join(', ')}, run quorate deploy --apply, and run this on a server: k3s kubectl delete node ${left.join(' ')}. Then add the new server.`,
     )
   }
   const [moved, ...more] = next.servers.filter(({ name, address }) =>

@@ -120,7 +120,8 @@ function checkPriorities(name: string, router: VrrpRouterDefinition): readonly F
   if (skew <= 0.3) return duplicates
   const at = serviceLabPath('keepalived', 'routers', name, 'priorities')
   const message = `the first standby host has priority ${backup}, which delays failover by ${skew.toFixed(2)} s`
-  const help = 'use high priorities that are close together, such as 250, 230, 210, or a shorter interval'
+  const example = (router.interval ?? 1) > 2 ? '254, 253, 252' : '250, 230, 210'
+  const help = `use high priorities that are close together, such as ${example}, or a shorter interval`
   return [...duplicates, warningFinding('slow-takeover', at, message, help)]
 }
 

@@ -52,9 +52,14 @@ const peers = (subnet: string) =>
 const dnsmasq = (upstream: string) => service('dnsmasq', `network: lan, servers: { n1: {} }, upstream: ['${upstream}']`)
 
 /** Each fix ends the problem by itself. */
-type Row = readonly [problem: string, lab: readonly string[], help: string, ...fixes: (string | readonly string[])[]]
+export type MistakeAndFixes = readonly [
+  problem: string,
+  lab: readonly string[],
+  help: string,
+  ...fixes: (string | readonly string[])[],
+]
 
-export const mistakesAndFixes: readonly Row[] = [
+export const mistakesAndFixes: readonly MistakeAndFixes[] = [
   ['warning unknown-host', [aware('nodes')], 'each node: n1, n2, n3', [options('nodes: null'), aware('n1')]],
   ['warning unknown-host', [aware('n11')], 'n1', [options('n11: null'), aware('n1')]],
   ['warning no-effect', [aware('n2'), options('', 'n1')], 'add n2 to "hosts"', options('', 'n1, n2')],
@@ -201,7 +206,7 @@ export const mistakesAndFixes: readonly Row[] = [
   ],
   ['warning port-in-use', [...proxy, dnsmasq('10.9.0.9'), listen('port: 53')], 'another port', listen('port: 54')],
   ['warning port-in-use', [...proxy, ...vpn('tinc', 80)], 'another port', listen('port: 81')],
-  ...['tinc', 'wireguard'].map((name): Row => [
+  ...['tinc', 'wireguard'].map((name): MistakeAndFixes => [
     'warning port-in-use',
     [corosync, ...vpn(name, 5405)],
     'another port',
