@@ -4,6 +4,7 @@ export const longFiles: readonly string[] = [
   'deployment/ceph/deploy',
   'deployment/faults/accidents',
   'deployment/faults/every-message',
+  'deployment/guest-advice',
   'deployment/histories/found',
   'deployment/proxmox-cluster/forming-kills',
   'deployment/proxmox-guests/guest-groups',

@@ -86,6 +86,7 @@ const rendererApiFiles = [
   'renderers/shared/formats/normalize-interfaces.ts',
   'renderers/shared/formats/normalizers.ts',
   'renderers/shared/formats/parse-guest-config.ts',
+  'renderers/shared/formats/guest-commands.ts',
   'renderers/shared/formats/guest-sub-options.ts',
   'renderers/shared/formats/pve-user-records.ts',
   'renderers/shared/model/login-user.ts',

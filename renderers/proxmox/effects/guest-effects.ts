@@ -1,6 +1,7 @@
 /** Describes guests that are created, changed, moved, renamed or no longer managed, and edits that have no effect. */
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
+import { adviseOnMovingDisk } from '../../shared/formats/guest-commands.ts'
 import { listGuestNodeTies } from '../../shared/model/node-ties.ts'
 import { resolveGuestHardwareSpec, type GuestWithCreateOptions, type GuestHardwareSpec } from '../guests/guest-spec.ts'
 import type { VmOrContainerHost } from '../guests/select-guests.ts'
@@ -62,7 +63,7 @@ function isCreated(host: VmOrContainerHost): host is GuestWithCreateOptions {
   return host.guest.create !== undefined
 }
 
-function guestTool({ guest }: VmOrContainerHost): string {
+function guestTool({ guest }: VmOrContainerHost): 'pct' | 'qm' {
   return guest.type === 'vm' ? 'qm' : 'pct'
 }
 
@@ -166,10 +167,7 @@ function describeCreationEdits(
   const { name, guest } = host
   const { vmid, create } = guest
   const differs = (key: 'storage') => previous.guest.create[key] !== create[key]
-  const moveDisk =
-    guest.type === 'vm'
-      ? `qm disk move ${vmid} ${bootDiskSlot(create)} ${next.storage} --delete 1`
-      : `pct move-volume ${vmid} rootfs ${next.storage} --delete 1`
+  const slot = guest.type === 'vm' ? bootDiskSlot(create) : 'rootfs'
   const [oldFolders = [], folders = []] = [old, next].map(({ mounts }) => mounts.map(({ folder }) => folder))
   const dropped = [
     ...(previous.memoryMiB !== undefined && host.memoryMiB === undefined ? ['memory'] : []),
@@ -181,7 +179,7 @@ function describeCreationEdits(
   const edits = [
     old.storage !== next.storage &&
       differs('storage') &&
-      `The disk of ${name} stays on ${old.storage}. To move it (without the last option if it has snapshots), run: ${moveDisk}`,
+      `The disk of ${name} stays on ${old.storage}, unless you ${adviseOnMovingDisk({ tool: guestTool(host), vmid }, slot, next.storage)}`,
     old.storage !== next.storage &&
       !differs('storage') &&
       guest.lossMinutes !== undefined &&

@@ -1,5 +1,6 @@
 /** Describes changes to a guest's hardware and `create.options`, and edits that quorate does not apply. */
 import { defineEffect, type GuestCreateOptions, type LabEffect } from '../../renderer.ts'
+import { adviseOnMovingDisk, suspendProtection } from '../../shared/formats/guest-commands.ts'
 import type { GuestWithCreateOptions } from '../guests/guest-spec.ts'
 import {
   describeHardwareKey,
@@ -94,15 +95,22 @@ function describeDisks(name: string, old: GuestCreateOptions, next: GuestCreateO
   return [...(added.length === 0 ? [] : [grown(name, detail)]), ...backups]
 }
 
-function listCreationEdits(
-  old: GuestCreateOptions,
-  { name, guest: { vmid, create } }: GuestWithCreateOptions,
-  storage: string,
-): readonly string[] {
+/** The command may be run before or after the deployment. A "protection" that leaves the lab stays on the guest. */
+function allowDespiteProtection(old: GuestCreateOptions, { guest }: GuestWithCreateOptions, command: string): string {
+  const [previous, next] = [old, guest.create].map((create) => new Map(listOptionEntries(create)).get('protection'))
+  const protection = { before: previous === '1' || next === '1', after: next === '1' }
+  return suspendProtection({ tool: guest.type === 'vm' ? 'qm' : 'pct', vmid: guest.vmid }, command, protection)
+}
+
+function listCreationEdits(old: GuestCreateOptions, host: GuestWithCreateOptions, storage: string): readonly string[] {
+  const { name, guest } = host
+  const { type, vmid, create } = guest
   const isUefi = create.firmware === 'uefi'
   const hasOtherFirmware = isUefi !== (old.firmware === 'uefi')
   const efiDisk = `--efidisk0 ${storage}:1,efitype=4m,pre-enrolled-keys=${create.secureBoot === true ? 1 : 0}`
   const slot = bootDiskSlot(create)
+  const restore = `pct restore ${vmid} BACKUP --force 1 --storage ${storage} --unprivileged ${create.privileged === true ? 0 : 1}`
+  const reattach = `qm set ${vmid} --delete ${bootDiskSlot(old)} && qm set ${vmid} --${slot} VOLUME --boot order=${slot}`
   return [
     hasOtherFirmware &&
       `${name} keeps its firmware, because its system may not boot with another. To change it, run: qm set ${vmid} --bios ${isUefi ? `ovmf ${efiDisk}` : 'seabios'}`,
@@ -110,31 +118,34 @@ function listCreationEdits(
       (old.secureBoot === true) !== (create.secureBoot === true) &&
       `${name} keeps its Secure Boot keys. To replace its EFI disk, and so its boot entries, run: qm set ${vmid} ${efiDisk}`,
     (old.privileged === true) !== (create.privileged === true) &&
-      `${name} stays ${old.privileged === true ? 'privileged' : 'unprivileged'}. Changing that replaces all its disks, and loses any that the backup leaves out. Stop it, back it up, and run: pct restore ${vmid} BACKUP --force 1 --storage ${storage} --unprivileged ${create.privileged === true ? 0 : 1}`,
+      `${name} stays ${old.privileged === true ? 'privileged' : 'unprivileged'}. Changing that replaces all its disks with new ones on ${storage}, and loses its snapshots, its detached disks and any data that the backup leaves out. Shut it down, back it up, and run: ${allowDespiteProtection(old, host, restore)}`,
     old.idmap?.toSorted().join() !== create.idmap?.toSorted().join() &&
       `${name} keeps its lxc.idmap, because its files would change owners. Use the option "idmap" of a bind mount instead.`,
     bootDiskSlot(old) !== slot &&
-      `The first disk of ${name} is not moved. Stop the VM, and run: qm set ${vmid} --delete ${bootDiskSlot(old)} && qm set ${vmid} --${slot} VOLUME --boot order=${slot}`,
+      `The first disk of ${name} is not moved. Shut the VM down, and run: ${allowDespiteProtection(old, host, reattach)}`,
     ...Object.entries({ ...create.disks, ...create.mounts }).map(([disk, { storage: target }]) => {
       const previous = old.disks?.[disk] ?? old.mounts?.[disk]
-      const move = disk.startsWith('/') ? `pct move-volume ${vmid} mpN` : `qm disk move ${vmid} ${disk}`
-      const isMoved = previous !== undefined && target !== undefined && target !== (previous.storage ?? storage)
-      return (
-        isMoved &&
-        `The disk ${disk} of ${name} is not moved. Omit the last option if it has snapshots. Before the deployment, run: ${move} ${target} --delete 1`
-      )
+      if (previous === undefined || target === undefined || target === (previous.storage ?? storage)) return false
+      const move =
+        type === 'vm'
+          ? adviseOnMovingDisk({ tool: 'qm', vmid }, disk, target)
+          : adviseOnMovingDisk({ tool: 'pct', vmid }, 'mpN', target)
+      return `The disk ${disk} of ${name} is not moved. Before the deployment, ${move}`
     }),
   ].filter((text) => text !== false)
 }
 
-function listKeptSettings(old: GuestCreateOptions, { name, guest }: GuestWithCreateOptions): readonly string[] {
+function listKeptSettings(old: GuestCreateOptions, host: GuestWithCreateOptions): readonly string[] {
+  const { name, guest } = host
   const { type, vmid, create } = guest
   const settings = new Map(listSettings(create))
-  const kept = [
-    ...listSettings(old).flatMap(([key]) => (settings.has(key) ? [] : [key])),
+  const disks = [
     ...Object.keys(old.disks ?? {}).filter((slot) => create.disks?.[slot] === undefined),
     ...(old.tpm === true && create.tpm !== true ? ['tpmstate0'] : []),
   ]
-  const command = `${type === 'vm' ? 'qm' : 'pct'} set ${vmid} --delete ${kept.join(',')}`
-  return kept.length === 0 ? [] : [`${name} keeps its ${kept.join(', ')}. To remove that, run: ${command}`]
+  const kept = [...listSettings(old).flatMap(([key]) => (settings.has(key) ? [] : [key])), ...disks]
+  if (kept.length === 0) return []
+  const remove = `${type === 'vm' ? 'qm' : 'pct'} set ${vmid} --delete ${kept.join(',')}`
+  const command = disks.length === 0 ? remove : allowDespiteProtection(old, host, remove)
+  return [`${name} keeps its ${kept.join(', ')}. To remove that, run: ${command}`]
 }

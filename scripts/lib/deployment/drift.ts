@@ -6,7 +6,7 @@ import type { LabRendering } from '../bundle/rendering.ts'
 import { queryCephStatus, type CephStatus } from './ceph/status.ts'
 import { queryGuestGroupStatus, type GuestGroupStatus } from './groups/guest-group-status.ts'
 import { findHostsOnOlderCommit, type DeployedCommitHistory } from './hosts-behind.ts'
-import { formatGuestLabel } from './proxmox-guests/missing-guests.ts'
+import { describeRemovedGuests } from './proxmox-guests/removed-guests.ts'
 import { abbreviateHostList } from './host-selection.ts'
 import { findDriftedFiles, type FileDrift } from './state/assess.ts'
 import { describeUnitBootProblem, findUnitBootProblems, type UnitDrift } from './state/boot-units/unit-drift.ts'
@@ -207,22 +207,6 @@ function toHostStatus(
     ...(other === null ? {} : { otherRelease: other }),
     generations: fact.generations.map(({ name }) => name),
   }
-}
-
-/** Guests that were removed from the lab keep running until an administrator decides what to do with them. */
-function describeRemovedGuests(
-  { host, guests = [] }: HostFacts,
-  { hosts, guestOrder = [] }: LabRendering,
-): readonly string[] {
-  return guests.flatMap(({ vmid, recordedName, node, tool }) => {
-    if (recordedName === null || tool === null || node !== host || Object.hasOwn(hosts, recordedName)) return []
-    // A renamed guest is recorded under its old name until the next deployment.
-    if (guestOrder.some((guest) => guest.vmid === vmid)) return []
-    const what = `${recordedName} (${formatGuestLabel({ tool, vmid })}) is no longer in the lab but keeps running`
-    return [
-      `${what}. Run "rm /etc/pve/quorate/guests/${vmid}" to dismiss this note. To delete the guest, shut it down and run "${tool} destroy ${vmid} --purge"`,
-    ]
-  })
 }
 
 function describePendingFiles({ host, managed }: HostFacts): readonly string[] {

@@ -53,7 +53,7 @@ export function planClusterMembership(
     const outside = nodeStates.filter((node) => node.cluster === null)
     const leaves = findLeavingNodes(renderedCluster(before, renderer), cluster, nodeStates, facts)
     if (outside.length === 0 && leaves.length === 0) continue
-    return { service: renderer.service, cluster, ...planJoinOrder(cluster, nodeStates, outside, facts), leaves }
+    return { service: renderer.service, cluster, ...planJoinOrder(cluster, nodeStates, outside, facts, target), leaves }
   }
   return null
 }
@@ -107,7 +107,7 @@ function findLeavingNodes(
       'node-has-guests',
       `${names} would leave the cluster but still ${nodesWithGuests.length === 1 ? 'has' : 'have'} guests, which would end up outside the cluster`,
       names,
-      'migrate the guests to another node (qm migrate, pct migrate) and run quorate deploy again',
+      `migrate the guests to another node (qm migrate, pct migrate), remove any replication job to ${names} that is not the lab's (pvesr delete), and run quorate deploy again`,
     )
   }
   return removed
@@ -170,6 +170,7 @@ function planJoinOrder(
   nodeStates: readonly NodeState[],
   outside: readonly NodeState[],
   facts: ReadonlyMap<string, HostFacts>,
+  target: LabRendering,
 ): Pick<ClusterMembershipPlan, 'founder' | 'peer' | 'inside' | 'joins'> {
   const inside = nodeStates.filter((node) => node.cluster !== null)
   refuseUninspectedNodes(cluster, nodeStates, inside)
@@ -178,7 +179,7 @@ function planJoinOrder(
   const founder = inside.length > 0 ? null : (outside.find(hasGuests) ?? outside[0]!)
   const joins = outside.filter((node) => node !== founder)
   const nodesWithGuests = joins.filter(hasGuests)
-  if (nodesWithGuests.length > 0) throw nodesHaveGuestsError(nodesWithGuests, founder ?? inside[0]!)
+  if (nodesWithGuests.length > 0) throw nodesHaveGuestsError(nodesWithGuests, founder ?? inside[0]!, target)
   const peer = founder ?? inside[0]!
   refuseFencingRisk(peer, inside, facts)
   refuseQuorumLoss(inside, joins)
@@ -292,14 +293,22 @@ function refuseLongClusterName({ name }: ProxmoxCluster): void {
   )
 }
 
-function nodesHaveGuestsError(nodesWithGuests: readonly NodeState[], first: NodeState): FailureError {
+function nodesHaveGuestsError(
+  nodesWithGuests: readonly NodeState[],
+  first: NodeState,
+  { guestOrder = [] }: LabRendering,
+): FailureError {
+  // A deployment stops at a guest of the lab that no longer exists.
+  const inLab = guestOrder.filter(({ node }) => nodesWithGuests.some(({ member }) => member.host === node))
+  const deploy = ['quorate deploy --apply', ...inLab.map(({ name }) => `--without ${name}`)].join(' ')
+  const restore = inLab.length === 0 ? '' : ` ("quorate restore ${inLab.map(({ name }) => name).join(' ')} --apply")`
   const names = formatNodeNames(nodesWithGuests)
   const counts = nodesWithGuests.map((node) => `${countGuests(node)} on ${node.member.host}`).join(', ')
   return createRunRefusedError(
     'node-has-guests',
     `${names} cannot join the cluster of ${first.member.host}: Proxmox VE does not accept a node that has guests (${counts}), because joining replaces the node's /etc/pve`,
     names,
-    'back up these guests, remove them from the node, run "quorate deploy --apply", and restore them after the node has joined',
+    `back up these guests with all their disks, remove them from the node, run "${deploy}", and restore them after the node has joined${restore}`,
   )
 }
 

@@ -1,5 +1,6 @@
 /** Determines from the cluster's state which guests a deployment still has to create. */
 import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
+import { formatIncompleteGuestRemoval } from '../../../../renderers/shared/formats/guest-commands.ts'
 import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
 import { createRunRefusedError, FailureError } from '../../failure.ts'
 import type { GuestCreationStatus } from '../state/guest-facts.ts'
@@ -84,7 +85,12 @@ function declaredGuests(
     if (without.includes(host)) return []
     const matching = reported.filter(({ vmid }) => vmid === guest.vmid)
     const fact =
-      matching.find(({ isCreating }) => isCreating) ?? matching.find(({ node }) => node !== null) ?? matching[0] ?? null
+      matching.find(({ isCreating }) => isCreating) ??
+      matching.find(({ node }) => node !== null) ??
+      // Without a cluster, only the node that created the guest has its record.
+      matching.find(({ recordedName }) => recordedName === host) ??
+      matching[0] ??
+      null
     return [{ host, guest, fact }]
   })
 }
@@ -224,13 +230,13 @@ function vmidTakenError(taken: readonly DeclaredGuest[]): FailureError {
 function halfCreatedError(halfCreated: readonly DeclaredGuest[]): FailureError {
   const names = halfCreated.map(({ host }) => host).join(', ')
   const commands = halfCreated.map(
-    ({ guest: { tool, vmid }, fact }) => `on ${fact?.node}: ${tool} unlock ${vmid} && ${tool} destroy ${vmid}`,
+    ({ guest, fact }) => `on ${fact?.node}: ${formatIncompleteGuestRemoval(guest, guest.clone !== undefined)}`,
   )
   return createRunRefusedError(
     'guest-half-created',
     `the creation of ${names} is incomplete, because the node went down in the middle of it`,
     names,
-    `remove the incomplete guest, which has never been used, ${commands.join('; ')}; then deploy again`,
+    `remove the incomplete guest, which has never been used, and all disks with its VMID, ${commands.join('; ')}; then deploy again`,
   )
 }
 

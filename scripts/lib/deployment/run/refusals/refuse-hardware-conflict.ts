@@ -2,6 +2,7 @@
 import type { HostConfigBundle } from '../../../bundle/rendering.ts'
 import { createRunRefusedError } from '../../../failure.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
+import { adviseOnMovingDisk, suspendProtection } from '../../../../../renderers/shared/formats/guest-commands.ts'
 import { parseSubOptionKey } from '../../../../../renderers/shared/formats/guest-sub-options.ts'
 
 /** The "key: value" lines that guest-config.sh and guest-hardware.sh explain. */
@@ -78,12 +79,12 @@ function findConflict(key: string, state: GuestHardwareState): HardwareConflict 
   if (key.startsWith('storage/mount/') && actual.has(key))
     return {
       what: `has its disk at ${name.slice('mount'.length)} on ${actual.get(key)}, and quorate does not move disks`,
-      next: `write  storage: ${actual.get(key)}  for that disk, or stop the container and run: pct move-volume ${vmid} ${findMountSlot(name.slice('mount'.length), actual)} ${wanted.get(key)} --delete 1 (omit the last option if the disk has snapshots)`,
+      next: `write  storage: ${actual.get(key)}  for that disk, or ${adviseOnMovingDisk({ tool: 'pct', vmid }, findMountSlot(name.slice('mount'.length), actual) ?? 'mpN', wanted.get(key) ?? '')}`,
     }
   if (kind === 'storage' && actual.has(key))
     return {
       what: `has its disk ${name} on ${actual.get(key)}, and quorate does not move disks`,
-      next: `write  storage: ${actual.get(key)}  for that disk, or run: qm disk move ${vmid} ${name} ${wanted.get(key)} --delete 1 (omit the last option if the disk has snapshots)`,
+      next: `write  storage: ${actual.get(key)}  for that disk, or ${adviseOnMovingDisk({ tool: 'qm', vmid }, name, wanted.get(key) ?? '')}`,
     }
   if (kind === 'bind' && !actual.has(key)) return findMountConflict(`/${name.replaceAll('%3A', ':')}`, state)
   const device = /^usb\d+$/.test(key) ? actual.get(key) : undefined
@@ -112,12 +113,20 @@ function findMountSlot(folder: string, actual: GuestLines): string | undefined {
   return [...actual].find(([key, value]) => /^mp\d+$/.test(key) && isAtFolder(value))?.[0]
 }
 
-function findMountConflict(folder: string, { vmid, actual }: GuestHardwareState): HardwareConflict | null {
+function findMountConflict(folder: string, { vmid, actual, wanted }: GuestHardwareState): HardwareConflict | null {
   const slot = findMountSlot(folder, actual)
   if (slot === undefined) return null
+  // Protection stays off, because it would also keep the deployment from adding the bind mount.
+  const protection = { before: actual.get('protection') === '1', after: false }
+  const detach = suspendProtection({ tool: 'pct', vmid }, `pct set ${vmid} --delete ${slot}`, protection)
+  const afterwards = [
+    `if the container is running, then run: pct reboot ${vmid}`,
+    wanted.get('protection') === '1' && 'write  protection: false  under create.options',
+    protection.before && 'turn protection on again after the deployment',
+  ].filter((step) => step !== false)
   return {
     what: `has a disk at ${folder}, which the bind mount would hide`,
-    next: `use another mount point, or detach the disk, which keeps its data: pct set ${vmid} --delete ${slot}; if the container is running, then run: pct reboot ${vmid}`,
+    next: `use another mount point, or detach the disk, which keeps its data but ends its backups: ${detach}; ${afterwards.join('; ')}`,
   }
 }
 
