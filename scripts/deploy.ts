@@ -11,6 +11,7 @@ import {
   abbreviateFileList,
   addHintToDeployNextCommit,
 } from './lib/deployment/run/after-failure/unfinished-deployment.ts'
+import type { DeployRequest } from './lib/deployment/request.ts'
 import { mergeOldAndNewSshRoutes } from './lib/deployment/ssh/routes.ts'
 import type { ExitCode } from './lib/failure.ts'
 import { formatDeploymentCommitRange } from './lib/review/text/deployed-commit-text.ts'
@@ -37,7 +38,8 @@ import { printDeployOutcome, createDeployProgressPrinter } from './cli/deploy-ou
 import { selectHostsToDeploy } from './lib/deployment/run/select-hosts.ts'
 import { loadDeploySecrets } from './cli/deploy-secrets.ts'
 
-export interface DeployCommandOptions extends HostCommandOptions, TimeLimitOptions {
+export interface DeployCommandOptions
+  extends HostCommandOptions, TimeLimitOptions, Pick<DeployRequest, 'outerCommand'> {
   readonly apply: boolean
   /** Deploy this revision instead of the working tree. */
   readonly at?: string
@@ -117,7 +119,8 @@ export async function runDeployCommand(
     report: printer.report,
   })
 
-  const outcome = target.git !== null && options.apply ? addHintToDeployNextCommit(result) : result
+  const canSuggestAtOption = target.git !== null && options.apply && options.outerCommand !== 'rebuild'
+  const outcome = canSuggestAtOption ? addHintToDeployNextCommit(result) : result
   printer.finish(outcome)
   const only = options.cells.length === 0 ? options.only : Object.keys(hosts.target.hosts)
   terminal.note(

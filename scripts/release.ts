@@ -5,7 +5,7 @@ import { resolve } from 'node:path'
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
 import { renderLabOrThrow } from './lib/bundle/load-lab.ts'
 import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
-import { createSshConnectorFromCliOptions } from './lib/deployment/trust/access.ts'
+import { sshConnectorAndClock } from './cli/host-transport.ts'
 import { releaseHostsFromManagement, type UnmanageHostsOutcome } from './lib/deployment/release.ts'
 import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
 import { mergeOldAndNewSshRoutes } from './lib/deployment/ssh/routes.ts'
@@ -26,6 +26,7 @@ export interface ReleaseHostsCommandOptions extends HostCommandOptions {
 export async function runReleaseHostsCommand(
   options: ReleaseHostsCommandOptions,
   terminal: TerminalOutput,
+  transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const lab = resolve(options.lab)
   const repoRoot = findRepoRoot(lab)
@@ -37,11 +38,7 @@ export async function runReleaseHostsCommand(
   }
   const rendering = await renderLabOrThrow(lab, repoRoot, await loadServiceRenderers(repoRoot), report)
   refuseUnknownHostNames(rendering, options.words, 'quorate release')
-  const connect = await createSshConnectorFromCliOptions(
-    mergeOldAndNewSshRoutes(rendering, {}),
-    { ...options, lab },
-    process.env['SSH_AUTH_SOCK'],
-  )
+  const connect = await transport.connect(mergeOldAndNewSshRoutes(rendering, {}), { ...options, lab })
   const owner = `${userInfo().username}@${hostname()}`
   const lockOwner = { owner, run: 'quorate release', token: randomBytes(8).toString('hex') }
   const outcome = await releaseHostsFromManagement({

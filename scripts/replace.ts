@@ -109,5 +109,5 @@ function toDeployOptions(
 ): DeployCommandOptions {
   const { words: _node, offForGood: _isOff, ...shared } = options
   const wholeLab = { only: [], cells: [], keep: false, artifacts: [], json: false }
-  return { ...shared, ...wholeLab, without, acceptKey: otherKeys }
+  return { ...shared, ...wholeLab, without, acceptKey: otherKeys, outerCommand: 'replace' }
 }

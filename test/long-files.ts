@@ -1,6 +1,7 @@
 /** Too slow for every change. Run them after a change to what they cover, and before a release. */
 export const longFiles: readonly string[] = [
   'bench/bench',
+  'deployment/advice-commands',
   'deployment/ceph/deploy',
   'deployment/faults/accidents',
   'deployment/faults/every-message',

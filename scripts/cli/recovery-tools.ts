@@ -86,6 +86,7 @@ export async function loadRecoveryTools(
           without: skipped,
           unrestoredVmids: command === 'rebuild' ? unrestored.map(({ vmid }) => vmid) : [],
           createEmpty,
+          outerCommand: command,
           json: false,
         },
         { ...terminal, out: (text) => terminal.note(text) },

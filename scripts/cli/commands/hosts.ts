@@ -1,9 +1,17 @@
 import { Option } from 'commander'
-import { type RegisterCliCommand, addSshAccessCliOptions } from './add-command.ts'
+import type { TrustHostKeysCommandOptions } from '../../trust.ts'
+import {
+  type CliCommandHandler,
+  type RegisterCliCommand,
+  type RegisterHostCliCommand,
+  addSshAccessCliOptions,
+  withAdviceNotes,
+} from './add-command.ts'
 import { registerRecoveryCliCommands } from './recovery.ts'
 
 /** Registers the commands that connect to hosts. `onDeploy` is called when a deployment begins. */
-export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () => void): void {
+export function registerHostCliCommands(addCommand: RegisterCliCommand, onDeploy: () => void): void {
+  const add = withAdviceNotes(addCommand)
   const loadDeploy = async () => {
     const { runDeployCommand } = await import('../../deploy.ts')
     onDeploy()
@@ -62,7 +70,7 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
     .option('--apply', "write the lab's files, instead of only showing the diff", false)
 
   const loadImport = async () => (await import('../../import.ts')).runImportCommand
-  add('import', 'create a lab from the configuration of existing hosts', importExample, loadImport)
+  addCommand('import', 'create a lab from the configuration of existing hosts', importExample, loadImport)
     .argument('<host...>', 'the nodes and guests to import, each as NAME=ADDRESS or a resolvable name')
     .option('--out <dir>', 'a new or empty folder for the lab', 'lab')
     .option('--user <name>', 'SSH user', 'root')
@@ -77,7 +85,11 @@ export function registerHostCliCommands(add: RegisterCliCommand, onDeploy: () =>
     [],
   )
 
-  const loadTrust = async () => (await import('../../trust.ts')).runTrustHostKeysCommand
+  const loadTrust = async (): Promise<CliCommandHandler<TrustHostKeysCommandOptions>> => {
+    const { runTrustHostKeysCommand } = await import('../../trust.ts')
+    // It reads host keys with a scanner of its own, instead of the transport.
+    return (options, terminal) => runTrustHostKeysCommand(options, terminal)
+  }
   addSshAccessCliOptions(
     add('trust', 'show SSH host keys, and pin those that you have verified', trustExample, loadTrust),
   )
@@ -114,7 +126,7 @@ function timeLimitOption(description: string): Option {
   return new Option('--time-limit <minutes>', description).env('QUORATE_TIME_LIMIT')
 }
 
-function addUpkeep(add: RegisterCliCommand): void {
+function addUpkeep(add: RegisterHostCliCommand): void {
   const load = async () => (await import('../../upkeep.ts')).runHostUpdatesCommand
   const summary = 'update and reboot hosts in turn (a dry run without --apply)'
   addSshAccessCliOptions(add('upkeep', summary, 'upkeep --apply', load))
@@ -136,7 +148,7 @@ function addUpkeep(add: RegisterCliCommand): void {
     .option('--unattended', 'follow the "upkeep" settings in lab.yaml, for scheduled runs', false)
 }
 
-function addPeer(add: RegisterCliCommand): void {
+function addPeer(add: RegisterHostCliCommand): void {
   const load = async () => (await import('../../peer.ts')).runPeerProfilesCommand
   addSshAccessCliOptions(add('peer', "print a device's WireGuard profiles, one per node", 'peer laptop', load))
     .argument('<name>', 'a name under "peers" in services/wireguard.yaml')
@@ -145,14 +157,14 @@ function addPeer(add: RegisterCliCommand): void {
     .option('--out <dir>', 'write the profiles to this folder, as NODE.conf; existing files are never overwritten')
 }
 
-function addNotify(add: RegisterCliCommand): void {
+function addNotify(add: RegisterHostCliCommand): void {
   const load = async () => (await import('../../notify/send-test.ts')).runNotifyCommand
   addSshAccessCliOptions(add('notify', 'send a test alert (a dry run without --apply)', 'notify --apply', load))
     .option('--apply', 'send a test message from each node to each target', false)
     .option('--host <name...>', 'limit to these nodes', [])
 }
 
-function addRestoreTest(add: RegisterCliCommand): void {
+function addRestoreTest(add: RegisterHostCliCommand): void {
   const load = async () => (await import('../../restore-test.ts')).runBackupRestoreTestCommand
   const summary = 'test guest backups (a dry run without --apply)'
   addSshAccessCliOptions(add('restore-test', summary, 'restore-test wiki --apply', load))
@@ -165,7 +177,7 @@ function addRestoreTest(add: RegisterCliCommand): void {
     )
 }
 
-function addReplace(add: RegisterCliCommand, onDeploy: () => void): void {
+function addReplace(add: RegisterHostCliCommand, onDeploy: () => void): void {
   const load = async () => {
     const { runReplaceNodeCommand } = await import('../../replace.ts')
     onDeploy()

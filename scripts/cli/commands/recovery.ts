@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
-import { type RegisterCliCommand, addSshAccessCliOptions } from './add-command.ts'
+import { type RegisterHostCliCommand, addSshAccessCliOptions } from './add-command.ts'
 
 /** Registers `restore` and `rebuild`. `onDeploy` is called when one of them begins. */
-export function registerRecoveryCliCommands(add: RegisterCliCommand, onDeploy: () => void): void {
+export function registerRecoveryCliCommands(add: RegisterHostCliCommand, onDeploy: () => void): void {
   const loadRestore = async () => {
     const { runRestoreCommand } = await import('../../restore.ts')
     onDeploy()

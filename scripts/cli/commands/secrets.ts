@@ -1,7 +1,9 @@
+import { FailureError } from '../../lib/failure.ts'
 import { type RegisterCliCommand, addLabFolderCliOption } from './add-command.ts'
 
 /** Registers the `secrets` commands. `check` needs no key. Only `edit` and `rotate` always need sops. */
-export function registerSecretsCliCommands(add: RegisterCliCommand): void {
+export function registerSecretsCliCommands(addCommand: RegisterCliCommand): void {
+  const add = withLabOptionInErrors(addCommand)
   const loadCheck = async () => (await import('../../secrets/check.ts')).runSecretsCheckCommand
   addLabFolderCliOption(
     add(
@@ -54,6 +56,22 @@ export function registerSecretsCliCommands(add: RegisterCliCommand): void {
       loadRotate,
     ),
   )
+}
+
+function withLabOptionInErrors(add: RegisterCliCommand): RegisterCliCommand {
+  return (name, summary, example, load) =>
+    add(name, summary, example, async () => {
+      const run = await load()
+      return (options: Parameters<typeof run>[0] & { readonly lab: string }, terminal) =>
+        run(options, terminal).catch(async (error: unknown) => {
+          if (!(error instanceof FailureError) || error.failure.next.includes(' --lab ')) throw error
+          const { addLabOptionToHelp } = await import('../../lib/secrets/add-lab-option.ts')
+          const next = addLabOptionToHelp(error.failure.next, options.lab)
+          throw next === error.failure.next
+            ? error
+            : new FailureError({ ...error.failure, next }, error.exit, { cause: error })
+        })
+    })
 }
 
 const setExample = 'secrets set keepalived.services.password'

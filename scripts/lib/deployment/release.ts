@@ -173,7 +173,8 @@ function nodeNames({ hosts }: LabRendering): readonly string[] {
 function refuseUnreachable(hosts: readonly string[], away: ReadonlyMap<string, string>): void {
   const reasons = hosts.flatMap((host) => away.get(host) ?? [])
   if (reasons.length === 0) return
-  const next = 'bring the host back online; if it is permanently lost, just remove it from the lab without releasing it'
+  const lost = hosts.filter((host) => away.has(host))
+  const next = `bring the host back online; if it is permanently lost, remove it from the lab without releasing it, and deploy with --without ${lost.join(' ')}`
   throw new FailureError(
     { code: 'host-unreachable', what: reasons.join('; '), where: 'inspect', now: nothingChangedMessage, next },
     4,

@@ -67,6 +67,8 @@ export interface DeployRequest {
    * also assumed to get them.
    */
   readonly replacing?: string
+  /** The command that runs this deployment, if it is not `deploy`. Advice omits the options that it lacks. */
+  readonly outerCommand?: 'restore' | 'rebuild' | 'replace'
   /** The digest of the reviewed rollout. Any other rollout is refused. Null if there was no review. */
   readonly reviewed: string | null
   /** The hosts' SSH routes before this deployment. Needed if an address is about to change. */

@@ -169,6 +169,7 @@ async function startBench(like: Partial<Folders>) {
   await hosts.clock.sleep(15_000)
   return {
     hosts,
+    transport,
     folders: { hosts: dirname(hosts.folder('pve1')), repository: repository.folder },
     read,
     write,

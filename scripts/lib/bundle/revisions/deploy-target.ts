@@ -134,6 +134,6 @@ async function refuseUncommittedChanges(
 
 function notCommittedError(what: string, where: string): FailureError {
   const next =
-    'commit first, or deploy a specific commit with "quorate deploy --at REV" (--at HEAD ignores uncommitted changes)'
+    'commit first, or deploy a specific commit with "quorate deploy --apply --at REV" (--at HEAD ignores uncommitted changes)'
   return createCliUsageError('rendering-differs', what, where, next)
 }

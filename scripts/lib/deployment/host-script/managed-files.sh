@@ -59,7 +59,7 @@ read_managed_files() {
   for line in $managed_files; do
     case $line in
     /*"$TAB"?*"$TAB"?*"$TAB"?*"$TAB"?*"$TAB"?*) ;;
-    *) refuse state '/var/lib/quorate/files is damaged and has no backup: remove it and deploy with --adopt, which saves files that differ from the lab in /var/lib/quorate/adopted' ;;
+    *) refuse state '/var/lib/quorate/files is damaged and has no backup: run "rm -rf /var/lib/quorate/copy /var/lib/quorate/files" as root and deploy with --adopt, which saves files that differ from the lab in /var/lib/quorate/adopted' ;;
     esac
   done
 }

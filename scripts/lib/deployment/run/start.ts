@@ -138,7 +138,7 @@ async function inspectAndCheckHosts(
       ...(hasUnitDrift(run, inspection.facts) && { hasUnitDrift: true }),
     })
   const facts = assumeQdeviceCertificatesCopied(inspection.facts, run.replacing ?? run.gone)
-  refuseUnreachableHosts(inspection, target, without)
+  refuseUnreachableHosts(inspection, target, without, run.outerCommand)
   const expected = assumeQuorumDeviceSetUp(facts, run)
   for (const check of hostReadinessChecks) await checks.attempt(() => check(expected, target))
   return facts

@@ -152,7 +152,7 @@ export function hostUnreachableError(
       now: 'the current state of the host is unknown',
       next: isThrottled
         ? sshRetryLaterHint
-        : `check that ${host} is up and its sshd is responding; if it is permanently lost, deploy and upkeep can skip it with --without ${host}`,
+        : `check that ${host} is up and its sshd is responding; if it is permanently lost, deploy and upkeep can skip it with --without ${host} (after a node, also list its guests)`,
     },
     4,
   )

@@ -19,8 +19,10 @@ export function parseHostStateJsonFile(host: string, name: string, json: string)
   throw createMalformedHostReplyError(host, what, undefined, next)
 }
 
+/** Always removes the manifest, because a deployment records the commit again only if the manifest changes. */
 function removalHint(host: string, name: string): string {
-  return `on ${host}: rm -r /var/lib/quorate/copy /var/lib/quorate/${name}; quorate then compares the host's files with the lab from scratch`
+  const paths = [...new Set(['copy', name, 'manifest.json'])].map((each) => `/var/lib/quorate/${each}`)
+  return `as root on ${host}: rm -rf ${paths.join(' ')}; quorate then compares the host's files with the lab from scratch`
 }
 
 /**
@@ -36,6 +38,17 @@ export function parseHostManifest(host: string, json: string, vmid?: number): Ho
     host,
     'its /var/lib/quorate/manifest.json was deployed under another host name, or has a format that this version of quorate cannot read',
     undefined,
-    removalHint(host, 'manifest.json'),
+    typeof value?.host === 'string' && !isThisHost
+      ? otherHostHint(host, value.host)
+      : removalHint(host, 'manifest.json'),
   )
+}
+
+/**
+ * With a wrong address, removing the manifest would let this host's files overwrite those of another host. After a
+ * rename, the deployment would also connect under the old name, to remove that host's files.
+ */
+function otherHostHint(host: string, deployedName: string): string {
+  const oldName = /^[\w.-]{1,63}$/.test(deployedName) ? deployedName : 'OLD-NAME'
+  return `check the address of ${host} in the lab, because ${oldName} may be answering there; only if the address is right, run ${removalHint(host, 'manifest.json')}; if you renamed ${oldName} to ${host}, add --without ${oldName}`
 }

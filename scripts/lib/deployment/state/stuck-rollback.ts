@@ -23,7 +23,7 @@ export function stuckRollbackRemedy(host: string, { on, problem }: StuckRollback
   if (on === 'unfinished')
     return `wait until "quorate status" no longer shows the rollback on ${host}, then run again; ${ifOnlyTooSlow}`
   if (on === 'state')
-    return `on ${host}: fix each listed difference, reboot the host, or accept all differences with "rm -r /run/quorate-state"; then run again`
+    return `as root on ${host}: fix each listed difference, reboot the host, or accept all differences with "rm -r /run/quorate-state"; then run again`
   return on === 'units'
     ? `on ${host}: run that command and fix its errors until it succeeds; then run again. Rebooting ${host} also works, because it boots with the restored files`
     : `find out why these files cannot be written on ${host}${problem.includes('/etc/pve') ? ' (/etc/pve is read-only without quorum)' : ''}, then run again`

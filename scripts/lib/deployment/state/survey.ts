@@ -160,7 +160,7 @@ export function refuseUnreachableHosts(
   { unreachable, reachableErrors }: HostInspectionResults,
   target: LabRendering,
   without: readonly string[],
-  command: 'deploy' | 'restore' | 'rebuild' = 'deploy',
+  command: 'deploy' | 'restore' | 'rebuild' | 'replace' = 'deploy',
 ): void {
   const failed = [...unreachable].filter(([host]) => !without.includes(host)).toSorted(([a], [b]) => (a < b ? -1 : 1))
   const silent = failed.filter(([host]) => !reachableErrors.has(host)).map(([host]) => host)
@@ -190,7 +190,7 @@ function refusePendingNetworkChanges(facts: ReadonlyMap<string, HostFacts>): voi
         what: `${host} has a pending network change from the web interface (/etc/network/interfaces.new), which would overwrite quorate's file at the next reboot`,
       })),
       [
-        `apply or revert that change in the web interface (Node, System, Network); on ${waiting.join(', ')}: "diff /etc/network/interfaces /etc/network/interfaces.new" shows it, and "rm /etc/network/interfaces.new" discards it`,
+        `apply or revert that change in the web interface (Node, System, Network); as root on ${waiting.join(', ')}: "diff /etc/network/interfaces /etc/network/interfaces.new" shows it, and "rm /etc/network/interfaces.new" discards it`,
       ],
     )
   }

@@ -61,7 +61,7 @@ function findConfirmedKey(keys: HostKeyComparison, fingerprint: string): Buffer 
     )
   }
   if (!includesSshPublicKey(revoked, key)) return key
-  const next = `generate new keys on ${host} (rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh) and pin those`
+  const next = `generate new keys as root on ${host} (rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh) and pin those`
   throw trustError('host-key-revoked', host, `the key ${fingerprint} of ${host} is revoked in known_hosts`, next)
 }
 

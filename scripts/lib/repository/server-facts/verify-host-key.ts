@@ -32,7 +32,7 @@ export async function verifyServerHostKey(
   const revoked = presented.find((key) => pinned.judge(key) === 'revoked')
   if (revoked !== undefined) {
     const what = `the host key ${sshKeyFingerprint(revoked)} of ${label} is revoked in ${file}`
-    const next = 'generate new keys on the server: rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh'
+    const next = 'generate new keys as root on the server: rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh'
     throw serverError('host-key-revoked', login, what, next)
   }
   const shown = sshKeyFingerprint(first)

@@ -92,7 +92,7 @@ function recoveryInstructions(
       labName === undefined
         ? `restore its backup; ha-manager set ${type}:${id} --state started`
         : `then run here: quorate restore ${labName} --apply`
-    return `HA starts it if possible; if its disks are lost, run on ${node}: ha-manager set ${type}:${id} --state disabled; mv /etc/pve/${to} /root/; ${then}`
+    return `HA starts it if possible; if its disks are lost, run as root on ${node}: ha-manager set ${type}:${id} --state disabled; mv /etc/pve/${to} /root/; ${then}`
   }
   if (backup === null) return 'its disks are lost, and no backup was found'
   if (labName !== undefined)

@@ -34,7 +34,7 @@ const backupDirectory = '/var/lib/quorate/adopted/'
  * never wrote ("foreign"). Records their content in the run's progress. With --only, files on other hosts are ignored.
  */
 export async function refuseOverwritingUnmanagedFiles(
-  run: Pick<DeploymentRun, 'progress' | 'secrets' | 'only' | 'adopt' | 'override' | 'session'>,
+  run: Pick<DeploymentRun, 'progress' | 'secrets' | 'only' | 'adopt' | 'override' | 'session' | 'outerCommand'>,
   input: UnmanagedCheckInput,
   kind: 'edited' | 'foreign',
 ): Promise<void> {
@@ -49,7 +49,7 @@ export async function refuseOverwritingUnmanagedFiles(
     unmanaged,
     unmanaged.flatMap((file) => describeOverwrittenSettings(input, file, labFiles)),
     unmanaged.some((file) => canPull(input, file, labFiles)),
-    await suggestUnblockedHosts(run, input, Object.values(blocking).flat()),
+    run.outerCommand === undefined ? await suggestUnblockedHosts(run, input, Object.values(blocking).flat()) : '',
   )
 }
 

@@ -1,0 +1,19 @@
+/** Runs whole command lines against simulated hosts, over their loopback ports. */
+import { sshConnectorAndClock, type HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import { runCli } from '../../../scripts/quorate.ts'
+import { plainCliHooks, recordingTerminal } from '../../tools/paper.ts'
+
+/** `line` has the words after "quorate". `printed` is standard output and standard error, in their order. */
+export async function runCommandLine(transport: HostConnectorAndClock, line: string) {
+  let printed = ''
+  const print = (text: string) => void (printed += text)
+  const original = { ...sshConnectorAndClock }
+  Object.assign(sshConnectorAndClock, { findJumpHosts: () => Promise.resolve([]) }, transport)
+  try {
+    const { terminal } = recordingTerminal({ out: print, note: print, columns: 120 })
+    const exit = await runCli(line.split(' '), terminal, plainCliHooks)
+    return { exit, printed }
+  } finally {
+    Object.assign(sshConnectorAndClock, original)
+  }
+}
