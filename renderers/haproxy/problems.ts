@@ -81,7 +81,10 @@ function checkHttpOnlyKeys(name: string, frontend: HaproxyFrontendDefinition): r
   return keys.map((key) => {
     const at = serviceLabPath('haproxy', 'frontends', name, key)
     const message = `"${key}" has no effect, because "${name}" uses tcp mode, in which HAProxy does not parse requests`
-    return { ...errorFinding('needs-http', at, message, `remove "mode: tcp" or "${key}:"`), onKey: true }
+    return {
+      ...errorFinding('needs-http', at, message, `remove "${key}:", or remove "mode: tcp" here and in its backends`),
+      onKey: true,
+    }
   })
 }
 

@@ -5,13 +5,14 @@ import { requireValidLabState } from '../keys/state.ts'
 import { buildSmallLab, listLabProblems } from './small-lab.ts'
 import { mistakesAndFixes } from './mistakes-and-fixes.ts'
 import { moreMistakesAndFixes } from './more-mistakes-and-fixes.ts'
+import { removalsAndFixes } from './removals-and-fixes.ts'
 
 /** The watchdog's warning comes with HA, and has tests of its own. */
 function check(...patches: readonly string[]) {
   return listLabProblems(buildSmallLab(...patches)).filter(({ rule }) => rule !== 'ha-arms-watchdog')
 }
 
-for (const [problem, lab, help, ...fixes] of [...mistakesAndFixes, ...moreMistakesAndFixes]) {
+for (const [problem, lab, help, ...fixes] of [...mistakesAndFixes, ...moreMistakesAndFixes, ...removalsAndFixes]) {
   test(`${problem}: ${help}`, () => {
     const found = check(...lab)
     assert.equal(
