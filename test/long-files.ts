@@ -2,6 +2,7 @@
 export const longFiles: readonly string[] = [
   'bench/bench',
   'deployment/advice-commands',
+  'deployment/advice-recovery',
   'deployment/ceph/deploy',
   'deployment/faults/accidents',
   'deployment/faults/every-message',

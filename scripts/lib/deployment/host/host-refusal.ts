@@ -38,7 +38,7 @@ export function createHostRefusedCallError(
     now: `the host script made no further changes (${refused.code})`,
     next: isFenced
       ? 'run "quorate status" to see which run holds the lock'
-      : 'fix the reported problem and deploy again',
+      : 'fix the reported problem and run the command again',
   }
   if (refused.code === 'slow' || refused.code === 'late') {
     const what = `${host} is too slow: ${refused.text} (${timeoutAdvice})`

@@ -110,7 +110,10 @@ export async function removeNooutAfterFailure(request: RollingUpdateRequest): Pr
   for (const host of listReachableCephMembers(request))
     await removeNooutFromNode(request, host).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
-      request.reportProgress(host, `the next run removes any noout that is still set: ${error.failure.what}`)
+      request.reportProgress(
+        host,
+        `noout may still be set, and the next run removes it or says how to: ${error.failure.what}`,
+      )
     })
 }
 

@@ -183,7 +183,7 @@ export async function requireCephDaemonsUp(
       what: `Ceph does not report ${missing.join(', ')} on ${host} as up after ${(daemonStartSeconds * timeoutFactor(request.target, host)) / 60} min${flag}`,
       where: host,
       now: 'no other node was interrupted',
-      next: `check "ceph status" and "journalctl -b -u 'ceph-*'" on ${host}, and run "quorate upkeep --apply" again; to give up a failed disk, first run "ceph osd out ID"; to continue without these daemons, add --accept-outage ${outages.join(' ')}; ${ifOnlyTooSlow}`,
+      next: `check "ceph status" and "journalctl -b -u 'ceph-*'" on ${host}, and run "quorate upkeep --apply" again; to give up a failed disk, first run "ceph osd out ID"; to continue without these daemons, although Ceph may then stop while another node is updated, add --accept-outage ${outages.join(' ')}; ${ifOnlyTooSlow}`,
     },
     4,
   )

@@ -14,7 +14,7 @@ export function buildNodeReplacementJsonOutput(
   deployment: ExitCode | null,
 ) {
   const { node, place, onlineNodes } = vacancy
-  const lost = guests.flatMap(({ id, fate }) => (fate.kind === 'lost' ? (labGuests.get(id) ?? []) : []))
+  const restorable = guests.flatMap(({ id, backup }) => (backup === null ? [] : (labGuests.get(id) ?? [])))
   return {
     format: 1,
     lab,
@@ -33,7 +33,7 @@ export function buildNodeReplacementJsonOutput(
       next: recoveryInstructions(guest, node, labGuests.get(guest.id)),
     })),
     silent: queryErrors,
-    ...(lost.length > 0 && { restore: lost }),
+    ...(restorable.length > 0 && { restore: restorable }),
   } as const
 }
 
@@ -94,7 +94,10 @@ function recoveryInstructions(
         : `then run here: quorate restore ${labName} --apply`
     return `HA starts it if possible; if its disks are lost, run as root on ${node}: ha-manager set ${type}:${id} --state disabled; mv /etc/pve/${to} /root/; ${then}`
   }
-  if (backup === null) return 'its disks are lost, and no backup was found'
+  if (backup === null) {
+    const options = labName === undefined ? '' : `; to see your options, run: quorate restore ${labName}`
+    return `its disks are lost, and no backup was found${options}`
+  }
   if (labName !== undefined)
     return `its disks are lost; to restore it from ${backup.volume}, run: quorate restore ${labName} --apply`
   const storage = fate.storage === null ? '' : ` --storage ${fate.storage}`
