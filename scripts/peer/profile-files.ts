@@ -17,7 +17,8 @@ export function writeProfileFiles(folder: string, profiles: readonly FilledProfi
   try {
     const existing = files.find(({ file }) => lstatSync(file, { throwIfNoEntry: false }) !== undefined)
     if (existing !== undefined) {
-      const [what, next] = [`${existing.file} already exists`, 'remove the old profiles, or choose another folder']
+      const what = `${existing.file} already exists`
+      const next = "choose another folder; an old profile may have the only copy of the device's private key"
       throw new FailureError({ code: 'folder-not-empty', what, where: '--out', now: 'no file was written', next }, 2)
     }
     mkdirSync(folder, { recursive: true, mode: 0o700 })

@@ -105,7 +105,7 @@ test('the branch that takes it back is named as far as it is there', () => {
     [true, true, false, false],
   )
   assert.match(words[1] ?? '', 'conflicts with later merges')
-  assert.match(words[2] ?? '', 'git revert 9e8d7c6')
+  assert.match(words[2] ?? '', 'git switch -c revert-9e8d7c600000 9e8d7c600000')
 })
 
 test.run()

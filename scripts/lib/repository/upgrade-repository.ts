@@ -130,7 +130,7 @@ async function requireCommitted(repoRoot: string, all: readonly string[]): Promi
       what: `the upgrade would overwrite uncommitted changes in ${first}${others}`,
       where: repoRoot,
       now: 'nothing was written',
-      next: 'commit first, so that you can review the upgrade with "git diff" and undo it with "git restore"',
+      next: 'commit first, so that you can review the upgrade with "git diff" and undo it with "git restore"; a file that git ignores needs "git add --force"',
     },
     2,
   )

@@ -95,6 +95,7 @@ export function createUntrustedHostKeyError(
     changed: `the host key of ${host} (${endpoint}) does not match the pinned key${presented}; either the host was reinstalled, or this is a man-in-the-middle attack`,
     revoked: `the host key of ${host} (${endpoint}) is revoked${presented}`,
   }[judgement]
+  const replace = judgement === 'changed' ? `; if you know why ${host} has new keys, add --replace ${host}` : ''
   return new UntrustedSshHostKeyError(
     {
       code: hostKeyCodes[judgement],
@@ -103,7 +104,7 @@ export function createUntrustedHostKeyError(
       // wrong, the error names the host, which stops further attempts.
       where: key === null ? endpoint : host,
       now: 'nothing was sent to this host',
-      next: `compare the fingerprint with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the host's console, then pin it: quorate trust ${host}=SHA256:…`,
+      next: `compare the fingerprint with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the host's console, then pin it: quorate trust ${host}=SHA256:…${replace}`,
     },
     4,
     key === null ? undefined : { host },

@@ -31,10 +31,22 @@ export function revertCommitInstructionsMarkdown(
       ]
     case 'refused':
       return [
-        `Revert: run ${markdownCodeSpan(`git revert ${commit.slice(0, 7)}`)} yourself; quorate could not push a revert branch`,
+        `Revert: quorate could not push a revert branch; create one with ${markdownCodeSpan(createRevertBranchCommand(commit))}, then push and merge it`,
       ]
     case 'none':
     case null:
       return []
   }
+}
+
+/** "git revert" is not enough, because it refuses a merge commit and undoes only the last of several commits. */
+function createRevertBranchCommand(commit: string): string {
+  const short = commit.slice(0, 12)
+  return [
+    'git fetch origin',
+    `git switch -c revert-${short} ${short}`,
+    'git fetch origin refs/quorate/deployed',
+    'git restore -SW -s FETCH_HEAD -- :/ ":/!.github"',
+    `git commit -m "Revert ${short}"`,
+  ].join(' && ')
 }

@@ -36,7 +36,7 @@ export async function refuseSshKeyLockout(session: Session, target: LabRendering
     'ssh-lockout',
     `quorate would lose SSH access to ${names}, because this change removes its key from ${first.path}, the only file that has it`,
     lost.map(({ host, path }) => `${host}:${path}`).join(', '),
-    'keep that key in the lab; to replace it, add the new key, deploy, deploy again with "--identity NEW-KEY", and then remove the old key',
+    'keep that key in the lab; to replace it, add the new key and deploy, then remove the old key and deploy with "--identity NEW-KEY"',
   )
 }
 
