@@ -4,7 +4,7 @@ import { findBackupInterval } from '../../shared/model/backup-interval.ts'
 import type { OrderedGuest } from '../../shared/model/ordered-guest.ts'
 import { maxBackupAgeHours } from '../health-and-rescue.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { findGuestDependencies, listHostIps, type GuestDependencies } from './guest-dependencies.ts'
+import { findGuestDependencies, listHostIps } from './guest-dependencies.ts'
 import { selectGuestsByNameOrTag } from './select-guests.ts'
 
 /** Routers come first, then DNS servers, storage servers and the rest by name. Each follows the guests that it needs. */
@@ -15,6 +15,7 @@ export function orderGuests(lab: Lab): readonly OrderedGuest[] {
     runsProxmox(lab.hosts[guest.node]),
   )
   const byName = new Map(guests.map((host) => [host.name, host]))
+  const roles = findNetworkRoles(lab, guests)
   const ordered = new Map<string, OrderedGuest>()
   const visit = (name: string): readonly string[] => {
     const host = byName.get(name)
@@ -32,27 +33,24 @@ export function orderGuests(lab: Lab): readonly OrderedGuest[] {
       addresses: listHostIps(host),
       ...(after.length > 0 && { after }),
       ...(serves.length > 0 && { serves }),
+      ...(roles.has(name) && { role: roles.get(name)! }),
       ...(interval !== undefined &&
         storage !== undefined && { backup: { storage, maxAgeHours: maxBackupAgeHours[interval] } }),
     })
     return [...after, name]
   }
-  for (const name of [...listInfrastructure(lab, guests, servers), ...byName.keys()]) visit(name)
+  for (const name of [...roles.keys(), ...servers.values(), ...byName.keys()]) visit(name)
   return [...ordered.values()]
 }
 
-function listInfrastructure(
-  lab: Lab,
-  guests: readonly Host[],
-  servers: GuestDependencies['servers'],
-): readonly string[] {
+function findNetworkRoles(lab: Lab, guests: readonly Host[]): ReadonlyMap<string, 'router' | 'dns'> {
   const withAddress = (addresses: ReadonlySet<string>) =>
     guests.filter((host) => listHostIps(host).some((ip) => addresses.has(ip))).map(({ name }) => name)
   const attachments = Object.values(lab.hosts).flatMap(({ addresses }) => Object.values(addresses))
-  return [
-    ...withAddress(new Set(attachments.flatMap(({ gateways }) => gateways))),
+  const routers = withAddress(new Set(attachments.flatMap(({ gateways }) => gateways)))
+  const dnsServers = [
     ...Object.keys(serviceDefinition<{ readonly servers?: object }>(lab, 'dnsmasq')?.servers ?? {}),
     ...withAddress(new Set(serviceDefinition<{ readonly servers?: readonly string[] }>(lab, 'resolver')?.servers)),
-    ...servers.values(),
   ]
+  return new Map([...routers, ...dnsServers].map((name) => [name, routers.includes(name) ? 'router' : 'dns']))
 }

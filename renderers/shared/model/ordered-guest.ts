@@ -10,6 +10,8 @@ export interface OrderedGuest {
   readonly after?: readonly string[]
   /** The IDs of the storages that it serves. Absent if there are none. */
   readonly serves?: readonly string[]
+  /** Set if hosts of the lab use it as their gateway or name server. */
+  readonly role?: 'router' | 'dns'
   /** Absent if no job of the lab backs it up. A backup older than `maxAgeHours` is overdue. */
   readonly backup?: { readonly storage: string; readonly maxAgeHours: number }
 }
