@@ -16,8 +16,10 @@ import { selectGuestsByNameOrTag } from './select-guests.ts'
 export interface GuestDependencies {
   /** The guests that each guest needs directly. A dependency that would close a cycle is left out. */
   readonly needs: ReadonlyMap<string, readonly string[]>
-  /** The guest that serves each storage, by storage ID. */
+  /** The guest or node that serves each storage, by storage ID. */
   readonly servers: ReadonlyMap<string, string>
+  /** For each guest, the storages that it uses and another host of the lab serves, with their servers. */
+  readonly uses: ReadonlyMap<string, Readonly<Record<string, string>>>
   readonly findings: readonly Finding[]
 }
 
@@ -54,10 +56,13 @@ export function findGuestDependencies(lab: Lab): GuestDependencies {
           ),
         )
     }
-  const servers = findStorageServers(lab, guests)
+  const servers = findStorageServers(lab)
+  const uses = new Map<string, Readonly<Record<string, string>>>()
   for (const { host, storage } of servers.size === 0 ? [] : listStorageUses(lab)) {
     const server = servers.get(storage)
-    const cycle = server === undefined ? null : addDependency(host.name, server)
+    if (server === undefined) continue
+    if (server !== host.name) uses.set(host.name, { ...uses.get(host.name), [storage]: server })
+    const cycle = needs.has(server) ? addDependency(host.name, server) : null
     if (cycle === null) continue
     const message = `${host.name} uses the storage "${storage}", which ${server} serves, so these guests wait for each other: ${cycle}`
     findings.push(
@@ -69,23 +74,23 @@ export function findGuestDependencies(lab: Lab): GuestDependencies {
       ),
     )
   }
-  return { needs, servers, findings }
+  return { needs, servers, uses, findings }
 }
 
 export function listHostIps({ addresses }: Host): readonly string[] {
   return Object.values(addresses).flatMap((attachment) => attachment.addresses.map(({ ip }) => ip))
 }
 
-function findStorageServers(lab: Lab, guests: readonly Host[]): ReadonlyMap<string, string> {
+function findStorageServers(lab: Lab): ReadonlyMap<string, string> {
   const storages = Object.entries(serviceDefinition<ProxmoxService>(lab, 'proxmox')?.storage ?? {})
   return new Map(
     storages.flatMap(([id, { nfs, cifs, pbs }]) => {
       const server = (nfs ?? cifs ?? pbs)?.server.toLowerCase()
       if (server === undefined) return []
-      const guest = guests.find((host) =>
+      const found = Object.values(lab.hosts).find((host) =>
         [host.name, `${host.name}.${lab.domain}`, ...listHostIps(host)].includes(server),
       )
-      return guest === undefined ? [] : [[id, guest.name] as const]
+      return found === undefined ? [] : [[id, found.name] as const]
     }),
   )
 }

@@ -10,6 +10,11 @@ export interface OrderedGuest {
   readonly after?: readonly string[]
   /** The IDs of the storages that it serves. Absent if there are none. */
   readonly serves?: readonly string[]
+  /**
+   * By storage ID, the guest or node that serves a storage of its disks, CD-ROMs or bind mounts. Absent if no other host
+   * of the lab does.
+   */
+  readonly uses?: Readonly<Record<string, string>>
   /** Set if hosts of the lab use it as their gateway or name server. */
   readonly role?: 'router' | 'dns'
   /** Absent if no job of the lab backs it up. A backup older than `maxAgeHours` is overdue. */

@@ -24,6 +24,11 @@ export const table: GuardTable = {
     ['text', 'deployment/ceph/gate', 'garbage in any part of the report'],
     ['number', 'deployment/ceph/gate', 'the state of an OSD is missing'],
   ],
+  'proxmox-guests/dependants.ts': [
+    ['listRunningDependants', 'deployment/proxmox-guests/dependants', 'no guest is listed while one is locked'],
+    ['stopDependants', 'deployment/proxmox-guests/dependants', 'a guest that does not shut down'],
+    ['startDependants: dependant-not-started', 'deployment/proxmox-guests/dependants', 'a guest whose storage stays offline'],
+  ],
   'ceph/step-guard.ts': [
     ['createCephStepGuard', 'deployment/ceph/deploy', 'a step is refused if Ceph has broken'],
   ],

@@ -3,8 +3,9 @@
  * dependency model as rollout steps.
  */
 import { type Group, type Id, type GroupMember, type PerHost } from '../../../../renderers/renderer.ts'
+import type { RenderedGroup } from '../../bundle/list-groups.ts'
 import { labelExternalGroup, type ExternalGroupLabel } from '../external-groups.ts'
-import { indexIdsLostWithEachHost, createOutagePropagationModel } from './interruption.ts'
+import { extractHostFromMemberId, indexIdsLostWithEachHost, createOutagePropagationModel } from './interruption.ts'
 
 export interface HostDowntimeImpact {
   /** Sorted. */
@@ -24,10 +25,11 @@ export interface HostDowntimeImpact {
 
 /**
  * `nodes` maps each guest to its current node, and `lost` lists hosts that are already down. A node's guests count as
- * down with it, because even those that migrate may have to restart.
+ * down with it, because even those that migrate may have to restart. So do the guests that use a storage which one
+ * of these hosts serves.
  */
 export function createHostDowntimeModel(
-  groups: readonly Group[],
+  groups: readonly RenderedGroup[],
   nodes: PerHost<string>,
   lost: readonly string[],
 ): (host: string) => HostDowntimeImpact {
@@ -35,10 +37,14 @@ export function createHostDowntimeModel(
     group.members.map((member) => (group.id === `guest@${member.host}` ? relocateMember(member, nodes) : member)),
   )
   const [interruption, losses] = [createOutagePropagationModel(members), indexIdsLostWithEachHost(members)]
-  const hostIds = (host: string) =>
-    [host, ...Object.keys(nodes).filter((guest) => nodes[guest] === host)].flatMap((name) => [
-      ...(losses.get(name) ?? []),
-    ])
+  const clients = groups.filter(({ storageServers }) => storageServers !== undefined)
+  const hostIds = (host: string) => {
+    const hosts = new Set([host, ...Object.keys(nodes).filter((guest) => nodes[guest] === host)])
+    for (const server of hosts)
+      for (const { id, storageServers = [] } of clients)
+        if (storageServers.includes(server)) hosts.add(extractHostFromMemberId(id))
+    return [...hosts].flatMap((name) => [...(losses.get(name) ?? [])])
+  }
   const alreadyDown = interruption(lost.flatMap(hostIds))
   return (host) => {
     const [down, touched] = [interruption([...alreadyDown, ...hostIds(host)]), interruption(hostIds(host), 'doubtful')]

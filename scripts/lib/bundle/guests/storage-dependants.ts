@@ -1,0 +1,26 @@
+import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import type { LabRendering } from '../rendering.ts'
+
+/**
+ * Returns the guests that lose a storage while one of `hosts` is down, directly or through another storage server, in
+ * the order in which they start. `after` does not count, because a guest survives the restart of a service.
+ */
+export function findStorageDependants(
+  { guestOrder = [] }: Pick<LabRendering, 'guestOrder'>,
+  hosts: readonly string[],
+): readonly OrderedGuest[] {
+  const clients = hosts.length === 0 ? [] : guestOrder.filter(({ uses }) => uses !== undefined)
+  if (clients.length === 0) return []
+  const serving = new Set(clients.flatMap(({ uses = {} }) => Object.values(uses)))
+  const found = new Set<string>()
+  for (const host of hosts) {
+    const servers = new Set([host])
+    for (const server of servers)
+      for (const { name, uses = {} } of serving.has(server) ? clients : [])
+        if (name !== host && Object.values(uses).includes(server)) {
+          servers.add(name)
+          found.add(name)
+        }
+  }
+  return clients.filter(({ name }) => found.has(name))
+}

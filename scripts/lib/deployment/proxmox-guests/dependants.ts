@@ -1,0 +1,211 @@
+/**
+ * Shuts down the guests that use a host's storage, and starts them again. The caller records the list on the hosts
+ * before it stops them. Stopping and starting can both be repeated with the same list.
+ */
+import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { FailureError } from '../../failure.ts'
+import type { Clock } from '../clock.ts'
+import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
+import { truncateOutput } from '../host/truncate-output.ts'
+import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
+import {
+  findClusterGuestByVmid,
+  listClusterGuests,
+  queryNewestGuestTask,
+  type PveClusterGuestSummary,
+} from '../proxmox/guests.ts'
+import { listNodeStorages } from '../proxmox/storages.ts'
+import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
+
+/** Plain data, which can be stored as JSON. */
+export interface Dependant {
+  readonly name: string
+  readonly vmid: number
+  /** The storages that must be active before it starts. */
+  readonly storages: readonly string[]
+  /** Whether HA managed it before it was stopped. */
+  readonly isHa: boolean
+}
+
+export interface DependantTools {
+  readonly commands: HostCommandRunner
+  readonly clock: Clock
+  readonly reportProgress: (host: string, detail: string) => void
+}
+
+interface StartOptions {
+  /** How long to wait for a storage, before the timeout factor. */
+  readonly storageSeconds?: number
+  readonly onStarted?: (dependant: Dependant) => Promise<void>
+}
+
+const waitSeconds = { idle: 600, ha: 120, storage: 600 }
+
+/**
+ * Lists the running dependants of `hosts`, which are guests or nodes, in the order in which they start. Waits until
+ * none is being backed up or migrated. `node` is any node of the cluster. Guests on `absentNodes` are left out.
+ */
+export async function listRunningDependants(
+  tools: DependantTools,
+  node: string,
+  lab: Pick<LabRendering, 'guestOrder'>,
+  hosts: readonly string[],
+  absentNodes: readonly string[] = [],
+): Promise<readonly Dependant[]> {
+  const wanted = findStorageDependants(lab, hosts)
+  if (wanted.length === 0) return []
+  const running: Dependant[] = []
+  const blocker = await wait(tools, waitSeconds.idle, `the guests that depend on ${hosts.join(', ')}`, async () => {
+    const guests = await listClusterGuests(tools.commands, node)
+    running.length = 0
+    for (const { name, vmid, uses = {} } of wanted) {
+      const guest = guests.find((each) => each.vmid === vmid)
+      if (guest === undefined || absentNodes.includes(guest.node)) continue
+      const isRunning = await isGuestRunning(tools, guest)
+      const activity = describeActivity(guest, isRunning)
+      if (activity !== null) return `${name} ${activity}`
+      if (isRunning) running.push({ name, vmid, storages: Object.keys(uses), isHa: guest.ha !== '' })
+    }
+    return null
+  })
+  if (blocker === null) return running
+  const what = `the guests that depend on ${hosts.join(', ')} cannot be shut down: ${blocker}`
+  const next = 'wait until that has ended, or fix it, and run again'
+  throw new FailureError({ code: 'dependant-not-stopped', what, where: node, now: 'no guest was shut down', next }, 3)
+}
+
+/** Stops them in reverse order, never by force. HA ignores them meanwhile, because it kills a VM that is slow to stop. */
+export async function stopDependants(
+  tools: DependantTools,
+  node: string,
+  dependants: readonly Dependant[],
+): Promise<void> {
+  for (const dependant of dependants.toReversed()) {
+    const problem = await stopDependant(tools, node, dependant)
+    if (problem === null) continue
+    const { name } = dependant
+    throw new FailureError(
+      {
+        code: 'dependant-not-stopped',
+        what: `${name} did not shut down: ${problem}`,
+        where: name,
+        now: `${name} was not stopped by force, and the server of its storage was not restarted`,
+        next: `shut down ${name} yourself, run again, and start it afterwards`,
+      },
+      3,
+    )
+  }
+}
+
+/** Starts each once its storages are active, and returns it to HA. A guest that fails does not hold up the others. */
+export async function startDependants(
+  tools: DependantTools,
+  node: string,
+  dependants: readonly Dependant[],
+  { storageSeconds = waitSeconds.storage, onStarted }: StartOptions = {},
+): Promise<void> {
+  const problems = new Map<string, string>()
+  for (const dependant of dependants) {
+    const seconds = problems.size === 0 ? storageSeconds : Math.min(storageSeconds, 60)
+    const problem = await startDependant(tools, node, dependant, seconds).catch((error: unknown) => {
+      if (!(error instanceof FailureError) || error.exit === 5) throw error
+      return error.failure.what
+    })
+    if (problem === null) await onStarted?.(dependant)
+    else problems.set(dependant.name, problem)
+  }
+  if (problems.size === 0) return
+  const names = [...problems.keys()].join(', ')
+  const ignored = dependants.filter(({ name, isHa }) => isHa && problems.has(name)).map(({ name }) => name)
+  throw new FailureError(
+    {
+      code: 'dependant-not-started',
+      what: [...problems].map(([name, problem]) => `${name} was not started again: ${problem}`).join('; '),
+      where: names,
+      now: `still shut down: ${names}${ignored.length === 0 ? '' : `; HA ignores ${ignored.join(', ')}`}`,
+      next: `fix that and run again, which starts ${names}; ${ifOnlyTooSlow}`,
+    },
+    4,
+  )
+}
+
+async function stopDependant(tools: DependantTools, node: string, dependant: Dependant): Promise<string | null> {
+  const { commands } = tools
+  const { name, vmid, isHa } = dependant
+  let guest = await findClusterGuestByVmid(commands, node, vmid)
+  if (guest === undefined) return null
+  if (isHa) {
+    await runCommand(tools, node, ['ha-manager', 'set', haResourceId(guest), '--state', 'ignored'])
+    const blocker = await wait(tools, waitSeconds.ha, `HA to release ${name}`, async () => {
+      guest = (await findClusterGuestByVmid(commands, node, vmid)) ?? guest
+      return guest?.ha === '' ? null : 'HA has not released it'
+    })
+    if (blocker !== null) return blocker
+  }
+  if (!(await isGuestRunning(tools, guest))) return null
+  tools.reportProgress(name, 'shutting down, because its storage is about to be unavailable')
+  // stopall uses the guest's own shutdown timeout, and exits with 0 even if the guest keeps running.
+  const options = ['--force-stop', '0', '--vms', String(vmid)]
+  await runCommand(tools, guest.node, ['pvesh', 'create', `/nodes/${guest.node}/stopall`, ...options])
+  if (!(await isGuestRunning(tools, guest))) return null
+  return truncateOutput((await queryNewestGuestTask(commands, guest))?.error ?? 'it is still running', 200)
+}
+
+async function startDependant(
+  tools: DependantTools,
+  node: string,
+  { name, vmid, storages, isHa }: Dependant,
+  storageSeconds: number,
+): Promise<string | null> {
+  const guest = await findClusterGuestByVmid(tools.commands, node, vmid)
+  if (guest === undefined) return null
+  if (!(await isGuestRunning(tools, guest))) {
+    const blocker = await wait(tools, storageSeconds, `the storage of ${name}`, async () => {
+      const found = await listNodeStorages(tools.commands, guest.node)
+      const offline = found.find(({ id, isActive }) => storages.includes(id) && !isActive)
+      return offline === undefined ? null : `the storage "${offline.id}" is not active on ${guest.node}`
+    })
+    if (blocker !== null) return blocker
+    tools.reportProgress(name, `starting on ${guest.node}`)
+    const tool = guest.type === 'lxc' ? 'pct' : 'qm'
+    await runCommand(tools, guest.node, [tool, 'start', String(vmid)])
+  }
+  if (isHa) await runCommand(tools, node, ['ha-manager', 'set', haResourceId(guest), '--state', 'started'])
+  return null
+}
+
+/** Asks the guest's node, because the status in the cluster's list can be ten seconds old. */
+export async function isGuestRunning(
+  { commands }: Pick<DependantTools, 'commands'>,
+  { node, type, vmid }: PveClusterGuestSummary,
+): Promise<boolean> {
+  const tool = type === 'lxc' ? 'pct' : 'qm'
+  const result = await commands.query(node, [tool, 'status', String(vmid)])
+  return !requireCommandSuccess(node, `reading the status of guest ${vmid}`, result).includes('stopped')
+}
+
+/** HA may be about to start a stopped guest, unless that is its requested state. */
+function describeActivity({ lock, ha }: PveClusterGuestSummary, isRunning: boolean): string | null {
+  if (isRunning && lock !== '') return `is locked (${lock})`
+  const settled = isRunning ? ['', 'started'] : ['', 'stopped', 'disabled', 'error']
+  return settled.includes(ha) ? null : `is ${isRunning ? 'running' : 'stopped'}, with the HA state "${ha}"`
+}
+
+function haResourceId({ type, vmid }: PveClusterGuestSummary): string {
+  return `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`
+}
+
+async function runCommand({ commands }: DependantTools, node: string, argv: readonly string[]): Promise<void> {
+  requireCommandSuccess(node, argv.join(' '), await commands.run(node, argv))
+}
+
+function wait(
+  { commands, clock }: DependantTools,
+  seconds: number,
+  awaited: string,
+  findBlocker: () => Promise<string | null>,
+): Promise<string | null> {
+  return pollUntilNoBlockerRemains(clock, seconds * timeoutFactor(commands), findBlocker, awaited)
+}
