@@ -7,10 +7,6 @@ import { renderers } from '../../../renderers/index.ts'
 import { parsePveSections } from '../../../renderers/shared/formats/parse-pve-sections.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
-import { holdHaFiles } from '../../../scripts/lib/deployment/proxmox-cluster/major-upgrade-hold.ts'
-import { inspectHostsConcurrently } from '../../../scripts/lib/deployment/state/survey.ts'
-import { openMultiHostSshSession } from '../../../scripts/lib/deployment/host/session.ts'
-import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/deployment/ssh/routes.ts'
 import { withFailingProbe } from '../labs/failing-parts.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -46,9 +42,9 @@ function install(node: string, release: string) {
   writeFileSync(path, `sub package {\n    return 'pve-manager';\n}\n\nsub release {\n    return '${release}';\n}\n`)
 }
 
-async function assertHeld(lab: LabRendering, reason: RegExp, apply = false) {
+async function assertHeld(lab: LabRendering, reason: RegExp) {
   const before = readHaFiles()
-  const { exit, failure, warnings = [] } = await bench.deploy(lab, { apply })
+  const { exit, failure, warnings = [] } = await bench.deploy(lab)
   assert.equal([exit, readHaFiles()], [0, before], JSON.stringify(failure))
   assert.match(warnings.join('\n'), reason)
   const { drift, pending } = await queryStatus(lab)
@@ -72,17 +68,17 @@ test('a lab that says 9 too early leaves the groups in place', () =>
   assertHeld(labOf(9), /run Proxmox VE 8 and the lab says 9/))
 
 test('a node that is down may have been upgraded, which matters only if HA files would change', async () => {
-  const session = openMultiHostSshSession(bench.connect, mergeOldAndNewSshRoutes(labOf(8), {}), '-', bench.lab.clock)
-  const { facts } = await inspectHostsConcurrently(session, labOf(8), ['pve1']).finally(() => session.close())
-  assert.match(holdHaFiles(labOf(8, edited), facts, ['pve2']).reasons.get('pve1') ?? '', 'pve2 may run another version')
-  assert.is(holdHaFiles(labOf(8), facts, ['pve2']).reasons.size, 0)
-  assert.is(holdHaFiles(labOf(8, edited), facts).reasons.size, 0)
+  const before = readHaFiles()
+  const { exit, failure, warnings } = await bench.deploy(labOf(8, edited), { without: ['pve2'] })
+  assert.equal([exit, readHaFiles()], [0, before], JSON.stringify(failure))
+  assert.match(warnings?.join() ?? '', 'pve2 may run another version')
+  assert.is((await bench.deploy(labOf(8), { without: ['pve2'], apply: false })).warnings, undefined)
 })
 
 test('with mixed versions, everything except HA is deployed, whatever the lab says', async () => {
   install('pve2', '9.0')
   await assertHeld(labOf(8, edited), /version 8 on pve1 and at 9 on pve2/)
-  await assertHeld(labOf(9, edited, 'fr'), /version 8 on pve1 and at 9 on pve2/, true)
+  await assertHeld(labOf(9, edited, 'fr'), /version 8 on pve1 and at 9 on pve2/)
   assert.match(read('datacenter.cfg') ?? '', 'keyboard: fr')
 })
 
@@ -103,7 +99,7 @@ test('the conversion is not drift, and a lab that still says 8 does not bring th
   rmSync(pathOf('ha/groups.cfg'))
   writeFileSync(pathOf('ha/rules.cfg'), convertedRules)
   writeFileSync(pathOf('ha/resources.cfg'), convertedResources)
-  await assertHeld(labOf(8), /set "version: 9"/, true)
+  await assertHeld(labOf(8), /set "version: 9"/)
   const { drift, pending } = await queryStatus(labOf(9))
   assert.equal(drift, [])
   assert.match(pending.join(), 'to take them over')
