@@ -13,6 +13,7 @@ import { interfaces } from './interfaces/index.ts'
 import { k3s } from './k3s/index.ts'
 import { keepalived } from './keepalived/index.ts'
 import { notify } from './notify/index.ts'
+import { power } from './power/index.ts'
 import { prometheus } from './prometheus/index.ts'
 import { proxmox } from './proxmox/index.ts'
 import type { Renderer } from './renderer.ts'
@@ -40,6 +41,7 @@ export const renderers: readonly Renderer[] = [
   k3s,
   keepalived,
   notify,
+  power,
   prometheus,
   proxmox,
   resolver,

@@ -12,7 +12,6 @@ import {
   type Renderer,
 } from '../renderer.ts'
 import { describeProxmoxChangeImpact } from './effects/effects.ts'
-import { describePveVersionChange } from './effects/version-effects.ts'
 import {
   suggestGuestBackupImprovements,
   validateBackupEncryptionKeys,
@@ -87,10 +86,7 @@ export const proxmox: Renderer<ProxmoxSettings> = {
     refuseRenamingRealmUsers(before, after) ??
     guestConfigRolloutStrategy(before, after, live),
   rollback: guestConfigRollbackScope,
-  effects: (before, after) => [
-    ...describePveVersionChange(before, after),
-    ...describeProxmoxChangeImpact(before, after),
-  ],
+  effects: describeProxmoxChangeImpact,
   secretProblems: validateBackupEncryptionKeys,
   failover: haFailoverPolicy,
   diskGroups: listCephGroupsByGuest,

@@ -44,6 +44,7 @@ const deploymentFolders = [
   'proxmox-recovery',
   'upkeep',
   'proxmox-migration',
+  'power',
   'operation-kinds',
 ]
 
@@ -75,6 +76,7 @@ const rendererApiFiles = [
   'renderers/shared/templates/template.ts',
   'renderers/shared/model/findings.ts',
   'renderers/shared/model/notify-targets.ts',
+  'renderers/shared/model/power-program.ts',
   'renderers/shared/boot/essential-units.ts',
   'renderers/shared/boot/kernel-command-line.ts',
   'renderers/shared/boot/systemctl-calls.ts',

@@ -60,3 +60,4 @@ services/keepalived.yaml:
       options: { g1: [notify /usr/local/bin/told] }
       priorities: { g2: 240 }
 services/dnsmasq.yaml: { servers: { g2: { interface: ens19 } } }
+services/power.yaml: { switchOn: { nodes: IPMI }, waitForNodes: 1h, rearmHa: false }

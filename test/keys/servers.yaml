@@ -121,3 +121,4 @@ services/zerotier.yaml:
   hosts: [nodes]
   users: { anna: [87c29dbef6] }
   access: { desk: { users: [anna], network: services, hosts: [desks], tcp: [3389] } }
+services/power.yaml: { switchOn: { nodes: The power button }, waitForNodes: 5m, rearmHa: true }

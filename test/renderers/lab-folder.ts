@@ -19,6 +19,7 @@ export const labFolders = {
   certified: 'test/labs/certified',
   tunnel: 'test/labs/tunnel',
   remote: 'test/labs/remote',
+  powered: 'test/labs/powered',
 } as const
 
 /** Loads a lab from this repository. Throws with the lab's problems if it has an error. */

@@ -4,6 +4,7 @@
  */
 import type { Flow } from './flow.ts'
 import type { GuestCreateOptions, SubOptions } from './guest-create-options.ts'
+import type { OrderedGuest } from './ordered-guest.ts'
 
 export type { GuestCreateOptions }
 
@@ -70,6 +71,8 @@ export interface Lab {
   readonly asFound?: Readonly<Record<string, string>>
   /** The flows that the lab's services declare. Not yet set while the lab is being validated. */
   readonly flows?: readonly Flow[]
+  /** Like `flows`, but set only if one of the lab's services has `needsGuestOrder`. */
+  readonly guestOrder?: readonly OrderedGuest[]
 }
 
 /** The update policy from lab.yaml. */

@@ -3,12 +3,15 @@
  * cannot provide it.
  */
 const noBootLoader = 'the nodes have no kernel and no boot loader'
+const inDowntimeStory = 'only the shutdown program uses it, which downtime.test.ts runs on real nodes'
 
 export const callsNotCovered: Readonly<Record<string, string>> = {
   'proxmox-boot-tool kernel pin': noBootLoader,
   'proxmox-boot-tool kernel unpin': noBootLoader,
   'proxmox-boot-tool refresh': noBootLoader,
   'pvesh get /cluster/ha/groups': 'only Proxmox VE 8 answers it',
+  'lxc-stop': inDowntimeStory,
+  'pvesr run': inDowntimeStory,
 }
 
 export const filesNotCovered: Readonly<Record<string, string>> = {
@@ -19,6 +22,7 @@ export const filesNotCovered: Readonly<Record<string, string>> = {
   'priv/ceph/*': 'ceph-storage.test.ts compares the key files with those of Proxmox VE',
   'priv/ceph/*.*': 'ceph-storage.test.ts compares the key files with those of Proxmox VE',
   'ha/groups.cfg': 'only Proxmox VE 8 writes it',
+  'ha/crm_commands': inDowntimeStory,
   'priv/known_hosts': 'only Proxmox VE before 8.2 writes it',
   'sdn/fabrics.cfg': 'the nodes have no SDN',
 }

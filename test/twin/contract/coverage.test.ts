@@ -149,7 +149,7 @@ const planted: readonly (readonly [path: string, text: string])[] = [
   ['a.ts', "await queryPveApi(commands, node, '/cluster/resources', '--full', '1')"],
   ['a.ts', "const program = 'pveum'"],
   ['a.py', 'api(f"/nodes/{NODE}/syslog")'],
-  ['a.service.njk', 'ExecStart=/usr/bin/pvesr run'],
+  ['a.service.njk', 'ExecStart=/usr/bin/pvesr disable'],
 ]
 
 for (const [path, text] of planted)

@@ -84,6 +84,7 @@ options:
     ],
     change: [['services/keepalived.yaml', 'n2: 200', 'n2: 190']],
   },
+  power: serviceCase('power', 'switchOn: { nodes: IPMI }\nwaitForNodes: 5m\n', '5m', '6m'),
   prometheus: serviceCase(
     'prometheus',
     'network: cluster\nservers: [n1]\nexporters: [n1]\nretention: 15d\n',

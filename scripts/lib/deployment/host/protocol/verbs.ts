@@ -169,8 +169,6 @@ const hostStatus = {
     move: jobState,
   }),
   replaced: repeatedRecord({ path: nonEmptyField }),
-  'major-version': optionalRecord({ number: integerField }),
-  'ha-groups': flag,
   'pve-firewall': flag,
   ceph: optionalRecord({ networks: base64TextField }),
   'ceph-daemon': repeatedRecord({ name: nonEmptyField }),
@@ -191,7 +189,6 @@ const hostStatus = {
   guest: guests,
   recovery: repeatedRecord({ vmid: integerField, node: nullableField(nonEmptyField), json: nonEmptyField }),
   relocation: repeatedRecord({ vmid: integerField, kind: nonEmptyField, names: commaListField(anyTextField) }),
-  'newer-repository': flag,
   'other-repository': repeatedRecord({ path: nonEmptyField }),
 }
 

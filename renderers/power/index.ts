@@ -1,0 +1,58 @@
+/** Prepares the nodes for `quorate shutdown`. The program that they run is in shared/power/. */
+import {
+  filesAndUnitsRollback,
+  keyErrorFinding,
+  listNodes,
+  selectHosts,
+  serviceDefinition,
+  serviceLabPath,
+  warningFinding,
+  type Finding,
+  type Lab,
+  type Renderer,
+} from '../renderer.ts'
+import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { findSwitchOnText } from '../shared/model/power-program.ts'
+import { renderPowerParts } from '../shared/power/power-parts.ts'
+import { powerSettingsByHost, type PowerSettings } from '../shared/power/power-settings.ts'
+import schema from './schema.json' with { type: 'json' }
+import type { PowerService } from './schema.ts'
+
+export const power: Renderer<PowerSettings> = {
+  service: 'power',
+  version: 1,
+  schema,
+  needsGuestOrder: true,
+  problems: validateSwitchOn,
+  settings: (lab) => (serviceDefinition(lab, 'power') === null ? {} : powerSettingsByHost(lab)),
+  parts: (_node, settings) => renderPowerParts('power', settings),
+  groups: () => [],
+  transition: () => ({ kind: 'rolling' }),
+  rollback: filesAndUnitsRollback,
+}
+
+function validateSwitchOn(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<PowerService>(lab, 'power')
+  if (service === null) return []
+  const names = listNodes(lab).map(({ name }) => name)
+  const unknown = Object.keys(service.switchOn)
+    .filter((key) => !selectHosts(lab, [key]).some(({ kind }) => kind === 'node'))
+    .map((key) =>
+      keyErrorFinding(
+        'unknown-host',
+        serviceLabPath('power', 'switchOn', key),
+        `"${key}" is not a node or a group of nodes`,
+        formatDidYouMeanHelp(key, [...names, 'nodes'], 'node'),
+      ),
+    )
+  const unlisted = names.filter((name) => findSwitchOnText(lab, name) === undefined)
+  if (unknown.length > 0 || unlisted.length === 0) return unknown
+  return [
+    warningFinding(
+      'no-switch-on',
+      serviceLabPath('power', 'switchOn'),
+      `"quorate shutdown" will refuse, because nothing says how to switch on ${unlisted.join(', ')}`,
+      `add an entry for ${unlisted.length === 1 ? 'that node' : 'each of these nodes'}, or one for "nodes"`,
+    ),
+  ]
+}

@@ -1,0 +1,64 @@
+/** What the program in program/ needs to know about the lab. It reads these settings from settings.json. */
+import { isHostSelected, listNodes, runsProxmox, serviceDefinition, type Lab, type PerHost } from '../model/lab.ts'
+import { estimateShutdownSeconds, findGuestTier } from './shutdown-time.ts'
+
+export type PowerSettings = {
+  readonly node: string
+  readonly nodes: PerHost<{ readonly address: string; readonly runsProxmox: boolean }>
+  /** Only those that do not simply follow Proxmox VE's order, each after the guests that it needs. */
+  readonly guests: readonly { readonly vmid: number; readonly tier: number; readonly needs: readonly number[] }[]
+  /** How long a startup waits for missing nodes. */
+  readonly waitSeconds: number
+  /** The time limit of quorate-startup.service. */
+  readonly startupSeconds: number
+  /** Whether a startup arms HA although a node is missing. */
+  readonly rearmHa: boolean
+  /** `host` is the node that cuts the power, and null for an external NUT server. */
+  readonly ups: {
+    readonly feeds: readonly string[]
+    readonly host: string | null
+    readonly shutdownSeconds: number
+  } | null
+}
+
+type PowerDefinition = { readonly waitForNodes?: string; readonly rearmHa?: boolean }
+type UpsDefinition = { readonly feeds?: readonly string[]; readonly host?: string }
+
+/** Needs `lab.guestOrder`. */
+export function powerSettingsByHost(lab: Lab): PerHost<PowerSettings> {
+  const { waitForNodes = '10m', rearmHa = true } = serviceDefinition<PowerDefinition>(lab, 'power') ?? {}
+  const waitSeconds = Number.parseInt(waitForNodes) * (waitForNodes.endsWith('h') ? 3600 : 60)
+  const nodes = listNodes(lab).map((node) => {
+    const [address] = (node.addresses[lab.management.network] ?? Object.values(node.addresses)[0])?.addresses ?? []
+    return [node.name, { address: address?.ip ?? node.name, runsProxmox: runsProxmox(node) }] as const
+  })
+  const shared = {
+    nodes: Object.fromEntries(nodes),
+    guests: listOrderedGuests(lab),
+    waitSeconds,
+    // The nodes and Ceph may each take that long.
+    startupSeconds: 2 * waitSeconds + 3600,
+    rearmHa,
+    ups: describeUps(lab),
+  }
+  return Object.fromEntries(nodes.map(([node]) => [node, { node, ...shared }]))
+}
+
+/** Leaves the other guests out, so that adding one changes no file on the nodes. */
+function listOrderedGuests({ guestOrder = [] }: Lab): PowerSettings['guests'] {
+  const vmids = new Map(guestOrder.map(({ name, vmid }) => [name, vmid]))
+  return guestOrder
+    .filter(({ role, serves, after }) => (role ?? serves ?? after) !== undefined)
+    .map((guest) => ({
+      vmid: guest.vmid,
+      tier: findGuestTier(guest),
+      needs: (guest.after ?? []).flatMap((name) => vmids.get(name) ?? []),
+    }))
+}
+
+function describeUps(lab: Lab): PowerSettings['ups'] {
+  const ups = serviceDefinition<UpsDefinition>(lab, 'ups')
+  if (ups === null) return null
+  const feeds = listNodes(lab).flatMap((node) => (isHostSelected(node, ups.feeds ?? ['nodes']) ? [node.name] : []))
+  return { feeds, host: ups.host ?? null, shutdownSeconds: estimateShutdownSeconds(lab, feeds) }
+}

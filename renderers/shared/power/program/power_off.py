@@ -1,0 +1,75 @@
+"""The end of a shutdown: waiting for the nodes that must go first, and the choice between off and a reboot."""
+import ha
+import ups
+from cluster import answers_ping, has_quorum
+from host import HOUR, MINUTE, Failure, Host
+from record import Record, read_peer_record, save_record
+
+# A node stops answering some time before its disks are synced.
+GRACE = 20
+
+
+def wait_for_proxmox_nodes(host: Host, record: Record, started: float) -> None:
+    """A node without Proxmox VE goes last, because it may be the others' router, storage or quorum device."""
+    save_record(host, record)
+    names = [name for name in record.nodes if host.settings["nodes"][name]["runsProxmox"]]
+    if host.is_on_battery:
+        wait_until_off(host, names, set(), started + host.settings["ups"]["shutdownSeconds"])
+    elif not names:
+        # It may be the deployer's route to the other nodes.
+        host.wait(lambda: False, MINUTE)
+    elif not wait_until_off(host, names, set(), started + 3 * HOUR):
+        raise Failure("the Proxmox VE nodes did not power off")
+
+
+def wait_until_off(host: Host, names: list[str], seen: set[str], deadline: float) -> bool:
+    """A node that was never seen may be running behind a broken switch, so it gets all the time."""
+
+    def are_off() -> bool:
+        answering = {name for name in names if answers_ping(host, name)}
+        seen.update(answering)
+        return not answering and seen >= set(names)
+
+    is_off = host.wait(are_off, deadline - host.now(), 2)
+    host.wait(lambda: not names, GRACE)
+    return is_off
+
+
+def power_off(host: Host, record: Record, started: float, is_ha_left_running: bool = False) -> None:
+    # Without quorum, HA's services would keep the node on until the watchdog resets it.
+    is_urgent = ha.is_watchdog_open(host) and not (is_ha_left_running and has_quorum(host))
+    action = choose_action_on_battery(host, record, started, is_urgent) if host.is_on_battery else "poweroff"
+    record.phase = "off"
+    save_record(host, record)
+    host.log(f"running systemctl {action}")
+    if not host.is_on_battery:
+        # The deployer sees the last phase.
+        host.sleep(5)
+    if not is_urgent:
+        host.run("systemctl", action, "--check-inhibitors=no")
+        # The unit runs until the very end of the node's shutdown.
+        host.sleep(3 * MINUTE if host.is_on_battery else 15 * MINUTE)
+    host.run("systemctl", action, "--force")
+
+
+def choose_action_on_battery(host: Host, record: Record, started: float, is_urgent: bool) -> str:
+    """A node that powers off on mains stays off, unless the UPS then cycles its outlets."""
+    settings = host.settings["ups"]
+    others = [name for name in settings["feeds"] if name != host.name]
+    peers = {name: read_peer_record(host, name) for name in others if name in record.nodes and record.had_quorum}
+    ready = {name: peer for name, peer in peers.items() if peer and peer.has_reached("ready")}
+    is_back_everywhere = record.has_mains and all(peer.has_mains for peer in ready.values())
+    if settings["host"] in ready:
+        action = "reboot" if is_back_everywhere else "poweroff"
+    else:
+        if settings["host"] == host.name and (is_urgent or is_back_everywhere):
+            host.remove(ups.POWER_DOWN_FLAG)
+        elif settings["host"] == host.name:
+            host.log("waiting for the other nodes, before the UPS cuts the power")
+            host.run("sync")
+            wait_until_off(host, others, set(ready), max(started + settings["shutdownSeconds"], host.now() + MINUTE))
+        action = "reboot" if "OL" in ups.read_status(host) else "poweroff"
+    if action == "poweroff":
+        # If mains returns and nothing cycles the outlets, the node's own clock switches it on.
+        host.run("rtcwake", "--mode", "no", "--seconds", str(settings["shutdownSeconds"] + 10 * MINUTE), seconds=3)
+    return action

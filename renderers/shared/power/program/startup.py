@@ -1,0 +1,170 @@
+"""Undoes a shutdown, at the next boot or without one. pve-guests waits until this has ended."""
+from collections.abc import Callable
+from functools import partial
+
+import ceph
+import ha
+import ups
+from cluster import has_quorum, list_online_peers
+from guests import Guest, Rank, list_running, read_guests
+from host import MINUTE, RUNTIME, Host
+from problems import save_problems
+from record import (
+    Record,
+    publish_record,
+    read_boot_id,
+    read_online_records,
+    read_peer_record,
+    remove_record,
+    save_record,
+)
+
+# Lists the nodes that "quorate startup" was told not to wait for.
+MANUAL_FLAG = f"{RUNTIME}/manual"
+STORAGE_SECONDS = 5 * MINUTE
+# HA may first have to elect a master.
+START_SECONDS = ha.MASTER_SECONDS + MINUTE
+# The end of the unit's time is kept for rearming HA.
+RESERVE = 10 * MINUTE
+
+
+def wait_for_mains(host: Host, seconds_without_contact: float) -> None:
+    """upsmon shuts the node down if it stays on battery. A node that cannot reach its UPS does have power."""
+    deadline = host.now() + seconds_without_contact
+    while ups.is_fed(host):
+        host.extend_unit_timeout(host.settings["startupSeconds"])
+        status = ups.read_status(host)
+        is_waiting = bool(status & {"OB", "FSD"}) if status else host.now() < deadline and not host.exists(MANUAL_FLAG)
+        if not is_waiting:
+            return
+        host.pause(2)
+
+
+class Startup:
+    def __init__(self, host: Host, record: Record) -> None:
+        self.host, self.record = host, record
+        self.deadline = 0.0
+
+    def run(self) -> None:
+        host, record = self.host, self.record
+        if record.boot == read_boot_id(host):
+            for unit in reversed(record.stopped_units):
+                host.run("systemctl", "start", unit)
+        record.phase, record.error, record.stopped_units, record.pending = "starting", "", [], record.guests
+        save_record(host, record)
+        wait_for_mains(host, host.settings["waitSeconds"])
+        self.wait_for_quorum()
+        self.deadline = host.now() + host.settings["startupSeconds"] - RESERVE
+        missing = self.wait_for_nodes()
+        self.wait_for_ceph(missing)
+        guests = read_guests(host)
+        self.start_guests(guests, STORAGE_SECONDS if not missing else MINUTE)
+        record.phase = "guests-started"
+        save_record(host, record)
+        self.wait(lambda: not any(peer.phase == "starting" for peer in self.read_peers()), 30 * MINUTE)
+        self.restore_ha(self.list_offline_nodes())
+        # HA may now recover the server of a storage from a missing node.
+        record.pending = self.list_stopped(read_guests(host)) if missing else []
+        self.start_guests(read_guests(host), STORAGE_SECONDS)
+        is_noout_left = record.has_set_noout and not ceph.unset_noout(host)
+        save_problems(host, self.list_offline_nodes(), self.list_stopped(read_guests(host)), is_noout_left)
+        remove_record(host)
+        host.log("the startup has finished")
+
+    def wait(self, is_done: Callable[[], object], seconds: float, interval: float = 1) -> bool:
+        def check() -> object:
+            publish_record(self.host, self.record)
+            return is_done()
+
+        return self.host.wait(check, min(seconds, self.deadline - self.host.now()), interval)
+
+    def read_peers(self) -> list[Record]:
+        return [peer for peer in read_online_records(self.host, self.record.nodes).values() if peer]
+
+    def wait_for_quorum(self) -> None:
+        """This time does not count, because Proxmox VE starts no guest without quorum either."""
+        while not has_quorum(self.host):
+            self.host.extend_unit_timeout(self.host.settings["startupSeconds"])
+            self.host.pause()
+
+    def list_offline_nodes(self) -> list[str]:
+        nodes, online = self.host.settings["nodes"], {self.host.name, *list_online_peers(self.host)}
+        return [name for name in self.record.nodes if name not in online and nodes.get(name, {}).get("runsProxmox")]
+
+    def wait_for_nodes(self) -> list[str]:
+        """Returns those that have not come. A node without a record has finished, or could not publish it."""
+        host = self.host
+
+        def are_all_here() -> bool:
+            absent = set(self.list_offline_nodes()) - set(host.read(MANUAL_FLAG).split())
+            return not absent and all(peer.has_reached("starting") for peer in self.read_peers())
+
+        host.log(f"waiting up to {host.settings['waitSeconds']} s for {', '.join(self.record.nodes)}")
+        self.wait(are_all_here, host.settings["waitSeconds"])
+        if not self.record.had_quorum:
+            self.wait(lambda: all(read_online_records(host, self.record.nodes).values()), MINUTE)
+        self.wait_for_quorum()
+        return self.list_offline_nodes()
+
+    def wait_for_ceph(self, missing: list[str]) -> None:
+        host = self.host
+        blocking = {"PG_AVAILABILITY"} if missing else {"PG_AVAILABILITY", "OSD_DOWN", "MON_DOWN"}
+
+        def is_ready() -> bool:
+            checks = ceph.read_health_checks(host)
+            return checks is not None and not checks & blocking
+
+        if ceph.has_daemons(host) and self.wait(is_ready, host.settings["waitSeconds"], 5):
+            self.record.has_set_noout = self.record.has_set_noout and not ceph.unset_noout(host)
+
+    def list_stopped(self, guests: dict[int, Guest]) -> list[int]:
+        """A guest that HA has recovered elsewhere is no longer this node's."""
+        own = [vmid for vmid in self.record.guests if vmid in guests and guests[vmid].node == self.host.name]
+        return sorted(set(own) - set(list_running(self.host, guests)))
+
+    def start_guests(self, guests: dict[int, Guest], storage_seconds: float) -> None:
+        host, record = self.host, self.record
+        record.pending = [vmid for vmid in self.list_stopped(guests) if vmid in record.pending]
+        for rank in sorted({guests[vmid].rank for vmid in record.pending}):
+            self.wait(partial(self.have_peers_started, guests, rank), 30 * MINUTE)
+            wait_for_mains(host, 0)
+            stage = [guests[vmid] for vmid in record.pending if guests[vmid].rank == rank]
+            started: list[int] = []
+            self.wait(partial(self.start_those_with_storage, stage, started), storage_seconds, 5)
+            # For an HA guest, the command has only sent a request.
+            managed = ha.list_managed_resources(host)
+            requested = [vmid for vmid in started if guests[vmid].resource in managed]
+            self.wait(partial(self.are_running, requested), START_SECONDS)
+            record.pending = [vmid for vmid in record.pending if guests[vmid].rank != rank]
+            save_record(host, record)
+
+    def have_peers_started(self, guests: dict[int, Guest], rank: Rank) -> bool:
+        pending = [vmid for peer in self.read_peers() if peer.phase == "starting" for vmid in peer.pending]
+        return not any(guests[vmid].rank < rank for vmid in pending if vmid in guests)
+
+    def are_running(self, vmids: list[int]) -> bool:
+        return not set(vmids) & set(self.list_stopped(read_guests(self.host)))
+
+    def start_those_with_storage(self, stage: list[Guest], started: list[int]) -> bool:
+        """Returns whether all have been started. startall removes a leftover backup lock, and waits for "up"."""
+        host = self.host
+        storages = host.run_json("pvesh", "get", f"/nodes/{host.name}/storage", "--output-format", "json")
+        if storages is None:
+            return False
+        inactive = {storage["storage"] for storage in storages if not storage.get("active")}
+        ready = [guest for guest in stage if guest.vmid not in started and not guest.storages & inactive]
+        if ready:
+            host.log(f"starting {', '.join(guest.name for guest in ready)}")
+            vmids, seconds = ",".join(str(guest.vmid) for guest in ready), max(self.deadline - host.now(), MINUTE)
+            host.run("pvesh", "create", f"/nodes/{host.name}/startall", "--force", "1", "--vms", vmids, seconds=seconds)
+            started += [guest.vmid for guest in ready]
+        return len(started) == len(stage)
+
+    def restore_ha(self, missing: list[str]) -> None:
+        """Arming HA fences the missing nodes, and recovers their guests from the replicas."""
+        host = self.host
+        may_recover = not missing or host.settings["rearmHa"] or set(missing) <= set(host.read(MANUAL_FLAG).split())
+        absent = [read_peer_record(host, name) for name in missing if may_recover]
+        ha.restore_resources(host, [each for record in [self.record, *absent] if record for each in record.resources])
+        if may_recover:
+            ha.rearm(host)
