@@ -12,6 +12,7 @@ import {
   type Renderer,
 } from '../renderer.ts'
 import { describeProxmoxChangeImpact } from './effects/effects.ts'
+import { describePveVersionChange } from './effects/version-effects.ts'
 import {
   suggestGuestBackupImprovements,
   validateBackupEncryptionKeys,
@@ -86,7 +87,10 @@ export const proxmox: Renderer<ProxmoxSettings> = {
     refuseRenamingRealmUsers(before, after) ??
     guestConfigRolloutStrategy(before, after, live),
   rollback: guestConfigRollbackScope,
-  effects: describeProxmoxChangeImpact,
+  effects: (before, after) => [
+    ...describePveVersionChange(before, after),
+    ...describeProxmoxChangeImpact(before, after),
+  ],
   secretProblems: validateBackupEncryptionKeys,
   failover: haFailoverPolicy,
   diskGroups: listCephGroupsByGuest,

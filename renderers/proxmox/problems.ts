@@ -8,6 +8,7 @@ import { proxmoxNodes } from './nodes.ts'
 import { validatePveRealms } from './realms/realm-problems.ts'
 import { validatePveStorages } from './storage-problems.ts'
 import { validatePveAccessControl } from './user-problems.ts'
+import { validatePveVersion } from './version-problems.ts'
 import { validateWebCertificate } from './web-certificate/problems.ts'
 import type { ProxmoxService } from './schema.ts'
 import { findRealmsWithoutLdaps } from './realms/ldap-server-problems.ts'
@@ -22,6 +23,7 @@ export function validateProxmoxService(lab: Lab): readonly Finding[] {
     return [errorFinding('no-proxmox-node', serviceLabPath('proxmox'), 'no node in the lab runs Proxmox VE', help)]
   }
   return [
+    ...validatePveVersion(lab, service),
     ...validatePveDatacenterOptions(lab, service),
     ...validatePveStorages(lab, service),
     ...validatePveAccessControl(lab, service),

@@ -33,7 +33,10 @@ test('a guest fails over only to a node without a guest that it is kept apart fr
     [predict(), predict(apart('cp1', 'cp2')), predict(apart('cp1', 'cp2', 'cp3'))],
     ['pve2 yes', 'pve3 yes', 'null no'],
   )
-  assert.is(predict(apart('cp1', 'cp2'), { 'services/proxmox.yaml': { version: 8 } }), 'pve2 yes')
+  assert.is(
+    predict(apart('cp1', 'cp2'), { 'services/proxmox.yaml': { version: 8 }, 'lab.yaml': { debian: 12 } }),
+    'pve2 yes',
+  )
 })
 
 test('the rule is written for the HA guests, and import reads it back but leaves a positive rule', () => {

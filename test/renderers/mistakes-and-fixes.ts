@@ -6,6 +6,8 @@ const aware = (node: string, line = 'mtu 1500') => options(`${node}: { vmbr0: [b
 const vlan = 'networks.yaml: { iot: { carrier: physical, bridge: vmbr0, vlan: 30, subnets: [10.9.30.0/24] } }'
 const tagged = [vlan, 'guests/web.yaml: { addresses: { iot: 10.9.30.20 } }']
 const ha = proxmox('ha: { resources: { web: {} } }')
+const placed = proxmox('ha: { resources: { web: {} }, placement: { near: { guests: [web], nodes: { n1: 1 } } } }')
+const debian = (release: number) => `lab.yaml: { debian: ${release} }`
 const scheduled = 'lab.yaml: { upkeep: { window: Sat 01:00-04:00 } }'
 const token = (keys: string) => proxmox(`users: { bot@pve: { tokens: { api: { ${keys} } } } }`)
 const grant = (keys: string) => proxmox(`access: [{ path: /, roles: [PVEAuditor], ${keys} }]`)
@@ -133,6 +135,16 @@ export const mistakesAndFixes: readonly MistakeAndFixes[] = [
     proxmox('storage: { bb: { nodes: [n1] } }'),
     proxmox('storage: { bb: { zfspool: null, lvm: data } }'),
   ],
+  ['error proxmox-version-mismatch', [placed, debian(12)], 'version: 8', proxmox('version: 8'), debian(13)],
+  [
+    'error proxmox-version-mismatch',
+    [placed, proxmox('version: 8'), debian(13)],
+    'version: 9',
+    proxmox('version: 9'),
+    debian(12),
+  ],
+  ['warning proxmox-version-mismatch', [ha, debian(12)], 'version: 8', proxmox('version: 8'), debian(13)],
+  ['warning proxmox-versions-mixed', [placed, debian(12), 'nodes/n1.yaml: { debian: 13 }'], 'debian: 13', debian(13)],
   [
     'warning updates-without-repository',
     [scheduled],

@@ -9,7 +9,11 @@ import { collectInitWizardAnswers, type InitCommandOptionValues } from '../../sc
 import { generateNewLabYamlFiles } from '../../scripts/lib/repository/lab-files.ts'
 import type { VerifiedServer } from '../../scripts/lib/repository/server-facts/read-server-facts.ts'
 
-async function renderExample(given: Partial<InitCommandOptionValues>, servers?: readonly VerifiedServer[]) {
+async function renderExample(
+  given: Partial<InitCommandOptionValues>,
+  servers?: readonly VerifiedServer[],
+  expectedRules: readonly string[] = [],
+) {
   const read = servers && deriveAnswersFromServers(servers)
   const answers = await collectInitWizardAnswers({ node: [], ...given }, 'lab', renderers, null, read)
   const files = generateNewLabYamlFiles(answers, renderers)
@@ -20,7 +24,11 @@ async function renderExample(given: Partial<InitCommandOptionValues>, servers?: 
     ),
   }))
   const { lab, problems, secrets } = parseAndValidateLab(sources, 'lab', renderers)
-  assert.equal(problems, [], JSON.stringify(given))
+  assert.equal(
+    problems.map(({ rule }) => rule),
+    expectedRules,
+    JSON.stringify(given),
+  )
   const { wiki: guest, docker: vm } = renderLab(lab!, renderers, secrets.fingerprints).rendering.guests ?? {}
   return { files, guest, vm, command: guest?.commands.flat().join(' ') ?? '' }
 }
@@ -111,7 +119,7 @@ test('the example VM has its own VMID and address, and is valid with the downloa
 })
 
 test('the lab and its examples get the oldest release of the servers, and a newer node keeps its own', async () => {
-  const { files, guest } = await renderExample({}, [server, { ...other, debian: 12 }])
+  const { files, guest } = await renderExample({}, [server, { ...other, debian: 12 }], ['proxmox-versions-mixed'])
   const releases = ['lab.yaml', 'nodes/a.yaml', 'nodes/b.yaml'].map(
     (path) => /^debian: (.*)/m.exec(files[path] ?? '')?.[1],
   )

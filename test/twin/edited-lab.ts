@@ -50,7 +50,7 @@ const release = process.env['QUORATE_TWIN_DEBIAN'] ?? '13'
  */
 export function debianReleaseEdit(lab: string): LabEdit {
   const [line] = /^debian: .*$/m.exec(readFileSync(join(repositoryRoot, lab, 'lab.yaml'), 'utf8')) ?? []
-  return line === undefined
-    ? ['lab.yaml', '\nplatform: ', `\ndebian: ${release}\nplatform: `]
-    : ['lab.yaml', line, `debian: ${release}`]
+  // 12 is the default. Stating it would be an error in a lab that places HA guests on Proxmox VE 9.
+  const wanted = release === '12' ? '' : `debian: ${release}`
+  return line === undefined ? ['lab.yaml', '\nplatform: ', `\n${wanted}\nplatform: `] : ['lab.yaml', line, wanted]
 }

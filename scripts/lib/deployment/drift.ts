@@ -7,6 +7,7 @@ import { queryCephStatus, type CephStatus } from './ceph/status.ts'
 import { queryGuestGroupStatus, type GuestGroupStatus } from './groups/guest-group-status.ts'
 import { findHostsOnOlderCommit, type DeployedCommitHistory } from './hosts-behind.ts'
 import { describeRemovedGuests } from './proxmox-guests/removed-guests.ts'
+import { describeHeldHaFiles, holdHaFiles, type HaFileHold } from './proxmox-cluster/major-upgrade-hold.ts'
 import { abbreviateHostList } from './host-selection.ts'
 import { findDriftedFiles, type FileDrift } from './state/assess.ts'
 import { describeUnitBootProblem, findUnitBootProblems, type UnitDrift } from './state/boot-units/unit-drift.ts'
@@ -104,18 +105,20 @@ export async function queryLabDriftStatus(
     const hosts = only.length > 0 ? only.filter((host) => !isOther(host)).toSorted() : hostsToInspect(rendering)
     const empty = { ...rendering, hosts: {} }
     const vmids = Object.values(rendering.guests ?? {}).map(({ vmid }) => vmid)
-    const inspected = await inspectHostsConcurrently(session, empty, hosts, (host) => ({
+    const found = await inspectHostsConcurrently(session, empty, hosts, (host) => ({
       ...buildUnitInspectionQuery(rendering, host),
       ...(vmids.length > 0 && rendering.hosts[host]?.kind === 'node' && { guests: vmids }),
     }))
+    const hold = holdHaFiles(rendering, found.facts)
+    const inspected = { ...found, facts: hold.facts }
     const drifted = driftByHost(inspected)
     const behind =
-      history === undefined ? null : await findHostsOnOlderCommit([...inspected.facts.values()], rendering, history)
+      history === undefined ? null : await findHostsOnOlderCommit([...inspected.facts.values()], hold.target, history)
     const manifests = [...inspected.facts.values()].flatMap(({ manifest }) => manifest ?? [])
     const tasks = await queryPartTasks(session, manifests)
     const states = hosts.map((host) => {
       const problems = tasks.flatMap((task) => (task.host === host ? (task.problem ?? []) : []))
-      const state = toHostStatus(host, inspected, drifted.get(host) ?? [], rendering, problems)
+      const state = toHostStatus(host, inspected, drifted.get(host) ?? [], rendering, problems, hold)
       const commit = behind?.get(host)
       return [host, commit === undefined ? state : { ...state, behind: commit }] as const
     })
@@ -165,6 +168,7 @@ function toHostStatus(
   drift: HostDriftStatus['drift'],
   rendering: LabRendering,
   taskProblems: readonly string[],
+  hold: HaFileHold,
 ): HostDriftStatus {
   const bundle = rendering.hosts[host]
   const fact = facts.get(host)
@@ -199,6 +203,7 @@ function toHostStatus(
       ...describePendingFiles(fact),
       ...(fact.waiting ?? []),
       ...describeRemovedGuests(fact, rendering),
+      ...describeHeldHaFiles(hold, fact),
     ],
     ...(troubles.length === 0 ? {} : { troubles }),
     ...(fact.nextBoot === undefined ? {} : { nextBoot: fact.nextBoot }),

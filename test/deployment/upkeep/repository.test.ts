@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert'
 import { proxmoxAptRepoUsedByAllNodes, findProxmoxAptSources } from '../../../renderers/proxmox/read/read-repository.ts'
 import type { RunningHost } from '../../../renderers/renderer.ts'
 import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, startTestBench } from '../bench.ts'
@@ -60,6 +61,16 @@ test('a source of the previous release is switched off and replaced', async ({ h
   host.write(`${folder}/pve-enterprise.sources`, paidPve)
   await callFencedVerb(host, 'repository', 'no-subscription')
   assert.equal(listSources(host), ['http://download.proxmox.com/debian/pve trixie pve-no-subscription'])
+})
+
+test('sources that are already set to the next release are not put back', async ({ host }) => {
+  host.write('/etc/os-release', 'VERSION_CODENAME=bookworm\n')
+  host.write('/etc/apt/sources.list', '# deb http://download.proxmox.com/debian/pve bookworm pve-no-subscription\n')
+  host.write(`${folder}/pve-enterprise.sources`, paidPve)
+  const facts = await inspectHost('host', host.session, { repository: 'no-subscription' })
+  assert.equal([facts.repositoryFiles, facts.hasNewerRepository], [undefined, true])
+  await callFencedVerb(host, 'repository', 'no-subscription')
+  assert.equal(listSources(host), ['https://enterprise.proxmox.com/debian/pve trixie pve-enterprise'])
 })
 
 test('a deployment sets the repository before it installs a package, and only if the lab has one', async () => {

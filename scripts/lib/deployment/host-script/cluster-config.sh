@@ -22,7 +22,7 @@ verb_volumes() {
 # $1 … the nodes of the cluster. Input: file NAME BEFORE AFTER, with the texts in base64. Reports the warnings that Proxmox VE's parsers give for AFTER but not
 # for BEFORE. The texts go through standard input, because domains.cfg may hold a secret.
 verb_parse() {
-  [ -d "$R/usr/share/perl5/PVE" ] || return 0
+  [ -f "$R/usr/share/perl5/PVE/Storage.pm" ] || return 0
   ensure_temp_dir
   # shellcheck disable=SC2016 # Perl's own variables
   timeout -k 2 $((120 * timeout_factor)) perl -e '

@@ -27,6 +27,20 @@ show_cluster() {
   [ ! -f "$S/formed" ] || IFS= read -r cluster_formed <"$S/formed"
   record pve "$cluster_mounted" "$cluster_key" "${cluster_nodes:--}" "${guests:--}" "$cluster_formed" "$pvecm_status"
   [ ! -d "$R/etc/pve/replaced" ] || show_replaced_nodes
+  [ ! -f "$R/usr/share/perl5/PVE/pvecfg.pm" ] || show_pve_version
+}
+
+# Reports the major version of pve-manager, and whether HA groups exist. It reads the module, because pveversion is slow to start.
+show_pve_version() {
+  pve_sub=
+  while IFS=" $TAB" read -r pve_word pve_value _; do
+    [ "$pve_word" != sub ] || pve_sub=$pve_value
+    [ "$pve_sub:$pve_word" != release:return ] || break
+  done <"$R/usr/share/perl5/PVE/pvecfg.pm"
+  pve_value=${pve_value#\'}
+  pve_value=${pve_value%%.*}
+  ! is_number "$pve_value" || record major-version "$pve_value"
+  [ ! -s "$R/etc/pve/ha/groups.cfg" ] || ! grep -qs '^group:' "$R/etc/pve/ha/groups.cfg" || record ha-groups
 }
 
 # Lists replaced nodes, and the guest configurations that cluster_rescue has set aside.

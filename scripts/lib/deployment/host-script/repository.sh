@@ -1,7 +1,8 @@
 # Proxmox's package repositories on a node: the lab chooses between the enterprise and the no-subscription ones, for Proxmox VE and for Ceph.
 #
 # An entry of the other kind or of another Debian release is switched off and stays in its file, because its package would restore a file that is gone. The Ceph release is part of an
-# entry's path, and is kept. Test repositories and all other sources are left alone.
+# entry's path, and is kept. Test repositories and all other sources are left alone. Nothing is changed while an entry of a later Debian release is
+# on, because the node is then in the middle of a major upgrade.
 
 # $1 enterprise or no-subscription. Writes the desired sources to $T/apt, and sets repository_files to those that differ, in the order for writing. Files that
 # enable an entry come first.
@@ -39,6 +40,9 @@ plan_repository() {
       $$text =~ s/^Enabled:.*/$line/mi or $$text =~ s/^(?=[A-Za-z-]+:)/$line\n/m;
     }
     my ($release) = slurp("$root/etc/os-release") =~ /^VERSION_CODENAME=(\w+)/m;
+    my %number = (bullseye => 11, bookworm => 12, trixie => 13, forky => 14);
+    my $is_upgrading = $number{$release // ""} && grep { $_->{is_on} && ($number{$_->{suite}} // 0) > $number{$release} } @entries;
+    if ($is_upgrading) { mkdir "$out.newer"; @entries = () }
     # An entry of another release would bring no updates. A Ceph release exists only for some Debian releases, so such an entry is not replaced.
     $_->{is_stale} = $release && $_->{suite} !~ /(?:^|\s)\Q$release\E(?:\s|$)/ for @entries;
     set_enabled($_, 0), $_->{is_on} = 0 for grep { $_->{is_on} && $_->{is_stale} } @entries;
@@ -46,7 +50,7 @@ plan_repository() {
     $suites{pve} or die "the Debian release of this node is not known\n";
     my $keyring = "/usr/share/keyrings/proxmox-archive-keyring.gpg";
     my %is_first;
-    for my $product (sort keys %suites) {
+    for my $product ($is_upgrading ? () : sort keys %suites) {
       my @same = grep { $_->{product} eq $product } @entries;
       set_enabled($_, 0) for grep { $_->{is_on} && !$_->{is_wanted} } @same;
       next if grep { $_->{is_on} && $_->{is_wanted} } @same;
@@ -69,6 +73,7 @@ plan_repository() {
 # $1 as above: one record for each file that would change.
 show_repository() {
   plan_repository "$1"
+  [ ! -d "$T/apt.newer" ] || record newer-repository
   IFS=$NL
   for repository_file in $repository_files; do record other-repository "/etc/apt/$repository_file"; done
   unset IFS

@@ -2,7 +2,7 @@
 import type { HostFacts } from '../state/facts.ts'
 import { loadHostKeyPairs } from '../step/files/generated-keys.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
-import { applyGuestHolds } from './guest-holds.ts'
+import { applyHolds } from './holds.ts'
 import type { DeployOperation, OperationKind, ResumeInput, ResumeOperation } from './operation-kind.ts'
 import { planDeployment } from './plan-deployment.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
@@ -38,9 +38,10 @@ export async function planAndCheckRun(
     checks.postpone(mayResolve, `finishing the earlier run's work on ${subject}`)
   await refuseIfPreflightCheckFails('membership', { run, facts }, checks)
   const state =
-    (await checks.attempt(async () =>
-      planDeployment(await applyGuestHolds(loadHostKeyPairs(run, facts), facts), facts),
-    )) ?? null
+    (await checks.attempt(async () => {
+      const held = await applyHolds(loadHostKeyPairs(run, facts), facts)
+      return await planDeployment(held.run, held.facts)
+    })) ?? null
   progress.rollout = checks.refusals.length === 0 ? (state?.rollout ?? null) : null
   if (state === null) checks.addUnchecked('everything that depends on the steps, which could not be planned')
   if (state !== null) await refuseIfPreflightCheckFails('access', { run, state }, checks)

@@ -4,7 +4,7 @@
  */
 import type { HostFacts } from '../state/facts.ts'
 import { loadHostKeyPairs } from '../step/files/generated-keys.ts'
-import { applyGuestHolds } from './guest-holds.ts'
+import { applyHolds } from './holds.ts'
 import type { OperationKind } from './operation-kind.ts'
 import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
 import { isHostManifestUpToDate } from './record-manifests.ts'
@@ -33,9 +33,9 @@ export async function tryPlanWithoutDeployLease(
 
 /** A cheap sign that there may be nothing to do. A refusal of the keys is left to the plan. */
 async function areManifestsUpToDate(run: DeploymentRun, facts: Facts): Promise<boolean> {
-  const withKeys = await run.progress.checks.attempt(() => applyGuestHolds(loadHostKeyPairs(run, facts), facts))
+  const withKeys = await run.progress.checks.attempt(() => applyHolds(loadHostKeyPairs(run, facts), facts))
   if (withKeys === undefined) return true
-  return [...facts.values()].every((fact) => isHostManifestUpToDate(fact, withKeys.target.hosts[fact.host]))
+  return [...facts.values()].every((fact) => isHostManifestUpToDate(fact, withKeys.run.target.hosts[fact.host]))
 }
 
 /**

@@ -41,6 +41,10 @@ export interface HostFacts {
   readonly rearm?: { readonly step: string; readonly leftSeconds: number }
   /** Null for a host without Proxmox VE. */
   readonly pve: PveNodeClusterFacts | null
+  /** The major version of Proxmox VE. Absent if the host does not report one. */
+  readonly pveVersion?: number
+  /** Set if ha/groups.cfg has a group. Reported only with `pveVersion`. */
+  readonly hasHaGroups?: true
   /** Proxmox VE's own firewall may be enabled. Absent if it is off. */
   readonly hasPveFirewall?: true
   /** Absent unless the host has Ceph daemons or /etc/pve/ceph.conf. The `ceph` program alone does not count. */
@@ -60,6 +64,8 @@ export interface HostFacts {
   readonly isUpkeepOpen?: true
   /** The apt source files that must change to match the lab's repository. Absent if there are none. */
   readonly repositoryFiles?: readonly string[]
+  /** A Proxmox source is already set to a later Debian release, so the sources are left alone. */
+  readonly hasNewerRepository?: true
   /** The state of the requested files, by path. */
   readonly paths: Readonly<Record<string, InspectedPathState>>
   /** The requested file contents by path, one character per byte. Empty if the file does not exist. */

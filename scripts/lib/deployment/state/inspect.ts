@@ -91,6 +91,9 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     ...(rearm !== undefined && { rearm }),
     ...(status['no-systemd'] !== undefined && { withoutSystemd: true }),
     ...(status['pve-firewall'] !== undefined && { hasPveFirewall: true }),
+    ...(status['major-version'] !== undefined && { pveVersion: status['major-version'].number }),
+    ...(status['ha-groups'] !== undefined && { hasHaGroups: true }),
+    ...(status['newer-repository'] !== undefined && { hasNewerRepository: true }),
     ...(status.ceph !== undefined && {
       ceph: {
         daemons: status['ceph-daemon'].map(({ name }) => name),

@@ -12,6 +12,7 @@ import { keepUnreadAddresses, removeManagedNicAliases } from '../../bundle/guest
 import { haveSameManagedFields, isFallbackEntry } from '../../bundle/entries/merge-entry.ts'
 import { mergeIntoSharedConfigFile, type DeployedConfigEntryVersions } from '../../bundle/entries/merge-file.ts'
 import type { HostConfigBundle, ManagedFileMetadata } from '../../bundle/rendering.ts'
+import { renameConvertedHaRules } from './rename-converted-rules.ts'
 import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
@@ -48,10 +49,11 @@ export function isFileCreatedByOtherProgram(file: ManagedFileMetadata | null): b
  */
 export function mergeEntriesIntoCoManagedFile(
   file: CoManagedFileManifest,
-  live: CoManagedFileOnHost,
+  current: CoManagedFileOnHost,
   leaves: 'leaves' | null = null,
   entries = fileEntries(file),
 ): Buffer {
+  const live = leaves === null ? renameConvertedHaRules(file, current) : current
   const ours = leaves === null ? entries : new Map<string, string>()
   const names = new Set([
     ...live.names,

@@ -5,6 +5,7 @@ import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { FailureError, type Failure, nothingChangedMessage } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { isCoManagedFile, recheckDriftInCoManagedFiles } from './shared-entries.ts'
+import { applyHaGroupConversionToFacts } from './converted-ha-groups.ts'
 import { HostRespondedButUnusableError } from '../ssh/reachable-host-error.ts'
 import { listLabUnits } from './boot-units/lab-units.ts'
 import { releaseDepartedGuests } from './departed-guests.ts'
@@ -65,7 +66,8 @@ export async function inspectHostsConcurrently(
     hosts.map((host) =>
       limit(async () => {
         try {
-          const fact = releaseDepartedGuests(await inspectHost(host, session, buildQuery(host)), target)
+          const inspected = applyHaGroupConversionToFacts(await inspectHost(host, session, buildQuery(host)))
+          const fact = releaseDepartedGuests(inspected, target)
           facts.set(host, applyRecoveriesToFacts(await recheckDriftInCoManagedFiles(session, fact)))
         } catch (error) {
           if (!(error instanceof FailureError) || error.exit === 5) throw error

@@ -169,6 +169,8 @@ const hostStatus = {
     move: jobState,
   }),
   replaced: repeatedRecord({ path: nonEmptyField }),
+  'major-version': optionalRecord({ number: integerField }),
+  'ha-groups': flag,
   'pve-firewall': flag,
   ceph: optionalRecord({ networks: base64TextField }),
   'ceph-daemon': repeatedRecord({ name: nonEmptyField }),
@@ -189,6 +191,7 @@ const hostStatus = {
   guest: guests,
   recovery: repeatedRecord({ vmid: integerField, node: nullableField(nonEmptyField), json: nonEmptyField }),
   relocation: repeatedRecord({ vmid: integerField, kind: nonEmptyField, names: commaListField(anyTextField) }),
+  'newer-repository': flag,
   'other-repository': repeatedRecord({ path: nonEmptyField }),
 }
 

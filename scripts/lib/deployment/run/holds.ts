@@ -1,0 +1,26 @@
+/** Leaves out of a run what must wait for a recovery or a major upgrade, and says so. */
+import { holdHaFiles } from '../proxmox-cluster/major-upgrade-hold.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { applyGuestHolds } from './guest-holds.ts'
+import { reportDeploymentWarningsOnce } from './report-warnings.ts'
+import type { DeploymentRun } from './run.ts'
+
+type Facts = ReadonlyMap<string, HostFacts>
+
+export async function applyHolds(
+  whole: DeploymentRun,
+  inspected: Facts,
+): Promise<{ readonly run: DeploymentRun; readonly facts: Facts }> {
+  const run = await applyGuestHolds(whole, inspected)
+  const absent = Object.keys(run.target.hosts).filter((host) => !inspected.has(host))
+  const { target, facts, reasons } = holdHaFiles(run.target, inspected, absent)
+  const upgrading = [...facts.values()].filter(({ hasNewerRepository }) => hasNewerRepository === true)
+  reportDeploymentWarningsOnce(run, [
+    ...reasons.values(),
+    ...upgrading.map(
+      ({ host }) =>
+        `the package sources of ${host} are left alone, because a Proxmox source is set to a later Debian release; finish the upgrade (see quorate's docs/major-upgrade.md), or correct that source`,
+    ),
+  ])
+  return { run: reasons.size === 0 ? run : { ...run, target }, facts }
+}

@@ -1,0 +1,79 @@
+/**
+ * Recognises the HA groups that quorate deployed after Proxmox VE 9 has converted them. It writes a rule "ha-group-NAME"
+ * for each group in use, removes "group" from the resources, and deletes groups.cfg (pve-ha-manager 5.2.0, Groups.pm
+ * and Manager.pm). Pure.
+ */
+import { parsePveSections } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { sha256 } from '../../bundle/canonical.ts'
+import { pveSectionConfigFormat } from '../../bundle/entries/section-format.ts'
+import type { ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
+import type { HostFacts, ManagedFileStatus } from './facts.ts'
+
+export const haGroupsPath = '/etc/pve/ha/groups.cfg'
+export const haRulesPath = '/etc/pve/ha/rules.cfg'
+const haResourcesPath = '/etc/pve/ha/resources.cfg'
+
+/** No rendered file has this hash, so the converted files are planned like files that the lab has changed. */
+const convertedHash = sha256('converted HA groups')
+
+export function isHaFile({ path }: { readonly path: string }): boolean {
+  return [haGroupsPath, haRulesPath, haResourcesPath].includes(path)
+}
+
+export function isHaPart({ files }: ServicePartManifest): boolean {
+  return files.some(isHaFile)
+}
+
+export function hasConvertedHaFiles(fact: HostFacts): boolean {
+  return listConvertedFiles(fact).length > 0
+}
+
+/**
+ * Returns the facts as if quorate had deployed the converted files. They are marked as edited, so that their entries
+ * are compared next.
+ */
+export function applyHaGroupConversionToFacts(fact: HostFacts): HostFacts {
+  const { manifest } = fact
+  if (manifest === null || fact.pveVersion !== 9 || fact.hasHaGroups === true || fact.pve?.isMounted !== true)
+    return fact
+  const converted = { ...fact, manifest: { ...manifest, parts: manifest.parts.map(convertPart) } }
+  // A run may have recorded the converted manifest without writing these files.
+  const statuses = listConvertedFiles(converted).map(({ path, mode, owner, store, renderHash }): ManagedFileStatus => ({
+    path,
+    mode,
+    owner,
+    store,
+    renderHash,
+    intact: 'edited',
+  }))
+  if (statuses.length === 0) return fact
+  return { ...converted, managed: [...fact.managed.filter((file) => !isHaFile(file)), ...statuses] }
+}
+
+function listConvertedFiles({ manifest }: HostFacts): readonly ManagedFileMetadata[] {
+  return manifest?.parts.find(isHaPart)?.files.filter(({ renderHash }) => renderHash === convertedHash) ?? []
+}
+
+function convertPart(part: ServicePartManifest): ServicePartManifest {
+  const [groups, resources] = [haGroupsPath, haResourcesPath].map((path) =>
+    part.files.find((file) => file.path === path),
+  )
+  if (groups === undefined || resources === undefined) return part
+  const [groupSections = [], resourceSections = []] = [groups, resources].map(({ entries = {} }) =>
+    Object.values(entries).flatMap((text) => parsePveSections(text)),
+  )
+  const rules = groupSections.flatMap(({ id, value, isSet }) => {
+    const members = resourceSections.filter(({ get }) => get('group') === id).map((each) => `${each.type}:${each.id}`)
+    const properties = `\tnodes ${value('nodes')}\n\tresources ${members.join(',')}\n${isSet('restricted') ? '\tstrict 1\n' : ''}`
+    return members.length === 0 ? [] : [[`ha-group-${id}`, `node-affinity: ha-group-${id}\n${properties}`] as const]
+  })
+  const ungrouped = resourceSections.map(
+    ({ id, text }) => [id, pveSectionConfigFormat.withFields(text, new Map([['group', undefined]]))] as const,
+  )
+  const hashes = { content: convertedHash, renderHash: convertedHash }
+  const files = [
+    { ...resources, ...hashes, entries: Object.fromEntries(ungrouped) },
+    ...(rules.length === 0 ? [] : [{ ...groups, ...hashes, path: haRulesPath, entries: Object.fromEntries(rules) }]),
+  ]
+  return { ...part, files }
+}
