@@ -1,6 +1,6 @@
 /** `quorate drift`: compares the hosts with what was last deployed to them. Needs no secrets. */
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
-import type { LabDriftStatus } from './lib/deployment/drift.ts'
+import { haveAllHostsAnswered, type LabDriftStatus } from './lib/deployment/drift.ts'
 import type { ExitCode } from './lib/failure.ts'
 import { formatDriftReport } from './lib/review/text/lab-state-text.ts'
 import { queryHostsDeploymentStatus, type StatusCommandOptions } from './status.ts'
@@ -21,7 +21,7 @@ export async function runDriftCommand(
   const states = Object.values(state.hosts)
   if (states.some(({ drift: files, units, behind }) => files.length > 0 || units !== undefined || behind !== undefined))
     return 1
-  return states.every(({ reachable }) => reachable) ? 0 : 4
+  return haveAllHostsAnswered(state) ? 0 : 4
 }
 
 export function buildDriftJsonOutput({ format, lab, hosts, settings, missingGuests }: LabDriftStatus) {

@@ -8,7 +8,7 @@ import { openGitRepository, unshallowAdvice, type GitRepository } from './lib/bu
 import { renderLabOrThrow } from './lib/bundle/load-lab.ts'
 import { commitsSinceDeployment, type CommitsSinceDeployment } from './lib/bundle/revisions/since-deployed.ts'
 import { loadServiceRenderers } from './lib/definition/load-renderers.ts'
-import { queryLabDriftStatus, type LabDriftStatus } from './lib/deployment/drift.ts'
+import { haveAllHostsAnswered, queryLabDriftStatus, type LabDriftStatus } from './lib/deployment/drift.ts'
 import {
   findHostsAheadOfCheckout,
   describeHostsAheadOfCheckout,
@@ -29,7 +29,7 @@ export interface StatusCommandOptions extends HostCommandOptions {
   readonly host: readonly string[]
 }
 
-/** Returns 0 if every host responded, otherwise 4. */
+/** Returns 0 if every host responded or is down for maintenance, otherwise 4. */
 export async function runStatusCommand(
   options: StatusCommandOptions,
   terminal: TerminalOutput,
@@ -49,7 +49,7 @@ export async function runStatusCommand(
     )
     if (git !== null && head !== null) terminal.out(await formatUnknownCommits(state, git, head))
   }
-  return Object.values(state.hosts).every(({ reachable }) => reachable) ? 0 : 4
+  return haveAllHostsAnswered(state) ? 0 : 4
 }
 
 /** Empty if every host's commit is in the local history. */

@@ -5,6 +5,8 @@ import { sanitizeForDisplay } from './lib/definition/display-value.ts'
 import { compareCephWithLab } from './lib/deployment/ceph/compare-with-lab.ts'
 import { detectCephForUpdate } from './lib/deployment/upkeep/ceph-access.ts'
 import { createGroupHealthCheck } from './lib/deployment/upkeep/health-gates.ts'
+import { listDebianReleases } from './lib/deployment/upkeep/node-releases.ts'
+import { refuseDuringMaintenance } from './lib/deployment/upkeep/refuse-maintenance.ts'
 import type { RollingUpdateRequest } from './lib/deployment/upkeep/request.ts'
 import { runRollingHostUpdate, type RollingUpdateOutcome } from './lib/deployment/upkeep/rolling-update.ts'
 import { createUnitObstacleCheck } from './lib/deployment/upkeep/unit-obstacles.ts'
@@ -74,6 +76,7 @@ export async function runHostUpdatesCommand(
     own: await findHostsThisProcessDependsOn(target, transport),
   }
   const outcome = await onHosts(async (context, session, facts) => {
+    refuseDuringMaintenance(facts, target)
     const detected = await detectCephForUpdate(session, target, facts, options.acceptCephCheck)
     if (detected.ceph !== undefined) {
       const { warnings, snippets } = compareCephWithLab(detected.ceph.firstReading, target)
@@ -82,7 +85,15 @@ export async function runHostUpdatesCommand(
     }
     const checkGroupHealth = createGroupHealthCheck(session, context.clock)
     const findUnitObstacles = createUnitObstacleCheck(session, target)
-    return await runRollingHostUpdate({ ...request, ...context, ...detected, checkGroupHealth, findUnitObstacles })
+    const releases = listDebianReleases(facts)
+    return await runRollingHostUpdate({
+      ...request,
+      ...context,
+      ...detected,
+      releases,
+      checkGroupHealth,
+      findUnitObstacles,
+    })
   }).catch((error: unknown): RollingUpdateOutcome => {
     // Return an outcome even if another run holds the lock, because the GitHub workflow needs the JSON output for its
     // report.

@@ -8,6 +8,8 @@ export const longFiles: readonly string[] = [
   'deployment/faults/every-message',
   'deployment/guest-advice',
   'deployment/histories/found',
+  'deployment/maintenance/commands',
+  'deployment/maintenance/deploy',
   'deployment/proxmox-cluster/forming-kills',
   'deployment/proxmox-guests/guest-groups',
   'deployment/proxmox-cluster/quorum-device',

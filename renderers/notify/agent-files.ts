@@ -8,6 +8,7 @@ import hostFacts from './agent/host-facts.sh'
 import hosts from './agent/hosts.py'
 import ledger from './agent/ledger.py'
 import main from './agent/main.py'
+import maintenanceHold from './agent/maintenance_hold.py'
 import node from './agent/node.py'
 import outbox from './agent/outbox.py'
 import peers from './agent/peers.py'
@@ -26,6 +27,7 @@ export const agentFiles: Readonly<Record<string, string>> = {
   'hosts.py': hosts.text,
   'ledger.py': ledger.text,
   'main.py': main.text,
+  'maintenance_hold.py': maintenanceHold.text,
   'node.py': node.text,
   'outbox.py': outbox.text,
   'peers.py': peers.text,

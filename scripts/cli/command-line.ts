@@ -91,6 +91,7 @@ function parentCommand(program: Command, name: string): Command {
 const simulatingCommands = new Set(['bench', 'demo'])
 
 const groupDescriptions: Readonly<Record<string, string>> = {
+  maintenance: 'take a node out of service, and bring it back',
   secrets: "check, set, edit or rotate the lab's encrypted secrets",
 }
 

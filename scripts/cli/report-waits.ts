@@ -16,6 +16,8 @@ const unattendedCommands = new Set([
   'drift',
   'import',
   'keep',
+  'maintenance end',
+  'maintenance start',
   'rebuild',
   'release',
   'replace',

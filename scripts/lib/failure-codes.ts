@@ -197,6 +197,8 @@ export const failureCodeDescriptions = {
   'package-plan-refused': 'apt would remove or change packages that it must not.',
   'package-install-failed': 'Installing packages failed.',
   'upkeep-blocked': 'It is not safe to begin or continue the update of a host.',
+  'maintenance-blocked': 'It is not safe to start or end the maintenance of a node.',
+  'node-in-maintenance': 'The command or the change must wait until the maintenance of a node has ended.',
   'upkeep-timeout': 'A host or its guests did not reach the expected state in time during an update.',
   'upkeep-state-lost': 'A host has lost the record of its update.',
   'guest-status-unknown': 'Proxmox VE does not know whether a guest is running.',

@@ -71,6 +71,16 @@ for (const verb of ['check', 'keygen', 'set', 'edit', 'rotate']) {
   })
 }
 
+for (const verb of ['start', 'end']) {
+  test(`maintenance ${verb} --help has an example, and the command needs a node`, async () => {
+    const { exit, out } = await called('maintenance', verb, '--help')
+    assert.is(exit, 0)
+    for (const part of [`$ quorate maintenance ${verb}`, '--json', '--apply', '--accept-outage'])
+      assert.match(out, part)
+    assert.is((await called('maintenance', verb)).exit, 2)
+  })
+}
+
 test("a secret's value is no argument", async () => {
   const { exit, note } = await called('secrets', 'set', 'tinc.cluster.pve1', 'hunter2')
   assert.is(exit, 2)

@@ -43,6 +43,7 @@ const deploymentFolders = [
   'proxmox-restore-test',
   'proxmox-recovery',
   'upkeep',
+  'maintenance',
   'proxmox-migration',
   'power',
   'operation-kinds',

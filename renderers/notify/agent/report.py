@@ -1,4 +1,5 @@
 """Combines this node's findings into the report that the other nodes read, and decides which problems are due."""
+from maintenance_hold import is_held_for_maintenance
 from node import MINUTE, Findings
 from votes import check_votes
 
@@ -26,6 +27,8 @@ def build_report(node, now):
         problem["since"] = min(earlier.get(key, {}).get("since", now), problem["time"])
         has_lasted = problem["time"] - problem["since"] >= find_grace(problem, boot, now)
         problem["due"] = has_lasted and not problem.get("early") and not is_caused_by_lost_node(problem, boot, has_quorum, now)
+        if is_held_for_maintenance(node, key, problem, now):
+            problem["due"] = False
     report = {"time": now, "started": boot["started"], "checksTime": checks_time, "quorum": has_quorum, "heartbeats": node.load("heartbeats")}
     return {**report, "problems": findings.problems, "checked": findings.checked}
 

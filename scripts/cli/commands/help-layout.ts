@@ -11,6 +11,7 @@ const commandGroups: Readonly<Record<string, readonly string[]>> = {
   Operate: [
     'peer',
     'upkeep',
+    'maintenance',
     'restore',
     'rebuild',
     'restore-test',

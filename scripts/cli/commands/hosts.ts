@@ -7,6 +7,7 @@ import {
   addSshAccessCliOptions,
   withAdviceNotes,
 } from './add-command.ts'
+import { registerMaintenanceCliCommands } from './maintenance.ts'
 import { registerRecoveryCliCommands } from './recovery.ts'
 
 /** Registers the commands that connect to hosts. `onDeploy` is called when a deployment begins. */
@@ -111,6 +112,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand, onDeploy
   registerRecoveryCliCommands(add, onDeploy)
   addRestoreTest(add)
   addUpkeep(add)
+  registerMaintenanceCliCommands(add)
   addNotify(add)
   addPeer(add)
 

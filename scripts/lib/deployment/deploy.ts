@@ -11,7 +11,7 @@ import { tryPlanWithoutDeployLease } from './run/plan-without-lease.ts'
 import { refuseIfPreflightCheckFails } from './run/preflight.ts'
 import { reportPlan } from './run/report-plan.ts'
 import { createDeploymentRun, type DeploymentRun, type LockedDeploymentRun } from './run/run.ts'
-import { inspectHostsBeforeLocking, lockHostsAndStartDeployment } from './run/start.ts'
+import { inspectHostsBeforeLocking, listSkippedHosts, lockHostsAndStartDeployment } from './run/start.ts'
 import { trackDeploymentTimeByActivity } from './run/time-spent.ts'
 
 const nothingToDo = 'nothing to do, so nothing was written'
@@ -36,9 +36,10 @@ export async function runDeployment(request: DeployRequest): Promise<DeployOutco
   }
 }
 
-async function deployRun(run: DeploymentRun, describeTime: () => string): Promise<DeployOutcome> {
-  const { checks } = run.progress
-  const facts = await checks.require(() => inspectHostsBeforeLocking(run, checks))
+async function deployRun(requested: DeploymentRun, describeTime: () => string): Promise<DeployOutcome> {
+  const { checks } = requested.progress
+  const facts = await checks.require(() => inspectHostsBeforeLocking(requested, checks))
+  const run = { ...requested, without: listSkippedHosts(requested) }
   await refuseIfPreflightCheckFails('ownership', { request: run, facts }, checks)
   const plan = await tryPlanWithoutDeployLease(run, facts, operationKinds)
   if (plan !== null) {
@@ -73,7 +74,7 @@ async function deployWithLease(run: LockedDeploymentRun, describeTime: () => str
     return outcome
   }
   report({ kind: 'waiting', detail: `the run took ${describeTime()}` })
-  if (run.lastDeployed === undefined || !wasRunRolledBack(outcome)) return outcome
+  if (run.lastDeployed === undefined || progress.maintenance !== undefined || !wasRunRolledBack(outcome)) return outcome
   const failedFiles = await recordFilesOfFailedSteps(run, plan.state, await run.lastDeployed())
   return failedFiles.length === 0 ? outcome : { ...outcome, failedFiles }
 }

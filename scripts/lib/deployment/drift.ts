@@ -12,6 +12,7 @@ import { abbreviateHostList } from './host-selection.ts'
 import { findDriftedFiles, type FileDrift } from './state/assess.ts'
 import { describeUnitBootProblem, findUnitBootProblems, type UnitDrift } from './state/boot-units/unit-drift.ts'
 import type { HostFacts } from './state/facts.ts'
+import { findMaintenance, listHostsDownForMaintenance, type MaintenanceRecord } from './state/maintenance-record.ts'
 import { describeKilledRunLeftovers } from './run/after-failure/finish-killed-run.ts'
 import {
   describeUbuntuMismatch,
@@ -70,10 +71,20 @@ export interface HostDriftStatus {
   readonly generations: readonly string[]
 }
 
+/** Times are in ISO 8601. */
+export interface MaintenanceStatus extends Pick<MaintenanceRecord, 'node' | 'state'> {
+  readonly since: string
+  readonly alertsHeldUntil: string
+  /** The node, and the lab's guests that are down with it. */
+  readonly hosts: readonly string[]
+}
+
 export interface LabDriftStatus extends DriftDetails {
   readonly format: 1
   readonly lab: string
   readonly hosts: Readonly<Record<string, HostDriftStatus>>
+  /** Absent unless a node is in maintenance. */
+  readonly maintenance?: MaintenanceStatus
   /** The guests with `os: other`, as their nodes report them. Absent if there are none. */
   readonly otherGuests?: Readonly<Record<string, OtherGuestStatus>>
   /** The groups of probed guests. Absent if there are none, or if they were not probed. */
@@ -146,6 +157,7 @@ export async function queryLabDriftStatus(
       ...(ceph === null ? {} : { ceph }),
       ...(rebuild === null ? {} : { rebuild }),
       ...(guests.length === 0 ? {} : { guests }),
+      ...describeMaintenance(inspected, rendering),
       ...describeDrift(inspected.facts, rendering),
     } as const
     if (others.length === 0) return status
@@ -153,6 +165,40 @@ export async function queryLabDriftStatus(
   } finally {
     session.close()
   }
+}
+
+/** Whether every host has answered, except those that are down for maintenance. */
+export function haveAllHostsAnswered({ hosts, maintenance }: LabDriftStatus): boolean {
+  return Object.entries(hosts).every(([host, { reachable }]) => reachable || maintenance?.hosts.includes(host) === true)
+}
+
+function describeMaintenance(
+  { facts }: HostInspectionResults,
+  rendering: LabRendering,
+): Pick<LabDriftStatus, 'maintenance'> {
+  const record = findMaintenance(facts, rendering.hosts)
+  if (record === undefined) return {}
+  const { node, state } = record
+  const [since, alertsHeldUntil] = [
+    new Date(record.since).toISOString(),
+    new Date(record.alertsHeldUntil).toISOString(),
+  ]
+  return {
+    maintenance: { node, state, since, alertsHeldUntil, hosts: listHostsDownForMaintenance(record, facts, rendering) },
+  }
+}
+
+/** A copy that its node no longer has would make deployments skip that node whenever it is down. */
+function describeLeftoverMaintenance(
+  { maintenance }: HostFacts,
+  facts: HostInspectionResults['facts'],
+): readonly string[] {
+  const node = maintenance?.node ?? ''
+  return !facts.has(node) || facts.get(node)?.maintenance?.node === node
+    ? []
+    : [
+        `it has a leftover record of the maintenance of ${node}; run "quorate maintenance end ${node} --apply" to remove it`,
+      ]
 }
 
 /** Computes the drift of all hosts in a single pass over their files. */
@@ -188,6 +234,7 @@ function toHostStatus(
     ...(fact.troubles ?? []),
     ...unitProblems.map(describeUnitBootProblem),
     ...taskProblems,
+    ...describeLeftoverMaintenance(fact, facts),
     ...describeUbuntuMismatch(fact, bundle),
   ]
   const other = findDebianReleaseMismatch(fact, bundle)

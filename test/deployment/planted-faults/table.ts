@@ -720,6 +720,7 @@ export const table: GuardTable = {
     ['planSafeRolloutOrThrow', 'deployment/state/adopting', 'one that has failed already does not'],
   ],
   'run/preflight.ts': [
+    ['preflightChecks: refuseClusterChangesInMaintenance', 'deployment/maintenance/deploy', 'a deployment leaves'],
     ['preflightChecks: refuseNeedlessOverrides', 'deployment/state/manual-edits', '--override of a file that we never'],
     ['preflightChecks: refuseLockoutAtNextBoot', 'deployment/next-boot/deploy', 'turning off the last unit'],
     ['preflightChecks: refuseLostRootParameter', 'deployment/next-boot/deploy', 'a root= that disappears'],
@@ -812,6 +813,7 @@ export const table: GuardTable = {
     ['refuseHostsWithoutSystemd', 'deployment/run/endings', 'a host without systemd is refused alike'],
   ],
   'run/start.ts': [
+    ['inspectAndCheckHosts: refuseNewMaintenance', 'deployment/maintenance/deploy', 'a deployment leaves'],
     ['lockHostsAndStartDeployment', 'deployment/refusals/run', 'a deployment is refused while an update'],
     ['refuseBusy', 'deployment/refusals/run', 'a deployment is refused while an update'],
     ['inspectAndCheckHosts: refuseUnreachableRestoredGuests', 'deployment/recovery/restore', 'a guest that lacks data'],
@@ -1022,6 +1024,41 @@ export const table: GuardTable = {
     ['parseHostKeyTrustRequest: createCliUsageError', 'deployment/refusals/options', 'a host key is not replaced without'],
     ['singleHostFingerprint', 'deployment/refusals/options', '--fingerprint is refused for several hosts'],
     ['readTextFile', 'deployment/refusals/options', 'a list of fingerprints that does not'],
+  ],
+  'maintenance/place-guests.ts': [
+    ['placeHaGuests', 'deployment/maintenance/start-and-end', 'an HA guest without room'],
+  ],
+  'maintenance/plan-end.ts': [
+    ['planMaintenanceEnd', 'deployment/maintenance/start-and-end', 'no guest migrates to an older'],
+  ],
+  'maintenance/plan-start.ts': [
+    ['planMaintenanceStart', 'deployment/maintenance/start-and-end', 'if it would stop quorate'],
+    ['refuseCephOutage', 'deployment/maintenance/start-and-end', 'noout is set on the node'],
+  ],
+  'maintenance/refusals.ts': [
+    ['refuseUnfinishedUpdate', 'deployment/maintenance/start-and-end', 'while HA is disarmed or unknown'],
+    ['refuseDisarmedHa: is unknown on', 'deployment/maintenance/start-and-end', 'while HA is disarmed or unknown'],
+    ['refuseDisarmedHa: find out why', 'deployment/maintenance/start-and-end', 'while HA is disarmed or unknown'],
+    ['refuseOwnInterruption: is running on', 'deployment/maintenance/start-and-end', 'if it would stop quorate'],
+    ['refuseOwnInterruption: the router', 'deployment/maintenance/start-and-end', 'if it would stop quorate'],
+    ['refuseLackOfMemory', 'deployment/maintenance/start-and-end', 'an HA guest without room'],
+    ['refuseReturnToOlderVersion', 'deployment/maintenance/start-and-end', 'no guest migrates to an older'],
+  ],
+  'maintenance/run-maintenance.ts': [
+    ['runMaintenance: refuseDuringMaintenance', 'deployment/maintenance/start-and-end', 'a second maintenance'],
+    ['runMaintenance: refuseUnreachableNode', 'deployment/maintenance/start-and-end', 'a node is emptied'],
+    ['refuseUnreachableNode', 'deployment/maintenance/start-and-end', 'a node is emptied'],
+  ],
+  'run/maintenance.ts': [
+    ['skipHostsInMaintenance', 'deployment/maintenance/deploy', 'a deployment leaves'],
+    ['refuseNewMaintenance', 'deployment/maintenance/deploy', 'a deployment leaves'],
+    ['refuseClusterChangesInMaintenance', 'deployment/maintenance/deploy', 'VPN is refused'],
+  ],
+  'state/maintenance-record.ts': [
+    ['parseMaintenanceRecord', 'deployment/maintenance/start-and-end', 'a damaged record'],
+  ],
+  'upkeep/refuse-maintenance.ts': [
+    ['refuseDuringMaintenance', 'deployment/maintenance/start-and-end', 'a second maintenance'],
   ],
   'upkeep/host-status.ts': [
     ['refuseSourceError', 'deployment/upkeep/rolling-update', 'a source that answers 401 stops'],

@@ -85,12 +85,15 @@ export function createCephUpkeepHosts(archive: Record<string, string>, members =
     },
   }
   const progress: string[] = []
-  const run = async (more: Partial<RollingUpdateRequest> = {}, acceptedChecks: readonly string[] = []) => {
+  const detect = (acceptedChecks: readonly string[] = []) => {
     answers.clear()
-    const detected = await detectCephForUpdate(session, upkeepDemoLab.rendering, facts, acceptedChecks)
+    return detectCephForUpdate(session, upkeepDemoLab.rendering, facts, acceptedChecks)
+  }
+  const run = async (more: Partial<RollingUpdateRequest> = {}, acceptedChecks: readonly string[] = []) => {
+    const detected = await detect(acceptedChecks)
     const reportProgress = (host: string, detail: string) => void progress.push(`${host} ${detail}`)
     return await fake.run({ ...detected, commands, reportProgress, ...more })
   }
   const close = () => Promise.resolve(rmSync(lab, { recursive: true }))
-  return { ...fake, ceph, root, run, interruptions, hooks, progress, close }
+  return { ...fake, ceph, root, run, detect, execute, cephCommands: commands, interruptions, hooks, progress, close }
 }

@@ -137,6 +137,14 @@ class Cluster(AgentCase):
         self.expect("Resolved: pve2")
         self.assertIn("No longer part of the lab", self.accepted("hook")[0]["text"])
 
+    def test_maintenance_holds_only_its_own_alerts_until_its_time(self):
+        record = {"node": "pve2", "down": [], "cephDaemons": ["osd.2"], "alertsHeldUntil": (self.now + 1600) * 1000}
+        self.node.write("/var/lib/quorate/maintenance", json.dumps(record))
+        self.outputs["10 health"] = {"checks": {name: {"severity": "HEALTH_WARN"} for name in ("OSD_DOWN", "OSD_NEARFULL")}}
+        self.set_members("123", "1")
+        self.expect("Ceph reports OSD_NEARFULL", "pve3 has left", checks=5)
+        self.expect("Ceph reports OSD_DOWN", "pve2 has left")
+
     def test_ceph(self):
         warning, error = {"severity": "HEALTH_WARN"}, {"severity": "HEALTH_ERR"}
         checks = {"OSD_DOWN": warning, "OSD_FULL": error, "ACCEPTED": error, "MUTED": {**error, "muted": True}}

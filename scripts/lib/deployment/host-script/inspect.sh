@@ -43,6 +43,7 @@ verb_inspect() {
   show_next_boot_changes
   show_health
   [ ! -d "$R/etc/pve/quorate/guests" ] || show_unqueried_guests
+  [ ! -f "$S/maintenance" ] || record maintenance "$(base64 -w0 <"$S/maintenance" | grep . || echo -)"
   show_relocations
   show_recoveries
   answer_queries

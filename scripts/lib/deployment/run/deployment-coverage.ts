@@ -3,6 +3,9 @@ import { abbreviateHostList, isHostSelectedByOnlyOption } from '../host-selectio
 import type { DeployOutcome } from '../outcome.ts'
 import type { DeployRequest } from '../request.ts'
 
+/** The detail in a host's outcome. */
+export const skippedForMaintenance = 'skipped (maintenance)'
+
 export type AllHostsDeployedStatus =
   | { readonly kind: 'whole' }
   /**
@@ -23,7 +26,9 @@ export function checkAllHostsReachedCommit(
   // A failed task leaves every file deployed, and must not hold back the commit that fixes it.
   const areFilesDeployed = outcome.exit === 0 || outcome.failure?.code === 'task-failed'
   if (!request.apply || !areFilesDeployed) return { kind: 'partial', why: null }
-  const leftOut = hosts.filter((host) => request.without.includes(host) || !isHostSelectedByOnlyOption(request, host))
+  const isSkipped = (host: string) =>
+    request.without.includes(host) || outcome.hosts[host]?.detail === skippedForMaintenance
+  const leftOut = hosts.filter((host) => isSkipped(host) || !isHostSelectedByOnlyOption(request, host))
   const unknown = hosts.filter((host) => !leftOut.includes(host) && !isUpToDate(outcome, host))
   const reasons = [
     ...(leftOut.length === 0

@@ -46,7 +46,7 @@ function listUncheckedOperations(records: readonly OperationRecord[]): readonly 
   )
 }
 
-function toOperationOutcome(record: OperationRecord): OperationOutcome {
+export function toOperationOutcome(record: OperationRecord): OperationOutcome {
   const { kind, subject, title, when, steps = [], needs = [], interrupts = [] } = record
   return {
     id: operationId(record),

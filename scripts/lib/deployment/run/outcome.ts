@@ -8,6 +8,7 @@ import type { DeploymentRunProgress, DeploymentRun } from './run.ts'
 import { buildJournalctlCommands } from './after-failure/journal-commands.ts'
 import type { OperationRecord } from '../operations/operation.ts'
 import { addOperationsToHostOutcome, buildOperationsOutcome } from './operations-outcome.ts'
+import { skippedForMaintenance } from './deployment-coverage.ts'
 import { buildPackageInstallOutcome } from './packages-outcome.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import type { HostDeployOutcome, DeployOutcome, RolloutStepOutcome, RunFailureWithExitCode } from '../outcome.ts'
@@ -200,7 +201,12 @@ function findOutdatedHosts(run: DeploymentOutcomeInput): ReadonlyMap<string, str
   )
 }
 
-function uninspectedHostOutcome({ target, without }: DeploymentOutcomeInput, host: string): HostDeployOutcome {
+function uninspectedHostOutcome(
+  { target, without, progress }: DeploymentOutcomeInput,
+  host: string,
+): HostDeployOutcome {
+  if (progress.maintenance?.skipped.includes(host) === true)
+    return { outcome: 'unknown', detail: skippedForMaintenance }
   if (without.includes(host)) return { outcome: 'unknown', detail: 'skipped (--without)' }
   if (target.hosts[host]?.os === 'other') return { outcome: 'unchanged', detail: 'no login (os: other)' }
   if (target.hosts[host]?.parts.length === 0 && target.hosts[host]?.kind === 'guest') {

@@ -20,6 +20,7 @@ import { refuseLoginsThatSshdWouldReject } from '../step/sshd-prerequisites.ts'
 import { refuseUnreachableNewSshEndpoints, refuseEndpointsWithoutPinnedKeys } from '../step/verify-ssh-access.ts'
 import { refuseStepsThatCephCannotSpare } from './ceph-gate.ts'
 import type { TargetVsHostsComparison } from './compare-with-hosts.ts'
+import { refuseClusterChangesInMaintenance } from './maintenance.ts'
 import type { RolloutPlannerInput } from './plan-or-refuse.ts'
 import { refusePveAccountConflicts } from './refusals/refuse-account-conflicts.ts'
 import { refuseFirewallBlockingLabTraffic } from './refusals/refuse-blocked-traffic.ts'
@@ -113,6 +114,9 @@ const preflightChecks: PreflightChecks = {
   },
 
   files: {
+    nodeInMaintenanceCanRejoin({ run, comparison }) {
+      refuseClusterChangesInMaintenance(run, comparison)
+    },
     async proxmoxKeepsHandMadeAccounts({ run, comparison }) {
       await refusePveAccountConflicts(run, comparison)
     },

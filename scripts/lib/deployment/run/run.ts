@@ -49,6 +49,8 @@ export interface DeploymentRunProgress {
   notices?: Pick<DeployOutcome, 'warnings' | 'snippets'>
   /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */
   repairedUnits?: Map<string, readonly string[]>
+  /** Set if a node is in maintenance. `skipped` includes it. It is declared lost if --without names it. */
+  maintenance?: { readonly node: string; readonly skipped: readonly string[]; readonly isDeclaredLost: boolean }
   /** The guests that this run keeps out of the lab's backup jobs. */
   heldVmids?: readonly number[]
   /** The packages that this run has installed. */

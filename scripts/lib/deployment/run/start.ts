@@ -28,6 +28,7 @@ import {
 } from '../state/survey.ts'
 import { addUncreatedGuestsToHostSurvey } from '../proxmox-guests/missing-guests.ts'
 import { excuseRecreatedGuests, refuseUnreachableRestoredGuests } from './guest-holds.ts'
+import { refuseNewMaintenance, skipHostsInMaintenance } from './maintenance.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
@@ -103,6 +104,14 @@ function refuseBusy(facts: ReadonlyMap<string, HostFacts>): void {
   throw new FailureError({ code: 'host-busy', what, where: host, now: nothingChangedMessage, next }, 5)
 }
 
+/** The hosts of --without, and those that are down for maintenance. The latter are known after the first inspection. */
+export function listSkippedHosts({
+  without,
+  progress,
+}: Pick<DeploymentRun, 'without' | 'progress'>): readonly string[] {
+  return [...new Set([...without, ...(progress.maintenance?.skipped ?? [])])]
+}
+
 function listRunHosts({
   target,
   without,
@@ -117,12 +126,15 @@ async function inspectAndCheckHosts(
   time: 'first' | 'again',
   checks: Checks = uncollectedChecks,
 ): Promise<ReadonlyMap<string, HostFacts>> {
-  const { session, target, without, formerWays: former = {}, progress, report } = run
-  const all = await inspectHostsConcurrently(session, target, listRunHosts(run))
+  const { session, target, formerWays: former = {}, progress, report } = run
+  const found = await inspectHostsConcurrently(session, target, listRunHosts(run))
+  if (time === 'again') refuseNewMaintenance(run, found)
+  const all = time === 'first' ? skipHostsInMaintenance(run, found) : found
+  const without = listSkippedHosts(run)
   refuseUnreachableRestoredGuests(run, all)
   const inspection = addUncreatedGuestsToHostSurvey(
     { ...all, facts: excuseRecreatedGuests(run, all.facts) },
-    { ...run, former },
+    { ...run, without, former },
   )
   const count = (facts: ReadonlyMap<string, HostFacts>) =>
     dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length

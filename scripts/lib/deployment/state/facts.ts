@@ -7,6 +7,7 @@ import type { UnitGraph } from './boot-units/unit-graph.ts'
 import type { BegunRelocation } from '../host/client/proxmox-guests.ts'
 import type { GuestRecovery } from './recovery-records.ts'
 import type { GuestCreationStatus } from './guest-facts.ts'
+import type { MaintenanceRecord } from './maintenance-record.ts'
 import type { PveNodeClusterFacts } from './pve-facts.ts'
 
 export interface HostFacts {
@@ -62,6 +63,8 @@ export interface HostFacts {
   readonly isBusy?: boolean
   /** An update was started on the host and is not finished. */
   readonly isUpkeepOpen?: true
+  /** This host's copy of the record of a node's maintenance. `findMaintenance` says whether it counts. */
+  readonly maintenance?: MaintenanceRecord
   /** The apt source files that must change to match the lab's repository. Absent if there are none. */
   readonly repositoryFiles?: readonly string[]
   /** A Proxmox source is already set to a later Debian release, so the sources are left alone. */

@@ -13,6 +13,7 @@ import type { DeployedCommitRecord, HostFacts, HostConfigGeneration, InspectedPa
 import { toGuestCreationStatus } from './guest-facts.ts'
 import { describeGuestChangeNeedingRestart } from './guest-options.ts'
 import { parseHostKeyPairRecords } from './key-pairs.ts'
+import { parseMaintenanceRecord } from './maintenance-record.ts'
 import { toPveNodeClusterFacts } from './pve-facts.ts'
 import { toGuestRecovery } from './recovery-records.ts'
 import { parseHostManifest, parseHostStateJsonFile } from './state-files.ts'
@@ -80,6 +81,7 @@ export async function inspectHost(
     serials: Object.fromEntries(status.serial.map(({ path, number }) => [path, number])),
     keys: parseHostKeyPairRecords(host, status.key),
     ...toOptionalFacts(status),
+    ...(status.maintenance !== undefined && { maintenance: parseMaintenanceRecord(host, status.maintenance.json) }),
   }
 }
 

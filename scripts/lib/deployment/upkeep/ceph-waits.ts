@@ -9,7 +9,7 @@ import {
 import { readCephCluster, type CephReading } from '../ceph/read-cluster.ts'
 import type { CephDaemon, CephReport } from '../ceph/report.ts'
 import { hasRunEnded } from './maintenance-window.ts'
-import type { RollingUpdateRequest } from './request.ts'
+import type { HostDowntimeRequest } from './request.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { pollUntil } from '../host/poll-until.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
@@ -45,11 +45,11 @@ interface CephGateOptions {
   readonly endsWithRun?: boolean
 }
 
-export function isCephMember({ ceph }: RollingUpdateRequest, host: string): boolean {
+export function isCephMember({ ceph }: HostDowntimeRequest, host: string): boolean {
   return ceph?.members.includes(host) === true
 }
 
-export function readCephFromMember({ ceph }: RollingUpdateRequest, host: string): Promise<CephReading> {
+export function readCephFromMember({ ceph }: HostDowntimeRequest, host: string): Promise<CephReading> {
   return ceph?.members.includes(host) === true
     ? readCephCluster(ceph.session, ceph.nodes, host)
     : Promise.resolve({ kind: 'none' })
@@ -64,7 +64,7 @@ export function listRunningCephDaemons(reading: CephReading, host: string): read
 }
 
 export async function findCephObstaclesToUpdate(
-  { ceph, acceptOutage }: RollingUpdateRequest,
+  { ceph, acceptOutage }: HostDowntimeRequest,
   reading: CephReading,
   host: string,
   { type, isRepair = false }: CephGateOptions = {},
@@ -82,7 +82,7 @@ export async function findCephObstaclesToUpdate(
 
 /** Returns the last reading. Throws a FailureError if Ceph keeps refusing, or if its recovery stands still. */
 export async function waitUntilCephCanSpareNode(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   host: string,
   options: CephGateOptions = {},
 ): Promise<CephReading> {
@@ -124,7 +124,7 @@ export async function waitUntilCephCanSpareNode(
       what: `it is not safe to interrupt Ceph on ${host}: ${reason}`,
       where: host,
       now: 'the run stopped before it interrupted the node',
-      next: `${adviseOnCephObstacles(obstacles, 'upkeep')}; ${ifOnlyTooSlow}`,
+      next: `${adviseOnCephObstacles(obstacles, request.command ?? 'upkeep')}; ${ifOnlyTooSlow}`,
     },
     4,
   )
@@ -135,7 +135,7 @@ export async function waitUntilCephCanSpareNode(
  * yet that they stopped.
  */
 export async function waitForCephDaemons(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   host: string,
   names: readonly string[],
   seconds: number,
@@ -167,7 +167,7 @@ export async function waitForCephDaemons(
 
 /** Throws a FailureError if a daemon stays down, unless the outage of its group is accepted. */
 export async function requireCephDaemonsUp(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   host: string,
   names: readonly string[],
 ): Promise<void> {
@@ -183,7 +183,7 @@ export async function requireCephDaemonsUp(
       what: `Ceph does not report ${missing.join(', ')} on ${host} as up after ${(daemonStartSeconds * timeoutFactor(request.target, host)) / 60} min${flag}`,
       where: host,
       now: 'no other node was interrupted',
-      next: `check "ceph status" and "journalctl -b -u 'ceph-*'" on ${host}, and run "quorate upkeep --apply" again; to give up a failed disk, first run "ceph osd out ID"; to continue without these daemons, although Ceph may then stop while another node is updated, add --accept-outage ${outages.join(' ')}; ${ifOnlyTooSlow}`,
+      next: `check "ceph status" and "journalctl -b -u 'ceph-*'" on ${host}, and run "quorate ${request.command ?? 'upkeep'} --apply" again; to give up a failed disk, first run "ceph osd out ID"; to continue without these daemons, although Ceph may then stop while another node is updated, add --accept-outage ${outages.join(' ')}; ${ifOnlyTooSlow}`,
     },
     4,
   )

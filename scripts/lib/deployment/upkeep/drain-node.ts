@@ -1,17 +1,19 @@
-/** Moves guests off a node before its update. Every operation is idempotent. */
+/** Moves guests off a node before its update or maintenance. Every operation is idempotent. */
 import { hasHaMigrationLimit } from '../proxmox/limits.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
 import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../proxmox/migrate-guest.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
+import { planDependantShutdown, type DependantsRecord } from './drain-dependants.ts'
 import { waitForKnownGuestStatus } from './guest-status.ts'
 import { findMigrationTarget, findUnmovableHaGuests } from './migration-targets.ts'
-import type { UnfinishedHostUpdate } from './upkeep-note.ts'
-import type { RollingUpdateRequest } from './request.ts'
+import type { DrainedGuests } from './upkeep-note.ts'
+import type { HostDowntimeRequest } from './request.ts'
 import {
   describeHaError,
   isSettled,
   migrate,
+  needsHaMaintenance,
   runGuestOperations,
   runOnNode,
   shouldRun,
@@ -20,10 +22,7 @@ import {
 } from './guest-operations.ts'
 
 /** Waits until no guest on the node is being backed up or migrated, and returns the running guests. */
-export async function listGuestsToDrain(
-  request: RollingUpdateRequest,
-  node: string,
-): Promise<Pick<UnfinishedHostUpdate, 'guests' | 'managed' | 'unmovable'>> {
+export async function listGuestsToDrain(request: HostDowntimeRequest, node: string): Promise<DrainedGuests> {
   const isBusy = ({ lock, ha }: PveClusterGuestSummary) =>
     !['', 'suspended'].includes(lock) || !['', 'started', 'stopped', 'disabled'].includes(ha)
   await waitUntilNoGuestMatches(
@@ -60,7 +59,7 @@ export async function listGuestsToDrain(
  * disks or fails.
  */
 async function waitForReplication(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   node: string,
   managed: readonly number[],
 ): Promise<void> {
@@ -81,14 +80,19 @@ async function waitForReplication(
  * come back.
  */
 export async function enterHaMaintenance(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   node: string,
-  { managed, unmovable = [] }: UnfinishedHostUpdate,
+  drained: DrainedGuests,
 ): Promise<void> {
-  await runGuestOperations(request, [
+  await runGuestOperations(request, planHaMaintenance(node, drained))
+}
+
+export function planHaMaintenance(node: string, drained: DrainedGuests): readonly GuestOperation[] {
+  const { managed, unmovable = [] } = drained
+  return [
     ...(unmovable.length === 0 ? [] : [releaseFromHa(node, unmovable)]),
-    ...(managed.length + unmovable.length === 0 ? [] : [evacuateHaGuests(node, managed)]),
-  ])
+    ...(needsHaMaintenance(drained) ? [evacuateHaGuests(node, managed)] : []),
+  ]
 }
 
 function releaseFromHa(node: string, ids: readonly string[]): GuestOperation {
@@ -110,8 +114,9 @@ function releaseFromHa(node: string, ids: readonly string[]): GuestOperation {
 
 function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperation {
   const problem = `HA has not migrated all guests off ${node} (run "ha-manager set ID --state stopped" for a guest that cannot run on another node)`
+  // HA ignores a guest that an earlier run has stopped on its new node.
   const isLeft = (guest: PveClusterGuestSummary) =>
-    vmids.includes(guest.vmid) && shouldRun(guest) && (guest.node === node || !isSettled(guest))
+    vmids.includes(guest.vmid) && shouldRun(guest) && (guest.node === node || (guest.ha !== '' && !isSettled(guest)))
   const taskWatchers = new Map<number, () => Promise<string | null>>()
   const findFailure = async (guest: PveClusterGuestSummary) => {
     const error = guest.node === node ? await taskWatchers.get(guest.vmid)?.() : null
@@ -139,10 +144,11 @@ function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperatio
  * other guests are shut down in their configured order, never by force.
  */
 export async function drainNode(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   node: string,
-  { guests, unmovable = [] }: UnfinishedHostUpdate,
+  { guests, unmovable = [], dependants = [] }: DrainedGuests,
   hasCephStorage = false,
+  saveDependants: DependantsRecord['save'] = () => Promise.resolve(),
 ): Promise<void> {
   const isStillRunningHere = (guest: PveClusterGuestSummary) =>
     guest.node === node && guest.isRunning && guests.includes(guest.vmid)
@@ -151,13 +157,18 @@ export async function drainNode(
   const staying = new Set(running.map(({ vmid }) => vmid))
   const movable = running.filter(({ vmid }) => !unmovable.some((id) => id.endsWith(`:${vmid}`)))
   await runGuestOperations(request, [
-    ...movable.map((guest) => migrateAway(guest, hasCephStorage, () => staying.delete(guest.vmid))),
+    ...movable.map((guest) => migrateAway(guest, hasCephStorage, (hasMoved) => hasMoved && staying.delete(guest.vmid))),
+    planDependantShutdown(node, () => [...staying], { recorded: dependants, save: saveDependants }),
     shutDownGuests(node, staying),
   ])
   await waitUntilNoGuestMatches(request, node, `guests are still running on ${node}`, 60, isStillRunningHere)
 }
 
-function migrateAway(guest: PveClusterGuestSummary, hasCephStorage: boolean, onMoved: () => void): GuestOperation {
+export function migrateAway(
+  guest: PveClusterGuestSummary,
+  hasCephStorage: boolean,
+  onEnded: (hasMoved: boolean) => unknown,
+): GuestOperation {
   return {
     kind: 'drain-guest',
     subject: String(guest.vmid),
@@ -166,16 +177,15 @@ function migrateAway(guest: PveClusterGuestSummary, hasCephStorage: boolean, onM
     when: 'before-rollout',
     async run(request) {
       const to = await findMigrationTarget(request, guest, hasCephStorage)
-      if (to === null) return 'nothing-to-do'
-      await migrate(request, guest, to)
-      onMoved()
-      return { done: `migrated to ${to}` }
+      if (to !== null) await migrate(request, guest, to)
+      onEnded(to !== null)
+      return to === null ? 'nothing-to-do' : { done: `migrated to ${to}` }
     },
   }
 }
 
 /** `vmids` is read when the operation runs, after the migrations. */
-function shutDownGuests(node: string, vmids: ReadonlySet<number>): GuestOperation {
+export function shutDownGuests(node: string, vmids: ReadonlySet<number>): GuestOperation {
   return {
     kind: 'shut-down-guests',
     subject: node,

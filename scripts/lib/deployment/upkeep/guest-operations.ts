@@ -7,26 +7,32 @@ import { createOperationRunner } from '../operations/runner.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { migrateGuest } from '../proxmox/migrate-guest.ts'
 import { describeFailedGuestTasks } from './guest-status.ts'
-import { rollingUpdateAbortedError, runUpkeepAgain } from './health-gates.ts'
-import type { RollingUpdateRequest } from './request.ts'
+import { adviseToRunAgain, rollingUpdateAbortedError } from './health-gates.ts'
+import type { HostDowntimeRequest } from './request.ts'
+import type { DrainedGuests } from './upkeep-note.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
-export type GuestOperation = Omit<Operation<RollingUpdateRequest>, 'hosts' | 'queue'>
+export type GuestOperation = Omit<Operation<HostDowntimeRequest>, 'hosts' | 'queue'>
 
 /** Runs them one at a time, because each migration changes the memory that the other nodes have to spare. */
 export async function runGuestOperations(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   operations: readonly GuestOperation[],
+  runner = createOperationRunner(),
 ): Promise<void> {
-  await createOperationRunner().run(
+  await runner.run(
     operations.map((operation) => ({ ...operation, hosts: [], queue: 'guests' })),
     request,
   )
 }
 
-export async function migrate(request: RollingUpdateRequest, guest: PveClusterGuestSummary, to: string): Promise<void> {
+export async function migrate(request: HostDowntimeRequest, guest: PveClusterGuestSummary, to: string): Promise<void> {
   request.reportProgress(guest.node, `migrating ${guest.vmid} to ${to}`)
   await migrateGuest(request, { guest, name: `guest ${guest.vmid}`, to })
+}
+
+export function needsHaMaintenance({ managed, unmovable = [], usesHaMaintenance = false }: DrainedGuests): boolean {
+  return usesHaMaintenance || managed.length + unmovable.length > 0
 }
 
 export function shouldRun({ ha }: PveClusterGuestSummary): boolean {
@@ -42,7 +48,7 @@ export function isSettled({ isRunning, ha }: PveClusterGuestSummary): boolean {
  * Ends at once if `findFailure` says why a blocking guest will not get there.
  */
 export async function waitUntilNoGuestMatches(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   node: string,
   what: string,
   seconds: number,
@@ -69,7 +75,7 @@ export async function waitUntilNoGuestMatches(
     throw rollingUpdateAbortedError(
       'guests-still-running',
       [`${what}: ${reason}`, ...(await describeFailedGuestTasks(request, found))].join('; '),
-      failures.length > 0 ? runUpkeepAgain : `${runUpkeepAgain}; ${ifOnlyTooSlow}`,
+      failures.length > 0 ? adviseToRunAgain(request) : `${adviseToRunAgain(request)}; ${ifOnlyTooSlow}`,
     )
 }
 
@@ -79,7 +85,7 @@ export function describeHaError({ ha, node }: PveClusterGuestSummary): string | 
 }
 
 export async function runOnNode(
-  { commands }: RollingUpdateRequest,
+  { commands }: HostDowntimeRequest,
   node: string,
   ...args: readonly string[]
 ): Promise<void> {

@@ -3,11 +3,11 @@ import { FailureError } from '../../failure.ts'
 import { listClusterGuests, queryNewestGuestTask, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { truncateOutput } from '../host/truncate-output.ts'
 import { pollUpdateConditionOrThrow } from './health-gates.ts'
-import type { RollingUpdateRequest } from './request.ts'
+import type { HostDowntimeRequest } from './request.ts'
 
 const maxDescribedGuests = 3
 
-export function waitForKnownGuestStatus(request: RollingUpdateRequest, node: string): Promise<void> {
+export function waitForKnownGuestStatus(request: HostDowntimeRequest, node: string): Promise<void> {
   const what = `Proxmox VE does not know whether the guests on ${node} are running (on ${node}: systemctl restart pvestatd)`
   return pollUpdateConditionOrThrow(
     request,
@@ -27,7 +27,7 @@ export function waitForKnownGuestStatus(request: RollingUpdateRequest, node: str
  * be read.
  */
 export async function describeFailedGuestTasks(
-  { commands }: RollingUpdateRequest,
+  { commands }: HostDowntimeRequest,
   guests: readonly PveClusterGuestSummary[],
 ): Promise<readonly string[]> {
   const errors: string[] = []

@@ -5,22 +5,30 @@ import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
 import type { Clock } from '../clock.ts'
+import { requireCommandSuccess } from '../host/command-runner.ts'
 import type { Session } from '../host/session.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { waitUntilGroupsStayHealthy } from '../step/soak.ts'
+import { listGuestsDownWithHost } from './drain-dependants.ts'
+import { queryUpdateAndKernelStatus } from './host-status.ts'
 import { describeUnacceptedGroupOutages } from './plan-updates.ts'
-import type { RollingUpdateRequest } from './request.ts'
-import { queryCurrentNodeOfEachGuest } from './survey-updates.ts'
+import type { HostDowntimeRequest } from './request.ts'
+import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from './survey-updates.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
-export const runUpkeepAgain = 'fix the problem and run "quorate upkeep --apply" again'
+/** Rented servers test their memory and controllers before they boot. */
+export const bootTimeoutSeconds = 900
+
+export function adviseToRunAgain({ command = 'upkeep' }: Pick<HostDowntimeRequest, 'command'> = {}): string {
+  return `fix the problem and run "quorate ${command} --apply" again`
+}
 
 /**
  * Returns the same health check that follows a deployment step. The check uses new SSH connections, and waits to see
  * that the groups stay healthy.
  */
-export function createGroupHealthCheck(session: Session, clock: Clock): RollingUpdateRequest['checkGroupHealth'] {
+export function createGroupHealthCheck(session: Session, clock: Clock): HostDowntimeRequest['checkGroupHealth'] {
   return async (groups, lost) => {
     for (const host of new Set(
       groups.flatMap(({ members }) => members.map(({ host: name, endpoint }) => endpoint?.nodes[0] ?? name)),
@@ -47,21 +55,36 @@ export function createGroupHealthCheck(session: Session, clock: Clock): RollingU
  * example "pve2 has not come back".
  */
 export async function pollUpdateConditionOrThrow(
-  { clock, target }: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   what: string,
   timeoutSeconds: number,
   obstacle: () => Promise<string | null>,
   code: FailureCode = 'upkeep-timeout',
 ): Promise<void> {
+  const { clock, target } = request
   const reason = await pollUntilNoBlockerRemains(clock, timeoutSeconds * timeoutFactor(target), obstacle, {
     problem: what,
   })
   if (reason !== null)
-    throw rollingUpdateAbortedError(code, `${what}: ${reason}`, `${runUpkeepAgain}; ${ifOnlyTooSlow}`)
+    throw rollingUpdateAbortedError(code, `${what}: ${reason}`, `${adviseToRunAgain(request)}; ${ifOnlyTooSlow}`)
 }
 
-export function rollingUpdateAbortedError(code: FailureCode, what: string, next = runUpkeepAgain): FailureError {
+export function rollingUpdateAbortedError(code: FailureCode, what: string, next = adviseToRunAgain()): FailureError {
   return new FailureError({ code, what, where: 'upkeep', now: 'the run stopped at this point', next }, 4)
+}
+
+/** Waits until the host has booted, its ZFS pools are online and /etc/pve is writable. */
+export async function waitUntilHostIsReady(request: HostDowntimeRequest, host: string, what: string): Promise<void> {
+  const writeTestCommand = [
+    'sh',
+    '-c',
+    'cd "${QUORATE_ROOT-}/etc/pve" && test -e .version && mkdir -p quorate-upkeep && rmdir quorate-upkeep',
+  ]
+  await pollUpdateConditionOrThrow(request, what, bootTimeoutSeconds, async () => {
+    if (hostRunsProxmox(request, host))
+      requireCommandSuccess(host, 'writing to /etc/pve', await request.commands.run(host, writeTestCommand))
+    return (await queryUpdateAndKernelStatus(request, host)).busy[0] ?? null
+  })
 }
 
 /**
@@ -69,7 +92,7 @@ export function rollingUpdateAbortedError(code: FailureCode, what: string, next 
  * be down.
  */
 export async function requireHostAndGroupsHealthy(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   host: string,
   what: string,
   absent: readonly string[] = [],
@@ -97,16 +120,17 @@ export async function requireHostAndGroupsHealthy(
 }
 
 /**
- * Requires that all availability groups would keep working right now without the host and its guests, whether or not
- * those are healthy.
+ * Requires that all availability groups would keep working right now without the host and the guests that go down with
+ * it, whether or not those are healthy.
  */
-export async function requireHostCanGoDown(request: RollingUpdateRequest, host: string): Promise<void> {
+export async function requireHostCanGoDown(request: HostDowntimeRequest, host: string): Promise<void> {
   const guestNodes = await queryCurrentNodeOfEachGuest(request)
   const violations = describeUnacceptedGroupOutages(
     request,
     createHostDowntimeModel(listRenderedAvailabilityGroups(request.target), guestNodes, request.without)(host),
   )
-  if (violations.length > 0) throw rollingUpdateAbortedError('group-below-minimum', violations.join('; '))
-  const guests = Object.keys(guestNodes).filter((guest) => guestNodes[guest] === host)
+  if (violations.length > 0)
+    throw rollingUpdateAbortedError('group-below-minimum', violations.join('; '), adviseToRunAgain(request))
+  const guests = listGuestsDownWithHost(request.target, guestNodes, host)
   await requireHostAndGroupsHealthy(request, host, `it is not safe to take ${host} down`, [host, ...guests])
 }

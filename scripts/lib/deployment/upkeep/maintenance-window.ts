@@ -1,5 +1,5 @@
 /** The weekly maintenance window in which unattended updates may run. Pure. */
-import type { RollingUpdateRequest } from './request.ts'
+import type { HostDowntimeRequest } from './request.ts'
 
 const weekdays = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat']
 const minutesPerDay = 24 * 60
@@ -35,7 +35,7 @@ export function isInMaintenanceWindow(window: string | undefined, now: number): 
 
 /** Whether the run has reached its time limit, or an unattended run the end of its window. */
 export function hasRunEnded(
-  { lab, unattended, stopAt = Infinity }: Pick<RollingUpdateRequest, 'lab' | 'unattended' | 'stopAt'>,
+  { lab, unattended, stopAt = Infinity }: Pick<HostDowntimeRequest, 'lab' | 'unattended' | 'stopAt'>,
   now: number,
 ): boolean {
   return now >= stopAt || (unattended && !isInMaintenanceWindow(lab.upkeep?.window, now))

@@ -1,7 +1,8 @@
 /** Decides where the running guests of a node go during its update, and which of them cannot leave. */
 import { parseGuestConfig, listConfiguredVolumes } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePveStorageCfg, isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
-import type { RollingUpdateRequest } from './request.ts'
+import type { HostDowntimeRequest } from './request.ts'
+import { describeOlderTarget } from './node-releases.ts'
 import { hostRunsProxmox } from './survey-updates.ts'
 import { querySpareMemoryBytes } from '../proxmox/limits.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
@@ -21,39 +22,45 @@ const handledByDrain: readonly MigrationObstacleKind[] = ['lock', 'replication',
 /** HA does not consider memory, and a guest that returns has already fitted on its node. */
 const withoutMemory: readonly MigrationObstacleKind[] = [...handledByDrain, 'memory']
 
-export function isAvailableNode(request: RollingUpdateRequest, node: string): boolean {
+export function isAvailableNode(request: HostDowntimeRequest, node: string): boolean {
   return hostRunsProxmox(request, node) && !request.without.includes(node)
 }
 
-/** Returns a node that has the guest's replica, or else the one with its Ceph storage and the most free memory. */
+/**
+ * Returns a node that has the guest's replica, or else the one with its Ceph storage and the most free memory. `earlier`
+ * are the migrations that are planned before this one.
+ */
 export async function findMigrationTarget(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   guest: PveClusterGuestSummary,
   hasCephStorage: boolean,
+  earlier: readonly Move[] = [],
 ): Promise<string | null> {
   const replicaNodes = (await listReplicationJobs(request.commands, guest.node))
     .filter((job) => job.vmid === guest.vmid && job.hasReplica && !job.isDisabled && !job.isBeingRemoved)
     .map(({ target }) => target)
     .filter((node) => isAvailableNode(request, node))
   if (replicaNodes.length === 0 && !hasCephStorage) return null
-  const check = await createCheck(request, guest.node, [guest])
+  const check = await createCheck(request, guest.node, [guest], earlier)
   const cephNodes = hasCephStorage ? await listCephTargets(request, check, guest) : []
   for (const to of new Set([...replicaNodes, ...cephNodes]))
     if (await canMigrate(request, check, { guest, to }, handledByDrain)) return to
   return null
 }
 
+/** An HA guest does not return to a node from which its rules would take it away again. */
 export async function canReturnToNode(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   guest: PveClusterGuestSummary,
   to: string,
 ): Promise<boolean> {
-  return await canMigrate(request, await createCheck(request, guest.node, [guest]), { guest, to }, withoutMemory)
+  const ignoredKinds = withoutMemory.filter((kind) => kind !== 'ha-rule')
+  return await canMigrate(request, await createCheck(request, guest.node, [guest]), { guest, to }, ignoredKinds)
 }
 
 /** HA chooses the target itself, so a guest is left to HA only if every possible target is safe. */
 export async function findUnmovableHaGuests(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   node: string,
   guests: readonly PveClusterGuestSummary[],
 ): Promise<readonly PveClusterGuestSummary[]> {
@@ -63,51 +70,69 @@ export async function findUnmovableHaGuests(
   for (const guest of guests.filter(({ ha }) => ha === 'started')) {
     const targets = await listHaTargets(request, check, guest)
     let obstacle = targets.length === 0 ? 'the HA rules allow no other node' : null
-    for (const to of targets) obstacle ??= await findObstacle(check, { guest, to }, withoutMemory)
+    for (const to of targets) obstacle ??= await findObstacle(request, check, { guest, to }, withoutMemory)
     if (obstacle === null) continue
-    request.reportProgress(node, `${guest.vmid} stays on ${node}, and HA ignores it during the update: ${obstacle}`)
+    request.reportProgress(node, `${guest.vmid} stays on ${node}, and HA ignores it meanwhile: ${obstacle}`)
     unmovable.push(guest)
   }
   return unmovable
 }
 
+/** Returns the nodes that HA may choose for each of the node's guests, by VMID. */
+export async function listHaTargetsByGuest(
+  request: HostDowntimeRequest,
+  node: string,
+  guests: readonly PveClusterGuestSummary[],
+): Promise<ReadonlyMap<number, readonly string[]>> {
+  const check = await createCheck(request, node, guests)
+  const targets = new Map<number, readonly string[]>()
+  for (const guest of guests) targets.set(guest.vmid, await listHaTargets(request, check, guest))
+  return targets
+}
+
 type Move = Pick<GuestMigration, 'guest' | 'to'>
 
 function createCheck(
-  { commands, target }: RollingUpdateRequest,
+  { commands, target }: HostDowntimeRequest,
   node: string,
   guests: readonly PveClusterGuestSummary[],
+  earlier: readonly Move[] = [],
 ) {
-  return createMigrationCheck(commands, node, guests, { antiAffinity: target.antiAffinity })
+  const destinations = new Map(earlier.map(({ guest, to }) => [guest.vmid, to]))
+  return createMigrationCheck(commands, node, guests, { antiAffinity: target.antiAffinity, earlier, destinations })
 }
 
 async function findObstacle(
+  request: HostDowntimeRequest,
   check: GuestMigrationCheck,
   { guest, to }: Move,
   ignoredKinds: readonly MigrationObstacleKind[],
 ): Promise<string | null> {
-  return (await check.findObstacles(guest, to)).find(({ kind }) => !ignoredKinds.includes(kind))?.what ?? null
+  const olderTarget = guest.isRunning ? describeOlderTarget(request, guest.node, to) : null
+  return (
+    olderTarget ?? (await check.findObstacles(guest, to)).find(({ kind }) => !ignoredKinds.includes(kind))?.what ?? null
+  )
 }
 
 async function canMigrate(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   check: GuestMigrationCheck,
   move: Move,
   ignoredKinds: readonly MigrationObstacleKind[],
 ): Promise<boolean> {
-  const obstacle = await findObstacle(check, move, ignoredKinds)
+  const obstacle = await findObstacle(request, check, move, ignoredKinds)
   if (obstacle !== null)
     request.reportProgress(move.guest.node, `${move.guest.vmid} cannot migrate to ${move.to}: ${obstacle}`)
   return obstacle === null
 }
 
-function listOtherNodes(request: RollingUpdateRequest, node: string): readonly string[] {
+function listOtherNodes(request: HostDowntimeRequest, node: string): readonly string[] {
   return Object.keys(request.lab.hosts).filter((host) => host !== node && isAvailableNode(request, host))
 }
 
 /** Empty unless the guest has a disk on Ceph, and none that a migration would have to copy. */
 async function listCephTargets(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   { files }: GuestMigrationCheck,
   guest: PveClusterGuestSummary,
 ): Promise<readonly string[]> {
@@ -128,7 +153,7 @@ async function listCephTargets(
 
 /** Returns the other nodes that HA may choose for the guest. */
 async function listHaTargets(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   { files }: GuestMigrationCheck,
   { node, vmid }: PveClusterGuestSummary,
 ): Promise<readonly string[]> {

@@ -1,4 +1,6 @@
-/** Starts a node's guests after its update, and migrates them back. Every operation is idempotent. */
+/** Starts a node's guests after its update or maintenance, and migrates them back. Every operation is idempotent. */
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../proxmox/migrate-guest.ts'
@@ -6,33 +8,62 @@ import {
   describeHaError,
   isSettled,
   migrate,
+  needsHaMaintenance,
   runGuestOperations,
   runOnNode,
   shouldRun,
   waitUntilNoGuestMatches,
   type GuestOperation,
 } from './guest-operations.ts'
+import { planDependantStart } from './drain-dependants.ts'
 import { waitForKnownGuestStatus } from './guest-status.ts'
 import { pollUpdateConditionOrThrow } from './health-gates.ts'
 import { canReturnToNode, isAvailableNode } from './migration-targets.ts'
-import type { RollingUpdateRequest } from './request.ts'
-import type { UnfinishedHostUpdate } from './upkeep-note.ts'
+import type { HostDowntimeRequest } from './request.ts'
+import type { DrainedGuests } from './upkeep-note.ts'
 
 export async function returnGuestsToNode(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   node: string,
-  turn: UnfinishedHostUpdate,
+  drained: DrainedGuests,
 ): Promise<void> {
-  const { guests, managed, unmovable = [] } = turn
-  const own = (await listClusterGuests(request.commands, node)).filter(({ vmid }) => guests.includes(vmid))
-  const stopped = own.filter((guest) => guest.node === node && !guest.isRunning).map(({ vmid }) => vmid)
-  const away = own.filter((guest) => guest.node !== node && isAvailableNode(request, guest.node))
-  await runGuestOperations(request, [
+  const { managed, dependants = [] } = drained
+  // HA forgets where a guest came from while it ignores that guest.
+  const forgotten = managed.filter((vmid) => dependants.some((each) => each.vmid === vmid))
+  const all = await listClusterGuests(request.commands, node)
+  await runGuestOperations(request, planGuestReturn(request, node, drained, all, forgotten))
+}
+
+/** `all` are the cluster's guests. The HA guests in `returning` are migrated back if HA does not do so itself. */
+export function planGuestReturn(
+  request: HostDowntimeRequest,
+  node: string,
+  drained: DrainedGuests,
+  all: readonly PveClusterGuestSummary[],
+  returning: readonly number[],
+): readonly GuestOperation[] {
+  const { guests, unmovable = [], dependants = [] } = drained
+  const own = all.filter(({ vmid }) => guests.includes(vmid))
+  const stopped = own
+    .filter((guest) => guest.node === node && !guest.isRunning && !dependants.some(({ vmid }) => vmid === guest.vmid))
+    .map(({ vmid }) => vmid)
+  const isAway = (guest: PveClusterGuestSummary) => guest.node !== node && isAvailableNode(request, guest.node)
+  const haGuests = all.filter((guest) => returning.includes(guest.vmid) && isAway(guest))
+  return [
     ...(stopped.length === 0 ? [] : [startGuests(node, stopped)]),
-    ...away.map((guest) => migrateBack(node, guest)),
-    ...(managed.length + unmovable.length === 0 ? [] : [leaveHaMaintenance(node, unmovable)]),
-  ])
-  await waitUntilGuestsAreBack(request, node, turn)
+    ...(dependants.length === 0 ? [] : [planDependantStart(node, dependants)]),
+    ...own.filter(isAway).map((guest) => migrateBack(node, guest)),
+    ...(needsHaMaintenance(drained) ? [leaveHaMaintenance(node, unmovable)] : []),
+    ...haGuests.map((guest) => returnHaGuest(node, guest)),
+    {
+      kind: 'wait-for-guests',
+      subject: node,
+      title: 'wait until its guests run and replication has caught up',
+      done: 'waited for its guests and their replication',
+      when: 'after-rollout',
+      run: () => waitUntilGuestsAreBack(request, node, drained),
+    },
+  ]
 }
 
 /** At boot, Proxmox VE starts only the guests with "onboot". */
@@ -64,6 +95,39 @@ function migrateBack(node: string, { vmid, node: from }: PveClusterGuestSummary)
   }
 }
 
+/** Gives HA a minute to begin the migration itself. */
+function returnHaGuest(node: string, guest: PveClusterGuestSummary): GuestOperation {
+  const { vmid } = guest
+  const migration = migrateBack(node, guest)
+  return {
+    ...migration,
+    kind: 'return-ha-guest',
+    async run(request, passPointOfNoReturn) {
+      const findGuest = () => findClusterGuestByVmid(request.commands, node, vmid)
+      const findBlocker = async () => {
+        const now = await findGuest()
+        return now !== undefined && now.node !== node && isSettled(now) ? `it is on ${now.node}` : null
+      }
+      await pollUntilNoBlockerRemains(
+        request.clock,
+        60 * timeoutFactor(request.target),
+        findBlocker,
+        `HA to migrate ${vmid} back`,
+      )
+      const isBusy = (each: PveClusterGuestSummary) => each.vmid === vmid && shouldRun(each) && !isSettled(each)
+      await waitUntilNoGuestMatches(
+        request,
+        node,
+        `guests of ${node} are not running again`,
+        migrationTimeoutSeconds,
+        isBusy,
+        describeHaError,
+      )
+      return (await findGuest())?.node === node ? undefined : await migration.run(request, passPointOfNoReturn)
+    },
+  }
+}
+
 function leaveHaMaintenance(node: string, unmovable: readonly string[]): GuestOperation {
   return {
     kind: 'leave-ha-maintenance',
@@ -82,9 +146,9 @@ function leaveHaMaintenance(node: string, unmovable: readonly string[]): GuestOp
 }
 
 async function waitUntilGuestsAreBack(
-  request: RollingUpdateRequest,
+  request: HostDowntimeRequest,
   node: string,
-  { guests, managed }: UnfinishedHostUpdate,
+  { guests, managed }: DrainedGuests,
 ): Promise<void> {
   const isNotRunningYet = (guest: PveClusterGuestSummary) =>
     [...guests, ...managed].includes(guest.vmid) && shouldRun(guest) && !isSettled(guest)
@@ -96,12 +160,17 @@ async function waitUntilGuestsAreBack(
     isNotRunningYet,
     describeHaError,
   )
-  // A replication job that failed while the node was down is retried within half an hour.
+  const scheduled = new Set<string>()
   await pollUpdateConditionOrThrow(request, 'replication has not caught up', 2400, async () => {
     for (const source of Object.keys(request.lab.hosts).filter((host) => isAvailableNode(request, host))) {
       const jobs = await listReplicationJobs(request.commands, source)
-      const job = jobs.find(({ target, isFailing, isDisabled }) => target === node && isFailing && !isDisabled)
-      if (job !== undefined) return `see job ${job.id} in "pvesr status" on ${source}`
+      const failing = jobs.filter(({ target, isFailing, isDisabled }) => target === node && isFailing && !isDisabled)
+      for (const { id } of failing.filter((job) => !job.isRunning && !scheduled.has(job.id))) {
+        scheduled.add(id)
+        // If this fails, Proxmox VE retries the job by itself within half an hour.
+        await request.commands.run(source, ['pvesr', 'schedule-now', id])
+      }
+      if (failing[0] !== undefined) return `see job ${failing[0].id} in "pvesr status" on ${source}`
     }
     return null
   })

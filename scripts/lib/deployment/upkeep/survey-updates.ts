@@ -14,7 +14,7 @@ import {
 } from './host-status.ts'
 import { warnAboutUnpinnableNicNames } from './nic-names.ts'
 import { updatesMayRenameNics, emptyPendingAptUpdates, type PendingAptUpdates } from './pending-updates.ts'
-import type { RollingUpdateRequest } from './request.ts'
+import type { HostDowntimeRequest, RollingUpdateRequest } from './request.ts'
 import { queryStatusWithUnitObstacles } from './unit-obstacles.ts'
 
 export interface HostPendingUpdatesReport extends HostUpdateAndKernelStatus, PendingAptUpdates {
@@ -109,12 +109,12 @@ export async function queryUnpackagedProgramVersions(
   return Object.fromEntries(versions)
 }
 
-export function hostRunsProxmox({ lab }: RollingUpdateRequest, host: string): boolean {
+export function hostRunsProxmox({ lab }: HostDowntimeRequest, host: string): boolean {
   return runsProxmox(lab.hosts[host])
 }
 
 /** Returns the node of each guest as the cluster reports it, falling back to the node in the lab. */
-export async function queryCurrentNodeOfEachGuest(request: RollingUpdateRequest): Promise<PerHost<string>> {
+export async function queryCurrentNodeOfEachGuest(request: HostDowntimeRequest): Promise<PerHost<string>> {
   const { lab, commands, without } = request
   const queriedNode = Object.keys(lab.hosts).find((host) => hostRunsProxmox(request, host) && !without.includes(host))
   const live = new Map(

@@ -19,11 +19,14 @@ import {
   type HostUpdateAndKernelStatus,
 } from './host-status.ts'
 import {
+  bootTimeoutSeconds,
   pollUpdateConditionOrThrow,
   requireHostAndGroupsHealthy,
   requireHostCanGoDown,
   rollingUpdateAbortedError,
+  waitUntilHostIsReady,
 } from './health-gates.ts'
+import { listGuestsDownWithHost } from './drain-dependants.ts'
 import { drainNode, enterHaMaintenance, listGuestsToDrain } from './drain-node.ts'
 import { returnGuestsToNode } from './return-guests.ts'
 import { pinNicNames } from './nic-names.ts'
@@ -45,9 +48,6 @@ import {
 } from './survey-updates.ts'
 import { isInMaintenanceWindow } from './maintenance-window.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-
-/** Rented servers test their memory and controllers before they boot. */
-const bootTimeoutSeconds = 900
 
 /**
  * Checks the preconditions and marks the update as started. Changes nothing on the host except its record of the
@@ -94,11 +94,11 @@ export async function completeHostUpdate(
   const hasRestarted = turn.kernel !== undefined && boot !== turn.boot
   if (!hasRestarted) await enterHaMaintenance(request, host, turn)
   await installUpdates(request, host, note, turn)
-  if (!hasRestarted) await rebootWithTrialKernel(request, host, turn)
+  const drained = (hasRestarted ? undefined : await rebootWithTrialKernel(request, host, turn)) ?? turn
   // Guests may need the node's OSDs, but a failed disk must not keep them shut down.
   const lateDaemons = await waitForCephDaemons(request, host, turn.cephDaemons ?? [], 120)
   await removeNooutFromNode(request, host)
-  if (hostRunsProxmox(request, host)) await returnGuestsToNode(request, host, turn)
+  if (hostRunsProxmox(request, host)) await returnGuestsToNode(request, host, drained)
   if (lateDaemons.length > 0) {
     await requireCephDaemonsUp(request, host, lateDaemons)
     await removeNooutFromNode(request, host)
@@ -142,24 +142,32 @@ async function installUpdates(
   await requireHealthyAfterChange(request, host, turn, 'after its update')
 }
 
+/** Returns the record with the guests that the reboot has stopped, or undefined if the host was not rebooted. */
 async function rebootWithTrialKernel(
   request: RollingUpdateRequest,
   host: string,
   before: UnfinishedHostUpdate,
-): Promise<void> {
+): Promise<UnfinishedHostUpdate | undefined> {
   const { lab, clock, unattended } = request
   const status = await queryStatusWithUnitObstacles(request, host)
   const isLate = unattended && !isInMaintenanceWindow(lab.upkeep?.window, clock.now())
-  if (status.restart.length === 0 || isLate || rebootPostponedReason(request, host, status) !== null) return
-  if (before.isCleared !== true && mustRebootWaitForCephRestarts(request, host, status))
-    return request.reportProgress(host, "the reboot follows after Ceph's daemons have been restarted in order")
+  if (status.restart.length === 0 || isLate || rebootPostponedReason(request, host, status) !== null) return undefined
+  if (before.isCleared !== true && mustRebootWaitForCephRestarts(request, host, status)) {
+    request.reportProgress(host, "the reboot follows after Ceph's daemons have been restarted in order")
+    return undefined
+  }
   await waitUntilCephCanSpareNode(request, host, { isRepair: true })
   if (status.newKernel !== null) await pinNicNames(request, host)
-  const turn = { ...before, isCleared: true, boot: status.boot, kernel: status.newKernel ?? status.runningKernel }
+  let cleared = { ...before, isCleared: true }
   if (hostRunsProxmox(request, host)) {
-    await saveHostUpdateProgress(request, host, { ...status.note, turn: { ...before, isCleared: true } })
-    await drainNode(request, host, turn, status.hasCephStorage)
+    const save = () => saveHostUpdateProgress(request, host, { ...status.note, turn: cleared })
+    await save()
+    await drainNode(request, host, cleared, status.hasCephStorage, (dependants) => {
+      cleared = { ...cleared, dependants }
+      return save()
+    })
   }
+  const turn = { ...cleared, boot: status.boot, kernel: status.newKernel ?? status.runningKernel }
   await requireHostCanGoDown(request, host)
   await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))
   await saveHostUpdateProgress(request, host, { ...status.note, turn })
@@ -180,6 +188,7 @@ async function rebootWithTrialKernel(
     async () => ((await queryUpdateAndKernelStatus(request, host)).boot === status.boot ? 'it has not rebooted' : null),
   )
   await requireHealthyAfterChange(request, host, turn, 'after its reboot')
+  return turn
 }
 
 /**
@@ -193,23 +202,12 @@ async function requireHealthyAfterChange(
   when: string,
 ): Promise<void> {
   const what = `${host} is not healthy ${when}`
-  const writeTestCommand = [
-    'sh',
-    '-c',
-    'cd "${QUORATE_ROOT-}/etc/pve" && test -e .version && mkdir -p quorate-upkeep && rmdir quorate-upkeep',
-  ]
-  await pollUpdateConditionOrThrow(request, what, bootTimeoutSeconds, async () => {
-    if (hostRunsProxmox(request, host))
-      requireCommandSuccess(host, 'writing to /etc/pve', await request.commands.run(host, writeTestCommand))
-    return (await queryUpdateAndKernelStatus(request, host)).busy[0] ?? null
-  })
-  const guestNodes = turn.isCleared === true ? await queryCurrentNodeOfEachGuest(request) : {}
-  await requireHostAndGroupsHealthy(
-    request,
-    host,
-    what,
-    Object.keys(guestNodes).filter((guest) => guestNodes[guest] === host),
-  )
+  await waitUntilHostIsReady(request, host, what)
+  const down =
+    turn.isCleared === true
+      ? listGuestsDownWithHost(request.target, await queryCurrentNodeOfEachGuest(request), host)
+      : []
+  await requireHostAndGroupsHealthy(request, host, what, down)
   await pollUpdateConditionOrThrow(request, what, 30, async () => {
     const failed = (await queryUpdateAndKernelStatus(request, host)).failed.filter(
       (unit) => !turn.failed.includes(unit),

@@ -3,6 +3,7 @@
  * resume.
  */
 import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
+import type { Dependant } from '../proxmox-guests/dependants.ts'
 import type { HeldPackageUpdate } from './pending-updates.ts'
 
 /** Times are in milliseconds since 1970. A round (one rolling update of the lab) is identified by its start time. */
@@ -41,6 +42,8 @@ export interface UnfinishedHostUpdate {
    * `guests`. Absent if there are none.
    */
   readonly unmovable?: readonly string[]
+  /** The guests that are stopped because they would lose a storage. Absent if there are none. */
+  readonly dependants?: readonly Dependant[]
   /** By name, the planned versions of programs that are not installed from a package. */
   readonly programs?: Readonly<Record<string, string>>
   /** The Ceph daemons that were up before the update, such as "osd.3". Absent if there were none. */
@@ -49,6 +52,12 @@ export interface UnfinishedHostUpdate {
   readonly isCleared?: boolean
   /** The kernel that the host was asked to reboot into. */
   readonly kernel?: string
+}
+
+/** The guests that a drain moves or stops. */
+export interface DrainedGuests extends Pick<UnfinishedHostUpdate, 'guests' | 'managed' | 'unmovable' | 'dependants'> {
+  /** Set if the node goes into HA's maintenance mode even if it has no HA guests. */
+  readonly usesHaMaintenance?: boolean
 }
 
 export function parseHostUpdateProgressRecord(host: string, text: string): HostUpdateProgressRecord {
@@ -62,7 +71,13 @@ export function parseHostUpdateProgressRecord(host: string, text: string): HostU
       restarted,
       ...(turn === undefined
         ? []
-        : [...turn.guests, ...turn.managed, turn.failed.length, turn.cephDaemons?.map(String).length ?? 0]),
+        : [
+            ...turn.guests,
+            ...turn.managed,
+            ...(turn.dependants ?? []).map(({ vmid }) => vmid),
+            turn.failed.length,
+            turn.cephDaemons?.map(String).length ?? 0,
+          ]),
     ]
     if (!numbers.every(Number.isFinite) || turn?.unmovable?.some((id) => !/^(?:vm|ct):\d+$/.test(id)) === true)
       throw new Error('not a number')

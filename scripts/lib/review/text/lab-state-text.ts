@@ -1,13 +1,14 @@
 /** Formats the hosts' deployed state and their drift for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { CephStatus } from '../../deployment/ceph/status.ts'
-import type { HostDriftStatus, LabDriftStatus } from '../../deployment/drift.ts'
+import type { HostDriftStatus, LabDriftStatus, MaintenanceStatus } from '../../deployment/drift.ts'
 import type { OtherGuestStatus } from '../../deployment/proxmox-guests/other-guest-status.ts'
 import type { GuestGroupStatus } from '../../deployment/groups/guest-group-status.ts'
 import { adviseOnUnitDrift, describeUnitDrift } from '../../deployment/state/boot-units/unit-drift.ts'
 import { pluralize } from '../../plural.ts'
 import { isPullablePath } from '../../deployment/state/setting-drift.ts'
 import type { GuestOverview } from '../../deployment/proxmox-guests/guest-overview.ts'
+import { formatUtcMinute } from './maintenance-text.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
@@ -80,12 +81,12 @@ function driftSummary(states: readonly HostDriftStatus[], missingGuests: number)
  * milliseconds since 1970.
  */
 export function formatLabStatus(
-  { hosts, otherGuests = {}, groups = {}, ceph, rebuild, guests = [] }: LabDriftStatus,
+  { hosts, otherGuests = {}, groups = {}, ceph, rebuild, guests = [], maintenance }: LabDriftStatus,
   now: number,
 ): string {
   const width = Math.max(0, ...Object.keys({ ...hosts, ...otherGuests }).map((host) => host.length))
   const lines = Object.entries(hosts).flatMap(([host, state]) => [
-    `${host.padEnd(width)}  ${formatHostStatus(state, now)}`,
+    `${host.padEnd(width)}  ${!state.reachable && maintenance?.hosts.includes(host) === true ? 'down for maintenance' : formatHostStatus(state, now)}`,
     ...(state.nextBoot ?? []).map(
       (subject) => `${' '.repeat(width)}  ! has not booted with the change to ${sanitizeForDisplay(subject)} yet`,
     ),
@@ -97,12 +98,31 @@ export function formatLabStatus(
   return [
     ...lines,
     ...others,
+    ...(maintenance === undefined ? [] : formatMaintenance(maintenance, now)),
     ...formatGuests(guests, otherGuests, now),
     ...Object.entries(groups).flatMap(formatGroupStatus),
     ...(ceph === undefined ? [] : formatCephStatus(ceph)),
     ...(rebuild === undefined ? [] : formatRebuildReadiness(rebuild)),
     '',
   ].join('\n')
+}
+
+function formatMaintenance(
+  { node, state, since, alertsHeldUntil, hosts }: MaintenanceStatus,
+  now: number,
+): readonly string[] {
+  const [start, end] = [`"quorate maintenance start ${node} --apply"`, `"quorate maintenance end ${node} --apply"`]
+  const facts = [
+    `${node} for ${formatAge(now - Date.parse(since))}`,
+    ...(hosts.length === 1 ? [] : [`down with it: ${hosts.slice(1).join(', ')}`]),
+    `alerts ${now < Date.parse(alertsHeldUntil) ? 'are' : 'were'} held back until ${formatUtcMinute(alertsHeldUntil)}`,
+  ]
+  const advice = {
+    starting: `! not yet safe to power off; ${start} finishes the start, and ${end} undoes it`,
+    active: `safe to power off; ${end} brings it back`,
+    ending: `! not safe to power off; run ${end} to finish the end`,
+  }
+  return [`maintenance: ${facts.join(' · ')}`, `  ${advice[state]}`]
 }
 
 function formatGuests(guests: readonly GuestOverview[], otherGuests: object, now: number): readonly string[] {

@@ -63,6 +63,11 @@ export const replication: ContractSection = {
       doubles: ['simulated', 'guests'],
     },
     {
+      title: 'pvesr schedule-now accepts a job that has run',
+      call: 'pvesr schedule-now 601-0',
+      doubles: ['guests'],
+    },
+    {
       title: 'pct migrate needs --restart for a running container',
       given: 'pct start 601',
       call: 'pct migrate 601 pve2',

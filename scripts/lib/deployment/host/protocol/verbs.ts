@@ -182,6 +182,7 @@ const hostStatus = {
   'task-running': flag,
   'upkeep-open': flag,
   'upkeep-noout': optionalRecord({ osds: base64TextField }),
+  maintenance: optionalRecord({ json: base64TextField }),
   'kernel-pin': optionalRecord({ pinned: nullableField(nonEmptyField), failed: nullableField(nonEmptyField) }),
   troubles: optionalRecord({ lines: base64TextField }),
   'troubles-unknown': flag,

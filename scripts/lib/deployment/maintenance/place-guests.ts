@@ -1,0 +1,108 @@
+/** Decides what happens to each running guest of the node. Changes nothing. */
+import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { querySpareMemoryBytes } from '../proxmox/limits.ts'
+import { readPmxcfsFiles, readStorageConfig } from '../proxmox/read-files.ts'
+import type { MaintenanceRecord } from '../state/maintenance-record.ts'
+import { listGuestsToDrain } from '../upkeep/drain-node.ts'
+import { findMigrationTarget, listHaTargetsByGuest } from '../upkeep/migration-targets.ts'
+import { refuseLackOfMemory } from './refusals.ts'
+import type { MaintenanceRequest } from './request.ts'
+
+export interface GuestPlacement extends Pick<
+  MaintenanceRecord,
+  'managed' | 'guests' | 'unmovable' | 'usesHaMaintenance'
+> {
+  /** The guests that are running on the node now. */
+  readonly running: readonly PveClusterGuestSummary[]
+  /** By VMID, the node for each guest that can migrate. HA may choose another one. */
+  readonly targets: ReadonlyMap<number, string>
+  readonly hasCephStorage: boolean
+}
+
+export const emptyGuestPlacement: GuestPlacement = {
+  managed: [],
+  guests: [],
+  unmovable: [],
+  usesHaMaintenance: false,
+  running: [],
+  targets: new Map(),
+  hasCephStorage: false,
+}
+
+type PlannedMove = { readonly guest: PveClusterGuestSummary; readonly to: string }
+
+/** The lists include those of `earlier`, because a killed run may have moved or stopped those guests already. */
+export async function placeGuests(request: MaintenanceRequest, earlier?: MaintenanceRecord): Promise<GuestPlacement> {
+  const { commands, node } = request
+  const found = await listGuestsToDrain(request, node)
+  const all = await listClusterGuests(commands, node)
+  const running = all.filter(({ vmid }) => found.guests.includes(vmid) || found.managed.includes(vmid))
+  const unmovable = new Set([...(earlier?.unmovable ?? []), ...(found.unmovable ?? [])])
+  const isMovable = (vmid: number) => ![...unmovable].some((id) => id.endsWith(`:${vmid}`))
+  const haGuests = running.filter(({ vmid }) => found.managed.includes(vmid) && isMovable(vmid))
+  const moves = [...(await placeHaGuests(request, haGuests))]
+  for (const { type, vmid } of haGuests.filter((each) => !moves.some(({ guest }) => guest === each)))
+    unmovable.add(`${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`)
+  const hasCephStorage = [...(await readStorageConfig(commands, node)).values()].some(({ type }) => type === 'rbd')
+  for (const guest of running.filter(({ vmid }) => found.guests.includes(vmid) && isMovable(vmid))) {
+    const to = await findMigrationTarget(request, guest, hasCephStorage, moves)
+    if (to !== null) moves.push({ guest, to })
+  }
+  const managed = [...new Set([...(earlier?.managed ?? []), ...found.managed])].filter(
+    (vmid) => !found.guests.includes(vmid),
+  )
+  return {
+    managed: managed.filter(isMovable),
+    guests: [...new Set([...(earlier?.guests ?? []), ...found.guests, ...managed.filter((vmid) => !isMovable(vmid))])],
+    unmovable: [...unmovable],
+    usesHaMaintenance:
+      earlier?.usesHaMaintenance === true || (all.some(({ ha }) => ha !== '') && !(await isInHaMaintenance(request))),
+    running,
+    targets: new Map(moves.map(({ guest, to }) => [guest.vmid, to])),
+    hasCephStorage,
+  }
+}
+
+/** The lab's name for the guest, or else its VMID. */
+export function nameGuest({ lab }: Pick<MaintenanceRequest, 'lab'>, vmid: number): string {
+  return Object.values(lab.hosts).find(({ guest }) => guest?.vmid === vmid)?.name ?? String(vmid)
+}
+
+/** HA does not consider memory. Gives the largest guest to the node with the most to spare, and so on. */
+async function placeHaGuests(
+  request: MaintenanceRequest,
+  guests: readonly PveClusterGuestSummary[],
+): Promise<readonly PlannedMove[]> {
+  if (guests.length === 0) return []
+  const targets = await listHaTargetsByGuest(request, request.node, guests)
+  const spare = new Map<string, number>()
+  for (const to of new Set([...targets.values()].flat()))
+    spare.set(to, await querySpareMemoryBytes(request.commands, to))
+  const moves: PlannedMove[] = []
+  const tooLarge: string[] = []
+  for (const guest of guests.toSorted((a, b) => b.memoryBytes - a.memoryBytes)) {
+    const [to] = (targets.get(guest.vmid) ?? []).toSorted((a, b) => spare.get(b)! - spare.get(a)!)
+    const left = to === undefined ? -1 : spare.get(to)! - guest.memoryBytes
+    if (to !== undefined && left >= 0) {
+      spare.set(to, left)
+      moves.push({ guest, to })
+    } else tooLarge.push(nameGuest(request, guest.vmid))
+  }
+  refuseLackOfMemory(
+    request,
+    tooLarge.filter((name) => !request.acceptOutage.includes(`guest@${name}`)),
+  )
+  return moves
+}
+
+/** Whether an administrator has asked for HA's maintenance mode, which must then outlast this maintenance. */
+async function isInHaMaintenance({ commands, node }: MaintenanceRequest): Promise<boolean> {
+  const text = (await readPmxcfsFiles(commands, node, ['ha/manager_status'])).get('ha/manager_status') ?? ''
+  try {
+    const status = JSON.parse(text) as { node_request?: Record<string, { maintenance?: number }> }
+    return status.node_request?.[node]?.maintenance === 1
+  } catch {
+    // HA has not written a status yet.
+    return false
+  }
+}

@@ -1,0 +1,232 @@
+/** Plans the operations that empty a node, from what the hosts report and what an earlier run has recorded. */
+import { createRunRefusedError } from '../../failure.ts'
+import { adviseOnCephObstacles } from '../ceph/may-stop.ts'
+import type { CephReading } from '../ceph/read-cluster.ts'
+import type { Checks } from '../operations/checks.ts'
+import type { Dependant } from '../proxmox-guests/dependants.ts'
+import type { MaintenanceRecord } from '../state/maintenance-record.ts'
+import {
+  findCephObstaclesToUpdate,
+  isCephMember,
+  listRunningCephDaemons,
+  readCephFromMember,
+  waitUntilCephCanSpareNode,
+} from '../upkeep/ceph-waits.ts'
+import { listDependantsToStop, planDependantShutdown } from '../upkeep/drain-dependants.ts'
+import { migrateAway, planHaMaintenance, shutDownGuests } from '../upkeep/drain-node.ts'
+import { waitUntilNoGuestMatches, type GuestOperation } from '../upkeep/guest-operations.ts'
+import { requireHostCanGoDown } from '../upkeep/health-gates.ts'
+import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
+import {
+  changeMaintenanceNoout,
+  createNodeOperation,
+  runMaintenanceAction,
+  saveMaintenanceRecord,
+} from './node-operations.ts'
+import { emptyGuestPlacement, nameGuest, placeGuests, type GuestPlacement } from './place-guests.ts'
+import type { MaintenancePlan } from './plan.ts'
+import { refuseDisarmedHa, refuseOwnInterruption, refuseUnfinishedUpdate } from './refusals.ts'
+import type { MaintenanceRequest } from './request.ts'
+import { listRouterUnits, waitForRouterHandover } from './routers.ts'
+
+const defaultHoldHours = 24
+
+/** The record while the operations change it. */
+interface RecordKeeper {
+  current: MaintenanceRecord
+  save(change: Partial<MaintenanceRecord>): Promise<void>
+}
+
+/** Collects the refusals in `checks`. The plan is safe only if there are none. */
+export async function planMaintenanceStart(request: MaintenanceRequest, checks: Checks): Promise<MaintenancePlan> {
+  const { node, facts } = request
+  const own = facts.get(node)?.maintenance
+  const earlier = own?.node === node ? own : undefined
+  const runsProxmox = hostRunsProxmox(request, node)
+  await checks.attempt(() => refuseUnfinishedUpdate(request))
+  await checks.attempt(() => refuseDisarmedHa(request))
+  const guestNodes = await queryCurrentNodeOfEachGuest(request)
+  const placement = (runsProxmox && (await checks.attempt(() => placeGuests(request, earlier)))) || emptyGuestPlacement
+  const staying = new Set(placement.running.map(({ vmid }) => vmid).filter((vmid) => !placement.targets.has(vmid)))
+  const dependants = runsProxmox ? await listDependantsToStop(request, node, [...staying], []) : []
+  const residents = Object.keys(guestNodes).filter((guest) => guestNodes[guest] === node)
+  const listDown = (stopped: readonly Dependant[]) => [
+    ...new Set([
+      ...(earlier?.down ?? []),
+      ...(runsProxmox ? [...staying].map((vmid) => nameGuest(request, vmid)) : residents),
+      ...stopped.map(({ name }) => name),
+    ]),
+  ]
+  const reading = await readCephFromMember(request, node)
+  const units = await listRouterUnits(request)
+  const record: RecordKeeper = {
+    current: buildRecord(request, earlier, { placement, reading, units, down: listDown(dependants) }),
+    save: (change) => saveMaintenanceRecord(request, (record.current = { ...record.current, ...change })),
+  }
+  const plan = { readRecord: () => record.current, listDown: () => record.current.down }
+  if (earlier?.state === 'active' && placement.running.length + dependants.length + units.length === 0)
+    return { ...plan, operations: planRecordUpdate(request, record) }
+
+  await checks.attempt(() =>
+    refuseOwnInterruption(request, [...residents, ...record.current.down], record.current.down),
+  )
+  await checks.attempt(() => requireHostCanGoDown(request, node))
+  await checks.attempt(() => refuseCephOutage(request, reading))
+  const operations = [
+    createNodeOperation(request, 'record-maintenance', ['record', 'recorded', 'the maintenance on every node'], () =>
+      record.save({ state: 'starting' }),
+    ),
+    ...(runsProxmox ? planGuestOperations(request, record, { placement, staying, dependants }) : []),
+    ...planRouterHandover(request, record.current.units),
+    ...planNoout(request, record.current.nooutOsds),
+    createNodeOperation(
+      request,
+      'confirm-maintenance',
+      ['check', 'checked', 'that it is empty, and that all groups work without it'],
+      async () => {
+        if (runsProxmox)
+          await waitUntilNoGuestMatches(
+            request,
+            node,
+            `guests are still running on ${node}`,
+            60,
+            (guest) => guest.node === node && (guest.isRunning || guest.hasUnknownStatus === true),
+          )
+        await requireHostCanGoDown(request, node)
+        await waitUntilCephCanSpareNode(request, node, { isRepair: true })
+        await record.save({ state: 'active', down: listDown(record.current.dependants) })
+      },
+    ),
+  ]
+  return { ...plan, operations }
+}
+
+interface NodeSurvey {
+  readonly placement: GuestPlacement
+  readonly reading: CephReading
+  readonly units: readonly string[]
+  readonly down: readonly string[]
+}
+
+function buildRecord(
+  { node, clock, holdAlertsHours }: MaintenanceRequest,
+  earlier: MaintenanceRecord | undefined,
+  { placement, reading, units, down }: NodeSurvey,
+): MaintenanceRecord {
+  const now = Math.round(clock.now())
+  const merge = (key: 'units' | 'cephDaemons' | 'nooutOsds', found: readonly string[]) => [
+    ...new Set([...(earlier?.[key] ?? []), ...found]),
+  ]
+  // Ceph should still replace an OSD that is down, and a flag that is already set is not quorate's to remove.
+  const osds = (reading.kind === 'answered' ? reading.report.osds : []).filter(
+    (osd) => osd.node === node && osd.isUp && !osd.flags.includes('noout'),
+  )
+  const keptHold = holdAlertsHours === undefined ? earlier?.alertsHeldUntil : undefined
+  return {
+    node,
+    state: earlier?.state ?? 'starting',
+    since: earlier?.since ?? now,
+    alertsHeldUntil: keptHold ?? now + (holdAlertsHours ?? defaultHoldHours) * 3_600_000,
+    down,
+    managed: placement.managed,
+    guests: placement.guests,
+    unmovable: placement.unmovable,
+    dependants: earlier?.dependants ?? [],
+    usesHaMaintenance: placement.usesHaMaintenance,
+    units: merge('units', units),
+    cephDaemons: merge('cephDaemons', listRunningCephDaemons(reading, node)),
+    nooutOsds: merge(
+      'nooutOsds',
+      osds.map(({ id }) => `osd.${id}`),
+    ),
+  }
+}
+
+/** For a node that is already empty. A killed run may have left copies behind, or the alerts get another time. */
+function planRecordUpdate(request: MaintenanceRequest, record: RecordKeeper): readonly GuestOperation[] {
+  const { facts, target, node } = request
+  const saved = facts.get(node)!.maintenance!
+  const wanted = { ...saved, alertsHeldUntil: record.current.alertsHeldUntil }
+  const isSaved = [...facts.values()].every(
+    ({ host, maintenance }) =>
+      target.hosts[host]?.kind !== 'node' || JSON.stringify(maintenance) === JSON.stringify(wanted),
+  )
+  const words = ['update', 'updated', 'the record on every node'] as const
+  return isSaved ? [] : [createNodeOperation(request, 'record-maintenance', words, () => record.save(wanted))]
+}
+
+async function refuseCephOutage(request: MaintenanceRequest, reading: CephReading): Promise<void> {
+  const { node, command = '' } = request
+  if (!isCephMember(request, node)) return
+  const obstacles = await findCephObstaclesToUpdate(request, reading, node, { isRepair: true })
+  if (obstacles.length === 0) return
+  const what = `it is not safe to interrupt Ceph on ${node}: ${obstacles.map(({ why }) => why).join('; ')}`
+  throw createRunRefusedError('ceph-not-ready', what, node, adviseOnCephObstacles(obstacles, command))
+}
+
+interface DrainSurvey {
+  readonly placement: GuestPlacement
+  /** The VMIDs of the guests to shut down. A guest is added if its target no longer takes it. */
+  readonly staying: Set<number>
+  readonly dependants: readonly Dependant[]
+}
+
+function planGuestOperations(
+  request: MaintenanceRequest,
+  record: RecordKeeper,
+  { placement, staying, dependants }: DrainSurvey,
+): readonly GuestOperation[] {
+  const { node } = request
+  const { running, targets, managed, hasCephStorage } = placement
+  const joinNames = (vmids: Iterable<number>) => [...vmids].map((vmid) => nameGuest(request, vmid)).join(', ')
+  const moving = running.filter(({ vmid }) => targets.has(vmid))
+  const haGuests = moving.filter(({ vmid }) => managed.includes(vmid)).map(({ vmid }) => vmid)
+  const migrations = moving
+    .filter(({ vmid }) => !managed.includes(vmid))
+    .map((guest) => ({
+      ...migrateAway(guest, hasCephStorage, (hasMoved) => hasMoved || staying.add(guest.vmid)),
+      subject: nameGuest(request, guest.vmid),
+      title: `migrate to ${targets.get(guest.vmid)}${guest.type === 'lxc' ? ', with a restart' : ''}`,
+    }))
+  const recorded = record.current.dependants
+  const names = [...new Set([...recorded, ...dependants].map(({ name }) => name))]
+  const save = (all: readonly Dependant[]) => record.save({ dependants: all })
+  const stopDependants = planDependantShutdown(node, () => [...staying], { recorded, save })
+  const shutDown = shutDownGuests(node, staying)
+  const haTitle = `put it into HA's maintenance mode${haGuests.length === 0 ? '' : `, which migrates ${joinNames(haGuests)}`}`
+  return [
+    createNodeOperation(request, 'hold-guests', ['keep', 'kept', 'its guests from starting at boot'], () =>
+      runMaintenanceAction(request, node, 'hold_guests'),
+    ),
+    ...planHaMaintenance(node, placement).map((operation) =>
+      operation.kind === 'enter-ha-maintenance' ? { ...operation, title: haTitle } : operation,
+    ),
+    ...migrations,
+    names.length === 0
+      ? { ...stopDependants, isRoutine: true }
+      : { ...stopDependants, title: `shut down ${names.join(', ')}, which would lose a storage`, interrupts: names },
+    staying.size === 0
+      ? { ...shutDown, isRoutine: true }
+      : {
+          ...shutDown,
+          title: `shut down ${joinNames(staying)}, which cannot migrate`,
+          interrupts: joinNames(staying).split(', '),
+        },
+  ]
+}
+
+function planRouterHandover(request: MaintenanceRequest, units: readonly string[]): readonly GuestOperation[] {
+  if (units.length === 0) return []
+  const words = ['hand', 'handed', `over its virtual IPs by stopping ${units.join(', ')}`] as const
+  const operation = createNodeOperation(request, 'hand-over-router', words, async () => {
+    for (const unit of units) await runMaintenanceAction(request, request.node, 'hold_unit', unit)
+  })
+  return [{ ...operation, verify: () => waitForRouterHandover(request) }]
+}
+
+function planNoout(request: MaintenanceRequest, osds: readonly string[]): readonly GuestOperation[] {
+  const words = ['set', 'set', `noout on ${osds.join(', ')}`] as const
+  return osds.length === 0
+    ? []
+    : [createNodeOperation(request, 'set-noout', words, () => changeMaintenanceNoout(request, 'set', osds))]
+}

@@ -1,0 +1,10 @@
+import type { MaintenanceRecord } from '../state/maintenance-record.ts'
+import type { GuestOperation } from '../upkeep/guest-operations.ts'
+
+export interface MaintenancePlan {
+  readonly operations: readonly GuestOperation[]
+  /** The record with everything that the operations have saved so far. Undefined if there is no maintenance. */
+  readRecord(): MaintenanceRecord | undefined
+  /** The guests that are down afterwards, by name or VMID. Known exactly only after the operations. */
+  listDown(): readonly string[]
+}

@@ -1,0 +1,101 @@
+/** Starts or ends the maintenance of a node: plan, check, execute, and derive the outcome from what ran. */
+import {
+  createRunRefusedError,
+  FailureError,
+  nothingChangedMessage,
+  type ExitCode,
+  type Failure,
+} from '../../failure.ts'
+import { collectChecks } from '../operations/checks.ts'
+import { createOperationRunner } from '../operations/runner.ts'
+import type { OperationOutcome } from '../outcome.ts'
+import { toOperationOutcome } from '../run/operations-outcome.ts'
+import { findMaintenance, type MaintenanceRecord } from '../state/maintenance-record.ts'
+import { runGuestOperations } from '../upkeep/guest-operations.ts'
+import { refuseDuringMaintenance } from '../upkeep/refuse-maintenance.ts'
+import { planMaintenanceEnd } from './plan-end.ts'
+import { planMaintenanceStart } from './plan-start.ts'
+import type { MaintenancePlan } from './plan.ts'
+import type { MaintenanceRequest } from './request.ts'
+
+export type MaintenanceAction = 'start' | 'end'
+
+export interface MaintenanceOutcome {
+  readonly operations: readonly OperationOutcome[]
+  /** The state of the node's maintenance after the run, or null if there is none. */
+  readonly state: MaintenanceRecord['state'] | null
+  /** The guests that are down during the maintenance, by name or VMID. */
+  readonly down: readonly string[]
+  /** ISO 8601. Null for the end of a maintenance. */
+  readonly alertsHeldUntil: string | null
+  /** Every reason why the run was refused. `failure` is the first. */
+  readonly refusals: readonly Failure[]
+  readonly failure: Failure | null
+  readonly exit: ExitCode
+}
+
+/** Failures on hosts are returned in the outcome, not thrown. Changes nothing without `apply`. */
+export async function runMaintenance(
+  request: MaintenanceRequest,
+  action: MaintenanceAction,
+): Promise<MaintenanceOutcome> {
+  const { node, facts, target, apply } = request
+  const [checks, runner] = [collectChecks(), createOperationRunner()]
+  const found = findMaintenance(facts, target.hosts)
+  const before = found?.node === node ? found : undefined
+  let plan: MaintenancePlan | undefined
+  let error: FailureError | undefined
+  try {
+    if (action === 'start' && before === undefined) refuseDuringMaintenance(facts, target)
+    refuseUnreachableNode(request, action, before)
+    plan = facts.has(node)
+      ? await (action === 'start' ? planMaintenanceStart : planMaintenanceEnd)(request, checks)
+      : { operations: [], readRecord: () => before, listDown: () => before?.down ?? [] }
+    runner.setPlan(plan.operations.map((operation) => ({ ...operation, hosts: [] })))
+    checks.finish()
+    if (apply) await runGuestOperations(request, plan.operations, runner)
+  } catch (thrown) {
+    if (!(thrown instanceof FailureError)) throw thrown
+    error = checks.refusals[0] ?? thrown
+  }
+  const operations = runner.listRecords().map(toOperationOutcome)
+  const hasBegun = operations.some(({ outcome }) => outcome !== 'not-started')
+  const reached = {
+    start: error === undefined ? 'active' : 'starting',
+    end: error === undefined ? null : 'ending',
+  } as const
+  const state = hasBegun ? reached[action] : (before?.state ?? null)
+  const withState = (failure: Failure) => ({
+    ...failure,
+    where: failure.where === 'upkeep' ? node : failure.where,
+    now: hasBegun ? describeUnfinishedMaintenance(node, action) : nothingChangedMessage,
+  })
+  const heldUntil = action === 'start' ? plan?.readRecord()?.alertsHeldUntil : undefined
+  return {
+    operations,
+    state,
+    down: plan?.listDown() ?? [],
+    alertsHeldUntil: heldUntil === undefined ? null : new Date(heldUntil).toISOString(),
+    refusals: checks.refusals.map(({ failure }) => withState(failure)),
+    failure: error === undefined ? null : withState(error.failure),
+    // Exit code 3 would claim a rollback.
+    exit: error === undefined ? 0 : error.exit === 3 ? 4 : error.exit,
+  }
+}
+
+/** A node that is off needs nothing more for its maintenance to start. */
+function refuseUnreachableNode(
+  { facts, node, holdAlertsHours }: MaintenanceRequest,
+  action: MaintenanceAction,
+  record: MaintenanceRecord | undefined,
+): void {
+  if (facts.has(node) || (action === 'start' && record?.state === 'active' && holdAlertsHours === undefined)) return
+  const next = `power on ${node}, wait until "quorate status --host ${node}" reaches it, and run again`
+  throw createRunRefusedError('host-unreachable', `${node} does not answer`, node, next)
+}
+
+function describeUnfinishedMaintenance(node: string, action: MaintenanceAction): string {
+  return action === 'start'
+    ? `it is not safe to power off ${node}, and its guests may be on other nodes or shut down; "quorate maintenance end ${node} --apply" brings them back`
+    : `${node} is still in maintenance, and its guests may be on other nodes or shut down`
+}

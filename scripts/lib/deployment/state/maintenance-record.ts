@@ -1,0 +1,97 @@
+/**
+ * The record of a node's maintenance. Every node has a copy in /var/lib/quorate/maintenance, so that it can be read
+ * while that node is off, without quorum and without Proxmox VE. Pure.
+ */
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
+import type { HostFacts } from './facts.ts'
+
+export const maintenanceRecordPath = '/var/lib/quorate/maintenance'
+
+const maintenanceStates = ['starting', 'active', 'ending'] as const
+
+/** Each change is listed before it is made. Times are in milliseconds since 1970. */
+export interface MaintenanceRecord {
+  readonly node: string
+  /** It is safe to power the node off only in the state "active". */
+  readonly state: (typeof maintenanceStates)[number]
+  readonly since: number
+  /** renderers/notify/agent/maintenance_hold.py reads this, with `node`, `down` and `cephDaemons`. */
+  readonly alertsHeldUntil: number
+  /** The guests that are down with the node, by their name in the lab or else by VMID. */
+  readonly down: readonly string[]
+  /** The VMIDs of the guests that were running on the node. HA migrates those in `managed`. */
+  readonly managed: readonly number[]
+  readonly guests: readonly number[]
+  /** The HA resources among `guests`, such as "vm:120". HA ignores them meanwhile. */
+  readonly unmovable: readonly string[]
+  /** The guests that are stopped because they would lose a storage, as proxmox-guests/dependants.ts describes them. */
+  readonly dependants: readonly {
+    readonly name: string
+    readonly vmid: number
+    readonly storages: readonly string[]
+    readonly isHa: boolean
+  }[]
+  /** Whether quorate puts the node into HA's maintenance mode. */
+  readonly usesHaMaintenance: boolean
+  /** The units that are stopped so that another host takes over their virtual IPs. */
+  readonly units: readonly string[]
+  /** The Ceph daemons that were up, such as "osd.3". */
+  readonly cephDaemons: readonly string[]
+  /** The OSDs on which quorate sets noout. */
+  readonly nooutOsds: readonly string[]
+}
+
+export function parseMaintenanceRecord(host: string, text: string): MaintenanceRecord {
+  try {
+    const record = JSON.parse(text) as MaintenanceRecord
+    const { node, state, since, alertsHeldUntil, down, managed, guests, dependants } = record
+    const names = [node, ...down, ...record.unmovable, ...record.units, ...record.cephDaemons, ...record.nooutOsds]
+    const isValid =
+      maintenanceStates.includes(state) &&
+      [since, alertsHeldUntil, ...managed, ...guests, ...dependants.map(({ vmid }) => vmid)].every(
+        Number.isSafeInteger,
+      ) &&
+      names.every((name) => typeof name === 'string' && /^\w[\w.:@-]*$/.test(name))
+    if (!isValid) throw new Error('invalid value')
+    return record
+  } catch (error) {
+    const next = `replace the file on ${host} with its copy from another node, or remove it if no node is in maintenance`
+    throw createMalformedHostReplyError(host, `${maintenanceRecordPath} is damaged`, error, next)
+  }
+}
+
+type MaintenanceFacts = ReadonlyMap<string, Pick<HostFacts, 'maintenance'>>
+
+/** The node's own copy comes first. */
+export function listMaintenanceCopies(facts: MaintenanceFacts, node: string): readonly MaintenanceRecord[] {
+  return [facts.get(node), ...facts.values()].flatMap((fact) =>
+    fact?.maintenance?.node === node ? [fact.maintenance] : [],
+  )
+}
+
+/**
+ * Returns the record of the node among `hosts` that is in maintenance. A node's own copy is written first and removed
+ * last, so the other copies count only while that node does not answer.
+ */
+export function findMaintenance(facts: MaintenanceFacts, hosts: object): MaintenanceRecord | undefined {
+  const copies = [...facts].flatMap(([host, { maintenance }]) =>
+    maintenance !== undefined && Object.hasOwn(hosts, maintenance.node) ? [{ host, maintenance }] : [],
+  )
+  const own = copies.find(({ host, maintenance }) => maintenance.node === host)
+  return (own ?? copies.find(({ maintenance }) => !facts.has(maintenance.node)))?.maintenance
+}
+
+/** Returns the node, and the lab's guests that were stopped with it, are on it, or have yet to be created on it. */
+export function listHostsDownForMaintenance(
+  { node, down }: MaintenanceRecord,
+  facts: ReadonlyMap<string, Pick<HostFacts, 'guests'>>,
+  { hosts, guests = {} }: LabRendering,
+): readonly string[] {
+  const reported = [...facts.values()].flatMap((fact) => fact.guests ?? [])
+  const currentNodes = new Map(reported.flatMap((guest) => (guest.node === null ? [] : [[guest.vmid, guest.node]])))
+  const residents = Object.keys(guests).filter(
+    (name) => (currentNodes.get(guests[name]!.vmid) ?? guests[name]!.node) === node,
+  )
+  return [...new Set([node, ...down, ...residents])].filter((host) => Object.hasOwn(hosts, host))
+}

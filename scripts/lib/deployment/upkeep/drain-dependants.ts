@@ -1,0 +1,77 @@
+/** Stops the guests that lose a storage when a node goes down, and starts them again. */
+import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { PerHost } from '../../../../renderers/renderer.ts'
+import { listRunningDependants, startDependants, stopDependants, type Dependant } from '../proxmox-guests/dependants.ts'
+import type { GuestOperation } from './guest-operations.ts'
+import type { HostDowntimeRequest } from './request.ts'
+
+/** The lab's guests on the host, and those that use a storage which the host or one of these guests serves. */
+export function listGuestsDownWithHost(
+  target: LabRendering,
+  guestNodes: PerHost<string>,
+  host: string,
+): readonly string[] {
+  const own = Object.keys(guestNodes).filter((guest) => guestNodes[guest] === host)
+  return [...new Set([...own, ...findStorageDependants(target, [host, ...own]).map(({ name }) => name)])]
+}
+
+export interface DependantsRecord {
+  /** Those that an earlier run may have stopped. */
+  readonly recorded: readonly Dependant[]
+  save(dependants: readonly Dependant[]): Promise<unknown>
+}
+
+/** Returns the recorded dependants and the running ones, in the order in which they start. `staying` are VMIDs. */
+export async function listDependantsToStop(
+  request: HostDowntimeRequest,
+  node: string,
+  staying: readonly number[],
+  recorded: readonly Dependant[],
+): Promise<readonly Dependant[]> {
+  const { target, without } = request
+  const order = target.guestOrder ?? []
+  const servers = [node, ...order.filter(({ vmid }) => staying.includes(vmid)).map(({ name }) => name)]
+  const running = await listRunningDependants(request, node, target, servers, without)
+  const position = (dependant: Dependant) => order.findIndex(({ vmid }) => vmid === dependant.vmid)
+  // Only the record knows that HA managed a guest that it now ignores.
+  const added = running.filter(({ vmid }) => !recorded.some((each) => each.vmid === vmid))
+  return [...recorded, ...added].toSorted((a, b) => position(a) - position(b))
+}
+
+/** `listStaying` is called when the operation runs, after the migrations. */
+export function planDependantShutdown(
+  node: string,
+  listStaying: () => readonly number[],
+  record: DependantsRecord,
+): GuestOperation {
+  return {
+    kind: 'stop-dependants',
+    subject: node,
+    title: 'shut down the guests that lose a storage',
+    done: 'shut down the guests that lose a storage',
+    when: 'before-rollout',
+    async run(request) {
+      const dependants = await listDependantsToStop(request, node, listStaying(), record.recorded)
+      if (dependants.length === 0) return 'nothing-to-do'
+      await record.save(dependants)
+      await stopDependants(request, node, dependants)
+      return { done: `shut down ${joinNames(dependants)}` }
+    },
+  }
+}
+
+export function planDependantStart(node: string, dependants: readonly Dependant[]): GuestOperation {
+  return {
+    kind: 'start-dependants',
+    subject: node,
+    title: `start ${joinNames(dependants)} once the storages are active`,
+    done: `started ${joinNames(dependants)}`,
+    when: 'after-rollout',
+    run: (request) => startDependants(request, node, dependants),
+  }
+}
+
+function joinNames(dependants: readonly Dependant[]): string {
+  return dependants.map(({ name }) => name).join(', ')
+}

@@ -1,0 +1,66 @@
+/** Formats the plan or the result of `quorate maintenance` for a terminal. */
+import type { SecondFailure } from '../../analysis/second-failures.ts'
+import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import type { MaintenanceAction, MaintenanceOutcome } from '../../deployment/maintenance/run-maintenance.ts'
+
+/** The document that --json prints. */
+export interface MaintenanceReport extends MaintenanceOutcome {
+  readonly format: 1
+  readonly lab: string
+  readonly node: string
+  readonly action: MaintenanceAction
+  readonly apply: boolean
+  readonly secondFailures: readonly SecondFailure[]
+}
+
+const outcomeLabels = { 'not-started': 'not started', 'nothing-to-do': 'nothing to do', done: 'done', failed: 'failed' }
+
+export function formatMaintenanceReport(report: MaintenanceReport): string {
+  const { action, apply, refusals, failure } = report
+  const operations = report.operations.filter(
+    ({ routine, outcome }) => routine !== true || outcome === 'done' || outcome === 'failed',
+  )
+  const width = Math.max(0, ...operations.map(({ subject }) => subject.length))
+  const lines = [
+    ...operations.map(
+      ({ subject, title, outcome }) =>
+        `${subject.padEnd(width)}  ${title}${apply ? `: ${outcomeLabels[outcome]}` : ''}`,
+    ),
+    ...(action === 'start' && report.alertsHeldUntil !== null
+      ? formatConsequences(report, report.alertsHeldUntil)
+      : []),
+    ...refusals.slice(1).flatMap(({ what, next }) => [`also refused: ${what}`, `  next: ${next}`]),
+    ...(failure === null ? [formatConclusion(report)] : []),
+  ]
+  return [...lines, ''].map(sanitizeForDisplay).join('\n')
+}
+
+function formatConsequences({ node, down, secondFailures }: MaintenanceReport, heldUntil: string): readonly string[] {
+  return [
+    down.length === 0 ? 'no guest is down during the maintenance' : `down during the maintenance: ${down.join(', ')}`,
+    ...secondFailures.map(formatSecondFailure),
+    `alerts about ${node} are held back until ${formatUtcMinute(heldUntil)}`,
+  ]
+}
+
+function formatSecondFailure({ node, outages, pauses, resets }: SecondFailure): string {
+  const costs = [
+    ...(outages.length === 0 ? [] : [`outage of ${outages.join(', ')}`]),
+    ...(pauses.length === 0 ? [] : [`short outage of ${pauses.join(', ')}`]),
+    ...resets.map((name) => `${name} is fenced`),
+  ]
+  return `if ${node} fails meanwhile: ${costs.join('; ') || 'nothing else stops working'}`
+}
+
+function formatConclusion({ node, action, apply, operations }: MaintenanceReport): string {
+  if (!apply && operations.length > 0) return `add --apply to ${action} the maintenance of ${node}`
+  if (action === 'start') return `${node} is in maintenance, and safe to power off`
+  return operations.length === 0
+    ? `${node} is not in maintenance, so there is nothing to do`
+    : `the maintenance of ${node} has ended; run "quorate deploy --apply" if the lab has changed meanwhile`
+}
+
+/** `time` is in ISO 8601. */
+export function formatUtcMinute(time: string): string {
+  return `${time.slice(0, 16).replace('T', ' ')} UTC`
+}

@@ -1,0 +1,110 @@
+/** `quorate maintenance start` and `end`: empty a node for planned downtime, and bring it back. */
+import {
+  findHostsThisProcessDependsOn,
+  sshConnectorAndClock,
+  type HostConnectorAndClock,
+} from './cli/host-transport.ts'
+import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from './cli/maintenance-context.ts'
+import type { TerminalOutput } from './cli/terminal.ts'
+import { analyzeSecondFailures } from './lib/analysis/second-failures.ts'
+import type { LabRendering } from './lib/bundle/rendering.ts'
+import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
+import {
+  runMaintenance,
+  type MaintenanceAction,
+  type MaintenanceOutcome,
+} from './lib/deployment/maintenance/run-maintenance.ts'
+import { waitUntilNodeAnswers } from './lib/deployment/maintenance/wait-for-node.ts'
+import { detectCephForUpdate } from './lib/deployment/upkeep/ceph-access.ts'
+import { createGroupHealthCheck } from './lib/deployment/upkeep/health-gates.ts'
+import { listDebianReleases } from './lib/deployment/upkeep/node-releases.ts'
+import { createCliUsageError, FailureError, type ExitCode } from './lib/failure.ts'
+import { formatMaintenanceReport, type MaintenanceReport } from './lib/review/text/maintenance-text.ts'
+
+export interface MaintenanceCommandOptions extends HostMaintenanceCommandOptions {
+  /** Positional argument: the node. */
+  readonly words: readonly string[]
+  readonly without: readonly string[]
+  readonly acceptOutage: readonly string[]
+  readonly acceptCephCheck?: readonly string[]
+  /** Hours, as the user wrote them. */
+  readonly holdAlerts?: string
+}
+
+export async function runMaintenanceCommand(
+  action: MaintenanceAction,
+  options: MaintenanceCommandOptions,
+  terminal: TerminalOutput,
+  transport: HostConnectorAndClock = sshConnectorAndClock,
+): Promise<ExitCode> {
+  const {
+    words: [node = ''],
+    apply,
+    without,
+    acceptOutage,
+  } = options
+  const hold = parseAlertHold(options)
+  const { lab, target, renderers, reportProgress, onHosts } = await loadHostMaintenanceContext(
+    options,
+    terminal,
+    transport,
+  )
+  refuseUnknownHostNames(target, [node], `quorate maintenance ${action}`)
+  refuseUnknownHostNames(target, without, '--without')
+  if (target.hosts[node]?.kind !== 'node' || without.includes(node))
+    throw createCliUsageError(
+      'usage',
+      without.includes(node) ? `${node} is also listed in --without` : `${node} is a guest`,
+      `quorate maintenance ${action}`,
+      'name a node that is not listed in --without',
+    )
+  const own = await findHostsThisProcessDependsOn(omitNodesOfGuests(target), transport)
+  const given = { lab, target, node, apply, without, acceptOutage, own, reportProgress, ...hold }
+  const guests = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'guest')
+  const waitForNode = () =>
+    onHosts(({ clock }, session, facts) => waitUntilNodeAnswers({ session, clock, target }, facts, node), {
+      apply: false,
+      without: [...without, ...guests],
+    })
+  const run = () =>
+    onHosts(async (context, session, facts) => {
+      const request = {
+        ...given,
+        ...context,
+        ...(await detectCephForUpdate(session, target, facts, options.acceptCephCheck)),
+        facts,
+        command: `maintenance ${action} ${node}`,
+        unattended: false,
+        releases: listDebianReleases(facts),
+        checkGroupHealth: createGroupHealthCheck(session, context.clock),
+      }
+      return await runMaintenance(request, action)
+    })
+  const outcome = await (action === 'end' && apply ? waitForNode().then(run) : run()).catch(
+    (error: unknown): MaintenanceOutcome => {
+      if (!(error instanceof FailureError)) throw error
+      const { failure, exit } = error
+      return { operations: [], state: null, down: [], alertsHeldUntil: null, refusals: [], failure, exit }
+    },
+  )
+  const secondFailures = action === 'start' ? analyzeSecondFailures(lab, target, renderers, node, outcome.down) : []
+  const report: MaintenanceReport = { format: 1, lab: lab.name, node, action, apply, ...outcome, secondFailures }
+  terminal.out(options.json ? `${JSON.stringify(report, null, 2)}\n` : formatMaintenanceReport(report))
+  if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
+  return 0
+}
+
+function parseAlertHold({ holdAlerts }: MaintenanceCommandOptions): { readonly holdAlertsHours?: number } {
+  if (holdAlerts === undefined) return {}
+  if (/^\d{1,4}$/.test(holdAlerts)) return { holdAlertsHours: Number(holdAlerts) }
+  const what = `${JSON.stringify(holdAlerts)} is not a number of hours`
+  throw createCliUsageError('usage', what, '--hold-alerts', 'use a whole number, for example --hold-alerts 72')
+}
+
+/** A guest that runs quorate may have left its node in the lab, so only the cluster can tell which node it needs. */
+function omitNodesOfGuests(target: LabRendering): LabRendering {
+  const hosts = Object.values(target.hosts).map(
+    (bundle) => [bundle.host, { ...bundle, way: { ...bundle.way, via: [] } }] as const,
+  )
+  return { ...target, hosts: Object.fromEntries(hosts) }
+}

@@ -1,0 +1,83 @@
+/** Deployments to a Proxmox VE cluster while a node is in maintenance, on simulated hosts. */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { refuseClusterChangesInMaintenance } from '../../../scripts/lib/deployment/run/maintenance.ts'
+import type { MaintenanceRecord } from '../../../scripts/lib/deployment/state/maintenance-record.ts'
+import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { hostFilePath, startTestBench } from '../bench.ts'
+import { guestLabFiles, renderGuestLab } from '../labs/guest-lab.ts'
+import { upkeepDemoLab } from '../upkeep/upkeep-hosts.ts'
+
+const record: MaintenanceRecord = {
+  node: 'pve1',
+  state: 'active',
+  since: 0,
+  alertsHeldUntil: 0,
+  down: [],
+  usesHaMaintenance: false,
+  managed: [],
+  guests: [110],
+  unmovable: [],
+  dependants: [],
+  units: [],
+  cephDaemons: [],
+  nooutOsds: [],
+}
+const corosync = 'cluster: guests\nlinks: [public]\n'
+const renderLab = (changed: Readonly<Record<string, string>> = {}) =>
+  renderGuestLab({
+    'nodes/pve3.yaml': guestLabFiles['nodes/pve2.yaml'].replace('id: 2', 'id: 3').replace('.12', '.13'),
+    'services/corosync.yaml': corosync,
+    ...changed,
+  })
+
+test("a deployment leaves the node's guests alone, and refuses to change corosync", () =>
+  useAndClose(startTestBench(renderLab(), 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
+    const read = (host: string, path: string) => readFileSync(hostFilePath(bench, host, path), 'utf8')
+    await expectSuccess(bench.deploy(renderLab(), { adopt: true }))
+    const changed = renderLab({
+      'guests/wiki.yaml': guestLabFiles['guests/wiki.yaml'].replace('create: {}', 'create: { cores: 7 }'),
+      'guests/blog.yaml': 'type: lxc\nvmid: 111\nnode: pve1\naddresses: { public: 192.0.2.111 }\ncreate: {}\n',
+    })
+    const begins = () => {
+      for (const node of ['pve1', 'pve2', 'pve3'])
+        writeFileSync(hostFilePath(bench, node, 'var/lib/quorate/maintenance'), JSON.stringify(record))
+      return Promise.resolve()
+    }
+    const overtaken = await bench.deployOnce(changed, { begins })
+    assertFailure(overtaken.failure, 'node-in-maintenance', ['pve1'])
+    assert.is(overtaken.exit, 5)
+    assertFailure((await bench.deployOnce(changed, { outerCommand: 'replace' })).failure, 'node-in-maintenance')
+
+    const config = read('pve2', 'etc/pve/nodes/pve1/lxc/110.conf')
+    await bench.lab.node('pve1').kill()
+    const { hosts, failure } = await bench.deployOnce(changed, { relocatesGuests: true })
+    assert.is(failure, null)
+    assert.equal(
+      ['pve1', 'wiki', 'blog'].map((host) => hosts[host]?.detail),
+      Array(3).fill('skipped (maintenance)'),
+    )
+    assert.match(read('pve2', 'etc/hosts'), 'blog')
+    assert.is(read('pve2', 'etc/pve/nodes/pve1/lxc/110.conf'), config)
+
+    const slower = renderLab({ 'services/corosync.yaml': `${corosync}token: 10000\n` })
+    assertFailure((await bench.deployOnce(slower, {})).failure, 'node-in-maintenance', ['corosync', 'pve1'])
+  }))
+
+test("a change to the node's VPN is refused, unless --without gives the node up", async () => {
+  const { rendering } = upkeepDemoLab
+  const check = (service: string, isDeclaredLost = false) =>
+    refuseClusterChangesInMaintenance(
+      { renderers, progress: { maintenance: { node: 'pve1', skipped: ['pve1'], isDeclaredLost } } } as never,
+      { before: rendering, target: rendering, formation: null, assessment: { changes: [{ service }] } } as never,
+    )
+  await assertRefused(() => check('tinc'), 'node-in-maintenance', ['tinc'])
+  check('tinc', true)
+  for (const service of ['interfaces', 'keepalived', 'dnsmasq']) check(service)
+})
+
+test.run()

@@ -1,0 +1,288 @@
+/** The start and the end of a node's maintenance, on a test double of the cluster. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { analyzeSecondFailures } from '../../../scripts/lib/analysis/second-failures.ts'
+import type { MaintenanceAction } from '../../../scripts/lib/deployment/maintenance/run-maintenance.ts'
+import { parseMaintenanceRecord } from '../../../scripts/lib/deployment/state/maintenance-record.ts'
+import { runRollingHostUpdate } from '../../../scripts/lib/deployment/upkeep/rolling-update.ts'
+import { formatMaintenanceReport } from '../../../scripts/lib/review/text/maintenance-text.ts'
+import { assertContract } from '../../contracts/contract.ts'
+import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { createCephUpkeepHosts } from '../upkeep/ceph-hosts.ts'
+import { SimulatedKillError } from '../upkeep/upkeep-hosts.ts'
+import { createClusterDouble, maintenanceLab } from './cluster-double.ts'
+
+type Cluster = ReturnType<typeof createClusterDouble>
+
+const atRest = createClusterDouble().describe()
+const inMaintenance = [
+  'dns1 stopped on pve1',
+  'dns2 running on pve2',
+  'web running on pve3 started',
+  'cache running on pve2',
+  'idle stopped on pve1',
+  'gpu stopped on pve1 ignored',
+  'nas stopped on pve1',
+  'app stopped on pve3',
+  'shop stopped on pve3 ignored',
+  'records: pve1, pve2, pve3',
+  'holds: pve1 guests, pve1 keepalived.service',
+  'routers: pve2, pve3',
+  'haMaintenance: pve1',
+]
+
+async function expectState(cluster: Cluster, action: MaintenanceAction, state: readonly string[], note = '') {
+  assert.is((await cluster.run(action)).failure, null, note)
+  assert.equal(cluster.describe(), state, note)
+}
+
+test('a node is emptied, stays empty after a reboot, and gets back exactly what it had', async () => {
+  const cluster = createClusterDouble()
+  await expectState(cluster, 'start', inMaintenance)
+  assert.equal(cluster.changes.slice(0, 3), ['pve1 record', 'pve2 record', 'pve3 record'])
+  cluster.reboot('pve1')
+  const count = cluster.changes.length
+  await expectState(cluster, 'start', inMaintenance)
+  cluster.setup.off.add('pve1')
+  assert.is((await cluster.run('start')).state, 'active')
+  assertFailure((await cluster.run('end')).failure, 'host-unreachable', ['pve1'])
+  assert.is(cluster.changes.length, count)
+  cluster.setup.off.clear()
+  cluster.setup.replicationFailures = 3
+  await expectState(cluster, 'end', atRest)
+  assert.equal((await cluster.run('end')).operations, [])
+})
+
+test('the dry run changes nothing, and says what will be down and what a second failure would cost', async () => {
+  const cluster = createClusterDouble()
+  const outcome = await cluster.run('start', { apply: false, holdAlertsHours: 72 })
+  assert.equal([cluster.changes, outcome.down], [[], ['dns1', 'gpu', 'nas', 'app', 'shop']])
+  const { lab, rendering } = maintenanceLab
+  const secondFailures = analyzeSecondFailures(lab, rendering, renderers, 'pve1', outcome.down)
+  const report = {
+    format: 1,
+    lab: lab.name,
+    node: 'pve1',
+    action: 'start',
+    apply: false,
+    ...outcome,
+    secondFailures,
+  } as const
+  assertContract('maintenance', report)
+  const text = formatMaintenanceReport(report)
+  for (const part of [
+    /cache +migrate to pve2/,
+    'migrates web, shop',
+    /if pve2 fails meanwhile: outage of .*corosync/,
+    '1970-01-04 00:00 UTC',
+  ])
+    assert.match(text, part)
+  assert.not.match(text, /safe to power off|guest@nas/)
+})
+
+/** Returns false if the command made no more than `writes` changes. */
+async function killAfter(cluster: Cluster, action: MaintenanceAction, writes: number): Promise<boolean> {
+  cluster.setup.writesLeft = writes
+  const ending: unknown = await cluster.run(action).catch((error: unknown) => error)
+  cluster.setup.writesLeft = Infinity
+  if (ending instanceof Error && !(ending instanceof SimulatedKillError)) throw ending
+  return ending instanceof SimulatedKillError
+}
+
+for (const [killed, next, state] of [
+  ['start', 'start', inMaintenance],
+  ['start', 'end', atRest],
+  ['end', 'end', atRest],
+  ['end', 'start', inMaintenance],
+] as const)
+  test(`${next} finishes after ${killed} was killed before any of its changes`, async () => {
+    for (let writes = 0; ; writes += 1) {
+      const cluster = createClusterDouble()
+      if (killed === 'end') await cluster.run('start')
+      if (!(await killAfter(cluster, killed, writes))) return assert.ok(writes > 15, `only ${writes} changes`)
+      const note = `killed after ${cluster.changes.at(-1)} (${writes})`
+      await expectState(cluster, next, state, note)
+      await expectState(cluster, 'end', atRest, note)
+    }
+  })
+
+test('a second maintenance is refused, also while the first node is off', async () => {
+  const cluster = createClusterDouble()
+  await cluster.run('start')
+  assertFailure((await cluster.run('start', { node: 'pve2' })).failure, 'node-in-maintenance', ['pve1'])
+  cluster.setup.off.add('pve1')
+  assertFailure((await cluster.run('start', { node: 'pve2' })).failure, 'node-in-maintenance', ['pve1'])
+})
+
+async function expectRefusal(
+  prepare: (cluster: Cluster) => Parameters<Cluster['run']>[1] | void,
+  code: Parameters<typeof assertFailure>[1],
+  data: string,
+) {
+  const cluster = createClusterDouble()
+  assertFailure((await cluster.run('start', prepare(cluster) ?? {})).failure, code, [data])
+  assert.equal(cluster.changes, [])
+}
+
+test('a start is refused while HA is disarmed or unknown, or an update is unfinished', async () => {
+  for (const ha of ['disarmed', 'disarming', 'unknown'] as const)
+    await expectRefusal(({ setup }) => void (setup.ha = ha), 'maintenance-blocked', ha)
+  await expectRefusal(({ setup }) => void (setup.facts['pve3'] = { isUpkeepOpen: true }), 'maintenance-blocked', 'pve3')
+})
+
+test('a start is refused if a group cannot spare the node, or is unhealthy', async () => {
+  await expectRefusal(() => ({ without: ['pve2'] }), 'group-below-minimum', 'corosync')
+  await expectRefusal(({ byName }) => void (byName('dns2').status = 'stopped'), 'group-unhealthy', 'dns2')
+})
+
+test("a start is refused if it would stop quorate's runner or its route", async () => {
+  for (const host of ['pve1', 'cache', 'app']) await expectRefusal(() => ({ own: [host] }), 'maintenance-blocked', host)
+  const { rendering } = maintenanceLab
+  const guestOrder = rendering.guestOrder!.map((guest) =>
+    guest.name === 'nas' ? { ...guest, role: 'router' as const } : guest,
+  )
+  const target = { ...rendering, guestOrder }
+  await expectRefusal(() => ({ target }), 'maintenance-blocked', 'nas')
+  assert.is((await createClusterDouble().run('start', { target, acceptOutage: ['way@nas'], own: ['dns2'] })).exit, 0)
+})
+
+test('an HA guest without room is refused, or shut down on request, and another guest is shut down', async () => {
+  await expectRefusal(({ byName }) => void (byName('web').maxmem = 2 ** 35), 'maintenance-blocked', 'web')
+  const cluster = createClusterDouble()
+  cluster.byName('web').maxmem = 2 ** 35
+  const { down } = await cluster.run('start', { acceptOutage: ['guest@web'] })
+  assert.equal([down.includes('web'), cluster.describe()[2]], [true, 'web stopped on pve1 ignored'])
+  await expectState(cluster, 'end', atRest)
+  // web and shop take all that there is.
+  cluster.setup.spareGiB = 1
+  cluster.byName('web').maxmem = 2 ** 30
+  assert.ok((await cluster.run('start', { apply: false })).down.includes('cache'))
+})
+
+test('the node is not called safe while a guest keeps running', async () => {
+  const cluster = createClusterDouble()
+  cluster.setup.stubborn.add('dns1')
+  const { failure, state } = await cluster.run('start')
+  assertFailure(failure, 'guests-still-running', ['101'])
+  assert.match(failure!.next, 'quorate maintenance start pve1 --apply')
+  assert.equal(
+    [state, parseMaintenanceRecord('pve2', cluster.state.records.get('pve2')!).state],
+    ['starting', 'starting'],
+  )
+})
+
+test('an end starts nothing while HA is disarmed or the node is unhealthy', async () => {
+  const cluster = createClusterDouble()
+  await cluster.run('start')
+  cluster.setup.ha = 'disarmed'
+  assertFailure((await cluster.run('end')).failure, 'maintenance-blocked', ['disarmed'])
+  Object.assign(cluster.setup, { ha: 'armed', busy: 'busy a ZFS pool is not online' })
+  assertFailure((await cluster.run('end')).failure, 'upkeep-timeout', ['ZFS'])
+  assert.equal(cluster.describe(), inMaintenance)
+  cluster.state.routers.delete('pve3')
+  assertFailure((await cluster.run('end', { acceptOutage: ['pve1'] })).failure, 'group-unhealthy', ['keepalived'])
+  assert.is(cluster.byName('nas').status, 'stopped')
+  assert.is((await cluster.run('end', { acceptOutage: ['pve1', 'keepalived.services'] })).failure, null)
+})
+
+test("a stopped router, and an administrator's own maintenance mode, are still so after the end", async () => {
+  const cluster = createClusterDouble()
+  for (const name of ['web', 'gpu', 'shop']) cluster.byName(name).node = 'pve3'
+  cluster.state.haMaintenance.add('pve1')
+  cluster.state.routers.delete('pve1')
+  const before = cluster.describe()
+  assert.is((await cluster.run('start')).failure, null)
+  assert.is((await cluster.run('end', { acceptOutage: ['keepalived.services'] })).failure, null)
+  assert.equal(cluster.describe(), before)
+})
+
+test('no guest migrates to an older major version, neither away nor back', async () => {
+  const newer = createClusterDouble()
+  await newer.run('start', { releases: { pve1: 13, pve2: 12, pve3: 12 } })
+  assert.equal(
+    ['web', 'cache'].map((name) => [newer.byName(name).node, newer.byName(name).status].join()),
+    ['pve1,stopped', 'pve1,stopped'],
+  )
+  const older = createClusterDouble()
+  const releases = { pve1: 12, pve2: 13, pve3: 13 }
+  await older.run('start', { releases })
+  assertFailure((await older.run('end', { releases })).failure, 'maintenance-blocked', ['110'])
+  await older.run('end', { releases: { ...releases, pve3: 12 } })
+  assert.equal([older.byName('web').node, older.byName('cache').node], ['pve1', 'pve2'])
+})
+
+test('a copy that the node itself lacks does not count, and the end only removes it', async () => {
+  const cluster = createClusterDouble()
+  await cluster.run('start')
+  const copy = cluster.state.records.get('pve3')!
+  await cluster.run('end')
+  cluster.state.records.set('pve3', copy)
+  assert.is((await cluster.run('start', { node: 'pve2', apply: false })).failure, null)
+  assert.equal(
+    (await cluster.run('end')).operations.map(({ kind }) => kind),
+    ['forget-maintenance'],
+  )
+  assert.equal(cluster.describe(), atRest)
+})
+
+test('a damaged record is an error', async () => {
+  const cluster = createClusterDouble()
+  await cluster.run('start')
+  const text = cluster.state.records.get('pve1')!
+  for (const damaged of ['', '{}', text.replace('keepalived', '../x'), text.replace('active', 'other')])
+    await assertRefused(() => parseMaintenanceRecord('pve1', damaged), 'malformed-reply', [
+      '/var/lib/quorate/maintenance',
+    ])
+})
+
+test("noout is set on the node's OSDs once Ceph can spare them, and only those flags are removed", () =>
+  useAndClose(Promise.resolve(createCephUpkeepHosts({})), async (hosts) => {
+    const cluster = createClusterDouble()
+    const own = cluster.request.commands
+    const run = async (action: MaintenanceAction) =>
+      await cluster.run(action, {
+        ...(await hosts.detect()),
+        commands: {
+          ...own,
+          run: (host, args) => (args[4] === 'change_noout' ? hosts.cephCommands : own).run(host, args),
+        },
+      })
+    hosts.ceph.setNoout('osd.0')
+    hosts.execute('pve2', ['systemctl', 'stop', 'ceph-osd@2.service'])
+    assertFailure((await run('start')).failure, 'ceph-not-ready')
+    assert.equal(cluster.changes, [])
+    hosts.execute('pve2', ['systemctl', 'start', 'ceph-osd@2.service'])
+    await hosts.clock.sleep(600_000)
+    assert.is((await run('start')).failure, null)
+    assert.equal(hosts.ceph.listNoout(), ['osd.0', 'osd.1'])
+    assert.is((await run('end')).failure, null)
+    assert.equal(hosts.ceph.listNoout(), ['osd.0'])
+  }))
+
+test('upkeep stops the clients of a storage server before it reboots its node, and finishes if it is killed', async () => {
+  for (let writes = 0; ; writes += 1) {
+    const cluster = createClusterDouble()
+    const update = () =>
+      runRollingHostUpdate({
+        ...cluster.request,
+        programs: [],
+        only: ['pve1'],
+        fresh: false,
+        postponeRestarts: false,
+        powerSwitchTried: false,
+        backupFirst: false,
+        findUnitObstacles: () => Promise.resolve([]),
+      })
+    cluster.setup.writesLeft = writes
+    const ending: unknown = await update().catch((error: unknown) => error)
+    cluster.setup.writesLeft = Infinity
+    assert.is((await update()).failure, null, `after ${writes} changes`)
+    assert.equal(cluster.describe(), atRest, `after ${writes} changes`)
+    if (!(ending instanceof Error)) return assert.ok(cluster.changes.includes('pve1 restart'))
+    assert.instance(ending, SimulatedKillError, ending.message)
+  }
+})
+
+test.run()
