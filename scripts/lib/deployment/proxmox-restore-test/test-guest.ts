@@ -65,20 +65,20 @@ export async function restoreBackupAsTestGuest(
  * That file lacks this run's tag and refers to no disk.
  */
 async function removeEmptyConfig(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<void> {
-  const { exit, stdout } = await commands.query(testGuest.node, ['cat', configPath(testGuest)])
+  const { exit, stdout } = await commands.query(testGuest.node, onConfigFile(testGuest, 'cat "$file"'))
   if (
     exit !== 0 ||
     parseGuestConfig(stdout).current.some(({ key, value }) => key !== 'lock' && `${key}: ${value}` !== 'memory: 128')
   )
     return
-  await commands.run(testGuest.node, ['rm', '-f', configPath(testGuest)])
+  await commands.run(testGuest.node, onConfigFile(testGuest, 'rm -f "$file"'))
 }
 
 /**
- * Edits the file directly, because no Proxmox VE command can remove raw LXC options. $1 is the file, and $2 is a
- * pattern for the lines to delete.
+ * Edits the file directly, because no Proxmox VE command can remove raw LXC options. $2 is a pattern for the
+ * lines to delete.
  */
-const deleteLinesScript = String.raw`sed -E -e '/^\[/,$d' -e "/$2/d" "$1" >"$1.tmp.quorate" && mv "$1.tmp.quorate" "$1"`
+const deleteLinesScript = String.raw`sed -E -e '/^\[/,$d' -e "/$2/d" "$file" >"$file.tmp.quorate" && mv "$file.tmp.quorate" "$file"`
 
 /**
  * Starts the guest only after rereading its configuration confirms that it has no access to the node or any network.
@@ -95,7 +95,7 @@ export async function isolateAndStartTestGuest(
   requireCommandSuccess(
     node,
     'isolating the restored guest',
-    await commands.run(node, ['sh', '-c', deleteLinesScript, 'sh', configPath(testGuest), pattern]),
+    await commands.run(node, [...onConfigFile(testGuest, deleteLinesScript), pattern]),
   )
   const remaining = findGuestOptionsBreakingIsolation(await readTaggedConfig(commands, testGuest), vmid)
   if (remaining.length > 0)
@@ -131,7 +131,7 @@ async function deleteCloudInitDrive(
 export async function destroyRestoreTestGuest(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<void> {
   const { node, vmid } = testGuest
   // A failed restore leaves nothing to destroy.
-  if ((await commands.query(node, ['test', '-e', configPath(testGuest)])).exit === 1) return
+  if ((await commands.query(node, onConfigFile(testGuest, 'test -e "$file"'))).exit === 1) return
   await readTaggedConfig(commands, testGuest)
   // Ignore the result, because stopping fails for a stopped guest, and destroying fails for a running one anyway.
   await commands.run(node, [guestCliToolName(testGuest), 'stop', String(vmid)])
@@ -146,7 +146,7 @@ async function readTaggedConfig(
   const text = requireCommandSuccess(
     testGuest.node,
     "reading the restored guest's configuration",
-    await commands.query(testGuest.node, ['cat', configPath(testGuest)]),
+    await commands.query(testGuest.node, onConfigFile(testGuest, 'cat "$file"')),
   )
   const { current } = parseGuestConfig(text)
   if (current.some(({ key, value }) => key === 'tags' && value === testGuest.tag)) return current
@@ -157,8 +157,10 @@ async function readTaggedConfig(
   )
 }
 
-function configPath({ node, type, vmid }: RestoreTestGuest): string {
-  return `/etc/pve/nodes/${node}/${type === 'lxc' ? 'lxc' : 'qemu-server'}/${vmid}.conf`
+/** Returns a command that runs the script with the guest's configuration file in $file. */
+function onConfigFile({ node, type, vmid }: RestoreTestGuest, script: string): readonly string[] {
+  const path = `nodes/${node}/${type === 'lxc' ? 'lxc' : 'qemu-server'}/${vmid}.conf`
+  return ['sh', '-c', `file=\${QUORATE_ROOT-}/etc/pve/$1; ${script}`, 'sh', path]
 }
 
 function testGuestError(testGuest: RestoreTestGuest, what: string, now: string): FailureError {
