@@ -1,8 +1,12 @@
 /** Too slow for every change. Run them after a change to what they cover, and before a release. */
 export const longFiles: readonly string[] = [
   'bench/bench',
+  'deployment/advice-accounts',
   'deployment/advice-commands',
+  'deployment/advice-migration',
+  'deployment/advice-outages',
   'deployment/advice-recovery',
+  'deployment/advice-restore',
   'deployment/ceph/deploy',
   'deployment/faults/accidents',
   'deployment/faults/every-message',

@@ -235,7 +235,9 @@ function aclProblems({
                 'root-is-administrator',
                 at('users', position),
                 'root@pam always has all privileges, so Proxmox VE ignores permissions set for it',
-                'remove it',
+                entryGroups.length + users.length + tokens.length === 1
+                  ? 'remove this entry from "access"'
+                  : 'remove it',
               ),
             ]
           : [],

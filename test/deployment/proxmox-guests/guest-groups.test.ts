@@ -99,6 +99,8 @@ test("a change of a node's network is refused while two members are on one node"
     const { failure } = await bench.deploy(rendering, { apply: false })
     assertFailure(failure, 'group-below-minimum', ['cp2 on pve3, cp3 on pve3'])
     assert.is((await bench.deploy(rendering, { apply: false, acceptOutage: ['groups.talos'] })).failure, null)
+    moveGuest(bench, 102, 'pve3', 'pve2')
+    assert.is((await bench.deploy(rendering, { apply: false })).failure, null)
   })
 })
 

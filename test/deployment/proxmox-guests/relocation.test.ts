@@ -190,6 +190,15 @@ test('a container does not migrate if its restart takes a group below its minimu
   ])
 })
 
+test('with the suggested --accept-outage, the next check decides about the migration', () => {
+  const dns = { 'services/dnsmasq.yaml': { network: 'lan', servers: { wiki: {}, docker: {} } } }
+  const next = edited({ ...dns, [wiki]: { node: 'pve2' } })
+  const run = runFor(next, { without: ['docker'], acceptOutage: ['dnsmasq'] })
+  return assertRefused(planGuestMigrationsAndRenames(run, factsOf(edited(dns), next)), 'guest-migration-blocked', [
+    '0 MiB',
+  ])
+})
+
 test('with --postpone-restarts a container stays, and the command is printed', async () => {
   const run = runFor(moved, { postponeRestarts: true })
   const [relocation] = await planGuestMigrationsAndRenames(run, factsOf(edited({}), moved))
