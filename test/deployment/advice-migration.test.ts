@@ -7,15 +7,22 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { useAndClose } from '../tools/closing.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
-import { hostFilePath, startTestBench } from './bench.ts'
+import { hostFilePath, startTestBench, type TestBench } from './bench.ts'
 import { guestLabFiles, renderGuestLab } from './labs/guest-lab.ts'
 
-const renderWithWikiOn = (node: string) =>
+const renderWithWikiOn = (node: string, more: Readonly<Record<string, null>> = {}) =>
   renderGuestLab({
     'guests/wiki.yaml': guestLabFiles['guests/wiki.yaml'].replace('pve1', node),
     'services/hosts.yaml': null,
     'services/corosync.yaml': 'cluster: guests\nlinks: [public]\n',
+    ...more,
   })
+
+function runOnNode({ lab }: TestBench, node: string, script: string): void {
+  const root = lab.folder(node)
+  const env = { PATH: `${join(root, '../.lab/bin')}:/usr/bin:/bin`, QUORATE_ROOT: root }
+  execFileSync('/bin/sh', ['-ec', script], { env, cwd: root })
+}
 
 test('a refused migration is undone, and a postponed one is finished with the suggested command', () => {
   const [before, moved] = [renderWithWikiOn('pve1'), renderWithWikiOn('pve2')]
@@ -32,13 +39,36 @@ test('a refused migration is undone, and a postponed one is finished with the su
       setBridge('vmbr0')
       await expectSuccess(bench.deploy(moved, { ...request, postponeRestarts: true }))
       const [command = 'false'] = /(?<=run on pve1: )pct migrate[^"]*/.exec(JSON.stringify(bench.events)) ?? []
-      const root = bench.lab.folder('pve1')
-      execFileSync('/bin/sh', ['-c', command], {
-        env: { PATH: `${join(root, '../.lab/bin')}:/usr/bin:/bin`, QUORATE_ROOT: root },
-      })
-      assert.ok(existsSync(join(root, 'etc/pve/nodes/pve2/lxc/110.conf')))
+      runOnNode(bench, 'pve1', command)
+      assert.ok(existsSync(hostFilePath(bench, 'pve1', 'etc/pve/nodes/pve2/lxc/110.conf')))
       await expectSuccess(bench.deploy(moved, request))
       assert.equal((await expectSuccess(bench.deploy(moved, request))).steps, [])
+    },
+  )
+})
+
+test('between separate nodes, a guest is moved by its backup as suggested', () => {
+  const render = (node: string) => renderWithWikiOn(node, { 'services/corosync.yaml': null })
+  const request = { relocatesGuests: true, adopt: true }
+  return useAndClose(
+    startTestBench(render('pve1'), 20, renderers, { proxmox: 'as-installed', unmade: ['wiki'] }),
+    async (bench) => {
+      await expectSuccess(bench.deploy(render('pve1'), request))
+      assert.match(
+        (await bench.deploy(render('pve2'), request)).failure?.next ?? '',
+        'restore it on pve2 and remove it from pve1',
+      )
+      runOnNode(bench, 'pve1', 'vzdump 110 --storage local')
+      runOnNode(
+        bench,
+        'pve2',
+        'pct restore 110 local:backup/$(ls ../pve1/run/backups | cut -d. -f2-) --rootfs local-lvm:8',
+      )
+      runOnNode(bench, 'pve1', 'pct stop 110; pct destroy 110')
+      runOnNode(bench, 'pve2', 'pct start 110')
+      await bench.lab.clock.sleep(15_000)
+      await expectSuccess(bench.deploy(render('pve2'), request))
+      assert.equal((await expectSuccess(bench.deploy(render('pve2'), request))).steps, [])
     },
   )
 })
