@@ -23,6 +23,7 @@ import { sshd } from './sshd/index.ts'
 import { sysctl } from './sysctl/index.ts'
 import { time } from './time/index.ts'
 import { tinc } from './tinc/index.ts'
+import { ups } from './ups/index.ts'
 import { wireguard } from './wireguard/index.ts'
 import { zerotier } from './zerotier/index.ts'
 
@@ -50,6 +51,7 @@ export const renderers: readonly Renderer[] = [
   sysctl,
   time,
   tinc,
+  ups,
   wireguard,
   zerotier,
 ]

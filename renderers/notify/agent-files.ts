@@ -15,6 +15,7 @@ import peers from './agent/peers.py'
 import report from './agent/report.py'
 import targets from './agent/targets.py'
 import troubles from './agent/troubles.py'
+import ups from './agent/ups.py'
 import votes from './agent/votes.py'
 
 export const agentFiles: Readonly<Record<string, string>> = {
@@ -36,3 +37,6 @@ export const agentFiles: Readonly<Record<string, string>> = {
   'troubles.py': troubles.text,
   'votes.py': votes.text,
 }
+
+/** Only for nodes that monitor a UPS. */
+export const upsAgentFiles: Readonly<Record<string, string>> = { 'ups.py': ups.text }

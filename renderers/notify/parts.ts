@@ -4,7 +4,7 @@ import { notifyFolder, notifySecretPlaceholder } from '../shared/model/notify-ta
 import { hostPart, plainFile, unitFile } from '../shared/units/script-part.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { agentFiles } from './agent-files.ts'
+import { agentFiles, upsAgentFiles } from './agent-files.ts'
 import { formatSocket, type NotifySettings } from './settings.ts'
 
 const origin: LabPath = { file: labFile, path: ['notify'] }
@@ -29,7 +29,9 @@ function healthPart(node: string, { ceph }: NotifySettings): Part {
 
 function senderPart(settings: NotifySettings): Part {
   const files = [
-    ...Object.entries(agentFiles).map(([name, text]) => plainFile(origin, `${notifyFolder}/${name}`, text)),
+    ...Object.entries({ ...agentFiles, ...(settings.ups ? upsAgentFiles : {}) }).map(([name, text]) =>
+      plainFile(origin, `${notifyFolder}/${name}`, text),
+    ),
     plainFile(origin, `${notifyFolder}/settings.json`, `${JSON.stringify(settings, null, 2)}\n`),
     ...secretFiles(settings),
     unitFile(origin, 'quorate-health.service.d/notify.conf', healthDropIn, []),

@@ -1,4 +1,5 @@
 import {
+  isHostSelected,
   isManagedHost,
   listNodes,
   runsProxmox,
@@ -29,6 +30,8 @@ export type NotifySettings = Pick<BackupAndReplicationTargets, 'ceph'> & {
   readonly clustered: boolean
   /** Whether this service deploys the health check, because the proxmox service does not. */
   readonly deploysHealthCheck: boolean
+  /** Set if the node monitors a UPS. */
+  readonly ups?: true
   readonly port: number
   /** The other nodes that share a network with this one. */
   readonly peers: PerHost<readonly ExchangeRoute[]>
@@ -68,6 +71,7 @@ export function notifySettingsByHost(lab: Lab): PerHost<NotifySettings> {
   const isWatched = isWatchedByProxmoxService(lab)
   const hasLink = (node: Host): boolean => links.some((network) => Object.hasOwn(node.addresses, network))
   const ceph = serviceDefinition<{ readonly acceptedChecks?: readonly string[] }>(lab, 'ceph')
+  const ups = serviceDefinition<{ readonly host?: string; readonly feeds: readonly string[] }>(lab, 'ups')
   const shared = {
     lab: lab.name,
     targets,
@@ -84,6 +88,7 @@ export function notifySettingsByHost(lab: Lab): PerHost<NotifySettings> {
     node: node.name,
     clustered: runsProxmox(node) || hasLink(node),
     deploysHealthCheck: !(isWatched && runsProxmox(node)),
+    ...(ups !== null && (ups.host === node.name || isHostSelected(node, ups.feeds)) ? { ups: true } : {}),
     peers: Object.fromEntries(
       nodes
         .map((peer) => [peer.name, peer === node ? [] : listExchangeRoutes(networks, node, peer)] as const)

@@ -4,7 +4,7 @@ import { usesCeph } from '../lib/twin/machines/omit-ceph.ts'
 import { omitGuestProbesAndDeviceChecks } from '../lib/twin/omit-guest-checks.ts'
 
 /** Daemons that have no test double. Their checks and health probes are skipped. */
-const unsimulatedServices = ['haproxy', 'prometheus', 'k3s']
+const unsimulatedServices = ['haproxy', 'prometheus', 'k3s', 'ups']
 
 /** Returns the unsimulated services that the lab's hosts run. */
 export function findServicesDemoCannotSimulate(rendering: LabRendering): readonly string[] {

@@ -32,6 +32,8 @@ const labs = [
   'ceph',
   'certificates',
   'alerts',
+  'ups',
+  'ups-server',
 ] as const
 export type SettingsLabName = (typeof labs)[number]
 

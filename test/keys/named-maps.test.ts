@@ -20,6 +20,7 @@ const freeNames = [
   /^prometheus\.targets$/,
   /^proxmox\.(antiAffinity|groups|ha\.placement|pools|realms|roles|storage|users\.NAME\.tokens)$/,
   /^slapd\.readers$/,
+  /^ups\.options$/,
   /^wireguard\.peers$/,
   /^zerotier\.(access|users)$/,
 ]

@@ -45,6 +45,7 @@ function createTestSecrets(): SecretValueProvider {
     value(id, kind, half) {
       if (kind === 'vrrp-password') return 'abcd1234'
       if (kind === 'x25519-key-pair' || id === 'acme.account') return fakeValues.value(id, kind, half)
+      if (id.startsWith('ups.')) return `${id}'$(x);`
       if (kind === 'text') return 'a line'
       if (kind === 'certificate-and-key') return generateFakeCertificate()
       const pair = pairs.get(id) ?? generateRsaPair()

@@ -8,6 +8,7 @@ import { mistakesAndFixes } from './mistakes-and-fixes.ts'
 import { moreMistakesAndFixes } from './more-mistakes-and-fixes.ts'
 import { proxmoxRemovalsAndFixes } from './proxmox-removals-and-fixes.ts'
 import { removalsAndFixes } from './removals-and-fixes.ts'
+import { upsMistakesAndFixes } from './ups/mistakes-and-fixes.ts'
 
 /** The watchdog's warning comes with HA, and has tests of its own. */
 function check(...patches: readonly string[]) {
@@ -19,6 +20,7 @@ for (const [problem, lab, help, ...fixes] of [
   ...moreMistakesAndFixes,
   ...removalsAndFixes,
   ...proxmoxRemovalsAndFixes,
+  ...upsMistakesAndFixes,
 ]) {
   test(`${problem}: ${help}`, () => {
     const found = check(...lab)

@@ -13,6 +13,7 @@ import { everydayLab } from '../review/everyday-lab.ts'
 import { withLabValue } from './changed.ts'
 import { loadTestLab } from './lab-folder.ts'
 import { mistakesAndFixes } from './mistakes-and-fixes.ts'
+import { upsMistakesAndFixes } from './ups/mistakes-and-fixes.ts'
 
 const example = await loadTestLab('example')
 const pair = await loadTestLab('pair')
@@ -1747,6 +1748,7 @@ test('every rule of the renderers has a mistake planted for it', () => {
   const found = new Set([
     ...planted.map(([rule]) => rule),
     ...mistakesAndFixes.map(([problem]) => problem.split(' ')[1]),
+    ...upsMistakesAndFixes.map(([problem]) => problem.split(' ')[1]),
   ])
   assert.ok(rules.length > 30, `${rules.length} rules`)
   assert.equal(

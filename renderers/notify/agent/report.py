@@ -1,4 +1,6 @@
 """Combines this node's findings into the report that the other nodes read, and decides which problems are due."""
+import importlib
+
 from maintenance_hold import is_held_for_maintenance
 from node import MINUTE, Findings
 from votes import check_votes
@@ -16,6 +18,7 @@ def build_report(node, now):
     findings = Findings(now)
     has_quorum, missing = check_votes(node, findings)
     checks_time = add_health_findings(node, findings, boot)
+    add_ups_findings(node, findings)
     if is_in_maintenance(node):
         boot["maintenance"] = now
     for name in missing:
@@ -44,6 +47,15 @@ def add_health_findings(node, findings, boot):
         text = f"the health check of {node.name} has stopped: systemctl status quorate-health.service"
         findings.add("unknown", f"health on {node.name}", f"health {node.name}", text, needs=node.name, grace=10 * MINUTE)
     return checks.get("time", 0)
+
+
+def add_ups_findings(node, findings):
+    """Only nodes that monitor a UPS have the module. On the others, its earlier problems end."""
+    if node.settings.get("ups"):
+        importlib.import_module("ups").check_ups(node, findings)
+    else:
+        findings.mark_checked(f"ups {node.name}")
+        findings.mark_checked(f"ups contact {node.name}")
 
 
 def is_in_maintenance(node):

@@ -18,7 +18,7 @@ const preinstalledPackages: readonly string[] = [
 ]
 
 /** The local archive has these, and the node image must not. */
-export const extraPackages: readonly string[] = [...preinstalledPackages, 'dnsmasq']
+export const extraPackages: readonly string[] = [...preinstalledPackages, 'dnsmasq', 'nut-client', 'nut-server']
 
 /** Where a node sees the local archive. */
 export const archiveMountPoint: string = '/srv/debian'

@@ -107,6 +107,12 @@ options:
   ),
   time: serviceCase('time', 'hosts: [n1]\nservers: [198.51.100.123]\n', '.123', '.124'),
   tinc: { change: [['networks.yaml', 'mtu: 1400', 'mtu: 1380']] },
+  ups: serviceCase(
+    'ups',
+    'host: n1\ndriver: dummy-ups\nport: /dev/null\noptions: { mode: dummy-once }\nfeeds: [n1, n2]\nbatteryTime: 1h\n',
+    'dummy-once',
+    'dummy-loop',
+  ),
   wireguard: {
     ...serviceCase('wireguard', 'over: public\nnetworks: { fast: { port: 51820 } }\n', '51820', '51830', tunnel),
     change: [['nodes/n2.yaml', 'fast: 10.0.5.2', 'fast: 10.0.5.22']],

@@ -1,0 +1,30 @@
+/** The parts of NUT's configuration that the server and the monitor share. */
+import {
+  noEffect,
+  serviceLabPath,
+  type FileContent,
+  type HostAction,
+  type ManagedFile,
+  type SecretPlaceholder,
+} from '../renderer.ts'
+
+/** Only root and the user nut can read the file. */
+export function nutConfigFile(name: string, text: FileContent, acts: readonly HostAction[]): ManagedFile {
+  const [from, onChange] = [[serviceLabPath('ups')], { ...noEffect, acts }]
+  return { path: `/etc/nut/${name}`, mode: '0640', owner: 'root:nut', store: 'disk', text, from, onChange }
+}
+
+/**
+ * NUT's parser gives `"`, `\` and `#` a meaning inside quotation marks. upsmon sends the password to upsd without
+ * them, where a space or `=` ends it.
+ */
+export function nutPasswordPlaceholder(secret: string): SecretPlaceholder {
+  return { secret, kind: 'text', half: 'whole', without: String.raw`"\# =` }
+}
+
+export function enableAndRestartActions(unit: string): readonly HostAction[] {
+  return [
+    { unit, do: 'enable' },
+    { unit, do: 'restart' },
+  ]
+}
