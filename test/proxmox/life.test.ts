@@ -18,6 +18,7 @@ import { installerSourcesScript } from './harness/package-servers.ts'
 import { printProgress, sequentialSuite } from './harness/story.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
 import { webServerService } from './harness/web-server.ts'
+import { takeWatchdogExpiries } from './harness/watchdog.ts'
 
 const test = sequentialSuite('life story')
 let user: LabUser
@@ -225,6 +226,11 @@ test('a node is lost for good and replaced, and its container is restored', asyn
   await user.quorate(/next, run: quorate (restore blog --apply)\n$/.exec(stdout)?.[1] ?? 'no command')
   assert.is(await nodes.sh('pve3', 'pct exec 120 -- cat /srv/note'), note)
   await assertLabIsHealthy()
+})
+
+test('no watchdog has expired', () => {
+  assert.equal(takeWatchdogExpiries(nodes), [])
+  return Promise.resolve()
 })
 
 test.after(() => nodes.twin.close())

@@ -1,6 +1,7 @@
 /** The files that turn a node image into a newly installed node. Pure. */
 import type { RehearsalMachineFile } from '../machines/initial-files.ts'
 import { proxmoxTestDoubleFiles } from '../machines/proxmox-doubles.ts'
+import watchdogMux from '../proxmox/watchdog_mux.py'
 import zfs from '../proxmox/zfs.py'
 import type { PveNodeRootfsImage } from './read-node-image.ts'
 
@@ -18,22 +19,6 @@ export interface RehearsalPveNodeImageSetup {
 export const rehearsalSharedStoragePath = '/mnt/rehearsal'
 
 const folder = '/usr/local/lib/quorate-twin'
-
-/** The real watchdog-mux exits without a watchdog device, and HA then starts no guests. */
-const watchdogDouble = `# Test double for watchdog-mux: accepts its clients, and opens no device.
-use IO::Select;
-use IO::Socket::UNIX;
-my $path = '/run/watchdog-mux.sock';
-unlink $path;
-my $listener = IO::Socket::UNIX->new(Local => $path, Listen => 8) or die "$path: $!\\n";
-my $sockets = IO::Select->new($listener);
-while (1) {
-  for my $socket ($sockets->can_read) {
-    if ($socket == $listener) { $sockets->add($listener->accept) }
-    elsif (!sysread($socket, my $bytes, 64)) { $sockets->remove($socket); close $socket }
-  }
-}
-`
 
 const firstBootUnit = `[Unit]
 Description=Set up what the Proxmox VE installer leaves
@@ -82,8 +67,8 @@ export function pveNodeImageOverlayFiles({
     ...['zfs', 'zpool', 'mount.zfs'].map((name) => file(`/usr/sbin/${name}`, zfs.text, 0o755)),
     file(`${folder}/storage.cfg`, storage),
     file('/var/lib/zfs-double/datasets', datasets.map((dataset) => `${dataset}\n`).join('')),
-    file(`${folder}/watchdog-mux.pl`, watchdogDouble),
-    file(`${units}/watchdog-mux.service`, `[Service]\nExecStart=/usr/bin/perl ${folder}/watchdog-mux.pl\n`),
+    file(`${folder}/watchdog_mux.py`, watchdogMux.text),
+    file(`${units}/watchdog-mux.service`, `[Service]\nExecStart=/usr/bin/python3 ${folder}/watchdog_mux.py\n`),
     file(`${units}/twin-first-boot.service`, firstBootUnit),
     file(`${units}/multi-user.target.d/proxmox.conf`, '[Unit]\nWants=twin-first-boot.service\n'),
     ...maskedUnits.map((unit) => file(`${units}/${unit}`, '')),
