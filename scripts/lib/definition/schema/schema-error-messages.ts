@@ -235,7 +235,11 @@ function wrongLength(context: ErrorContext, bound: 'minimum' | 'maximum', [one, 
     length === 0
       ? `${subject} is empty`
       : `${subject} has ${length} ${length === 1 ? one : many}, but the ${bound} is ${String(params['limit'])}`
-  return { rule: 'wrong-length', message, help: schemaHelp(context) }
+  const remove =
+    length === 0 && typeof value !== 'string' && key !== undefined
+      ? 'add an entry, or remove the key if it is optional. '
+      : ''
+  return { rule: 'wrong-length', message, help: `${remove}${schemaHelp(context)}` }
 }
 
 /** If only one key is allowed, the keys are alternatives. */
