@@ -13,6 +13,7 @@ import node from './agent/node.py'
 import outbox from './agent/outbox.py'
 import peers from './agent/peers.py'
 import report from './agent/report.py'
+import startupProblems from './agent/startup_problems.py'
 import targets from './agent/targets.py'
 import troubles from './agent/troubles.py'
 import ups from './agent/ups.py'
@@ -33,6 +34,7 @@ export const agentFiles: Readonly<Record<string, string>> = {
   'outbox.py': outbox.text,
   'peers.py': peers.text,
   'report.py': report.text,
+  'startup_problems.py': startupProblems.text,
   'targets.py': targets.text,
   'troubles.py': troubles.text,
   'votes.py': votes.text,

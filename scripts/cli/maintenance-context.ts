@@ -26,6 +26,8 @@ export interface HostMaintenanceCommandOptions extends SshAccessOptions {
   readonly without?: readonly string[]
 }
 
+type HostWorkScope = Pick<HostMaintenanceCommandOptions, 'apply' | 'without'> & { readonly allowsShutdown?: boolean }
+
 /** Loads the lab. No host is contacted until `onHosts` is called. */
 export async function loadHostMaintenanceContext(
   options: HostMaintenanceCommandOptions,
@@ -49,7 +51,7 @@ export async function loadHostMaintenanceContext(
     )
   const onHosts = async <T>(
     work: (context: DeploymentLockContext, session: Session, facts: ReadonlyMap<string, HostFacts>) => Promise<T>,
-    { apply, without }: Pick<HostMaintenanceCommandOptions, 'apply' | 'without'> = options,
+    { apply, without, allowsShutdown }: HostWorkScope = options,
   ): Promise<T> => {
     const routes = mergeOldAndNewSshRoutes(target, {})
     const session = openMultiHostSshSession(
@@ -73,6 +75,7 @@ export async function loadHostMaintenanceContext(
       await refuseIfPreflightCheckFails('ownership', {
         request: ownership,
         facts,
+        allowsShutdown,
         pullAdvice: 'run "git pull" and try again',
       })
       if (apply)

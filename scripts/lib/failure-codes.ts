@@ -205,6 +205,13 @@ export const failureCodeDescriptions = {
   'guests-still-running': 'Guests did not leave a node that has to reboot.',
   'kernel-boot-failed': 'A host did not boot the kernel that was tried.',
 
+  // Shutdown and startup
+  'power-not-deployed': 'The nodes lack the program of services/power.yaml.',
+  'power-blocked': 'It is not safe to shut the lab down or to start it now.',
+  'on-battery': 'The UPS is on battery, so the nodes decide for themselves.',
+  'shutdown-unfinished': 'A shutdown of the lab is running or has stopped halfway.',
+  'startup-unfinished': 'A startup has left guests stopped, or HA disarmed.',
+
   // Rehearsal
   'sandbox-unavailable': 'This machine cannot run isolated hosts or checks.',
   'rehearsal-setup-failed': 'The rehearsal hosts cannot be built or booted.',

@@ -62,6 +62,19 @@ export type MistakeAndFixes = readonly [
 ]
 
 export const mistakesAndFixes: readonly MistakeAndFixes[] = [
+  [
+    'warning no-switch-on',
+    [service('power', 'switchOn: { n1: IPMI, n2: IPMI }')],
+    'or one for "nodes"',
+    service('power', 'switchOn: { n3: IPMI }'),
+    service('power', 'switchOn: { nodes: The button }'),
+  ],
+  [
+    'error unknown-host',
+    [service('power', 'switchOn: { node: IPMI }')],
+    'nodes',
+    service('power', 'switchOn: { node: null, nodes: IPMI }'),
+  ],
   ['warning unknown-host', [aware('nodes')], 'each node: n1, n2, n3', [options('nodes: null'), aware('n1')]],
   ['warning unknown-host', [aware('n11')], 'n1', [options('n11: null'), aware('n1')]],
   ['warning no-effect', [aware('n2'), options('', 'n1')], 'add n2 to "hosts"', options('', 'n1, n2')],

@@ -135,6 +135,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   diskGroups: 'no',
   antiAffinity: 'no',
   guestOrder: 'no',
+  needsGuestOrder: 'no',
   passthrough: 'no',
   making: 'no',
   carried: 'no',

@@ -25,6 +25,7 @@ from heartbeat import describe_failed_heartbeats, send_heartbeats
 from hosts import check_hosts
 from node import MINUTE, RUNTIME, Findings, Node
 from report import build_report
+from startup_problems import check_startup
 from troubles import check_health
 
 # After a boot, the ledger is outdated until another node can be reached.
@@ -34,7 +35,7 @@ MAX_REJECTIONS_SHOWN = 10
 
 def check(node):
     findings = Findings(time.time())
-    for subject, run_check in ("guests and disks", check_health), ("hosts", check_hosts), ("TLS listeners", check_listeners):
+    for subject, run_check in ("guests and disks", check_health), ("hosts", check_hosts), ("TLS listeners", check_listeners), ("the startup", check_startup):
         scope, checked = f"check of {subject} on {node.name}", dict(findings.checked)
         try:
             run_check(node, findings)

@@ -12,6 +12,8 @@ const commandGroups: Readonly<Record<string, readonly string[]>> = {
     'peer',
     'upkeep',
     'maintenance',
+    'shutdown',
+    'startup',
     'restore',
     'rebuild',
     'restore-test',

@@ -8,6 +8,7 @@ import {
   withAdviceNotes,
 } from './add-command.ts'
 import { registerMaintenanceCliCommands } from './maintenance.ts'
+import { registerPowerCliCommands } from './power.ts'
 import { registerRecoveryCliCommands } from './recovery.ts'
 
 /** Registers the commands that connect to hosts. `onDeploy` is called when a deployment begins. */
@@ -110,6 +111,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand, onDeploy
 
   addReplace(add, onDeploy)
   registerRecoveryCliCommands(add, onDeploy)
+  registerPowerCliCommands(add)
   addRestoreTest(add)
   addUpkeep(add)
   registerMaintenanceCliCommands(add)

@@ -29,6 +29,9 @@ export const table: GuardTable = {
     ['stopDependants', 'deployment/proxmox-guests/dependants', 'a guest that does not shut down'],
     ['startDependants: dependant-not-started', 'deployment/proxmox-guests/dependants', 'a guest whose storage stays offline'],
   ],
+  'run/refusals/refuse-during-shutdown.ts': [
+    ['refuseDuringShutdown', 'deployment/power/commands', 'deploy and upkeep refuse'],
+  ],
   'ceph/step-guard.ts': [
     ['createCephStepGuard', 'deployment/ceph/deploy', 'a step is refused if Ceph has broken'],
   ],

@@ -17,6 +17,16 @@ def smart_message(text):
 
 
 class Delivery(AgentCase):
+    def test_what_a_startup_has_left_is_sent_until_it_ends(self):
+        for path in "/etc/quorate/power/main.py", "/var/lib/quorate-power/problems.json":
+            self.node.write(path, "{}")
+        self.outputs["main.py problems"] = {"node pve3": "the lab has started without pve3: check it"}
+        self.expect("the lab has started without pve3")
+        self.outputs["main.py problems"] = "Traceback"
+        self.expect()
+        self.outputs["main.py problems"] = {}
+        self.expect("Resolved")
+
     def test_rejected_message_delays_nothing_and_is_kept(self):
         self.answer = lambda request: 413 if "md0" in request else 200
         self.degrade("md0")

@@ -3,6 +3,7 @@ Shuts the lab down and starts it again, together with the same program on the ot
   progress                  print how far this node has got, as JSON
   plan NODE…                the same, with what a shutdown or a startup would do
   problems                  print what the last startup has left undone, as JSON
+  status                    the same as lines, for "quorate status"
   request-shutdown NODE…    start quorate-shutdown.service, for these nodes
   request-startup NODE…     start quorate-startup.service, without waiting for these nodes
   shutdown | battery | startup    the work of the units
@@ -21,7 +22,7 @@ from host import BATTERY_FLAG, MINUTE, RUNTIME, Failure, Host, Preempted
 from power_off import power_off, wait_for_proxmox_nodes
 from problems import list_problems, record_unfinished_work
 from record import LOCAL, Record, read_boot_id, read_record, remove_record, save_record
-from report import report_plan, report_progress
+from report import describe_state, report_plan, report_progress
 from shutdown import Shutdown
 from startup import MANUAL_FLAG, Startup, wait_for_mains
 from stop_guests import stop_vm_directly
@@ -157,6 +158,9 @@ def main(host: Host, verb: str, words: list[str]) -> None:
         host.is_on_battery = True
         progress = list_problems(host) if verb == "problems" else report_progress(host, is_running(host))
         print(json.dumps({**progress, **(report_plan(host, words) if verb == "plan" else {})}))
+    elif verb == "status":
+        host.is_on_battery = True
+        print(*describe_state(host), sep="\n")
     elif verb == "request-shutdown":
         request(host, "quorate-shutdown.service", REQUEST, words)
     elif verb == "request-startup":

@@ -12,6 +12,13 @@ from problems import list_problems
 from record import read_record
 
 
+def describe_state(host: Host) -> list[str]:
+    record = read_record(host)
+    if record and record.has_reached("starting"):
+        return ['the lab is still starting; see "journalctl -u quorate-startup"']
+    return list(list_problems(host).values())
+
+
 def report_progress(host: Host, is_running: bool) -> dict[str, Any]:
     record = read_record(host)
     return {
@@ -20,7 +27,7 @@ def report_progress(host: Host, is_running: bool) -> dict[str, Any]:
         "error": record.error if record else "",
         "pending": record.pending if record else [],
         "isRunning": is_running,
-        "isOnBattery": host.exists(BATTERY_FLAG) or (ups.is_fed(host) and "OB" in ups.read_status(host)),
+        "isOnBattery": host.exists(BATTERY_FLAG) or (ups.is_fed(host) and ups.is_on_battery(ups.read_status(host))),
         "hasQuorum": not host.runs_proxmox or has_quorum(host),
         "problems": list_problems(host),
     }

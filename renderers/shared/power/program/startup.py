@@ -34,7 +34,7 @@ def wait_for_mains(host: Host, seconds_without_contact: float) -> None:
     while ups.is_fed(host):
         host.extend_unit_timeout(host.settings["startupSeconds"])
         status = ups.read_status(host)
-        is_waiting = bool(status & {"OB", "FSD"}) if status else host.now() < deadline and not host.exists(MANUAL_FLAG)
+        is_waiting = ups.is_on_battery(status) if status else host.now() < deadline and not host.exists(MANUAL_FLAG)
         if not is_waiting:
             return
         host.pause(2)

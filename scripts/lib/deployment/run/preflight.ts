@@ -28,6 +28,7 @@ import { refuseDestructivePveConfigChange } from './refusals/refuse-cluster-dama
 import { refuseOutageOfMovedGuests } from './refusals/refuse-outage-of-moved-guests.ts'
 import { refuseUnsafePassthrough } from './refusals/refuse-unsafe-passthrough.ts'
 import { refuseStaleGitCheckout } from './refusals/refuse-stale-checkout.ts'
+import { refuseDuringShutdown } from './refusals/refuse-during-shutdown.ts'
 import { refuseGuestHardwareConflict } from './refusals/refuse-hardware-conflict.ts'
 import { refuseGuestStorageMismatch } from './refusals/refuse-storage-mismatch.ts'
 import { refuseUnacceptedOutageRisks } from './refusals/refuse-risks.ts'
@@ -58,6 +59,8 @@ interface PreflightContexts {
     readonly facts: ReadonlyMap<string, HostFacts>
     /** What to do about a clone that is behind the hosts. Defaults to the advice for `deploy`. */
     readonly pullAdvice?: string
+    /** Set by the commands that continue or undo a shutdown of the lab. */
+    readonly allowsShutdown?: boolean | undefined
   }
   readonly membership: { readonly run: DeploymentRun; readonly facts: ReadonlyMap<string, HostFacts> }
   readonly options: { readonly run: DeploymentRun; readonly formation: ClusterMembershipPlan | null }
@@ -82,6 +85,9 @@ const preflightChecks: PreflightChecks = {
   ownership: {
     hostsBelongToThisLab({ request, facts }) {
       rebuildDeployedStateFromManifests(request.target.lab, facts.values())
+    },
+    labIsNotShuttingDown({ request, facts, allowsShutdown }) {
+      if (request.apply && allowsShutdown !== true) refuseDuringShutdown(facts)
     },
     async cloneIsNotBehindHosts({ request, facts, pullAdvice }) {
       await refuseStaleGitCheckout(facts, request, pullAdvice)

@@ -63,6 +63,8 @@ export interface HostFacts {
   readonly isBusy?: boolean
   /** An update was started on the host and is not finished. */
   readonly isUpkeepOpen?: true
+  /** A shutdown of the lab has begun since the node booted, and has not been undone. */
+  readonly isShuttingDown?: true
   /** This host's copy of the record of a node's maintenance. `findMaintenance` says whether it counts. */
   readonly maintenance?: MaintenanceRecord
   /** The apt source files that must change to match the lab's repository. Absent if there are none. */

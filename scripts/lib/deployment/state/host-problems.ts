@@ -9,6 +9,8 @@ export function describeHostProblems(status: HostStatusReply): readonly string[]
   return [
     ...describe('task-running'),
     ...describe('upkeep-open'),
+    ...describe('shutting-down'),
+    ...(status['startup-problems']?.lines.split('\n').filter((line) => line !== '') ?? []),
     ...describe('sshd-reduced'),
     ...(nooutOsds === undefined
       ? []
@@ -29,6 +31,7 @@ const sentences = {
     'a rollback restored an invalid file, so sshd runs without some of its settings and would not start at boot; fix the file that "sshd -t" names',
   'task-running': 'an update, migration or backup is running; see /var/lib/quorate/task/log',
   'upkeep-open': 'its update is unfinished; run "quorate upkeep --apply" to resume it',
+  'shutting-down': 'a shutdown of the lab is running or has stopped halfway; "quorate startup --apply" undoes it',
   'troubles-unknown':
     'replication, backups and disks have not been checked recently; run "systemctl start quorate-health.service"',
 }

@@ -104,6 +104,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     }),
     ...(status['next-boot'].length > 0 && { nextBoot: status['next-boot'].map(({ subject }) => subject).toSorted() }),
     ...(status['upkeep-open'] !== undefined && { isUpkeepOpen: true }),
+    ...(status['shutting-down'] !== undefined && { isShuttingDown: true }),
     ...(status['half-installed'] !== undefined && { halfInstalled: true }),
     ...(repositoryFiles.length > 0 && { repositoryFiles: repositoryFiles.map(({ path }) => path) }),
     ...(unavailable.length > 0 && { unavailable: unavailable.map(({ name }) => name) }),

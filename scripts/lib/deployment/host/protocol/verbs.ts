@@ -181,6 +181,8 @@ const hostStatus = {
   'sshd-reduced': flag,
   'task-running': flag,
   'upkeep-open': flag,
+  'shutting-down': flag,
+  'startup-problems': optionalRecord({ lines: base64TextField }),
   'upkeep-noout': optionalRecord({ osds: base64TextField }),
   maintenance: optionalRecord({ json: base64TextField }),
   'kernel-pin': optionalRecord({ pinned: nullableField(nonEmptyField), failed: nullableField(nonEmptyField) }),

@@ -1,0 +1,20 @@
+"""Reports what the start of the lab has left undone, such as a node that did not come back."""
+import json
+
+from node import Findings, Node, run
+
+PROGRAM = "/etc/quorate/power/main.py"
+STATE_FILES = ("/var/lib/quorate-power/problems.json", "/var/lib/quorate-power/record.json")
+
+
+def check_startup(node: Node, findings: Findings) -> None:
+    """The nodes use the same key for the same problem, so it gives one alert."""
+    scope, problems = f"startup {node.name}", {}
+    if any(node.read(path) for path in STATE_FILES) and node.read(PROGRAM):
+        try:
+            problems = json.loads(run("python3", "-B", node.path(PROGRAM), "problems", seconds=30)[1])
+        except ValueError:
+            return
+    findings.mark_checked(scope)
+    for key, text in problems.items():
+        findings.add("startup", key, scope, text, needs=node.name)

@@ -1,0 +1,84 @@
+/** What `shutdown` and `startup` share: ask the nodes, show the plan, start their units, and follow them. */
+import { findSwitchOnText } from '../../renderers/shared/model/power-program.ts'
+import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
+import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
+import { createOperationRunner } from '../lib/deployment/operations/runner.ts'
+import { followNodes, type FollowedNode } from '../lib/deployment/power/follow-nodes.ts'
+import type { PowerPlan } from '../lib/deployment/power/plan-power.ts'
+import type { PowerResult } from '../lib/deployment/power/power-outcome.ts'
+import { surveyNodePower, type PowerSurvey } from '../lib/deployment/power/survey-nodes.ts'
+import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { formatPowerResults } from '../lib/review/text/power-text.ts'
+import type { HostMaintenanceCommandOptions, loadHostMaintenanceContext } from './maintenance-context.ts'
+import type { TerminalOutput } from './terminal.ts'
+
+export type PowerCommandOptions = HostMaintenanceCommandOptions & { readonly without: readonly string[] }
+
+export interface PowerCommand {
+  plan(survey: PowerSurvey): PowerPlan
+  /** Null if there is nothing to do. */
+  describe(survey: PowerSurvey, plan: PowerPlan): string | null
+  judge(followed: readonly FollowedNode[]): PowerResult
+  /** The options that turn the dry run into the real one. */
+  readonly applyOptions: string
+  /** The state after a request has failed. */
+  readonly afterFailedRequest: string
+}
+
+export async function runPowerCommand(
+  command: PowerCommand,
+  { lab, target, onHosts, reportProgress }: Awaited<ReturnType<typeof loadHostMaintenanceContext>>,
+  options: PowerCommandOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
+  refuseUnknownHostNames(target, options.without, '--without')
+  const guests = Object.values(lab.hosts).flatMap(({ name, kind }) => (kind === 'guest' ? [name] : []))
+  const scope = { without: [...options.without, ...guests], allowsShutdown: true }
+  const print = (text: string) => (options.json ? terminal.note(text) : terminal.out(text))
+  const runner = createOperationRunner()
+  let survey: PowerSurvey | undefined
+  let result: PowerResult = { nodes: [], failure: null }
+  const run = onHosts(
+    async ({ clock }, session) => {
+      survey = await surveyNodePower(session, lab, options.without)
+      const plan = command.plan(survey)
+      runner.setPlan(plan.operations)
+      const [refusal, ...others] = plan.refusals
+      for (const { failure } of others) terminal.note(`also refused: ${sanitizeForDisplay(failure.what)}\n`)
+      if (refusal !== undefined) throw refusal
+      const description = command.describe(survey, plan)
+      print(description ?? 'nothing to do\n')
+      if (description === null) return
+      if (!options.apply) return print(`\nThis was a dry run. To do it, add ${command.applyOptions}.\n`)
+      // The lock is held only meanwhile, because it could not be released on nodes that are off.
+      if (plan.operations.length > 0)
+        await onHosts(({ commands }) => runner.run(plan.operations, commands), { ...scope, apply: true })
+      result = command.judge(await followNodes({ session, clock, reportProgress }, survey))
+      print(`\n${formatPowerResults(result.nodes)}`)
+      if (result.failure !== null) throw new FailureError(result.failure, 4)
+    },
+    { ...scope, apply: false },
+  )
+  const error = await run.catch((thrown: unknown) => {
+    if (!(thrown instanceof FailureError)) throw thrown
+    const hasBegun = result.failure === null && runner.listRecords().some(({ status }) => status !== 'not-started')
+    return hasBegun ? new FailureError({ ...thrown.failure, now: command.afterFailedRequest }, thrown.exit) : thrown
+  })
+  if (options.json) {
+    const plans = [...(survey?.plans ?? [])]
+    const document = {
+      format: 1,
+      lab: lab.name,
+      applied: options.apply,
+      operations: runner.listRecords().map(({ kind, subject, title, status }) => ({ kind, subject, title, status })),
+      guests: plans.flatMap(([node, plan]) => plan.guests.map((guest) => ({ ...guest, node }))),
+      switchOn: Object.fromEntries(plans.map(([node]) => [node, findSwitchOnText(lab, node) ?? null])),
+      nodes: result.nodes,
+      failure: error?.failure ?? null,
+      exit: error?.exit ?? 0,
+    }
+    terminal.out(`${JSON.stringify(document, null, 2)}\n`)
+  }
+  if (error !== undefined) throw error
+  return 0
+}

@@ -1,0 +1,72 @@
+/** The program that shuts the lab down, on a test double for the cluster, and the watchdog's test double. */
+import { spawn, spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import * as assert from 'uvu/assert'
+import { estimateShutdownSeconds } from '../../../renderers/shared/power/shutdown-time.ts'
+import { repositoryRoot } from '../../house/source-tree.ts'
+import { requireValidLabState } from '../../keys/state.ts'
+import { isExhaustiveRun } from '../../tools/cases.ts'
+import { suiteWithFolder } from '../../tools/folders.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import { addGuest, patchService } from '../small-lab-patches.ts'
+import { buildSmallLab } from '../small-lab.ts'
+
+const test = suiteWithFolder('the shutdown program')
+const withPython = testUnlessSkipped(existsSync('/usr/bin/python3') ? null : 'python3 is not installed', test)
+
+for (const cases of ['Planned', 'Starting', 'OnBattery', ...(isExhaustiveRun ? ['Killed'] : [])])
+  withPython(`the cases of ${cases} in program_cases.py pass`, () => {
+    const env = { PYTHONPATH: join(repositoryRoot, 'renderers/shared/power/program') }
+    const script = join(import.meta.dirname, 'program_cases.py')
+    const { status, stderr } = spawnSync('/usr/bin/python3', ['-B', script, cases], { env, encoding: 'utf8' })
+    assert.is(status, 0, stderr)
+  })
+
+test('the estimate adds the longest timeout of each stage', () => {
+  const estimate = (...patches: readonly string[]) =>
+    estimateShutdownSeconds(
+      requireValidLabState(buildSmallLab(patchService('power', 'switchOn: { nodes: IPMI }'), ...patches)).lab,
+      ['n1', 'n2'],
+    )
+  const slow = 'create: { existing: true, shutdownTimeout: 600 }'
+  assert.is(estimate(), 180 + 180)
+  assert.is(estimate(addGuest('db', 1, 'n2', slow)), 180 + 600)
+  assert.is(estimate(addGuest('db', 1, 'n2', `after: [web], ${slow}`)), 180 + 600 + 180)
+  assert.is(estimate(addGuest('db', 1, 'n3', slow)), 180 + 180)
+})
+
+withPython("the watchdog's double expires without an update or a clean close", async ({ folder }) => {
+  const expiries = await Promise.all(
+    ['silent', 'unclean', 'clean'].map(async (client) => {
+      const root = join(folder, client)
+      mkdirSync(join(root, 'run'), { recursive: true })
+      const program = join(repositoryRoot, 'scripts/lib/twin/proxmox/watchdog_mux.py')
+      const double = spawn('/usr/bin/python3', [program, root, '1'])
+      const waitFor = async (isDone: () => boolean) => {
+        for (let count = 0; count < 600 && !isDone(); count += 1) await sleep(50)
+      }
+      const [socket, active] = [join(root, 'run/watchdog-mux.sock'), join(root, 'run/watchdog-mux.active')]
+      const expired = join(root, 'var/lib/watchdog-double/expired')
+      const read = () => (existsSync(expired) ? readFileSync(expired, 'utf8').slice(9).trim() : '')
+      try {
+        await waitFor(() => readFileSync('/proc/net/unix', 'utf8').match(`00010000 .* ${socket}`) !== null)
+        const connection = connect(socket).on('error', () => {})
+        connection.write(client === 'clean' ? 'V' : '\0')
+        if (client !== 'silent') connection.end()
+        await (client === 'clean'
+          ? sleep(1500).then(() => waitFor(() => !existsSync(active)))
+          : waitFor(() => read() !== ''))
+        connection.destroy()
+        return read()
+      } finally {
+        double.kill()
+      }
+    }),
+  )
+  assert.equal(expiries, ['no update', 'no clean close', ''])
+})
+
+test.run()
