@@ -4,8 +4,8 @@ import { estimateShutdownSeconds } from '../shared/power/shutdown-time.ts'
 import { listFedNodes, upsDefinition } from './definition.ts'
 import type { UpsService } from './schema.ts'
 
-/** POLLFREQ and HOSTSYNC in upsmon.conf. */
-const upsmonDelaySeconds = 5 + 15
+/** POLLFREQ and HOSTSYNC in upsmon.conf, and the time until every node has joined the shutdown. */
+const upsmonDelaySeconds = 20
 /** Outlasts a self-test of the UPS, and the reclosing of a power line. */
 const minDefaultSeconds = 60
 

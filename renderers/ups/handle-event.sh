@@ -22,9 +22,22 @@ check_battery() {
   if has_status OB && has_status LB && ! has_status CAL; then shut_down 'the battery is low'; fi
 }
 
+# HA's watchdog resets a node a minute after it has lost quorum, as it does if the switch has no battery. pmxcfs shows the loss in the mode of this link.
+watch_quorum() {
+  status=OB losses=0
+  while [ -e "$on_battery" ] && [ "$losses" -lt 3 ]; do
+    sleep 2
+    if [ -e /run/watchdog-mux.active ] && [ "$(stat -c %a /etc/pve/local)" = 555 ]; then losses=$((losses + 1)); else losses=0; fi
+  done
+  [ ! -e "$on_battery" ] || shut_down 'the node has lost quorum on battery'
+}
+
 # Before the query, which may be slow, so that the events take effect in their order.
 case $1 in
-on-battery) : >"$on_battery" ;;
+on-battery)
+  : >"$on_battery"
+  [ ! -d /etc/pve ] || watch_quorum &
+  ;;
 on-mains) exec rm -f "$on_battery" ;;
 esac
 
