@@ -28,45 +28,55 @@ const record: MaintenanceRecord = {
   nooutOsds: [],
 }
 const corosync = 'cluster: guests\nlinks: [public]\n'
+const web = 'type: lxc\nvmid: 112\nnode: pve1\naddresses: { public: 192.0.2.112 }\ncreate: {}\n'
 const renderLab = (changed: Readonly<Record<string, string>> = {}) =>
   renderGuestLab({
     'nodes/pve3.yaml': guestLabFiles['nodes/pve2.yaml'].replace('id: 2', 'id: 3').replace('.12', '.13'),
     'services/corosync.yaml': corosync,
+    'guests/web.yaml': web,
     ...changed,
   })
 
 test("a deployment leaves the node's guests alone, and refuses to change corosync", () =>
-  useAndClose(startTestBench(renderLab(), 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
-    const read = (host: string, path: string) => readFileSync(hostFilePath(bench, host, path), 'utf8')
-    await expectSuccess(bench.deploy(renderLab(), { adopt: true }))
-    const changed = renderLab({
-      'guests/wiki.yaml': guestLabFiles['guests/wiki.yaml'].replace('create: {}', 'create: { cores: 7 }'),
-      'guests/blog.yaml': 'type: lxc\nvmid: 111\nnode: pve1\naddresses: { public: 192.0.2.111 }\ncreate: {}\n',
-    })
-    const begins = () => {
-      for (const node of ['pve1', 'pve2', 'pve3'])
-        writeFileSync(hostFilePath(bench, node, 'var/lib/quorate/maintenance'), JSON.stringify(record))
-      return Promise.resolve()
-    }
-    const overtaken = await bench.deployOnce(changed, { begins })
-    assertFailure(overtaken.failure, 'node-in-maintenance', ['pve1'])
-    assert.is(overtaken.exit, 5)
-    assertFailure((await bench.deployOnce(changed, { outerCommand: 'replace' })).failure, 'node-in-maintenance')
+  useAndClose(
+    startTestBench(renderLab(), 20, renderers, { proxmox: 'clustered', unmade: ['wiki', 'web'] }),
+    async (bench) => {
+      const read = (host: string, path: string) => readFileSync(hostFilePath(bench, host, path), 'utf8')
+      await expectSuccess(bench.deploy(renderLab(), { adopt: true }))
+      const changed = renderLab({
+        'guests/wiki.yaml': guestLabFiles['guests/wiki.yaml'].replace('create: {}', 'create: { cores: 7 }'),
+        'guests/web.yaml': web.replace('create: {}', 'create: { cores: 7 }'),
+        'guests/blog.yaml': 'type: lxc\nvmid: 111\nnode: pve1\naddresses: { public: 192.0.2.111 }\ncreate: {}\n',
+      })
+      const begins = () => {
+        for (const node of ['pve1', 'pve2', 'pve3'])
+          writeFileSync(hostFilePath(bench, node, 'var/lib/quorate/maintenance'), JSON.stringify(record))
+        return Promise.resolve()
+      }
+      const overtaken = await bench.deployOnce(changed, { begins })
+      assertFailure(overtaken.failure, 'node-in-maintenance', ['pve1'])
+      assert.is(overtaken.exit, 5)
+      assertFailure((await bench.deployOnce(changed, { outerCommand: 'replace' })).failure, 'node-in-maintenance')
 
-    const config = read('pve2', 'etc/pve/nodes/pve1/lxc/110.conf')
-    await bench.lab.node('pve1').kill()
-    const { hosts, failure } = await bench.deployOnce(changed, { relocatesGuests: true })
-    assert.is(failure, null)
-    assert.equal(
-      ['pve1', 'wiki', 'blog'].map((host) => hosts[host]?.detail),
-      Array(3).fill('skipped (maintenance)'),
-    )
-    assert.match(read('pve2', 'etc/hosts'), 'blog')
-    assert.is(read('pve2', 'etc/pve/nodes/pve1/lxc/110.conf'), config)
+      const config = read('pve2', 'etc/pve/nodes/pve1/lxc/110.conf')
+      const pve1 = await bench.connect('pve1', renderLab().hosts['pve1']!.way)
+      await pve1.exec('sh', 'pct migrate 112 pve2 --restart\n', 30_000).finally(() => pve1.close())
+      const movedConfig = read('pve2', 'etc/pve/nodes/pve2/lxc/112.conf')
+      await bench.lab.node('pve1').kill()
+      const { hosts, failure } = await bench.deployOnce(changed, { relocatesGuests: true })
+      assert.is(failure, null)
+      assert.equal(
+        ['pve1', 'wiki', 'blog'].map((host) => hosts[host]?.detail),
+        Array(3).fill('skipped (maintenance)'),
+      )
+      for (const host of ['pve2', 'web']) assert.match(read(host, 'etc/hosts'), 'blog')
+      assert.is(read('pve2', 'etc/pve/nodes/pve2/lxc/112.conf'), movedConfig)
+      assert.is(read('pve2', 'etc/pve/nodes/pve1/lxc/110.conf'), config)
 
-    const slower = renderLab({ 'services/corosync.yaml': `${corosync}token: 10000\n` })
-    assertFailure((await bench.deployOnce(slower, {})).failure, 'node-in-maintenance', ['corosync', 'pve1'])
-  }))
+      const slower = renderLab({ 'services/corosync.yaml': `${corosync}token: 10000\n` })
+      assertFailure((await bench.deployOnce(slower, {})).failure, 'node-in-maintenance', ['corosync', 'pve1'])
+    },
+  ))
 
 test("a change to the node's VPN is refused, unless --without gives the node up", async () => {
   const { rendering } = upkeepDemoLab
