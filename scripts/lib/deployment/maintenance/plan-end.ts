@@ -36,12 +36,12 @@ export async function planMaintenanceEnd(request: MaintenanceRequest, checks: Ch
   if (needsHaMaintenance(record)) await checks.attempt(() => refuseDisarmedHa(request))
   if (runsProxmox) await waitForKnownGuestStatus(request, node)
   const guests = runsProxmox ? await listClusterGuests(request.commands, node) : []
-  await checks.attempt(() =>
+  await checks.attempt(() => {
     refuseReturnToOlderVersion(
       request,
       guests.filter(({ vmid }) => record.managed.includes(vmid)),
-    ),
-  )
+    )
+  })
   const guestOperations = planGuestReturn(request, node, record, guests, record.managed).map((operation) =>
     /^\d+$/.test(operation.subject)
       ? { ...operation, subject: nameGuest(request, Number(operation.subject)) }

@@ -67,9 +67,9 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
   if (earlier?.state === 'active' && placement.running.length + dependants.length + units.length === 0)
     return { ...plan, operations: planRecordUpdate(request, record) }
 
-  await checks.attempt(() =>
-    refuseOwnInterruption(request, [...residents, ...record.current.down], record.current.down),
-  )
+  await checks.attempt(() => {
+    refuseOwnInterruption(request, [...residents, ...record.current.down], record.current.down)
+  })
   await checks.attempt(() => requireHostCanGoDown(request, node))
   await checks.attempt(() => refuseCephOutage(request, reading))
   const operations = [
