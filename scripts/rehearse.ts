@@ -81,7 +81,9 @@ export async function runRehearseCommand(options: RehearseCommandOptions, termin
   }
   const inotifyNote = await raiseInotifyLimit()
   if (inotifyNote !== null) terminal.note(`${inotifyNote}\n`)
-  const nodeFailures = analyzeFailureScenarios(sides.labs.at(-1) as Lab, sides.after, sides.renderers, ['node'])
+  // A rehearsal's guests have their disks on the node, so they outlast a storage server.
+  const withoutServers = { ...sides.after, guestOrder: [] }
+  const nodeFailures = analyzeFailureScenarios(sides.labs.at(-1) as Lab, withoutServers, sides.renderers, ['node'])
   const addPredictions = (report: RehearsalReport) =>
     addPredictionsToRehearsalReport(report, nodeFailures, collectAvailabilityGroups(sides.after), options.eachNode)
   const runOnce = () => runInSandbox(request, options, terminal, addPredictions)

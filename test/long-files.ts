@@ -22,6 +22,7 @@ export const longFiles: readonly string[] = [
   'deployment/proxmox-guests/guest-sources',
   'deployment/proxmox-guests/new-guest',
   'deployment/proxmox-guests/relocation-deployed',
+  'deployment/proxmox-guests/storage-server-restarts',
   'deployment/proxmox-guests/unfinished-creation',
   'deployment/recovery/example-lab',
   'deployment/run/rollback-after-removal',

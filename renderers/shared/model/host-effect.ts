@@ -45,6 +45,10 @@ export interface GuestRestart {
   readonly byHand?: true
   /** Set if the guest has no network until the restart, so that the restart cannot be left to the administrator. */
   readonly isRequired?: true
+  /** Set by the planner: the guests that lose a storage during the restart, in the order in which they start. */
+  readonly dependants?: readonly string[]
+  /** Set by the planner: a dependant with `restart: false`, because of which the restart is left to the administrator. */
+  readonly heldBy?: string
 }
 
 /** The effect of a change that needs no reload or restart. */

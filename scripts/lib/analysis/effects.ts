@@ -16,6 +16,7 @@ import type { Rollout, Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import { allOtherPortsLabel, diffAllowedTraffic, type AllowedTrafficRule } from './reachability.ts'
 import { describeGuestSystemChanges } from './guest-system-effects.ts'
+import { addStorageEffects } from './storage-effects.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
 
 const nodeJoins = defineEffect('node-joins', 'info', 'Adds the node', 'node', false)
@@ -63,7 +64,9 @@ export function listLabChangeEffects({
     ...describeLeftoverFiles(steps, abbreviate),
     ...(isReencrypted === true ? [reencrypted('the secrets', detail)] : []),
   ]
-  return all.toSorted((a, b) => effectSeverities.indexOf(a.severity) - effectSeverities.indexOf(b.severity))
+  return addStorageEffects(after, renderers, all).toSorted(
+    (a, b) => effectSeverities.indexOf(a.severity) - effectSeverities.indexOf(b.severity),
+  )
 }
 
 function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): readonly LabEffect[] {
@@ -136,10 +139,11 @@ function describeReboots(steps: readonly Step[]): readonly LabEffect[] {
 
 /** One effect per service, with its longest interruption. Services on a rebooting guest are covered by the reboot. */
 function describeInterruptions(steps: readonly Step[]): readonly LabEffect[] {
-  const members = steps.flatMap(({ interrupts, maxSeconds, restarts = [] }) =>
+  const members = steps.flatMap(({ interrupts, maxSeconds, restarts = [], dependants = [] }) =>
     interrupts.flatMap((id) => {
       const host = extractHostFromMemberId(id)
-      const isService = host !== '' && !id.includes(':') && !id.startsWith('guest.') && !restarts.includes(host)
+      const isService =
+        host !== '' && !id.includes(':') && !id.startsWith('guest.') && ![...restarts, ...dependants].includes(host)
       return isService && maxSeconds > 0 ? [{ service: id.slice(0, -host.length - 1), host, maxSeconds }] : []
     }),
   )

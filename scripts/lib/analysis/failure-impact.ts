@@ -34,10 +34,12 @@ import {
   singleNodeLabWarning,
   nonRedundantNetworkWarnings,
   singlePointOfFailureWarning,
+  storageServerWarning,
   type HaAvailability,
 } from './single-point-of-failure.ts'
 import { indexGroupsByProvidedDependency, simulateFencing, type ProviderGroupsByDependencyId } from './fencing.ts'
 import { createStalledGuestFinder, type StalledGuestFinder } from './stalled-guests.ts'
+import { createLostStorageFinder, type LostStorage, type LostStorageFinder } from './lost-storages.ts'
 import { selectNodePairsForFailureAnalysis } from './node-pairs.ts'
 
 export interface FailureImpact extends FailureScenario {
@@ -59,6 +61,8 @@ export interface FailureImpact extends FailureScenario {
   readonly resets: readonly string[]
   /** HA guests that other nodes have to start. */
   readonly restarts: readonly GuestFailover[]
+  /** The guests that stop because the host that serves their storage is down. Absent if there are none. */
+  readonly dependants?: readonly LostStorage[]
   /** For each group that a single failure takes down: the cause, and where in the lab to fix it. */
   readonly fixes: readonly Finding[]
 }
@@ -88,6 +92,7 @@ export function analyzeFailureScenarios(
   const diskGroups = running.flatMap((renderer) => Object.entries(renderer.diskGroups?.(lab) ?? {}))
   const context = {
     stalled: createStalledGuestFinder(lab, groups, Object.fromEntries(diskGroups)),
+    findLostStorages: createLostStorageFinder(lab, rendering),
     lab,
     members,
     failover,
@@ -127,6 +132,7 @@ interface AnalysisContext {
   readonly ha: HaAvailability
   readonly cascade: CascadingFailureResolver
   readonly stalled: StalledGuestFinder
+  readonly findLostStorages: LostStorageFinder
   readonly findProviders: ProviderGroupsByDependencyId
   /** Covers the groups that users rely on. */
   readonly capacities: RemainingGroupCapacityCalculator
@@ -171,7 +177,7 @@ function failureImpact(
   failed = failedComponentIds(failure),
 ): FailureImpact {
   const { lab } = context
-  const { away, later, atBest, resets, restarts: restarted } = simulateFailure(context, failure, failed)
+  const { away, later, atBest, resets, restarts: restarted, dependants } = simulateFailure(context, failure, failed)
   const affected = context.capacities(away, later)
   const groups = affected.map(({ capacity }) => capacity)
   const certain = atBest === later ? affected : context.capacities(away, atBest)
@@ -186,6 +192,12 @@ function failureImpact(
             ({ group, capacity }) => staysDown(capacity) && !group.members.some(({ host }) => withoutStorage.has(host)),
           )
           .map(({ group }) => group)
+  const explain = (group: Group) => {
+    const lost = dependants.find(({ guest }) => group.members.some(({ host }) => host === guest))
+    return lost === undefined
+      ? singlePointOfFailureWarning(lab, failure, group, context.ha)
+      : storageServerWarning(lab, lost)
+  }
   const isOnlyNode = failure.kind === 'node' && listNodes(lab).length === 1
   return {
     ...failure,
@@ -196,18 +208,19 @@ function failureImpact(
     moves: affected.flatMap(({ group }) => vipMoves(group, away)),
     resets,
     restarts: restarted,
+    ...(dependants.length > 0 && { dependants }),
     fixes:
       failure.network === null
         ? isOnlyNode
           ? listNodes(lab).map(singleNodeLabWarning)
-          : failedGroups.map((group) => singlePointOfFailureWarning(lab, failure, group, context.ha))
+          : failedGroups.map(explain)
         : nonRedundantNetworkWarnings(failure.network, failedGroups),
   }
 }
 
 /** Works out what is down immediately (`away`) and what is still down after failover (`later`, or `atBest` if every guest starts that may). */
 function simulateFailure(
-  { lab, members, failover, cascade, findProviders, stalled }: AnalysisContext,
+  { lab, members, failover, cascade, findProviders, stalled, findLostStorages }: AnalysisContext,
   { hosts, kind }: FailureScenario,
   failed: readonly Id[],
 ) {
@@ -215,19 +228,27 @@ function simulateFailure(
   const resolve = (resolver: CascadingFailureResolver, down: readonly string[], moved: readonly string[] = []) => {
     const ids = resolver(down, failed)
     const guests = [...stalled.withoutStorage(ids), ...stalled.cutOff(ids).filter((guest) => !moved.includes(guest))]
+    guests.push(...findLostStorages([...down, ...guests], ids).map(({ guest }) => guest))
     return guests.length === 0 ? ids : resolver([...down, ...guests], failed)
   }
   // A guest that fails on its own is not started on another node.
   if (failover === null || kind === 'guest') {
     const away = resolve(cascade, failedHosts)
-    return { away, later: away, atBest: away, resets: [], restarts: [] }
+    return {
+      away,
+      later: away,
+      atBest: away,
+      resets: [],
+      restarts: [],
+      dependants: findLostStorages(failedHosts, away),
+    }
   }
   const { nodes, resets, away } = simulateFencing(lab, failover, findProviders, failedHosts, (more) =>
     resolve(cascade, [...failedHosts, ...more]),
   )
   const downHosts = [...failedHosts, ...resets]
   const withoutStorage = new Set(stalled.withoutStorage(away))
-  const restarted = predictGuestFailovers(lab, failover, new Set(downHosts), { nodes, away }).map(
+  const predicted = predictGuestFailovers(lab, failover, new Set(downHosts), { nodes, away }).map(
     (restart): GuestFailover => (withoutStorage.has(restart.guest) ? { ...restart, runs: 'no' } : restart),
   )
   const afterStarting = (started: readonly GuestFailover[]) => {
@@ -236,11 +257,20 @@ function simulateFailure(
       ? away
       : resolve(createCascadingFailureResolver(lab, members, recovered), downHosts, [...recovered.keys()])
   }
+  const dependants = findLostStorages(downHosts, away)
+  // A guest cannot start on another node unless the server of its storage comes back too.
+  const stranded =
+    dependants.length === 0
+      ? []
+      : findLostStorages(downHosts, afterStarting(predicted.filter(({ runs }) => runs !== 'no')))
+  const restarted = predicted.map((restart): GuestFailover =>
+    stranded.some(({ guest }) => guest === restart.guest) ? { ...restart, runs: 'no' } : restart,
+  )
   const later = afterStarting(restarted.filter(({ runs }) => runs === 'yes'))
   const atBest = restarted.some(({ runs }) => runs === 'unknown')
     ? afterStarting(restarted.filter(({ runs }) => runs !== 'no'))
     : later
-  return { away, later, atBest, resets, restarts: restarted }
+  return { away, later, atBest, resets, restarts: restarted, dependants }
 }
 
 /**

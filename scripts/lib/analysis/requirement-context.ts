@@ -17,7 +17,9 @@ export function createLabRequirementCheckContext(
   renderers: readonly Renderer[],
 ): LabRequirementCheckContext {
   let cached: readonly FailureImpact[] | undefined
-  const hostFailures = () => (cached ??= analyzeFailureScenarios(lab, rendering, renderers, ['node', 'guest']))
+  // Storage servers do not count here, because a lab that met its requirements in an earlier release must still deploy.
+  const withoutServers = { ...rendering, guestOrder: [] }
+  const hostFailures = () => (cached ??= analyzeFailureScenarios(lab, withoutServers, renderers, ['node', 'guest']))
   return { lab, groups: collectAvailabilityGroups(rendering), hostFailures }
 }
 

@@ -18,6 +18,7 @@ import {
 } from '../../../renderers/renderer.ts'
 import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
 import { failureScenarioDisplayName, type FailureScenario } from './failure-case.ts'
+import type { LostStorage } from './lost-storages.ts'
 
 const rule = 'single-point-of-failure'
 
@@ -71,6 +72,12 @@ export function singlePointOfFailureWarning(
     return warningFinding(rule, hostLabPath(guest, 'node'), message, help)
   }
   return warn(`without ${failed}, too few hosts are left for ${group.id}`, `add hosts that do not depend on ${failed}`)
+}
+
+export function storageServerWarning(lab: Lab, { guest, storage, server }: LostStorage): Finding {
+  const message = `${guest} stops if ${server} fails, because ${server} serves its storage "${storage}"`
+  const help = `use a storage that does not depend on ${server}, such as replicated ZFS or Ceph`
+  return warningFinding(rule, hostLabPath(lab.hosts[guest]!, 'create'), message, help)
 }
 
 function loneGuestWarning(lab: Lab, host: Host, ha: HaAvailability): Finding {

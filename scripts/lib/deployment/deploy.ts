@@ -11,7 +11,8 @@ import { tryPlanWithoutDeployLease } from './run/plan-without-lease.ts'
 import { refuseIfPreflightCheckFails } from './run/preflight.ts'
 import { reportPlan } from './run/report-plan.ts'
 import { createDeploymentRun, type DeploymentRun, type LockedDeploymentRun } from './run/run.ts'
-import { inspectHostsBeforeLocking, listSkippedHosts, lockHostsAndStartDeployment } from './run/start.ts'
+import { inspectHostsAfterStartingDependants } from './run/start-left-dependants.ts'
+import { listSkippedHosts, lockHostsAndStartDeployment } from './run/start.ts'
 import { trackDeploymentTimeByActivity } from './run/time-spent.ts'
 
 const nothingToDo = 'nothing to do, so nothing was written'
@@ -38,7 +39,7 @@ export async function runDeployment(request: DeployRequest): Promise<DeployOutco
 
 async function deployRun(requested: DeploymentRun, describeTime: () => string): Promise<DeployOutcome> {
   const { checks } = requested.progress
-  const facts = await checks.require(() => inspectHostsBeforeLocking(requested, checks))
+  const facts = await checks.require(() => inspectHostsAfterStartingDependants(requested, operationKinds))
   const run = { ...requested, without: listSkippedHosts(requested) }
   await refuseIfPreflightCheckFails('ownership', { request: run, facts }, checks)
   const plan = await tryPlanWithoutDeployLease(run, facts, operationKinds)

@@ -1,5 +1,6 @@
 /** Checks the restarts that moving or renaming a guest needs against the minimums of the groups. */
 import type { GuestRenames } from '../bundle/guests/guest-renames.ts'
+import { findRestartBlocker } from '../bundle/guests/storage-dependants.ts'
 import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { acceptOutageHint } from './refusals.ts'
@@ -16,10 +17,12 @@ export function findGuestRestartRefusals(
   const restarted = Object.entries(after.guests ?? {}).filter(([host, { tool, node, vmid, keepsRunning }]) => {
     const old = before.guests?.[host]
     if (old?.vmid !== vmid || keepsRunning === true) return false
-    return tool === 'pct' ? old.node !== node : renamed.has(host) && after.hosts[host]?.os !== 'other'
+    const restarts = tool === 'pct' ? old.node !== node : renamed.has(host) && after.hosts[host]?.os !== 'other'
+    return restarts && findRestartBlocker(after, host) === undefined
   })
   if (restarted.length === 0) return []
-  const findImpact = createHostDowntimeModel(listRenderedAvailabilityGroups(before), {}, [])
+  const { guestOrder = [] } = after
+  const findImpact = createHostDowntimeModel(listRenderedAvailabilityGroups({ ...before, guestOrder }), {}, [])
   return restarted.flatMap(([host, { tool }]) =>
     findImpact(host)
       .groups.filter(({ during, needs }) => during < needs)

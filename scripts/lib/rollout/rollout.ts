@@ -122,6 +122,11 @@ export interface Step {
   readonly because: readonly string[]
   /** Guests that the step restarts. Everything on them is probed afterwards. Absent if there are none. */
   readonly restarts?: readonly string[]
+  /**
+   * The guests that need a storage of those in `restarts`, in the order in which they start. They are shut down for the
+   * step, which runs alone. Absent if there are none.
+   */
+  readonly dependants?: readonly string[]
   /** Guests whose addresses the step changes. Absent if there are none. */
   readonly readdresses?: readonly GuestAddressChange[]
   /** Present only if the old and new settings are incompatible, so that the hosts must change in a fixed sequence. */

@@ -14,6 +14,7 @@ import { hostFilePath, startTestBench, type TestBench } from '../bench.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
 import { startPairWithDevice, renderPair } from '../labs/quorum-device-lab.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { formatContainer, renderStorageLab } from '../labs/storage-lab.ts'
 import { uninstallSimulatedPackage } from '../without-package.ts'
 import { parseHostCall, recordChangingCalls, type ChangingCall } from './changing-calls.ts'
 
@@ -125,6 +126,20 @@ test('renaming, backing up and migrating a guest, and a realm sync, send the rec
 
     writeHostFile(bench, 'pve2', 'run/sim/bridges', 'vmbr0\n')
     await assertRecorded('migrate-guest', bench, labWith('docs', 'pve2', 9, realm), { connect, relocatesGuests: true })
+  })
+})
+
+test('the restart of a storage server sends the recorded calls', () => {
+  const others = ['guests/files.yaml', 'guests/app.yaml', 'guests/blog.yaml', 'services/hosts.yaml']
+  const render = (features: string) =>
+    renderStorageLab({
+      ...Object.fromEntries(others.map((path) => [path, null])),
+      'guests/nas.yaml': formatContainer(100, 'pve1', `storage: local-zfs, features: [${features}]`),
+    })
+  const options = { proxmox: 'clustered', unmade: ['nas', 'wiki'] } as const
+  return useAndClose(startTestBench(render('nesting'), 20, renderers, options), async (bench) => {
+    await expectSuccess(bench.deployOnce(render('nesting'), {}))
+    await assertRecorded('storage-server', bench, render('keyctl'))
   })
 })
 

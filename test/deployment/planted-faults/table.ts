@@ -32,6 +32,19 @@ export const table: GuardTable = {
   'run/refusals/refuse-during-shutdown.ts': [
     ['refuseDuringShutdown', 'deployment/power/commands', 'deploy and upkeep refuse'],
   ],
+  'run/stopped-dependants.ts': [
+    ['refuseUnstoppableDependants', 'deployment/proxmox-guests/storage-server-restarts', 'the dry run lists the operations'],
+    ['readStoppedDependants', 'deployment/proxmox-guests/storage-server-restarts', 'after a killed run'],
+    ['withDependantsStopped: new FailureError', 'deployment/proxmox-guests/storage-server-restarts', 'while a container that serves storage migrates'],
+  ],
+  'run/restart-storage-server.ts': [
+    ['planDependantsStop', 'the step itself is refused next, and only the needless shutdown shows the difference'],
+    ['requireHealthy', 'deployment/proxmox-guests/storage-server-restarts', 'a group with a dependant must be healthy'],
+  ],
+  'run/start-left-dependants.ts': [
+    ['resumeWithoutGuests', 'needs stopped guests on hosts of another lab; deploy.ts repeats this check before any file changes'],
+    ['inspectHostsAfterStartingDependants: dependant-not-started', 'deployment/proxmox-guests/storage-server-restarts', 'after a killed run'],
+  ],
   'ceph/step-guard.ts': [
     ['createCephStepGuard', 'deployment/ceph/deploy', 'a step is refused if Ceph has broken'],
   ],

@@ -24,3 +24,8 @@ export function findStorageDependants(
   }
   return clients.filter(({ name }) => found.has(name))
 }
+
+/** Returns a dependant of `host` that has `restart: false`, and so forbids its restart too. */
+export function findRestartBlocker(lab: Pick<LabRendering, 'guestOrder' | 'guests'>, host: string): string | undefined {
+  return findStorageDependants(lab, [host]).find(({ name }) => lab.guests?.[name]?.keepsRunning === true)?.name
+}

@@ -3,6 +3,7 @@ import { aptSources } from './apt-sources.ts'
 import { backUpFirst } from './back-up-first.ts'
 import { bootUnitsAfterRollout, bootUnitsBeforeRollout } from './boot-units.ts'
 import { clusterMembership } from './cluster-membership.ts'
+import { dependants } from './dependants.ts'
 import { finishedRecoveries } from './finished-recoveries.ts'
 import { guestRecords } from './guest-records.ts'
 import { heldBackUnits } from './held-back-units.ts'
@@ -33,6 +34,7 @@ export const operationKinds: readonly OperationKind[] = [
   guestRecords,
   clusterMembership,
   newGuests,
+  dependants,
   vendorFiles,
   hostRecords,
   finishedRelocations,

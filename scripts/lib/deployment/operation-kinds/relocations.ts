@@ -2,6 +2,8 @@
  * Renames and migrates guests, one at a time. That happens before the first step, unless the steps provide something
  * that a migration needs.
  */
+import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import { runBatchedHostCommands } from '../host/probe.ts'
 import type { OperationEffect } from '../operations/operation.ts'
 import {
@@ -12,6 +14,7 @@ import {
 import { planGuestMigrationsAndRenames } from '../proxmox-migration/plan-relocations.ts'
 import { refuseObstacles } from '../proxmox-migration/refuse-obstacles.ts'
 import type { DeployContext, DeployOperation, OperationKind } from '../run/operation-kind.ts'
+import { refuseUnstoppableDependants } from '../run/stopped-dependants.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { planRelocationRecords } from './relocation-records.ts'
 
@@ -35,8 +38,21 @@ export const relocations: OperationKind = {
         migrateAfterRollout(facts, move, waitsFor),
       ]
     })
-    return [...planRelocationRecords(facts, planned), ...changes]
+    for (const { host, node, restarts } of planned)
+      if (restarts) await checks.attempt(() => refuseUnstoppableDependants(run, node, host))
+    return [...planRelocationRecords(facts, planned), ...changes.map((change) => addDependants(run.target, change))]
   },
+}
+
+function addDependants(lab: LabRendering, operation: DeployOperation): DeployOperation {
+  const { title, interrupts = [] } = operation
+  const names = findStorageDependants(lab, interrupts).map(({ name }) => name)
+  if (names.length === 0) return operation
+  return {
+    ...operation,
+    title: `${title}; shut down ${names.toReversed().join(', ')} meanwhile`,
+    interrupts: [...interrupts, ...names],
+  }
 }
 
 function relocateBeforeRollout(facts: Facts, relocation: GuestMigrationOrRename): DeployOperation {

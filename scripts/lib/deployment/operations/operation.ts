@@ -5,7 +5,8 @@ import type { FailureCode } from '../../failure-codes.ts'
  * "first" finishes what an earlier run left behind, before anything else is planned. "after-rollback" cleans up after a
  * failed rollout.
  */
-export type OperationTiming = 'first' | 'before-rollout' | 'before-step' | 'after-rollout' | 'after-rollback'
+export type OperationTiming =
+  'first' | 'before-rollout' | 'before-step' | 'after-step' | 'after-rollout' | 'after-rollback'
 
 /** The plain data of an operation, which the dry run and the outcome show. */
 export interface OperationDescription {
@@ -24,7 +25,7 @@ export interface OperationDescription {
   /** The hosts whose row in the outcome mentions the operation. */
   readonly hosts: readonly string[]
   readonly when: OperationTiming
-  /** For "before-step": it runs before the first of these steps. */
+  /** For "before-step": it runs before the first of these steps. For "after-step": it runs after them. */
   readonly steps?: readonly number[]
   /** The IDs of earlier operations that must finish first. */
   readonly needs?: readonly string[]

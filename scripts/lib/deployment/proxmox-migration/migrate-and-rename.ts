@@ -15,6 +15,7 @@ import type { LockedDeploymentRun, DeploymentRun } from '../run/run.ts'
 import { refuseAfterTimeLimit } from '../run/time-limit.ts'
 import type { GuestRenameOrMove } from '../state/guest-edits.ts'
 import { rebuildDeployedStateFromManifests } from '../state/deployed-rendering.ts'
+import { withDependantsStopped } from '../run/stopped-dependants.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { createGroupHealthCheck } from '../upkeep/health-gates.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
@@ -53,10 +54,12 @@ export function migrateCommand({ guest: { tool, vmid, node } }: GuestRenameOrMov
 export function listGroupMargins(
   run: Pick<DeploymentRun, 'target' | 'without'>,
   facts: AllFacts,
-  { host, node }: GuestRenameOrMove,
+  { host, node, restarts }: GuestRenameOrMove & { readonly restarts?: boolean },
 ) {
+  // The guests that use its storage do not notice a live migration.
+  const guestOrder = restarts === true ? (run.target.guestOrder ?? []) : []
   return createHostDowntimeModel(
-    listRenderedAvailabilityGroups(deployedLab(run, facts)),
+    listRenderedAvailabilityGroups({ ...deployedLab(run, facts), guestOrder }),
     { [host]: node },
     run.without,
   )(host).groups
@@ -83,8 +86,6 @@ export async function migrateOrRenameGuest(
   const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
   if (!needsMove && !needsRename) return
   refuseAfterTimeLimit(run, `migrating or renaming ${host}`)
-  const call = async (...args: readonly string[]) =>
-    requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
   const touched = new Set(listGroupMargins(run, facts, relocation).map(({ group }) => group))
   const groups = listRenderedAvailabilityGroups(deployedLab(run, facts)).filter(
     ({ id }) => touched.has(id) && !run.acceptOutage.includes(id),
@@ -95,6 +96,21 @@ export async function migrateOrRenameGuest(
     )
   await waitForHealth(`it is not safe to migrate or restart ${host}`, 60)
   run.report({ kind: 'guest', host, detail: describeRelocation(relocation) })
+  const relocate = () => renameAndMigrate(run, commands, relocation)
+  await (restarts ? withDependantsStopped({ run, commands }, node, host, relocate) : relocate())
+  const destination = needsMove ? guest.node : node
+  run.session.reconnect(host)
+  if (facts.has(host) && live.isRunning) await waitForLogin(run, commands, host)
+  await waitForHealth(`the services of ${host} are not healthy on ${destination}`, 180)
+}
+
+async function renameAndMigrate(
+  run: RelocatingRun,
+  commands: HostCommandRunner,
+  { host, guest, node, needsMove, needsRename, restarts, live }: GuestMigrationOrRename,
+): Promise<void> {
+  const call = async (...args: readonly string[]) =>
+    requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
   const vmid = String(guest.vmid)
   if (needsRename && guest.tool === 'pct') await call('pct', 'set', vmid, '--hostname', host)
   if (needsRename && guest.tool === 'qm') {
@@ -109,10 +125,6 @@ export async function migrateOrRenameGuest(
   }
   const tools = { commands, clock: run.clock, keepLease: run.keepLease }
   if (needsMove) await migrateGuest(tools, { guest: live, name: host, to: guest.node })
-  const destination = needsMove ? guest.node : node
-  run.session.reconnect(host)
-  if (facts.has(host) && live.isRunning) await waitForLogin(run, commands, host)
-  await waitForHealth(`the services of ${host} are not healthy on ${destination}`, 180)
 }
 
 async function waitForLogin(run: RelocatingRun, commands: HostCommandRunner, host: string): Promise<void> {

@@ -1,4 +1,5 @@
 /** Decides which guests are migrated or renamed, and whether that is safe. */
+import { findRestartBlocker, findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import { createRunRefusedError } from '../../failure.ts'
 import { findGuestRenameRefusals } from '../../rollout/rename-refusals.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
@@ -116,11 +117,14 @@ function applyRestartPolicy(
       `run "systemctl restart pvestatd" on ${node}, and deploy again`,
     )
   const restarts = live.isRunning && (guest.tool === 'pct' ? edit.needsMove : takesNewName)
-  if (!restarts || (run.postponeRestarts !== true && guest.keepsRunning !== true)) return { ...edit, live, restarts }
+  const isHeld = restarts && (guest.keepsRunning === true || findRestartBlocker(run.target, host) !== undefined)
+  if (!restarts || (run.postponeRestarts !== true && !isHeld)) return { ...edit, live, restarts }
   const command = guest.tool === 'pct' ? migrateCommand(edit).join(' ') : `qm reboot ${guest.vmid}`
+  const dependants = findStorageDependants(run.target, [host]).map(({ name }) => name)
+  const first = dependants.length === 0 ? '' : `shut down ${dependants.toReversed().join(', ')} and `
   const what = guest.tool === 'pct' ? `stays on ${node}` : 'keeps its old host name'
   reportDeploymentWarningsOnce(run, [
-    `${host} will not be restarted, so it ${what}. At a convenient time, run on ${node}: ${command}`,
+    `${host} will not be restarted, so it ${what}. At a convenient time, ${first}run on ${node}: ${command}`,
   ])
   return { ...edit, live, restarts: false, needsMove: edit.needsMove && guest.tool === 'qm' }
 }

@@ -11,6 +11,7 @@ import { exitInfoForPendingManualSteps } from './exit-code.ts'
 import type { DeployContext, DeployOperation, LockedContext, OperationKind } from './operation-kind.ts'
 import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
 import { refuseStepClosingUsedPorts } from './refusals/refuse-blocked-traffic.ts'
+import { addStoppedDependantsToFailure, createDependantsWrapper } from './restart-storage-server.ts'
 import type { LockedDeploymentRun } from './run.ts'
 import { executeRollout } from './waves.ts'
 
@@ -67,16 +68,23 @@ export async function executePlan(
   const runner = run.progress.operations
   const last = selectOperations(operations, 'after-rollout')
   const context = await runner.run(selectOperations(operations, 'before-rollout'), { ...locked, state })
-  const failed = await executeRollout(run, context.state, async (step) => {
+  const wrapStep = createDependantsWrapper(context)
+  const beforeStep = async (step: MergedRolloutStep) => {
     await refuseStepClosingUsedPorts(run, state, step)
     return await runOperationsBeforeStep(context, selectOperations(operations, 'before-step'), step)
-  })
+  }
+  const failed = await executeRollout(run, context.state, beforeStep, wrapStep)
   if (failed !== null) {
     const hold = failed.hold ?? runner.rollbackBlocker()
-    const ending = await rollBackConfirmedSteps(run, context.state, { ...failed, ...(hold !== null && { hold }) })
+    const ending = await rollBackConfirmedSteps(
+      run,
+      context.state,
+      { ...failed, ...(hold !== null && { hold }) },
+      wrapStep,
+    )
     for (const kind of kinds.toReversed())
       await runner.run(kind.planCleanup?.(context) ?? [], context).catch(toRunFailure)
-    return { ending, hasRolloutFailed: true }
+    return { ending: await addStoppedDependantsToFailure(context, ending), hasRolloutFailed: true }
   }
   const required = last.filter(({ isOptional }) => isOptional !== true)
   const optional = last.filter(({ isOptional }) => isOptional === true)

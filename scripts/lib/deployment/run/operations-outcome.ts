@@ -11,6 +11,7 @@ const timings: readonly OperationTiming[] = [
   'first',
   'before-rollout',
   'before-step',
+  'after-step',
   'after-rollout',
   'after-rollback',
 ]

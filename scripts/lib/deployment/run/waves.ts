@@ -19,6 +19,7 @@ import { refuseAfterTimeLimit } from './time-limit.ts'
 import { executeRolloutStep } from '../step/step.ts'
 import { markRolloutStepConfirmed, type RolloutState } from '../step/rollout-state.ts'
 import type { RolloutStepResult } from '../step/step-result.ts'
+import type { StepWrapper } from './restart-storage-server.ts'
 import { stepResultToRolloutFailure, addConcurrentStepFailures, type RolloutFailure } from './exit-code.ts'
 
 /** The number of steps that run at the same time. */
@@ -26,12 +27,14 @@ const maxConcurrentSteps = 16
 
 /**
  * Returns null on success. Records each step's result in the run's progress. `beforeStep` provides what the step needs,
- * and returns the state that follows from that. If it throws a FailureError, the step does not start.
+ * and returns the state that follows from that. If it throws a FailureError, the step does not start. `wrapStep`
+ * runs around each step.
  */
 export async function executeRollout(
   run: LockedDeploymentRun,
   state: RolloutState,
   beforeStep: (step: MergedRolloutStep) => Promise<RolloutState> = () => Promise.resolve(state),
+  wrapStep: StepWrapper = async (step, _state, execute) => ({ result: await execute(step) }),
 ): Promise<RolloutFailure | null> {
   const limit = pLimit(maxConcurrentSteps)
   // If the cluster uses HA, steps that put the quorum at risk run one at a time. HA may have to be disarmed for each
@@ -64,16 +67,21 @@ export async function executeRollout(
       run.report(event)
     }
     const execute = () =>
-      runStepWithRetry({ ...run, report, soaks, ...(ceph !== undefined && { ceph }) }, step, prestager, () =>
-        prepareState(step, current),
+      wrapStep(step, current, (inner) =>
+        runStepWithRetry({ ...run, report, soaks, ...(ceph !== undefined && { ceph }) }, inner, prestager, () =>
+          prepareState(step, current),
+        ),
       )
-    const result = await (isQuorumAtRisk(step) ? quorumRiskLimit(execute) : execute()).catch((error: unknown) => {
-      hasThrown = true
-      throw error
-    })
+    const { result, ending } = await (isQuorumAtRisk(step) ? quorumRiskLimit(execute) : execute()).catch(
+      (error: unknown) => {
+        hasThrown = true
+        throw error
+      },
+    )
     for (const id of step.ids) run.progress.stepResults.set(id, result)
     if (result.ha?.kind === 'disarmed' || result.kind !== 'confirmed')
       failed ??= stepResultToRolloutFailure(step, result)
+    if (ending !== undefined) failed ??= { step: step.id, ending }
     return result.kind === 'confirmed'
   }
   const runStrand = async (waves: IndependentStepSequence): Promise<void> => {

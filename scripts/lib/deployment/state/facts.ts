@@ -98,6 +98,8 @@ export interface HostFacts {
   readonly relocations?: readonly BegunRelocation[]
   /** Absent if there are none in the node's cluster. */
   readonly recoveries?: readonly GuestRecovery[]
+  /** Set if a run has shut down guests for the restart of their storage server, and has not started them again. */
+  readonly hasStoppedGuests?: true
   /**
    * Set for a guest that does not exist or is only partly created. It is created before the first step that writes to
    * it.

@@ -116,6 +116,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
       },
     }),
     ...(guest.length > 0 && { guests: guest.map(toGuestCreationStatus) }),
+    ...(status['stopped-guests'] !== undefined && { hasStoppedGuests: true }),
     ...(status.recovery.length > 0 && { recoveries: status.recovery.map(toGuestRecovery) }),
     ...(status.relocation.length > 0 && {
       relocations: status.relocation.map(({ vmid, kind, names }) => ({ vmid, isMove: kind === 'move', names })),

@@ -34,12 +34,27 @@ export function formatFailureAnalysis(
     wrapColumns === undefined ? formatTextTable(heads, rows, columns) : formatTableOrList(rows, wrapColumns),
     ...(all.some(({ outcome }) => outcome === 'no-margin') ? [`${noMarginLegend}\n`] : []),
     ...(pairsLeftOut === null ? [] : [`${pairsLeftOut}\n`]),
+    ...formatStorageChains(all),
     ...(failoverProblems.length === 0
       ? []
       : [`guests that may fail to start on another node:\n${formatFixes(failoverProblems)}\n`]),
     ...(linkFailures.length === 0 ? [] : [`if the link between two nodes fails:\n${formatFixes(linkFailures)}\n`]),
     `${formatSinglePointsOfFailure(fixes)}\n`,
   ].join('\n')
+}
+
+/** One line for each storage, starting at the host that everything else depends on. */
+function formatStorageChains(all: readonly FailureImpact[]): readonly string[] {
+  const links = all.flatMap(({ dependants = [] }) => dependants)
+  const servers = new Map(links.map(({ guest, server }) => [guest, server]))
+  const lines = [...groupByKey(links, ({ storage }) => storage)].map(([storage, same]) => {
+    const chain = new Set([same[0]!.server])
+    for (const host of chain) chain.add(servers.get(host) ?? host)
+    const guests = abbreviate([...new Set(same.map(({ guest }) => guest))].toSorted()).join(', ')
+    return { depth: chain.size, text: `  ${[...chain].toReversed().join(' → ')} → ${guests} (storage "${storage}")\n` }
+  })
+  const texts = lines.toSorted((a, b) => a.depth - b.depth).map(({ text }) => text)
+  return texts.length === 0 ? [] : [`guests that stop with the server of their storage:\n${texts.join('')}`]
 }
 
 function formatTableOrList(rows: ReturnType<typeof failureRows>, columns: number): string {

@@ -12,6 +12,7 @@ export function describeOperationTiming({ when, steps = [] }: OperationOutcome):
     first: 'first',
     'before-rollout': 'before the steps',
     'before-step': `before step ${Math.min(...steps)}`,
+    'after-step': `after step ${Math.max(...steps)}`,
     'after-rollout': 'after the steps',
     'after-rollback': 'after the rollback',
   }

@@ -4,6 +4,7 @@ import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
 import type { IndependentHostCells } from '../ordering/cells.ts'
 import { stepRiskRank, memberKindAddedToNewGroups } from './step-risk.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
+import { stoppedDependantNames } from '../steps/guest-restarts.ts'
 import { hasLostMemberDependency } from './interruption.ts'
 import { isNewAvailabilityGroup, type RolloutPlannerModel } from '../planner-model.ts'
 
@@ -25,6 +26,7 @@ export const joinNewGroupLockMode = 'joins'
  * - its cell (the hosts that can affect each other), which runs one risk layer at a time. From layer 4 (VPN) on, a cell
  * runs one step at a time if a group is at risk.
  * Steps that only open or only restrict access never run with other steps, because a host's clients may be in any cell.
+ * Neither does a step that restarts a storage server, because other steps may need the storage or its guests.
  * `mode` is the step's merge key. `prerequisites` must be deployed before the step's guest is created.
  */
 export function computeStepResourceLocks(
@@ -50,7 +52,8 @@ export function computeStepResourceLocks(
     claims.set(`cell ${cell}`, risky ? exclusiveStepLockMode : cost < 1 ? 'interrupts nothing' : `layer ${cost}`)
     if (newcomers !== null) claims.set(`newcomers of ${cell}`, newcomers)
   }
-  claims.set('who comes in', [0, 9].includes(draft.layer) ? String(draft.layer) : 'stays')
+  const accessMode = [0, 9].includes(draft.layer) ? String(draft.layer) : 'stays'
+  claims.set('who comes in', stoppedDependantNames(draft.restarts).length > 0 ? exclusiveStepLockMode : accessMode)
   if (draft.unlike !== null) claims.set(`service ${draft.service}`, exclusiveStepLockMode)
   return claims
 }

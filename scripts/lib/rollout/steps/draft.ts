@@ -18,6 +18,7 @@ import {
   collectGuestRestarts,
   applyGuestRestartPolicy,
   groupMemberIdsOnGuests,
+  stoppedDependantNames,
 } from './guest-restarts.ts'
 import type { Step, StepChangesOnHost } from '../rollout.ts'
 import {
@@ -134,13 +135,14 @@ function buildDraft(
 ): DraftRolloutStep {
   const { service, part, host } = changes[0] as FileChange
   const all = splitFileChangesByHost(model, changes, last, overrides).map((hostChange) =>
-    applyGuestRestartPolicy(matchEffectsToUndoneSteps(hostChange, undone), spared),
+    applyGuestRestartPolicy(matchEffectsToUndoneSteps(hostChange, undone), spared, model.after.rendering),
   )
   const hostChanges = masterFirst(all, move)
   const restarts = collectGuestRestarts(hostChanges)
   const readdresses = hostChanges.flatMap(({ effects }) => effects.flatMap((effect) => effect.readdresses ?? []))
   const cutOff = [
     ...restartedGuestNames(restarts),
+    ...stoppedDependantNames(restarts),
     ...readdresses.flatMap(({ guest, loses }) => (loses.length > 0 ? [guest] : [])),
   ]
   const ownMembers = [

@@ -20,7 +20,7 @@ import {
 } from '../safety/progress.ts'
 import { explainStepOrder } from '../ordering/reasons.ts'
 import { buildIpStillReferencedRefusal, buildGroupOutageRefusal } from '../refusals.ts'
-import { restartedGuestNames } from './guest-restarts.ts'
+import { restartedGuestNames, stoppedDependantNames } from './guest-restarts.ts'
 import type { GroupFailureMargin, LockstepSwitchoverPlan, RolloutPlanRefusal, Step } from '../rollout.ts'
 import { allAvailabilityGroupIds, type RolloutPlannerModel } from '../planner-model.ts'
 
@@ -52,6 +52,7 @@ export function finalizeDraftRolloutSteps(
       const below = groups.filter((margin) => margin.before < margin.needs).map((margin) => margin.group)
       const gate = groups.map((margin) => margin.group).filter((group) => !below.includes(group))
       const completes = (completed.get(draft) ?? []).filter((group) => !below.includes(group))
+      const dependants = stoppedDependantNames(draft.restarts)
       return {
         id: ids.get(draft) ?? 0,
         service: draft.service,
@@ -69,6 +70,7 @@ export function finalizeDraftRolloutSteps(
         ways: accessChanges.get(draft) ?? [],
         because: [...explainStepOrder(model, draft, all, options.last), ...explainCanaryStep(draft, canaryByStep)],
         ...(restartedGuestNames(draft.restarts).length === 0 ? {} : { restarts: restartedGuestNames(draft.restarts) }),
+        ...(dependants.length === 0 ? {} : { dependants }),
         ...(draft.readdresses.length === 0 ? {} : { readdresses: draft.readdresses }),
         ...(draft.move === null ? {} : { lockstep: buildLockstep(draft.move, draft) }),
       }

@@ -1,18 +1,31 @@
 /** Handles the guests that a step restarts: what that interrupts, and which restarts are left to the administrator. */
 import type { HostEffect, Id, GuestRestart } from '../../../../renderers/renderer.ts'
+import { findRestartBlocker, findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import { buildUnsafeServiceChangeRefusal } from '../refusals.ts'
 import type { RolloutPlanRefusal } from '../rollout.ts'
 import type { ServicePartChangeOnHost } from './host-changes.ts'
 import type { RolloutPlannerModel } from '../planner-model.ts'
 
-/** Removes the actions and interruptions of restarts that are manual. `postponeRestarts` makes all restarts manual. */
+/**
+ * Adds the dependants to each restart, and removes the actions and interruptions of restarts that are manual.
+ * `postponeRestarts` makes all restarts manual.
+ */
 export function applyGuestRestartPolicy(
   hostChange: ServicePartChangeOnHost,
   postponeRestarts: boolean,
+  lab: Pick<LabRendering, 'guestOrder' | 'guests'>,
 ): ServicePartChangeOnHost {
   const applyPolicy = (effect: HostEffect): HostEffect => {
-    const { restarts } = effect
-    if (restarts === undefined || (!postponeRestarts && restarts.byHand !== true)) return effect
+    if (effect.restarts === undefined) return effect
+    const dependants = findStorageDependants(lab, [effect.restarts.guest]).map(({ name }) => name)
+    const heldBy = findRestartBlocker(lab, effect.restarts.guest)
+    const restarts = {
+      ...effect.restarts,
+      ...(dependants.length > 0 && { dependants }),
+      ...(heldBy !== undefined && { heldBy }),
+    }
+    if (!postponeRestarts && restarts.byHand !== true && heldBy === undefined) return { ...effect, restarts }
     return { acts: [], interrupts: [], maxSeconds: 0, restarts: { ...restarts, byHand: true } }
   }
   return hostChange.effects.some(({ restarts }) => restarts !== undefined)
@@ -29,6 +42,11 @@ export function restartedGuestNames(restarts: readonly GuestRestart[]): readonly
   return restarts.flatMap(({ guest, byHand }) => (byHand === true ? [] : [guest]))
 }
 
+/** The guests that are shut down for the automatic restarts. */
+export function stoppedDependantNames(restarts: readonly GuestRestart[]): readonly string[] {
+  return [...new Set(restarts.flatMap(({ dependants = [], byHand }) => (byHand === true ? [] : dependants)))]
+}
+
 /** Refuses to postpone a restart without which the guest would be unreachable. */
 export function refusePostponingVitalGuestRestart(step: {
   readonly service: string
@@ -37,9 +55,9 @@ export function refusePostponingVitalGuestRestart(step: {
 }): readonly RolloutPlanRefusal[] {
   return step.restarts
     .filter(({ byHand, isRequired }) => byHand === true && isRequired === true)
-    .map(({ guest }) => {
+    .map(({ guest, heldBy = guest }) => {
       const why = `${guest} moves to another network, and would be unreachable until its next reboot`
-      const manual = `deploy without --postpone-restarts, and without "restart: false" in guests/${guest}.yaml`
+      const manual = `deploy without --postpone-restarts, and without "restart: false" in guests/${heldBy}.yaml`
       return buildUnsafeServiceChangeRefusal(step.service, step.part, guest, why, manual)
     })
 }
@@ -53,8 +71,13 @@ export function groupMemberIdsOnGuests(
   return members.flatMap(({ id, host, provides }) => (guests.includes(host) ? [id, ...provides] : []))
 }
 
-export function explainGuestRestart({ guest, brings, command, byHand }: GuestRestart): string {
-  return byHand === true
-    ? `${guest} keeps running, and the change to ${brings} takes effect at its next reboot (${command})`
-    : `${guest} will reboot, because the change to ${brings} needs a restart`
+export function explainGuestRestart({ guest, brings, command, byHand, dependants, heldBy }: GuestRestart): string {
+  const names = dependants?.toReversed().join(', ')
+  if (byHand !== true) {
+    const reboot = `${guest} will reboot, because the change to ${brings} needs a restart`
+    return names === undefined ? reboot : `${reboot}; the guests that need its storage are down meanwhile: ${names}`
+  }
+  const reason = heldBy === undefined ? '' : ` because ${heldBy} needs its storage and has "restart: false"`
+  const pending = `${guest} keeps running${reason}, and the change to ${brings} takes effect at its next reboot (${command})`
+  return names === undefined ? pending : `${pending}; before that, shut down ${names}`
 }

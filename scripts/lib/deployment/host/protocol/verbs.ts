@@ -195,6 +195,7 @@ const hostStatus = {
   recovery: repeatedRecord({ vmid: integerField, node: nullableField(nonEmptyField), json: nonEmptyField }),
   relocation: repeatedRecord({ vmid: integerField, kind: nonEmptyField, names: commaListField(anyTextField) }),
   'newer-repository': flag,
+  'stopped-guests': flag,
   'other-repository': repeatedRecord({ path: nonEmptyField }),
 }
 

@@ -13,6 +13,7 @@ import type { Rollout, Step } from '../../../rollout/rollout.ts'
 import { describeLastingChanges } from '../../operations/describe-changes.ts'
 import { appendStatusToFailureMessage, markFailureAsNeedingAdminCheck, type RolloutFailure } from '../exit-code.ts'
 import { retryStuckGuestRollbacks, isRollbackBlockedByGuestIpChange } from './readdressed-guests.ts'
+import type { StepWrapper } from '../restart-storage-server.ts'
 import { isTimeLimitReached } from '../time-limit.ts'
 import { executeRollout } from '../waves.ts'
 import { buildMidRolloutHostBundle } from '../../state/deployed-rendering.ts'
@@ -34,6 +35,7 @@ export async function rollBackConfirmedSteps(
   run: LockedDeploymentRun,
   state: RolloutState,
   failed: RolloutFailure,
+  wrapStep: StepWrapper,
 ): Promise<RunFailureWithExitCode> {
   const { progress } = run
   const confirmed = state.rollout.waves.flat().filter(({ id }) => progress.stepResults.get(id)?.kind === 'confirmed')
@@ -69,7 +71,12 @@ export async function rollBackConfirmedSteps(
   const rollback = await planRollback(run, state, confirmed)
   if (typeof rollback === 'string') return markFailureAsNeedingAdminCheck(ending, `${stay}: ${rollback}`)
   const ends: DeploymentRunProgress['stepResults'] = new Map()
-  const rollbackFailure = await executeRollout({ ...run, progress: { ...progress, stepResults: ends } }, rollback)
+  const rollbackFailure = await executeRollout(
+    { ...run, progress: { ...progress, stepResults: ends } },
+    rollback,
+    undefined,
+    wrapStep,
+  )
   const stuck = confirmed.filter((step) => !isFullyRolledBack(step, rollback, ends))
   for (const step of confirmed) {
     if (!stuck.includes(step)) progress.rollbackResults.set(step.id, 'reverted')

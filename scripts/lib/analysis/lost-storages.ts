@@ -1,0 +1,29 @@
+/** Works out which guests stop because the guest or node that serves their storage is down. Pure. */
+import { networkAttachmentId, type Id, type Lab } from '../../../renderers/renderer.ts'
+import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+
+export interface LostStorage {
+  readonly guest: string
+  readonly storage: string
+  readonly server: string
+}
+
+/** A server is down if it is among `failedHosts`, or if all its networks are in `down`. */
+export type LostStorageFinder = (failedHosts: readonly string[], down: ReadonlySet<Id>) => readonly LostStorage[]
+
+export function createLostStorageFinder(lab: Lab, { guestOrder: all = [] }: LabRendering): LostStorageFinder {
+  const guestOrder = all.filter(({ uses }) => uses !== undefined)
+  const servers = [...new Set(guestOrder.flatMap(({ uses = {} }) => Object.values(uses)))]
+  return (failedHosts, down) => {
+    const failed = servers.filter((server) => {
+      const attachments = Object.keys(lab.hosts[server]?.addresses ?? {}).map((net) => networkAttachmentId(net, server))
+      return failedHosts.includes(server) || (attachments.length > 0 && attachments.every((id) => down.has(id)))
+    })
+    const dependants = findStorageDependants({ guestOrder }, failed)
+    const lost = new Set([...failed, ...dependants.map(({ name }) => name)])
+    return dependants.flatMap(({ name: guest, uses = {} }) =>
+      Object.entries(uses).flatMap(([storage, server]) => (lost.has(server) ? [{ guest, storage, server }] : [])),
+    )
+  }
+}

@@ -1,0 +1,54 @@
+/** A run needs to log in to the guests that it manages, so it first starts those that an earlier run left shut down. */
+import { createRunRefusedError, FailureError } from '../../failure.ts'
+import { createPveQueryRunner } from '../proxmox/pvesh.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { createLockedContext, resumeEarlierRuns } from './execute-run.ts'
+import type { OperationKind } from './operation-kind.ts'
+import { refuseIfPreflightCheckFails } from './preflight.ts'
+import type { DeploymentRun } from './run.ts'
+import { inspectHostsBeforeLocking, listSkippedHosts, lockHostsAndStartDeployment } from './start.ts'
+import { readStoppedDependants } from './stopped-dependants.ts'
+
+/** Like `inspectHostsBeforeLocking`. If recorded guests do not answer, it finishes the earlier run under a lease. */
+export async function inspectHostsAfterStartingDependants(
+  run: DeploymentRun,
+  kinds: readonly OperationKind[],
+): Promise<ReadonlyMap<string, HostFacts>> {
+  const { checks } = run.progress
+  try {
+    return await inspectHostsBeforeLocking(run, checks)
+  } catch (error) {
+    const isUnreachable = error instanceof FailureError && error.failure.code === 'host-unreachable'
+    const stopped = isUnreachable ? await listStoppedGuests(run) : []
+    if (stopped.length === 0) throw error
+    const names = stopped.join(', ')
+    if (!run.apply) {
+      const what = `an earlier run has shut down ${names} for the restart of a storage server`
+      const next = `"quorate deploy --apply" starts ${names} first; to see the plan now, add --without ${stopped.join(' ')}`
+      throw createRunRefusedError('dependant-not-started', what, names, next)
+    }
+    await resumeWithoutGuests({ ...run, without: [...listSkippedHosts(run), ...stopped] }, kinds)
+    return await inspectHostsBeforeLocking(run, checks)
+  }
+}
+
+async function listStoppedGuests({ session, progress: { facts }, without }: DeploymentRun): Promise<readonly string[]> {
+  const names: string[] = []
+  for (const { host, hasStoppedGuests } of facts.values())
+    if (hasStoppedGuests === true)
+      names.push(...(await readStoppedDependants(createPveQueryRunner(session), host)).map(({ name }) => name))
+  return names.filter((name) => !facts.has(name) && !without.includes(name))
+}
+
+async function resumeWithoutGuests(run: DeploymentRun, kinds: readonly OperationKind[]): Promise<void> {
+  const { checks } = run.progress
+  const facts = await inspectHostsBeforeLocking(run)
+  await refuseIfPreflightCheckFails('ownership', { request: run, facts }, checks)
+  checks.finish()
+  const locked = await lockHostsAndStartDeployment(run)
+  try {
+    await resumeEarlierRuns(createLockedContext(locked), kinds)
+  } finally {
+    await locked.release()
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * Shuts down the dependants of a storage server for a deployment. A node records them in
+ * /var/lib/quorate/stopped-guests first, so that the next run starts them if this one is killed.
+ */
+import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { createRunRefusedError, FailureError } from '../../failure.ts'
+import type { GroupHealthCheckSpec } from '../groups/group-health.ts'
+import { buildRestartedGuestHealthCheck } from '../groups/restarted-guest.ts'
+import { queryHostNetworkSockets } from '../host/client/traffic.ts'
+import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
+import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
+import {
+  isGuestRunning,
+  listRunningDependants,
+  startDependants,
+  stopDependants,
+  type Dependant,
+  type DependantTools,
+} from '../proxmox-guests/dependants.ts'
+import { findClusterGuestByVmid } from '../proxmox/guests.ts'
+import type { PveQueryRunner } from '../proxmox/pvesh.ts'
+import { waitUntilGroupsStayHealthy } from '../step/soak.ts'
+import type { DeploymentRun } from './run.ts'
+
+interface DependantsContext {
+  readonly run: Pick<DeploymentRun, 'target' | 'without' | 'clock' | 'report' | 'session'>
+  readonly commands: HostCommandRunner
+}
+
+const path = '/var/lib/quorate/stopped-guests'
+const setFile = `file="\${QUORATE_ROOT-}${path}"`
+const readScript = `${setFile}; [ ! -e "$file" ] || cat "$file"`
+const writeScript = `${setFile}; printf '%s\\n' "$1" >"$file.new" && sync "$file.new" && mv -f "$file.new" "$file"`
+const removeScript = `${setFile}; rm -f "$file"`
+
+/** Refuses if the run would cut itself off by stopping a dependant. */
+export async function refuseUnstoppableDependants(
+  run: DependantsContext['run'],
+  node: string,
+  server: string,
+): Promise<void> {
+  const dependants = findStorageDependants(run.target, [server])
+  if (dependants.length === 0) return
+  const [client = ''] = (await queryHostNetworkSockets(run.session, node)).client.connection?.split(' ') ?? []
+  const vital = dependants.find(({ addresses }) => addresses.includes(client))
+  if (vital === undefined) return
+  const what = `${vital.name} must be shut down while ${server} restarts, but quorate connects from ${vital.name}`
+  throw createRunRefusedError('dependant-not-stopped', what, server, 'deploy with --postpone-restarts')
+}
+
+/** Returns the guests that it has stopped. A stopped server is not restarted, so its dependants are left alone. */
+export async function recordAndStopDependants(
+  context: DependantsContext,
+  node: string,
+  server: string,
+): Promise<readonly Dependant[]> {
+  const { run, commands } = context
+  const { guestOrder = [] } = run.target
+  const tools = toTools(context)
+  const position = (vmid: number) => guestOrder.findIndex((guest) => guest.vmid === vmid)
+  const live = await findClusterGuestByVmid(commands, node, guestOrder.find(({ name }) => name === server)?.vmid ?? 0)
+  if (live === undefined || !(await isGuestRunning(tools, live))) return []
+  const running = await listRunningDependants(tools, node, run.target, [server], run.without)
+  if (running.length === 0) return []
+  // An earlier record knows whether HA managed the guest.
+  const all = [...running, ...(await readStoppedDependants(commands, node))]
+  const unique = [...new Map(all.map((guest) => [guest.vmid, guest])).values()]
+  await writeRecord(
+    commands,
+    node,
+    unique.toSorted((a, b) => position(a.vmid) - position(b.vmid)),
+  )
+  await stopDependants(tools, node, running)
+  return running
+}
+
+/** Returns the guests that were recorded. Those that do not start stay in the record. */
+export async function startRecordedDependants(
+  context: DependantsContext,
+  node: string,
+  options: { readonly storageSeconds?: number } = {},
+): Promise<readonly Dependant[]> {
+  const { run, commands } = context
+  const recorded = await readStoppedDependants(commands, node)
+  const remaining = new Set(recorded)
+  const onStarted = (dependant: Dependant) => {
+    remaining.delete(dependant)
+    run.session.reconnect(dependant.name)
+    return writeRecord(commands, node, [...remaining])
+  }
+  await startDependants(toTools(context), node, recorded, { ...options, onStarted })
+  // Whatever logs in next reports a guest that stays unreachable.
+  const groups = listLoginChecks(run.target, recorded)
+  await waitUntilGroupsStayHealthy(run, { groups, lost: new Set(), until: Infinity })
+  return recorded
+}
+
+/** quorate logs in only to the guests on which it manages files. */
+export function listLoginChecks(
+  { hosts }: LabRendering,
+  guests: readonly Dependant[],
+): readonly GroupHealthCheckSpec[] {
+  return guests
+    .filter(({ name }) => (hosts[name]?.parts ?? []).length > 0)
+    .map(({ name }) => buildRestartedGuestHealthCheck(name, hosts[name]?.way.guest?.tool ?? 'pct', null))
+}
+
+/** Starts the dependants again even if `restart` fails. If they cannot start, that failure is the one thrown. */
+export async function withDependantsStopped(
+  context: DependantsContext,
+  node: string,
+  server: string,
+  restart: () => Promise<void>,
+): Promise<void> {
+  if (findStorageDependants(context.run.target, [server]).length === 0) return await restart()
+  try {
+    await recordAndStopDependants(context, node, server)
+    await restart()
+  } catch (error) {
+    if (error instanceof FailureError && error.exit !== 5)
+      await startRecordedDependants(context, node).catch((later: unknown) => {
+        if (!(later instanceof FailureError)) throw later
+        throw new FailureError({ ...later.failure, what: `${error.failure.what}; ${later.failure.what}` }, later.exit)
+      })
+    throw error
+  }
+  await startRecordedDependants(context, node)
+}
+
+export async function readStoppedDependants(commands: PveQueryRunner, node: string): Promise<readonly Dependant[]> {
+  const text = requireCommandSuccess(node, `reading ${path}`, await commands.query(node, ['sh', '-c', readScript]))
+  try {
+    return (JSON.parse(text || '[]') as readonly Dependant[]).map(({ name, vmid, storages, isHa }) => {
+      return { name, vmid, storages: storages.map(String), isHa }
+    })
+  } catch (error) {
+    const next = 'start the guests that should be running, check that HA does not ignore them, and remove the file'
+    throw createMalformedHostReplyError(node, `${path} is damaged`, error, next)
+  }
+}
+
+async function writeRecord(commands: HostCommandRunner, node: string, guests: readonly Dependant[]): Promise<void> {
+  const args = guests.length === 0 ? [removeScript] : [writeScript, 'sh', JSON.stringify(guests)]
+  requireCommandSuccess(node, `writing ${path}`, await commands.run(node, ['sh', '-c', ...args]))
+}
+
+function toTools({ run, commands }: DependantsContext): DependantTools {
+  return { commands, clock: run.clock, reportProgress: (host, detail) => run.report({ kind: 'guest', host, detail }) }
+}

@@ -1,0 +1,161 @@
+/** A deployment that restarts a storage server, on simulated hosts. dependants.test.ts covers HA and chains. */
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { formatPlannedOperations } from '../../../scripts/lib/review/text/operations-text.ts'
+import { assertContract } from '../../contracts/contract.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { interceptMessages } from '../between.ts'
+import { deployWithDisturbance } from '../faults/disturbance.ts'
+import { formatContainer, renderStorageLab } from '../labs/storage-lab.ts'
+
+const render = (nas: string, more: Readonly<Record<string, string | null>> = {}) =>
+  renderStorageLab({
+    'guests/nas.yaml': nas,
+    'guests/app.yaml': null,
+    'guests/blog.yaml': null,
+    'services/hosts.yaml': null,
+    ...more,
+  })
+const withFeature = formatContainer(100, 'pve1', 'storage: local-zfs, features: [keyctl, nesting]')
+const [old, next] = [render(formatContainer(100, 'pve1')), render(withFeature)]
+
+const pathOn = ({ lab }: TestBench, node: string, path: string) => join(lab.folder(node), path)
+const isWikiRunning = (bench: TestBench) => existsSync(pathOn(bench, 'pve2', 'run/guests/110'))
+const hasRecord = (bench: TestBench) => existsSync(pathOn(bench, 'pve1', 'var/lib/quorate/stopped-guests'))
+const describe = ({ failure }: DeployOutcome) => JSON.stringify(failure)
+
+/** Takes the events so far, and keeps the stops, starts, activations and rollbacks. */
+const takeStory = ({ events }: TestBench) =>
+  events.splice(0).flatMap((event) => {
+    if (event.kind === 'guest') return [`${event.host} ${event.detail.split(' ')[0]}`]
+    if (event.kind === 'phase') return event.phase === 'activated' ? ['step'] : []
+    return event.kind === 'reverted' && event.host === 'pve1' ? ['rollback'] : []
+  })
+
+function withServer(does: (bench: TestBench) => Promise<void>, first: LabRendering = old) {
+  const options = { proxmox: 'clustered', unmade: ['nas', 'wiki', 'files'] } as const
+  return useAndClose(startTestBench(first, 20, renderers, options), async (bench) => {
+    await expectSuccess(bench.deploy(first))
+    takeStory(bench)
+    await does(bench)
+  })
+}
+
+test('the dry run lists the operations, and the run stops the running dependants around the restart', () =>
+  withServer(async (bench) => {
+    const dry = await bench.deploy(next, { apply: false })
+    assert.is(
+      formatPlannedOperations(dry),
+      `
+operations:
+  before step 1  nas: shut down the running guests that need its storage: wiki, files
+  after step 1   nas: start those guests again, once their storage is active: files, wiki
+`,
+    )
+    assertContract('outcome', dry)
+    const fromWiki = interceptMessages(bench.connect, async ({ verb }, send) => {
+      const reply = await send()
+      if (verb !== 'sockets') return reply
+      return JSON.parse(
+        JSON.stringify(reply).replace('client\\t-', 'client\\t192.0.2.110 40000 192.0.2.11 22'),
+      ) as typeof reply
+    })
+    const refusal = describe(await bench.deploy(next, { connect: fromWiki }))
+    assert.match(refusal, 'quorate connects from wiki', refusal)
+    takeStory(bench)
+    await expectSuccess(bench.deploy(next))
+    assert.equal(takeStory(bench), ['wiki shutting', 'files shutting', 'step', 'files starting', 'wiki starting'])
+    assert.equal([isWikiRunning(bench), hasRecord(bench)], [true, false])
+  }))
+
+test('the dependants start again after the step is rolled back', () =>
+  withServer(async (bench) => {
+    writeFileSync(pathOn(bench, 'pve1', 'run/sim/fails-to-start'), 'keyctl\n')
+    const failed = await bench.deploy(next)
+    assert.is(failed.exit, 3, describe(failed))
+    assert.equal(takeStory(bench), ['wiki shutting', 'files shutting', 'rollback', 'files starting', 'wiki starting'])
+  }))
+
+test('if the storage stays offline, the restart is rolled back, and a later run starts the dependants', () =>
+  withServer(async (bench) => {
+    const offline = pathOn(bench, 'pve2', 'run/sim/offline-share')
+    writeFileSync(offline, '')
+    const failed = await bench.deploy(next)
+    assert.equal([failed.exit, failed.failure?.code], [4, 'dependant-not-started'], describe(failed))
+    assert.match(failed.failure?.now ?? '', 'wiki may still be shut down')
+    const restartWithFiles = ['files shutting', 'step', 'files starting']
+    assert.equal(takeStory(bench), ['wiki shutting', ...restartWithFiles, ...restartWithFiles])
+    rmSync(offline)
+    await expectSuccess(bench.deploy(old))
+    assert.equal([isWikiRunning(bench), hasRecord(bench)], [true, false])
+  }))
+
+test('after a killed run, the next one starts the dependants, unless the record is damaged', () => {
+  // With files to manage, a run needs to log in to the stopped guests.
+  const hosts = { 'services/hosts.yaml': 'network: public\n' }
+  const [first, second] = [render(formatContainer(100, 'pve1'), hosts), render(withFeature, hosts)]
+  return withServer(async (bench) => {
+    const held = { bench, clock: bench.lab.clock, note: () => {} }
+    const at = { host: 'pve1', verb: 'activate', nth: 1 } as const
+    await deployWithDisturbance(held, { kind: 'fault', fault: 'killed', when: 'after', at }, second)
+    await bench.lab.clock.sleep(300_000)
+    assert.equal([isWikiRunning(bench), hasRecord(bench)], [false, true])
+    assert.match(describe(await bench.deploy(first, { apply: false })), 'an earlier run has shut down files, wiki')
+    await expectSuccess(bench.deploy(first))
+    assert.equal([isWikiRunning(bench), hasRecord(bench)], [true, false])
+    writeFileSync(pathOn(bench, 'pve1', 'var/lib/quorate/stopped-guests'), '[{"vmid')
+    assert.match(describe(await bench.deploy(first)), 'stopped-guests is damaged')
+  }, first)
+})
+
+test('a group with a dependant must be healthy before the dependant stops', () => {
+  const web = {
+    'guests/wiki.yaml': formatContainer(110, 'pve2', 'storage: share', 'work: web\n'),
+    'guests/files.yaml': formatContainer(120, 'pve1', 'storage: local-zfs', 'work: web\n'),
+    'services/groups.yaml': 'web: { minimum: 1, probe: { port: 80 } }\n',
+  }
+  return withServer(
+    async (bench) => {
+      await expectSuccess(bench.deploy(render(withFeature, web)))
+      assert.equal(takeStory(bench), ['wiki shutting', 'step', 'wiki starting'])
+      rmSync(pathOn(bench, 'pve1', 'run/guests/120'))
+      const refused = await bench.deploy(
+        render(formatContainer(100, 'pve1', 'storage: local-zfs, features: [fuse]'), web),
+      )
+      assert.match(describe(refused), 'it is not safe to shut down the guests that need nas', describe(refused))
+      assert.equal(takeStory(bench), [])
+    },
+    render(formatContainer(100, 'pve1'), web),
+  )
+})
+
+test('the dependants are down while a container that serves storage migrates', () =>
+  withServer(async (bench) => {
+    const move = () => bench.deploy(render(formatContainer(100, 'pve2')), { relocatesGuests: true })
+    writeFileSync(pathOn(bench, 'pve2', 'run/sim/bridges'), 'vmbr0\n')
+    const faults = [pathOn(bench, 'pve1', 'run/sim/fails-to-migrate'), pathOn(bench, 'pve2', 'run/sim/fails-to-boot')]
+    for (const fault of faults) writeFileSync(fault, 'no space left\n')
+    const failure = describe(await move())
+    assert.match(failure, /no space left.*wiki was not started again/, failure)
+    for (const fault of faults) rmSync(fault)
+    takeStory(bench)
+    await expectSuccess(move())
+    const story = takeStory(bench).filter((line) => line !== 'step')
+    assert.equal(story, [
+      'wiki starting',
+      'nas migrates',
+      'wiki shutting',
+      'files shutting',
+      'files starting',
+      'wiki starting',
+    ])
+  }))
+
+test.run()
