@@ -124,9 +124,10 @@ function listNodeEdits(
   const deployed = state.cluster.deployed.get(path)?.path.split('/')[4] ?? wanted
   if (node === wanted || node === deployed) return []
   const home = state.facts.get(wanted)
+  const isHomeDrained = home === undefined || home.isUpkeepOpen === true || home.maintenance?.node === home.host
   const isMoving = [...state.facts.values()].some(({ relocations }) => relocations?.some((each) => each.vmid === vmid))
   if (deployed !== wanted) state.conflicts.push(`${name}: node is ${node}, the lab says ${wanted}`)
-  else if (state.named === null && (isUnderHa || isMoving || home === undefined || home.isUpkeepOpen === true))
+  else if (state.named === null && (isUnderHa || isMoving || isHomeDrained))
     state.notes.push(`${name} may be on ${node} only for now; to make that its node, run "quorate pull ${name}"`)
   else
     return [
