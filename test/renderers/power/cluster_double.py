@@ -94,7 +94,7 @@ class Cluster:
         self.stopped_services, self.watchdog_updates = set(), {}
         self.disarm, self.ha_requests, self.is_master_silent = None, [], False
         self.ups, self.noout, self.inactive_storages = "OL", set(), set()
-        self.calls_until_kill, self.killed = -1, None
+        self.calls_until_kill, self.killed, self.device_votes, self.are_pings_lost = -1, None, 0, False
         nodes = {name: {"address": name, "runsProxmox": True} for name in NODES}
         defaults = {"nodes": nodes, "guests": [], "waitSeconds": 120, "startupSeconds": 3840, "rearmHa": True}
         for node in NODES:
@@ -272,10 +272,12 @@ class Cluster:
                 return json.dumps({"mons": [{"name": "pve1"}, {"name": "pve2"}]})
             case "ceph", "health", *_:
                 return json.dumps({"checks": {}})
+            case "corosync-quorumtool", "-s":
+                return f"Total votes:      {len(self.list_peers(node)) + self.device_votes}\nQuorum:           2  \n"
             case "upsc", *_:
                 return self.ups if "pve1" in self.list_peers(node) else None
             case "ping", *_, address:
-                return "" if address in self.list_peers(node) else None
+                return "" if address in self.list_peers(node) and not self.are_pings_lost else None
             case "rtcwake" | "sync", *_:
                 pass
             case _:

@@ -2,7 +2,7 @@
 import tempfile
 import unittest
 
-from cluster_double import NODES, Cluster, Guest
+from cluster_double import NODES, Cluster, Guest, Unit
 from host import Host
 from problems import list_problems
 
@@ -131,6 +131,31 @@ class Planned(Case):
         cluster.write("pve2/proc/1234/stat", "")
         cluster.run()
         self.assert_off()
+
+    def test_a_node_that_is_cut_off_before_ha_is_released_stays_on(self):
+        cluster = self.create()
+        cluster.set_disarm("ignore")
+        self.run_backup()
+        self.shut_down(seconds=30)
+        cluster.isolated = {"pve3"}
+        cluster.run(300)
+        self.assert_running()
+
+    def test_a_node_without_proxmox_goes_last_even_if_pings_get_lost(self):
+        nodes = {name: {"address": name, "runsProxmox": name != "pve3"} for name in NODES}
+        cluster = self.create(nodes=nodes)
+        cluster.guests = {vmid: guest for vmid, guest in cluster.guests.items() if guest.node != "pve3"}
+        cluster.guests[DB].seconds_to_stop = 150
+        cluster.write("pve3/run/quorate-power/nodes", " ".join(NODES))
+        for node in "pve1", "pve2":
+            cluster.units.append(Unit(cluster, node, "shutdown"))
+            cluster.write(f"{node}/run/quorate-power/nodes", "pve1 pve2")
+        cluster.start("shutdown", ["pve3"])
+        for are_pings_lost in False, True, False:
+            cluster.are_pings_lost = are_pings_lost
+            cluster.run(10)
+        cluster.run()
+        self.assert_order(f"stopped {NAS}", "poweroff pve2", "poweroff pve3")
 
     def test_a_guest_that_cannot_stop_keeps_all_nodes_on_and_startup_undoes_the_rest(self):
         for can_disarm in "disarm-ha", "":
@@ -271,8 +296,11 @@ class OnBattery(Case):
             cluster.run()
             self.assert_off("reboot")
             self.assertEqual(self.has_power_down_flag(), host is None)
-            # An external server keeps FSD.
-            self.switch_on()
+            # An external server keeps FSD. Otherwise it means that the power may yet be cut.
+            self.switch_on(seconds=300)
+            self.assert_running(RUNNING if host is None else [])
+            cluster.ups = "OL"
+            cluster.run()
             self.assert_as_before()
 
     def test_it_takes_over_from_a_planned_shutdown(self):
@@ -291,6 +319,14 @@ class OnBattery(Case):
         self.assert_off(nodes=["pve3"])
         self.assert_running([NAS, WIKI, DB])
         self.assertIsNone(cluster.disarm)
+
+    def test_the_nodes_that_stay_on_need_the_quorum_device_or_report_that_ha_is_disarmed(self):
+        for device_votes, problems in (1, []), (0, ["ha"]):
+            cluster = self.create(feeds=["pve2", "pve3"], host=None)
+            cluster.device_votes = device_votes
+            cluster.start("battery", ["pve2", "pve3"])
+            cluster.run(45)
+            self.assertEqual(self.list_problems("pve1"), problems)
 
 
 unittest.main()

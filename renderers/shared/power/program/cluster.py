@@ -17,13 +17,21 @@ def list_online_peers(host: Host) -> set[str]:
     return {name for name, node in nodes.items() if node.get("online") and name != host.name}
 
 
-def is_majority(host: Host, names: set[str]) -> bool:
-    """Whether these nodes have quorum by themselves, without counting on a quorum device."""
+def list_offline_nodes(host: Host) -> list[str]:
+    online = {host.name, *list_online_peers(host)}
+    return [name for name, node in host.settings["nodes"].items() if node["runsProxmox"] and name not in online]
+
+
+def keeps_quorum_without(host: Host, leaving: set[str]) -> bool:
+    """A quorum device counts only if it votes now, because it may have lost its power too."""
     votes = {}
     for block in re.findall(r"\bnode\s*\{([^}]*)\}", host.read(COROSYNC_CONF)):
         keys = dict(re.findall(r"(\w+):\s*(\S+)", block))
         votes[keys.get("name")] = int(keys.get("quorum_votes", 1))
-    return 2 * sum(votes.get(name, 0) for name in names) > sum(votes.values())
+    status = host.run("corosync-quorumtool", "-s", seconds=5) or ""
+    counts = {key: int(count) for key, count in re.findall(r"^(Total votes|Quorum): +(\d+)", status, re.M)}
+    left = counts.get("Total votes", 0) - sum(votes.get(name, 1) for name in leaving)
+    return left >= counts.get("Quorum", left + 1)
 
 
 def answers_ping(host: Host, name: str) -> bool:

@@ -5,7 +5,7 @@ from cluster import answers_ping, has_quorum
 from host import HOUR, MINUTE, Failure, Host
 from record import Record, read_peer_record, save_record
 
-# A node stops answering some time before its disks are synced.
+# A node is off after this many seconds of silence. It stops answering before its disks are synced, and pings get lost.
 GRACE = 20
 
 
@@ -14,7 +14,13 @@ def wait_for_proxmox_nodes(host: Host, record: Record, started: float) -> None:
     save_record(host, record)
     names = [name for name in record.nodes if host.settings["nodes"][name]["runsProxmox"]]
     if host.is_on_battery:
-        wait_until_off(host, names, set(), started + host.settings["ups"]["shutdownSeconds"])
+        # The node with the cable waits for this one. The others go off only after its guests have stopped too.
+        others = [name for name in names if name != host.settings["ups"]["host"]]
+        deadline = started + host.settings["ups"]["shutdownSeconds"]
+        if others:
+            wait_until_off(host, others, set(), deadline)
+        elif names:
+            host.wait(lambda: False, deadline - MINUTE - host.now())
     elif not names:
         # It may be the deployer's route to the other nodes.
         host.wait(lambda: False, MINUTE)
@@ -24,15 +30,16 @@ def wait_for_proxmox_nodes(host: Host, record: Record, started: float) -> None:
 
 def wait_until_off(host: Host, names: list[str], seen: set[str], deadline: float) -> bool:
     """A node that was never seen may be running behind a broken switch, so it gets all the time."""
+    answered_at = host.now()
 
     def are_off() -> bool:
+        nonlocal answered_at
         answering = {name for name in names if answers_ping(host, name)}
         seen.update(answering)
-        return not answering and seen >= set(names)
+        answered_at = host.now() if answering else answered_at
+        return seen >= set(names) and host.now() >= answered_at + GRACE
 
-    is_off = host.wait(are_off, deadline - host.now(), 2)
-    host.wait(lambda: not names, GRACE)
-    return is_off
+    return not names or host.wait(are_off, deadline - host.now(), 2)
 
 
 def power_off(host: Host, record: Record, started: float, is_ha_left_running: bool = False) -> None:
@@ -67,7 +74,13 @@ def choose_action_on_battery(host: Host, record: Record, started: float, is_urge
         elif settings["host"] == host.name:
             host.log("waiting for the other nodes, before the UPS cuts the power")
             host.run("sync")
-            wait_until_off(host, others, set(ready), max(started + settings["shutdownSeconds"], host.now() + MINUTE))
+            # A node without Proxmox VE begins its own shutdown last.
+            is_mixed = len({host.settings["nodes"][name]["runsProxmox"] for name in settings["feeds"]}) > 1
+            deadline = started + settings["shutdownSeconds"] + (2 * MINUTE if is_mixed else 0)
+            wait_until_off(host, others, set(ready), max(deadline, host.now() + MINUTE))
+            # They have rebooted, so they need no power cycle.
+            if others and "OL" in ups.read_status(host) and all(answers_ping(host, name) for name in others):
+                host.remove(ups.POWER_DOWN_FLAG)
         action = "reboot" if "OL" in ups.read_status(host) else "poweroff"
     if action == "poweroff":
         # If mains returns and nothing cycles the outlets, the node's own clock switches it on.

@@ -3,7 +3,7 @@ import json
 
 import ceph
 import ha
-from cluster import has_quorum, list_online_peers
+from cluster import has_quorum, list_offline_nodes, list_online_peers
 from guests import list_running, read_guests
 from host import STATE, Host
 from record import Record, read_boot_id, read_record
@@ -40,18 +40,18 @@ def list_problems(host: Host, is_final: bool = False) -> dict[str, str]:
     stopped = {vmid for vmid, guest in guests.items() if guest.node == host.name} - set(list_running(host, guests))
     nodes = [name for name in saved.get("nodes", []) if name not in online and name in host.settings["nodes"]]
     vmids = [vmid for vmid in saved.get("guests", []) if vmid in stopped]
-    finish = format_advice(nodes)
+    finish = format_advice(list_offline_nodes(host))
     problems = {f"node {name}": f"the lab has started without {name}: check its power and console" for name in nodes}
     for vmid in vmids:
         cause = f"check its storage and its last task on {host.name}"
         problems[f"guest {vmid}"] = f"{guests[vmid].name} did not start with the lab: {cause}, and {finish}"
-    if saved and host.exists(ha.DISARMED_MARKER) and ha.read_disarm(host):
+    if host.exists(ha.DISARMED_MARKER) and ha.read_disarm(host):
         problems["ha"] = f"HA is still disarmed, so no guest fails over: {finish}"
     is_noout_left = bool(saved.get("noout")) and ceph.has_noout(host) is not False
     if is_noout_left:
         problems[f"noout {host.name}"] = f"the OSDs of {host.name} still have noout: once Ceph answers, {finish}"
     if not problems:
         host.remove(PROBLEMS)
-    elif has_quorum(host) and saved != (left := {"nodes": nodes, "guests": vmids, "noout": is_noout_left}):
+    elif saved and has_quorum(host) and saved != (left := {"nodes": nodes, "guests": vmids, "noout": is_noout_left}):
         host.write(PROBLEMS, json.dumps(left))
     return problems

@@ -8,7 +8,7 @@ import ceph
 import ha
 import tasks
 import ups
-from cluster import answers_ping, has_quorum, is_majority, list_online_peers
+from cluster import answers_ping, has_quorum, keeps_quorum_without, list_online_peers
 from guests import list_running, read_guests
 from host import HOUR, MINUTE, Failure, Host
 from record import Record, publish_record, read_online_records, save_record
@@ -18,6 +18,7 @@ from stop_guests import GuestStopper
 class Shutdown:
     def __init__(self, host: Host, record: Record) -> None:
         self.host, self.record = host, record
+        self.started = host.now()
         self.is_ha_left_running = False
         self.ceph_monitors: set[str] = set()
 
@@ -50,7 +51,9 @@ class Shutdown:
 
         def list_late_nodes() -> list[str]:
             publish_record(host, record)
-            late = []
+            # Later, the nodes continue without quorum, because its loss may be due to a router that has stopped.
+            needs_quorum = not host.is_on_battery and phase in ("joined", "idle", "ha-released")
+            late = ["a majority of the nodes"] if needs_quorum and not has_quorum(host) else []
             for name, peer in read_online_records(host, record.nodes).items():
                 if phase != "joined" and not (peer and peer.has_reached("joined")):
                     if not host.is_on_battery:
@@ -72,7 +75,9 @@ class Shutdown:
         elif host.is_on_battery:
             # The startup does not wait for a node that was already off.
             record.nodes = [name for name in record.nodes if name in {host.name, *list_online_peers(host)}]
-        self.is_ha_left_running = is_majority(host, list_online_peers(host) - set(record.nodes))
+        online = {host.name, *list_online_peers(host)}
+        leaving = online & set(record.nodes)
+        self.is_ha_left_running = leaving != online and keeps_quorum_without(host, leaving)
 
     def finish_tasks(self) -> None:
         host = self.host
@@ -124,10 +129,13 @@ class Shutdown:
         self.finish_phase("guests-stopped", sum(timeouts) + MINUTE)
 
     def replicate(self) -> None:
-        is_low = self.host.is_on_battery and has_quorum(self.host) and "LB" in ups.read_status(self.host)
-        seconds = 0 if is_low else self.limit(planned=HOUR, battery=MINUTE)
+        """On battery, it gets only the time that is not needed for powering off."""
+        host, seconds = self.host, float(HOUR)
+        if host.is_on_battery:
+            spare = self.started + host.settings["ups"]["shutdownSeconds"] - MINUTE - host.now()
+            seconds = 0 if not has_quorum(host) or "LB" in ups.read_status(host) else max(0, min(MINUTE, spare))
         if seconds:
-            tasks.replicate(self.host, self.record.guests, seconds)
+            tasks.replicate(host, self.record.guests, seconds)
         self.finish_phase("replicated", seconds + 10)
 
     def stop_ha_services(self) -> None:

@@ -5,7 +5,7 @@ from functools import partial
 import ceph
 import ha
 import ups
-from cluster import has_quorum, list_online_peers
+from cluster import has_quorum, list_offline_nodes
 from guests import Guest, Rank, list_running, read_guests
 from host import MINUTE, RUNTIME, Host
 from problems import save_problems
@@ -30,12 +30,14 @@ RESERVE = 10 * MINUTE
 
 def wait_for_mains(host: Host, seconds_without_contact: float) -> None:
     """upsmon shuts the node down if it stays on battery. A node that cannot reach its UPS does have power."""
-    deadline = host.now() + seconds_without_contact
+    started = host.now()
     while ups.is_fed(host):
         host.extend_unit_timeout(host.settings["startupSeconds"])
-        status = ups.read_status(host)
-        is_waiting = ups.is_on_battery(status) if status else host.now() < deadline and not host.exists(MANUAL_FLAG)
-        if not is_waiting:
+        status, settings = ups.read_status(host), host.settings["ups"]
+        # The node with the cable may still be in its shutdown, at the end of which it can cut the power.
+        may_be_cut = "FSD" in status and settings["host"] is not None
+        seconds = settings["shutdownSeconds"] + 10 * MINUTE if may_be_cut else 0 if status else seconds_without_contact
+        if not ups.is_on_battery(status) and (host.now() >= started + seconds or host.exists(MANUAL_FLAG)):
             return
         host.pause(2)
 
@@ -56,18 +58,18 @@ class Startup:
         self.wait_for_quorum()
         self.deadline = host.now() + host.settings["startupSeconds"] - RESERVE
         missing = self.wait_for_nodes()
-        self.wait_for_ceph(missing)
+        self.wait_for_ceph()
         guests = read_guests(host)
         self.start_guests(guests, STORAGE_SECONDS if not missing else MINUTE)
         record.phase = "guests-started"
         save_record(host, record)
         self.wait(lambda: not any(peer.phase == "starting" for peer in self.read_peers()), 30 * MINUTE)
-        self.restore_ha(self.list_offline_nodes())
+        self.restore_ha(self.list_missing_nodes())
         # HA may now recover the server of a storage from a missing node.
         record.pending = self.list_stopped(read_guests(host)) if missing else []
         self.start_guests(read_guests(host), STORAGE_SECONDS)
         is_noout_left = record.has_set_noout and not ceph.unset_noout(host)
-        save_problems(host, self.list_offline_nodes(), self.list_stopped(read_guests(host)), is_noout_left)
+        save_problems(host, self.list_missing_nodes(), self.list_stopped(read_guests(host)), is_noout_left)
         remove_record(host)
         host.log("the startup has finished")
 
@@ -87,16 +89,15 @@ class Startup:
             self.host.extend_unit_timeout(self.host.settings["startupSeconds"])
             self.host.pause()
 
-    def list_offline_nodes(self) -> list[str]:
-        nodes, online = self.host.settings["nodes"], {self.host.name, *list_online_peers(self.host)}
-        return [name for name in self.record.nodes if name not in online and nodes.get(name, {}).get("runsProxmox")]
+    def list_missing_nodes(self) -> list[str]:
+        return [name for name in list_offline_nodes(self.host) if name in self.record.nodes]
 
     def wait_for_nodes(self) -> list[str]:
         """Returns those that have not come. A node without a record has finished, or could not publish it."""
         host = self.host
 
         def are_all_here() -> bool:
-            absent = set(self.list_offline_nodes()) - set(host.read(MANUAL_FLAG).split())
+            absent = set(self.list_missing_nodes()) - set(host.read(MANUAL_FLAG).split())
             return not absent and all(peer.has_reached("starting") for peer in self.read_peers())
 
         host.log(f"waiting up to {host.settings['waitSeconds']} s for {', '.join(self.record.nodes)}")
@@ -104,11 +105,11 @@ class Startup:
         if not self.record.had_quorum:
             self.wait(lambda: all(read_online_records(host, self.record.nodes).values()), MINUTE)
         self.wait_for_quorum()
-        return self.list_offline_nodes()
+        return self.list_missing_nodes()
 
-    def wait_for_ceph(self, missing: list[str]) -> None:
+    def wait_for_ceph(self) -> None:
         host = self.host
-        blocking = {"PG_AVAILABILITY"} if missing else {"PG_AVAILABILITY", "OSD_DOWN", "MON_DOWN"}
+        blocking = {"PG_AVAILABILITY"} if list_offline_nodes(host) else {"PG_AVAILABILITY", "OSD_DOWN", "MON_DOWN"}
 
         def is_ready() -> bool:
             checks = ceph.read_health_checks(host)

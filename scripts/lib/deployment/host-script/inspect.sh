@@ -147,7 +147,7 @@ show_health() {
   [ ! -e "$R/run/quorate-sshd-reduced" ] || sshd -t >/dev/null 2>&1 </dev/null || record sshd-reduced
   ! is_upkeep_open || record upkeep-open
   [ ! -e "$R/run/quorate-power/shutdown" ] || record shutting-down
-  if [ -f "$R/var/lib/quorate-power/problems.json" ] || [ -f "$R/var/lib/quorate-power/record.json" ]; then
+  if [ -f "$R/var/lib/quorate-power/problems.json" ] || [ -f "$R/var/lib/quorate-power/record.json" ] || [ -f "$R/etc/pve/quorate/power/disarmed" ]; then
     record startup-problems "$(timeout 30 python3 -B "$R/etc/quorate/power/main.py" status 2>/dev/null </dev/null | base64 -w0 | grep . || echo -)"
   fi
   [ ! -f "$S/upkeep/noout" ] || record upkeep-noout "$(base64 -w0 <"$S/upkeep/noout" | grep . || echo -)"
