@@ -736,6 +736,7 @@ export const table: GuardTable = {
     ['planSafeRolloutOrThrow', 'deployment/state/adopting', 'one that has failed already does not'],
   ],
   'run/preflight.ts': [
+    ['preflightChecks: refuseDuringShutdown', 'deployment/power/commands', 'deploy and upkeep refuse'],
     ['preflightChecks: refuseClusterChangesInMaintenance', 'deployment/maintenance/deploy', 'a deployment leaves'],
     ['preflightChecks: refuseNeedlessOverrides', 'deployment/state/manual-edits', '--override of a file that we never'],
     ['preflightChecks: refuseLockoutAtNextBoot', 'deployment/next-boot/deploy', 'turning off the last unit'],

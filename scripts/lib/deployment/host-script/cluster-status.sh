@@ -37,7 +37,8 @@ show_pve_version() {
     [ "$pve_word" != sub ] || pve_sub=$pve_value
     [ "$pve_sub:$pve_word" != release:return ] || break
   done <"$R/usr/share/perl5/PVE/pvecfg.pm"
-  pve_value=${pve_value#\'}
+  # The value is quoted.
+  pve_value=${pve_value#?}
   pve_value=${pve_value%%.*}
   ! is_number "$pve_value" || record major-version "$pve_value"
   [ ! -s "$R/etc/pve/ha/groups.cfg" ] || ! grep -qs '^group:' "$R/etc/pve/ha/groups.cfg" || record ha-groups

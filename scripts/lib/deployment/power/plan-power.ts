@@ -59,26 +59,26 @@ function createRequest(node: string, action: 'shutdown' | 'startup', nodes: read
 
 function findShutdownRefusals(survey: PowerSurvey): readonly FailureError[] {
   const { lab, plans } = survey
-  const refuseOn = (nodes: readonly string[], what: (names: string) => string, next: string) =>
+  const describeRefusal = (nodes: readonly string[], what: (names: string) => string, next: string) =>
     nodes.length === 0 ? [] : [createRunRefusedError('power-blocked', what(nodes.join(', ')), nodes.join(', '), next)]
   return [
-    ...refuseOn(
+    ...describeRefusal(
       [...plans.keys()].filter((node) => findSwitchOnText(lab, node) === undefined),
       (names) => `the lab does not say how to switch on ${names}`,
       'test the method, and describe it under "switchOn" in services/power.yaml',
     ),
-    ...refuseOn(
+    ...describeRefusal(
       listNodesWhere(survey, (plan) => plan.isRunning && isStartingUp(plan)),
       (names) => `the last startup is still running on ${names}`,
       'run "quorate startup --apply" first',
     ),
-    ...refuseOn(
+    ...describeRefusal(
       listNodesWhere(survey, ({ disarmMode }) => disarmMode === 'freeze').slice(0, 1),
       () => 'HA is disarmed with "freeze", in which it neither stops its guests nor lets them be stopped',
       'run "ha-manager crm-command arm-ha" on a node, and run again',
     ),
     ...[...plans].flatMap(([node, { silentPeers }]) =>
-      refuseOn(
+      describeRefusal(
         silentPeers,
         (names) => `${node} cannot ping ${names}, so it could not tell when to power off`,
         `allow ping in the management network, or add --without ${node} and power it off yourself`,
