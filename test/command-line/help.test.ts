@@ -16,8 +16,10 @@ async function run(...args: readonly string[]) {
 const captures = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map((match) => match[1] ?? match[2]!)
 
 const mainHelp = (await run('--help')).out
+const commandGroups = ['secrets', 'maintenance']
 const commands = [
-  ...captures(mainHelp, /^ {2}([a-z][a-z-]+) /gm).filter((name) => name !== 'secrets' && name !== 'help'),
+  ...captures(mainHelp, /^ {2}([a-z][a-z-]+) /gm).filter((name) => ![...commandGroups, 'help'].includes(name)),
+  ...['start', 'end'].map((name) => `maintenance ${name}`),
   ...['check', 'keygen', 'set', 'generate', 'get', 'edit', 'rotate'].map((name) => `secrets ${name}`),
 ]
 const helpOf = async (command: string) => (await run(...command.split(' '), '--help')).out
@@ -37,7 +39,7 @@ test('every command lists --json and --debug after its other options', async () 
 })
 
 test('all help fits 80 columns', async () => {
-  const helps = [mainHelp, ...(await Promise.all([...commands, 'secrets'].map(helpOf)))]
+  const helps = [mainHelp, ...(await Promise.all([...commands, ...commandGroups].map(helpOf)))]
   assert.equal(
     helps.flatMap((help) => help.split('\n')).filter((line) => line.length > 80),
     [],

@@ -3,6 +3,7 @@ lab.format: { changed: null } # There is one only.
 lab.management: { changed: { services/sshd.yaml: { users: [root, anna, toor], listen: [rack, services] } } }
 lab.management.user: { changed: { services/sshd.yaml: { users: [root, anna, toor] } } }
 lab.management.network: { changed: { services/sshd.yaml: { listen: [lan, rack, services] } } }
+proxmox.version: { changed: { lab.yaml: { debian: 12 } } }
 
 networks.NAME.carrier:
   changed:
