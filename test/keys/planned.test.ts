@@ -92,13 +92,13 @@ test('each makes a difference to a host, but for those that are about no host', 
   )
 })
 
-/** They describe the lab for people, for "quorate failures" and for rehearsals, or say what "quorate keep" saves. Requirements are checked, and change no host. "after" only orders other changes. */
+/** They describe the lab for people, for "quorate failures" and for rehearsals, or say what "quorate keep" saves or "quorate shutdown" prints. Requirements are checked, and change no host. "after" only orders other changes. */
 // prettier-ignore
 const documentation = [
   'lab.format', 'lab.title', 'lab.acceptWarnings', 'lab.acceptWarnings.rule', 'lab.acceptWarnings.subject', 'lab.acceptWarnings.reason',
   'lab.keep', 'lab.keep.hours', 'lab.keep.copies', 'networks.NAME.title', 'nodes.title', 'nodes.memory',
   'nodes.addresses.NAME.line', 'nodes.addresses.NAME.line.latency', 'nodes.addresses.NAME.line.loss', 'guests.title', 'guests.work', 'guests.memory',
-  'guests.tags', 'guests.after', 'corosync.device.ssh', 'corosync.device.ssh.user', 'corosync.device.ssh.port', 'custom.NAME.title', 'proxmox.storage.NAME.existing', 'proxmox.ha.resources', 'proxmox.ha.resources.NAME.storage',
+  'guests.tags', 'guests.after', 'corosync.device.ssh', 'corosync.device.ssh.user', 'corosync.device.ssh.port', 'custom.NAME.title', 'power.switchOn', 'proxmox.storage.NAME.existing', 'proxmox.ha.resources', 'proxmox.ha.resources.NAME.storage',
 ]
 
 test('a change of each gives a step, an effect or a warning, except for those that are documentation', () => {
