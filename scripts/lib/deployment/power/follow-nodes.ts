@@ -1,4 +1,5 @@
 /** Watches the nodes until their shutdown or startup has ended. They continue without the deployer. */
+import { runsProxmox } from '../../../../renderers/renderer.ts'
 import type { Clock } from '../clock.ts'
 import { pollUntil } from '../host/poll-until.ts'
 import type { Session } from '../host/session.ts'
@@ -49,7 +50,7 @@ export async function followNodes(
     misses >= maxMisses || (misses === 0 && !progress.isRunning)
   // After a failure, a node without Proxmox VE would wait for hours.
   const isAwaited = ({ node }: { readonly node: string }) =>
-    lab.hosts[node]?.platform === 'proxmox' || nodes.every(({ progress }) => progress.isRunning)
+    runsProxmox(lab.hosts[node]) || nodes.every(({ progress }) => progress.isRunning)
   await pollUntil(clock, {
     awaited: 'the nodes to finish',
     poll: () =>
