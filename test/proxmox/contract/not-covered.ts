@@ -3,7 +3,7 @@
  * cannot provide it.
  */
 const noBootLoader = 'the nodes have no kernel and no boot loader'
-const inDowntimeStory = 'only the shutdown program uses it, which downtime.test.ts runs on real nodes'
+const inDowntimeStory = 'only the shutdown program uses it, which has a test double of its own; see downtime.test.ts'
 
 export const callsNotCovered: Readonly<Record<string, string>> = {
   'proxmox-boot-tool kernel pin': noBootLoader,

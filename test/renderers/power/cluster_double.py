@@ -1,6 +1,6 @@
 """
 A test double for a Proxmox VE cluster, on which the real shutdown program runs, one thread per node. Time is simulated,
-and only one thread runs at a time. test/proxmox/downtime.test.ts shows the same behaviour on the real programs.
+and only one thread runs at a time. test/proxmox/downtime.test.ts is the story for the real programs.
 """
 import json
 import pathlib
