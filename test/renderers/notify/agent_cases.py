@@ -150,7 +150,8 @@ class Cluster(AgentCase):
     def test_maintenance_holds_only_its_own_alerts_until_its_time(self):
         record = {"node": "pve2", "down": [], "cephDaemons": ["osd.2"], "alertsHeldUntil": (self.now + 1600) * 1000}
         self.node.write("/var/lib/quorate/maintenance", json.dumps(record))
-        self.outputs["10 health"] = {"checks": {name: {"severity": "HEALTH_WARN"} for name in ("OSD_DOWN", "OSD_NEARFULL")}}
+        checks = {name: {"severity": "HEALTH_WARN"} for name in ("OSD_DOWN", "OSD_NEARFULL")}
+        self.outputs["10 health"] = {"checks": checks}
         self.set_members("123", "1")
         self.expect("Ceph reports OSD_NEARFULL", "pve3 has left", checks=5)
         self.expect("Ceph reports OSD_DOWN", "pve2 has left")
