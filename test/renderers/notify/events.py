@@ -5,7 +5,6 @@ Arguments: the folder with each host's rendered files, and the folder of receive
 """
 import json
 import os
-import random
 import shutil
 import socketserver
 import subprocess
@@ -20,7 +19,6 @@ import main, node, peers
 now = time.time()
 time.time = lambda: now
 os.fsync = lambda _descriptor: None
-random.uniform = lambda _low, _high: random.random() / 4
 nodes = {name: node.Node(f"{FOLDER}/{name}") for name in ("pve1", "pve2", "pve3")}
 up = set(nodes)
 world = {"backupAge": 0, "replicaAge": 0, "failing": None}
