@@ -1,13 +1,12 @@
 /** Compares the version of Proxmox VE with the Debian release that the lab states for each node. */
 import { errorFinding, serviceLabPath, warningFinding, type Finding, type Lab } from '../renderer.ts'
-import { listHaAntiAffinityRules } from './ha/anti-affinity.ts'
-import { addHaGuestsToPveDefinition } from './ha/replication-jobs-and-ha-guests.ts'
+import { formatGuestReplicationJobs, listHaGuests } from './ha/replication-jobs-and-ha-guests.ts'
 import { proxmoxNodes } from './nodes.ts'
 import type { ProxmoxService } from './schema.ts'
 
 /**
- * The version decides only how HA guests are placed, so a lab that places none works with either. Nodes differ during
- * an upgrade, and `deploy` then leaves the HA files alone. Both cases are warnings.
+ * A warning, because such a lab may deploy and work. The exception is a replicated HA guest with `version: 9`: nodes on
+ * 8 do not read the rule that keeps it on the nodes with a replica.
  */
 export function validatePveVersion(lab: Lab, service: ProxmoxService): readonly Finding[] {
   const { version } = service
@@ -23,10 +22,6 @@ export function validatePveVersion(lab: Lab, service: ProxmoxService): readonly 
     return [warningFinding('proxmox-versions-mixed', at, message, help)]
   }
   const help = `set  version: ${otherVersion}  or, if the nodes run Proxmox VE ${version},  debian: ${debian}`
-  return [(hasPlacement(lab, service) ? errorFinding : warningFinding)('proxmox-version-mismatch', at, message, help)]
-}
-
-function hasPlacement(lab: Lab, service: ProxmoxService): boolean {
-  const { resources = {}, placement = {} } = addHaGuestsToPveDefinition(lab, service).ha ?? {}
-  return Object.keys(placement).length + listHaAntiAffinityRules(lab, resources).length > 0
+  const isUnsafe = version === 9 && listHaGuests(lab).some((guest) => formatGuestReplicationJobs(guest) !== null)
+  return [(isUnsafe ? errorFinding : warningFinding)('proxmox-version-mismatch', at, message, help)]
 }

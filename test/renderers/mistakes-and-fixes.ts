@@ -148,15 +148,7 @@ export const mistakesAndFixes: readonly MistakeAndFixes[] = [
     proxmox('storage: { bb: { nodes: [n1] } }'),
     proxmox('storage: { bb: { zfspool: null, lvm: data } }'),
   ],
-  ['error proxmox-version-mismatch', [placed, debian(12)], 'version: 8', proxmox('version: 8'), debian(13)],
-  [
-    'error proxmox-version-mismatch',
-    [placed, proxmox('version: 8'), debian(13)],
-    'version: 9',
-    proxmox('version: 9'),
-    debian(12),
-  ],
-  ['warning proxmox-version-mismatch', [ha, debian(12)], 'version: 8', proxmox('version: 8'), debian(13)],
+  ['warning proxmox-version-mismatch', [placed, debian(12)], 'version: 8', proxmox('version: 8'), debian(13)],
   ['warning proxmox-versions-mixed', [placed, debian(12), 'nodes/n1.yaml: { debian: 13 }'], 'debian: 13', debian(13)],
   [
     'warning updates-without-repository',

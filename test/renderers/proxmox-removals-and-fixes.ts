@@ -23,6 +23,7 @@ const withHa = [
   patchWebGuest('survives: { node: 15m }'),
 ]
 const withoutHa = patchWebGuest('survives: null')
+const debian = (release: number) => `lab.yaml: { debian: ${release} }`
 const idmap = 'idmap: [u 1000 1000 1]'
 const ports = (count: number) =>
   create(`usb: [${Array.from({ length: count }, (_, port) => `{ port: 1-${port + 1} }`).join()}]`)
@@ -113,6 +114,14 @@ export const proxmoxRemovalsAndFixes: readonly MistakeAndFixes[] = [
     'remove guests from the rule',
     proxmox('antiAffinity: { apart: [web, a, b] }'),
     [addNode(4), addNode(5), addGuest('c', 3, 'n4')],
+  ],
+  ['error proxmox-version-mismatch', [...withHa, debian(12)], 'version: 8', proxmox('version: 8'), debian(13)],
+  [
+    'warning proxmox-version-mismatch',
+    [...withHa, proxmox('version: 8')],
+    'version: 9',
+    proxmox('version: 9'),
+    debian(12),
   ],
   [
     'error survives-tied-to-node',
