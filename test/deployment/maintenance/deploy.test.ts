@@ -1,32 +1,18 @@
 /** Deployments to a Proxmox VE cluster while a node is in maintenance, on simulated hosts. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
+import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
 import { refuseClusterChangesInMaintenance } from '../../../scripts/lib/deployment/run/maintenance.ts'
-import type { MaintenanceRecord } from '../../../scripts/lib/deployment/state/maintenance-record.ts'
 import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, startTestBench } from '../bench.ts'
 import { guestLabFiles, renderGuestLab } from '../labs/guest-lab.ts'
 import { upkeepDemoLab } from '../upkeep/upkeep-hosts.ts'
+import { maintenanceRecord as record } from './record.ts'
 
-const record: MaintenanceRecord = {
-  node: 'pve1',
-  state: 'active',
-  since: 0,
-  alertsHeldUntil: 0,
-  down: [],
-  usesHaMaintenance: false,
-  managed: [],
-  guests: [110],
-  unmovable: [],
-  dependants: [],
-  units: [],
-  cephDaemons: [],
-  nooutOsds: [],
-}
 const corosync = 'cluster: guests\nlinks: [public]\n'
 const web = 'type: lxc\nvmid: 112\nnode: pve1\naddresses: { public: 192.0.2.112 }\ncreate: {}\n'
 const renderLab = (changed: Readonly<Record<string, string>> = {}) =>
@@ -75,6 +61,35 @@ test("a deployment leaves the node's guests alone, and refuses to change corosyn
 
       const slower = renderLab({ 'services/corosync.yaml': `${corosync}token: 10000\n` })
       assertFailure((await bench.deployOnce(slower, {})).failure, 'node-in-maintenance', ['corosync', 'pve1'])
+    },
+  ))
+
+test('the HA state of a guest that the maintenance has stopped is no drift, and a deployment keeps it', () =>
+  useAndClose(
+    startTestBench(renderLab(), 20, renderers, { proxmox: 'clustered', unmade: ['wiki', 'web'] }),
+    async (bench) => {
+      const path = hostFilePath(bench, 'pve2', 'etc/pve/ha/resources.cfg')
+      const setState = (state: string) =>
+        writeFileSync(path, readFileSync(path, 'utf8').replace(/(ct: 110\n(?:\t.*\n)*?\tstate )\w+/, `$1${state}`))
+      const records = ['pve1', 'pve2', 'pve3'].map((node) => hostFilePath(bench, node, 'var/lib/quorate/maintenance'))
+      const withHa = (restarts: number) =>
+        renderLab({
+          'services/proxmox.yaml': `version: 9\nha: { resources: { wiki: { state: started }, web: { restarts: ${restarts} } } }\n`,
+        })
+      await expectSuccess(bench.deploy(withHa(2), { adopt: true }))
+      for (const file of records) writeFileSync(file, JSON.stringify({ ...record, unmovable: ['ct:110'] }))
+      const listDrift = async () =>
+        (await queryLabDriftStatus(withHa(2), [], bench.connect)).hosts['pve1']!.drift.map((file) => file.path)
+      setState('disabled')
+      assert.equal(await listDrift(), ['/etc/pve/ha/resources.cfg'])
+      setState('ignored')
+      assert.equal(await listDrift(), [])
+      assert.is((await bench.deployOnce(withHa(3), {})).failure, null)
+      for (const line of ['state ignored', 'max_restart 3']) assert.match(readFileSync(path, 'utf8'), line)
+
+      setState('started')
+      for (const file of records) rmSync(file)
+      await expectSuccess(bench.deploy(withHa(3)))
     },
   ))
 

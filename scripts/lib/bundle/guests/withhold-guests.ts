@@ -9,6 +9,7 @@ import type { LabRendering, ManagedFileMetadata, ServicePartManifest } from '../
 type EntryFilter = (name: string, text: string, vmids: readonly string[]) => string | null
 
 export const backupJobsPath = '/etc/pve/jobs.cfg'
+export const haResourcesPath = '/etc/pve/ha/resources.cfg'
 
 const filters: Readonly<Record<string, EntryFilter>> = {
   [backupJobsPath](_name, text, vmids) {
@@ -17,7 +18,7 @@ const filters: Readonly<Record<string, EntryFilter>> = {
     const exclude = [...new Set([...job.list('exclude'), ...vmids])].toSorted().join(',')
     return pveSectionConfigFormat.withFields(text, new Map([['exclude', exclude]]))
   },
-  '/etc/pve/ha/resources.cfg': (name, text, vmids) => (vmids.includes(name) ? null : text),
+  [haResourcesPath]: (name, text, vmids) => (vmids.includes(name) ? null : text),
   '/etc/pve/ha/rules.cfg': (_name, text, vmids) =>
     removeFromList(text, 'resources', vmids, text.startsWith('resource-affinity') ? 2 : 1),
   '/etc/pve/user.cfg': (name, text, vmids) =>
@@ -51,11 +52,34 @@ export function withholdGuests(
   vmids: readonly number[],
   paths: readonly string[] = filesThatNameGuests,
 ): LabRendering {
+  return vmids.length === 0
+    ? rendering
+    : editEntries(rendering, paths, (path, entries) => removeGuestsFromEntries(path, entries, vmids))
+}
+
+/** Returns the rendering as if the lab set no HA `state` for the guests. */
+export function withholdHaStates(rendering: LabRendering, vmids: readonly number[]): LabRendering {
   if (vmids.length === 0) return rendering
+  const omitState = (text: string) => pveSectionConfigFormat.withFields(text, new Map([['state', undefined]]))
+  const isAffected = ([name, text]: SharedConfigFileEntry) => vmids.includes(Number(name)) && omitState(text) !== text
+  return editEntries(rendering, [haResourcesPath], (_path, entries) =>
+    entries.some(isAffected)
+      ? entries.map((entry) => (isAffected(entry) ? [entry[0], omitState(entry[1])] : entry))
+      : null,
+  )
+}
+
+/** `edit` returns null to keep the file as it is. */
+function editEntries(
+  rendering: LabRendering,
+  paths: readonly string[],
+  edit: (path: string, entries: readonly SharedConfigFileEntry[]) => readonly SharedConfigFileEntry[] | null,
+): LabRendering {
   const store = createRenderedFileContentStore({})
   const filterFile = (part: ServicePartManifest, file: ManagedFileMetadata): readonly ManagedFileMetadata[] => {
     if (file.own === undefined || !paths.includes(file.path)) return [file]
-    const entries = removeGuestsFromEntries(file.path, Object.entries(file.entries ?? {}), vmids)
+    const entries = edit(file.path, Object.entries(file.entries ?? {}))
+    if (entries === null) return [file]
     if (entries.length === 0) return []
     const text = [selectSharedConfigFileFormat(file.own).print(entries)]
     return store.add({ ...part, files: [{ ...file, text }] }).files

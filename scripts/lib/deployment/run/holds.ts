@@ -1,6 +1,9 @@
-/** Leaves out of a run what must wait for a recovery or a major upgrade, and says so. */
+/** Leaves out of a run what must wait for a recovery, a maintenance or a major upgrade, and says so. */
+import { withholdHaStates } from '../../bundle/guests/withhold-guests.ts'
 import { holdHaFiles } from '../proxmox-cluster/major-upgrade-hold.ts'
 import type { HostFacts } from '../state/facts.ts'
+import { listIgnoredHaGuests } from '../state/ignored-ha-guests.ts'
+import { findMaintenance } from '../state/maintenance-record.ts'
 import { applyGuestHolds } from './guest-holds.ts'
 import { reportDeploymentWarningsOnce } from './report-warnings.ts'
 import type { DeploymentRun } from './run.ts'
@@ -13,7 +16,9 @@ export async function applyHolds(
 ): Promise<{ readonly run: DeploymentRun; readonly facts: Facts }> {
   const run = await applyGuestHolds(whole, inspected)
   const absent = Object.keys(run.target.hosts).filter((host) => !inspected.has(host))
-  const { target, facts, reasons } = holdHaFiles(run.target, inspected, absent)
+  // With the lab's state, HA would start a guest that the maintenance has shut down.
+  const ignored = listIgnoredHaGuests(findMaintenance(inspected, run.target.hosts))
+  const { target, facts, reasons } = holdHaFiles(withholdHaStates(run.target, ignored), inspected, absent)
   const upgrading = [...facts.values()].filter(({ hasNewerRepository }) => hasNewerRepository === true)
   reportDeploymentWarningsOnce(run, [
     ...reasons.values(),
@@ -22,5 +27,5 @@ export async function applyHolds(
         `the package sources of ${host} are left alone, because a Proxmox source is set to a later Debian release; finish the upgrade (see quorate's docs/major-upgrade.md), or correct that source`,
     ),
   ])
-  return { run: reasons.size === 0 ? run : { ...run, target }, facts }
+  return { run: target === run.target ? run : { ...run, target }, facts }
 }

@@ -6,12 +6,12 @@
 import { parsePveSections } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { sha256 } from '../../bundle/canonical.ts'
 import { pveSectionConfigFormat } from '../../bundle/entries/section-format.ts'
+import { haResourcesPath } from '../../bundle/guests/withhold-guests.ts'
 import type { ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
 import type { HostFacts, ManagedFileStatus } from './facts.ts'
 
 export const haGroupsPath = '/etc/pve/ha/groups.cfg'
 export const haRulesPath = '/etc/pve/ha/rules.cfg'
-const haResourcesPath = '/etc/pve/ha/resources.cfg'
 
 /** No rendered file has this hash, so the converted files are planned like files that the lab has changed. */
 const convertedHash = sha256('converted HA groups')

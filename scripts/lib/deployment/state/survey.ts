@@ -11,6 +11,7 @@ import { listLabUnits } from './boot-units/lab-units.ts'
 import { releaseDepartedGuests } from './departed-guests.ts'
 import { applyRecoveriesToFacts } from './recovering-guests.ts'
 import { applyGuestRenamesToFacts } from './guest-edits.ts'
+import { excuseIgnoredHaGuests } from './ignored-ha-guests.ts'
 import { emptyHostInspectionQuery, inspectHost, type HostInspectionQuery } from './inspect.ts'
 import type { HostFacts } from './facts.ts'
 import { HostRefusedCallError } from '../host/host-refusal.ts'
@@ -68,7 +69,10 @@ export async function inspectHostsConcurrently(
         try {
           const inspected = applyHaGroupConversionToFacts(await inspectHost(host, session, buildQuery(host)))
           const fact = releaseDepartedGuests(inspected, target)
-          facts.set(host, applyRecoveriesToFacts(await recheckDriftInCoManagedFiles(session, fact)))
+          facts.set(
+            host,
+            applyRecoveriesToFacts(excuseIgnoredHaGuests(await recheckDriftInCoManagedFiles(session, fact))),
+          )
         } catch (error) {
           if (!(error instanceof FailureError) || error.exit === 5) throw error
           unreachable.set(host, error.failure.what)

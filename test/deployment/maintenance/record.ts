@@ -1,0 +1,17 @@
+import type { MaintenanceRecord } from '../../../scripts/lib/deployment/state/maintenance-record.ts'
+
+export const maintenanceRecord: MaintenanceRecord = {
+  node: 'pve1',
+  state: 'active',
+  since: 0,
+  alertsHeldUntil: 0,
+  down: [],
+  usesHaMaintenance: false,
+  managed: [],
+  guests: [110],
+  unmovable: [],
+  dependants: [],
+  units: [],
+  cephDaemons: [],
+  nooutOsds: [],
+}
