@@ -20,6 +20,7 @@ import {
   withBackedUpLab,
   type RecoveryBench,
 } from '../deployment/recovery/recovery-bench.ts'
+import { maintenanceRecord } from '../deployment/maintenance/record.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
 
 async function pull(bench: RecoveryBench, options: Partial<PullCommandOptions> = {}) {
@@ -179,6 +180,25 @@ test('new guests and nodes are pulled, but no temporary state, secret or loss', 
     assert.equal([files, left], [[], ['wiki no longer exists; run "quorate restore wiki", or delete its file']])
     const drift = await bench.run<StatusCommandOptions, LabDriftStatus>(runDriftCommand, { host: ['pve1'] })
     assert.equal([drift.exit, drift.document.missingGuests], [1, ['wiki']])
+  }))
+
+test('a guest that a maintenance has moved keeps its node in the lab, whether that node is on or off', () =>
+  withBackedUpLab(async (bench) => {
+    bench.sh(
+      'pve1',
+      'mv etc/pve/nodes/pve2/qemu-server/120.conf .; mkdir -p etc/pve/nodes/pve1/qemu-server; mv 120.conf etc/pve/nodes/pve1/qemu-server/',
+    )
+    assert.is((await pull(bench, { apply: false })).files.length, 1)
+    const record = JSON.stringify({ ...maintenanceRecord, node: 'pve2', guests: [120] })
+    for (const node of ['pve1', 'pve2']) bench.write(node, 'var/lib/quorate/maintenance', record)
+    const expectNoEdit = async () => {
+      const { exit, files, notes } = await pull(bench)
+      assert.equal([exit, files], [0, []])
+      assert.match(notes.join(), 'shop may be on pve1 only for now')
+    }
+    await expectNoEdit()
+    await bench.hosts.node('pve2').kill()
+    await expectNoEdit()
   }))
 
 test('a pending value is pulled, and the diff shows the file of a new guest', () =>
