@@ -3,6 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runDriftCommand } from '../../../scripts/drift.ts'
 import type { MaintenanceAction } from '../../../scripts/lib/deployment/maintenance/run-maintenance.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { runMaintenanceCommand, type MaintenanceCommandOptions } from '../../../scripts/maintenance.ts'
 import { runStatusCommand } from '../../../scripts/status.ts'
 import { runHostUpdatesCommand } from '../../../scripts/upkeep.ts'
@@ -59,7 +60,18 @@ test('a node hands over its router, is left out of deployments whether it is on 
     assert.match(await maintain(lab, 'start'), /n2 is in maintenance, and safe to power off\n$/)
     assert.not(isRouter())
     assert.match(lab.read('n2', dropIn)!, `ConditionPathExists=!/${dropIn}`)
-    assert.is(await deploy('two'), 'two,one,two')
+    await lab.commit(withRouter('two'))
+    const refused = await lab.deploy({ reviewed: '0'.repeat(64), json: true })
+    assert.match(
+      (JSON.parse(refused.out) as DeployOutcome).failure!.next,
+      /n2 is in maintenance.*quorate deploy --json/,
+    )
+    const { rollout } = JSON.parse((await lab.deploy({ apply: false, json: true })).out) as DeployOutcome
+    assert.is((await lab.deploy({ reviewed: rollout! })).exit, 0)
+    assert.equal(
+      ['n1', 'n2'].map((node) => lab.read(node, 'etc/motd.d/banner')),
+      ['two\n', 'one\n'],
+    )
 
     await lab.hosts.node('n2').kill()
     assert.is(await deploy('three'), 'three,one,three')

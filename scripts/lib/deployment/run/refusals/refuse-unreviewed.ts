@@ -1,13 +1,13 @@
 import { listRenderedFileChanges } from '../../../bundle/compare.ts'
 import { createRunRefusedError } from '../../../failure.ts'
 import type { Rollout } from '../../../rollout/rollout.ts'
-import type { DeployRequest } from '../../request.ts'
 import type { TargetVsHostsComparison } from '../compare-with-hosts.ts'
 import { planSafeRolloutOrThrow, type RolloutPlannerInput } from '../plan-or-refuse.ts'
+import type { DeploymentRun } from '../run.ts'
 
 /** Throws a FailureError if --reviewed names another rollout. */
 export function refuseUnreviewedRollout(
-  request: Pick<DeployRequest, 'reviewed' | 'renderers' | 'last' | 'acceptOutage' | 'without'>,
+  request: Pick<DeploymentRun, 'reviewed' | 'renderers' | 'last' | 'acceptOutage' | 'without' | 'progress'>,
   rollout: Rollout,
   input: RolloutPlannerInput,
   { before, target, facts }: TargetVsHostsComparison,
@@ -36,10 +36,14 @@ export function refuseUnreviewedRollout(
   const steps = rollout.waves
     .flat()
     .map(({ id, part, writes }) => `${id} ${part} on ${writes.map(({ host }) => host).join(', ')}`)
+  const node = request.progress.maintenance?.node
+  const dryRun = 'review the dry run, and deploy with the digest that "quorate deploy --json" prints as "rollout"'
   throw createRunRefusedError(
     'rollout-not-reviewed',
     `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; its steps are: ${steps.join('; ') || 'none'}`,
     '--reviewed',
-    'review "quorate plan" again and deploy with its digest',
+    node === undefined
+      ? `review "quorate plan" again and deploy with its digest; if an earlier run has skipped hosts, ${dryRun}`
+      : `"quorate plan" does not know that ${node} is in maintenance, so ${dryRun}`,
   )
 }
