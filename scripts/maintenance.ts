@@ -84,10 +84,19 @@ export async function runMaintenanceCommand(
     (error: unknown): MaintenanceOutcome => {
       if (!(error instanceof FailureError)) throw error
       const { failure, exit } = error
-      return { operations: [], state: null, down: [], alertsHeldUntil: null, refusals: [], failure, exit }
+      return {
+        operations: [],
+        state: null,
+        down: [],
+        guestNodes: {},
+        alertsHeldUntil: null,
+        refusals: [],
+        failure,
+        exit,
+      }
     },
   )
-  const secondFailures = action === 'start' ? analyzeSecondFailures(lab, target, renderers, node, outcome.down) : []
+  const secondFailures = action === 'start' ? analyzeSecondFailures(lab, target, renderers, node, outcome) : []
   const report: MaintenanceReport = { format: 1, lab: lab.name, node, action, apply, ...outcome, secondFailures }
   terminal.out(options.json ? `${JSON.stringify(report, null, 2)}\n` : formatMaintenanceReport(report))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)

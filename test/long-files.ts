@@ -14,6 +14,7 @@ export const longFiles: readonly string[] = [
   'deployment/histories/found',
   'deployment/maintenance/commands',
   'deployment/maintenance/deploy',
+  'deployment/maintenance/storage-servers',
   'deployment/proxmox-cluster/forming-kills',
   'deployment/proxmox-guests/guest-groups',
   'deployment/proxmox-cluster/quorum-device',

@@ -33,7 +33,11 @@ export function createCascadingFailureResolver(
   }
 }
 
-function relocateMember({ hosts }: Lab, member: GroupMember, relocated: ReadonlyMap<string, string>): GroupMember {
+export function relocateMember(
+  { hosts }: Lab,
+  member: GroupMember,
+  relocated: ReadonlyMap<string, string>,
+): GroupMember {
   const to = relocated.get(member.host)
   const from = hosts[member.host]?.guest?.node
   if (to === undefined || from === undefined) return member

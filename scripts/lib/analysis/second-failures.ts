@@ -1,7 +1,9 @@
 /** Computes what the failure of another node would cost while one node is down for maintenance. Pure. */
-import type { Lab, Renderer } from '../../../renderers/renderer.ts'
+import type { Lab, PerHost, Renderer } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { analyzeFailureScenarios } from './failure-impact.ts'
+import { collectAvailabilityGroups } from '../rollout/groups.ts'
+import { relocateMember } from './failure-cascade.ts'
+import { analyzeFailureScenarios, type FailureImpact } from './failure-impact.ts'
 import { doesGroupRecoverAfterFailover } from './group-capacity.ts'
 
 export interface SecondFailure {
@@ -14,26 +16,61 @@ export interface SecondFailure {
   readonly resets: readonly string[]
 }
 
+interface MaintenancePlacement {
+  /** The guests that the maintenance itself stops. */
+  readonly down: readonly string[]
+  readonly guestNodes: PerHost<string>
+}
+
 /**
- * Leaves out the guests in `down`, which the maintenance itself stops. A guest that migrates without HA counts as lost
- * with any other node, because the analysis does not know where it went.
+ * Leaves out what is down anyway. An HA guest that has yet to leave the node counts on the node that HA is expected to
+ * choose.
  */
 export function analyzeSecondFailures(
   lab: Lab,
   rendering: LabRendering,
   renderers: readonly Renderer[],
   node: string,
-  down: readonly string[],
+  { down, guestNodes }: MaintenancePlacement,
 ): readonly SecondFailure[] {
-  const pairs = analyzeFailureScenarios(lab, rendering, renderers, ['node', 'two-nodes']).filter(
-    ({ hosts }) => hosts.length === 2 && hosts.includes(node),
-  )
-  return pairs
+  const isAlone = ({ hosts }: FailureImpact) => hosts.join() === node
+  const current = relocateGuests(lab, rendering, new Map(Object.entries(guestNodes)))
+  const { restarts = [] } = analyzeFailureScenarios(...current, renderers, ['node']).find(isAlone) ?? {}
+  const moves = restarts.flatMap(({ guest, to }) => (to === null || down.includes(guest) ? [] : [[guest, to] as const]))
+  const impacts = analyzeFailureScenarios(...relocateGuests(...current, new Map(moves)), renderers, [
+    'node',
+    'two-nodes',
+  ])
+  const failedAlone = impacts.find(isAlone)?.groups.filter(({ margin }) => margin < 0) ?? []
+  const downAnyway = new Set([...failedAlone.map(({ group }) => group), ...down.map((name) => `guest@${name}`)])
+  return impacts
+    .filter(({ hosts }) => hosts.length === 2 && hosts.includes(node))
     .map(({ hosts, groups, resets }) => {
-      const failed = groups.filter(({ group, margin }) => margin < 0 && !down.some((name) => group === `guest@${name}`))
+      const failed = groups.filter(({ group, margin }) => margin < 0 && !downAnyway.has(group))
       const list = (recovers: boolean) =>
         failed.filter((each) => doesGroupRecoverAfterFailover(each) === recovers).map(({ group }) => group)
       return { node: hosts.find((host) => host !== node)!, outages: list(false), pauses: list(true), resets }
     })
     .toSorted((a, b) => (a.node < b.node ? -1 : 1))
+}
+
+/** Returns the lab and its rendering as if the guests belonged on `nodes`. */
+function relocateGuests(lab: Lab, rendering: LabRendering, nodes: ReadonlyMap<string, string>): [Lab, LabRendering] {
+  const groups = new Map(
+    [...collectAvailabilityGroups(rendering)].map(([id, group]) => [
+      id,
+      { ...group, members: group.members.map((member) => relocateMember(lab, member, nodes)) },
+    ]),
+  )
+  const hosts = Object.values(lab.hosts).map((host) => {
+    const { name, guest } = host
+    return [name, { ...host, guest: guest && { ...guest, node: nodes.get(name) ?? guest.node } }] as const
+  })
+  const bundles = Object.values(rendering.hosts).map(
+    (bundle) => [bundle.host, { ...bundle, groups: bundle.groups.map(({ id }) => groups.get(id)!) }] as const,
+  )
+  return [
+    { ...lab, hosts: Object.fromEntries(hosts) },
+    { ...rendering, hosts: Object.fromEntries(bundles) },
+  ]
 }

@@ -4,6 +4,9 @@ import type { MaintenanceRequest } from '../../../scripts/lib/deployment/mainten
 import { runMaintenance, type MaintenanceAction } from '../../../scripts/lib/deployment/maintenance/run-maintenance.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { parseMaintenanceRecord } from '../../../scripts/lib/deployment/state/maintenance-record.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import type { RollingUpdateRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
+import { runRollingHostUpdate } from '../../../scripts/lib/deployment/upkeep/rolling-update.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { instantClock } from '../labs/stand-in-cluster.ts'
 import { SimulatedKillError } from '../upkeep/upkeep-hosts.ts'
@@ -35,7 +38,19 @@ export const maintenanceLab = await renderVariant({
   ),
 })
 
+const { hosts: bundles } = maintenanceLab.rendering
+const manage = (host: string) => ({ ...bundles[host]!, parts: bundles['dns1']!.parts })
+/** `upkeep` logs in only to the guests that get files. */
+export const managedTarget = {
+  ...maintenanceLab.rendering,
+  hosts: { ...bundles, app: manage('app'), nas: manage('nas') },
+}
+
 const nodes = ['pve1', 'pve2', 'pve3']
+const unreachableError = new FailureError(
+  { code: 'host-unreachable', what: 'app is off', where: 'app', now: '', next: '' },
+  4,
+)
 
 export function createClusterDouble() {
   const guests = definitions.map((each) => ({ type: 'lxc', status: 'running', hastate: '', maxmem: 2 ** 30, ...each }))
@@ -60,15 +75,30 @@ export function createClusterDouble() {
     busy: '',
     /** Of a job from pve3 to pve1. It is retried only on request. */
     replicationFailures: 0,
+    /** The guests with a replica on pve2. */
+    replicated: ['cache'],
+    /** By their path below /etc/pve. */
+    files: {} as Record<string, string>,
+    needsReboot: 'pve1',
+    /** The guests whose migration fails. */
+    stuck: new Set<string>(),
   }
   const changes: string[] = []
   /** The node to which HA returns a guest. HA forgets that when it ignores the guest. */
   const fallbacks = new Map<number, string>()
+  const stoppedGuests = new Map<string, string>()
+  const interrupt = (name: string) => {
+    if (name === 'nas' && guests.some((each) => each.storage !== undefined && each.status === 'running'))
+      throw new Error('nas stopped under its clients')
+  }
+  const move = (guest: (typeof guests)[number], to: string) => {
+    if (guest.type === 'lxc' && guest.node !== to) interrupt(guest.name)
+    guest.node = to
+  }
   const setPower = (guest: (typeof guests)[number], status: string) => {
     const isServed = byName('nas').status === 'running'
     if (status === 'running' && guest.storage !== undefined && !isServed) throw new Error(`${guest.name} has no disk`)
-    if (guest.name === 'nas' && guests.some((each) => each.storage !== undefined && each.status === 'running'))
-      throw new Error('nas stopped under its clients')
+    if (guest.status !== status) interrupt(guest.name)
     if (!setup.stubborn.has(guest.name)) guest.status = status
   }
   const runHaCommand = ([verb, id, action, value = '']: readonly string[]) => {
@@ -81,8 +111,8 @@ export function createClusterDouble() {
       if (state.haMaintenance.has(guest.node)) {
         if (guest.name === 'gpu') throw new Error('HA tried to migrate a device')
         fallbacks.set(guest.vmid, guest.node)
-        guest.node = 'pve3'
-      } else if (fallback !== undefined && !state.haMaintenance.has(fallback)) guest.node = fallback
+        move(guest, 'pve3')
+      } else if (fallback !== undefined && !state.haMaintenance.has(fallback)) move(guest, fallback)
     }
   }
   const runScript = (host: string, [verb = '', arg = 'guests']: readonly string[]) => {
@@ -96,18 +126,20 @@ export function createClusterDouble() {
   const [notes, boots] = [new Map<string, string>(), new Map<string, number>()]
   /** Every guest has "onboot", except the one that was stopped all along. */
   const reboot = (node: string) => {
+    interrupt(node)
     if (guests.some((guest) => guest.node === node && guest.status === 'running'))
       throw new Error(`${node} is not empty`)
     boots.set(node, (boots.get(node) ?? 0) + 1)
-    if (!state.holds.has(`${node} keepalived.service`)) state.routers.add(node)
+    if (nodes.includes(node) && !state.holds.has(`${node} keepalived.service`)) state.routers.add(node)
     if (state.holds.has(`${node} guests`)) return
     for (const guest of guests) if (guest.node === node && guest.name !== 'idle') guest.status = 'running'
   }
   const change = (host: string, [program, ...args]: readonly string[]) => {
+    if (args[1]?.includes('stopped-guests') === true) return void stoppedGuests.set(host, args[3] ?? '')
     if (program === 'sh') return runScript(host, args.slice(3))
     if (program === 'pvesr') return void (setup.replicationFailures = 0)
     if (program === 'ha-manager') return runHaCommand(args)
-    if (args[0] === 'migrate') return void (byId(args[1]).node = args[2]!)
+    if (args[0] === 'migrate') return move(byId(args[1]), args[2]!)
     if (args[0] === 'start') return setPower(byId(args[1]), 'running')
     for (const vmid of args.at(-1)!.split(','))
       setPower(byId(vmid), args[1]!.endsWith('stopall') ? 'stopped' : 'running')
@@ -115,13 +147,16 @@ export function createClusterDouble() {
   const readFile = (path: string) => {
     if (path.endsWith('/113.conf')) return 'dev0: /dev/dri/card0'
     const requests = [...state.haMaintenance].map((node) => [node, { maintenance: 1 }] as const)
-    return path === 'ha/manager_status' ? JSON.stringify({ node_request: Object.fromEntries(requests) }) : ''
+    return path === 'ha/manager_status'
+      ? JSON.stringify({ node_request: Object.fromEntries(requests) })
+      : (setup.files[path] ?? '')
   }
   const answer = (host: string, args: readonly string[]): unknown => {
     const [program, verb, path = ''] = args
+    if (path.includes('stopped-guests')) return stoppedGuests.get(host) ?? ''
     if (args[4] === 'look') {
       const boot = boots.get(host) ?? 0
-      const restart = boot === 0 && host === 'pve1' ? 'restart a package requires it' : ''
+      const restart = boot === 0 && host === setup.needsReboot ? 'restart a package requires it' : ''
       return `boot ${boot}\nkernel 1 1 kexec\ntime 0\nnote ${notes.get(host) ?? '{}'}\n${restart}\n${setup.busy}`
     }
     if (program === 'sh')
@@ -134,9 +169,16 @@ export function createClusterDouble() {
     if (path === '/nodes/pve3/replication')
       return [{ id: '130-0', guest: 130, target: 'pve1', last_sync: 1, fail_count: setup.replicationFailures }]
     if (path.endsWith('/replication'))
-      return host === byName('cache').node
-        ? [{ id: '111-0', guest: 111, target: host === 'pve1' ? 'pve2' : 'pve1', last_sync: 1, fail_count: 0 }]
-        : []
+      return setup.replicated
+        .map(byName)
+        .filter(({ node }) => node === host)
+        .map(({ vmid }) => ({
+          id: `${vmid}-0`,
+          guest: vmid,
+          target: host === 'pve1' ? 'pve2' : 'pve1',
+          last_sync: 1,
+          fail_count: 0,
+        }))
     if (path.endsWith('/storage')) return [{ storage: 'share', active: Number(byName('nas').status === 'running') }]
     if (path.endsWith('/tasks')) return []
     return { bwlimit: 'migration=50000', memory: { total: (setup.spareGiB + 1) * 2 ** 30, used: 0 } }
@@ -144,6 +186,7 @@ export function createClusterDouble() {
   const commands: HostCommandRunner = {
     query(host, args) {
       if (setup.off.has(host)) throw new Error(`${host} is off`)
+      if (host === 'app' && byName(host).status === 'stopped') return Promise.reject(unreachableError)
       const reply = answer(host, args)
       const exit = args[0] === 'systemctl' && !state.routers.has(host) ? 3 : 0
       return Promise.resolve({ exit, stdout: typeof reply === 'string' ? reply : JSON.stringify(reply), stderr: '' })
@@ -151,6 +194,8 @@ export function createClusterDouble() {
     run(host, args) {
       if ((setup.writesLeft -= 1) < 0) return Promise.reject(new SimulatedKillError())
       changes.push(`${host} ${(args[0] === 'sh' ? args.slice(4, 5) : args).join(' ')}`)
+      if (args[1] === 'migrate' && setup.stuck.has(byId(args[2]).name))
+        return Promise.resolve({ exit: 255, stdout: 'migration aborted', stderr: '' })
       change(host, args)
       return Promise.resolve({ exit: 0, stdout: '', stderr: '' })
     },
@@ -193,10 +238,31 @@ export function createClusterDouble() {
     const facts = new Map(nodes.filter((node) => !setup.off.has(node)).map((node) => [node, inspect(node)]))
     return runMaintenance({ ...request, node: 'pve1', command: `maintenance ${action} pve1`, facts, ...more }, action)
   }
+  const update = (more: Partial<RollingUpdateRequest> = {}) =>
+    runRollingHostUpdate({
+      ...request,
+      target: managedTarget,
+      programs: [],
+      only: [setup.needsReboot],
+      fresh: false,
+      postponeRestarts: false,
+      powerSwitchTried: false,
+      backupFirst: false,
+      findUnitObstacles: () => Promise.resolve([]),
+      ...more,
+    })
+  /** Returns false if the command made no more than `writes` changes. */
+  const killAfter = async (writes: number, command: () => Promise<unknown>) => {
+    setup.writesLeft = writes
+    const ending: unknown = await command().catch((error: unknown) => error)
+    setup.writesLeft = Infinity
+    if (ending instanceof Error && !(ending instanceof SimulatedKillError)) throw ending
+    return ending instanceof SimulatedKillError
+  }
   /** Everything that a maintenance may change. */
   const describe = () => [
     ...guests.map(({ name, node, status, hastate }) => `${name} ${status} on ${node} ${hastate}`.trim()),
     ...Object.entries(state).map(([name, items]) => `${name}: ${[...items.keys()].toSorted().join(', ')}`),
   ]
-  return { run, request, describe, reboot, byName, state, setup, changes }
+  return { run, update, killAfter, request, describe, reboot, byName, state, setup, changes }
 }

@@ -5,13 +5,11 @@ import { renderers } from '../../../renderers/index.ts'
 import { analyzeSecondFailures } from '../../../scripts/lib/analysis/second-failures.ts'
 import type { MaintenanceAction } from '../../../scripts/lib/deployment/maintenance/run-maintenance.ts'
 import { parseMaintenanceRecord } from '../../../scripts/lib/deployment/state/maintenance-record.ts'
-import { runRollingHostUpdate } from '../../../scripts/lib/deployment/upkeep/rolling-update.ts'
 import { formatMaintenanceReport } from '../../../scripts/lib/review/text/maintenance-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { createCephUpkeepHosts } from '../upkeep/ceph-hosts.ts'
-import { SimulatedKillError } from '../upkeep/upkeep-hosts.ts'
 import { createClusterDouble, maintenanceLab } from './cluster-double.ts'
 
 type Cluster = ReturnType<typeof createClusterDouble>
@@ -60,7 +58,7 @@ test('the dry run changes nothing, and says what will be down and what a second 
   const outcome = await cluster.run('start', { apply: false, holdAlertsHours: 72 })
   assert.equal([cluster.changes, outcome.down], [[], ['dns1', 'gpu', 'nas', 'app', 'shop']])
   const { lab, rendering } = maintenanceLab
-  const secondFailures = analyzeSecondFailures(lab, rendering, renderers, 'pve1', outcome.down)
+  const secondFailures = analyzeSecondFailures(lab, rendering, renderers, 'pve1', outcome)
   const report = {
     format: 1,
     lab: lab.name,
@@ -82,14 +80,19 @@ test('the dry run changes nothing, and says what will be down and what a second 
   assert.not.match(text, /safe to power off|guest@nas/)
 })
 
-/** Returns false if the command made no more than `writes` changes. */
-async function killAfter(cluster: Cluster, action: MaintenanceAction, writes: number): Promise<boolean> {
-  cluster.setup.writesLeft = writes
-  const ending: unknown = await cluster.run(action).catch((error: unknown) => error)
-  cluster.setup.writesLeft = Infinity
-  if (ending instanceof Error && !(ending instanceof SimulatedKillError)) throw ending
-  return ending instanceof SimulatedKillError
-}
+test('a second failure costs the guests that will be on that node, and none that is down anyway', async () => {
+  const cluster = createClusterDouble()
+  cluster.setup.replicated.push('nas')
+  const { lab, rendering } = maintenanceLab
+  const listLostGuests = async (apply: boolean) =>
+    analyzeSecondFailures(lab, rendering, renderers, 'pve1', await cluster.run('start', { apply })).map(
+      ({ node, outages }) => `${node}: ${outages.flatMap((group) => group.split('guest@')[1] ?? []).join(' ')}`,
+    )
+  assert.equal(await listLostGuests(false), ['pve2: app cache nas', 'pve3: app'])
+  assert.equal(await listLostGuests(true), ['pve2: app cache nas shop', 'pve3: app shop web'])
+  cluster.setup.off.add('pve1')
+  assert.equal(await listLostGuests(false), ['pve2: app cache nas shop', 'pve3: app shop web'])
+})
 
 for (const [killed, next, state] of [
   ['start', 'start', inMaintenance],
@@ -101,7 +104,8 @@ for (const [killed, next, state] of [
     for (let writes = 0; ; writes += 1) {
       const cluster = createClusterDouble()
       if (killed === 'end') await cluster.run('start')
-      if (!(await killAfter(cluster, killed, writes))) return assert.ok(writes > 15, `only ${writes} changes`)
+      if (!(await cluster.killAfter(writes, () => cluster.run(killed))))
+        return assert.ok(writes > 15, `only ${writes} changes`)
       const note = `killed after ${cluster.changes.at(-1)} (${writes})`
       await expectState(cluster, next, state, note)
       await expectState(cluster, 'end', atRest, note)
@@ -260,29 +264,5 @@ test("noout is set on the node's OSDs once Ceph can spare them, and only those f
     assert.is((await run('end')).failure, null)
     assert.equal(hosts.ceph.listNoout(), ['osd.0'])
   }))
-
-test('upkeep stops the clients of a storage server before it reboots its node, and finishes if it is killed', async () => {
-  for (let writes = 0; ; writes += 1) {
-    const cluster = createClusterDouble()
-    const update = () =>
-      runRollingHostUpdate({
-        ...cluster.request,
-        programs: [],
-        only: ['pve1'],
-        fresh: false,
-        postponeRestarts: false,
-        powerSwitchTried: false,
-        backupFirst: false,
-        findUnitObstacles: () => Promise.resolve([]),
-      })
-    cluster.setup.writesLeft = writes
-    const ending: unknown = await update().catch((error: unknown) => error)
-    cluster.setup.writesLeft = Infinity
-    assert.is((await update()).failure, null, `after ${writes} changes`)
-    assert.equal(cluster.describe(), atRest, `after ${writes} changes`)
-    if (!(ending instanceof Error)) return assert.ok(cluster.changes.includes('pve1 restart'))
-    assert.instance(ending, SimulatedKillError, ending.message)
-  }
-})
 
 test.run()

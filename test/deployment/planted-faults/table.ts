@@ -1046,7 +1046,8 @@ export const table: GuardTable = {
     ['placeHaGuests', 'deployment/maintenance/start-and-end', 'an HA guest without room'],
   ],
   'maintenance/plan-end.ts': [
-    ['planMaintenanceEnd', 'deployment/maintenance/start-and-end', 'no guest migrates to an older'],
+    ['planMaintenanceEnd: refuseReturnToOlderVersion', 'deployment/maintenance/start-and-end', 'no guest migrates to an older'],
+    ['planMaintenanceEnd: refuseOwnInterruption', 'deployment/maintenance/storage-servers', 'does not migrate under quorate'],
   ],
   'maintenance/plan-start.ts': [
     ['planMaintenanceStart', 'deployment/maintenance/start-and-end', 'if it would stop quorate'],

@@ -3,7 +3,7 @@ import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guest
 import { querySpareMemoryBytes } from '../proxmox/limits.ts'
 import { readPmxcfsFiles, readStorageConfig } from '../proxmox/read-files.ts'
 import type { MaintenanceRecord } from '../state/maintenance-record.ts'
-import { listGuestsToDrain } from '../upkeep/drain-node.ts'
+import { listGuestsToDrain, mayMigrateWithoutHa } from '../upkeep/drain-node.ts'
 import { findMigrationTarget, listHaTargetsByGuest } from '../upkeep/migration-targets.ts'
 import { refuseLackOfMemory } from './refusals.ts'
 import type { MaintenanceRequest } from './request.ts'
@@ -44,7 +44,8 @@ export async function placeGuests(request: MaintenanceRequest, earlier?: Mainten
   for (const { type, vmid } of haGuests.filter((each) => !moves.some(({ guest }) => guest === each)))
     unmovable.add(`${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`)
   const hasCephStorage = [...(await readStorageConfig(commands, node)).values()].some(({ type }) => type === 'rbd')
-  for (const guest of running.filter(({ vmid }) => found.guests.includes(vmid) && isMovable(vmid))) {
+  const others = running.filter(({ vmid }) => found.guests.includes(vmid))
+  for (const guest of others.filter((each) => mayMigrateWithoutHa(request, each, [...unmovable]))) {
     const to = await findMigrationTarget(request, guest, hasCephStorage, moves)
     if (to !== null) moves.push({ guest, to })
   }

@@ -3,7 +3,7 @@ import type { Checks } from '../operations/checks.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
 import { listMaintenanceCopies, type MaintenanceRecord } from '../state/maintenance-record.ts'
 import { requireCephDaemonsUp, waitForCephDaemons } from '../upkeep/ceph-waits.ts'
-import { listGuestsDownWithHost } from '../upkeep/drain-dependants.ts'
+import { listGuestsDownWithHost, listMigrationDependants, planDependantStart } from '../upkeep/drain-dependants.ts'
 import { needsHaMaintenance, type GuestOperation } from '../upkeep/guest-operations.ts'
 import { waitForKnownGuestStatus } from '../upkeep/guest-status.ts'
 import { requireHostAndGroupsHealthy, waitUntilHostIsReady } from '../upkeep/health-gates.ts'
@@ -18,7 +18,7 @@ import {
 } from './node-operations.ts'
 import { nameGuest } from './place-guests.ts'
 import type { MaintenancePlan } from './plan.ts'
-import { refuseDisarmedHa, refuseReturnToOlderVersion } from './refusals.ts'
+import { refuseDisarmedHa, refuseOwnInterruption, refuseReturnToOlderVersion } from './refusals.ts'
 import type { MaintenanceRequest } from './request.ts'
 
 /** Collects the refusals in `checks`. The plan is safe only if there are none. */
@@ -41,6 +41,11 @@ export async function planMaintenanceEnd(request: MaintenanceRequest, checks: Ch
       request,
       guests.filter(({ vmid }) => record.managed.includes(vmid)),
     )
+  })
+  await checks.attempt(() => {
+    const returning = guests.filter((guest) => record.guests.includes(guest.vmid) && guest.node !== node)
+    const stopped = returning.flatMap((guest) => listMigrationDependants(request, guest))
+    refuseOwnInterruption(request, stopped, stopped)
   })
   const guestOperations = planGuestReturn(request, node, record, guests, record.managed).map((operation) =>
     /^\d+$/.test(operation.subject)
@@ -72,7 +77,9 @@ export async function planMaintenanceEnd(request: MaintenanceRequest, checks: Ch
             runMaintenanceAction(request, node, 'release_guests'),
           ),
         ]
-      : []),
+      : record.dependants.length === 0
+        ? []
+        : [planDependantStart(node, record.dependants)]),
     ...planCephReturn(request, record),
     planRecordRemoval(request),
   ]

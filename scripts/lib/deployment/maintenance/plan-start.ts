@@ -4,6 +4,7 @@ import { adviseOnCephObstacles } from '../ceph/may-stop.ts'
 import type { CephReading } from '../ceph/read-cluster.ts'
 import type { Checks } from '../operations/checks.ts'
 import type { Dependant } from '../proxmox-guests/dependants.ts'
+import { listClusterGuests } from '../proxmox/guests.ts'
 import type { MaintenanceRecord } from '../state/maintenance-record.ts'
 import {
   findCephObstaclesToUpdate,
@@ -12,10 +13,11 @@ import {
   readCephFromMember,
   waitUntilCephCanSpareNode,
 } from '../upkeep/ceph-waits.ts'
-import { listDependantsToStop, planDependantShutdown } from '../upkeep/drain-dependants.ts'
+import { listDependantsToStop, listMigrationDependants, planDependantShutdown } from '../upkeep/drain-dependants.ts'
 import { migrateAway, planHaMaintenance, shutDownGuests } from '../upkeep/drain-node.ts'
-import { waitUntilNoGuestMatches, type GuestOperation } from '../upkeep/guest-operations.ts'
+import { runOnNode, waitUntilNoGuestMatches, type GuestOperation } from '../upkeep/guest-operations.ts'
 import { requireHostCanGoDown } from '../upkeep/health-gates.ts'
+import { addDependantsToMigration } from '../upkeep/migrate-drained-guest.ts'
 import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
 import {
   changeMaintenanceNoout,
@@ -48,7 +50,7 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
   const guestNodes = await queryCurrentNodeOfEachGuest(request)
   const placement = (runsProxmox && (await checks.attempt(() => placeGuests(request, earlier)))) || emptyGuestPlacement
   const staying = new Set(placement.running.map(({ vmid }) => vmid).filter((vmid) => !placement.targets.has(vmid)))
-  const dependants = runsProxmox ? await listDependantsToStop(request, node, [...staying], []) : []
+  const dependants = await listDependantsToStop(request, node, [...staying], [])
   const residents = Object.keys(guestNodes).filter((guest) => guestNodes[guest] === node)
   const listDown = (stopped: readonly Dependant[]) => [
     ...new Set([
@@ -63,12 +65,19 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
     current: buildRecord(request, earlier, { placement, reading, units, down: listDown(dependants) }),
     save: (change) => saveMaintenanceRecord(request, (record.current = { ...record.current, ...change })),
   }
-  const plan = { readRecord: () => record.current, listDown: () => record.current.down }
+  const moving = placement.running.filter(
+    ({ vmid }) => placement.targets.has(vmid) && !placement.managed.includes(vmid),
+  )
+  const destinations = Object.fromEntries(
+    moving.map(({ vmid }) => [nameGuest(request, vmid), placement.targets.get(vmid)!]),
+  )
+  const plan = { destinations, readRecord: () => record.current, listDown: () => record.current.down }
   if (earlier?.state === 'active' && placement.running.length + dependants.length + units.length === 0)
     return { ...plan, operations: planRecordUpdate(request, record) }
 
   await checks.attempt(() => {
-    refuseOwnInterruption(request, [...residents, ...record.current.down], record.current.down)
+    const stopped = [...record.current.down, ...moving.flatMap((guest) => listMigrationDependants(request, guest))]
+    refuseOwnInterruption(request, [node, ...residents, ...stopped], stopped)
   })
   await checks.attempt(() => requireHostCanGoDown(request, node))
   await checks.attempt(() => refuseCephOutage(request, reading))
@@ -76,7 +85,9 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
     createNodeOperation(request, 'record-maintenance', ['record', 'recorded', 'the maintenance on every node'], () =>
       record.save({ state: 'starting' }),
     ),
-    ...(runsProxmox ? planGuestOperations(request, record, { placement, staying, dependants }) : []),
+    ...(runsProxmox
+      ? planGuestOperations(request, record, { placement, staying, dependants })
+      : [planDependantStop(request, record, { staying, dependants })]),
     ...planRouterHandover(request, record.current.units),
     ...planNoout(request, record.current.nooutOsds),
     createNodeOperation(
@@ -183,15 +194,14 @@ function planGuestOperations(
   const haGuests = moving.filter(({ vmid }) => managed.includes(vmid)).map(({ vmid }) => vmid)
   const migrations = moving
     .filter(({ vmid }) => !managed.includes(vmid))
-    .map((guest) => ({
-      ...migrateAway(guest, hasCephStorage, (hasMoved) => hasMoved || staying.add(guest.vmid)),
-      subject: nameGuest(request, guest.vmid),
-      title: `migrate to ${targets.get(guest.vmid)}${guest.type === 'lxc' ? ', with a restart' : ''}`,
-    }))
-  const recorded = record.current.dependants
-  const names = [...new Set([...recorded, ...dependants].map(({ name }) => name))]
-  const save = (all: readonly Dependant[]) => record.save({ dependants: all })
-  const stopDependants = planDependantShutdown(node, () => [...staying], { recorded, save })
+    .map((guest) =>
+      addDependantsToMigration(request, guest, {
+        // HA has released the guest by then.
+        ...migrateAway({ ...guest, ha: '' }, hasCephStorage, (hasMoved) => hasMoved || staying.add(guest.vmid)),
+        subject: nameGuest(request, guest.vmid),
+        title: `migrate to ${targets.get(guest.vmid)}${guest.type === 'lxc' ? ', with a restart' : ''}`,
+      }),
+    )
   const shutDown = shutDownGuests(node, staying)
   const haTitle = `put it into HA's maintenance mode${haGuests.length === 0 ? '' : `, which migrates ${joinNames(haGuests)}`}`
   return [
@@ -202,9 +212,7 @@ function planGuestOperations(
       operation.kind === 'enter-ha-maintenance' ? { ...operation, title: haTitle } : operation,
     ),
     ...migrations,
-    names.length === 0
-      ? { ...stopDependants, isRoutine: true }
-      : { ...stopDependants, title: `shut down ${names.join(', ')}, which would lose a storage`, interrupts: names },
+    planDependantStop(request, record, { staying, dependants }),
     staying.size === 0
       ? { ...shutDown, isRoutine: true }
       : {
@@ -212,7 +220,42 @@ function planGuestOperations(
           title: `shut down ${joinNames(staying)}, which cannot migrate`,
           interrupts: joinNames(staying).split(', '),
         },
+    ...planReturnToHa(request, record, staying),
   ]
+}
+
+function planDependantStop(
+  { node }: MaintenanceRequest,
+  record: RecordKeeper,
+  { staying, dependants }: Omit<DrainSurvey, 'placement'>,
+): GuestOperation {
+  const recorded = record.current.dependants
+  const names = [...new Set([...recorded, ...dependants].map(({ name }) => name))]
+  const save = (all: readonly Dependant[]) => record.save({ dependants: all })
+  const operation = planDependantShutdown(node, () => [...staying], { recorded, save })
+  return names.length === 0
+    ? { ...operation, isRoutine: true }
+    : { ...operation, title: `shut down ${names.join(', ')}, which would lose a storage`, interrupts: names }
+}
+
+/** A storage server that quorate has migrated in HA's place must not stay without failover for days. */
+function planReturnToHa(
+  request: MaintenanceRequest,
+  record: RecordKeeper,
+  staying: ReadonlySet<number>,
+): readonly GuestOperation[] {
+  const { node, commands } = request
+  const vmids = record.current.unmovable
+    .map((id) => Number(id.replace('ct:', '')))
+    .filter((vmid) => !staying.has(vmid) && listMigrationDependants(request, { type: 'lxc', vmid }).length > 0)
+  const words = ['let', 'let', `HA manage ${vmids.map((vmid) => nameGuest(request, vmid)).join(', ')} again`] as const
+  const operation = createNodeOperation(request, 'return-to-ha', words, async () => {
+    const stopped = record.current.dependants.map(({ vmid }) => vmid)
+    for (const guest of await listClusterGuests(commands, node))
+      if (vmids.includes(guest.vmid) && guest.node !== node && !stopped.includes(guest.vmid))
+        await runOnNode(request, node, 'ha-manager', 'set', `ct:${guest.vmid}`, '--state', 'started')
+  })
+  return vmids.length === 0 ? [] : [operation]
 }
 
 function planRouterHandover(request: MaintenanceRequest, units: readonly string[]): readonly GuestOperation[] {

@@ -30,13 +30,13 @@ export function refuseDisarmedHa({ facts, node }: MaintenanceRequest): void {
     )
 }
 
-/** `interrupted` are the lab's guests that migrate or are shut down, and `down` the latter. */
+/** `interrupted` are the hosts that migrate or are shut down, and `down` the latter. */
 export function refuseOwnInterruption(
-  { own, node, target, acceptOutage }: MaintenanceRequest,
+  { own, target, acceptOutage }: MaintenanceRequest,
   interrupted: readonly string[],
   down: readonly string[],
 ): void {
-  const host = [node, ...interrupted].find((name) => own.includes(name))
+  const host = interrupted.find((name) => own.includes(name))
   if (host !== undefined)
     throw createRunRefusedError(
       'maintenance-blocked',

@@ -1,4 +1,5 @@
 /** Starts or ends the maintenance of a node: plan, check, execute, and derive the outcome from what ran. */
+import type { PerHost } from '../../../../renderers/renderer.ts'
 import {
   createRunRefusedError,
   FailureError,
@@ -12,7 +13,9 @@ import type { OperationOutcome } from '../outcome.ts'
 import { toOperationOutcome } from '../run/operations-outcome.ts'
 import { findMaintenance, type MaintenanceRecord } from '../state/maintenance-record.ts'
 import { runGuestOperations } from '../upkeep/guest-operations.ts'
+import { planLeftDependantStart } from '../upkeep/migrate-drained-guest.ts'
 import { refuseDuringMaintenance } from '../upkeep/refuse-maintenance.ts'
+import { queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
 import { planMaintenanceEnd } from './plan-end.ts'
 import { planMaintenanceStart } from './plan-start.ts'
 import type { MaintenancePlan } from './plan.ts'
@@ -26,6 +29,8 @@ export interface MaintenanceOutcome {
   readonly state: MaintenanceRecord['state'] | null
   /** The guests that are down during the maintenance, by name or VMID. */
   readonly down: readonly string[]
+  /** By name, the node of each of the lab's guests. A dry run includes quorate's own migrations. Empty for an end. */
+  readonly guestNodes: PerHost<string>
   /** ISO 8601. Null for the end of a maintenance. */
   readonly alertsHeldUntil: string | null
   /** Every reason why the run was refused. `failure` is the first. */
@@ -44,16 +49,26 @@ export async function runMaintenance(
   const found = findMaintenance(facts, target.hosts)
   const before = found?.node === node ? found : undefined
   let plan: MaintenancePlan | undefined
+  let guestNodes: PerHost<string> = {}
   let error: FailureError | undefined
+  const silent = Object.keys(target.hosts).filter((host) => !facts.has(host))
+  const locateGuests = async () =>
+    action === 'start' ? await queryCurrentNodeOfEachGuest({ ...request, without: silent }) : {}
   try {
     if (action === 'start' && before === undefined) refuseDuringMaintenance(facts, target)
     refuseUnreachableNode(request, action, before)
+    const left = before !== undefined && facts.has(node) ? await planLeftDependantStart(request, node) : []
+    if (apply) await runGuestOperations(request, left, runner)
     plan = facts.has(node)
       ? await (action === 'start' ? planMaintenanceStart : planMaintenanceEnd)(request, checks)
       : { operations: [], readRecord: () => before, listDown: () => before?.down ?? [] }
-    runner.setPlan(plan.operations.map((operation) => ({ ...operation, hosts: [] })))
+    guestNodes = { ...(await locateGuests()), ...plan.destinations }
+    runner.setPlan([...left, ...plan.operations].map((operation) => ({ ...operation, hosts: [] })))
     checks.finish()
-    if (apply) await runGuestOperations(request, plan.operations, runner)
+    if (apply) {
+      await runGuestOperations(request, plan.operations, runner)
+      guestNodes = await locateGuests()
+    }
   } catch (thrown) {
     if (!(thrown instanceof FailureError)) throw thrown
     error = checks.refusals[0] ?? thrown
@@ -75,6 +90,7 @@ export async function runMaintenance(
     operations,
     state,
     down: plan?.listDown() ?? [],
+    guestNodes,
     alertsHeldUntil: heldUntil === undefined ? null : new Date(heldUntil).toISOString(),
     refusals: checks.refusals.map(({ failure }) => withState(failure)),
     failure: error === undefined ? null : withState(error.failure),

@@ -1,5 +1,5 @@
 /**
- * Shuts down the dependants of a storage server for a deployment. A node records them in
+ * Shuts down the dependants of a storage server while it restarts. A node records them in
  * /var/lib/quorate/stopped-guests first, so that the next run starts them if this one is killed.
  */
 import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
@@ -24,7 +24,8 @@ import { waitUntilGroupsStayHealthy } from '../step/soak.ts'
 import type { DeploymentRun } from './run.ts'
 
 interface DependantsContext {
-  readonly run: Pick<DeploymentRun, 'target' | 'without' | 'clock' | 'report' | 'session'>
+  /** Without a session, the caller waits for SSH access to the started guests itself. */
+  readonly run: Pick<DeploymentRun, 'target' | 'without' | 'clock' | 'report'> & Partial<Pick<DeploymentRun, 'session'>>
   readonly commands: HostCommandRunner
 }
 
@@ -36,7 +37,7 @@ const removeScript = `${setFile}; rm -f "$file"`
 
 /** Refuses if the run would cut itself off by stopping a dependant. */
 export async function refuseUnstoppableDependants(
-  run: DependantsContext['run'],
+  run: Pick<DeploymentRun, 'target' | 'session'>,
   node: string,
   server: string,
 ): Promise<void> {
@@ -82,17 +83,19 @@ export async function startRecordedDependants(
   options: { readonly storageSeconds?: number } = {},
 ): Promise<readonly Dependant[]> {
   const { run, commands } = context
+  const { session } = run
   const recorded = await readStoppedDependants(commands, node)
   const remaining = new Set(recorded)
   const onStarted = (dependant: Dependant) => {
     remaining.delete(dependant)
-    run.session.reconnect(dependant.name)
+    session?.reconnect(dependant.name)
     return writeRecord(commands, node, [...remaining])
   }
   await startDependants(toTools(context), node, recorded, { ...options, onStarted })
   // Whatever logs in next reports a guest that stays unreachable.
   const groups = listLoginChecks(run.target, recorded)
-  await waitUntilGroupsStayHealthy(run, { groups, lost: new Set(), until: Infinity })
+  if (session !== undefined)
+    await waitUntilGroupsStayHealthy({ ...run, session }, { groups, lost: new Set(), until: Infinity })
   return recorded
 }
 
@@ -106,14 +109,14 @@ export function listLoginChecks(
     .map(({ name }) => buildRestartedGuestHealthCheck(name, hosts[name]?.way.guest?.tool ?? 'pct', null))
 }
 
-/** Starts the dependants again even if `restart` fails. If they cannot start, that failure is the one thrown. */
+/** Starts the dependants again even if `restart` fails, and returns them. If they cannot start, it throws that failure. */
 export async function withDependantsStopped(
   context: DependantsContext,
   node: string,
   server: string,
   restart: () => Promise<void>,
-): Promise<void> {
-  if (findStorageDependants(context.run.target, [server]).length === 0) return await restart()
+): Promise<readonly Dependant[]> {
+  if (findStorageDependants(context.run.target, [server]).length === 0) return await restart().then(() => [])
   try {
     await recordAndStopDependants(context, node, server)
     await restart()
@@ -125,7 +128,7 @@ export async function withDependantsStopped(
       })
     throw error
   }
-  await startRecordedDependants(context, node)
+  return await startRecordedDependants(context, node)
 }
 
 export async function readStoppedDependants(commands: PveQueryRunner, node: string): Promise<readonly Dependant[]> {

@@ -1,8 +1,9 @@
-/** Stops the guests that lose a storage when a node goes down, and starts them again. */
+/** Stops the guests that lose a storage when a host goes down, and starts them again. */
 import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { PerHost } from '../../../../renderers/renderer.ts'
+import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import { listRunningDependants, startDependants, stopDependants, type Dependant } from '../proxmox-guests/dependants.ts'
+import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
 import type { GuestOperation } from './guest-operations.ts'
 import type { HostDowntimeRequest } from './request.ts'
 
@@ -16,6 +17,15 @@ export function listGuestsDownWithHost(
   return [...new Set([...own, ...findStorageDependants(target, [host, ...own]).map(({ name }) => name)])]
 }
 
+/** Returns the lab's guests that lose a storage while `guest` migrates. A VM keeps running, so it has none. */
+export function listMigrationDependants(
+  { target }: Pick<HostDowntimeRequest, 'target'>,
+  { type, vmid }: Pick<PveClusterGuestSummary, 'type' | 'vmid'>,
+): readonly string[] {
+  const server = type === 'lxc' ? target.guestOrder?.find((guest) => guest.vmid === vmid) : undefined
+  return server?.serves === undefined ? [] : findStorageDependants(target, [server.name]).map(({ name }) => name)
+}
+
 export interface DependantsRecord {
   /** Those that an earlier run may have stopped. */
   readonly recorded: readonly Dependant[]
@@ -25,14 +35,17 @@ export interface DependantsRecord {
 /** Returns the recorded dependants and the running ones, in the order in which they start. `staying` are VMIDs. */
 export async function listDependantsToStop(
   request: HostDowntimeRequest,
-  node: string,
+  host: string,
   staying: readonly number[],
   recorded: readonly Dependant[],
 ): Promise<readonly Dependant[]> {
-  const { target, without } = request
+  const { lab, target, without } = request
   const order = target.guestOrder ?? []
-  const servers = [node, ...order.filter(({ vmid }) => staying.includes(vmid)).map(({ name }) => name)]
-  const running = await listRunningDependants(request, node, target, servers, without)
+  const guests = runsProxmox(lab.hosts[host])
+    ? order.filter(({ vmid }) => staying.includes(vmid))
+    : Object.values(lab.hosts).filter(({ guest }) => guest?.node === host)
+  const servers = [host, ...guests.map(({ name }) => name)]
+  const running = await listRunningDependants(request, findClusterNode(request, host), target, servers, without)
   const position = (dependant: Dependant) => order.findIndex(({ vmid }) => vmid === dependant.vmid)
   // Only the record knows that HA managed a guest that it now ignores.
   const added = running.filter(({ vmid }) => !recorded.some((each) => each.vmid === vmid))
@@ -55,7 +68,7 @@ export function planDependantShutdown(
       const dependants = await listDependantsToStop(request, node, listStaying(), record.recorded)
       if (dependants.length === 0) return 'nothing-to-do'
       await record.save(dependants)
-      await stopDependants(request, node, dependants)
+      await stopDependants(request, findClusterNode(request, node), dependants)
       return { done: `shut down ${joinNames(dependants)}` }
     },
   }
@@ -68,8 +81,15 @@ export function planDependantStart(node: string, dependants: readonly Dependant[
     title: `start ${joinNames(dependants)} once the storages are active`,
     done: `started ${joinNames(dependants)}`,
     when: 'after-rollout',
-    run: (request) => startDependants(request, node, dependants),
+    run: (request) => startDependants(request, findClusterNode(request, node), dependants),
   }
+}
+
+/** The server may be a guest, or a node without Proxmox VE. */
+function findClusterNode({ lab, without }: HostDowntimeRequest, host: string): string {
+  return (
+    [host, ...Object.keys(lab.hosts)].find((name) => runsProxmox(lab.hosts[name]) && !without.includes(name)) ?? host
+  )
 }
 
 function joinNames(dependants: readonly Dependant[]): string {

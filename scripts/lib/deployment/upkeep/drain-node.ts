@@ -4,15 +4,15 @@ import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guest
 import { listReplicationJobs } from '../proxmox/jobs.ts'
 import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../proxmox/migrate-guest.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
-import { planDependantShutdown, type DependantsRecord } from './drain-dependants.ts'
+import { listMigrationDependants, planDependantShutdown, type DependantsRecord } from './drain-dependants.ts'
 import { waitForKnownGuestStatus } from './guest-status.ts'
+import { migrateDrainedGuest } from './migrate-drained-guest.ts'
 import { findMigrationTarget, findUnmovableHaGuests } from './migration-targets.ts'
 import type { DrainedGuests } from './upkeep-note.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import {
   describeHaError,
   isSettled,
-  migrate,
   needsHaMaintenance,
   runGuestOperations,
   runOnNode,
@@ -37,7 +37,12 @@ export async function listGuestsToDrain(request: HostDowntimeRequest, node: stri
     (guest) => guest.node === node && guest.isRunning,
   )
   const haGuests = running.filter(({ ha }) => ha !== '')
-  const unmovable = await findUnmovableHaGuests(request, node, haGuests)
+  // HA would restart these containers under the guests that use their storage, so quorate migrates them itself.
+  const servers = haGuests.filter(
+    (guest) => guest.ha === 'started' && listMigrationDependants(request, guest).length > 0,
+  )
+  const others = haGuests.filter((guest) => !servers.includes(guest))
+  const unmovable = [...(await findUnmovableHaGuests(request, node, others)), ...servers]
   const ids = (isManaged: boolean) =>
     running.filter((guest) => (guest.ha !== '' && !unmovable.includes(guest)) === isManaged).map(({ vmid }) => vmid)
   if (ids(true).length > 0 && !(await hasHaMigrationLimit(request.commands, node))) {
@@ -49,7 +54,7 @@ export async function listGuestsToDrain(request: HostDowntimeRequest, node: stri
       next,
     )
   }
-  await waitForReplication(request, node, ids(true))
+  await waitForReplication(request, node, [...ids(true), ...servers.map(({ vmid }) => vmid)])
   const resources = unmovable.map(({ type, vmid }) => `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`)
   return { managed: ids(true), guests: ids(false), ...(resources.length === 0 ? {} : { unmovable: resources }) }
 }
@@ -95,7 +100,7 @@ export function planHaMaintenance(node: string, drained: DrainedGuests): readonl
   ]
 }
 
-function releaseFromHa(node: string, ids: readonly string[]): GuestOperation {
+export function releaseFromHa(node: string, ids: readonly string[]): GuestOperation {
   const isStillManaged = ({ vmid, ha }: PveClusterGuestSummary) =>
     ha !== '' && ids.some((id) => id.endsWith(`:${vmid}`))
   return {
@@ -155,13 +160,22 @@ export async function drainNode(
   await waitForKnownGuestStatus(request, node)
   const running = (await listClusterGuests(request.commands, node)).filter(isStillRunningHere)
   const staying = new Set(running.map(({ vmid }) => vmid))
-  const movable = running.filter(({ vmid }) => !unmovable.some((id) => id.endsWith(`:${vmid}`)))
+  const movable = running.filter((guest) => mayMigrateWithoutHa(request, guest, unmovable))
   await runGuestOperations(request, [
     ...movable.map((guest) => migrateAway(guest, hasCephStorage, (hasMoved) => hasMoved && staying.delete(guest.vmid))),
     planDependantShutdown(node, () => [...staying], { recorded: dependants, save: saveDependants }),
     shutDownGuests(node, staying),
   ])
   await waitUntilNoGuestMatches(request, node, `guests are still running on ${node}`, 60, isStillRunningHere)
+}
+
+/** Of the guests that HA has released, only a storage server may migrate. */
+export function mayMigrateWithoutHa(
+  request: HostDowntimeRequest,
+  guest: PveClusterGuestSummary,
+  released: readonly string[],
+): boolean {
+  return !released.some((id) => id.endsWith(`:${guest.vmid}`)) || listMigrationDependants(request, guest).length > 0
 }
 
 export function migrateAway(
@@ -177,7 +191,7 @@ export function migrateAway(
     when: 'before-rollout',
     async run(request) {
       const to = await findMigrationTarget(request, guest, hasCephStorage)
-      if (to !== null) await migrate(request, guest, to)
+      if (to !== null) await migrateDrainedGuest(request, guest.node, guest, to)
       onEnded(to !== null)
       return to === null ? 'nothing-to-do' : { done: `migrated to ${to}` }
     },

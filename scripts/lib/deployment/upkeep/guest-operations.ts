@@ -5,7 +5,6 @@ import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import type { Operation } from '../operations/operation.ts'
 import { createOperationRunner } from '../operations/runner.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
-import { migrateGuest } from '../proxmox/migrate-guest.ts'
 import { describeFailedGuestTasks } from './guest-status.ts'
 import { adviseToRunAgain, rollingUpdateAbortedError } from './health-gates.ts'
 import type { HostDowntimeRequest } from './request.ts'
@@ -24,11 +23,6 @@ export async function runGuestOperations(
     operations.map((operation) => ({ ...operation, hosts: [], queue: 'guests' })),
     request,
   )
-}
-
-export async function migrate(request: HostDowntimeRequest, guest: PveClusterGuestSummary, to: string): Promise<void> {
-  request.reportProgress(guest.node, `migrating ${guest.vmid} to ${to}`)
-  await migrateGuest(request, { guest, name: `guest ${guest.vmid}`, to })
 }
 
 export function needsHaMaintenance({ managed, unmovable = [], usesHaMaintenance = false }: DrainedGuests): boolean {

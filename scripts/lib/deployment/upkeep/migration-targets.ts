@@ -1,6 +1,8 @@
 /** Decides where the running guests of a node go during its update, and which of them cannot leave. */
 import { parseGuestConfig, listConfiguredVolumes } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePveStorageCfg, isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { listMigrationDependants } from './drain-dependants.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import { describeOlderTarget } from './node-releases.ts'
 import { hostRunsProxmox } from './survey-updates.ts'
@@ -28,7 +30,7 @@ export function isAvailableNode(request: HostDowntimeRequest, node: string): boo
 
 /**
  * Returns a node that has the guest's replica, or else the one with its Ceph storage and the most free memory. `earlier`
- * are the migrations that are planned before this one.
+ * are the migrations that are planned before this one. A storage server that HA has released goes where HA will leave it.
  */
 export async function findMigrationTarget(
   request: HostDowntimeRequest,
@@ -40,10 +42,14 @@ export async function findMigrationTarget(
     .filter((job) => job.vmid === guest.vmid && job.hasReplica && !job.isDisabled && !job.isBeingRemoved)
     .map(({ target }) => target)
     .filter((node) => isAvailableNode(request, node))
-  if (replicaNodes.length === 0 && !hasCephStorage) return null
+  const isServer = listMigrationDependants(request, guest).length > 0
+  if (replicaNodes.length === 0 && !hasCephStorage && !isServer) return null
   const check = await createCheck(request, guest.node, [guest], earlier)
   const cephNodes = hasCephStorage ? await listCephTargets(request, check, guest) : []
-  for (const to of new Set([...replicaNodes, ...cephNodes]))
+  const isHaServer = isServer && parsePveSectionsById(check.files.get('ha/resources.cfg') ?? '').has(String(guest.vmid))
+  for (const to of isHaServer
+    ? await listBestHaTargets(request, check, guest)
+    : new Set([...replicaNodes, ...cephNodes]))
     if (await canMigrate(request, check, { guest, to }, handledByDrain)) return to
   return null
 }
@@ -149,6 +155,18 @@ async function listCephTargets(
   for (const to of listOtherNodes(request, guest.node))
     candidates.push({ to, spareBytes: await querySpareMemoryBytes(request.commands, to) })
   return candidates.toSorted((a, b) => b.spareBytes - a.spareBytes).map(({ to }) => to)
+}
+
+/** HA would move the guest on from a node with a lower priority. */
+async function listBestHaTargets(
+  request: HostDowntimeRequest,
+  check: GuestMigrationCheck,
+  guest: PveClusterGuestSummary,
+): Promise<readonly string[]> {
+  const targets = await listHaTargets(request, check, guest)
+  const entries = listHaRulesOfGuest(check.files, guest.vmid).flatMap(({ list }) => list('nodes'))
+  const priority = (node: string) => Number(entries.find((entry) => entry.startsWith(`${node}:`))?.split(':')[1] ?? 0)
+  return targets.filter((node) => priority(node) === Math.max(...targets.map(priority)))
 }
 
 /** Returns the other nodes that HA may choose for the guest. */

@@ -4,6 +4,7 @@
  */
 import { isGroupOutageAccepted } from '../../rollout/external-groups.ts'
 import { listGuestNodeTies, type PerHost } from '../../../../renderers/renderer.ts'
+import { findRestartBlocker, findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import {
   createHostDowntimeModel,
@@ -153,7 +154,7 @@ export function planHostUpdate(
   const notes = [
     ...(postponed === null ? trial : [postponed]),
     ...pinned,
-    ...(boot === 0 ? [] : describeTiedGuests(request, host, guestNodes)),
+    ...(boot === 0 ? [] : [...describeTiedGuests(request, host, guestNodes), ...describeDependants(request, host)]),
     ...hostSurvey.warnings,
     ...caveats,
   ]
@@ -169,6 +170,17 @@ function describeTiedGuests(
     const [tie] = guestNodes[host.name] === node ? listGuestNodeTies(host) : []
     return tie === undefined ? [] : [`${host.name} is shut down for the reboot, because it uses ${tie.what}`]
   })
+}
+
+/** Returns the guests that use a storage of the host, or of a guest that the lab puts on it. */
+function listDependants({ target }: RollingUpdateRequest, host: string): readonly string[] {
+  const residents = (target.guestOrder ?? []).filter(({ node }) => node === host).map(({ name }) => name)
+  return findStorageDependants(target, [host, ...residents]).map(({ name }) => name)
+}
+
+function describeDependants(request: RollingUpdateRequest, host: string): readonly string[] {
+  const names = listDependants(request, host).join(', ')
+  return names === '' ? [] : [`guests that lose a storage are shut down meanwhile: ${names}`]
 }
 
 export function describeUnacceptedGroupOutages(
@@ -200,6 +212,13 @@ export function rebootPostponedReason(
   if (unattended && !(skewSeconds <= 60)) return postponed(`the host's clock is off by ${Math.round(skewSeconds)} s`)
   if (own.includes(host))
     return postponed('quorate is running on this host or connected through it; run it from another machine')
+  const runner = listDependants(request, host).find((name) => own.includes(name))
+  if (runner !== undefined)
+    return postponed(
+      `${runner} would lose a storage, and quorate is running on it or connected through it; run it from another machine`,
+    )
+  const blocker = lab.hosts[host]?.kind === 'guest' ? findRestartBlocker(request.target, host) : undefined
+  if (blocker !== undefined) return postponed(`${blocker} needs its storage and has "restart: false"`)
   if (request.ceph?.hasRestartedDaemons === true && outdatedCephDaemons.length > 0)
     return postponed(
       `Ceph's daemons on other nodes must get the new version first; run "quorate upkeep --apply" for all nodes`,

@@ -7,7 +7,6 @@ import { migrationTimeoutSeconds } from '../proxmox/migrate-guest.ts'
 import {
   describeHaError,
   isSettled,
-  migrate,
   needsHaMaintenance,
   runGuestOperations,
   runOnNode,
@@ -16,8 +15,10 @@ import {
   type GuestOperation,
 } from './guest-operations.ts'
 import { planDependantStart } from './drain-dependants.ts'
+import { releaseFromHa } from './drain-node.ts'
 import { waitForKnownGuestStatus } from './guest-status.ts'
 import { pollUpdateConditionOrThrow } from './health-gates.ts'
+import { addDependantsToMigration, migrateDrainedGuest } from './migrate-drained-guest.ts'
 import { canReturnToNode, isAvailableNode } from './migration-targets.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import type { DrainedGuests } from './upkeep-note.ts'
@@ -27,9 +28,10 @@ export async function returnGuestsToNode(
   node: string,
   drained: DrainedGuests,
 ): Promise<void> {
-  const { managed, dependants = [] } = drained
-  // HA forgets where a guest came from while it ignores that guest.
-  const forgotten = managed.filter((vmid) => dependants.some((each) => each.vmid === vmid))
+  // HA forgets where a guest came from while it ignores that guest, as it does while the guest's storage is down.
+  const forgotten = drained.managed.filter((vmid) =>
+    request.target.guestOrder?.some((guest) => guest.vmid === vmid && guest.uses !== undefined),
+  )
   const all = await listClusterGuests(request.commands, node)
   await runGuestOperations(request, planGuestReturn(request, node, drained, all, forgotten))
 }
@@ -49,10 +51,13 @@ export function planGuestReturn(
     .map(({ vmid }) => vmid)
   const isAway = (guest: PveClusterGuestSummary) => guest.node !== node && isAvailableNode(request, guest.node)
   const haGuests = all.filter((guest) => returning.includes(guest.vmid) && isAway(guest))
+  const away = own.filter(isAway)
+  const servers = unmovable.filter((id) => away.some(({ vmid, ha }) => ha !== '' && id.endsWith(`:${vmid}`)))
   return [
     ...(stopped.length === 0 ? [] : [startGuests(node, stopped)]),
     ...(dependants.length === 0 ? [] : [planDependantStart(node, dependants)]),
-    ...own.filter(isAway).map((guest) => migrateBack(node, guest)),
+    ...(servers.length === 0 ? [] : [releaseFromHa(node, servers)]),
+    ...away.map((guest) => addDependantsToMigration(request, guest, migrateBack(node, guest))),
     ...(needsHaMaintenance(drained) ? [leaveHaMaintenance(node, unmovable)] : []),
     ...haGuests.map((guest) => returnHaGuest(node, guest)),
     {
@@ -90,7 +95,7 @@ function migrateBack(node: string, { vmid, node: from }: PveClusterGuestSummary)
       await waitForKnownGuestStatus(request, from)
       const guest = await findClusterGuestByVmid(request.commands, node, vmid)
       if (guest?.node !== from || !(await canReturnToNode(request, guest, node))) return 'nothing-to-do'
-      return await migrate(request, guest, node)
+      return await migrateDrainedGuest(request, node, guest, node)
     },
   }
 }

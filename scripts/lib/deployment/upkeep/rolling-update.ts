@@ -12,7 +12,9 @@ import {
   saveHostUpdateProgress,
   type HostUpdateAndKernelStatus,
 } from './host-status.ts'
+import { runGuestOperations } from './guest-operations.ts'
 import { requireHostCanGoDown } from './health-gates.ts'
+import { planLeftDependantStart } from './migrate-drained-guest.ts'
 import { emptyPendingAptUpdates } from './pending-updates.ts'
 import {
   orderHostsForUpdate,
@@ -93,11 +95,12 @@ async function addCephNotesAfterFailure(request: RollingUpdateRequest, plans: Ho
   }
 }
 
-/** Resumes nodes first, because their guests may be shut down. */
+/** Resumes nodes first, and then storage servers, because the guests that need them may be shut down. */
 async function resumeUnfinishedUpdates(request: RollingUpdateRequest, plans: HostPlans): Promise<void> {
-  const isNode = (host: string) => Number(request.lab.hosts[host]?.kind === 'node')
-  for (const plan of [...plans.values()].toSorted((a, b) => isNode(b.host) - isNode(a.host))) {
-    const { host } = plan
+  const nodes = [...plans.keys()].filter((host) => request.lab.hosts[host]?.kind === 'node')
+  const servers = (request.target.guestOrder ?? []).flatMap(({ name, serves }) => (serves === undefined ? [] : [name]))
+  for (const host of new Set([...nodes, ...servers.filter((name) => plans.has(name)), ...plans.keys()])) {
+    const plan = plans.get(host)!
     const { note } = await queryUpdateAndKernelStatus(request, host)
     if (note.turn === undefined) continue
     plans.set(host, { ...plan, state: 'unfinished' })
@@ -107,6 +110,7 @@ async function resumeUnfinishedUpdates(request: RollingUpdateRequest, plans: Hos
       await runUpdateScriptActionOnHost(request, host, 'fetch')
       await saveHostUpdateProgress(request, host, { ...note, kept: request.clock.now() })
     }
+    await runGuestOperations(request, await planLeftDependantStart(request, host))
     await requireHostCanGoDown(request, host)
     await completeAndRecordUpdate(request, plans, plan)
   }

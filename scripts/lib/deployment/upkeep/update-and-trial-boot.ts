@@ -26,8 +26,14 @@ import {
   rollingUpdateAbortedError,
   waitUntilHostIsReady,
 } from './health-gates.ts'
-import { listGuestsDownWithHost } from './drain-dependants.ts'
+import {
+  listGuestsDownWithHost,
+  planDependantShutdown,
+  planDependantStart,
+  type DependantsRecord,
+} from './drain-dependants.ts'
 import { drainNode, enterHaMaintenance, listGuestsToDrain } from './drain-node.ts'
+import { runGuestOperations } from './guest-operations.ts'
 import { returnGuestsToNode } from './return-guests.ts'
 import { pinNicNames } from './nic-names.ts'
 import type { HostUpdateProgressRecord, UnfinishedHostUpdate } from './upkeep-note.ts'
@@ -99,6 +105,8 @@ export async function completeHostUpdate(
   const lateDaemons = await waitForCephDaemons(request, host, turn.cephDaemons ?? [], 120)
   await removeNooutFromNode(request, host)
   if (hostRunsProxmox(request, host)) await returnGuestsToNode(request, host, drained)
+  else if (drained.dependants !== undefined)
+    await runGuestOperations(request, [planDependantStart(host, drained.dependants)])
   if (lateDaemons.length > 0) {
     await requireCephDaemonsUp(request, host, lateDaemons)
     await removeNooutFromNode(request, host)
@@ -159,14 +167,18 @@ async function rebootWithTrialKernel(
   await waitUntilCephCanSpareNode(request, host, { isRepair: true })
   if (status.newKernel !== null) await pinNicNames(request, host)
   let cleared = { ...before, isCleared: true }
-  if (hostRunsProxmox(request, host)) {
-    const save = () => saveHostUpdateProgress(request, host, { ...status.note, turn: cleared })
-    await save()
-    await drainNode(request, host, cleared, status.hasCephStorage, (dependants) => {
+  const save = () => saveHostUpdateProgress(request, host, { ...status.note, turn: cleared })
+  const record: DependantsRecord = {
+    recorded: before.dependants ?? [],
+    save(dependants) {
       cleared = { ...cleared, dependants }
       return save()
-    })
+    },
   }
+  if (hostRunsProxmox(request, host)) {
+    await save()
+    await drainNode(request, host, cleared, status.hasCephStorage, (dependants) => record.save(dependants))
+  } else await runGuestOperations(request, [planDependantShutdown(host, () => [], record)])
   const turn = { ...cleared, boot: status.boot, kernel: status.newKernel ?? status.runningKernel }
   await requireHostCanGoDown(request, host)
   await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))

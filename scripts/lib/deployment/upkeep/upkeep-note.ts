@@ -38,8 +38,8 @@ export interface UnfinishedHostUpdate {
   readonly managed: readonly number[]
   readonly guests: readonly number[]
   /**
-   * The HA resources, such as "vm:120", that cannot migrate. HA ignores them during the update, and they are listed in
-   * `guests`. Absent if there are none.
+   * The HA resources, such as "vm:120", that HA must not migrate. HA ignores them during the update, and they are
+   * listed in `guests`. Absent if there are none.
    */
   readonly unmovable?: readonly string[]
   /** The guests that are stopped because they would lose a storage. Absent if there are none. */
