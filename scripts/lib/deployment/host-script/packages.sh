@@ -260,6 +260,13 @@ repair_dpkg() {
   done
 }
 
+# Prints only a failure, because systemctl explains at length that a unit has no [Install] section.
+disable_new_unit() {
+  disable_output=$(systemctl disable --now "$1" 2>&1 </dev/null) && return
+  printf '%s\n' "$disable_output"
+  return 1
+}
+
 # Disables and stops the new units, because a package may have started one in its own way. A packaged file at a path that the lab manages is renamed to
 # .dpkg-dist, as dpkg does with a conflicting conffile. So the daemon has no configuration before its step, or after a rollback of that step.
 finish_installation() {
@@ -269,10 +276,10 @@ finish_installation() {
     case $new_kind in
     unit)
       unit_exists "$new_name" || continue
-      systemctl disable --now "$new_name" </dev/null || return
+      disable_new_unit "$new_name" || return
       printf '%s\n' "$new_name" >>"$packages/held" || return
       ;;
-    other) ! unit_exists "$new_name" || systemctl disable --now "$new_name" </dev/null || return ;;
+    other) ! unit_exists "$new_name" || disable_new_unit "$new_name" || return ;;
     path) [ ! -f "$R$new_name" ] || mv -fT "$R$new_name" "$R$new_name.dpkg-dist" || return ;;
     esac
   done <"$packages/fresh"
