@@ -19,7 +19,9 @@ export function nutConfigFile(name: string, text: FileContent, acts: readonly Ho
  * them, where a space or `=` ends it.
  */
 export function nutPasswordPlaceholder(secret: string): SecretPlaceholder {
-  return { secret, kind: 'text', half: 'whole', without: String.raw`"\# =` }
+  // An external server's password cannot be generated.
+  const format = secret === 'ups.password' ? {} : ({ format: 'password' } as const)
+  return { secret, kind: 'text', half: 'whole', without: String.raw`"\# =`, ...format }
 }
 
 export function enableAndRestartActions(unit: string): readonly HostAction[] {

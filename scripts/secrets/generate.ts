@@ -1,4 +1,4 @@
-/** `quorate secrets generate`: creates API tokens' values and the ACME account's key. It never prints or replaces one. */
+/** `quorate secrets generate`: creates the secrets that have a `format`. It never prints or replaces one. */
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { dirname, relative, resolve } from 'node:path'
 import type { SecretFormat } from '../../renderers/renderer.ts'
@@ -32,7 +32,8 @@ export async function runSecretsGenerateCommand(
     if (!options.json) terminal.out(`"${id}" is set in ${file}\n`)
   }
   if (options.json) terminal.out(`${JSON.stringify({ format: 1, file, changed: ids.length > 0 }, null, 2)}\n`)
-  else if (ids.length === 0) terminal.out('nothing to generate, because no API token lacks a value\n')
+  else if (ids.length === 0)
+    terminal.out('nothing to generate, because every secret that can be generated has a value\n')
   else terminal.out('commit the file and deploy; to print a value, run: npx --no-install quorate secrets get NAME\n')
   return 0
 }
@@ -52,7 +53,7 @@ function requireGeneratable(id: string, lab: LabSecretsReport): void {
   requireDeclaredSecret(id, lab.declared)
   const format = lab.declared[id]?.format
   if (format !== undefined && !isSet(id, lab)) return
-  const what = format === undefined ? `"${id}" is not the value of an API token` : `"${id}" already has a value`
+  const what = format === undefined ? `"${id}" cannot be generated` : `"${id}" already has a value`
   const next = `${format === undefined ? 'set it: ' : replaceAdvice[format]}${formatSetSecretCommandLine(id)}${formatLabOption(dirname(lab.file))}`
   throw new FailureError({ code: 'usage', what, where: 'secrets generate', now: 'nothing was changed', next }, 2)
 }
@@ -60,4 +61,5 @@ function requireGeneratable(id: string, lab: LabSecretsReport): void {
 const replaceAdvice: Readonly<Record<SecretFormat, string>> = {
   uuid: "to rotate the token without a gap, add a second token; to replace its value at once, run: node -p 'crypto.randomUUID()' | ",
   'acme-account-key': 'to change to a new account, run: openssl genrsa 3072 | ',
+  password: 'to replace it, run: openssl rand -hex 16 | ',
 }

@@ -26,7 +26,8 @@ export interface SecretPlaceholder {
   readonly format?: SecretFormat
 }
 
-export type SecretFormat = 'uuid' | 'acme-account-key'
+/** A password can be any text, but only the lab's own hosts need to know it. */
+export type SecretFormat = 'uuid' | 'acme-account-key' | 'password'
 
 /**
  * Replaced with the running cluster's serial number + 1 when a step is staged (for "corosync", the config_version).

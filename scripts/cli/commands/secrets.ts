@@ -33,7 +33,7 @@ export function registerSecretsCliCommands(addCommand: RegisterCliCommand): void
   addLabFolderCliOption(
     add(
       'secrets generate',
-      'generate missing API token values and the ACME account key',
+      'generate missing API tokens, UPS passwords and the ACME key',
       'secrets generate',
       loadGenerate,
     ),

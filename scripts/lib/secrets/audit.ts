@@ -99,16 +99,21 @@ export function formatSetSecretCommandLine(id: Id): string {
   return `npx --no-install quorate secrets set ${id}`
 }
 
+const generatedSecretNames: Readonly<Record<SecretFormat, readonly [one: string, several: string]>> = {
+  uuid: ["the API token's value", "the API tokens' values"],
+  'acme-account-key': ["the ACME account's key", "the ACME account's key"],
+  password: ['the password', 'the passwords'],
+}
+
 /** Says how to give the unset secrets a value. Returns null if none of them can be generated. */
 export function formatGenerateSecretsHelp(unset: readonly Id[], declared: DeclaredSecrets): string | null {
   const generated = unset.filter((id) => declared[id]?.format !== undefined)
   if (generated.length === 0) return null
   const command = 'npx --no-install quorate secrets generate'
-  const areTokens = generated.every((id) => declared[id]?.format === 'uuid')
-  const help =
-    generated.length === 1
-      ? `generate ${areTokens ? "the API token's value" : "the ACME account's key"}: ${command} ${generated[0]}`
-      : `generate the API tokens' values${areTokens ? '' : " and the ACME account's key"}: ${command}`
+  const names = Object.entries(generatedSecretNames).flatMap(([format, [one, several]]) =>
+    generated.some((id) => declared[id]?.format === format) ? [generated.length === 1 ? one : several] : [],
+  )
+  const help = `generate ${names.join(' and ')}: ${command}${generated.length === 1 ? ` ${generated[0]}` : ''}`
   return generated.length === unset.length ? help : `${help}; set the others: ${formatSetSecretCommandLine('NAME')}`
 }
 
